@@ -14,7 +14,7 @@ import type {
   CheckpointVersion,
   SaveOutcome,
 } from '../../members/instances/io.ts';
-import type { InstanceStatus } from '../../members/instances/status.ts';
+import { type InstanceStatus, PROBLEM_LENGTH_MAX } from '../../members/instances/status.ts';
 import type { LogIndex } from '../../raft/types.ts';
 import type { CheckpointCounts } from '../../replica/replica.ts';
 import { FORMATS_PREVIOUS, WIRE_VERSION } from '../../wire/message.ts';
@@ -59,8 +59,6 @@ const LAST_SAVE = { everyMs: 1000, withinMs: 5000 };
 const SAVE_SOON_MS_MAX = 5000;
 /** The newest checkpoint, and one to go back to if that is damaged. */
 const KEPT = 2;
-/** The problem travels in every handshake. */
-const PROBLEM_LENGTH_MAX = 500;
 const CONFLICT =
   'the store holds a checkpoint of a newer cluster. Make sure that only one cluster of one service uses it. If the other cluster is gone, remove its checkpoints';
 const OUTRANKED =

@@ -28,7 +28,6 @@ interface Held {
 
 /** A standby may stay one for days, so its calls do not wait for their timeout. The delay slows down retry loops. */
 const STANDBY_MS = 200;
-const TIMER_MS_MAX = 2 ** 31 - 1;
 
 export class LeaseGate {
   readonly #host: GateHost;
@@ -82,7 +81,7 @@ export class LeaseGate {
 
   #hold(sink: ProposalSink, outcome: Outcome, until: number, proceed: () => void): void {
     const { clock, problem } = this.#host;
-    const timer = clock.after(Math.min(Math.max(0, until - clock.now()), TIMER_MS_MAX), () =>
+    const timer = clock.after(Math.max(0, until - clock.now()), () =>
       this.#fail(held, leaseError(outcome, problem() ?? 'its cluster has no leader')),
     );
     const held: Held = { sink, outcome, timer, proceed };

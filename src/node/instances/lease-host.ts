@@ -1,7 +1,7 @@
 // Hosts the rules of the lease (members/instances/lease/io.ts). It has a timer of its own, because the lease must be
 // renewed while the instance replaces its replica, and released after the instance has ended.
 
-import { type Clock, type Timer, wallOf } from '../../base/clock.ts';
+import { type Clock, type Timer, waitAtMost, wallOf } from '../../base/clock.ts';
 import type { LockDelay } from '../../base/lock-delay.ts';
 import type { LeaseCore } from '../../members/instances/lease/core.ts';
 import type {
@@ -37,6 +37,7 @@ export interface LeaseHostParts {
 const CLOCK_NOISE_MS = 20;
 const ALARM_EVERY_MS = 60_000;
 const LOCK_RETRY_MS = 20;
+const RELEASE_MS_MAX = 5000;
 
 export class LeaseHost {
   readonly #parts: LeaseHostParts;
@@ -108,12 +109,11 @@ export class LeaseHost {
     const { clock, durationMs } = this.#parts;
     this.sync().setRole(role);
     if (!this.#isStopped && this.view.mustRelease) {
-      const timer = clock.after(Math.min(durationMs / 2, 5000), () => this.stop());
-      await new Promise<void>(resolve => {
+      const released = new Promise<void>(resolve => {
         this.#released = resolve;
         this.step({ kind: 'tick' });
       });
-      timer.cancel();
+      await waitAtMost(clock, Math.min(durationMs / 2, RELEASE_MS_MAX), released);
     }
     this.stop();
   }

@@ -5,14 +5,13 @@ import type { Clock, Timer } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { LeaseEffect, LeaseInput } from '../../members/instances/lease/io.ts';
 import { decodeLease, encodeLease } from '../../members/instances/lease/record.ts';
+import { PROBLEM_LENGTH_MAX } from '../../members/instances/status.ts';
 import type { CheckpointStore } from '../backups/checkpoint-options.ts';
 
 type StoreCall = LeaseEffect & { readonly kind: 'load' | 'save' };
 
 /** The time limit consists of this many timers in a row, so a pause or a long turn of the event loop uses up only one. */
 const SLICES = 25;
-/** The problem travels in every handshake. */
-const PROBLEM_LENGTH_MAX = 500;
 
 export class LeaseStore {
   readonly #store: CheckpointStore;

@@ -112,7 +112,6 @@ export class Pod {
   pause(ms: number, isSuspended: boolean): void {
     const { world } = this.#parts;
     if (this.process.pausedUntil > world.now) return;
-    this.#clock.now();
     if (isSuspended) this.#clock.standStill();
     world.pause(this.process, world.now + ms * 1000);
   }

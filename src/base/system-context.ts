@@ -10,7 +10,7 @@ export function captureContext(): InContext {
   return run => resource.runInAsyncScope(run);
 }
 
-/** Returns a clock whose callbacks run in the context of this call, whoever schedules them. */
+/** Returns a clock whose callbacks run in the context of this call, not in that of the code that schedules them. */
 export function clockInContext(clock: Clock): Clock {
   const inContext = captureContext();
   return {

@@ -13,7 +13,7 @@ import { emptyTxnRequest } from '../api/txn-codec.ts';
 import { systemClock } from '../base/system-clock.ts';
 import { SharedMap } from '../coordination/maps/shared-map.ts';
 import type { ScheduleControl } from '../coordination/schedules/control.ts';
-import type { ScheduleHandle } from '../coordination/schedules/definition.ts';
+import { optionsOf, type ScheduleHandle } from '../coordination/schedules/definition.ts';
 import { isAnswerTooLarge, isUnknownCall } from './client-error.ts';
 import { type ElectOptions, elect, type Leader, leaders } from './coordination/election.ts';
 import type { Lease } from './coordination/lease.ts';
@@ -255,13 +255,15 @@ export class Namespace {
   /**
    * Registers a distributed cron job: at each due time, `run` runs in one of the processes that called this. Returns
    * synchronously; throws a LockError for invalid options.
+   *
+   * @param options A string is short for `{ cron }`.
    */
   schedule(
     name: string,
-    options: ScheduleOptions | IntervalOptions,
+    options: string | ScheduleOptions | IntervalOptions,
     run: (run: ScheduledRun) => unknown,
   ): ScheduleHandle {
-    return schedule(this, this.#parts.runners, name, options, run);
+    return schedule(this, this.#parts.runners, name, optionsOf(options), run);
   }
 
   /** Inspects and manages the schedules that any process has registered with schedule(). */

@@ -1,6 +1,7 @@
 // Checks the options of createNode() and the methods of a state machine.
 
 import { checkNames, checkNumber, invalid, wrongValue } from '../base/check-options.ts';
+import { checkDuration } from '../coordination/schedules/definition.ts';
 import { type BackupSettings, checkBackupSettings } from './backups/options.ts';
 
 /** The required options, each with the hint for its error. */
@@ -20,6 +21,7 @@ const SWITCHES = [
   'leaseReads',
   'refuseEmptyCluster',
   'finishUpgrade',
+  'runJobs',
 ];
 const NAME_LENGTH_MAX = 255;
 const METHODS = { storage: 'open', transport: 'create' } as const;
@@ -50,11 +52,16 @@ export function checkNodeOptions(options: object, known: readonly string[]): voi
   checkJobOptions(values);
 }
 
-function checkJobOptions({ name = 'host', scheduledRunsMax = 1 }: Record<string, unknown>): void {
+function checkJobOptions({
+  name = 'host',
+  scheduledRunsMax = 1,
+  drainMs,
+}: Record<string, unknown>): void {
   if (typeof name !== 'string' || name === '' || name.length > NAME_LENGTH_MAX)
     throw wrongValue('name', name, `a string of 1 to ${NAME_LENGTH_MAX} characters`);
   const isCount = Number.isSafeInteger(scheduledRunsMax) && (scheduledRunsMax as number) > 0;
   checkNumber('scheduledRunsMax', scheduledRunsMax, isCount, 'a positive integer');
+  checkDuration('drainMs', (drainMs ?? 0) as number, 0);
 }
 
 export function checkMachine(machine: object): void {

@@ -112,6 +112,8 @@ export interface NodeParts<M extends AnyStateMachine> {
   readonly warn: (text: string) => void;
   readonly name: string;
   readonly scheduledRunsMax: number | null;
+  readonly runJobs?: boolean;
+  readonly drainMs?: number | undefined;
 }
 
 const PROPOSE_OPTIONS = ['lock', 'trace', 'timeoutMs', 'signal'];
@@ -294,10 +296,12 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
   /**
    * Registers a distributed cron job: at each due time, `run` runs on one of the nodes that called this. Use
    * `schedules` to manage jobs. Returns synchronously; throws a KontikiError for invalid options.
+   *
+   * @param options A string is short for `{ cron }`.
    */
   schedule(
     name: string,
-    options: ScheduleOptions | IntervalOptions,
+    options: string | ScheduleOptions | IntervalOptions,
     run: (run: ScheduledRun) => unknown,
   ): ScheduleHandle {
     return this.#schedules.add(name, options, run);

@@ -84,6 +84,13 @@ export interface OpenOptions<M extends AnyStateMachine> extends Settings {
   /** The most scheduled runs that this node executes at a time. Other runs wait, or go to other nodes. Default: no limit. */
   readonly scheduledRunsMax?: number;
   /**
+   * With `false`, this node runs no jobs: schedule() and schedules.handle() only check their arguments. The other calls
+   * of `schedules` still work. Default true.
+   */
+  readonly runJobs?: boolean;
+  /** The `drainMs` of the schedules and handlers on this node that set none. Default: none. */
+  readonly drainMs?: number;
+  /**
    * While any node has `false`, the cluster keeps its format and a new cluster starts in that of the previous release,
    * so that a rollback stays possible. Default true: an upgrade is finished once all nodes run the new release.
    */
@@ -106,6 +113,8 @@ export const OPEN_OPTIONS = Object.keys({
   refuseEmptyCluster: true,
   name: true,
   scheduledRunsMax: true,
+  runJobs: true,
+  drainMs: true,
   finishUpgrade: true,
   skipCommands: true,
   heartbeatMs: true,
@@ -307,6 +316,8 @@ export function createNodeOn<M extends AnyStateMachine>(
     backups: options.backups,
     name: options.name ?? hostName ?? `node ${id}`,
     scheduledRunsMax: options.scheduledRunsMax ?? null,
+    runJobs: options.runJobs ?? true,
+    drainMs: options.drainMs,
     electionMs: options.electionMs ?? ELECTION_MS,
   };
   const logWarning = logOrWarn(options, log, warn);

@@ -33,7 +33,8 @@ export interface ScheduleOptions extends Partial<Definition> {
   readonly ttlMs?: number;
   /**
    * How long close() and stop() wait for a run in progress before they abort its signal. With this option, even 0, a run
-   * that returns after its signal was aborted counts as interrupted. Default: no wait, and such a run counts as done.
+   * that returns after its signal was aborted counts as interrupted. Default: the node's `drainMs`. Without either,
+   * there is no wait, and such a run counts as done.
    */
   readonly drainMs?: number;
   /** After this time an attempt's signal is aborted, the attempt fails, and the schedule continues. Default: no limit. */
@@ -96,6 +97,15 @@ const CRASHED = ['run-again', 'skip'];
 export interface ScheduleEnvironment {
   readonly clock: Pick<Clock, 'now' | 'wall'>;
   readonly createCalendar: CreateCalendar;
+  /** The default of the option `drainMs`. */
+  readonly drainMs?: number | undefined;
+}
+
+/** Expands the short form of the options, which is a cron expression. */
+export function optionsOf<Options>(
+  given: string | Options,
+): Options | { readonly cron: string; readonly onError?: never } {
+  return typeof given === 'string' ? { cron: given } : given;
 }
 
 /** Validates the options. Throws INVALID_OPTION for an invalid schedule. */
@@ -116,7 +126,7 @@ export function parsePolicy(
   checkOneOf('crashed', crashed, CRASHED);
   const cron = checkedCron(expression, timeZone, surroundings);
   const definition = { cron, timeZone, missed, crashed };
-  const { drainMs = null, timeoutMs = null } = options;
+  const { drainMs = surroundings.drainMs ?? null, timeoutMs = null } = options;
   if (drainMs !== null) checkDuration('drainMs', drainMs, 0);
   if (timeoutMs !== null) checkDuration('timeoutMs', timeoutMs, 1);
   return { definition, ttlMs, drainMs, timeoutMs, ...parseRetries(options) };
@@ -141,7 +151,7 @@ function parseRetries(
   return { retries, retryDelayMs, retryDelayMaxMs };
 }
 
-function checkDuration(option: string, ms: number, min: number): void {
+export function checkDuration(option: string, ms: number, min: number): void {
   const isInRange = typeof ms === 'number' && ms >= min && ms < 2 ** 31;
   checkNumber(option, ms, isInRange, `at least ${min}, and less than 2^31`);
 }

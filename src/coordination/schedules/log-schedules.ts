@@ -16,6 +16,7 @@ import {
 import { CronWarnings } from './cron-warnings.ts';
 import {
   type IntervalOptions,
+  optionsOf,
   parsePolicy,
   type ScheduledRun,
   type ScheduleHandle,
@@ -31,6 +32,8 @@ import { Slots } from './slots.ts';
 import type { Schedule } from './state.ts';
 
 interface SchedulesParts extends OrphanParts, RegistrarParts, Pick<RunParts, 'saveStart'> {
+  readonly runJobs?: boolean;
+  readonly drainMs?: number | undefined;
   readonly locks: Locks;
   readonly propose: Propose;
   readonly observer?: RunObserver | undefined;
@@ -126,11 +129,13 @@ export class Schedules {
   /** Registers a schedule. Throws a KontikiError for invalid options; the definition is proposed in the background. */
   add(
     name: string,
-    options: ScheduleOptions | IntervalOptions,
+    given: string | ScheduleOptions | IntervalOptions,
     work: (run: ScheduledRun) => unknown,
   ): ScheduleHandle {
+    const options = optionsOf(given);
     const policy = parsePolicy(name, options, this.#parts);
     if (typeof work !== 'function') throw invalid('a schedule needs a function to run.');
+    if (this.#parts.runJobs === false) return handleOf(name, async () => {});
     if (this.#jobs.get(name)?.runner.isStopping === true && this.#takesRuns) {
       throw invalid(
         `the schedule ${JSON.stringify(name)} is still stopping on this node. Register it again once its run has ended.`,
@@ -144,8 +149,7 @@ export class Schedules {
     const job = new Job({ name, policy, work, onError, ...this.#runHost }, this.#jobHost);
     this.#jobs.set(name, job);
     this.#registrar.add(name, policy.definition);
-    const stop = () => this.#remove(name, job);
-    return { name, stop, [Symbol.asyncDispose]: stop };
+    return handleOf(name, () => this.#remove(name, job));
   }
 
   /** Defines the schedules again in the instance's next cluster. */
@@ -210,4 +214,8 @@ export class Schedules {
   #propose<T>(order: ScheduleCommand, timeoutMs: number): Promise<T> {
     return this.#parts.propose({ kind: 'schedule', order }, { timeoutMs });
   }
+}
+
+function handleOf(name: string, stop: () => Promise<void>): ScheduleHandle {
+  return { name, stop, [Symbol.asyncDispose]: stop };
 }

@@ -60,7 +60,27 @@ const history = () => cluster.run(control().history('job'));
 const outcomes = async () => (await history()).map(({ outcome }) => outcome).reverse();
 const logged = (text: string) => cluster.log.filter(line => line.includes(text));
 
+test('with runJobs: false, schedule() only checks its arguments', async () => {
+  await start(1, { runJobs: false });
+  const handle = scheduleOn(1, EVERY_SECOND);
+  expect(() => cluster.node(1).schedule('wrong', '* *', () => {})).toThrow('not a valid schedule');
+  await cluster.run(pause(cluster.clock, 3000));
+  expect([runs, await info()]).toEqual([[], undefined]);
+  await handle.stop();
+});
+
 describe('shutdown', () => {
+  test.each([
+    [{}, 'done'],
+    [{ drainMs: 0 }, 'interrupted'],
+  ])("the node's drainMs is the default: with %j a run is %s", async (own, outcome) => {
+    await start(1, { drainMs: 5000 });
+    const handle = scheduleOn(1, { ...ONCE, ...own }, () => pause(cluster.clock, 500));
+    await started(1);
+    await cluster.run(handle.stop());
+    expect([await outcomes(), runs[0]!.signal.aborted]).toEqual([[outcome], outcome !== 'done']);
+  });
+
   test.each(['close', 'stop'])('%s() lets a run that outlasts its TTL finish, once', async how => {
     await start();
     const work: Work = async run => {
@@ -274,7 +294,7 @@ describe('run now and cancel', () => {
     };
     for (const [name, value] of Object.entries(bad))
       expect(() => scheduleOn(1, { ...ONCE, [name]: value })).toThrow(`${name} is`);
-    for (const options of [{ name: '' }, { scheduledRunsMax: 0 }])
+    for (const options of [{ name: '' }, { scheduledRunsMax: 0 }, { drainMs: -1 }])
       await expect(cluster.start(2, { options })).rejects.toThrow(`${Object.keys(options)} is`);
   });
 });

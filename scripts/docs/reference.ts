@@ -16,6 +16,7 @@ const MARKER =
 
 /** For each call, the interfaces of its options: a file below src, and a name. */
 const OPTIONS: Readonly<Record<string, readonly string[]>> = {
+  'joinCluster()': ['node/join/options JoinOptions'],
   'createNode()': ['node/open-node OpenOptions', 'node/create-node NodeOptions'],
   'createNode() with instances': [
     'node/instances/options InstanceOptions',

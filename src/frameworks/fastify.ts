@@ -51,7 +51,8 @@ async function register(
   const paths = pathsOf(probes);
   if (typeof prefix !== 'string') throw wrongValue('prefix', prefix, 'a path');
   // Without a `logger` option Fastify's logger has no level and discards everything, including the node's errors.
-  const service = await openServiceNode(options, app.log.level === undefined ? undefined : app.log);
+  const logger = app.log.level === undefined ? undefined : app.log;
+  const service = await openServiceNode(options, logger, () => app.close());
   try {
     attach(app, service, paths, { prefix, logLevel, logSerializers });
   } catch (error) {

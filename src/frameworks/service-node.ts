@@ -3,6 +3,8 @@
 import { invalid } from '../base/check-options.ts';
 import type { Logger } from '../base/log.ts';
 import { createNode, type InstanceNodeOptions, type NodeOptions } from '../node/create-node.ts';
+import { join } from '../node/join/join-cluster.ts';
+import type { AnyJoinOptions, JoinOptions } from '../node/join/options.ts';
 import type { AnyStateMachine } from '../node/machine/state-machine.ts';
 import type { KontikiNode } from '../node/node.ts';
 import {
@@ -12,8 +14,9 @@ import {
   waitMsOf,
 } from '../node/system-readiness.ts';
 
-/** The options of createNode(), for an instance or for a node with an id, and those of readiness(). */
+/** The options of joinCluster() or of createNode(), and those of readiness(). */
 export type ServiceOptions<M extends AnyStateMachine = AnyStateMachine> = (
+  | Omit<JoinOptions<M>, 'machine'>
   | Omit<InstanceNodeOptions<M>, 'machine'>
   | Omit<NodeOptions<M>, 'machine'>
 ) & { readonly machine?: M; readonly readiness?: ReadinessOptions };
@@ -23,20 +26,36 @@ export interface ServiceNode {
   readonly readiness: Readiness;
 }
 
-/** @param logger The framework's logger, used unless the options have one. */
+/** Any of these marks the options as those of createNode(). */
+const CREATE_NODE_OPTIONS = ['transport', 'instances', 'id', 'storage'];
+
+/**
+ * @param logger The framework's logger, used unless the options have one.
+ * @param closeApplication Called on a signal that the application does not handle, if the node is joinCluster()'s.
+ */
 export async function openServiceNode<M extends AnyStateMachine>(
   options: ServiceOptions<M>,
   logger: Logger | undefined,
+  closeApplication?: () => PromiseLike<unknown>,
 ): Promise<ServiceNode> {
   if (typeof options !== 'object' || options === null)
-    throw invalid(`the options are those of createNode(), not ${options}.`);
+    throw invalid(`the options are those of joinCluster() or createNode(), not ${options}.`);
   const { readiness: wait = {}, ...given } = options;
   // Checked first, so that a wrong value leaves no node running.
   const waitMs = waitMsOf(wait);
-  const defaults = {
-    ...(logger && { logger }),
-    ...('instances' in given && { waitForAddress: false }),
-  };
-  const node = await createNode({ ...defaults, ...given } as NodeOptions<AnyStateMachine>);
+  const node = await openNode({ ...(logger && { logger }), ...given }, closeApplication);
   return { node, readiness: readiness(node, { waitMs }) };
+}
+
+async function openNode(
+  options: object,
+  closeApplication?: () => PromiseLike<unknown>,
+): Promise<ServiceNode['node']> {
+  if (CREATE_NODE_OPTIONS.some(name => name in options)) {
+    const defaults = 'instances' in options && { waitForAddress: false };
+    return createNode({ ...defaults, ...options } as NodeOptions<AnyStateMachine>);
+  }
+  const { node, closers } = await join(options as AnyJoinOptions);
+  if (closeApplication !== undefined) closers.push(closeApplication);
+  return node;
 }

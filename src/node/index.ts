@@ -67,6 +67,8 @@ export type { SessionClient, SessionOptions } from './calls/session-client.ts';
 export { createNode, type InstanceNodeOptions, type NodeOptions } from './create-node.ts';
 export { DevCluster, type DevClusterOptions, devCluster } from './dev-cluster.ts';
 export type { InstanceSource } from './instances/options.ts';
+export { joinCluster } from './join/join-cluster.ts';
+export type { JoinOptions } from './join/options.ts';
 export type { TraceContext } from './machine/envelope.ts';
 export type { NoMachine } from './machine/no-machine.ts';
 export { RefusedError } from './machine/reply.ts';

@@ -471,6 +471,16 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
     return this.#schedules.drain();
   }
 
+  /** @internal Lets a module that is loaded again replace the jobs that it registered before. */
+  allowReloads(onReplaced: (what: string) => void): void {
+    this.#schedules.onReplaced = onReplaced;
+  }
+
+  /** @internal True from the call of close() on, and after a failure. */
+  get isClosing(): boolean {
+    return this.#closing !== null || this.#hasEnded;
+  }
+
   /**
    * Shuts the node down gracefully. It first waits for scheduled runs in progress, as long as their `drainMs` allows,
    * and keeps working meanwhile. Then pending calls fail with STOPPED. A leader transfers leadership, so that the others

@@ -69,12 +69,16 @@ function deployedPlace(env: NodeJS.ProcessEnv, isContainer: () => boolean): stri
   const { NODE_ENV = '', CI } = env;
   const isProduction = NODE_ENV === 'production';
   if (!isProduction && (CI || ['test', 'development'].includes(NODE_ENV))) return null;
-  const platform = Object.entries(PLATFORMS).find(([variable]) => env[variable]);
-  if (platform !== undefined) return `on ${platform[1]}`;
+  const platform = hostedPlatform(env);
+  if (platform !== null) return `on ${platform}`;
   return isProduction && isContainer() ? 'in a container' : null;
 }
 
-function hasContainerFile(): boolean {
+export function hostedPlatform(env: Readonly<Record<string, string | undefined>>): string | null {
+  return Object.entries(PLATFORMS).find(([variable]) => env[variable])?.[1] ?? null;
+}
+
+export function hasContainerFile(): boolean {
   try {
     return ['/.dockerenv', '/run/.containerenv'].some(existsSync);
   } catch {

@@ -28,7 +28,7 @@ const RETRY_MS = 500;
 
 export class Job {
   readonly runner: Runner;
-  readonly #parts: RunParts;
+  #parts: RunParts;
   readonly #host: JobHost;
   /** Settles when this node has stopped serving the schedule; null while there is nothing to run. */
   #serving: Promise<void> | null = null;
@@ -40,6 +40,12 @@ export class Job {
     this.runner = new Runner(parts);
     this.#parts = parts;
     this.#host = host;
+  }
+
+  /** Later attempts use this function and these options. An attempt in progress continues. */
+  replace(changed: Pick<RunParts, 'policy' | 'work' | 'onError'>): void {
+    this.#parts = { ...this.#parts, ...changed };
+    this.runner.replace(this.#parts);
   }
 
   /** Called whenever the schedule has changed, or this node may have become able to run it. */

@@ -51,6 +51,8 @@ const STEPS_PER_TURN = 32;
 export class Schedules {
   readonly control: ScheduleControl;
   readonly details: () => Promise<ScheduleDetail[]>;
+  /** If set, a second registration of a name replaces the first and is reported here. Otherwise it is an error. */
+  onReplaced: ((what: string) => void) | null = null;
   readonly #parts: SchedulesParts;
   readonly #dueTimes: DueTimeAnnouncer;
   readonly #registrar: Registrar;
@@ -141,12 +143,17 @@ export class Schedules {
         `the schedule ${JSON.stringify(name)} is still stopping on this node. Register it again once its run has ended.`,
       );
     }
-    if (this.#jobs.has(name)) {
+    const known = this.#jobs.get(name);
+    if (known !== undefined && this.onReplaced === null) {
       throw invalid(`the schedule ${JSON.stringify(name)} is already registered on this node.`);
     }
     this.#cronWarnings.check(policy.definition);
     const { onError } = options;
-    const job = new Job({ name, policy, work, onError, ...this.#runHost }, this.#jobHost);
+    if (known !== undefined) {
+      known.replace({ policy, work, onError });
+      this.onReplaced?.(`the schedule ${JSON.stringify(name)}`);
+    }
+    const job = known ?? new Job({ name, policy, work, onError, ...this.#runHost }, this.#jobHost);
     this.#jobs.set(name, job);
     this.#registrar.add(name, policy.definition);
     return handleOf(name, () => this.#remove(name, job));

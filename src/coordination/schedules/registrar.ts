@@ -69,6 +69,9 @@ export class Registrar {
 
   /** Proposes the definition in the background. */
   add(name: string, definition: Definition): void {
+    const known = this.#registrations.get(name);
+    // A module that an old release loads a second time must not make its definition the newest.
+    if (known !== undefined && isSameDefinition(known.definition, definition)) return;
     const { id: node, clock, random } = this.#parts;
     this.#worker ??= { node, session: randomId(random) };
     const registration = { definition, since: Math.floor(wallOf(clock)), isDefined: false };

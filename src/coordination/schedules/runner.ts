@@ -33,7 +33,7 @@ export class Runner {
   isStopping = false;
   /** Describes the run in progress while it blocks later due times. */
   alarm: string | null = null;
-  readonly #parts: RunParts;
+  #parts: RunParts;
   /** The context in which the function was registered. */
   readonly #inContext: InContext;
   readonly #stop = new AbortController();
@@ -48,6 +48,10 @@ export class Runner {
   constructor(parts: RunParts) {
     this.#parts = parts;
     this.#inContext = contextOf(parts.clock);
+  }
+
+  replace(parts: RunParts): void {
+    this.#parts = parts;
   }
 
   /** Aborted when the drain is over. The host ends its wait for the lock by it, and joins it to the lock's signal. */

@@ -9,7 +9,7 @@ COPY server.mjs ./
 RUN mkdir /checkpoint && chown 1000:1000 /checkpoint
 USER 1000:1000
 # `::` accepts IPv4 and IPv6. On a kernel without IPv6, set HOST=0.0.0.0.
-ENV NODE_ENV=production HOST=:: CHECKPOINT_DIR=/checkpoint
+ENV NODE_ENV=production HOST=:: KONTIKI_STORE=/checkpoint
 EXPOSE 3000 7000
 # Node is process 1 and receives SIGTERM. A shell in between would not pass it on.
 CMD ["node", "server.mjs"]

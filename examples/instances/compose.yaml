@@ -5,8 +5,8 @@ services:
   app:
     image: orders:1
     environment:
-      PEERS: app
-      SECRET: ${SECRET:?put SECRET into .env}
+      KONTIKI_PEERS: app
+      KONTIKI_SECRET: ${SECRET:?put SECRET into .env}
     # Each replica gets a free port of the host; `docker compose ps` shows them.
     ports: ["127.0.0.1::3000"]
     # A release stops all replicas first, so the state reaches the next release through the checkpoint.

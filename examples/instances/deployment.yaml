@@ -25,7 +25,8 @@ kind: PersistentVolumeClaim
 metadata:
   name: orders-checkpoint
 spec:
-  # All pods mount it, so it needs a storage class with shared volumes and hard links. Without one, use postgresStore().
+  # All pods mount it, so it needs a storage class with shared volumes and hard links. Without one, set
+  # KONTIKI_STORE to a postgres:// URL.
   accessModes: [ReadWriteMany]
   resources:
     requests: { storage: 1Gi }
@@ -60,12 +61,12 @@ spec:
             - { name: http, containerPort: 3000 }
             - { name: peers, containerPort: 7000 }
           env:
-            - { name: PEERS, value: orders-peers }
-            - name: SECRET
+            - { name: KONTIKI_PEERS, value: orders-peers }
+            - name: KONTIKI_SECRET
               valueFrom:
                 secretKeyRef: { name: orders, key: secret }
             # Spreads the voters over machines. To spread them over availability zones, pass the pod's zone instead.
-            - name: ZONE
+            - name: KONTIKI_ZONE
               valueFrom:
                 fieldRef: { fieldPath: spec.nodeName }
           volumeMounts:

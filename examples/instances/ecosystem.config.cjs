@@ -1,7 +1,7 @@
 // Create the secret and the directory for the checkpoint once, because all processes of all releases share them:
 //   (umask 077; openssl rand -hex 32 > secret; mkdir checkpoint)
 //   pm2 start ecosystem.config.cjs, and for each release: pm2 reload orders
-// The file `secret` and the directories `checkpoint` and `.instances` must stay the same from release to release.
+// The file `secret` and the directory `checkpoint` must stay the same from release to release.
 
 module.exports = {
   apps: [
@@ -10,7 +10,7 @@ module.exports = {
       script: 'server.mjs',
       exec_mode: 'cluster',
       instances: 5,
-      env: { SECRET_FILE: 'secret', CHECKPOINT_DIR: 'checkpoint' },
+      env: { KONTIKI_SECRET_FILE: 'secret', KONTIKI_STORE: 'checkpoint' },
       // An old process is stopped when the new one is ready, which takes at most 40 s (waitMs).
       wait_ready: true,
       listen_timeout: 45_000,

@@ -3,11 +3,11 @@
 import 'reflect-metadata';
 import { Injectable, Module } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
-import { localInstances, type ScheduledRun, tcpTransport } from 'kontiki';
+import type { ScheduledRun } from 'kontiki';
 import { Cron, KontikiModule } from 'kontiki/nest';
 import { ProbesController } from './probes.controller.ts';
 
-const { FOLDER = '.', CRON = '*/5 * * * * *' } = process.env;
+const { CRON = '*/5 * * * * *' } = process.env;
 
 @Injectable()
 class Invoices {
@@ -17,10 +17,8 @@ class Invoices {
   }
 }
 
-const instances = localInstances(`${FOLDER}/.instances`);
-
 @Module({
-  imports: [KontikiModule.forRoot({ instances, transport: tcpTransport() })],
+  imports: [KontikiModule.forRoot({ name: 'orders' })],
   controllers: [ProbesController],
   providers: [Invoices],
 })

@@ -45,7 +45,7 @@ export default defineConfig({
   themeConfig: {
     search: { provider: 'local' },
     nav: [
-      page('Start', '/guide/start'),
+      page('Start', '/guide/join'),
       page('Embed', '/guide/locks'),
       page('Operate', '/operate/running'),
       page('API', '/api/'),

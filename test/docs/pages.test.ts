@@ -42,7 +42,7 @@ test('the Chinese README has the commands and programs of the English one', () =
 
 test('the cron job of the README is the one that test/instances/examples.long.test.ts starts', () => {
   const firstProgramOf = (page: string) => samplesOf(page, 'js')[0]!.text;
-  expect(firstProgramOf('README.md')).toBe(firstProgramOf('docs/guide/instances.md'));
+  expect(firstProgramOf('README.md')).toBe(firstProgramOf('docs/guide/join.md'));
 });
 
 test('the tables of errors and options are those of the sources (npm run generate -- docs)', () => {

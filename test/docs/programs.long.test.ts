@@ -40,7 +40,7 @@ test('each program of three processes is one that another test starts', () => {
   const pages = [
     'README.md',
     'README.md',
-    'docs/guide/instances.md',
+    'docs/guide/join.md',
     'docs/guide/locks.md',
     'docs/guide/service.md',
     'docs/guide/start.md',

@@ -7,21 +7,22 @@ import { Sandbox } from '../programs/sandbox.ts';
 import { freePorts } from '../support/process-ports.ts';
 
 const PATIENT = { timeout: 60_000 };
+/** The tests may run in a container. */
+const LOCAL = { KONTIKI_PEERS: './peers' };
 const CRON = '* * * * * *';
 
 test('the job of the manual runs once on five copies, and goes on until the last one ends', async () => {
   await using sandbox = new Sandbox();
-  sandbox.write('job.mjs', samplesOf('docs/guide/instances.md', 'js')[0]!.text);
-  const copies = [...'abcde'].map(name => sandbox.start('job.mjs', [name]));
+  sandbox.write('job.mjs', samplesOf('docs/guide/join.md', 'js')[0]!.text);
+  const copies = [...'abcde'].map(name => sandbox.start('job.mjs', [name], LOCAL));
   const output = () => copies.map(copy => copy.output).join('');
   await expect.poll(output, PATIENT).toContain('one of 5');
   await Promise.all(copies.slice(1).map(copy => copy.kill('SIGINT')));
   await expect.poll(() => copies[0]!.output, PATIENT).toMatch(/on a, one of 1\n$/);
   await copies[0]!.kill('SIGINT');
-  await Promise.all(copies.map(copy => copy.ended()));
   const keys = output().match(/invoices@\S+/g)!;
   expect(keys).toEqual([...new Set(keys)]);
-  expect(copies.map(({ log }) => log).join('')).toBe('');
+  for (const { log } of copies) expect(log).toMatch(/^kontiki: joining "orders": .*\n$/);
 }, 180_000);
 
 test('the Fastify server runs its job, answers the probes of its Deployment, and keeps its state over a restart', async () => {
@@ -29,7 +30,13 @@ test('the Fastify server runs its job, answers the probes of its Deployment, and
   const [port] = await freePorts(1);
   sandbox.write('secret', 'the secret of this test\n');
   mkdirSync(`${sandbox.folder}/checkpoint`);
-  const env = { CRON, PORT: `${port}`, SECRET_FILE: 'secret' };
+  const env = {
+    ...LOCAL,
+    CRON,
+    PORT: `${port}`,
+    KONTIKI_SECRET_FILE: 'secret',
+    KONTIKI_STORE: 'checkpoint',
+  };
   const server = sandbox.start(resolve('examples/instances/server.mjs'), [], env);
   await server.says('making invoices@');
   const manifest = parseAllDocuments(readFileSync('examples/instances/deployment.yaml', 'utf8'));
@@ -41,7 +48,6 @@ test('the Fastify server runs its job, answers the probes of its Deployment, and
   const setting = `http://127.0.0.1:${port}/settings/colour`;
   expect((await fetch(setting, { method: 'PUT', body: 'blue' })).status).toBe(204);
   await server.kill('SIGTERM');
-  await server.ended();
   const next = sandbox.start(resolve('examples/instances/server.mjs'), [], env);
   await next.says('making invoices@');
   const read = async () => (await fetch(setting)).json();
@@ -50,7 +56,7 @@ test('the Fastify server runs its job, answers the probes of its Deployment, and
 
 test('the NestJS application runs its job', async () => {
   await using sandbox = new Sandbox();
-  const env = { CRON, TSX_TSCONFIG_PATH: resolve('examples/nest/tsconfig.json') };
+  const env = { ...LOCAL, CRON, TSX_TSCONFIG_PATH: resolve('examples/nest/tsconfig.json') };
   const app = sandbox.start(resolve('examples/nest/job.ts'), [], env);
   await expect.poll(() => app.output + app.log, PATIENT).toContain('making invoices@');
 }, 120_000);

@@ -9,7 +9,7 @@ import { root } from '../../lib.mjs';
 
 const LOGGER =
   // biome-ignore lint/suspicious/noTemplateCurlyInString: this is source text for server.mjs
-  'fastify({ logger: { file: `${CHECKPOINT_DIR}/journal` }, disableRequestLogging: true })';
+  'fastify({ logger: { file: `${process.env.KONTIKI_STORE}/journal` }, disableRequestLogging: true })';
 
 export function copyExample(directory: string): void {
   cpSync(join(root, 'examples', 'instances'), directory, { recursive: true });

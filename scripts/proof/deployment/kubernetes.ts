@@ -21,7 +21,7 @@ export const STEPS = [
 
 const CRASHING = { command: ['node', '-e', "throw new Error('a setting is missing')"] };
 const WRONG_SECRET = {
-  env: [{ name: 'SECRET', value: 'not the secret of the others', valueFrom: null }],
+  env: [{ name: 'KONTIKI_SECRET', value: 'not the secret of the others', valueFrom: null }],
 };
 /** The peers' Service lists this pod, but its container never starts. */
 const STUCK_POD = {

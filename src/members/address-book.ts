@@ -71,7 +71,7 @@ export const EMPTY_CONFIG: Configuration = {
   learnersNext: [],
 };
 const NONE: ReadonlyMap<NodeId, never> = new Map<NodeId, never>();
-const BLANK: MembershipVersion = {
+export const BLANK: MembershipVersion = {
   index: 0,
   config: EMPTY_CONFIG,
   cluster: 0,

@@ -31,11 +31,17 @@ const FIRST_FORMAT = {
   extendedSchedules: 6,
   /** Instances: every instance renews and obeys the lease in the checkpoint store. */
   storeLease: 6,
+  /** Instances: voters accept links and calls from nodes with `role: 'client'`. */
+  clients: 6,
   /** Server: a random offset in session ids, which keeps them unique when a restore or recovery reuses log indexes. */
   sessionOffsets: 6,
 } as const;
 
 export type Feature = keyof typeof FIRST_FORMAT;
+
+export function firstFormat(feature: Feature): number {
+  return FIRST_FORMAT[feature];
+}
 
 /** Whether a cluster that uses the format version `formats` may use the feature. */
 export function supports(formats: number, feature: Feature): boolean {

@@ -53,6 +53,8 @@ import { SessionClient, type SessionOptions } from './calls/session-client.ts';
 import { encodeCommand, leaderProposer, proposerFor, TypedDriver } from './calls/typed-driver.ts';
 import { versionGate } from './calls/version-gate.ts';
 import { Announcer } from './consistency/announcer.ts';
+import { withRemoteReads } from './instances/clients/remote-map.ts';
+import { statelessError } from './instances/clients/texts.ts';
 import type { DevChecksParts } from './machine/dev-checks.ts';
 import { commandData, fencedData, type TraceContext, tracedData } from './machine/envelope.ts';
 import type { NoMachine } from './machine/no-machine.ts';
@@ -322,7 +324,11 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
     const read = <R>(query: () => R, options: CallOptions) => this.read(query, options);
     const isFetching = () => !this.#hasEnded && this.#replica.guest?.fetchState() === true;
     const store = logMap({ ...host, encode, read, isFetching, warn: this.#warn }, name);
-    return new SharedMap<T>(store, name);
+    const { client } = this.#replica;
+    return new SharedMap<T>(
+      client ? withRemoteReads(store, { ...host, ...client }, name) : store,
+      name,
+    );
   }
 
   /**
@@ -362,6 +368,7 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
    * await one read() first: this throws NO_LEADER while the instance is a guest or is fetching the state.
    */
   localRead<T>(query: (machine: M) => T): T {
+    if (this.#replica.client) throw statelessError();
     if (this.#replica.guest?.fetchState()) throw guestError(this.#replica.membership.waitsFor);
     return query(this.#machine.user);
   }
@@ -394,6 +401,7 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
   changes(
     options: { readonly bufferMax?: number } = {},
   ): AsyncIterableIterator<Change<CommandOf<M>, ResultOf<M>>, undefined> {
+    if (this.#replica.client) throw statelessError();
     const stream = this.#changes.open(options.bufferMax ?? undefined);
     this.#replica.guest?.fetchState();
     return stream;

@@ -6,6 +6,7 @@ import { logTo } from '../base/log.ts';
 import type { TransportKind } from '../replica/kinds.ts';
 import { memoryTransport, type TcpTransportOptions } from '../replica/system-transport.ts';
 import { MemoryNetwork } from '../transport/memory.ts';
+import { openClient } from './instances/clients/open-client.ts';
 import { Discovery } from './instances/discovery.ts';
 import { openInstance } from './instances/open-instance.ts';
 import { checkInstanceOptions, type InstanceOptions } from './instances/options.ts';
@@ -32,6 +33,7 @@ export async function openSystemInstance<M extends AnyStateMachine>({
   checkInstanceOptions(given);
   if (typeof waitForAddress !== 'boolean')
     throw wrongValue('waitForAddress', waitForAddress, 'true or false');
+  if (given.role === 'client') return openClient(given, nodeSurroundings());
   if (given.checkpoint !== undefined) await checkStoreCanWork(given.checkpoint.store, signal);
   warnOfRisk(given);
   const search = new AddressSearch(given);

@@ -10,7 +10,12 @@ import type { Lineage } from '../members/lineage.ts';
 import type { Configuration, Entry, LogIndex, NodeId, SnapshotMeta, Term } from '../raft/types.ts';
 import { CatchUp } from './catch-up.ts';
 import { Driver } from './driver/driver.ts';
-import type { DriverEvents, DriverOptions, DriverReport } from './driver/driver-types.ts';
+import type {
+  DriverEvents,
+  DriverOptions,
+  DriverReport,
+  ProposalSink,
+} from './driver/driver-types.ts';
 import type { Machine } from './driver/machine.ts';
 import { handOver } from './hand-over.ts';
 import type { MemberChange } from './members/changes.ts';
@@ -105,6 +110,13 @@ export interface GuestAccess {
   readonly read: Driver['read'];
 }
 
+/** A linearizable read of a shared map on the leader: one key, the changes after a cursor, or else the whole map. */
+export interface MapQuery {
+  readonly map: string;
+  readonly key?: string;
+  readonly after?: string;
+}
+
 /** A replica, wherever it runs. */
 export interface NodeReplica extends ChecksumFile {
   readonly driver: NodeDriver;
@@ -112,6 +124,8 @@ export interface NodeReplica extends ChecksumFile {
   readonly statuses: Pick<PeerStatuses, 'all'>;
   /** Set only on an instance, which may be a guest without the state. */
   readonly guest?: GuestAccess;
+  /** Set only on a client, which never has the state. */
+  readonly client?: { readMap(query: MapQuery, sink: ProposalSink, timeoutMs?: number): void };
   /**
    * The `commandVersion` of each instance; null while this one is in no cluster. Named nodes announce theirs in the
    * log.

@@ -5,7 +5,7 @@ import type { Log, LogLevel } from '../base/log.ts';
 import { credentialsIn, type TlsFiles, type TlsLimits } from '../tls/credentials.ts';
 import { TlsFileError } from '../tls/reloadable.ts';
 import { parseSecrets, secretsIn } from '../tls/secrets.ts';
-import { hostOf, isLoopback } from '../transport/address.ts';
+import { hostOf, isClientAddress, isLoopback } from '../transport/address.ts';
 import type { MemoryNetwork } from '../transport/memory.ts';
 import { certifiedSockets, secretSockets } from '../transport/tcp/secure.ts';
 import { plainSockets, type SocketLayer } from '../transport/tcp/sockets.ts';
@@ -82,8 +82,10 @@ export function tcpLinks(options: TcpTransportOptions, more: Partial<TcpOptions>
       warnOf = problem => void log('warn', problem);
       const alert = warn ?? warnOf;
       for (const problem of startWarnings.splice(0)) alert(problem);
-      const listen = options.listen ?? address;
-      if (isUnprotected(options) && !isLoopback(hostOf(listen))) alert(unprotectedWarning(listen));
+      const listens = !isClientAddress(address);
+      const listen = listens ? (options.listen ?? address) : address;
+      if (listens && isUnprotected(options) && !isLoopback(hostOf(listen)))
+        alert(unprotectedWarning(listen));
       return new TcpTransport({
         clusterId,
         nodeId,

@@ -8,6 +8,7 @@ export interface HostPort {
 }
 
 const HOST_CHARS_MAX = 255;
+const CLIENT_SUFFIX = '.client.invalid:0';
 
 /** Takes `name:7001`, `10.0.0.1:7001` and `[::1]:7001`. Throws a TransportError BAD_ADDRESS. */
 export function parseAddress(address: string): HostPort {
@@ -37,4 +38,13 @@ export function isLoopback(host: string): boolean {
 
 export function formatAddress({ host, port }: HostPort): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
+}
+
+/** The address that a client gives in its handshakes. Nobody listens at it or dials it: the client opens all connections. */
+export function clientAddress(id: number): string {
+  return `${id}${CLIENT_SUFFIX}`;
+}
+
+export function isClientAddress(address: string | undefined): boolean {
+  return address?.endsWith(CLIENT_SUFFIX) === true;
 }

@@ -7,6 +7,7 @@ import { FRAME_HEADER_BYTES } from '../wire/frame.ts';
 import type { HelloRefusal, LinkPurpose } from '../wire/handshake.ts';
 import type { PeerAddress } from '../wire/introduction.ts';
 import { decodeMessages, encodeMessages } from '../wire/message.ts';
+import { isClientAddress } from './address.ts';
 import { LinkEventQueue } from './link-event-queue.ts';
 import type { MemoryNetwork, MemoryTransportOptions } from './memory.ts';
 import { isSameClusterId, refusalMessage, sameIdAdvice } from './refusals.ts';
@@ -273,7 +274,8 @@ export class MemoryTransport implements GuardedTransport {
       this.#network.isCut(other.nodeId, this.nodeId);
     if (isCut) return { problem: 'the link is cut' };
     const foreign = this.#otherClusterProblem(other);
-    if (other !== this && this.doorkeeper !== null && this.#mayExchangeHandshakes(other)) {
+    const isAnonymous = other === this || isClientAddress(this.address);
+    if (!isAnonymous && this.doorkeeper !== null && this.#mayExchangeHandshakes(other)) {
       other.doorkeeper?.met(this.nodeId, this.doorkeeper.introduction, null);
     }
     if (foreign !== null) {

@@ -91,6 +91,8 @@ export type Answer =
  */
 export interface Doorkeeper {
   readonly introduction: Introduction;
+  /** Peers without an address may connect as clients. Their certificates need not name a host. Default false. */
+  readonly acceptsClients?: boolean;
   /** The peer's addresses according to this node's own data and settings; empty for an unknown node. */
   addressesOf(peer: NodeId): readonly string[];
   /** The reason to refuse a link with this peer; null if messages may pass. */

@@ -3,6 +3,7 @@
 import { onTestFinished } from 'vitest';
 import { systemCalendar } from '../../src/coordination/system-calendar.ts';
 import { MemoryNetwork, memoryTransport } from '../../src/node/index.ts';
+import { openClient } from '../../src/node/instances/clients/open-client.ts';
 import { openInstance } from '../../src/node/instances/open-instance.ts';
 import type { InstanceOptions } from '../../src/node/instances/options.ts';
 import type { KontikiNode } from '../../src/node/node.ts';
@@ -63,6 +64,20 @@ export class Service {
     };
     const node = await openInstance({ ...options, ...more }, [address], system);
     void Promise.allSettled([node.closed]).then(() => this.listed.delete(address));
+    onTestFinished(() => this.done(node.kill()));
+    return node;
+  }
+
+  /** Opens a client, which is not listed. */
+  async client(more: Partial<InstanceOptions<Sum>> = {}): Promise<Node> {
+    const { clock, network } = this;
+    const options = {
+      instances: () => [...this.listed],
+      transport: memoryTransport(network),
+      machine: new Sum(),
+    };
+    const system = { clock, random: seededRandom(++this.#count), createCalendar: systemCalendar };
+    const node = await openClient({ ...options, ...more }, system);
     onTestFinished(() => this.done(node.kill()));
     return node;
   }

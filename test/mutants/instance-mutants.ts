@@ -49,7 +49,7 @@ export const INSTANCE_MUTANTS: readonly DirectedMutant[] = [
   bug(
     'port-closes-before-the-last-save',
     'the next cluster starts from an older checkpoint',
-    ['node/instances/guests/shared-links', 'this.#inner.suspend?.() ?? ', ''],
+    ['node/instances/clients/client-links', 'this.#inner.suspend?.() ?? ', ''],
     [CHECKPOINTS, 'keeps its address'],
   ),
   bug(

@@ -19,6 +19,8 @@ import { ELECTION_MS } from '../../replica/settings.ts';
 import type { Doorkeeper } from '../../transport/transport.ts';
 import { internalCommandData } from '../machine/envelope.ts';
 import { openReplica, type ReplicaOptions, type Surroundings } from '../open-node.ts';
+import { ClientLinks } from './clients/client-links.ts';
+import { type ClientLease, ClientServer } from './clients/client-server.ts';
 import { followersOf } from './followers.ts';
 import { Guest } from './guests/guest.ts';
 import { GuestCalls } from './guests/guest-calls.ts';
@@ -38,6 +40,7 @@ export interface IncarnationParts {
 
 interface IncarnationHost extends StatusExchange {
   readonly events: DriverEvents;
+  readonly lease: ClientLease | null;
   leaderChanged(leader: NodeId, term: Term): void;
   membershipChanged(): void;
   stateChanged(event: StateEvent): void;
@@ -57,6 +60,8 @@ export class Incarnation {
   readonly #view: StateView;
   readonly #links: SharedLinks;
   readonly #guestServer: GuestServer;
+  readonly #clientLinks: ClientLinks;
+  readonly #clientServer: ClientServer;
   readonly #guest: Guest;
   readonly #calls: GuestCalls;
   readonly #hasSnapshot = (): boolean => this.#view.founded !== 0;
@@ -86,7 +91,13 @@ export class Incarnation {
     this.#own = host.status();
     this.#state = state;
     this.#view = viewOf(state, firstIndex => host.stateChanged({ kind: 'restored', firstIndex }));
-    this.#links = this.#createLinks(parts);
+    this.#clientLinks = new ClientLinks(parts.transport, {
+      membership: () => (this.#hasSnapshot() ? this.membership : null),
+      cluster: () => host.status().pledge,
+      connected: client => this.#guestServer.connected(client),
+      received: (client, message, data) => this.#received(client, message, data),
+    });
+    this.#links = this.#createLinks({ ...parts, transport: this.#clientLinks });
     // A non-voting instance starts no election, so its ticks need not be on time.
     const batchesTicks = () => this.#isGuest || this.membership.config.learners.includes(raft.id);
     const statusReport = () => this.#statusReport();
@@ -102,6 +113,15 @@ export class Incarnation {
       ...common,
       page: () => this.membership,
       founded: () => this.#view.founded,
+      clients: this.#clientLinks.clients,
+      // A client that gets no updates looks for the cluster that has the lease.
+      servesClients: () => host.lease?.mayAcknowledge !== false,
+    });
+    this.#clientServer = new ClientServer({
+      ...common,
+      lease: host.lease,
+      replies: this.#guestServer,
+      name: `${this.#own.id}/${this.#own.birth}`,
     });
     this.#guest = new Guest({
       ...common,
@@ -208,6 +228,8 @@ export class Incarnation {
   tick(): void {
     const { driver } = this.replica;
     this.reportAdmission();
+    this.#clientLinks.dropDisconnected();
+    if (this.#clientLinks.clients.size === 0) this.#clientServer.release();
     this.#guestServer.tick();
     this.#guest.sendHeartbeat();
     this.#advance();
@@ -291,6 +313,8 @@ export class Incarnation {
         return this.#guestServer.heartbeat(from, guestMessage);
       case 'call':
         return this.#guestServer.call(from, guestMessage, data);
+      case 'clientCall':
+        return this.#clientServer.call(from, guestMessage, data);
       case 'applied':
       case 'failed':
         return this.#calls.answer(guestMessage, data);
@@ -343,6 +367,7 @@ export class Incarnation {
         this.#hasStopped = true;
         events.stopped?.(error);
         this.#calls.stop();
+        this.#clientServer.release();
       },
     };
   }

@@ -26,6 +26,7 @@ import type {
 } from '../../replica/replica.ts';
 import { REQUEST_TIMEOUT_MS } from '../../replica/settings.ts';
 import type { CheckpointSettings } from '../backups/checkpoint-options.ts';
+import { withClientAdvice } from './clients/texts.ts';
 import type { Discovery } from './discovery.ts';
 import { type DriverFacade, driverFacade } from './driver-facade.ts';
 import { Incarnation, type IncarnationParts } from './incarnation.ts';
@@ -339,7 +340,8 @@ export class Instance implements NodeReplica {
     try {
       await this.#startIncarnation(null);
     } catch (error) {
-      if (others.length === 0 || startError(error).code !== 'TRANSPORT_FAILED') throw error;
+      if (others.length === 0 || startError(error).code !== 'TRANSPORT_FAILED')
+        throw withClientAdvice(error);
       await this.#listen(others);
     }
   }
@@ -357,6 +359,7 @@ export class Instance implements NodeReplica {
       { ...this.#parts, options: { ...this.#parts.options, transport: this.#port } },
       {
         events: this.#driverEvents(),
+        lease: this.#witness,
         status: () => this.#core.status,
         leaderChanged: (leader, term) => {
           this.#tickWithin(0);

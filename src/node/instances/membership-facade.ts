@@ -8,16 +8,17 @@ import { FORMATS_INSTANCES_MIN } from '../../wire/message.ts';
 import type { Incarnation } from './incarnation.ts';
 
 export function membershipFacade(
-  current: () => Incarnation,
+  current: () => Pick<Incarnation, 'membership' | 'cluster'>,
   ready: Promise<void>,
   waitsFor: () => string | null,
+  formatsMin = FORMATS_INSTANCES_MIN,
 ): NodeMembership {
   // A program need not wait for it: a failure is also logged, and fails every call.
   ready.catch(() => {});
   return {
     ready,
     get formats() {
-      return Math.max(FORMATS_INSTANCES_MIN, current().membership.formats);
+      return Math.max(formatsMin, current().membership.formats);
     },
     change: refuse,
     members: {

@@ -36,6 +36,11 @@ export interface InstanceOptions<M extends AnyStateMachine>
   readonly instances: InstanceSource | readonly string[];
   /** The name of the service. Instances with different names never mix. Default: empty. */
   readonly cluster?: string;
+  /**
+   * A 'client' uses the locks, maps and schedules of a running cluster, for example from a script. It has no port, vote
+   * or state, runs no jobs, and ignores the options that concern those. Default 'member'.
+   */
+  readonly role?: 'member' | 'client' | undefined;
   /** This instance as `instances` lists it. Default: the first listed address of this machine that is free. */
   readonly address?: string | undefined;
   /** Votes are spread over zones, then over hosts. */
@@ -65,6 +70,7 @@ export interface InstanceOptions<M extends AnyStateMachine>
 const INSTANCE_OPTIONS = [
   'instances',
   'cluster',
+  'role',
   'address',
   'zone',
   'voters',
@@ -95,7 +101,9 @@ export function checkInstanceOptions<M extends AnyStateMachine>(options: Instanc
     if (typeof value !== 'boolean') throw wrongValue(name, value, 'true or false');
   }
   checkVersion(options.machine);
-  const { onYield = () => {} } = options;
+  const { role = 'member', onYield = () => {} } = options;
+  if (role !== 'member' && role !== 'client')
+    throw wrongValue('role', role, "'member' or 'client'");
   if (typeof onYield !== 'function') throw wrongValue('onYield', onYield, 'a function');
 }
 

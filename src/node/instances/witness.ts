@@ -8,6 +8,7 @@ import type { InstanceCore } from '../../members/instances/core.ts';
 import type { InstanceSettings } from '../../members/instances/io.ts';
 import type { CheckpointSettings } from '../backups/checkpoint-options.ts';
 import { Checkpoints } from './checkpoints.ts';
+import type { LockTerms } from './guests/messages.ts';
 import type { Incarnation } from './incarnation.ts';
 import type { KeptState } from './kept-state.ts';
 import { LeaseGate } from './lease-gate.ts';
@@ -94,6 +95,13 @@ export class Witness {
       isUnused && this.#host.isRunning() && LEASE_UNUSED,
     ];
     return texts.filter(text => typeof text === 'string');
+  }
+
+  /** The facts from which a client computes its own lockDelay(). */
+  get lockTerms(): LockTerms | undefined {
+    if (!this.#usesLease) return undefined;
+    const { lockWaitMs, coveredTtlMs } = this.lease!.view;
+    return { waitMs: lockWaitMs, ttlMsMax: coveredTtlMs };
   }
 
   lockDelay(ttlMs: number): LockDelay | null {

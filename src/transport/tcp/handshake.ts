@@ -23,6 +23,8 @@ export interface Self {
   /** Validates peers by their membership. If null, only their ids are checked. */
   readonly doorkeeper: Doorkeeper | null;
   readonly scope?: string | undefined;
+  /** The node does not listen. Its probes are anonymous, so that no release takes it for a new member. */
+  readonly isClient?: boolean;
 }
 
 export function hello(

@@ -13,7 +13,7 @@ import type { NodeId } from '../../raft/types.ts';
 import { WireError } from '../../wire/bytes.ts';
 import { FrameSplitter } from '../../wire/frame.ts';
 import { decodeHello, encodeHello, type Hello, type LinkPurpose } from '../../wire/handshake.ts';
-import { type HostPort, parseAddress } from '../address.ts';
+import { type HostPort, isClientAddress, parseAddress } from '../address.ts';
 import { Backoff } from '../backoff.ts';
 import type { Answer, PeerState } from '../transport.ts';
 import { HelloReader, hasCluster, hello, problemOf, versionOfLink } from './handshake.ts';
@@ -42,7 +42,7 @@ export class OutboundLink {
   readonly purpose: LinkPurpose;
   readonly #host: LinkHost;
   readonly #events: OutboundEvents;
-  /** Null if the configured address is invalid; nothing is dialed then. */
+  /** Null if the configured address is invalid or that of a client; nothing is dialed then. */
   #target: HostPort | null;
   /** The address of the peer that is dialed now. */
   #route: string;
@@ -253,7 +253,7 @@ export class OutboundLink {
   /** Finds out whether the peer can be dialed by now, so that a firewall or a wrong name does not go unnoticed. */
   #probeAddress(): void {
     const reverse = this.#reverse;
-    if (reverse?.probe !== 'due') return;
+    if (reverse?.probe !== 'due' || isClientAddress(this.address)) return;
     reverse.probe = 'sent';
     probe(this.#host, this.address, answer => {
       if (reverse !== this.#reverse) return;
@@ -266,6 +266,7 @@ export class OutboundLink {
   }
 
   #parseTarget(): HostPort | null {
+    if (isClientAddress(this.address)) return null;
     try {
       return parseAddress(this.#route);
     } catch (error) {

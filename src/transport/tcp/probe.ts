@@ -55,7 +55,8 @@ export function probeRoute(
   const dial = { ...target, ip, peer: NO_NODE, hasCluster: hasCluster(host.self) };
   const socket = host.sockets.dial({ ...dial, purpose: 'question' }, () => {
     const question = { expected: NO_NODE, purpose: 'question', refusal: null } as const;
-    socket.write(encodeHello(hello(host.self, question)));
+    const self = host.self.isClient ? { ...host.self, doorkeeper: null } : host.self;
+    socket.write(encodeHello(hello(self, question)));
   });
   host.track(socket);
   let isThere = false;

@@ -1,6 +1,7 @@
 // Reverse connections to one peer. This node reaches the peer, but the peer does not connect to it, for example because
 // DNS still has this node's old address. So this node dials a second time, and after the handshake the roles are
 // swapped: the peer sends, and this node receives. Both sides verify each other as on any other connection.
+// A client does not listen, and receives all its messages in this way.
 //
 // Two nodes that have both just restarted can't dial each other at all. So a node that accepts a link tells the dialer
 // the IP addresses of its other peers, and the dialer tries them (OutboundLink.tryIp).
@@ -43,7 +44,8 @@ export class ReverseOffers {
 
   /** Makes an offer if a connection is still missing after the peer has had time to dial it. */
   checkSoon(): void {
-    if (this.#timer === null) this.#checkAfter(this.#host.limits.reverseAfterMs);
+    const { self, limits } = this.#host;
+    if (this.#timer === null) this.#checkAfter(self.isClient ? 0 : limits.reverseAfterMs);
   }
 
   close(): void {
@@ -64,6 +66,7 @@ export class ReverseOffers {
     if (this.#outbound.version < REVERSE_VERSION_MIN) return null;
     const messages = this.#owner.inbound('messages');
     if (messages === undefined) return 'messages';
+    if (this.#host.self.isClient) return null;
     return messages.isReverse && this.#owner.inbound('snapshot') === undefined ? 'snapshot' : null;
   }
 

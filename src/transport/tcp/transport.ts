@@ -7,7 +7,7 @@ import type { Message } from '../../raft/messages.ts';
 import { NO_NODE, type NodeId } from '../../raft/types.ts';
 import type { Hello, HelloRefusal, LinkPurpose } from '../../wire/handshake.ts';
 import { PEER_IPS_MAX, type PeerAddress } from '../../wire/introduction.ts';
-import { formatAddress, type HostPort, hostOf, parseAddress } from '../address.ts';
+import { formatAddress, type HostPort, hostOf, isClientAddress, parseAddress } from '../address.ts';
 import { EventLimiter } from '../event-limiter.ts';
 import { LinkEventQueue } from '../link-event-queue.ts';
 import {
@@ -34,7 +34,7 @@ import { plainSockets, type SocketLayer } from './sockets.ts';
 export interface TcpOptions {
   readonly clusterId: number;
   readonly nodeId: NodeId;
-  /** The `host:port` to listen on. With port 0 the system picks a free one; see TcpTransport.address. */
+  /** The `host:port` to listen on. With port 0 the system picks a free one; see TcpTransport.address. Nothing listens at a clientAddress(). */
   readonly listen: string;
   /** Further addresses to listen on. */
   readonly alsoListen?: readonly string[];
@@ -115,6 +115,7 @@ export class TcpTransport implements GuardedTransport {
       nodeId: options.nodeId,
       doorkeeper: null,
       scope: options.scope,
+      isClient: isClientAddress(options.listen),
     };
     this.#listen = [options.listen, ...(options.alsoListen ?? [])].map(parseAddress);
     this.#limits = { ...TCP_LIMITS, ...options.limits };
@@ -167,7 +168,7 @@ export class TcpTransport implements GuardedTransport {
 
   async start(events: TransportEvents): Promise<void> {
     if (this.#closing !== null) throw new TransportError('CLOSED', 'the transport was closed');
-    if (!this.#isSuspended) await this.#startListening();
+    if (!this.#isSuspended && !this.#self.isClient) await this.#startListening();
     if (this.#closing !== null) throw new TransportError('CLOSED', 'closed while starting');
     this.#isSuspended = false;
     this.#events = events;
@@ -370,6 +371,7 @@ export class TcpTransport implements GuardedTransport {
     const own = this.#peers.get(nodeId)?.address;
     const known = doorkeeper?.addressesOf(nodeId) ?? (own === undefined ? [] : [own]);
     const claimed = introduction?.address ?? '';
+    if (doorkeeper?.acceptsClients && known.length === 0 && isClientAddress(claimed)) return null;
     const addresses = known.length > 0 ? [...known, ...announced] : [claimed];
     const isNamed = (address: string): boolean => isFrom(socket, hostOf(address));
     if (addresses.some(isNamed)) return null;

@@ -113,6 +113,11 @@ export class LeaseView {
     return ttlMs <= this.#state.tenure.grantTtlMs || this.toleratesOutage;
   }
 
+  /** The longest TTL for which coversLock() is true; null if there is no limit. */
+  get coveredTtlMs(): number | null {
+    return this.toleratesOutage ? null : this.#state.tenure.grantTtlMs;
+  }
+
   /** Undefined unless the instance is in a cluster that uses the lease. */
   get standing(): LeaseStanding | undefined {
     if (this.#state.role.kind !== 'member') return undefined;

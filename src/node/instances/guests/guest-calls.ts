@@ -1,4 +1,4 @@
-// The calls of an instance whose replica has no state.
+// The calls of an instance whose replica has no state, or of a client.
 //
 //   unsent --a leader serves it as a guest--> sent --answer--> answered --the tables have caught up--> done
 //      '--the replica has the state, and no earlier call is in progress--> the replica's driver
@@ -19,7 +19,7 @@ export interface CallsParts {
   readonly clock: Clock;
   readonly links: GuestLinks;
   readonly guest: Pick<Guest, 'leader' | 'index'>;
-  readonly driver: Driver;
+  readonly driver: Caller & Pick<Driver, 'whenApplied'>;
   readonly birth: number;
   readonly requestTimeoutMs: number;
   readonly entryBytesMax: number;
@@ -42,7 +42,7 @@ const RETRY_ADVICE = 'Check `outcome` before retrying, or use a session, which r
 
 export class GuestCalls {
   readonly #parts: CallsParts;
-  readonly #queue = callerOf(pendingCall => this.#take(pendingCall));
+  readonly #queue = callerOf(pendingCall => this.take(pendingCall));
   readonly #all = new Map<string, Pending>();
   readonly #unsent = new Set<Pending>();
   readonly #sent = new Set<Pending>();
@@ -93,12 +93,19 @@ export class GuestCalls {
     }
   }
 
+  /** Called when a client has moved to another cluster. Unsent calls go there, unless `isBound` to the old one. */
+  clusterChanged(isBound: (call: PendingCall) => boolean): void {
+    for (const call of [...this.#all.values()])
+      if (call.to !== NO_NODE || isBound(call)) this.#giveUp(call);
+  }
+
   stop(): void {
     this.#hasStopped = true;
     for (const call of this.#all.values()) this.#fail(call, stoppedError);
   }
 
-  #take(pendingCall: PendingCall): void {
+  /** Queues a call. Not valid after stop(). */
+  take(pendingCall: PendingCall): void {
     const { clock, birth, requestTimeoutMs, entryBytesMax } = this.#parts;
     const { data, sink, timeoutMs = requestTimeoutMs } = pendingCall;
     if (data.length > entryBytesMax) return sink.failed(refusalError('tooLarge'));
@@ -182,7 +189,7 @@ export class GuestCalls {
     const text = `the leader that was handling the call has stopped or is unreachable. ${RETRY_ADVICE}`;
     if (call.request.do !== 'read')
       this.#fail(call, outcome => new KontikiError('LEADER_CHANGED', outcome, text));
-    else if (this.#forget(call)) this.#take({ ...call, timeoutMs: this.#leftMs(call) });
+    else if (this.#forget(call)) this.take({ ...call, timeoutMs: this.#leftMs(call) });
     this.#dispatch();
   }
 

@@ -3,12 +3,13 @@
 import type { Clock } from '../../../base/clock.ts';
 import { KontikiError } from '../../../base/errors.ts';
 import type { MembershipVersion } from '../../../members/address-book.ts';
-import type { LogIndex, NodeId, Term } from '../../../raft/types.ts';
+import type { LogIndex, NodeId } from '../../../raft/types.ts';
 import type { Driver } from '../../../replica/driver/driver.ts';
 import type { ProposalSink } from '../../../replica/driver/driver-types.ts';
 import type { GuestCommand } from '../../machine/typed-machine.ts';
 import type { KeptState } from '../kept-state.ts';
 import {
+  type Applied,
   type Call,
   GUEST_MESSAGE_BYTES_MAX,
   type GuestHeartbeat,
@@ -21,6 +22,9 @@ export interface GuestServerParts {
   readonly links: GuestLinks;
   readonly state: KeptState;
   readonly driver: Driver;
+  /** Clients get the same updates as guests, but only while `servesClients()`. */
+  readonly clients: ReadonlySet<NodeId>;
+  servesClients(): boolean;
   page(): MembershipVersion;
   /** The first log index of the cluster; 0 until the replica has its state. */
   founded(): LogIndex;
@@ -63,6 +67,7 @@ export class GuestServer {
   }
 
   connected(peer: NodeId): void {
+    if (this.#parts.clients.has(peer) && this.#isLeader) this.#syncSessions();
     if (this.#sessions.has(peer)) this.#sendUpdate();
   }
 
@@ -74,8 +79,8 @@ export class GuestServer {
 
   call(guest: NodeId, { id, request, timeoutMs }: Call, data: Uint8Array): void {
     const sink: ProposalSink = {
-      applied: (result, index, term) => this.#answer(guest, { id, index, term }, result),
-      failed: error => this.#refuse(guest, id, error),
+      applied: (result, index, term) => this.answer(guest, { id, index, term }, result),
+      failed: error => this.refuse(guest, id, error),
     };
     perform(this.#parts.driver, { request, data, sink, timeoutMs });
   }
@@ -85,7 +90,7 @@ export class GuestServer {
   }
 
   #syncSessions(): void {
-    const { guests } = this.#parts.page();
+    const guests = new Set([...this.#parts.page().guests.keys(), ...this.#parts.clients]);
     for (const id of this.#sessions.keys()) {
       if (!guests.has(id) && this.silentMs(id) > FORGET_MS) this.#sessions.delete(id);
     }
@@ -126,8 +131,10 @@ export class GuestServer {
   }
 
   #linked(isMeant: (session: GuestSession) => boolean): NodeId[] {
+    const { clients, servesClients, links } = this.#parts;
+    const isServed = (id: NodeId) => links.isUp(id) && (!clients.has(id) || servesClients());
     return [...this.#sessions].flatMap(([id, session]) =>
-      isMeant(session) && this.#parts.links.isUp(id) ? id : [],
+      isMeant(session) && isServed(id) ? id : [],
     );
   }
 
@@ -138,18 +145,23 @@ export class GuestServer {
     else links.post([guest], { kind: 'tables', index: state.sharedIndex }, image);
   }
 
-  #answer(guest: NodeId, call: { id: string; index: LogIndex; term: Term }, result: unknown): void {
+  answer(
+    guest: NodeId,
+    call: Pick<Applied, 'id' | 'index' | 'term' | 'lockTerms'>,
+    result: unknown,
+  ): void {
     const { links, state } = this.#parts;
     const guestMessage = { kind: 'applied', ...call, sharedIndex: state.sharedIndex } as const;
     if (!(result instanceof Uint8Array)) return links.post([guest], { ...guestMessage, result });
     if (result.length <= GUEST_MESSAGE_BYTES_MAX) return links.post([guest], guestMessage, result);
-    links.post([guest], { kind: 'tooLarge' });
-    const text = 'the command was applied, but its result is too large to be sent to a guest.';
-    this.#refuse(guest, call.id, new KontikiError('RESULT_LOST', 'unknown', text));
+    if (!this.#parts.clients.has(guest)) links.post([guest], { kind: 'tooLarge' });
+    const text =
+      'the command was applied, but its result is too large to be sent to a guest or client.';
+    this.refuse(guest, call.id, new KontikiError('RESULT_LOST', 'unknown', text));
   }
 
   /** A member that is stopping sends no error: its guests see their links break, and fail over. */
-  #refuse(guest: NodeId, id: string, { code, outcome, text }: KontikiError): void {
+  refuse(guest: NodeId, id: string, { code, outcome, text }: KontikiError): void {
     if (code !== 'STOPPED')
       this.#parts.links.post([guest], { kind: 'failed', id, code, outcome, text });
   }

@@ -62,7 +62,10 @@ const membership = object({
 const command = object({ kind: string, order: object({}) });
 const request = union('do', {
   propose: {},
-  read: {},
+  read: {
+    query: optional(object({ map: string, key: optional(string), after: optional(string) })),
+    lockTtlMs: optional(number),
+  },
   openSession: {},
   proposeInSession: { session: whole, sequence: whole },
   closeSession: { session: whole },
@@ -71,6 +74,7 @@ const request = union('do', {
 export const isValidGuestMessage = union('kind', {
   here: { pageIndex: whole, lacksTables: boolean },
   call: { id: string, request, timeoutMs: number },
+  clientCall: { id: string, request, timeoutMs: number },
   news: {
     term: whole,
     founded: whole,
@@ -79,7 +83,13 @@ export const isValidGuestMessage = union('kind', {
     page: nullable(membership),
   },
   tables: { index: whole },
-  applied: { id: string, index: whole, term: whole, sharedIndex: whole },
+  applied: {
+    id: string,
+    index: whole,
+    term: whole,
+    sharedIndex: whole,
+    lockTerms: optional(object({ waitMs: number, ttlMsMax: nullable(number) })),
+  },
   failed: { id: string, code: string, outcome: oneOf('not-applied', 'unknown'), text: string },
   tooLarge: {},
   leaseQuestion: { askedAt: number },

@@ -34,7 +34,7 @@ export interface GuestHeartbeat {
 
 /** A forwarded call. The message's data is the command. */
 export interface Call {
-  readonly kind: 'call';
+  readonly kind: 'call' | 'clientCall';
   readonly id: string;
   readonly request: Request;
   readonly timeoutMs: number;
@@ -68,6 +68,16 @@ export interface Applied {
   readonly sharedIndex: LogIndex;
   /** Left out when the message's data is the result. */
   readonly result?: unknown;
+  /** Set in answers to a client, if the cluster uses the lease. */
+  readonly lockTerms?: LockTerms;
+}
+
+/** The conditions on which the lease lets a lock be granted (docs/adr/0036, rule 4). */
+export interface LockTerms {
+  /** The time until the locks of earlier clusters have expired. */
+  readonly waitMs: number;
+  /** The longest TTL that a successor would wait for; null if there is no limit. */
+  readonly ttlMsMax: number | null;
 }
 
 interface Failed {

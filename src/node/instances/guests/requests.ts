@@ -4,6 +4,7 @@ import { unreachable } from '../../../raft/assert.ts';
 import { NO_DATA, type SessionId } from '../../../raft/types.ts';
 import type { Driver } from '../../../replica/driver/driver.ts';
 import type { ProposalSink } from '../../../replica/driver/driver-types.ts';
+import type { MapQuery } from '../../../replica/replica.ts';
 
 export type Caller = Pick<
   Driver,
@@ -11,7 +12,9 @@ export type Caller = Pick<
 >;
 
 export type Request =
-  | { readonly do: 'propose' | 'openSession' | 'read' }
+  | { readonly do: 'propose' | 'openSession' }
+  /** A client's read may query a map, or ask that the lease cover a lock with this TTL. */
+  | { readonly do: 'read'; readonly query?: MapQuery; readonly lockTtlMs?: number }
   | { readonly do: 'proposeInSession'; readonly session: SessionId; readonly sequence: number }
   | { readonly do: 'closeSession'; readonly session: SessionId };
 

@@ -119,7 +119,7 @@ export class SharedLinks implements GuardedTransport, GuestLinks {
 
   close(): Promise<void> {
     this.#outbox.length = 0;
-    this.#closed ??= this.#inner.suspend?.() ?? this.#inner.close();
+    this.#closed ??= this.#inner.close();
     return this.#closed;
   }
 

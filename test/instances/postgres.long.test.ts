@@ -174,6 +174,28 @@ describe.runIf(requirement('postgresql', INITDB !== undefined))(
       expect(await verifyBackup((await store.load())!)).toMatchObject({ index: 12 });
     });
 
+    test('KONTIKI_STORE takes a URL once pg is installed, and its password is not logged', async () => {
+      await setUp();
+      await using sandbox = new Sandbox();
+      sandbox.write(
+        'app/main.mjs',
+        `import { joinCluster } from 'kontiki';
+        const node = await joinCluster({ name: 'orders', peers: './peers' });
+        await node.ready;
+        console.log(await node.map('m').get('k'));
+        await node.map('m').set('k', 'kept');
+        await node.close();`,
+      );
+      const KONTIKI_STORE = `postgres://kontiki:hunter2@${encodeURIComponent(server.host)}:5432/postgres`;
+      const start = () => sandbox.start('app/main.mjs', [], { KONTIKI_STORE });
+      await expect(start().ended()).rejects.toThrow('npm install pg');
+      symlinkSync(join(server.dir, 'node_modules'), join(sandbox.folder, 'app/node_modules'));
+      expect(await start().ended()).toBe('undefined\n');
+      const second = start();
+      expect(await second.ended()).toBe('kept\n');
+      expect(second.log).toMatch(/^(?!.*hunter2).*state and lease in postgres:/s);
+    });
+
     test.each(samplesOf(PAGE, 'js'))('program %# of the manual runs', async ({ text, prints }) => {
       await setUp();
       await using sandbox = new Sandbox();

@@ -63,7 +63,7 @@ function allowReloads(node: KontikiNode<AnyStateMachine>, logger: Logger): void 
 function peersOf({ peers, options: { name } }: Plan, store: OpenedStore | null): Peers {
   if (typeof peers !== 'string') return peers;
   if (peers === 'isolated') return isolatedPeers();
-  const scope = peers === 'machine' ? '' : (store?.location ?? projectRoot());
+  const scope = peers === 'machine' ? '' : (store?.identity ?? store?.location ?? projectRoot());
   return directoryPeers(peerDirectory(name, scope));
 }
 

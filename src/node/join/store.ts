@@ -12,6 +12,8 @@ export interface OpenedStore {
   readonly store: CheckpointStore;
   /** Names the store without its password. Null for the application's own store. */
   readonly location: string | null;
+  /** Tells stores at one location apart: the user or the parameters of a URL may choose a schema. */
+  readonly identity?: string | undefined;
   close?(): Promise<void>;
 }
 
@@ -52,6 +54,7 @@ function openPostgres(connectionString: string, service: string): OpenedStore {
   return {
     store: postgresStore(pool, { service }),
     location: url === null ? 'PostgreSQL' : `postgres://${url.host}${url.pathname}`,
+    identity: url ? [url.username, url.host, url.pathname, url.search].join(' ') : connectionString,
     close: () => pool.end(),
   };
 }

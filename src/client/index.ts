@@ -25,6 +25,12 @@ export type {
   ScheduleNode,
 } from '../coordination/schedules/info.ts';
 export type { RunOutcome } from '../coordination/schedules/state.ts';
+export type {
+  HandlerOptions,
+  StoredRun,
+  StoredScheduleCalls,
+  UpsertOptions,
+} from '../coordination/schedules/stored/options.ts';
 export type { Access, Auth, Grant, Roles, Users } from './access.ts';
 export type { Alarm } from './alarms.ts';
 export { EtcdClient, type ServerSettings } from './client.ts';

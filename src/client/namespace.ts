@@ -14,6 +14,7 @@ import { systemClock } from '../base/system-clock.ts';
 import { SharedMap } from '../coordination/maps/shared-map.ts';
 import type { ScheduleControl } from '../coordination/schedules/control.ts';
 import { optionsOf, type ScheduleHandle } from '../coordination/schedules/definition.ts';
+import type { StoredScheduleCalls } from '../coordination/schedules/stored/options.ts';
 import { isAnswerTooLarge, isUnknownCall } from './client-error.ts';
 import { type ElectOptions, elect, type Leader, leaders } from './coordination/election.ts';
 import type { Lease } from './coordination/lease.ts';
@@ -27,6 +28,7 @@ import {
   schedule,
 } from './coordination/schedules.ts';
 import { PrefixMapStore } from './coordination/shared-map.ts';
+import { storedScheduleCalls } from './coordination/stored-schedules.ts';
 import { jsonOf, jsonText } from './json.ts';
 import {
   type Bytes,
@@ -61,6 +63,7 @@ export class Namespace {
   readonly #prefix: Uint8Array;
   readonly #calls: KeyCalls;
   readonly #locks: Locks;
+  #storedSchedules: StoredScheduleCalls<ScheduledRun> | null = null;
 
   protected constructor(parts: ClientParts, prefix: Uint8Array) {
     const { caller, leases } = parts;
@@ -266,9 +269,10 @@ export class Namespace {
     return schedule(this, this.#parts.runners, name, optionsOf(options), run);
   }
 
-  /** Inspects and manages the schedules that any process has registered with schedule(). */
-  get schedules(): ScheduleControl {
-    return scheduleControl(this);
+  /** Stores schedules, registers their handlers, and manages the schedules of all processes. */
+  get schedules(): ScheduleControl & StoredScheduleCalls<ScheduledRun> {
+    this.#storedSchedules ??= storedScheduleCalls(this, this.#parts.runners);
+    return { ...scheduleControl(this), ...this.#storedSchedules };
   }
 
   /** Returns the map with this name, shared by all processes. Meant for settings and other small values. */

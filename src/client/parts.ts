@@ -27,8 +27,8 @@ export class ClientParts {
   readonly leases: Leases;
   readonly members: Members;
   readonly watches: Watches;
-  /** The schedules that this client has registered. */
-  readonly runners = new Set<Runner>();
+  /** The schedules and handlers that this client has registered. */
+  readonly runners = new Set<Pick<Runner, 'drain' | 'hostEnded'>>();
   readonly #sessions: Sessions;
   readonly #renewals: Renewals;
   readonly #repeat: Repeat;

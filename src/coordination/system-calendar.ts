@@ -7,6 +7,7 @@ import { withCache } from './schedules/calendar.ts';
 import { portableCron } from './schedules/cron-syntax.ts';
 import { inZone, type Times } from './schedules/daylight-saving.ts';
 import { intervalCalendar, intervalOf } from './schedules/interval.ts';
+import { oneOffCalendar } from './schedules/stored/one-off.ts';
 
 /** A cache by expression and time zone, which is cleared when it exceeds its size. */
 class Memo<T> {
@@ -44,7 +45,8 @@ const parsed = new Memo(16, (cron, timeZone): Times => {
 
 export function systemCalendar(cron: string, timeZone: string): Calendar {
   const everyMs = intervalOf(cron);
-  return everyMs === null ? calendars.get(cron, timeZone) : intervalCalendar(everyMs);
+  if (everyMs !== null) return intervalCalendar(everyMs);
+  return oneOffCalendar(cron) ?? calendars.get(cron, timeZone);
 }
 
 class CronCalendar implements Calendar {

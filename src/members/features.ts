@@ -27,7 +27,7 @@ const FIRST_FORMAT = {
   jobRuns: 5,
   /** Server: the declared members in the address book, for `--auto-members`. */
   autoMembers: 5,
-  /** Schedules: intervals, and a due time of `missed: 'skip'` that waits for the run in progress. */
+  /** Schedules: stored ones and their handlers, intervals, and a due time of `missed: 'skip'` that waits for the run in progress. */
   extendedSchedules: 6,
   /** Instances: every instance renews and obeys the lease in the checkpoint store. */
   storeLease: 6,

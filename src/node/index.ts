@@ -27,6 +27,12 @@ export type {
   ScheduleNode,
 } from '../coordination/schedules/info.ts';
 export type { RunOutcome } from '../coordination/schedules/state.ts';
+export type {
+  HandlerOptions,
+  StoredRun,
+  StoredScheduleCalls,
+  UpsertOptions,
+} from '../coordination/schedules/stored/options.ts';
 export type { LogIndex, NodeId, Term } from '../raft/types.ts';
 export type { DriverReport } from '../replica/driver/driver-types.ts';
 export type { StorageKind, TransportKind } from '../replica/kinds.ts';

@@ -25,6 +25,7 @@ import type {
   ScheduleOptions,
 } from '../coordination/schedules/definition.ts';
 import { Schedules } from '../coordination/schedules/log-schedules.ts';
+import type { StoredScheduleCalls } from '../coordination/schedules/stored/options.ts';
 import { supports } from '../members/features.ts';
 import type { Configuration, LogIndex, NodeId } from '../raft/types.ts';
 import type { DriverEvents } from '../replica/driver/driver-types.ts';
@@ -309,8 +310,8 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
     return this.#schedules.add(name, options, run);
   }
 
-  /** Inspects and manages the schedules that any node has registered with schedule(). */
-  get schedules(): ScheduleControl {
+  /** Stores schedules, registers their handlers, and manages all schedules of the cluster. */
+  get schedules(): ScheduleControl & StoredScheduleCalls {
     return this.#schedules.control;
   }
 

@@ -3,7 +3,12 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { EtcdClient } from '../../src/client/client.ts';
-import type { KontikiNode } from '../../src/node/index.ts';
+import type {
+  KontikiNode,
+  ScheduleControl,
+  StoredRun,
+  StoredScheduleCalls,
+} from '../../src/node/index.ts';
 import { testCluster } from '../../src/testing/test-cluster.ts';
 import { ProcessCluster } from '../support/processes.ts';
 
@@ -113,6 +118,141 @@ describe.each([
         await runNow(host, runs);
       }
       expect(await dueSeconds(host, runs)).toEqual(expected);
+    });
+  });
+
+  describe('stored schedules', () => {
+    const JOB = { handler: 'mail', at: START + 10_000 };
+    const PAST = { handler: 'mail', at: new Date(START - 90_000) };
+
+    async function stored() {
+      const host = await open();
+      const calls: ScheduleControl & StoredScheduleCalls<Run> = host.jobs.schedules;
+      const runs: (Run & StoredRun)[] = [];
+      return {
+        ...host,
+        calls,
+        runs,
+        upsert: (...args: Parameters<typeof calls.upsert>) => host.run(calls.upsert(...args)),
+        list: () => host.run(calls.list()),
+        left: (count: number) => host.until(async () => (await calls.list()).length === count),
+        handle: (work: (run: Run & StoredRun) => unknown = () => {}, name = 'mail') =>
+          calls.handle(
+            name,
+            { ...TTL, retries: 5, onError() {} },
+            run => runs.push(run) && work(run),
+          ),
+      };
+    }
+
+    test('a one-off job waits for its time and its handler, runs with its data, and is removed', async () => {
+      const { upsert, list, handle, runs, left, reach, until, calls } = await stored();
+      const data = { to: new Set(['ann']), since: new Date(5) };
+      await upsert('a/past', { ...PAST, data });
+      await upsert('later', JOB);
+      expect(await list()).toMatchObject([
+        { name: 'a/past', handler: 'mail', data, nodes: [] },
+        { next: new Date(JOB.at) },
+      ]);
+      await upsert('skipped', { ...PAST, missed: 'skip' });
+      const seen: unknown[] = [];
+      tenant.run('handler', () => handle(() => seen.push(tenant.getStore())));
+      await left(1);
+      await until(async () => (await calls.list())[0]!.nodes!.length === 1);
+      expect(runs).toMatchObject([{ id: 'a/past', data, due: PAST.at }]);
+      await tenant.run('request', () => reach(10));
+      await left(0);
+      expect(seen).toEqual(['handler', 'handler']);
+    });
+
+    test('an upsert with the same time keeps the due times, and replaces the data', async () => {
+      const { upsert, handle, runs, reach, until } = await stored();
+      const job = { handler: 'mail', everyMs: 5000, missed: 'run-all' } as const;
+      await upsert('job', { ...job, data: 1 });
+      await reach(11);
+      await upsert('job', { ...job, data: 2 });
+      handle();
+      await until(() => runs.length === 2);
+      expect(runs.map(({ due, data }) => `${+due - START} ${data}`)).toEqual(['5000 2', '10000 2']);
+    });
+
+    test('a run can give its own job a new time and handler', async () => {
+      const { upsert, handle, runs, left, calls } = await stored();
+      handle(({ id }) => calls.upsert(id, { handler: 'sms', at: START, data: 2 }));
+      handle(() => {}, 'sms');
+      await upsert('job', { ...PAST, data: 1 });
+      await left(0);
+      expect(runs.map(({ data }) => data)).toEqual([1, 2]);
+    });
+
+    test('a one-off job that fails for good stays until runNow() succeeds', async () => {
+      const { upsert, handle, runs, left, calls, run, until } = await stored();
+      handle(() => runs.length < 3 && Promise.reject(new Error('no mail server')));
+      await upsert('job', { ...PAST, retries: 1, retryDelayMs: 0 });
+      await until(async () => (await calls.list())[0]!.last?.error === 'no mail server');
+      expect(await run(calls.history('job'))).toMatchObject([{ attempt: 2 }, { attempt: 1 }]);
+      await run(calls.runNow('job'));
+      await left(0);
+      expect(runs).toHaveLength(3);
+    });
+
+    test('a paused one-off job waits, and a removed or postponed one does not run', async () => {
+      const { upsert, handle, runs, left, calls, run, reach } = await stored();
+      for (const id of ['paused', 'removed', 'postponed', 'z']) await upsert(id, PAST);
+      await reach(2);
+      await run(Promise.all([calls.pause('paused'), calls.remove('removed')]));
+      await upsert('postponed', JOB);
+      handle();
+      await left(2);
+      await run(calls.resume('paused'));
+      await left(1);
+      expect(runs.map(({ id }) => id)).toEqual(['z', 'paused']);
+    });
+
+    test('a run is repeated after stop() and a timeout, and ends with cancel()', async () => {
+      const { upsert, handle, runs, left, calls, run, until } = await stored();
+      const wait = ({ signal }: Run) =>
+        new Promise<void>(resolve => signal.addEventListener('abort', resolve));
+      const first = handle(wait);
+      await upsert('job', PAST);
+      await until(() => runs.length === 1);
+      await run(first.stop());
+      await upsert('job', { ...PAST, timeoutMs: 10, retryDelayMs: 60_000 });
+      handle(wait);
+      await until(async () => (await calls.history('job')).length === 2);
+      expect(await run(calls.history('job'))).toMatchObject([
+        { outcome: 'timed-out' },
+        { outcome: 'interrupted' },
+      ]);
+      await upsert('job', PAST);
+      await run(calls.runNow('job'));
+      await until(() => runs.length === 3);
+      await run(calls.cancel('job'));
+      await left(0);
+    });
+
+    test('invalid arguments and taken names are refused', async () => {
+      const { upsert, handle, jobs, left, calls } = await stored();
+      jobs.schedule('coded', '@daily', () => {});
+      await left(1);
+      await expect(upsert('coded', JOB)).rejects.toThrow('that schedule() has registered');
+      for (const [wrong, text] of [
+        [{ at: undefined }, 'exactly one of'],
+        [{ cron: '@daily' }, 'exactly one of'],
+        [{ at: undefined, cron: '2031-01-01T00:00:00' }, 'takes a date as at'],
+        [{ at: new Date(Number.NaN) }, 'a valid Date'],
+        [{ at: '2031' }, 'a valid Date'],
+        [{ handler: '' }, 'handler must be a string'],
+        [{ retries: -1 }, 'retries'],
+        [{ ttlMs: 5000n }, 'ttlMs must be a number'],
+        [{ onError() {} }, 'no option onError'],
+        [{ data: { send() {} } }, '.send is a function'],
+        [{ data: 'é'.repeat(8192) }, 'TOO_LARGE'],
+      ] as const)
+        await expect(upsert('job', { ...JOB, ...wrong } as never)).rejects.toThrow(text);
+      handle();
+      expect(handle).toThrow('already registered');
+      expect(() => calls.handle('sms', {} as never)).toThrow('needs a function');
     });
   });
 

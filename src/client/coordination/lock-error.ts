@@ -19,6 +19,8 @@ export type LockErrorCode =
   | 'NO_LEADER'
   /** The client is closed. Make a new one. */
   | 'STOPPED'
+  /** A stored schedule has too much data, or there are too many. The message names the limit. */
+  | 'TOO_LARGE'
   /** A name or an option is not valid. Correct the one that the message names. */
   | 'INVALID_OPTION';
 
@@ -47,7 +49,8 @@ export function checked<T>(check: () => T): T {
   try {
     return check();
   } catch (error) {
-    throw error instanceof KontikiError ? invalid(error.text) : error;
+    if (!(error instanceof KontikiError)) throw error;
+    throw error.code === 'TOO_LARGE' ? new LockError(error.code, error.text) : invalid(error.text);
   }
 }
 

@@ -14,12 +14,12 @@ import {
   unknownScheduleMessage,
   withNext,
 } from '../../coordination/schedules/info.ts';
-import { lockNameOf } from '../../coordination/schedules/state.ts';
+import { type Definition, lockNameOf } from '../../coordination/schedules/state.ts';
 import { systemCalendar } from '../../coordination/system-calendar.ts';
 import type { KeyValueCalls } from '../key-value-calls.ts';
 import { textOf } from '../operations.ts';
 import { checked, invalid } from './lock-error.ts';
-import { StoredSchedule, scheduleKey } from './stored-schedule.ts';
+import { handlerKey, ScheduleRecord, scheduleKey } from './schedule-record.ts';
 
 type Store = Pick<KeyValueCalls, 'get' | 'getAll' | 'txn'>;
 
@@ -45,11 +45,11 @@ export function candidateValue({ host, cron, timeZone }: Omit<ScheduleNode, 'id'
   return JSON.stringify({ host, cron, timeZone });
 }
 
-async function read(store: Store, name: string): Promise<StoredSchedule> {
-  const stored = typeof name === 'string' ? new StoredSchedule(store, name) : null;
-  await stored?.read();
-  if (stored?.schedule === undefined) throw invalid(unknownScheduleMessage(name));
-  return stored;
+async function read(store: Store, name: string): Promise<ScheduleRecord> {
+  const record = typeof name === 'string' ? new ScheduleRecord(store, name) : null;
+  await record?.read();
+  if (record?.schedule === undefined) throw invalid(unknownScheduleMessage(name));
+  return record;
 }
 
 async function change(
@@ -57,13 +57,13 @@ async function change(
   command: ScheduleCommand & { readonly name: string },
 ): Promise<number> {
   const { name } = command;
-  const stored = await read(store, name);
+  const record = await read(store, name);
   if (nodesOf(await store.getAll(`${scheduleKey(name)}/`)) === null) {
     throw invalid(
       `a client of release 0.3 or older runs the schedule ${JSON.stringify(name)}, and would overwrite this change. Update that process first.`,
     );
   }
-  const result = await stored.apply(command);
+  const result = await record.apply(command);
   if (result === false) throw invalid(unknownScheduleMessage(name));
   return Number(result);
 }
@@ -78,8 +78,9 @@ async function list(store: Store): Promise<ScheduleInfo[]> {
     if (lease === undefined) group.state = kv;
     else group.candidates.push(kv);
   }
-  return [...groups].flatMap(([encoded, { state, candidates }]) =>
-    state === undefined ? [] : infoIn(store, encoded, state, candidates),
+  const candidatesOf = (key: string) => groups.get(key.slice(prefix.length))?.candidates ?? [];
+  return [...groups].flatMap(([encoded, { state }]) =>
+    state === undefined ? [] : infoIn(store, encoded, state, candidatesOf),
   );
 }
 
@@ -88,24 +89,29 @@ function infoIn(
   store: Store,
   encoded: string,
   state: KeyValue,
-  candidates: KeyValue[],
+  candidatesOf: (key: string) => KeyValue[],
 ): ScheduleInfo[] {
   try {
     const name = decodeURIComponent(encoded);
-    const stored = new StoredSchedule(store, name);
-    stored.load(state);
-    const info = infoOf(name, stored.schedule!, nodesOf(candidates), Date.now());
+    const record = new ScheduleRecord(store, name);
+    record.load(state);
+    const { stored, definition } = record.schedule!;
+    const candidates = candidatesOf(stored ? handlerKey(stored.handler) : record.key);
+    const info = infoOf(name, record.schedule!, nodesOf(candidates, definition), Date.now());
     return [withNext(info, systemCalendar, Date.now())];
   } catch {
     return [];
   }
 }
 
-/** Null if one of the candidates is a client of an older release. */
-function nodesOf(candidates: readonly KeyValue[]): ScheduleNode[] | null {
+/** Null if one of the candidates is a client of an older release. A handler has no definition of its own. */
+function nodesOf(candidates: readonly KeyValue[], definition?: Definition): ScheduleNode[] | null {
   try {
     return candidates.map(({ value }) => {
-      const { host, cron, timeZone } = JSON.parse(textOf(value)) as ScheduleNode;
+      const { host, cron, timeZone } = {
+        ...definition,
+        ...JSON.parse(textOf(value)),
+      } as ScheduleNode;
       return { id: 0, host, cron, timeZone };
     });
   } catch {

@@ -7,14 +7,18 @@ import { systemClock } from '../../base/system-clock.ts';
 import type { ScheduleCommand } from '../../coordination/schedules/commands.ts';
 import { CronWarnings } from '../../coordination/schedules/cron-warnings.ts';
 import {
+  handleOf,
   type ScheduleOptions as NodeOptions,
+  type ScheduledRun as NodeRun,
   parsePolicy,
   type RunPolicy,
   type ScheduleHandle,
 } from '../../coordination/schedules/definition.ts';
 import { dueCommand, isBehind, wakeTime } from '../../coordination/schedules/due-command.ts';
+import type { RunParts } from '../../coordination/schedules/run-parts.ts';
 import { Runner } from '../../coordination/schedules/runner.ts';
 import { currentRun, isSameDefinition } from '../../coordination/schedules/state.ts';
+import { storedNameMessage } from '../../coordination/schedules/stored/options.ts';
 import { systemCalendar } from '../../coordination/system-calendar.ts';
 import type { KeyValueCalls } from '../key-value-calls.ts';
 import { warn } from '../options.ts';
@@ -23,7 +27,7 @@ import type { ElectOptions } from './election.ts';
 import type { Lock } from './lock.ts';
 import { checked, invalid, LockError } from './lock-error.ts';
 import { candidateValue } from './schedule-control.ts';
-import { StoredSchedule } from './stored-schedule.ts';
+import { ScheduleRecord } from './schedule-record.ts';
 
 /** One run of a schedule, as passed to the scheduled function. */
 export interface ScheduledRun {
@@ -63,18 +67,20 @@ export interface ScheduleHost extends Pick<KeyValueCalls, 'get' | 'txn' | 'watch
   ): Promise<T | undefined>;
 }
 
+/** The schedules and handlers of a client, which its close() drains. */
+export type Runners = Set<Pick<Runner, 'drain' | 'hostEnded'>>;
+
 type Work = (run: ScheduledRun) => unknown;
 
 const RETRY_MS = 500;
 /** The longest sleep before checking the time again, because the wall clock may be adjusted meanwhile. */
 const SLEEP_MS_MAX = 10_000;
-const SYSTEM = { clock: systemClock, createCalendar: systemCalendar, warn };
-const cronWarnings = new CronWarnings(SYSTEM);
+export const SYSTEM = { clock: systemClock, createCalendar: systemCalendar, warn };
+export const cronWarnings = new CronWarnings(SYSTEM);
 
-/** @param runners The client's schedules, which its close() drains. */
 export function schedule(
   host: ScheduleHost,
-  runners: Set<Runner>,
+  runners: Runners,
   name: string,
   options: ScheduleOptions | IntervalOptions,
   work: Work,
@@ -86,24 +92,24 @@ export function schedule(
   const job = new ClientJob(host, { name, policy, work, onError });
   runners.add(job.runner);
   const serving = job.serve().finally(() => runners.delete(job.runner));
-  const stop = () => job.runner.stop(undefined, serving);
-  return { name, stop, [Symbol.asyncDispose]: stop };
+  return handleOf(name, () => job.runner.stop(undefined, serving));
 }
 
-interface Registration {
+interface Registration extends Pick<RunParts, 'handler'> {
   readonly name: string;
   readonly policy: RunPolicy;
-  readonly work: Work;
-  readonly onError: ScheduleOptions['onError'];
+  readonly work: (run: NodeRun & ScheduledRun) => unknown;
+  readonly onError: ((error: unknown, run: NodeRun & ScheduledRun) => unknown) | undefined;
 }
 
-/** Campaigns for a schedule, and runs it whenever this process is elected. */
-class ClientJob {
+/** Campaigns for a schedule, and runs it whenever this process is elected. For a stored schedule, it ends when nothing is due. */
+export class ClientJob {
   readonly runner: Runner;
   readonly #host: ScheduleHost;
   readonly #name: string;
   readonly #policy: RunPolicy;
-  readonly #stored: StoredSchedule;
+  readonly #isForHandler: boolean;
+  readonly #record: ScheduleRecord;
   /** The lock of the latest election that this process has won. */
   #lock!: Lock;
   /** Set when a fenced write has failed, so another process may own the schedule. */
@@ -113,21 +119,23 @@ class ClientJob {
   /** Aborted when another process has changed the key. */
   #changed = new AbortController();
 
-  constructor(host: ScheduleHost, { name, policy, work, onError }: Registration) {
+  constructor(host: ScheduleHost, { name, policy, work, onError, handler }: Registration) {
+    this.#isForHandler = handler !== undefined;
     this.#host = host;
     this.#name = name;
     this.#policy = policy;
-    this.#stored = new StoredSchedule(host, name);
+    this.#record = new ScheduleRecord(host, name);
     this.runner = new Runner({
       name,
       policy,
+      handler,
       warn,
       failed: warn,
       node: 0,
       host: hostname(),
       clock: systemClock,
       createCalendar: systemCalendar,
-      table: this.#stored.table,
+      table: this.#record.table,
       work: run => work(Object.assign(run, { lock: this.#lock })),
       onError:
         onError && ((error, run) => onError(error, Object.assign(run, { lock: this.#lock }))),
@@ -142,9 +150,9 @@ class ClientJob {
     const { signal } = this.runner;
     const options = { ttlMs, signal, value: candidateValue({ host: hostname(), ...definition }) };
     while (!signal.aborted) {
-      const elected = this.#host.elect(this.#stored.key, lock => this.#lead(lock), options);
+      const elected = this.#host.elect(this.#record.key, lock => this.#lead(lock), options);
       // Undefined means that the schedule was stopped in this process, or the client was closed.
-      if ((await elected.catch(() => 'failed')) === undefined) return;
+      if ((await elected.catch(() => 'failed')) === undefined || this.runner.isStopping) return;
       await pause(RETRY_MS, signal);
     }
   }
@@ -152,7 +160,7 @@ class ClientJob {
   async #lead(lock: Lock): Promise<'over'> {
     this.#lock = lock;
     this.#hasLostLock = false;
-    await this.#inTurn(() => this.#stored.read());
+    await this.#inTurn(() => this.#record.read());
     const ended = new AbortController();
     void this.#watch(ended.signal);
     try {
@@ -165,7 +173,13 @@ class ClientJob {
 
   /** Does the next thing that the schedule needs. Returns false if the lock must be released. */
   async #step(): Promise<boolean> {
-    const [name, { definition }, { schedule }] = [this.#name, this.#policy, this.#stored];
+    const [name, { schedule }] = [this.#name, this.#record];
+    if (this.#isForHandler && !this.runner.isFor(schedule)) return this.#end();
+    if (!this.#isForHandler && schedule?.stored !== undefined) {
+      warn(storedNameMessage(name));
+      return this.#end();
+    }
+    const { definition } = this.#isForHandler ? schedule! : this.#policy;
     if (schedule === undefined || !isSameDefinition(schedule.definition, definition))
       return this.#propose({ do: 'define', name, definition });
     const { until, isPaused } = schedule;
@@ -174,10 +188,20 @@ class ClientJob {
     const now = Date.now();
     if (!isPaused && isBehind(schedule, next, now))
       await this.#propose(dueCommand(schedule, { name, term: 0, now }, calendar, true));
-    else if (currentRun(schedule) === undefined)
+    else if (currentRun(schedule) === undefined) {
+      if (this.#isForHandler) return this.#end();
       await this.#sleep(isPaused ? SLEEP_MS_MAX : wakeTime(schedule, next) - now);
-    if (currentRun(this.#stored.schedule) === undefined || !this.#mayRun) return true;
-    return (await this.runner.runNext(this.#lock, Number.POSITIVE_INFINITY)) !== 'release';
+    }
+    if (!this.runner.isFor(this.#record.schedule)) return true;
+    if (currentRun(this.#record.schedule) === undefined || !this.#mayRun) return true;
+    const step = await this.runner.runNext(this.#lock, Number.POSITIVE_INFINITY);
+    // The next run of a stored schedule waits for its turn among those of its handler.
+    return this.#isForHandler ? this.#end() : step !== 'release';
+  }
+
+  #end(): false {
+    this.runner.isStopping = true;
+    return false;
   }
 
   get #mayRun(): boolean {
@@ -195,7 +219,7 @@ class ClientJob {
   async #watch(signal: AbortSignal): Promise<void> {
     while (!signal.aborted && this.#mayRun) {
       try {
-        const changes = this.#host.watch(this.#stored.key, { signal });
+        const changes = this.#host.watch(this.#record.key, { signal });
         try {
           await changes.ready;
           await this.#refresh(Number.POSITIVE_INFINITY);
@@ -214,14 +238,14 @@ class ClientJob {
   /** Reads the key, unless the table already includes this revision. */
   #refresh(revision: number): Promise<void> {
     return this.#inTurn(async () => {
-      if (revision <= this.#stored.revision) return;
-      await this.#stored.read();
+      if (revision <= this.#record.revision) return;
+      await this.#record.read();
       this.#noticeChange();
     });
   }
 
   #noticeChange(): void {
-    const { schedule } = this.#stored;
+    const { schedule } = this.#record;
     if (schedule !== undefined) this.runner.noticeCancellation(schedule);
     this.#changed.abort();
   }
@@ -231,7 +255,7 @@ class ClientJob {
     const lock = this.#lock;
     return this.#inTurn(async () => {
       for (;;) {
-        const result = await this.#stored.apply(command, lock).catch(() => undefined);
+        const result = await this.#record.apply(command, lock).catch(() => undefined);
         if (result === undefined && !lock.signal.aborted) await pause(RETRY_MS);
         else {
           this.#hasLostLock ||= result === null || result === undefined;

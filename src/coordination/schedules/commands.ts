@@ -1,7 +1,7 @@
 // The commands that change the schedule table. They are stored as JSON in the log, so property names are a format.
 
 import type { LogIndex, NodeId, Term } from '../../raft/types.ts';
-import type { Definition, RunEnd, RunOutcome, RunStart } from './state.ts';
+import type { Definition, RunEnd, RunOutcome, RunStart, Stored } from './state.ts';
 
 export type ScheduleCommand =
   | { readonly do: 'define'; readonly name: string; readonly definition: Definition }
@@ -20,12 +20,25 @@ export type ScheduleCommand =
   | { readonly do: 'cancel'; readonly name: string; readonly due?: number }
   | RegisterCommand
   | (WorkerId & { readonly do: 'unregister'; readonly name: string })
-  | WorkerCommand;
+  | WorkerCommand
+  | UpsertCommand;
+
+/** Creates or replaces a stored schedule. Needs cluster format 6. */
+export interface UpsertCommand {
+  readonly do: 'upsert';
+  readonly name: string;
+  readonly definition: Definition;
+  readonly stored: Stored;
+}
+
+export const UPSERT_RESULTS = { stored: 1, nameTaken: 2, tooMany: 3, tooLarge: 4 } as const;
 
 export type WorkerCommand =
   /** Asks all workers to answer. Ignored unless it is appended in `term`, and `round` is the table's current one. */
   | { readonly do: 'rollCall'; readonly term: Term; readonly round: number }
-  | (WorkerId & { readonly do: 'present' | 'leave' });
+  | (WorkerId & { readonly do: 'present' | 'leave' })
+  /** Replaces the list of a worker's handlers. Needs cluster format 6. */
+  | (NewWorker & { readonly do: 'handle'; readonly handlers: readonly string[] });
 
 /** A process that has registered functions. A node keeps its id across restarts, so each process draws a session. */
 export interface WorkerId {
@@ -33,8 +46,14 @@ export interface WorkerId {
   readonly session: number;
 }
 
+export interface NewWorker extends WorkerId {
+  readonly host: string;
+  /** The worker's limit of concurrent runs; null if it has none. */
+  readonly runsMax: number | null;
+}
+
 /** Records that a worker has a function for a schedule, and the definition in its code. */
-export interface RegisterCommand extends WorkerId {
+export interface RegisterCommand extends NewWorker {
   readonly do: 'register';
   readonly name: string;
   readonly definition: Definition;
@@ -42,9 +61,6 @@ export interface RegisterCommand extends WorkerId {
   readonly since: number;
   /** False when a worker repeats its registration, which must not bring back a removed schedule. */
   readonly creates: boolean;
-  readonly host: string;
-  /** The worker's limit of concurrent runs; null if it has none. */
-  readonly runsMax: number | null;
 }
 
 /** Announces due times. Ignored unless the entry is appended in `term`, by the leader that proposed it. */

@@ -21,6 +21,7 @@ import {
 } from './info.ts';
 import type { ScheduleTable } from './schedule-table.ts';
 import type { Schedule } from './state.ts';
+import { versionAt } from './versions.ts';
 
 /** Manages schedules. Each call applies to the whole cluster, whichever node it is made on. */
 export interface ScheduleControl {
@@ -40,7 +41,7 @@ export interface ScheduleControl {
   /** Pauses the schedule. Due times during the pause are skipped, and retries wait; a run in progress continues. */
   pause(name: string): Promise<void>;
   resume(name: string): Promise<void>;
-  /** Removes the schedule, until a node starts whose code still registers it. */
+  /** Removes the schedule. One from schedule() returns when a node starts whose code still registers it. */
   remove(name: string): Promise<void>;
 }
 
@@ -128,10 +129,14 @@ function withNextTimes<Info extends ScheduleInfo>(
   );
 }
 
-function nodesOf({ table }: ControlParts, { versions = [] }: Readonly<Schedule>): ScheduleNode[] {
-  return versions.flatMap(({ definition: { cron, timeZone }, nodes }) =>
-    nodes.map(id => ({ id, host: table.workers.get(id)!.host, cron, timeZone })),
-  );
+function nodesOf(
+  { table: { workers } }: ControlParts,
+  schedule: Readonly<Schedule>,
+): ScheduleNode[] {
+  return workers.nodesFor(schedule).map(id => {
+    const { cron, timeZone } = (versionAt(schedule, id) ?? schedule).definition;
+    return { id, host: workers.get(id)!.host, cron, timeZone };
+  });
 }
 
 async function checkUpgraded(parts: ControlParts, call: string): Promise<void> {

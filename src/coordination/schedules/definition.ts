@@ -8,7 +8,8 @@ import type { Fence } from '../locks/lock-table.ts';
 import type { CreateCalendar } from './calendar.ts';
 import { ambiguityOf, portableCron } from './cron-syntax.ts';
 import { intervalExpression } from './interval.ts';
-import type { Definition } from './state.ts';
+import type { Definition, RunOptions } from './state.ts';
+import { isOneOff } from './stored/one-off.ts';
 
 export interface ScheduleOptions extends Partial<Definition> {
   /**
@@ -55,7 +56,7 @@ export interface IntervalOptions extends Omit<ScheduleOptions, 'cron' | 'timeZon
   readonly everyMs: number;
 }
 
-/** This process's registration for a schedule. */
+/** This process's registration for a schedule or a handler. */
 export interface ScheduleHandle extends AsyncDisposable {
   readonly name: string;
   /**
@@ -63,6 +64,10 @@ export interface ScheduleHandle extends AsyncDisposable {
    * run has ended or, if `drainMs` is set, when its function has ignored the signal for a second.
    */
   stop(): Promise<void>;
+}
+
+export function handleOf(name: string, stop: () => Promise<void>): ScheduleHandle {
+  return { name, stop, [Symbol.asyncDispose]: stop };
 }
 
 /** The validated options. Only `definition` is replicated; the rest applies to the runs in this process. */
@@ -114,22 +119,51 @@ export function parsePolicy(
   options: Partial<ScheduleOptions & IntervalOptions>,
   surroundings: ScheduleEnvironment,
 ): RunPolicy {
-  if (typeof name !== 'string' || name === '' || name.length > NAME_LENGTH_MAX) {
-    throw invalid(`a schedule name must be a string of 1 to ${NAME_LENGTH_MAX} characters.`);
-  }
-  const expression = expressionOf(options ?? {});
+  checkName('a schedule name', name);
+  // A missing time is the more helpful error, so it comes before that of unknown options.
+  expressionOf(options ?? {});
   checkNames(options, OPTIONS);
-  const { timeZone = 'UTC', missed = 'run-once', crashed = 'run-again' } = options;
-  const { ttlMs = TTL_MS } = options;
-  checkTtl(ttlMs);
+  const definition = parseDefinition(options, surroundings);
+  return { definition, ...parseRunOptions(options, surroundings.drainMs) };
+}
+
+export function checkName(what: string, name: string): void {
+  if (typeof name !== 'string' || name === '' || name.length > NAME_LENGTH_MAX)
+    throw invalid(`${what} must be a string of 1 to ${NAME_LENGTH_MAX} characters.`);
+}
+
+export function parseDefinition(
+  options: Partial<ScheduleOptions & IntervalOptions>,
+  surroundings: ScheduleEnvironment,
+): Definition {
+  const { timeZone = 'UTC' } = options;
+  const { missed, crashed } = parsePolicies(options);
+  return {
+    cron: checkedCron(expressionOf(options), timeZone, surroundings),
+    timeZone,
+    missed,
+    crashed,
+  };
+}
+
+export function parsePolicies(
+  options: Partial<Definition>,
+): Pick<Definition, 'missed' | 'crashed'> {
+  const { missed = 'run-once', crashed = 'run-again' } = options;
   checkOneOf('missed', missed, MISSED);
   checkOneOf('crashed', crashed, CRASHED);
-  const cron = checkedCron(expression, timeZone, surroundings);
-  const definition = { cron, timeZone, missed, crashed };
-  const { drainMs = surroundings.drainMs ?? null, timeoutMs = null } = options;
+  return { missed, crashed };
+}
+
+export function parseRunOptions(
+  options: RunOptions,
+  defaultDrainMs?: number,
+): Omit<RunPolicy, 'definition'> {
+  const { ttlMs = TTL_MS, drainMs = defaultDrainMs ?? null, timeoutMs = null } = options;
+  checkTtl(ttlMs);
   if (drainMs !== null) checkDuration('drainMs', drainMs, 0);
   if (timeoutMs !== null) checkDuration('timeoutMs', timeoutMs, 1);
-  return { definition, ttlMs, drainMs, timeoutMs, ...parseRetries(options) };
+  return { ttlMs, drainMs, timeoutMs, ...parseRetries(options) };
 }
 
 /** The delay before the retry that follows this many earlier retries. */
@@ -162,7 +196,7 @@ function expressionOf({
   timeZone,
 }: Partial<ScheduleOptions & IntervalOptions>): string {
   if (everyMs === undefined) {
-    if (typeof cron === 'string') return cron;
+    if (typeof cron === 'string' && !isOneOff(cron)) return cron;
     throw invalid(
       "a schedule needs a cron expression or an interval: { cron: '0 3 * * *' } or { everyMs: 90_000 }.",
     );

@@ -3,7 +3,7 @@
 
 import type { Calendar } from './calendar.ts';
 import type { ScheduleCommand } from './commands.ts';
-import { hasLateRun, WAITING_MAX } from './run-queue.ts';
+import { lateTime, WAITING_MAX } from './run-queue.ts';
 import type { Schedule } from './state.ts';
 
 /**
@@ -12,14 +12,15 @@ import type { Schedule } from './state.ts';
  */
 const SET_BACK_MS = 3_600_000;
 
-/** The time of the schedule's next `due` command: its next due time, or an earlier retry. */
-export function wakeTime({ runs: [run] }: Readonly<Schedule>, next: number): number {
-  return run?.retry === undefined ? next : Math.min(next, run.retry.at ?? 0);
+/** The time of the schedule's next `due` command: its next due time, a retry, or when a waiting run is too late. */
+export function wakeTime(schedule: Readonly<Schedule>, next: number): number {
+  const retry = schedule.runs[0]?.retry;
+  return Math.min(next, lateTime(schedule), retry === undefined ? next : (retry.at ?? 0));
 }
 
-/** Whether the schedule needs a `due` command: its wake time has passed, a run is too late, or `until` must be reset. */
+/** Whether the schedule needs a `due` command: its wake time has passed, or `until` must be reset. */
 export function isBehind(schedule: Readonly<Schedule>, next: number, now: number): boolean {
-  return wakeTime(schedule, next) <= now || startsAnew(schedule, now) || hasLateRun(schedule, now);
+  return wakeTime(schedule, next) <= now || startsAnew(schedule, now);
 }
 
 function startsAnew({ until }: Readonly<Schedule>, now: number): boolean {

@@ -9,9 +9,9 @@ import type { LeaderProposer } from '../host.ts';
 import type { Calendar, CreateCalendar } from './calendar.ts';
 import { dueCommand, isBehind, wakeTime } from './due-command.ts';
 import { RollCalls } from './roll-calls.ts';
-import { hasLateRun } from './run-queue.ts';
 import type { ScheduleTable } from './schedule-table.ts';
 import type { Definition, Schedule } from './state.ts';
+import { TimeQueue } from './time-queue.ts';
 
 export interface DueParts {
   readonly clock: Clock;
@@ -22,12 +22,13 @@ export interface DueParts {
   hasFormat6(): boolean;
 }
 
-/** The calendar and next due time of a schedule, cached until its state changes because both are costly to compute. */
+/** The next due time of a schedule, cached until its state changes because it is costly to compute. */
 interface ScheduleCache {
-  readonly from: number | null;
-  readonly definition: Definition;
-  readonly calendar: Calendar | null;
-  readonly next: number;
+  /** Schedules that are due together are announced in the order of their creation. */
+  readonly rank: number;
+  from: number | null;
+  definition: Definition | null;
+  next: number;
   /** When, and in which term, this node proposed the due time. */
   term: number;
   proposedAt: number;
@@ -38,17 +39,25 @@ const SCAN_MS_MAX = 500;
 /** The shortest interval between scans, however many entries change the table. */
 const SCAN_MS_MIN = 20;
 export const CALENDARS_PER_TURN = 128;
+/** The most proposals in flight. Further schedules wait for a later scan. */
+const PROPOSALS_MAX = 1024;
+/** Wake times before all real ones. Proposals in flight come first, so that they count towards the limit. */
+const PROPOSED = -2;
+const CHANGED = -1;
 
 export class DueTimeAnnouncer {
   readonly #parts: DueParts;
   readonly #rollCalls: RollCalls;
   readonly #unreadable = new Set<string>();
-  readonly #caches = new WeakMap<Readonly<Schedule>, ScheduleCache>();
+  readonly #caches = new Map<string, ScheduleCache>();
+  /** The time at which each schedule must be checked. A scan visits no others. */
+  readonly #wakeTimes = new TimeQueue();
   #leader: LeaderProposer | null = null;
   #next: { readonly at: number; readonly timer: Timer } | null = null;
   #isScanning = false;
-  /** The span of wall-clock time in which a scan would find nothing. Null once the table has changed. */
-  #idle: { readonly from: number; until: number } | null = null;
+  /** The wall-clock time of the last scan; null while there are no wake times. */
+  #scannedAt: number | null = null;
+  #nextRank = 0;
 
   constructor(parts: DueParts) {
     this.#parts = parts;
@@ -57,7 +66,7 @@ export class DueTimeAnnouncer {
 
   begin(leader: LeaderProposer): void {
     this.#leader = leader;
-    this.scanSoon();
+    this.scanSoon(null);
   }
 
   stop(): void {
@@ -65,9 +74,10 @@ export class DueTimeAnnouncer {
     this.#leader = null;
   }
 
-  /** Schedules a scan because the table has changed. */
-  scanSoon(): void {
-    this.#idle = null;
+  /** Schedules a scan because this schedule has changed; null stands for the whole table. */
+  scanSoon(name: string | null): void {
+    if (name === null || this.#parts.table.isEmpty) this.#forget();
+    else if (this.#scannedAt !== null) this.#wake(name);
     this.#scanWithin(SCAN_MS_MIN);
   }
 
@@ -82,71 +92,88 @@ export class DueTimeAnnouncer {
 
   async #scan(): Promise<void> {
     this.#next = null;
-    if (this.#isScanning) return this.scanSoon();
+    if (this.#isScanning) return this.#scanWithin(SCAN_MS_MIN);
     this.#isScanning = true;
-    const inMs = (await this.#checkAll()) - wallOf(this.#parts.clock);
+    const inMs = (await this.#checkWoken()) - wallOf(this.#parts.clock);
     this.#isScanning = false;
     this.#scanWithin(Math.min(Math.max(inMs, SCAN_MS_MIN), SCAN_MS_MAX));
   }
 
-  /** Proposes all due times that have passed. Resolves to the wall-clock time at which the next scan is needed. */
-  async #checkAll(): Promise<number> {
+  /** Proposes the due times that have passed. Resolves to the wall-clock time at which the next scan is needed. */
+  async #checkWoken(): Promise<number> {
     const { clock, table } = this.#parts;
-    const pace = new Pace(clock, CALENDARS_PER_TURN);
-    let soonest = Number.POSITIVE_INFINITY;
-    if (this.#leader?.isLeader !== true) return soonest;
+    if (this.#leader?.isLeader !== true) {
+      this.#forget();
+      return Number.POSITIVE_INFINITY;
+    }
     this.#rollCalls.check(this.#leader, clock.now());
     const now = wallOf(clock);
-    if (this.#idle !== null && this.#idle.from <= now && now < this.#idle.until)
-      return this.#idle.until;
-    const idle = { from: now, until: now };
-    this.#idle = idle;
-    for (const [name, schedule] of table.all()) {
-      if (this.#leader?.isLeader !== true) return soonest;
-      if (!schedule.isPaused)
-        soonest = Math.min(soonest, this.#check(this.#leader, name, schedule));
-      // A waiting run becomes late without a change of the table.
-      if (hasLateRun(schedule, Number.POSITIVE_INFINITY)) this.#idle = null;
+    // After the clock was set back, any schedule may have to start again.
+    if (this.#scannedAt === null || now < this.#scannedAt)
+      for (const [name] of table.all()) this.#wake(name);
+    this.#scannedAt = now;
+    const pace = new Pace(clock, CALENDARS_PER_TURN);
+    const behind: [name: string, rank: number][] = [];
+    // The count ends the loop while commands keep waking schedules between its turns.
+    for (let left = this.#wakeTimes.size; left > 0 && this.#wakeTimes.firstTime <= now; left--) {
+      if (behind.length === PROPOSALS_MAX) break;
+      const name = this.#wakeTimes.shift();
+      if (this.#check(name)) behind.push([name, this.#caches.get(name)!.rank]);
       if (pace.isDue) await pace.turn();
     }
-    idle.until = soonest;
-    return soonest;
-  }
-
-  /** Proposes the schedule's due times, if any have passed. Returns when to check the schedule again. */
-  #check(leader: LeaderProposer, name: string, schedule: Readonly<Schedule>): number {
-    const now = Math.floor(wallOf(this.#parts.clock));
-    const cached = this.#cacheOf(schedule);
-    if (!isBehind(schedule, cached.next, now)) return wakeTime(schedule, cached.next);
-    const { term } = leader;
-    // The previous proposal may still be in flight.
-    if (cached.term === term && Math.abs(now - cached.proposedAt) < SCAN_MS_MAX) return now;
-    Object.assign(cached, { term, proposedAt: now });
-    leader.propose({
-      kind: 'schedule',
-      order: dueCommand(schedule, { name, term, now }, cached.calendar, this.#parts.hasFormat6()),
-    });
-    return now;
-  }
-
-  #cacheOf(schedule: Readonly<Schedule>): ScheduleCache {
-    const { until, definition } = schedule;
-    const known = this.#caches.get(schedule);
-    if (known !== undefined && known.from === until && known.definition === definition) {
-      return known;
+    for (const [name] of behind.sort((a, b) => a[1] - b[1])) {
+      if (this.#check(name)) this.#announce(name);
+      if (pace.isDue) await pace.turn();
     }
-    const calendar = known?.definition === definition ? known.calendar : this.#calendarOf(schedule);
-    const next = until === null ? null : (calendar?.next(until) ?? null);
-    const fresh = {
-      from: until,
-      definition,
-      calendar,
-      next: next ?? Number.POSITIVE_INFINITY,
-      term: 0,
-      proposedAt: 0,
-    };
-    this.#caches.set(schedule, fresh);
-    return fresh;
+    return this.#wakeTimes.firstTime;
+  }
+
+  /** Only the leader keeps wake times. */
+  #forget(): void {
+    if (this.#scannedAt === null) return;
+    this.#scannedAt = null;
+    this.#wakeTimes.clear();
+    this.#caches.clear();
+  }
+
+  /** Has the next scan check the schedule. */
+  #wake(name: string): void {
+    this.#wakeTimes.set(name, CHANGED);
+    if (this.#caches.has(name)) return;
+    const rank = this.#nextRank++;
+    this.#caches.set(name, { rank, from: null, definition: null, next: 0, term: 0, proposedAt: 0 });
+  }
+
+  /** Returns whether the schedule needs a `due` command. If not, sets when to check it again. */
+  #check(name: string): boolean {
+    const { table, clock } = this.#parts;
+    const schedule = table.get(name);
+    const cached = this.#caches.get(name);
+    if (schedule === undefined) this.#caches.delete(name);
+    if (schedule === undefined || cached === undefined || schedule.isPaused) return false;
+    const { until: from, definition } = schedule;
+    if (cached.from !== from || cached.definition !== definition) {
+      const next = from === null ? null : this.#calendarOf(schedule)?.next(from);
+      Object.assign(cached, { from, definition, next: next ?? Number.POSITIVE_INFINITY, term: 0 });
+    }
+    if (isBehind(schedule, cached.next, Math.floor(wallOf(clock)))) return true;
+    this.#wakeTimes.set(name, wakeTime(schedule, cached.next));
+    return false;
+  }
+
+  #announce(name: string): void {
+    const { table, clock } = this.#parts;
+    this.#wakeTimes.set(name, PROPOSED);
+    if (this.#leader?.isLeader !== true) return;
+    const { term } = this.#leader;
+    const now = Math.floor(wallOf(clock));
+    const [schedule, cached] = [table.get(name)!, this.#caches.get(name)!];
+    // The previous proposal may still be in flight.
+    if (cached.term === term && Math.abs(now - cached.proposedAt) < SCAN_MS_MAX) return;
+    Object.assign(cached, { term, proposedAt: now });
+    const calendar = this.#calendarOf(schedule);
+    const order = dueCommand(schedule, { name, term, now }, calendar, this.#parts.hasFormat6());
+    this.#leader.propose({ kind: 'schedule', order });
   }
 
   /** Null when this node can't parse the schedule, which a node with a newer release has stored. */

@@ -6,7 +6,12 @@ import { isHeld } from '../locks/lock.ts';
 import type { ScheduledRun } from './definition.ts';
 import type { RunEnded } from './observer.ts';
 import type { HeldLock, RunParts } from './run-parts.ts';
-import { keyOf, type Run } from './state.ts';
+import { dataOf, keyOf, type Run, type Stored } from './state.ts';
+
+/** A run, and the handler and data that its schedule had when the attempt was claimed. */
+export interface ClaimedRun extends Readonly<Run> {
+  readonly stored: Stored | undefined;
+}
 
 export type RunResult = Pick<RunEnded, 'outcome' | 'error'>;
 
@@ -26,7 +31,7 @@ export class Execution {
   #settle: (result: RunResult) => void = () => {};
   #isOver = false;
 
-  constructor(parts: RunParts, lock: HeldLock, { due, attempt }: Readonly<Run>) {
+  constructor(parts: RunParts, lock: HeldLock, { due, attempt, stored }: ClaimedRun) {
     this.#parts = parts;
     this.#lock = lock;
     this.#inContext = contextOf(parts.clock);
@@ -38,6 +43,7 @@ export class Execution {
       key: keyOf(parts.name, due),
       due: new Date(due),
       attempt,
+      ...(stored && { id: parts.name, data: dataOf(stored) }),
     };
   }
 

@@ -6,6 +6,7 @@ import type { CreateCalendar } from './calendar.ts';
 import {
   type Attempt,
   type Definition,
+  dataOf,
   keyOf,
   type Run,
   type RunEnd,
@@ -15,6 +16,9 @@ import {
 
 export interface ScheduleInfo extends Definition {
   readonly name: string;
+  /** Only a stored schedule has `handler` and `data`. Its `name` is its id. */
+  readonly handler?: string;
+  readonly data?: unknown;
   readonly isPaused: boolean;
   /** The next due time; null while the schedule is paused, and after the date of a one-off schedule. */
   readonly next: Date | null;
@@ -80,7 +84,7 @@ export interface RunRecord extends RunInfo {
 /** `next` is left to withNext(), because calendars are slow. */
 export function infoOf(
   name: string,
-  { definition, isPaused, runs, last }: Readonly<Schedule>,
+  { definition, isPaused, runs, last, stored }: Readonly<Schedule>,
   nodes: ScheduleInfo['nodes'],
   now: number,
 ): ScheduleInfo {
@@ -90,6 +94,7 @@ export function infoOf(
   return {
     name,
     ...definition,
+    ...(stored && { handler: stored.handler, data: dataOf(stored) }),
     isPaused,
     next: null,
     running,

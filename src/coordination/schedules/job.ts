@@ -18,6 +18,8 @@ export interface JobHost {
   readonly slots: Slots;
   readonly steps: Turnstile;
   isStopped(): boolean;
+  /** If present, a job ends as soon as it has no run to take or to stand by for, and then calls this. */
+  onIdle?(name: string, job: Job): void;
 }
 
 /** How long the other nodes leave a run to its assigned node. At most the shortest TTL, so failover is not delayed. */
@@ -43,8 +45,8 @@ export class Job {
   }
 
   /** Later attempts use this function and these options. An attempt in progress continues. */
-  replace(changed: Pick<RunParts, 'policy' | 'work' | 'onError'>): void {
-    this.#parts = { ...this.#parts, ...changed };
+  replace(changed: Partial<Pick<RunParts, 'policy' | 'handler' | 'work' | 'onError'>>): void {
+    this.#parts = { ...this.#parts, policy: this.runner.policy, ...changed };
     this.runner.replace(this.#parts);
   }
 
@@ -56,7 +58,9 @@ export class Job {
     const isUnstarted = isWanted && currentRun(schedule)!.token === 0;
     // A node that waits for the lock only in case its holder crashes needs no slot yet.
     if (!isUnstarted && !this.#isRunning) slots.release(this);
-    if (!isWanted || this.#serving !== null) return;
+    if (this.#serving !== null) return;
+    if (!this.#hasRun(schedule)) this.#retire();
+    if (!isWanted) return;
     if (!(isUnstarted ? slots.take(this) : slots.isFreeFor(this))) return;
     this.#serving = this.#lockAndRun().then(() => {
       this.#serving = null;
@@ -71,7 +75,8 @@ export class Job {
 
   /** Drains while the node stays open. A run without `drainMs` is left alone, because only close() may abort it. */
   async drainEarly(reason: Error): Promise<void> {
-    const { policy, clock } = this.#parts;
+    const { clock } = this.#parts;
+    const { policy } = this.runner;
     this.runner.isStopping = true;
     if (policy.drainMs === null || this.#serving === null) return;
     await this.drain(reason);
@@ -98,9 +103,22 @@ export class Job {
     return this.#parts.table.get(this.#parts.name);
   }
 
+  #retire(): void {
+    if (this.#host.onIdle === undefined) return;
+    // The wait queue for slots may still call serve(), when another Job has the schedule.
+    this.runner.isStopping = true;
+    this.#host.onIdle(this.#parts.name, this);
+  }
+
+  /** A run of a stored schedule is not taken before the table has assigned it. */
+  #hasRun(schedule: Readonly<Schedule> | undefined): boolean {
+    if (currentRun(schedule) === undefined || !this.runner.isFor(schedule)) return false;
+    return schedule!.stored === undefined || !!schedule!.assigned;
+  }
+
   /** Whether there is a run that this node may take, or should stand by for. Starts the standby delay if needed. */
   #wantsLock(schedule: Readonly<Schedule> | undefined): boolean {
-    const hasWork = currentRun(schedule) !== undefined && this.#isOpen;
+    const hasWork = this.#hasRun(schedule) && this.#isOpen;
     const assigned = hasWork ? schedule!.assigned : null;
     if (!assigned || assigned.node === this.#parts.node) {
       this.#endStandby();
@@ -135,7 +153,8 @@ export class Job {
   }
 
   async #lockAndRun(): Promise<void> {
-    const { name, policy, clock } = this.#parts;
+    const { name, handler, clock } = this.#parts;
+    const policy = handler?.policyOf(this.#schedule!) ?? this.#parts.policy;
     const { locks, slots, steps } = this.#host;
     const { signal } = this.runner;
     const options = { ttlMs: policy.ttlMs, waitMs: Number.POSITIVE_INFINITY, signal };
@@ -144,7 +163,7 @@ export class Job {
       await steps.pass();
       const lock = await locks.lock(lockNameOf(name), options);
       await steps.pass();
-      step = await withLock(lock, signal, held => this.#runAll(held));
+      step = await withLock(lock, signal, held => this.#runAll(held, policy.ttlMs));
     } catch {
       // The node was closed or has failed, or the schedule was stopped in this process.
     }
@@ -153,12 +172,12 @@ export class Job {
     if (step === 'none' && this.#wantsLock(this.#schedule)) await pause(clock, RETRY_MS);
   }
 
-  async #runAll(lock: HeldLock): Promise<NextStep> {
+  async #runAll(lock: HeldLock, ttlMs: number): Promise<NextStep> {
     const { slots } = this.#host;
     let step: NextStep = 'continue';
     while (step === 'continue' && this.#mayBegin() && slots.take(this)) {
       this.#isRunning = true;
-      step = await this.runner.runNext(lock, this.#parts.policy.ttlMs);
+      step = await this.runner.runNext(lock, ttlMs);
       this.#isRunning = false;
       // Jobs that wait for a slot come before this schedule's next run.
       slots.release(this);
@@ -169,7 +188,7 @@ export class Job {
   /** For the lock's holder. A run that still counts as in progress has lost its node, and is taken over at once. */
   #mayBegin(): boolean {
     const schedule = this.#schedule;
-    const isLost = (currentRun(schedule)?.token ?? 0) !== 0;
+    const isLost = this.#hasRun(schedule) && currentRun(schedule)!.token !== 0;
     return this.#wantsLock(schedule) || (isLost && this.#isOpen);
   }
 }

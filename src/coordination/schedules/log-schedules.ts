@@ -15,6 +15,7 @@ import {
 } from './control.ts';
 import { CronWarnings } from './cron-warnings.ts';
 import {
+  handleOf,
   type IntervalOptions,
   optionsOf,
   parsePolicy,
@@ -27,9 +28,17 @@ import { Job, type JobHost } from './job.ts';
 import type { RunObserver } from './observer.ts';
 import { type OrphanParts, Orphans } from './orphans.ts';
 import { Registrar, type RegistrarParts } from './registrar.ts';
-import type { RunParts } from './run-parts.ts';
+import type { RunHost, RunParts } from './run-parts.ts';
 import { Slots } from './slots.ts';
 import type { Schedule } from './state.ts';
+import { HandlerJobs } from './stored/handler-jobs.ts';
+import {
+  checkUpsertResult,
+  parseHandler,
+  parseUpsert,
+  type StoredScheduleCalls,
+  type UpsertOptions,
+} from './stored/options.ts';
 
 interface SchedulesParts extends OrphanParts, RegistrarParts, Pick<RunParts, 'saveStart'> {
   readonly runJobs?: boolean;
@@ -39,8 +48,6 @@ interface SchedulesParts extends OrphanParts, RegistrarParts, Pick<RunParts, 'sa
   readonly observer?: RunObserver | undefined;
 }
 
-type RunHost = Omit<RunParts, 'name' | 'policy' | 'work' | 'onError'>;
-
 const PROPOSE_TIMEOUT_MS = 5000;
 /** Warn if the leader's clock is ahead by this much. Synchronized clocks differ by far less. */
 const CLOCK_SKEW_WARN_MS = 5000;
@@ -49,7 +56,7 @@ const SKEW_WARN_INTERVAL_MS = 600_000;
 const STEPS_PER_TURN = 32;
 
 export class Schedules {
-  readonly control: ScheduleControl;
+  readonly control: ScheduleControl & StoredScheduleCalls;
   readonly details: () => Promise<ScheduleDetail[]>;
   /** If set, a second registration of a name replaces the first and is reported here. Otherwise it is an error. */
   onReplaced: ((what: string) => void) | null = null;
@@ -58,6 +65,8 @@ export class Schedules {
   readonly #registrar: Registrar;
   readonly #orphans: Orphans;
   readonly #jobs = new Map<string, Job>();
+  /** Includes stopped handlers until their runs have ended. */
+  readonly #handlers = new Set<HandlerJobs>();
   readonly #jobHost: JobHost;
   readonly #runHost: RunHost;
   readonly #cronWarnings: CronWarnings;
@@ -68,7 +77,11 @@ export class Schedules {
     const propose = (command: ScheduleCommand) =>
       this.#propose<boolean | number>(command, PROPOSE_TIMEOUT_MS);
     this.#parts = parts;
-    this.control = scheduleControl({ ...parts, propose });
+    this.control = {
+      ...scheduleControl({ ...parts, propose }),
+      handle: (name: string, ...rest: unknown[]) => this.#handle(name, rest),
+      upsert: (id, options) => this.#upsert(id, options),
+    };
     this.details = () => scheduleDetails({ ...parts, propose });
     this.#dueTimes = new DueTimeAnnouncer(parts);
     this.#registrar = new Registrar(parts, propose);
@@ -84,12 +97,13 @@ export class Schedules {
     };
     parts.table.moved = (name, schedule) => this.#tableChanged(name, schedule);
     parts.table.onWorkerAsked = () => this.#registrar.answerRollCall();
+    parts.table.onHandlersChanged = () => this.#registrar.reconcileHandlers();
     parts.table.onLeaderTime = wall => this.#compareClocks(wall);
   }
 
   /** Problems that need an operator: runs on this node that block their schedule, and schedules without a function. */
   get alarms(): string[] {
-    const blocking = [...this.#jobs.values()].flatMap(({ runner }) => runner.alarm ?? []);
+    const blocking = this.#allJobs().flatMap(({ runner }) => runner.alarm ?? []);
     return [...blocking, ...this.#orphans.alarms];
   }
 
@@ -102,7 +116,7 @@ export class Schedules {
     this.#takesRuns = false;
     void this.#registrar.leave();
     const reason = stoppedError('not-applied');
-    await Promise.all([...this.#jobs.values()].map(job => job.drainEarly(reason)));
+    await Promise.all(this.#allJobs().map(job => job.drainEarly(reason)));
   }
 
   /**
@@ -113,7 +127,7 @@ export class Schedules {
     this.#takesRuns = false;
     const left = this.#registrar.leave();
     const reason = stoppedError('not-applied');
-    const drains = [...this.#jobs.values()].flatMap(job => job.drain(reason) ?? []);
+    const drains = this.#allJobs().flatMap(job => job.drain(reason) ?? []);
     if (drains.length > 0) await Promise.all(drains);
     await closeLocks();
     if (left !== null) await left;
@@ -125,7 +139,7 @@ export class Schedules {
     this.#dueTimes.stop();
     this.#registrar.stop();
     this.#orphans.stop();
-    for (const job of this.#jobs.values()) job.hostEnded();
+    for (const job of this.#allJobs()) job.hostEnded();
   }
 
   /** Registers a schedule. Throws a KontikiError for invalid options; the definition is proposed in the background. */
@@ -162,6 +176,50 @@ export class Schedules {
   /** Defines the schedules again in the instance's next cluster. */
   redefineAll(): void {
     this.#registrar.redefineAll();
+  }
+
+  #handle(name: string, rest: readonly unknown[]): ScheduleHandle {
+    const handler = parseHandler(name, rest, this.#parts.drainMs);
+    if (this.#parts.runJobs === false) return handleOf(name, async () => {});
+    const known = this.#openHandlers().find(jobs => jobs.name === name);
+    if (known !== undefined) {
+      if (this.onReplaced === null)
+        throw invalid(`the handler ${JSON.stringify(name)} is already registered on this node.`);
+      known.replace(handler);
+      this.onReplaced(`the handler ${JSON.stringify(name)}`);
+    }
+    const jobs = known ?? new HandlerJobs({ ...handler, ...this.#runHost }, this.#jobHost);
+    const announce = () => this.#registrar.setHandlers(this.#openHandlers().map(one => one.name));
+    this.#handlers.add(jobs);
+    announce();
+    jobs.serveAll();
+    return handleOf(name, () => {
+      const stopped = jobs.stop(stoppedError('not-applied'), () => this.#handlers.delete(jobs));
+      announce();
+      return stopped;
+    });
+  }
+
+  #openHandlers(): HandlerJobs[] {
+    return [...this.#handlers].filter(jobs => !jobs.isStopped);
+  }
+
+  async #upsert(id: string, options: UpsertOptions): Promise<void> {
+    const { hasFormat6, read } = this.#parts;
+    const command = parseUpsert(id, options, this.#parts);
+    this.#cronWarnings.check(command.definition);
+    // A node that has just started learns the cluster's format when it catches up.
+    if (!hasFormat6() && !(await read(hasFormat6))) {
+      const text =
+        'schedules.upsert() needs cluster format 6. Update all nodes to Kontiki 0.5 or later, and finish the upgrade (docs/operate/upgrade.md).';
+      throw new KontikiError('VERSION_AHEAD', 'not-applied', text);
+    }
+    checkUpsertResult(id, await this.#propose(command, PROPOSE_TIMEOUT_MS));
+  }
+
+  #allJobs(): Job[] {
+    const stored = [...this.#handlers].flatMap(({ jobs }) => [...jobs.values()]);
+    return [...this.#jobs.values(), ...stored];
   }
 
   #createRunHost(): RunHost {
@@ -209,20 +267,18 @@ export class Schedules {
   #tableChanged(name: string | null, schedule: Readonly<Schedule> | undefined): void {
     if (name === null) {
       for (const job of this.#jobs.values()) job.serve();
+      for (const handler of this.#handlers) handler.serveAll();
       this.#registrar.reconcileAll();
     } else {
       this.#jobs.get(name)?.serve(schedule);
+      for (const handler of this.#handlers) handler.serve(name, schedule);
       this.#registrar.reconcile(name, schedule);
     }
-    this.#dueTimes.scanSoon();
+    this.#dueTimes.scanSoon(name);
     this.#orphans.watch();
   }
 
   #propose<T>(order: ScheduleCommand, timeoutMs: number): Promise<T> {
     return this.#parts.propose({ kind: 'schedule', order }, { timeoutMs });
   }
-}
-
-function handleOf(name: string, stop: () => Promise<void>): ScheduleHandle {
-  return { name, stop, [Symbol.asyncDispose]: stop };
 }

@@ -5,6 +5,8 @@ import type { RunOutcome } from './state.ts';
 export interface RunStarted {
   /** The name of the schedule. */
   readonly name: string;
+  /** Present for a stored schedule. */
+  readonly handler?: string;
   readonly key: string;
   readonly due: Date;
   readonly attempt: number;

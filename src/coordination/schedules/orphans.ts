@@ -12,11 +12,21 @@ export interface OrphanParts extends DueParts {
 
 /** A schedule is reported when two checks in a row find no function, so that a restart of the nodes is not. */
 const CHECK_MS = 30_000;
+/** Limits the alarms of a program that passes an id as `handler`. */
+const HANDLERS_MAX = 20;
+
+interface Finding {
+  readonly state: 'suspected' | 'confirmed' | 'logged';
+  /** Whether the function is still missing. */
+  readonly isLacking: () => boolean;
+}
 
 export class Orphans {
   readonly #parts: OrphanParts;
-  /** The schedules without a function at the last check. */
-  #found = new Map<string, 'suspected' | 'confirmed' | 'logged'>();
+  /** The findings of the last check, by their message. */
+  #found = new Map<string, Finding>();
+  /** The table's revision at which every registered schedule had a function. */
+  #calmRevision = -1;
   #timer: Timer | null = null;
   #isStopped = false;
 
@@ -25,9 +35,8 @@ export class Orphans {
   }
 
   get alarms(): string[] {
-    const isOrphan = (name: string) => lacksFunction(this.#parts.table.get(name));
-    return [...this.#found].flatMap(([name, state]) =>
-      state !== 'suspected' && isOrphan(name) ? [messageFor(name)] : [],
+    return [...this.#found].flatMap(([message, { state, isLacking }]) =>
+      state !== 'suspected' && isLacking() ? [message] : [],
     );
   }
 
@@ -43,19 +52,32 @@ export class Orphans {
   }
 
   #check(): void {
-    const { table, warn } = this.#parts;
     const before = this.#found;
     this.#found = new Map();
-    for (const [name, schedule] of this.#parts.isUpgraded() ? table.all() : []) {
-      if (!lacksFunction(schedule) || !this.#hasWorkLeft(schedule)) continue;
-      const state = before.get(name);
-      if (state === undefined) this.#found.set(name, 'suspected');
-      else if (state === 'logged' || this.#parts.isLeader()) this.#found.set(name, 'logged');
-      else this.#found.set(name, 'confirmed');
-      if (state !== 'logged' && this.#found.get(name) === 'logged') warn(messageFor(name));
+    for (const [message, isLacking] of this.#parts.isUpgraded() ? this.#search() : []) {
+      const previous = before.get(message)?.state;
+      const isLogged = previous === 'logged' || this.#parts.isLeader();
+      const state = previous === undefined ? 'suspected' : isLogged ? 'logged' : 'confirmed';
+      this.#found.set(message, { state, isLacking });
+      if (previous !== 'logged' && state === 'logged') this.#parts.warn(message);
     }
     this.#timer = null;
     this.watch();
+  }
+
+  #search(): Map<string, Finding['isLacking']> {
+    const { table } = this.#parts;
+    const found = new Map<string, Finding['isLacking']>();
+    for (const [name, schedule] of this.#calmRevision === table.revision
+      ? []
+      : table.registered()) {
+      if (lacksFunction(schedule) && this.#hasWorkLeft(schedule))
+        found.set(messageFor(name), () => lacksFunction(table.get(name)));
+    }
+    if (found.size === 0) this.#calmRevision = table.revision;
+    for (const handler of table.stored.missingHandlers().slice(0, HANDLERS_MAX))
+      found.set(handlerMessageFor(handler), () => !table.workers.handlers.has(handler));
+    return found;
   }
 
   /** False for a one-off schedule that is done. */
@@ -76,4 +98,8 @@ function lacksFunction(schedule: Readonly<Schedule> | undefined): boolean {
 
 function messageFor(name: string): string {
   return `no running node has a function for the schedule ${JSON.stringify(name)}, so it does not run. Start a node that registers it, or delete it with schedules.remove().`;
+}
+
+function handlerMessageFor(handler: string): string {
+  return `no running node has the handler ${JSON.stringify(handler)}, so its stored schedules wait. Start a node that calls schedules.handle() for it, or delete them with schedules.remove().`;
 }

@@ -16,6 +16,7 @@ import type { ScheduleCommand, WorkerId } from './commands.ts';
 import { intervalOf } from './interval.ts';
 import type { ScheduleTable } from './schedule-table.ts';
 import { type Definition, isSameDefinition, type Schedule } from './state.ts';
+import { storedNameMessage } from './stored/options.ts';
 import { versionAt } from './versions.ts';
 import { owesAnswer } from './workers.ts';
 
@@ -42,6 +43,9 @@ interface Registration {
   isDefined: boolean;
 }
 
+/** The subjects of corrections that concern no single schedule. */
+const ROLL_CALL = Symbol();
+const HANDLERS = Symbol();
 const RETRY_MS = 500;
 /** How often a node checks whether the cluster's upgrade has been finished. */
 const UPGRADE_POLL_MS = 1000;
@@ -54,8 +58,11 @@ export class Registrar {
   readonly #parts: RegistrarParts;
   readonly #propose: (command: ScheduleCommand) => Promise<unknown>;
   readonly #registrations = new Map<string, Registration>();
-  /** The schedules for which a correction is in flight; null stands for the answer to a roll call. */
-  readonly #correcting = new Set<string | null>();
+  /** The schedules and other subjects for which a correction is in flight. */
+  readonly #correcting = new Set<string | symbol>();
+  /** Null until this node registers its first handler. */
+  #handlers: readonly string[] | null = null;
+  #formatPoll: Timer | null = null;
   /** Null until this node registers its first function. */
   #worker: WorkerId | null = null;
   #upgradePoll: Timer | null = null;
@@ -84,16 +91,29 @@ export class Registrar {
     this.reconcile(name, this.#parts.table.get(name));
   }
 
+  setHandlers(handlers: readonly string[]): void {
+    const { id: node, random } = this.#parts;
+    this.#worker ??= { node, session: randomId(random) };
+    this.#handlers = handlers;
+    this.reconcileHandlers();
+  }
+
+  /** Corrects the table if it is wrong about this node's handlers. */
+  reconcileHandlers(): void {
+    if (this.#handlers !== null) void this.#correct(HANDLERS, () => this.#handlersCorrection());
+  }
+
   /** Defines the schedules again in the instance's next cluster, if it lacks them. Removed schedules stay removed. */
   redefineAll(): void {
     for (const [name, registration] of this.#registrations) {
       const known = this.#parts.table.get(name);
-      if (known !== undefined) void this.#define(name, registration, { isPaused: known.isPaused });
+      if (known !== undefined && known.stored === undefined)
+        void this.#define(name, registration, { isPaused: known.isPaused });
     }
   }
 
   reconcileAll(): void {
-    for (const [name, schedule] of this.#parts.table.all()) this.reconcile(name, schedule);
+    for (const [name, schedule] of this.#parts.table.registered()) this.reconcile(name, schedule);
   }
 
   /** Corrects the table if it is wrong about this node's function for the schedule. */
@@ -104,7 +124,7 @@ export class Registrar {
 
   answerRollCall(): void {
     const { id, table } = this.#parts;
-    void this.#correct(null, () => {
+    void this.#correct(ROLL_CALL, () => {
       const isAsked = this.#isListed && owesAnswer(table.workers.get(id)!);
       return isAsked ? { do: 'present', ...this.#worker! } : null;
     });
@@ -124,6 +144,7 @@ export class Registrar {
   stop(): void {
     this.#isStopped = true;
     this.#upgradePoll?.cancel();
+    this.#formatPoll?.cancel();
   }
 
   get #isListed(): boolean {
@@ -154,6 +175,7 @@ export class Registrar {
         }
         isNeeded ||= await read(() => table.get(name) === undefined);
         if (isNeeded) await this.#proposeDefinition(name, registration, carried?.isPaused ?? false);
+        if (table.get(name)?.stored !== undefined) failed(storedNameMessage(name));
         registration.isDefined = true;
         this.#awaitUpgrade();
         this.reconcile(name, table.get(name));
@@ -202,8 +224,23 @@ export class Registrar {
     });
   }
 
+  #handlersCorrection(): ScheduleCommand | null {
+    const { id, table, clock, name: host, scheduledRunsMax: runsMax } = this.#parts;
+    const handlers = this.#handlers!;
+    const listed = (this.#isListed && table.workers.get(id)!.handlers) || [];
+    if (this.#isStopped || JSON.stringify(listed) === JSON.stringify(handlers)) return null;
+    if (this.#parts.hasFormat6())
+      return { do: 'handle', handlers, ...this.#worker!, host, runsMax };
+    this.#formatPoll ??= clock.after(RETRY_MS, () => {
+      this.#formatPoll = null;
+      this.reconcileHandlers();
+    });
+    return null;
+  }
+
   #correction(name: string, schedule: Readonly<Schedule> | undefined): ScheduleCommand | null {
-    if (schedule === undefined || this.#worker === null) return null;
+    if (schedule === undefined || schedule.stored !== undefined || this.#worker === null)
+      return null;
     const wanted = this.#registrations.get(name);
     const listed = this.#isListed ? versionAt(schedule, this.#worker.node) : undefined;
     if (wanted === undefined) return listed ? { do: 'unregister', name, ...this.#worker } : null;
@@ -213,7 +250,7 @@ export class Registrar {
   }
 
   /** Proposes the command that `needed` returns, one at a time, until it returns null. */
-  async #correct(subject: string | null, needed: () => ScheduleCommand | null): Promise<void> {
+  async #correct(subject: string | symbol, needed: () => ScheduleCommand | null): Promise<void> {
     if (this.#correcting.has(subject)) return;
     this.#correcting.add(subject);
     // The table calls this while it applies an entry, which is no time to propose one.

@@ -2,7 +2,7 @@
 
 import type { LeaderProposer } from '../host.ts';
 import type { ScheduleTable } from './schedule-table.ts';
-import type { LastRun } from './state.ts';
+import type { LastRun, Schedule } from './state.ts';
 
 const ROLL_CALL_MS = 5000;
 
@@ -12,6 +12,8 @@ export class RollCalls {
   #seen = { term: 0, round: 0, at: 0 };
   /** The schedules that had a waiting run at the previous check, each with its last run at that time. */
   #waiting = new Map<string, LastRun | null>();
+  /** The table's revision at which no registered schedule needed attention. */
+  #calmRevision = -1;
 
   constructor(table: ScheduleTable) {
     this.#table = table;
@@ -33,13 +35,17 @@ export class RollCalls {
   #isNeeded(): boolean {
     const before = this.#waiting;
     this.#waiting = new Map();
-    let isNeeded = this.#table.workers.isInDoubt;
-    for (const [name, { versions = [], runs, last }] of this.#table.all()) {
-      if (versions.length === 0) continue;
+    const table = this.#table;
+    let isNeeded = table.workers.isInDoubt;
+    const check = (name: string, { versions = [], runs, last }: Readonly<Schedule>) => {
       const waits = runs.some(run => run.token === 0 && run.retry === undefined);
       if (waits) this.#waiting.set(name, last);
       isNeeded ||= versions.length > 1 || (waits && before.get(name) === last);
-    }
+    };
+    for (const [name, schedule] of this.#calmRevision === table.revision ? [] : table.registered())
+      if (schedule.versions?.length) check(name, schedule);
+    if (!isNeeded && this.#waiting.size === 0) this.#calmRevision = table.revision;
+    for (const name of table.stored.assigned()) check(name, table.get(name)!);
     return isNeeded;
   }
 }

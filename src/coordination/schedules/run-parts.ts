@@ -7,10 +7,15 @@ import type { ScheduleCommand } from './commands.ts';
 import type { RunPolicy, ScheduledRun } from './definition.ts';
 import type { RunObserver } from './observer.ts';
 import type { ScheduleTable } from './schedule-table.ts';
+import type { Schedule } from './state.ts';
 
 export interface RunParts {
   readonly name: string;
   readonly policy: RunPolicy;
+  /** Present for a stored schedule, whose options may change between attempts. */
+  readonly handler?:
+    | { readonly name: string; policyOf(schedule: Readonly<Schedule>): RunPolicy }
+    | undefined;
   readonly node: number;
   /** The readable name of this process, for the history. */
   readonly host: string;
@@ -32,6 +37,8 @@ export interface RunParts {
   error(code: 'TIMEOUT' | 'ABORTED', text: string): Error;
   propose(command: ScheduleCommand, timeoutMs: number): Promise<boolean>;
 }
+
+export type RunHost = Omit<RunParts, 'name' | 'policy' | 'handler' | 'work' | 'onError'>;
 
 export interface HeldLock extends Fence {
   readonly signal: AbortSignal;

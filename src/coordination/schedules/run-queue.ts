@@ -2,6 +2,7 @@
 
 import type { BeginCommand, DueCommand, EndCommand, RunFence } from './commands.ts';
 import type { Attempt, Run, RunEnd, RunOutcome, Schedule } from './state.ts';
+import { isOneOff, NOT_QUEUED, oneOffTime } from './stored/one-off.ts';
 
 /** The most runs that a `run-all` schedule queues. Beyond that, the oldest are dropped. */
 export const WAITING_MAX = 100;
@@ -14,9 +15,20 @@ const CRASHES_MAX = 3;
 
 /** Queues new due times, and applies the `missed` policy to the runs that wait. */
 export function queueDueTimes(schedule: Schedule, command: DueCommand): void {
-  const runs = schedule.runs.concat(command.times.map(waitingRun));
+  const runs = schedule.runs.concat(advance(schedule, command).map(waitingRun));
   const kept = new Set(applyMissedPolicy(schedule, runs.filter(isMissable), command));
   schedule.runs = runs.filter(run => !isMissable(run) || kept.has(run));
+}
+
+/** Moves `until`, and returns the due times that have passed. */
+function advance(schedule: Schedule, { until, times }: DueCommand): readonly number[] {
+  const at = oneOffTime(schedule.definition.cron);
+  const isPending = at !== null && schedule.until === NOT_QUEUED;
+  // An upsert may have moved a one-off job since the command was proposed, so the command's times do not count.
+  if (isPending && until < at) return [];
+  schedule.until = until;
+  if (at === null) return times;
+  return isPending && !schedule.runs.some(({ due }) => due === at) ? [at] : [];
 }
 
 function applyMissedPolicy(
@@ -36,10 +48,10 @@ function isMissable({ attempt, isManual }: Run): boolean {
   return attempt === 0 && isManual !== true;
 }
 
-/** Whether a waiting run is too late to start. That can happen between due times, so the leader checks for it. */
-export function hasLateRun({ definition, runs }: Readonly<Schedule>, now: number): boolean {
-  if (definition.missed !== 'skip') return false;
-  return runs.some(run => isMissable(run) && now - run.due > LATE_MS);
+/** The time from which a waiting run is too late to start. That can be between due times, so the leader checks for it. */
+export function lateTime({ definition, runs }: Readonly<Schedule>): number {
+  const run = definition.missed === 'skip' ? runs.find(isMissable) : undefined;
+  return run === undefined ? Number.POSITIVE_INFINITY : run.due + LATE_MS + 1;
 }
 
 function waitingRun(due: number): Run {
@@ -125,8 +137,8 @@ export function runNow(schedule: Schedule, at: number): number {
     return waiting.due;
   }
   // The due time makes the run's key. Cron expressions give whole seconds, so these are avoided.
-  const unused = Math.max(at, (schedule.manualDue ?? 0) + 1);
-  const due = unused % 1000 === 0 ? unused + 1 : unused;
+  let due = Math.max(at, (schedule.manualDue ?? 0) + 1);
+  while (due % 1000 === 0 || due === oneOffTime(schedule.definition.cron)) due += 1;
   schedule.manualDue = due;
   schedule.runs.push({ ...waitingRun(due), isManual: true });
   return due;
@@ -149,11 +161,12 @@ function cancelWaiting(schedule: Schedule): void {
   finish(schedule, 'interrupted');
 }
 
-/** Pauses or resumes a schedule. Due times during the pause are skipped. */
+/** Pauses or resumes a schedule. Due times during the pause are skipped, but a one-off job only waits. */
 export function pause(schedule: Schedule, isPaused: boolean): boolean {
   if (schedule.isPaused === isPaused) return true;
   schedule.isPaused = isPaused;
-  schedule.until = null;
+  if (!isOneOff(schedule.definition.cron)) schedule.until = null;
+  else if (schedule.runs.some(isMissable)) schedule.until = NOT_QUEUED;
   schedule.runs = schedule.runs.filter(run => !isMissable(run));
   return true;
 }

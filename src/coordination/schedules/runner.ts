@@ -5,8 +5,8 @@ import { contextOf, type InContext, pause, wallOf } from '../../base/clock.ts';
 import { KontikiError, messageOf } from '../../base/errors.ts';
 import { isHeld } from '../locks/lock.ts';
 import type { EndCommand, ScheduleCommand } from './commands.ts';
-import { retryDelayMs, type ScheduledRun } from './definition.ts';
-import { Execution, type RunResult, STOP_MS } from './execution.ts';
+import { type RunPolicy, retryDelayMs, type ScheduledRun } from './definition.ts';
+import { type ClaimedRun, Execution, type RunResult, STOP_MS } from './execution.ts';
 import { errorText, failureMessage } from './failure.ts';
 import type { HeldLock, RunParts } from './run-parts.ts';
 import { keyOf, type LastRun, type Run, type RunEnd, type Schedule } from './state.ts';
@@ -52,6 +52,16 @@ export class Runner {
 
   replace(parts: RunParts): void {
     this.#parts = parts;
+  }
+
+  /** The options of the current or latest attempt. */
+  get policy(): RunPolicy {
+    return this.#parts.policy;
+  }
+
+  /** Whether this runner has the schedule's function. An upsert can give a name to another handler. */
+  isFor(schedule: Readonly<Schedule> | undefined): boolean {
+    return schedule !== undefined && schedule.stored?.handler === this.#parts.handler?.name;
   }
 
   /** Aborted when the drain is over. The host ends its wait for the lock by it, and joins it to the lock's signal. */
@@ -147,7 +157,7 @@ export class Runner {
   }
 
   /** Claims a run. Returns null if there is none, or if it was granted too late to start; it is then given back. */
-  async #claim(lock: HeldLock, ttlMs: number): Promise<Readonly<Run> | null> {
+  async #claim(lock: HeldLock, ttlMs: number): Promise<ClaimedRun | null> {
     const { name, node, host, clock, table } = this.#parts;
     const held = { name, token: lock.token };
     const before = table.get(name)?.last;
@@ -159,10 +169,18 @@ export class Runner {
     const run = table.runUnder(held);
     // The process, or the cluster, may have been paused between the proposal and its result.
     const mayBegin = isTaken && !this.isStopping && !lock.signal.aborted && isHeld(lock);
-    if (mayBegin && run !== undefined && run.isCancelled !== true) return { ...run };
+    if (mayBegin && run !== undefined && run.isCancelled !== true && this.isFor(table.get(name)))
+      return this.#adopt(run, table.get(name)!);
     const mayHaveIt = isTaken === null || table.wasTaken(held);
     if (mayHaveIt) await this.#propose({ do: 'unbegun', ...held }, ttlMs);
     return null;
+  }
+
+  /** Fixes the options and the data for this attempt. */
+  #adopt(run: Readonly<Run>, schedule: Readonly<Schedule>): ClaimedRun {
+    const { handler } = this.#parts;
+    if (handler !== undefined) this.#parts = { ...this.#parts, policy: handler.policyOf(schedule) };
+    return { ...run, stored: schedule.stored };
   }
 
   #saveStart(run: Readonly<Run> | undefined): Promise<void> | null {
@@ -180,7 +198,7 @@ export class Runner {
     );
   }
 
-  async #execute(lock: HeldLock, claimed: Readonly<Run>, ttlMs: number): Promise<NextStep> {
+  async #execute(lock: HeldLock, claimed: ClaimedRun, ttlMs: number): Promise<NextStep> {
     const { name, table, warn } = this.#parts;
     const execution = new Execution(this.#parts, lock, claimed);
     const { run } = execution;
@@ -188,7 +206,8 @@ export class Runner {
     if (ENDS[result.outcome] === 'failed') this.#reportFailure(result.error, run);
     if (await this.#propose(this.#endCommand(claimed, result), ttlMs))
       return result.outcome === 'done' || result.outcome === 'failed' ? 'continue' : 'release';
-    if (table.get(name) !== undefined) {
+    // A stored schedule may have been removed and created again during the run.
+    if (table.get(name) !== undefined && (claimed.stored === undefined || !isHeld(lock))) {
       warn(
         `the run ${run.key} ended (${result.outcome}) after its lock had expired: another node may have run it as well. Was the event loop blocked, or the node closed without drainMs?`,
       );
@@ -197,9 +216,16 @@ export class Runner {
   }
 
   async #observe(execution: Execution): Promise<RunResult & { readonly durationMs: number }> {
-    const { name, clock, observer, policy } = this.#parts;
+    const { name, clock, observer, policy, handler } = this.#parts;
     const { key, due, attempt } = execution.run;
-    const started = { name, key, due, attempt, startedAt: new Date(wallOf(clock)) };
+    const started = {
+      name,
+      key,
+      due,
+      attempt,
+      startedAt: new Date(wallOf(clock)),
+      ...(handler && { handler: handler.name }),
+    };
     const from = clock.now();
     this.#execution = execution;
     this.#runningKey = key;

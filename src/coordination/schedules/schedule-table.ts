@@ -5,17 +5,21 @@
 import { jsonCodec } from '../../base/json-codec.ts';
 import type { NodeId, Term } from '../../raft/types.ts';
 import type { Fence } from '../locks/lock-table.ts';
-import type {
-  BeginCommand,
-  DueCommand,
-  EndCommand,
-  RegisterCommand,
-  RunFence,
-  ScheduleCommand,
-  WorkerCommand,
+import {
+  type BeginCommand,
+  type DueCommand,
+  type EndCommand,
+  type NewWorker,
+  type RegisterCommand,
+  type RunFence,
+  type ScheduleCommand,
+  UPSERT_RESULTS,
+  type WorkerCommand,
 } from './commands.ts';
 import * as queue from './run-queue.ts';
 import { currentRun, type Definition, lockNameOf, type Run, type Schedule } from './state.ts';
+import { STORED_SCHEDULES } from './stored/image.ts';
+import { StoredTable } from './stored/stored-table.ts';
 import {
   addToVersion,
   followVersions,
@@ -31,55 +35,95 @@ export const SCHEDULES = 'schedules';
 const WORKERS = 'schedule-workers';
 
 /** Commands for one schedule that exists. */
-type ChangeCommand = Exclude<ScheduleCommand, WorkerCommand | { do: 'define' | 'register' }>;
+type ChangeCommand = Exclude<
+  ScheduleCommand,
+  WorkerCommand | { do: 'define' | 'register' | 'upsert' }
+>;
 
 export class ScheduleTable {
-  /** Called with each schedule that a command has changed; with null after a restore. */
+  /** Called with each schedule that a command has changed or removed; with null after a restore. */
   moved: (name: string | null, schedule?: Readonly<Schedule>) => void = () => {};
   /** Called when a worker may have to answer. */
   onWorkerAsked: () => void = () => {};
+  /** Called when the list of a worker's handlers may have changed. */
+  onHandlersChanged: () => void = () => {};
   /** Called with the leader's wall-clock time whenever a `due` command is applied. */
   onLeaderTime: (wall: number) => void = () => {};
   readonly #workers = new Workers();
+  readonly #stored = new StoredTable(this.#workers, (name, schedule) => this.moved(name, schedule));
+  /** The schedules that schedule() has registered. */
   #schedules = new Map<string, Schedule>();
+  #revision = 0;
 
-  get isEmpty(): boolean {
-    return this.#schedules.size === 0;
+  /** A local number that changes whenever a registered schedule does, so that periodic checks can skip a table at rest. */
+  get revision(): number {
+    return this.#revision;
   }
 
-  get workers(): Readonly<Pick<Workers, 'get' | 'has' | 'round' | 'isInDoubt' | 'progressOf'>> {
+  get stored(): Pick<StoredTable, 'all' | 'assigned' | 'missingHandlers' | 'lines'> {
+    return this.#stored;
+  }
+
+  get isEmpty(): boolean {
+    return this.#schedules.size === 0 && this.#stored.all.size === 0;
+  }
+
+  get workers(): Readonly<
+    Pick<Workers, 'get' | 'has' | 'round' | 'isInDoubt' | 'progressOf' | 'nodesFor' | 'handlers'>
+  > {
     return this.#workers;
   }
 
-  all(): Iterable<[name: string, schedule: Readonly<Schedule>]> {
+  *all(): Iterable<[name: string, schedule: Readonly<Schedule>]> {
+    yield* this.#schedules;
+    yield* this.#stored.all;
+  }
+
+  /** The schedules that are not stored ones. */
+  registered(): Iterable<[name: string, schedule: Readonly<Schedule>]> {
     return this.#schedules;
   }
 
   get(name: string): Readonly<Schedule> | undefined {
-    return this.#schedules.get(name);
+    return this.#schedules.get(name) ?? this.#stored.all.get(name);
   }
 
   /** The unfinished run that was claimed under this token, if any. */
   runUnder({ name, token }: RunFence): Readonly<Run> | undefined {
-    return this.#schedules.get(name)?.runs.find(run => run.token === token);
+    return this.get(name)?.runs.find(run => run.token === token);
   }
 
   /** Whether the current run was claimed under this token, even if another node holds the lock by now. */
   wasTaken({ name, token }: RunFence): boolean {
-    const [run] = this.#schedules.get(name)?.runs ?? [];
+    const [run] = this.get(name)?.runs ?? [];
     return run !== undefined && (run.token === token || run.lost.includes(token));
   }
 
-  /** Applies a command, and returns false if it was ignored. `runNow` and `cancel` return a due time. */
+  /** Applies a command, and returns false if it was ignored. `runNow` and `cancel` return a due time, and `upsert` a code. */
   apply(
     { term }: { readonly term: Term },
     command: ScheduleCommand,
     isHeld: (fence: Fence) => boolean,
   ): boolean | number {
+    const result = this.#apply(term, command, isHeld);
+    this.#stored.dispatch();
+    return result;
+  }
+
+  #apply(
+    term: Term,
+    command: ScheduleCommand,
+    isHeld: (fence: Fence) => boolean,
+  ): boolean | number {
     if (!('name' in command)) return this.#applyToWorkers(term, command);
-    if (command.do === 'define') return this.#define(command.name, command.definition);
-    if (command.do === 'register') return this.#register(command);
-    const schedule = this.#schedules.get(command.name);
+    if (command.do === 'upsert')
+      return this.#schedules.has(command.name)
+        ? UPSERT_RESULTS.nameTaken
+        : this.#stored.upsert(command);
+    const schedule = this.get(command.name);
+    const isStored = schedule?.stored !== undefined;
+    if (command.do === 'define') return !isStored && this.#define(command.name, command.definition);
+    if (command.do === 'register') return !isStored && this.#register(command);
     if (schedule === undefined) return false;
     if (command.do === 'due' && command.term !== term) return false;
     if (command.do === 'begin' || command.do === 'end') {
@@ -90,9 +134,9 @@ export class ScheduleTable {
     return result;
   }
 
-  /** Stores the table among the named values that go into a snapshot. */
+  /** Stores the table among the named values that go into a snapshot, except for `stored.lines()`. */
   save(names: Map<string, Uint8Array>): void {
-    if (this.isEmpty) names.delete(SCHEDULES);
+    if (this.#schedules.size === 0) names.delete(SCHEDULES);
     else names.set(SCHEDULES, jsonCodec.encode(this.#schedules));
     const workers = this.#workers.image();
     if (workers === null) names.delete(WORKERS);
@@ -103,8 +147,12 @@ export class ScheduleTable {
     const decode = <T>(name: string) =>
       names.has(name) ? (jsonCodec.decode(names.get(name)!) as T) : null;
     this.#schedules = decode<Map<string, Schedule>>(SCHEDULES) ?? new Map();
-    this.#workers.load(decode<WorkersImage>(WORKERS), this.#schedules.values());
+    this.#stored.load(names.get(STORED_SCHEDULES), stored =>
+      this.#workers.load(decode<WorkersImage>(WORKERS), [...this.#schedules.values(), ...stored]),
+    );
+    this.#revision += 1;
     this.moved(null);
+    this.onHandlersChanged();
     this.onWorkerAsked();
   }
 
@@ -125,16 +173,26 @@ export class ScheduleTable {
       case 'unregister':
         return this.#workers.has(command) && removeFromVersions(schedule, [command.node]);
       case 'remove':
-        this.#workers.assign(schedule, null);
-        return this.#schedules.delete(command.name);
+        this.#remove(command.name, schedule);
+        return true;
       case 'pause':
       case 'resume':
         return queue.pause(schedule, command.do === 'pause');
     }
   }
 
+  #remove(name: string, schedule: Schedule): void {
+    if (schedule.stored !== undefined) return this.#stored.remove(name);
+    this.#workers.assign(schedule, null);
+    this.#schedules.delete(name);
+    this.#revision += 1;
+    this.moved(name);
+  }
+
   /** Brings the definition and the assignment up to date with the rest of the schedule. */
   #changed(name: string, schedule: Schedule): void {
+    if (schedule.stored !== undefined) return this.#stored.changed(name, schedule);
+    this.#revision += 1;
     followVersions(schedule);
     const run = currentRun(schedule);
     const node = schedule.assigned?.node;
@@ -146,7 +204,8 @@ export class ScheduleTable {
 
   #reassign(schedule: Schedule, holder: NodeId | null): void {
     this.#workers.assign(schedule, null);
-    if (currentRun(schedule) === undefined) return;
+    // The next run of a stored schedule waits for its turn among those of its handler.
+    if (currentRun(schedule) === undefined || schedule.stored !== undefined) return;
     this.#workers.assign(schedule, this.#workers.choose(schedule, holder));
   }
 
@@ -169,17 +228,32 @@ export class ScheduleTable {
     if (!creates && !this.#schedules.has(name)) return false;
     const schedule = this.#schedules.get(name) ?? this.#create(name, definition);
     if (!this.#workers.has(command)) {
-      // The node has restarted, and may no longer have all its functions.
       removeFromVersions(schedule, [node]);
-      if (this.#workers.get(node) !== undefined) this.#removeWorkers([node]);
-      this.#workers.add(command);
+      this.#addWorker(command);
     }
     addToVersion(schedule, command);
     this.#changed(name, schedule);
     return true;
   }
 
+  #addWorker(worker: NewWorker): void {
+    // The node has restarted, and may no longer have all its functions.
+    if (this.#workers.get(worker.node) !== undefined) this.#removeWorkers([worker.node]);
+    this.#workers.add(worker);
+  }
+
+  #handlersChanged(): void {
+    this.#stored.workersChanged();
+    this.onHandlersChanged();
+  }
+
   #applyToWorkers(term: Term, command: WorkerCommand): boolean {
+    if (command.do === 'handle') {
+      if (!this.#workers.has(command)) this.#addWorker(command);
+      this.#workers.setHandlers(command.node, command.handlers);
+      this.#handlersChanged();
+      return true;
+    }
     if (command.do === 'rollCall') {
       if (command.term !== term || command.round !== this.#workers.round) return false;
       this.#removeWorkers(this.#workers.callRoll());
@@ -195,6 +269,7 @@ export class ScheduleTable {
   #removeWorkers(nodes: readonly NodeId[]): void {
     if (nodes.length === 0) return;
     for (const node of nodes) this.#workers.remove(node);
+    this.#handlersChanged();
     for (const [name, schedule] of this.#schedules) {
       if (removeFromVersions(schedule, nodes)) this.#changed(name, schedule);
     }
@@ -203,7 +278,6 @@ export class ScheduleTable {
   #due(schedule: Schedule, command: DueCommand): boolean {
     const { from, until } = command;
     if (schedule.isPaused || schedule.until !== from) return false;
-    schedule.until = until;
     this.onLeaderTime(until);
     queue.queueDueTimes(schedule, command);
     queue.advanceRetry(schedule, until);

@@ -1,6 +1,8 @@
 // The replicated state of one schedule. It is stored as JSON in snapshots, and in the client's keys, so property names
 // are a format. Optional properties need cluster format 5. Times are milliseconds since 1970.
 
+import { jsonCodec } from '../../base/json-codec.ts';
+import { utf8Of } from '../../base/utf8.ts';
 import type { LogIndex, NodeId } from '../../raft/types.ts';
 
 export interface Definition {
@@ -37,6 +39,24 @@ export interface Schedule {
   history?: Attempt[];
   /** The due time of the latest run that runNow() has queued. */
   manualDue?: number;
+  /** Present if upsert() has created the schedule, which then has no versions. Needs cluster format 6. */
+  stored?: Stored;
+}
+
+export interface Stored {
+  readonly handler: string;
+  /** As jsonCodec encodes it. */
+  readonly data?: string;
+  readonly options?: RunOptions;
+}
+
+export interface RunOptions {
+  readonly ttlMs?: number;
+  readonly drainMs?: number;
+  readonly timeoutMs?: number;
+  readonly retries?: number;
+  readonly retryDelayMs?: number;
+  readonly retryDelayMaxMs?: number;
 }
 
 export interface Version {
@@ -100,6 +120,11 @@ export function lockNameOf(name: string): string {
 /** The idempotency key of a run. */
 export function keyOf(name: string, due: number): string {
   return `${name}@${new Date(due).toISOString()}`;
+}
+
+/** Returns a new copy of a stored schedule's data. */
+export function dataOf({ data }: Stored): unknown {
+  return data === undefined ? undefined : jsonCodec.decode(utf8Of(data));
 }
 
 /** The first run, unless it waits for a retry. It may be in progress. */

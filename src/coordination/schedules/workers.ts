@@ -5,7 +5,7 @@
 // leader proposes roll calls (roll-calls.ts), and a worker that misses several is removed.
 
 import type { NodeId } from '../../raft/types.ts';
-import type { RegisterCommand, WorkerId } from './commands.ts';
+import type { NewWorker, WorkerId } from './commands.ts';
 import type { Schedule } from './state.ts';
 
 export interface Worker {
@@ -16,6 +16,8 @@ export interface Worker {
   unanswered: number;
   /** The worker has left an assigned run to another node. It gets no more runs until it answers. */
   isAway: boolean;
+  /** The handlers for stored schedules. Needs cluster format 6. */
+  handlers?: readonly string[];
 }
 
 export interface WorkersImage {
@@ -37,6 +39,8 @@ export class Workers {
   #workers = new Map<NodeId, Worker>();
   /** The number of schedules assigned to each node. Derived from the schedules. */
   readonly #loads = new Map<NodeId, number>();
+  /** The nodes that have each handler. Derived from the workers, and in their order. */
+  readonly #handlers = new Map<string, NodeId[]>();
 
   /** The number of runs that each worker was seen to begin. Local to this copy of the table: no command depends on it. */
   readonly #begun = new Map<NodeId, number>();
@@ -58,13 +62,28 @@ export class Workers {
     return this.#workers.get(node)?.session === session;
   }
 
+  get handlers(): ReadonlyMap<string, readonly NodeId[]> {
+    return this.#handlers;
+  }
+
+  /** The nodes that have the schedule's function or handler. */
+  nodesFor({ stored, versions = [] }: Readonly<Schedule>): readonly NodeId[] {
+    if (stored === undefined) return versions.flatMap(({ nodes }) => nodes);
+    return this.#handlers.get(stored.handler) ?? [];
+  }
+
+  setHandlers(node: NodeId, handlers: readonly string[]): void {
+    this.#workers.get(node)!.handlers = handlers;
+    this.#indexHandlers();
+  }
+
   /** Whether some worker may have crashed. */
   get isInDoubt(): boolean {
     if (this.#hasNewcomer && this.#workers.size > 1) return true;
     return [...this.#workers.values()].some(owesAnswer);
   }
 
-  add({ node, session, host, runsMax }: RegisterCommand): void {
+  add({ node, session, host, runsMax }: NewWorker): void {
     this.#workers.set(node, { session, host, runsMax, unanswered: 0, isAway: false });
     this.#hasNewcomer = true;
   }
@@ -72,6 +91,7 @@ export class Workers {
   remove(node: NodeId): void {
     this.#workers.delete(node);
     this.#begun.delete(node);
+    this.#indexHandlers();
   }
 
   answer(id: WorkerId): boolean {
@@ -112,8 +132,9 @@ export class Workers {
    *
    * @param holder The node that holds the schedule's lock. It is preferred, because a handover costs two log entries.
    */
-  choose({ versions = [], last, runs }: Schedule, holder: NodeId | null): NodeId | null {
-    const all = versions.flatMap(({ nodes }) => nodes);
+  choose(schedule: Schedule, holder: NodeId | null): NodeId | null {
+    const { last, runs } = schedule;
+    const all = this.nodesFor(schedule);
     const present = all.filter(node => node === holder || !this.get(node)!.isAway);
     const free = present.filter(node => this.#roomAt(node) > 0);
     const nodes = free.length > 0 ? free : present;
@@ -137,12 +158,20 @@ export class Workers {
     this.#workers = image?.workers ?? new Map();
     this.#loads.clear();
     this.#begun.clear();
+    this.#indexHandlers();
     for (const schedule of schedules) {
       // A backup restores the schedules without the workers of the old cluster.
       if (image === null && schedule.versions !== undefined) schedule.versions = [];
       if (image === null && schedule.assigned) schedule.assigned = null;
       if (schedule.assigned) this.#count(schedule.assigned.node, 1);
     }
+  }
+
+  #indexHandlers(): void {
+    this.#handlers.clear();
+    for (const [node, { handlers = [] }] of this.#workers)
+      for (const name of handlers)
+        this.#handlers.set(name, [...(this.#handlers.get(name) ?? []), node]);
   }
 
   #loadOf(node: NodeId): number {

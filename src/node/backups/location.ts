@@ -2,6 +2,7 @@
 
 import { type Clock, wallOf } from '../../base/clock.ts';
 import { SCHEDULES } from '../../coordination/schedules/schedule-table.ts';
+import { STORED_SCHEDULES } from '../../coordination/schedules/stored/image.ts';
 import { TOKEN_MARGIN } from '../../members/instances/admit.ts';
 import type { LogIndex } from '../../raft/types.ts';
 import type { BackupLocation, BackupParts } from '../../replica/backup-location.ts';
@@ -15,7 +16,7 @@ import { loadFrom, withAdvice } from './store-calls.ts';
 import { TimeLimit } from './time-limit.ts';
 
 /** Locks, sessions and announced versions belong to the processes of the old cluster, and are dropped. */
-const RESTORED_NAMES: readonly string[] = [MAPS, SCHEDULES];
+const RESTORED_NAMES: readonly string[] = [MAPS, SCHEDULES, STORED_SCHEDULES];
 
 /** The replica's parts for the option `backups`. */
 export function backupPartsOf(settings: BackupSettings | undefined, clock: Clock): BackupParts {

@@ -8,6 +8,7 @@ import { type Fence, LOCKS, LockTable } from '../../coordination/locks/lock-tabl
 import { decodeMaps, encodeLines } from '../../coordination/maps/map-image.ts';
 import { MapTable } from '../../coordination/maps/map-table.ts';
 import { ScheduleTable } from '../../coordination/schedules/schedule-table.ts';
+import { STORED_SCHEDULES } from '../../coordination/schedules/stored/image.ts';
 import type { Entry, LogId, LogIndex, NodeId } from '../../raft/types.ts';
 import { ORIGIN } from '../../raft/types.ts';
 import type { DriverEvents } from '../../replica/driver/driver-types.ts';
@@ -77,6 +78,8 @@ const KEEP_ALIVES: ReadonlySet<string> = new Set([
   'rollCall',
   'present',
 ]);
+/** The schedule commands that bring the next checkpoint forward, because their loss would repeat or drop a run. */
+const SAVED_SOON: ReadonlySet<string> = new Set(['end', 'upsert', 'remove']);
 /** The prefix of the bookkeeping names that store each node's state machine version. The node id follows it. */
 const VERSION_PREFIX = 'versions/';
 export const MAPS = 'maps';
@@ -91,7 +94,7 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
   onShared: ((note: GuestCommand, after: LogIndex) => void) | null = null;
   /** The index of the last lock or schedule command, or of a later restored snapshot. */
   sharedIndex: LogIndex = 0;
-  /** The last index that changed more than the expiry times of locks, and the last that ended a scheduled run. */
+  /** The last index that changed more than the expiry times of locks, and the last of a command in SAVED_SOON. */
   changedIndex: LogIndex = 0;
   runEndedIndex: LogIndex = 0;
   /** The coordination tables. They are replicated and snapshotted, but hidden from the user's state machine. */
@@ -216,9 +219,15 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
   }
 
   snapshot(): { readonly last: LogId; content(): AsyncIterable<Uint8Array> } {
-    const tables = { [MAPS]: this.maps.lines(), [LOCKS]: this.locks.image() };
+    const tables = {
+      [MAPS]: this.maps.lines(),
+      [LOCKS]: this.locks.image(),
+      [STORED_SCHEDULES]: this.schedules.stored.lines(),
+    };
     this.schedules.save(this.#names);
-    const names = nameFrames([...this.bookkeeping('')].filter(([name]) => name !== LOCKS));
+    const names = nameFrames(
+      [...this.bookkeeping('')].filter(([name]) => !Object.hasOwn(tables, name)),
+    );
     const state = this.state.frames();
     return { last: this.#applied, content: () => this.#image(tables, chain(names, state)) };
   }
@@ -266,6 +275,8 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     const names = new Map<string, Uint8Array>();
     const locks = this.locks.image();
     if (locks !== null) names.set(LOCKS, encoder.encode([...locks].join('\n')));
+    const stored = this.schedules.stored.lines();
+    if (stored !== null) names.set(STORED_SCHEDULES, encoder.encode([...stored].join('\n')));
     this.schedules.save(names);
     return jsonCodec.encode(names);
   }
@@ -300,7 +311,7 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     if (note.kind === 'lock') return coordinationReply(this.locks.apply(entry, note.order));
     if (note.kind === 'map') return coordinationReply(this.maps.apply(note.order, entry.index));
     if (note.kind === 'schedule') {
-      if (note.order.do === 'end') this.runEndedIndex = entry.index;
+      if (SAVED_SOON.has(note.order.do)) this.runEndedIndex = entry.index;
       const isHeld = (fence: Fence) => this.locks.isHeldBy(fence);
       return coordinationReply(this.schedules.apply(entry, note.order, isHeld));
     }

@@ -36,13 +36,21 @@ interface Gauges {
 
 /** The metrics of one schedule: docs/reference/metrics.md. */
 export interface ScheduleMetrics extends Readonly<Counters>, Gauges {
-  /** The schedule's name; empty for the sum of those beyond the first hundred. */
+  /** The schedule's name, or `handler:NAME` for all stored schedules of a handler; empty for the sum of those beyond the first hundred. */
   readonly schedule: string;
 }
 
 /** Bounds the number of time series. No schedule has an empty name. */
 const NAMES_MAX = 100;
 const OTHERS = '';
+const HANDLER_PREFIX = 'handler:';
+const NO_GAUGES: Gauges = {
+  lastSuccessTime: 0,
+  lastRunFailed: 0,
+  overdueSeconds: 0,
+  isPaused: 0,
+  lacksFunction: 0,
+};
 
 export class ScheduleMeter implements RunObserver {
   readonly #id: NodeId;
@@ -65,7 +73,7 @@ export class ScheduleMeter implements RunObserver {
   }
 
   started(run: RunStarted): void {
-    const counters = this.#counters.get(this.#labelOf(run.name))!;
+    const counters = this.#counters.get(this.#labelOf(seriesOf(run)))!;
     this.#running.set(`${run.attempt} ${run.key}`, counters);
     counters.running += 1;
     if (this.#starts.hasSubscribers) this.#starts.publish({ node: this.#id, ...run });
@@ -73,27 +81,31 @@ export class ScheduleMeter implements RunObserver {
 
   ended(run: RunEnded): void {
     const id = `${run.attempt} ${run.key}`;
-    const counters = this.#running.get(id) ?? this.#counters.get(this.#labelOf(run.name))!;
+    const counters = this.#running.get(id) ?? this.#counters.get(this.#labelOf(seriesOf(run)))!;
     this.#running.delete(id);
     counters.running -= 1;
     counters.runs += 1;
     counters.runSeconds += run.durationMs / 1000;
     counters.latenessSeconds += Math.max(0, run.startedAt.getTime() - run.due.getTime()) / 1000;
     if (run.outcome === 'failed' || run.outcome === 'timed-out') counters.runsFailed += 1;
+    // A one-off job leaves no history in the table.
+    if (run.handler !== undefined && run.outcome === 'done')
+      this.#lastSuccess.set(seriesOf(run), wallOf(this.#clock) / 1000);
     if (this.#ends.hasSubscribers) this.#ends.publish({ node: this.#id, ...run });
   }
 
   /** @param hasFunctions Whether the table says which nodes have a schedule's function. */
   metrics(hasFunctions: boolean): ScheduleMetrics[] {
-    for (const [name, { running }] of this.#counters)
-      if (name !== OTHERS && running === 0 && !this.#table.get(name)) this.#counters.delete(name);
-    const gauges = new Map<string, Gauges>();
     const remembered = this.#lastSuccess;
     this.#lastSuccess = new Map();
-    for (const [name, schedule] of this.#table.all()) {
-      const lastSuccessTime = Math.max(remembered.get(name) ?? 0, lastSuccessOf(schedule));
+    const series = this.#series(hasFunctions);
+    for (const [name, { running }] of this.#counters)
+      if (name !== OTHERS && running === 0 && !series.has(name)) this.#counters.delete(name);
+    const gauges = new Map<string, Gauges>();
+    for (const [name, found] of series) {
+      const lastSuccessTime = Math.max(remembered.get(name) ?? 0, found.lastSuccessTime);
       this.#lastSuccess.set(name, lastSuccessTime);
-      const own = { lastSuccessTime, ...this.#gaugesOf(schedule, hasFunctions) };
+      const own = { ...found, lastSuccessTime };
       const label = this.#labelOf(name);
       gauges.set(label, worstOf(own, gauges.get(label) ?? own));
     }
@@ -104,16 +116,35 @@ export class ScheduleMeter implements RunObserver {
     }));
   }
 
-  #gaugesOf(
-    { runs: [next], last, isPaused, versions = [] }: Readonly<Schedule>,
-    hasFunctions: boolean,
-  ): Omit<Gauges, 'lastSuccessTime'> {
+  /** The gauges of each registered schedule, and of each handler for all its stored schedules. */
+  #series(hasFunctions: boolean): Map<string, Gauges> {
+    const { stored, workers } = this.#table;
+    const series = new Map<string, Gauges>();
+    for (const [name, schedule] of this.#table.registered())
+      series.set(name, this.#gaugesOf(schedule, hasFunctions));
+    const handlers = new Map<string, Gauges>();
+    for (const schedule of stored.all.values()) {
+      const { handler } = schedule.stored!;
+      const own = this.#gaugesOf(schedule, hasFunctions);
+      handlers.set(handler, handlerGauges(own, handlers.get(handler) ?? own));
+    }
+    for (const handler of [...workers.handlers.keys(), ...handlers.keys()])
+      series.set(HANDLER_PREFIX + handler, handlers.get(handler) ?? NO_GAUGES);
+    return series;
+  }
+
+  #gaugesOf(schedule: Readonly<Schedule>, hasFunctions: boolean): Gauges {
+    const { runs, last, isPaused } = schedule;
+    const next = runs[0];
     const isOpen = next !== undefined && (!isPaused || next.token !== 0);
     return {
+      lastSuccessTime: lastSuccessOf(schedule),
       lastRunFailed: Number(last?.end === 'failed' || last?.end === 'crashed'),
       overdueSeconds: isOpen ? Math.max(0, wallOf(this.#clock) - next.due) / 1000 : 0,
       isPaused: Number(isPaused),
-      lacksFunction: Number(hasFunctions && next !== undefined && versions.length === 0),
+      lacksFunction: Number(
+        hasFunctions && next !== undefined && this.#table.workers.nodesFor(schedule).length === 0,
+      ),
     };
   }
 
@@ -124,6 +155,16 @@ export class ScheduleMeter implements RunObserver {
     if (!this.#counters.has(label)) this.#counters.set(label, none);
     return label;
   }
+}
+
+function seriesOf({ name, handler }: RunStarted): string {
+  return handler === undefined ? name : HANDLER_PREFIX + handler;
+}
+
+/** A handler has the latest success of its schedules, and is paused only if all of them are. */
+function handlerGauges(a: Gauges, b: Gauges): Gauges {
+  const lastSuccessTime = Math.max(a.lastSuccessTime, b.lastSuccessTime);
+  return { ...worstOf(a, b), lastSuccessTime, isPaused: Math.min(a.isPaused, b.isPaused) };
 }
 
 /** In seconds since 1970. Before cluster format 5 only the due time is known. */

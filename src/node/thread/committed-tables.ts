@@ -21,7 +21,7 @@ export class CommittedTables {
     this.#time = new LockClock(parts.clock, this.#locks);
     this.#locks.moved = () => this.#time.wake();
     this.#dueTimes = new DueTimeAnnouncer({ ...parts, table: this.#schedules });
-    this.#schedules.moved = () => this.#dueTimes.scanSoon();
+    this.#schedules.moved = name => this.#dueTimes.scanSoon(name);
   }
 
   begin(driver: LeaderDriver): void {

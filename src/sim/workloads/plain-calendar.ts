@@ -2,8 +2,11 @@
 
 import type { Calendar } from '../../coordination/schedules/calendar.ts';
 import { intervalCalendar } from '../../coordination/schedules/interval.ts';
+import { oneOffCalendar } from '../../coordination/schedules/stored/one-off.ts';
 
 export function plainCalendar(cron: string): Calendar {
+  const oneOff = oneOffCalendar(cron);
+  if (oneOff !== null) return oneOff;
   const everyMs = Number(cron.replace('every ', ''));
   if (!(everyMs > 0)) throw new Error(`${cron} has no time`);
   return intervalCalendar(everyMs);

@@ -8,6 +8,7 @@ import type { KeyValue } from '../../api/common.ts';
 import type { ScheduleCommand } from '../../coordination/schedules/commands.ts';
 import { SCHEDULES, ScheduleTable } from '../../coordination/schedules/schedule-table.ts';
 import { lockNameOf, type Schedule } from '../../coordination/schedules/state.ts';
+import { STORED_SCHEDULES } from '../../coordination/schedules/stored/image.ts';
 import type { KeyValueCalls } from '../key-value-calls.ts';
 import { kvAt, op, when } from '../operations.ts';
 import { keySegment } from './key-segment.ts';
@@ -18,7 +19,17 @@ export function scheduleKey(name: string): string {
   return lockNameOf(keySegment(name));
 }
 
-export class StoredSchedule {
+/** The election that every process with this handler joins, so that list() finds them. No encoded name contains `@`. */
+export function handlerKey(handler: string): string {
+  return lockNameOf(`@${keySegment(handler)}`);
+}
+
+/** A stored schedule is a JSON array, which older clients can't read, and so neither list nor overwrite. */
+export function isStoredValue(value: Uint8Array): boolean {
+  return value[0] === '['.charCodeAt(0);
+}
+
+export class ScheduleRecord {
   readonly table = new ScheduleTable();
   readonly key: string;
   /** The key's modRevision as of the table; 0 if the key does not exist. */
@@ -43,7 +54,8 @@ export class StoredSchedule {
   }
 
   load(kv: KeyValue | null): void {
-    this.table.load(new Map(kv === null ? [] : [[SCHEDULES, kv.value]]));
+    const part = kv !== null && isStoredValue(kv.value) ? STORED_SCHEDULES : SCHEDULES;
+    this.table.load(new Map(kv === null ? [] : [[part, kv.value]]));
     this.revision = kv?.modRevision ?? 0;
     this.#isDirty = false;
   }
@@ -75,7 +87,7 @@ export class StoredSchedule {
   #write(): ReturnType<typeof op.put> {
     const names = new Map<string, Uint8Array>();
     this.table.save(names);
-    const value = names.get(SCHEDULES);
+    const [value = names.get(SCHEDULES)] = this.table.stored.lines() ?? [];
     return value === undefined ? op.delete(this.key) : op.put(this.key, value);
   }
 }

@@ -66,6 +66,7 @@ export function proofParts(isNight) {
       sim('--plan', 'repair', '--stack', 'node', '--seeds', '1-1000'),
       proofs('chaos/disk-space'),
     ),
+    stored: part(30, sim('--plan', 'stored', '--stack', 'node', '--seeds', '4-500')),
     resize: part(30, sim('--plan', 'resize', '--seeds', '4-300'), proofs('etcd/auto-members')),
     instances: part(
       60,

@@ -182,6 +182,8 @@ export interface Plan {
   readonly emptyDiskShare: number;
   /** Nodes of the stacks `kv` and `node` repair damaged data automatically. No seed draws this. */
   readonly autoRepair?: boolean;
+  /** Nodes of the stack `node` create and run stored schedules. No seed draws this. */
+  readonly storedSchedules?: boolean;
   readonly clients: number;
   /** Operations of all clients together. */
   readonly operationsPerSecond: number;

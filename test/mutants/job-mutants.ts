@@ -13,7 +13,41 @@ function planted(
   return { name, trap, stack: 'node', edits: [{ file: `${FOLDER}/${file}`, find, replace }] };
 }
 
+const STORED_MUTANTS = [
+  planted('stored-run-not-in-snapshot', 'a snapshot leaves out the queued run of a one-off job', [
+    'stored/image.ts',
+    'if (runs.length > 0) found',
+    'if (runs.length > 1) found',
+  ]),
+  planted('stored-job-due-again', 'a snapshot forgets that a one-off job was due', [
+    'stored/image.ts',
+    'if (until !== NOT_QUEUED) found',
+    'if (until === null) found',
+  ]),
+  planted('upsert-keeps-old-data', 'an upsert changes the time and not the data', [
+    'stored/stored-table.ts',
+    '    schedule.stored = stored;\n',
+    '',
+  ]),
+  planted(
+    'moved-job-due-early',
+    'the announcement of the old time starts a job that was just moved',
+    ['run-queue.ts', '  if (isPending && until < at) return [];\n', ''],
+  ),
+  planted('removed-job-runs', 'remove() does not look among the stored schedules', [
+    'schedule-table.ts',
+    '    if (schedule.stored !== undefined) return this.#stored.remove(name);\n',
+    '',
+  ]),
+  planted('failed-job-vanishes', 'a one-off job that has failed is removed like one that is done', [
+    'stored/stored-table.ts',
+    "oneOffEnd(schedule) === 'finished'",
+    'oneOffEnd(schedule) !== null',
+  ]),
+];
+
 export const JOB_MUTANTS: readonly Mutant[] = [
+  ...STORED_MUTANTS.map(mutant => ({ ...mutant, plan: 'stored' })),
   planted(
     'timeout-waits-for-the-function',
     'a run that ignores its timeout still blocks the schedule',

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { NAMED_PLANS } from '../../src/sim/faults/named-plans.ts';
 import {
   FAULT_CLASSES,
   NODE_FAULT_CLASSES,
@@ -50,6 +51,13 @@ describe('a sweep', () => {
     }
     expect(summary.faults['close']).toBeGreaterThan(0);
     expect(summary.marks['mistakeRefused']).toBeGreaterThan(0);
+  });
+
+  test('3 seeds with stored schedules break nothing', { timeout: 120_000 }, async () => {
+    const options = { createWorkload: workloadFor('node'), plan: NAMED_PLANS.stored!('node') };
+    const summary = await sweep({ first: 1, last: 3, stack: 'node', ...options });
+    expect(summary.failures).toEqual([]);
+    expect(summary.checks.due).toBeGreaterThan(100);
   });
 
   test('nodes that come back empty, or elsewhere, harm nobody', {

@@ -79,10 +79,20 @@ const RESIZE: Partial<Plan> = {
   classes: [...RESIZE_FAULT_CLASSES, 'crash', 'partition', 'lostDisk'],
 };
 
+/** Stored schedules on the stack `node`, with frequent snapshots. */
+const STORED: Partial<Plan> = {
+  storedSchedules: true,
+  durationMs: 10_000,
+  operationsPerSecond: 2,
+  snapshotCount: 60,
+  trailingEntries: 10,
+};
+
 export const NAMED_PLANS: Readonly<Record<string, (stack: Stack) => Partial<Plan>>> = {
   usual: stack => ({ ...USUAL, operationsPerSecond: stack === 'kv' ? 50 : 10 }),
   yesterday: () => YESTERDAY,
   instances: () => INSTANCES,
   repair: () => REPAIR,
   resize: () => RESIZE,
+  stored: () => STORED,
 };

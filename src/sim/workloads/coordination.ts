@@ -9,6 +9,7 @@ import { Prng } from '../time/prng.ts';
 import { CoordinationModel } from './coordination-model.ts';
 import { JobWorkload } from './jobs.ts';
 import type { JournalCommand } from './journal.ts';
+import { StoredJobWorkload } from './stored-jobs.ts';
 import { type Node, Task } from './task.ts';
 
 type Held = Pick<ScheduledRun, 'name' | 'token' | 'signal' | 'check'>;
@@ -28,6 +29,7 @@ const FIRST_OPERATION = 2 ** 30;
 export class CoordinationWorkload {
   readonly model: CoordinationModel;
   readonly #jobs: JobWorkload;
+  #storedJobs: StoredJobWorkload | null = null;
   readonly #seed: number;
   readonly #isOn: boolean;
   readonly #missed: 'run-once' | 'skip' | 'run-all';
@@ -48,11 +50,17 @@ export class CoordinationWorkload {
     this.#jobs = new JobWorkload(seed, judge, mayBlock);
   }
 
+  /** Adds stored schedules to the nodes that start from now on. */
+  addStoredJobs(judge: Judge): void {
+    this.#storedJobs = new StoredJobWorkload(judge, this.#mayBlock);
+  }
+
   /** Starts the background work on a node, for as long as the node runs. */
   attach(node: Node, incarnation: Incarnation, start: number): void {
-    if (!this.#isOn) return;
     const hand = (name: string) =>
       new Task(node, incarnation, Prng.stream(this.#seed, name, node.id, start));
+    this.#storedJobs?.attach(hand);
+    if (!this.#isOn) return;
     const [pays, leads, counts, works] = ['pays', 'leads', 'counts', 'works'].map(hand);
     void pays!.repeat(() => this.#pay(pays!));
     void leads!.repeat(() => this.#lead(leads!));
@@ -72,13 +80,14 @@ export class CoordinationWorkload {
 
   /** Whether this run has background work, so that nodes write even without clients. */
   get isOn(): boolean {
-    return this.#isOn;
+    return this.#isOn || this.#storedJobs !== null;
   }
 
   /** Whether a job has run that was due after the first call of this method. */
   isUpToDate(now: number): boolean {
-    if (!this.#isOn) return true;
-    return [this.model.hasRunSince(now), this.#jobs.isUpToDate(now)].every(Boolean);
+    const hasRunStored = this.#storedJobs?.model.isUpToDate(now) ?? true;
+    if (!this.#isOn) return hasRunStored;
+    return [hasRunStored, this.model.hasRunSince(now), this.#jobs.isUpToDate(now)].every(Boolean);
   }
 
   async #pay(hand: Task): Promise<void> {

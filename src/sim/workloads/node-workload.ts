@@ -75,6 +75,7 @@ export class NodeWorkload implements Workload {
     this.#surroundings = surroundings;
     this.#wires = new AddressedNetwork(world, network);
     this.#installations = new NodeConfigs(surroundings);
+    if (surroundings.plan.storedSchedules) this.#coordination.addStoredJobs(this.#parts.judge);
     if (surroundings.plan.classes.includes('founders')) this.#mistakeFounder(surroundings);
   }
 

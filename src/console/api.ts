@@ -197,6 +197,8 @@ export interface Sample {
 
 export interface ScheduleRow {
   readonly name: string;
+  /** Present for a stored schedule. */
+  readonly handler?: string;
   readonly cron: string;
   readonly timeZone: string;
   readonly isPaused: boolean;

@@ -247,7 +247,7 @@ const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     severity: 'warning',
     meaning: "No running node has the job's function, so its runs do not start.",
     advice:
-      'Start a node that calls schedule() with this name. If the job is obsolete, call node.schedules.remove(). The command shows where it last ran.',
+      'Start a node that calls schedule() with this name, or schedules.handle() with its handler. If the job is obsolete, call node.schedules.remove(). The command shows where it last ran.',
     command: onSubject('kontiki schedules history'),
   },
   ALARM: {

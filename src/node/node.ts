@@ -583,6 +583,7 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
       syncTables: timeoutMs => this.#readOn(reader, () => {}, { timeoutMs }),
       locks: () => listLocks(this.#machine.locks),
       schedules: () => this.#schedules.details(),
+      scheduleCount: () => this.#machine.schedules.size,
     };
   }
 

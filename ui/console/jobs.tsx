@@ -83,6 +83,11 @@ function Job({
         <p class="soft">
           <code>{visible(cron)}</code> {visible(timeZone)}
         </p>
+        {job.handler !== undefined && (
+          <p class="soft">
+            {w.handler} <code>{visible(job.handler)}</code>
+          </p>
+        )}
       </div>
       <div class="job-fact">
         <p class="label">{w.nextRun}</p>

@@ -64,8 +64,12 @@ export class ScheduleTable {
     return this.#stored;
   }
 
+  get size(): number {
+    return this.#schedules.size + this.#stored.all.size;
+  }
+
   get isEmpty(): boolean {
-    return this.#schedules.size === 0 && this.#stored.all.size === 0;
+    return this.size === 0;
   }
 
   get workers(): Readonly<

@@ -33,7 +33,7 @@ export class ScheduleRows {
     const now = wallOf(clock);
     const rows = (await this.#inspector.schedules()).map(detail => scheduleRow(detail, now));
     rows.sort((a, b) => +!a.problem - +!b.problem || (a.name < b.name ? -1 : 1));
-    this.problems = rows.flatMap(({ problem }) => problem ?? []);
+    this.problems = problemsOf(rows);
     return rows;
   }
 
@@ -42,10 +42,22 @@ export class ScheduleRows {
   }
 }
 
+/** One stored schedule stands for all of its handler that have the same problem. */
+function problemsOf(rows: readonly ScheduleRow[]): Problem[] {
+  const problems = new Map<string, Problem>();
+  for (const { name, handler, problem } of rows) {
+    if (problem === null) continue;
+    const key = handler === undefined ? `schedule ${name}` : `${problem.name} ${handler}`;
+    if (!problems.has(key)) problems.set(key, problem);
+  }
+  return [...problems.values()];
+}
+
 function scheduleRow(detail: ScheduleDetail, now: number): ScheduleRow {
   const { name, cron, timeZone, isPaused, next, running, waiting, retry, history } = detail;
   return {
     name,
+    ...(detail.handler !== undefined && { handler: detail.handler }),
     cron,
     timeZone,
     isPaused,
@@ -90,7 +102,11 @@ function problemOf(detail: ScheduleDetail, now: number): Problem | null {
     if (now - since.getTime() > HUNG_FACTOR * usualMs)
       return problem('JOB_HUNG', `It has been running since ${since.toISOString()}.`, running.key);
   }
-  if (nodes?.length === 0 && (next !== null || waiting > 0)) return problem('JOB_NOT_RUNNING', '');
+  if (nodes?.length === 0 && (next !== null || waiting > 0))
+    return problem(
+      'JOB_NOT_RUNNING',
+      detail.handler ? `Its handler is ${JSON.stringify(detail.handler)}.` : '',
+    );
   const { outcome = last?.end, error = last?.error } = history[0] ?? {};
   // The attempt after a crash is recorded only when it ends; `last` says whether there is one.
   if (outcome === 'crashed' && last?.end === 'crashed' && running === null)

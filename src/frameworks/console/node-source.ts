@@ -44,7 +44,10 @@ export class NodeSource {
         user: null,
       }),
       cluster: () => this.#cluster.report(),
-      schedules: async () => this.#listing(await this.#syncTables(), await this.#schedules.fresh()),
+      schedules: async () => ({
+        ...this.#listing(await this.#syncTables(), await this.#schedules.fresh()),
+        total: this.#node.inspector.scheduleCount(),
+      }),
       locks: async () => {
         const isStale = await this.#syncTables();
         return this.#listing(isStale, node.inspector.locks().map(lockRow));

@@ -22,5 +22,7 @@ export interface Inspector {
   /** Resolves once the local locks and schedules are up to date. Rejects without a quorum. */
   syncTables(timeoutMs: number): Promise<void>;
   locks(): LockInfo[];
+  /** Includes at most 1,000 of the stored schedules. */
   schedules(): Promise<ScheduleDetail[]>;
+  scheduleCount(): number;
 }

@@ -78,6 +78,7 @@ export const en = {
   peak: (value: string) => `peak ${value}`,
 
   schedules: 'Schedules',
+  handler: 'Handler',
   noSchedules: 'No job is scheduled. Jobs that node.schedule() registers appear here.',
   filter: 'Filter by name',
   noMatch: 'Nothing matches.',

@@ -96,7 +96,7 @@ const PROBLEMS: Record<ProblemName, Entry> = {
   ],
   JOB_NOT_RUNNING: [
     '没有任何运行中的节点注册了该任务的函数，因此它不会运行。',
-    '请启动一个用此名称调用 schedule() 的节点。如果任务已废弃，请调用 node.schedules.remove()。命令会显示它上次在哪里运行。',
+    '请启动一个用此名称调用 schedule() 的节点，或用其处理器名称调用 schedules.handle() 的节点。如果任务已废弃，请调用 node.schedules.remove()。命令会显示它上次在哪里运行。',
   ],
   ALARM: [
     '该成员报告了一个告警。',

@@ -99,6 +99,7 @@ export const zh: Words = {
   peak: value => `峰值 ${value}`,
 
   schedules: '定时任务',
+  handler: '处理器',
   noSchedules: '没有定时任务。用 node.schedule() 注册的任务会显示在这里。',
   filter: '按名称筛选',
   noMatch: '没有匹配项。',

@@ -1,4 +1,4 @@
-// `npm run bench -- many [seconds | minute | rest | map | locks | state]`: schedules, maps, locks and whole states at a usual
+// `npm run bench -- many [seconds | minute | rest | jobs | map | locks | state]`: schedules, maps, locks and whole states at a usual
 // size and at ten times that, on three embedded nodes.
 
 import { setTimeout as pause } from 'node:timers/promises';
@@ -17,6 +17,7 @@ const ROWS: Record<string, Row> = {
   seconds: ['schedules of every second', 100, everySecond],
   minute: ['schedules of the same moment', 100, sameMoment],
   rest: ['schedules with distinct expressions', 1000, atRest],
+  jobs: ['one-off jobs', 10_000, oneOffJobs],
   map: ['map entries for a new watch()', 10_000, watchedMap],
   locks: ['locks held', 1000, heldLocks],
   state: ['MB of whole state', 50, wholeState, { snapshotCount: 1200, trailingEntries: 100_000 }],
@@ -86,6 +87,25 @@ async function atRest(trio: Trio, count: number): Promise<string> {
   await trio.all('watchLoop');
   await pause(5000);
   return `${Math.round(Math.max(...grown))} MB of heap, ${percent} % of a core at rest (${without} % without them)`;
+}
+
+/** All jobs are due before any node has their handler. Processor time is the sum of the three nodes. */
+async function oneOffJobs(trio: Trio, count: number): Promise<string> {
+  const cpuMs = async () => (await trio.all<number>('cpuMs')).reduce((sum, ms) => sum + ms);
+  const msPerJob = async (work: () => Promise<unknown>) => {
+    const from = await cpuMs();
+    await work();
+    return (((await cpuMs()) - from) / count).toFixed(2);
+  };
+  const before = await trio.all<number>('heapMb');
+  const added = await msPerJob(() => trio.atLeader('addJobs', count));
+  const grown = (await trio.all<number>('heapMb')).map((mb, i) => mb - before[i]!);
+  await trio.all('watchLoop');
+  let runs: number[] = [];
+  const ran = await msPerJob(async () => {
+    runs = await trio.all<number>('runJobs');
+  });
+  return `${Math.round(Math.max(...grown))} MB of heap, ${added} ms to add a job and ${ran} ms to run it, ${runs.join(' + ')} runs`;
 }
 
 async function watchedMap(trio: Trio, count: number): Promise<string> {

@@ -48,6 +48,23 @@ const tasks = {
     while ((await listed()).filter(({ nodes }) => nodes.length === 3).length < count)
       await pause(1000);
   },
+  addJobs: count =>
+    inParallel(count, async i => {
+      const job = { handler: 'remind', data: { order: i }, at: Date.now() };
+      // A busy machine may cause a timeout or an election.
+      const upsert = () => node.schedules.upsert(`reminder/${i}`, job);
+      await upsert().catch(() => pause(2000).then(upsert));
+    }),
+  async runJobs() {
+    let count = 0;
+    node.schedules.handle('remind', () => count++);
+    while (node.inspector.scheduleCount() > 0) await pause(100);
+    return count;
+  },
+  cpuMs() {
+    const { user, system } = process.cpuUsage();
+    return (user + system) / 1000;
+  },
   heapMb() {
     globalThis.gc();
     return process.memoryUsage().heapUsed / 1e6;

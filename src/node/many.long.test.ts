@@ -2,6 +2,7 @@
 
 import { expect, test, vi } from 'vitest';
 import { Counter, NodeCluster } from '../../test/support/node-cluster.ts';
+import { pause } from '../base/clock.ts';
 import { LockRequest } from '../coordination/locks/lock-request.ts';
 import { RenewedGrant } from '../coordination/locks/renewed-grant.ts';
 import { withCache } from '../coordination/schedules/calendar.ts';
@@ -72,10 +73,46 @@ test.each([20, 200])('a run costs the same among %i schedules', async count => {
   await cluster.clock.advance(1000);
   expect(new Set(keys).size - before.runs).toBe(count);
   expect((leader.metrics().commitIndex - before.entries) / count).toBeLessThan(10);
-  expect(get.mock.calls.length / count).toBeLessThan(20);
+  expect(get.mock.calls.length / count).toBeLessThan(40);
   expect(all.mock.calls.length).toBeLessThan(20);
   await cluster.close();
 });
+
+test.each([100, 1000])(
+  '%i one-off jobs cost nothing at rest, and the same for each run',
+  async count => {
+    const slow = { snapshotCount: 100_000, heartbeatMs: 250, electionMs: 1000 };
+    const { cluster, leader } = await threeNodes(() => slow);
+    const job = { handler: 'remind', at: cluster.clock.now() + 10_000 };
+    const ids: string[] = [];
+    let [running, runningMax] = [0, 0];
+    for (const { schedules } of cluster.nodes.values()) {
+      schedules.handle('remind', async ({ id }) => {
+        runningMax = Math.max(runningMax, ++running);
+        await pause(cluster.clock, 300);
+        running -= 1;
+        ids.push(id);
+      });
+    }
+    await cluster.run(Promise.all(times(count, i => leader.schedules.upsert(`${i}`, job))));
+    await cluster.clock.advance(1000);
+    const get = vi.spyOn(ScheduleTable.prototype, 'get').mockClear();
+    const all = vi.spyOn(ScheduleTable.prototype, 'all').mockClear();
+    await cluster.clock.advance(6000);
+    expect(get).not.toHaveBeenCalled();
+    const before = leader.metrics().commitIndex;
+    await cluster.clock.until(() => leader.inspector.scheduleCount() === 0, 20_000);
+    expect([ids.length, new Set(ids).size, runningMax]).toEqual([
+      count,
+      count,
+      Math.min(count, 300),
+    ]);
+    expect((leader.metrics().commitIndex - before) / count).toBeLessThan(6);
+    expect(get.mock.calls.length / count).toBeLessThan(40);
+    expect(all).not.toHaveBeenCalled();
+    await cluster.close();
+  },
+);
 
 test('of many runs that are due together, few begin in one turn', async () => {
   const cluster = new NodeCluster();

@@ -2,6 +2,8 @@
 
 import { expect, test } from 'vitest';
 import { pause } from '../../src/base/clock.ts';
+import { ScheduleRows } from '../../src/frameworks/console/jobs.ts';
+import { Store } from './memory-store.ts';
 import { type Node, Service } from './virtual-service.ts';
 
 test('a rolling update of voters and guests, each during its run, does every run once', async () => {
@@ -54,4 +56,62 @@ test('a guest manages schedules without fetching the state', async () => {
   const history = await service.done(schedules.history('job'));
   expect(history).toMatchObject([{ ...run, outcome: 'cancelled', node: worker.id, host: 'pod' }]);
   expect([guest, worker].map(isGuest)).toEqual([true, true]);
+});
+
+test('a guest that joins later runs the stored schedules, and drains them', async () => {
+  const service = new Service();
+  const [voter] = await service.start(3, { voters: 3 });
+  await service.done(voter.schedules.upsert('job', { handler: 'mail', at: 1, data: 'ann' }));
+  const later = await service.start(4, { voters: 3, drainMs: 5000 });
+  const guest = later.find(({ id, instances }) =>
+    instances.some(one => one.id === id && one.isGuest),
+  )!;
+  const seen: unknown[] = [];
+  guest.schedules.handle('mail', run => pause(service.clock, 2000 * seen.push(run.data)));
+  await service.clock.until(() => seen.length > 0, 5000);
+  await service.done(guest.close());
+  expect([seen, await service.done(voter.schedules.list())]).toEqual([['ann'], []]);
+});
+
+test('stored schedules run in the new cluster after the loss of a majority', async () => {
+  const service = new Service();
+  const [survivor, ...lost] = await service.start(3, { voters: 3 });
+  const { cluster, schedules } = survivor;
+  const ids: string[] = [];
+  for (const node of [...lost, survivor]) node.schedules.handle('mail', run => ids.push(run.id));
+  await service.done(schedules.upsert('job', { handler: 'mail', at: service.clock.wall() + 2000 }));
+  await service.done(Promise.all(lost.map(node => node.kill())));
+  await service.start(2, { voters: 3 });
+  await service.clock.advance(5000);
+  expect([ids, survivor.cluster === cluster]).toEqual([['job'], false]);
+});
+
+test('an upsert is in a checkpoint soon, and a missing handler is reported once until it is back', async () => {
+  const service = new Service();
+  const errors: string[] = [];
+  const logger = { error: (text: string) => void errors.push(text) };
+  const options = {
+    anyReplicaCount: true,
+    checkpoint: { store: new Store(), everyMs: 600_000 },
+    logger,
+  };
+  const [old] = await service.start(1, options);
+  await service.clock.advance(3000);
+  for (const id of ['a', 'b'])
+    await service.done(old.schedules.upsert(id, { handler: 'mail', at: 1 }));
+  await service.clock.advance(1500);
+  await service.done(old.kill());
+  const [node] = await service.start(1, options);
+  node.schedule('a', '* * * * * *', () => {});
+  await service.clock.advance(61_000);
+  expect(errors.join()).toContain('upsert() has stored a schedule with that id');
+  expect(node.health().alarms).toEqual([expect.stringContaining('has the handler "mail"')]);
+  expect(node.scheduleMetrics()).toMatchObject([{ schedule: 'handler:mail', lacksFunction: 1 }]);
+  const rows = new ScheduleRows(node);
+  expect(await rows.fresh()).toMatchObject([{ handler: 'mail' }, { handler: 'mail' }]);
+  expect(rows.problems).toMatchObject([{ name: 'JOB_NOT_RUNNING' }]);
+  node.schedules.handle('mail', () => {});
+  await service.clock.advance(1000);
+  expect([node.health().alarms, await rows.fresh()]).toEqual([undefined, []]);
+  expect(node.scheduleMetrics()).toMatchObject([{ schedule: 'handler:mail', runs: 2 }]);
 });

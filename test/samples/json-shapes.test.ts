@@ -10,6 +10,9 @@ import { MapTable } from '../../src/coordination/maps/map-table.ts';
 import type { ScheduleCommand } from '../../src/coordination/schedules/commands.ts';
 import { intervalExpression } from '../../src/coordination/schedules/interval.ts';
 import { ScheduleTable } from '../../src/coordination/schedules/schedule-table.ts';
+import { STORED_SCHEDULES } from '../../src/coordination/schedules/stored/image.ts';
+import { parseUpsert } from '../../src/coordination/schedules/stored/options.ts';
+import { systemCalendar } from '../../src/coordination/system-calendar.ts';
 import { Accounts } from '../../src/etcd/access/accounts.ts';
 import { AlarmTable } from '../../src/etcd/access/alarm-table.ts';
 import { readRecord } from '../../src/etcd/access/records.ts';
@@ -238,6 +241,46 @@ function scheduleImage(): Uint8Array {
   return records.get('schedules')!;
 }
 
+/** The commands for stored schedules, and the records that they leave in a snapshot. */
+function storedSamples(): (string | Uint8Array)[] {
+  const options = {
+    ttlMs: 1000,
+    drainMs: 1,
+    timeoutMs: 2,
+    retries: 3,
+    retryDelayMs: 4,
+    retryDelayMaxMs: 5,
+  };
+  const upsert = (id: string, given: object) =>
+    parseUpsert(
+      id,
+      { handler: 'h', ...given },
+      { clock: { now: () => 0 }, createCalendar: systemCalendar },
+    );
+  const commands: ScheduleCommand[] = [
+    { do: 'handle', handlers: ['h'], ...worker, host: 'h', runsMax: null },
+    upsert('o', { at: 5, data: { a: 1 }, ...options }),
+    upsert('s', { cron: '0 3 * * *', timeZone: 'Asia/Tokyo', missed: 'skip', crashed: 'skip' }),
+  ];
+  const runNow = { do: 'runNow', name: 's', at: 7 } as const;
+  const changes = [
+    runNow,
+    { do: 'cancel', name: 's' },
+    runNow,
+    { do: 'pause', name: 's' },
+  ] as const;
+  const table = new ScheduleTable();
+  for (const command of [...commands, ...changes]) table.apply({ term: 1 }, command, () => true);
+  const records = new Map<string, Uint8Array>();
+  table.save(records);
+  return [
+    ...commands.map(command => JSON.stringify(command)),
+    STORED_SCHEDULES,
+    ...table.stored.lines()!,
+    ...records.values(),
+  ];
+}
+
 /** The records of the schedules and their workers after the first `count` of JOB_COMMANDS. */
 function jobImages(count: number): Uint8Array[] {
   const table = new ScheduleTable();
@@ -283,6 +326,7 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
   'schedule command': JOB_COMMANDS.map(order => internalCommandData({ kind: 'schedule', order })),
   'schedule command of format 6': EXTENDED_COMMANDS.map(order => JSON.stringify(order)),
   'schedule record': [...jobImages(4), ...jobImages(8)],
+  'stored schedule': storedSamples(),
   'result checksums': [encodeChecksumFile([{ version: 1, since: 2, indexes: [3], hashes: [4] }])],
   'configuration entry': [encodeAddressBook(MEMBERSHIP)],
   'guest message': GUEST_MESSAGES.map(message => jsonCodec.encode(message)),

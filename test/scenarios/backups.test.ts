@@ -68,6 +68,8 @@ describe('a restore at an empty start', () => {
     old.schedule('nightly', { cron: '0 3 * * *' }, () => {});
     const held = await cluster.run(old.lock('a', { ttlMs: 3_600_000 }));
     await cluster.run(old.schedules.pause('nightly'));
+    old.schedules.handle('mail', () => {});
+    await cluster.run(old.schedules.upsert('acme', { handler: 'mail', cron: '@daily', data: 7 }));
     await cluster.run(old.backup().then(backup => cluster.store.save(backup)));
     await cluster.run(old.propose(100));
     const later = await cluster.run(old.lock('b'));
@@ -81,6 +83,7 @@ describe('a restore at an empty start', () => {
     expect(await cluster.run(node.map('settings').get('theme'))).toBe('dark');
     expect(await cluster.run(node.schedules.list())).toMatchObject([
       { name: 'nightly', isPaused: true },
+      { name: 'acme', data: 7, nodes: [] },
     ]);
     await expect(cluster.run(node.propose(1, { lock: held }))).rejects.toThrow(/LOCK_LOST/);
     const { token } = await cluster.run(node.lock('a'));

@@ -20,11 +20,6 @@ export class TimeQueue {
     return this.#heap[0]?.time ?? Number.POSITIVE_INFINITY;
   }
 
-  /** In no particular order. */
-  names(): Iterable<string> {
-    return this.#items.keys();
-  }
-
   /** Removes and returns the earliest name. The queue must not be empty. */
   shift(): string {
     const { name } = this.#heap[0]!;

@@ -67,6 +67,10 @@ test('with runJobs: false, schedule() only checks its arguments', async () => {
   await cluster.run(pause(cluster.clock, 3000));
   expect([runs, await info()]).toEqual([[], undefined]);
   await handle.stop();
+  control().handle('mail', fail);
+  await cluster.run(control().upsert('stored', { handler: 'mail', at: 1 }));
+  await cluster.clock.advance(1000);
+  expect(await info()).toMatchObject({ waiting: 1, nodes: [] });
 });
 
 describe('shutdown', () => {
@@ -467,18 +471,24 @@ test('nothing of format 6 is used until the upgrade is finished', async () => {
   await start(3, { finishUpgrade: false });
   await cluster.stop(1);
   const node = await cluster.start(1, { options: { heartbeatMs: 100, electionMs: 400 } });
+  node.schedules.handle('mail', () => {});
+  const upsert = () => cluster.run(node.schedules.upsert('stored', { handler: 'mail', at: 1e9 }));
   node.schedule('interval', { everyMs: 1000 }, () => {});
   scheduleOn(1, { ...EVERY_SECOND, missed: 'skip' }, aborted);
   await cluster.clock.advance(5000);
   expect(await cluster.run(control().list())).toMatchObject([{ name: 'job', waiting: 0 }]);
   expect(logged('everyMs needs cluster format 6')).toHaveLength(1);
+  await expect(upsert()).rejects.toMatchObject({ code: 'VERSION_AHEAD' });
+  expect(node.scheduleMetrics()).toMatchObject([{ schedule: 'job' }]);
   for (const id of [2, 3]) {
     await cluster.stop(id);
     await cluster.start(id, { options: { heartbeatMs: 100, electionMs: 400 } });
   }
   await cluster.clock.advance(8000);
+  await upsert();
   expect(await cluster.run(control().list())).toMatchObject([
     { waiting: 1 },
     { last: { end: 'done' } },
+    { nodes: [{ id: 1 }] },
   ]);
 });

@@ -7,11 +7,12 @@ import { NOT_QUEUED } from './one-off.ts';
 
 /** The name of the lines in a snapshot. */
 export const STORED_SCHEDULES = 'stored-schedules';
+const LINES_AT_ONCE = 64;
 
 type Differences = Partial<Omit<Definition, 'cron'> & Omit<Schedule, 'definition' | 'stored'>>;
 type Line = [name: string, cron: string, stored: Stored, differences: Differences];
 
-/** Copies the schedules now, and serializes them lazily. */
+/** Copies the schedules now, and serializes them lazily, several lines at a time. */
 export function encodeStored(schedules: ReadonlyMap<string, Schedule>): Iterable<string> {
   const lines: Line[] = [];
   for (const [name, schedule] of schedules)
@@ -33,7 +34,11 @@ export function initialState(definition: Definition, stored: Stored): Schedule {
 }
 
 function* serialized(lines: readonly Line[]): Iterable<string> {
-  for (const line of lines) yield JSON.stringify(line);
+  for (let i = 0; i < lines.length; i += LINES_AT_ONCE)
+    yield lines
+      .slice(i, i + LINES_AT_ONCE)
+      .map(line => JSON.stringify(line))
+      .join('\n');
 }
 
 function differencesOf(schedule: Schedule): Differences {

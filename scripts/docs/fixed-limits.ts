@@ -23,6 +23,7 @@ const LIBRARY: readonly Row[] = [
   ['node/instances/options', 'the options `cluster` and `zone`', '{NAME_LENGTH_MAX} characters', INVALID],
   ['coordination/schedules/run-queue', "missed runs that a schedule keeps with `missed: 'run-all'`", '{WAITING_MAX}', 'the oldest are dropped'],
   ['coordination/schedules/run-queue', 'attempts in the history of a schedule', '{HISTORY_MAX}', 'the oldest are dropped'],
+  ['coordination/schedules/stored/limits', 'stored schedules', '{STORED_MAX}, with {DATA_BYTES_MAX bytes} of data each and {TOTAL_BYTES_MAX bytes} in total', '`TOO_LARGE`'],
   ['node/check-node-options', 'the option `name`', '{NAME_LENGTH_MAX} characters', INVALID],
   ['coordination/schedules/failure', 'the recorded error of a scheduled run', '{TEXT_LENGTH_MAX} characters', 'cut off'],
   ['node/machine/envelope', '`tracestate` of a command', '{TRACESTATE_LENGTH_MAX} characters', 'left out'],

@@ -44,6 +44,7 @@ const OPTIONS: Readonly<Record<string, readonly string[]>> = {
     'coordination/schedules/definition ScheduleOptions',
     'coordination/schedules/definition IntervalOptions',
   ],
+  'schedules.upsert()': ['coordination/schedules/stored/options UpsertOptions'],
   'members.add()': ['replica/members/members AddOptions'],
   'devCluster()': ['node/dev-cluster DevClusterOptions'],
   'checkStore()': ['testing/store-check CheckStoreOptions'],

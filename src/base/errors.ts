@@ -17,7 +17,7 @@ export type ErrorCode =
   | 'NO_LEADER'
   /** Too many calls are pending, or the state machine is too far behind. Try again after a pause. */
   | 'OVERLOADED'
-  /** The command exceeds the maximum size of a log entry. Split it. */
+  /** The command exceeds the maximum size of a log entry: split it. Or a limit of stored schedules is reached. */
   | 'TOO_LARGE'
   /** No answer came within the time limit. Look at `outcome` before you repeat a write. */
   | 'TIMEOUT'

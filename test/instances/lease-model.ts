@@ -22,8 +22,9 @@ import {
   LONG_AGO,
 } from '../../src/members/instances/lease/state.ts';
 
-const LONG_TTL = 3;
 const TAKEOVER_STEPS = 2;
+/** Outlasts a takeover and the successor's wait for an ordinary lock. */
+const LONG_TTL = TAKEOVER_STEPS + 2;
 /** Without intervals, an instance may call the store at any time. */
 const TIMES = {
   durationMs: 1,

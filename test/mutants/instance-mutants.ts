@@ -88,7 +88,7 @@ export const INSTANCE_MUTANTS: readonly DirectedMutant[] = [
     [
       'node/instances/checkpoints',
       '.content(), version);',
-      '.content(), { generation: Infinity, index });',
+      '.content(), { ...version, generation: Infinity });',
     ],
     [CHECKPOINTS, 'a late save'],
   ),

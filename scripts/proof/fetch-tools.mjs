@@ -1,4 +1,4 @@
-// Fetches releases of Node and npm. The npm registry carries Node as one package for each platform.
+// Fetches releases of Node, npm, Bun and Deno. The npm registry carries Node as one package for each platform.
 
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
@@ -24,6 +24,19 @@ export function fetchNode(release, directory) {
 export function fetchNpm(release, directory) {
   const bin = join(install('npm', release, directory), 'bin');
   return { npm: join(bin, 'npm-cli.js'), npx: join(bin, 'npx-cli.js') };
+}
+
+/**
+ * Fetches the newest release for Linux on x64.
+ *
+ * @param {'bun' | 'deno'} name
+ * @param {string} directory
+ * @returns {string} the path of the program
+ */
+export function fetchRuntime(name, directory) {
+  return name === 'bun'
+    ? join(install('@oven/bun-linux-x64', 'latest', directory), 'bin', 'bun')
+    : join(install('@deno/linux-x64-glibc', 'latest', directory), 'deno');
 }
 
 function install(name, release, directory) {

@@ -80,6 +80,7 @@ export function proofParts(isNight) {
       oneByOne('test/instances/lease-model.long.test.ts'),
     ),
     deployment: part(120, tsx('proof/deployment.ts')),
+    frameworks: part(45, tsx('proof/frameworks.ts')),
     chart: part(120, tsx('proof/server.ts', 'kubernetes', 'kubernetes-dns-cache')),
     compose: part(30, tsx('proof/server.ts', 'compose')),
     client: part(20, tsx('proof/typescript-client.ts')),
@@ -139,6 +140,7 @@ export function proofParts(isNight) {
       { KONTIKI_INSTALLERS: 'npm@10,npm@11,npm@12,pnpm@10,yarn@1' },
     ]),
     'node-versions': part(15, node('proof/node-versions.mjs')),
+    runtimes: part(20, proofs('runtimes/bun-and-deno')),
     site: part(15, node('site.mjs')),
     newcomer: part(45, node('proof/newcomer.mjs')),
   };

@@ -7,7 +7,7 @@ import { TlsFileError } from '../tls/reloadable.ts';
 import { parseSecrets, secretsIn } from '../tls/secrets.ts';
 import { hostOf, isClientAddress, isLoopback } from '../transport/address.ts';
 import type { MemoryNetwork } from '../transport/memory.ts';
-import { certifiedSockets, secretSockets } from '../transport/tcp/secure.ts';
+import { certifiedSockets, secretSockets, supportsSecrets } from '../transport/tcp/secure.ts';
 import { plainSockets, type SocketLayer } from '../transport/tcp/sockets.ts';
 import { type TcpOptions, TcpTransport } from '../transport/tcp/transport.ts';
 import type { LinkEvent } from '../transport/transport.ts';
@@ -138,6 +138,11 @@ function socketsFor({ tls, secret }: MemberProof, warnOf: (problem: string) => v
   try {
     if (tls !== undefined) return certifiedSockets(credentialsOf(tls, warnOf), warnOf);
     if (secret === undefined) return plainSockets;
+    if (!supportsSecrets()) {
+      throw invalid(
+        'a `secret` needs TLS with pre-shared keys, which this runtime lacks, as Deno does. Use certificates (the option `tls`), or run on Node or Bun.',
+      );
+    }
     if (typeof secret !== 'string') {
       if (!secret?.file)
         throw invalid('`secret` must be a string, or { file } with the path of a file.');

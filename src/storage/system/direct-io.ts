@@ -89,7 +89,8 @@ function takeStage(): Uint8Array {
 }
 
 async function suitableSystem(name: string): Promise<fs.StatsFs | null> {
-  if (!hasDurableWrites()) return null;
+  // Deno's writev() loses the alignment of its buffers.
+  if (!hasDurableWrites() || 'deno' in process.versions) return null;
   const system = await fs.promises.statfs(name).catch(() => null);
   return system !== null && EXT4_AND_XFS.includes(system.type) ? system : null;
 }

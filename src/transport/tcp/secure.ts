@@ -6,6 +6,7 @@ import {
   type ConnectionOptions,
   connect,
   createSecureContext,
+  getCiphers,
   type TLSSocket,
   type TlsOptions,
 } from 'node:tls';
@@ -29,6 +30,7 @@ import {
 const HANDSHAKE_MS = 3000;
 /** The maximum number of TLS handshakes in flight. A member's handshake takes a few milliseconds. */
 const HANDSHAKES_MAX = 64;
+const PSK_SUITE = 'ECDHE-PSK-CHACHA20-POLY1305';
 
 export type Warn = (problem: string) => void;
 
@@ -61,11 +63,16 @@ export function keyedSockets(
   };
 }
 
+/** False on Deno, which accepts the options for pre-shared keys and then fails every handshake. */
+export function supportsSecrets(): boolean {
+  return getCiphers().includes(PSK_SUITE.toLowerCase());
+}
+
 /** A peer that knows one of the secrets is a member. */
 export function secretSockets(secrets: () => Secrets, warn: Warn): SocketLayer {
   // Allow only this PSK suite: with any other, an impostor could answer with a certificate.
   const common = {
-    ciphers: 'ECDHE-PSK-CHACHA20-POLY1305',
+    ciphers: PSK_SUITE,
     minVersion: 'TLSv1.2',
     maxVersion: 'TLSv1.2',
     ca: [] as string[],

@@ -73,7 +73,7 @@ export function proofParts(isNight) {
       sim('--plan', 'instances', '--seeds', '11-2000'),
       tsx('proof/instances.ts', 'deployment', 'cluster', 'pm2'),
       proofs(
-        ...['deployment', 'drained-jobs', 'lease-seeds', 'slow-start'].map(
+        ...['deployment', 'drained-jobs', 'lease-seeds', 'client-seeds', 'slow-start'].map(
           name => `instances/${name}`,
         ),
       ),

@@ -112,7 +112,10 @@ export type InstanceFaultClass = (typeof INSTANCE_FAULT_CLASSES)[number];
  * of run (resize/resize-run.ts), in which a StatefulSet changes its size. `rollBack` undoes that in mid-rollout.
  */
 export const RESIZE_FAULT_CLASSES = ['resize', 'rollBack'] as const;
+/** Adds clients to a run of instances. They start, exit, crash, pause and are cut off (instances/scripts.ts). */
+export const CLIENT_FAULT_CLASSES = ['clientChurn'] as const;
 export type FaultClass =
+  | (typeof CLIENT_FAULT_CLASSES)[number]
   | (typeof RESIZE_FAULT_CLASSES)[number]
   | InstanceFaultClass
   | PastFaultClass

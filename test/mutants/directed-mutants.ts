@@ -1,6 +1,7 @@
 // Bugs that need a scene of their own: random runs meet their moment too seldom. Each is planted for the
 // test that plays the scene, which has to fail then: directed-mutants.proof.test.ts.
 
+import { CLIENT_ROLE_MUTANTS } from './client-role-mutants.ts';
 import { INSTANCE_MUTANTS } from './instance-mutants.ts';
 import { LEASE_MUTANTS } from './lease-mutants.ts';
 import type { Edit, Scene } from './mutant.ts';
@@ -45,6 +46,7 @@ export const DIRECTED_MUTANTS: readonly DirectedMutant[] = [
   ...DIRECTED_REGRESSIONS,
   ...INSTANCE_MUTANTS,
   ...LEASE_MUTANTS,
+  ...CLIENT_ROLE_MUTANTS,
   {
     name: 'lease-by-own-patience',
     trap: 'B38: a leader counts on its own election timeout, while others have a shorter one',

@@ -1,6 +1,7 @@
 // `kontiki sim`: validates the flags, then runs one seed or a sweep.
 
 import {
+  CLIENT_FAULT_CLASSES,
   drawPlan,
   FAULT_CLASSES,
   INSTANCE_FAULT_CLASSES,
@@ -101,6 +102,7 @@ function checkClasses(classes: readonly string[]): void {
     ...NODE_FAULT_CLASSES,
     ...PAST_FAULT_CLASSES,
     ...INSTANCE_FAULT_CLASSES,
+    ...CLIENT_FAULT_CLASSES,
     ...RESIZE_FAULT_CLASSES,
   ];
   for (const name of classes) {

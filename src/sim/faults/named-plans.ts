@@ -2,6 +2,7 @@
 
 import { BATCH_BYTES_TARGET } from '../../storage/open.ts';
 import {
+  CLIENT_FAULT_CLASSES,
   INSTANCE_FAULT_CLASSES,
   PAST_FAULT_CLASSES,
   type Plan,
@@ -92,6 +93,7 @@ export const NAMED_PLANS: Readonly<Record<string, (stack: Stack) => Partial<Plan
   usual: stack => ({ ...USUAL, operationsPerSecond: stack === 'kv' ? 50 : 10 }),
   yesterday: () => YESTERDAY,
   instances: () => INSTANCES,
+  clients: () => ({ ...INSTANCES, classes: [...INSTANCE_FAULT_CLASSES, ...CLIENT_FAULT_CLASSES] }),
   repair: () => REPAIR,
   resize: () => RESIZE,
   stored: () => STORED,

@@ -7,9 +7,10 @@ import { Judge } from '../oracles/judge.ts';
 import { Prng } from '../time/prng.ts';
 import { World } from '../time/world.ts';
 import {
+  CLIENT_FAULT_CLASSES,
+  type FaultClass,
   type FaultRecord,
   INSTANCE_FAULT_CLASSES,
-  type InstanceFaultClass,
   type Plan,
   type SimResult,
   type SimStats,
@@ -19,6 +20,7 @@ import { BatchedNetwork } from './batched-network.ts';
 import { EPISODES, roughStart } from './episodes.ts';
 import { Platform } from './platform.ts';
 import type { PodParts } from './pod.ts';
+import { Scripts } from './scripts.ts';
 import { ServiceInvariants } from './service-invariants.ts';
 import { CHECKPOINT_FAULTS, SimCheckpoints } from './sim-checkpoints.ts';
 import { SimDiscovery } from './sim-discovery.ts';
@@ -27,7 +29,7 @@ const LEASES = [null, 'optional', 'required', 'required', 'required'] as const;
 const LEASE_EPISODES = ['rejectedPort', 'isolatedReplicas', 'pausedHolder', 'pausedHolder'];
 
 export function hasInstanceFaults({ classes }: Plan): boolean {
-  return INSTANCE_FAULT_CLASSES.some(name => classes.includes(name));
+  return [...INSTANCE_FAULT_CLASSES, ...CLIENT_FAULT_CLASSES].some(name => classes.includes(name));
 }
 
 export function createPlatform(
@@ -74,11 +76,13 @@ export class InstancesRun {
 
   async run(): Promise<SimResult> {
     const { seed, plan, world, judge } = this.#platform.parts;
+    const scripts = this.#strikes(0, 'clientChurn') ? new Scripts(this.#platform) : null;
     await this.#start(Prng.stream(seed, 'start'));
     const end = world.nowMs + plan.durationMs;
     for (let number = 1; !world.halted && world.nowMs < end; number++) {
       await this.#episode(number, Prng.stream(seed, 'episode', number));
     }
+    if (scripts !== null && !world.halted) await scripts.audit();
     const { violation } = judge;
     const record = { stats: this.#stats(), faults: this.#faults, operations: [], trace: [] };
     return {
@@ -128,7 +132,7 @@ export class InstancesRun {
   }
 
   /** Records the fault, unless the plan or the caller leaves it out. */
-  #strikes(number: number, fault: InstanceFaultClass): boolean {
+  #strikes(number: number, fault: FaultClass): boolean {
     const { plan, world, judge } = this.#platform.parts;
     if (!plan.classes.includes(fault) || this.#options.only?.faults?.includes(number) === false)
       return false;

@@ -57,7 +57,7 @@ export async function pausedHolder(platform: Platform, chance: Prng): Promise<vo
 }
 
 /** Returns false if the store has no lease. Often shrinks the service, because single instances have their own rules. */
-async function prepare(platform: Platform, chance: Prng): Promise<boolean> {
+export async function prepare(platform: Platform, chance: Prng): Promise<boolean> {
   const { lease, anyReplicaCount, listing } = platform.parts;
   if (lease === null) return false;
   const { isWrong } = listing;
@@ -70,7 +70,7 @@ async function prepare(platform: Platform, chance: Prng): Promise<boolean> {
   return true;
 }
 
-function startApart(platform: Platform, chance: Prng): Pod[] {
+export function startApart(platform: Platform, chance: Prng): Pod[] {
   const { listing, anyReplicaCount, watch } = platform.parts;
   const pods = platform.start(anyReplicaCount ? chance.between(1, 3) : 3);
   const areAlone = anyReplicaCount && chance.chance(0.7);
@@ -81,7 +81,7 @@ function startApart(platform: Platform, chance: Prng): Pod[] {
 }
 
 /** The writes so far reach the checkpoint, so that every successor must have them. */
-async function expectTakeover(platform: Platform): Promise<void> {
+export async function expectTakeover(platform: Platform): Promise<void> {
   platform.parts.watch.expectedFailure = 'takeover';
   await platform.pass(1000 + CHECKPOINT_MS.timeoutMs + CHECKPOINT_MS.everyMs);
 }
@@ -141,14 +141,14 @@ function disturbHolder(platform: Platform, chance: Prng): void {
 }
 
 /** The instances of the cluster, or the candidate, that the store names. */
-function holderOf({ parts, pods }: Platform): Pod[] {
+export function holderOf({ parts, pods }: Platform): Pod[] {
   const { state, cluster, taker } = parts.checkpoints!.lease;
   return pods.filter(({ id, node }) =>
     state === 'running' ? node?.cluster === cluster : taker.startsWith(`${id}/`),
   );
 }
 
-async function finish(platform: Platform): Promise<void> {
+export async function finish(platform: Platform): Promise<void> {
   const { watch } = platform.parts;
   platform.start(Math.max(0, 3 - platform.pods.length));
   await platform.settle();

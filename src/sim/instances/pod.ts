@@ -51,7 +51,7 @@ export const LONG_TTL_MS = 14_000;
 const READ_EVERY_MS = 700;
 export const CHECKPOINT_MS = { everyMs: 2000, timeoutMs: 5000 };
 
-class Writes {
+export class Writes {
   all: number[] = [];
   apply(operation: number): void {
     this.all.push(operation);
@@ -210,7 +210,7 @@ export class Pod {
       const operation = ++watch.counts.operations;
       session.propose(operation).then(
         () => {
-          this.#answered(node);
+          recordAnswer(this.#parts, node);
           watch.wrote(operation);
         },
         () => {},
@@ -223,7 +223,7 @@ export class Pod {
     const { watch } = this.#parts;
     const isLong = watch.readsOften && this.#chance.chance(0.5);
     const lock = await node.lock('turn', { ttlMs: isLong ? LONG_TTL_MS : TTL_MS });
-    this.#answered(node, isLong);
+    recordAnswer(this.#parts, node, isLong);
     watch.granted(this.id, lock);
     await pause(this.#clock, isLong ? LONG_TTL_MS : this.#chance.logUniform(10, 3000));
     await lock.release();
@@ -234,22 +234,25 @@ export class Pod {
       await pause(this.#clock, this.#chance.below(2 * READ_EVERY_MS));
       if (!this.#parts.watch.readsOften) continue;
       node.locks.list().then(
-        () => this.#answered(node),
+        () => recordAnswer(this.#parts, node),
         () => {},
       );
     }
   }
+}
 
-  /** The stated risk: a quorum that is cut off from the store misses a takeover, and can't record a longer TTL. */
-  #answered({ cluster, instances }: KontikiNode<Writes>, isLongLock = false): void {
-    const { checkpoints, lease, watch } = this.#parts;
-    if (checkpoints === null || lease === null) return;
-    const voters = instances.filter(({ votes }) => votes);
-    const failing = voters.filter(({ id }) => checkpoints.hasFailedFor(id, LEASE_MS));
-    const isCutOff = voters.length > 1 && failing.length >= majority(voters.length);
-    const isHolder = checkpoints.lease.state === 'running' && checkpoints.lease.cluster === cluster;
-    if (watch.expectedFailure === 'takeover' && isCutOff && (isLongLock || !isHolder))
-      watch.expectedFailure = 'split';
-    watch.answered(this.id, cluster);
-  }
+/** The stated risk: a quorum that is cut off from the store misses a takeover, and can't record a longer TTL. */
+export function recordAnswer(
+  { checkpoints, lease, watch }: PodParts,
+  { id: node, cluster, instances }: KontikiNode<Writes>,
+  isLongLock = false,
+): void {
+  if (checkpoints === null || lease === null) return;
+  const voters = instances.filter(({ votes }) => votes);
+  const failing = voters.filter(({ id }) => checkpoints.hasFailedFor(id, LEASE_MS));
+  const isCutOff = voters.length > 1 && failing.length >= majority(voters.length);
+  const isHolder = checkpoints.lease.state === 'running' && checkpoints.lease.cluster === cluster;
+  if (watch.expectedFailure === 'takeover' && isCutOff && (isLongLock || !isHolder))
+    watch.expectedFailure = 'split';
+  watch.answered(node, cluster);
 }

@@ -20,6 +20,11 @@ export class ServiceInvariants {
   readonly counts = { operations: 0, acknowledged: 0 };
   /** The clusters that have reported a split brain. */
   readonly alarmed = new Set<number>();
+  /** Rises after each expected failure. Within an era, nothing that was acknowledged is lost. */
+  era = 0;
+  /** The highest value of the clients' counter that was acknowledged or read in this era. */
+  counter = 0;
+  readonly #increments = new Set<number>();
   readonly #judge: Judge;
   readonly #holders = new Map<NodeId, Lock>();
   readonly #tokens = new Set<number>();
@@ -91,6 +96,24 @@ export class ServiceInvariants {
     if (this.expectedFailure === null) this.#acknowledged.push(operation);
   }
 
+  /** The counter only rises by compare-and-set, so it is linearizable if no read goes back and no value is set twice. */
+  beginCount(node: NodeId): Record<'read' | 'incremented', (value: number) => void> {
+    const { era, counter: least } = this;
+    const check = (value: number, isRight: boolean, text: string): boolean => {
+      if (this.expectedFailure !== null || this.era !== era) return false;
+      this.#judge.check('A-24', node, isRight, () => text);
+      this.counter = Math.max(this.counter, value);
+      return true;
+    };
+    return {
+      read: value => void check(value, value >= least, `a client reads ${value} after ${least}`),
+      incremented: value => {
+        if (check(value, !this.#increments.has(value), `the counter is set to ${value} twice`))
+          this.#increments.add(value);
+      },
+    };
+  }
+
   ran(node: NodeId, run: ScheduledRun): void {
     const last = this.#lastRun;
     this.#lastRun = this.expectedFailure === null ? run : null;
@@ -135,7 +158,12 @@ export class ServiceInvariants {
       new Set(state).size === state.length,
       () => 'a write was applied twice',
     );
-    if (this.expectedFailure !== null) this.#lastRun = null;
+    if (this.expectedFailure !== null) {
+      this.#lastRun = null;
+      this.era += 1;
+      this.counter = 0;
+      this.#increments.clear();
+    }
     this.#cluster = cluster;
     this.expectedFailure = null;
     this.expectsRestart = false;

@@ -1,6 +1,7 @@
 // Nodes with `role: 'client'`, in virtual time.
 
 import { describe, expect, test } from 'vitest';
+import { readiness } from '../../src/node/index.ts';
 import { CLIENTS_MAX } from '../../src/node/instances/clients/client-links.ts';
 import { LeasedService } from './leased-service.ts';
 import { type Node, Service, Sum } from './virtual-service.ts';
@@ -37,6 +38,7 @@ describe('a client', () => {
     expect(await service.done(client.session().propose(3))).toBe(5);
     expect(await service.done(client.elect('e', () => 'led'))).toBe('led');
     expect(client.health()).toEqual({ isLive: true, isReady: true, problem: null });
+    expect(readiness(client).isReady).toBe(true);
     expect(client.metrics()).toMatchObject({ hasLeader: 1, isLeader: 0, locksHeld: 1 });
     expect(client.instances).toEqual(members[0].instances);
     expect(view()).toEqual(before);
@@ -74,6 +76,17 @@ describe('a client', () => {
     expect(runs).toEqual(['member']);
     expect(await service.done(client.schedules.history('job'))).toHaveLength(1);
     expect(await service.done(client.schedules.list())).toMatchObject([{ name: 'job' }]);
+  });
+
+  test('stores a schedule that a member runs after the client has gone', async () => {
+    const { service, members, client } = await start(1);
+    const runs: unknown[] = [];
+    for (const node of [client, members[0]])
+      node.schedules.handle('mail', run => runs.push([node.id, run.data]));
+    await service.done(client.schedules.upsert('a', { handler: 'mail', data: 7, everyMs: 1000 }));
+    await client.kill();
+    await service.clock.advance(3000);
+    expect(runs[0]).toEqual([members[0].id, 7]);
   });
 
   test('refuses the calls that need the state at once', async () => {

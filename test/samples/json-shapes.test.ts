@@ -32,6 +32,7 @@ import type { InstanceStatus } from '../../src/members/instances/status.ts';
 import type { Lineage } from '../../src/members/lineage.ts';
 import type { BackupHeader } from '../../src/node/backups/format.ts';
 import { encodeChecksumFile } from '../../src/node/consistency/result-checksums.ts';
+import { MapReader } from '../../src/node/instances/clients/map-reader.ts';
 import type { GuestMessage } from '../../src/node/instances/guests/messages.ts';
 import {
   fencedData,
@@ -382,6 +383,16 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
       claimedBy: 0,
       last: { member: 1, time: 2, revision: 3, cluster: 4 },
     }),
+  ],
+  clients: [
+    JSON.stringify({
+      kind: 'clientCall',
+      id: '1/1',
+      request: { do: 'read', query: { map: 'm', key: 'k', after: '1/1@0' }, lockTtlMs: 1 },
+      timeoutMs: 2,
+    } satisfies GuestMessage),
+    JSON.stringify({ lockTerms: { waitMs: 1, ttlMsMax: 2 } } satisfies Partial<GuestMessage>),
+    new MapReader(new MapTable(), '1/1').read({ map: 'm', key: 'k' })!,
   ],
   lease: [
     encodeLease({ ...NO_LEASE, state: 'running', taker: '1/0', replaced: [2], challenges: [3] }),

@@ -115,9 +115,21 @@ export class Script {
     await lock.release();
   }
 
+  /** Starts a read whose timeout outlasts a takeover. */
+  readLong(): void {
+    const node = this.node!;
+    node
+      .map('map')
+      .get('counter', { timeoutMs: 2 * LONG_TTL_MS })
+      .then(
+        () => recordAnswer(this.#parts, node),
+        () => {},
+      );
+  }
+
   /** Requests a lock whose TTL outlasts a takeover, and never releases it. */
   requestLong(name: string, granted: (lock: Lock) => void): void {
-    const options = { ttlMs: LONG_TTL_MS, waitMs: LONG_TTL_MS };
+    const options = { ttlMs: 2 * LONG_TTL_MS, waitMs: LONG_TTL_MS };
     this.process.enter(() => void this.node?.lock(name, options).then(granted, () => {}));
   }
 }

@@ -70,12 +70,15 @@ export class Scripts {
     if (!(await prepare(platform, this.#chance))) return;
     const [first, second] = this.#all as [Script, Script];
     const standbys = startApart(platform, this.#chance);
+    // The instances take no long locks, whose TTL in the lease would cover that of the client.
+    platform.parts.watch.readsOften = false;
     await expectTakeover(platform);
     const name = `script ${platform.started}`;
     const text = () => 'a successor grants a lock that a client still holds';
     this.#cut(first, standbys);
     first.requestLong(name, lock => {
       for (const pod of holderOf(platform)) pod.pause(LONG_TTL_MS, false);
+      first.readLong();
       second.requestLong(name, () =>
         platform.parts.judge.check('holder', second.id, !isHeld(lock), text),
       );

@@ -61,14 +61,14 @@ export class Connection {
   #guest!: Guest;
   #permit!: LockPermit;
   #timer: Timer | null = null;
-  #warnAt: number;
+  /** Counted in ticks, so that a script that blocks its event loop gets no warning for that time. */
+  #untilWarningMs = WARN_MS.first;
   #reported = { leader: NO_NODE, term: 0, cluster: 0 };
   #end: { readonly error: KontikiError | null } | null = null;
 
   constructor(parts: ClientParts, owner: ConnectionEvents) {
     this.#parts = parts;
     this.#owner = owner;
-    this.#warnAt = parts.clock.now() + WARN_MS.first;
     this.#links = new VoterLinks(parts);
     this.#search = new ClusterSearch({ ...parts, answered: () => this.#steer() });
     this.#calls = new GuestCalls({
@@ -170,9 +170,9 @@ export class Connection {
     const { clock, log } = this.#parts;
     this.#timer = clock.after(TICK_MS, () => this.#tick());
     this.#steer();
-    if (this.leader !== NO_NODE) this.#warnAt = clock.now() + WARN_MS.first;
-    if (clock.now() < this.#warnAt) return;
-    this.#warnAt = clock.now() + WARN_MS.next;
+    this.#untilWarningMs = this.leader === NO_NODE ? this.#untilWarningMs - TICK_MS : WARN_MS.first;
+    if (this.#untilWarningMs > 0) return;
+    this.#untilWarningMs = WARN_MS.next;
     log('warn', `${this.problem}.`);
   }
 

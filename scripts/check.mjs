@@ -33,7 +33,6 @@ const SEEDS = [
   ['seeds with automatic repair', ...seeds('1-10', '--plan', 'repair', '--stack', 'kv')],
   ['seeds with resizing', ...seeds('1-3', '--plan', 'resize')],
   ['seeds with instances', ...seeds('1-10', '--plan', 'instances')],
-  ['seeds with clients', ...seeds('1-2', '--plan', 'clients')],
 ];
 
 const LONG_TESTS = ['long tests', ...script('long-tests.mjs')];

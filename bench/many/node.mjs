@@ -42,7 +42,8 @@ const tasks = {
     for (let i = 0; i < count; i++) {
       const cron = `${i % 60} ${Math.floor(i / 60) % 60} ${Math.floor(i / 3600)} * * ${weekday}`;
       node.schedule(`job ${i}`, { cron }, () => {});
-      if (i % 100 === 0) await pause(1);
+      // Keeps pace with the log, so that registrations do not time out on a busy machine.
+      if (i % 100 === 0) await tasks.write();
     }
     const listed = () => node.schedules.list().catch(() => []);
     while ((await listed()).filter(({ nodes }) => nodes.length === 3).length < count)

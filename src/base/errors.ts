@@ -140,6 +140,24 @@ export class KontikiError extends Error {
   }
 }
 
+recogniseCopies(KontikiError, 'KontikiError');
+
+/**
+ * Makes `instanceof` accept the same class of another copy of this package. Next.js bundles one copy for the
+ * instrumentation and one for the routes, and joinCluster() gives both the same node.
+ */
+export function recogniseCopies(type: { readonly prototype: Error }, name: string): void {
+  const brand = Symbol.for(`kontiki.${name}`);
+  Object.defineProperty(type.prototype, brand, { value: true });
+  Object.defineProperty(type, Symbol.hasInstance, {
+    value(this: unknown, value: unknown): boolean {
+      // Subclasses inherit this method.
+      if (this !== type) return Function.prototype[Symbol.hasInstance].call(this, value);
+      return brand in Object(value);
+    },
+  });
+}
+
 /** Outside of the class: bundlers rename a class that refers to itself, and stacks would show that name. */
 function copyWith(outcome: Outcome, error: KontikiError): KontikiError {
   return new KontikiError(error.code, outcome, error.text, { cause: error });

@@ -5,7 +5,7 @@
 // apply() refuses a command by throwing, which is part of the state machine's logic and the same on all nodes. A
 // built-in or system error is different: it indicates a bug in apply(), which may have made only half of its changes.
 
-import { KontikiError, messageOf, type Outcome } from '../../base/errors.ts';
+import { KontikiError, messageOf, type Outcome, recogniseCopies } from '../../base/errors.ts';
 import type { Codec } from '../../base/json-codec.ts';
 import { jsonCodec, jsonTextOf } from '../../base/json-codec.ts';
 import { IN_HEAP_BYTES_MAX, utf8Of } from '../../base/utf8.ts';
@@ -57,6 +57,8 @@ export class RefusedError extends KontikiError {
     return this;
   }
 }
+
+recogniseCopies(RefusedError, 'RefusedError');
 
 export function resultReply(result: unknown, codec: Codec<unknown>): Uint8Array {
   try {

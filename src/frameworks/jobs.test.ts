@@ -158,3 +158,14 @@ test('an application without @Cron() may have two nodes', async () => {
   await app.close();
   expect([...new Set(nodes)].map(node => node.health().isLive)).toEqual([false, false]);
 });
+
+test.each([
+  [{}, 90_000],
+  [{ drainMs: 5 }, 5],
+])("@Cron() with %j has its own drainMs, or else the module's", async (own, drainMs) => {
+  const schedule = vi.spyOn(KontikiNode.prototype, 'schedule');
+  onTestFinished(() => schedule.mockRestore());
+  const module = KontikiModule.forRoot({ ...options(), drainMs: 90_000 });
+  await (await startNest([withCron(own)], [module])).close();
+  expect(schedule.mock.lastCall?.[1]).toMatchObject({ drainMs });
+});

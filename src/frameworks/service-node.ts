@@ -24,6 +24,7 @@ export type ServiceOptions<M extends AnyStateMachine = AnyStateMachine> = (
 export interface ServiceNode {
   readonly node: KontikiNode<AnyStateMachine>;
   readonly readiness: Readiness;
+  readonly drainMs: number | undefined;
 }
 
 /** Any of these marks the options as those of createNode(). */
@@ -44,7 +45,7 @@ export async function openServiceNode<M extends AnyStateMachine>(
   // Checked first, so that a wrong value leaves no node running.
   const waitMs = waitMsOf(wait);
   const node = await openNode({ ...(logger && { logger }), ...given }, closeApplication);
-  return { node, readiness: readiness(node, { waitMs }) };
+  return { node, readiness: readiness(node, { waitMs }), drainMs: options.drainMs };
 }
 
 async function openNode(

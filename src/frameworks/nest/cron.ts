@@ -7,7 +7,7 @@ import {
   type ScheduleOptions,
 } from '../../coordination/schedules/definition.ts';
 
-/** The defaults differ from those of schedule(): the local time zone, `missed` and `crashed` 'skip', `drainMs` 20,000. */
+/** The defaults differ from those of schedule(): the local time zone, `missed` and `crashed` 'skip', `drainMs` the module's or 20,000. */
 export interface CronOptions extends Omit<ScheduleOptions, 'cron'> {
   /** Identifies the job across replicas and releases. Default `Class.method`. */
   readonly name?: string;
@@ -45,7 +45,6 @@ const OPTIONS = [
   'waitForCompletion',
   'passRun',
 ];
-const DRAIN_MS = 20_000;
 
 /** Runs a method of a provider or controller at each due time, on one of the replicas. */
 export function Cron(time: string | Date, options: CronOptions = {}): MethodDecorator {
@@ -81,16 +80,11 @@ function jobOf(instance: object, { method, cron, options }: Declaration): CronJo
   const origin = `${instance.constructor.name}.${String(method)}`;
   const { name = origin, disabled, passRun, waitForCompletion: _, ...rest } = options;
   if (disabled) return null;
-  const {
-    timeZone = localTimeZone(),
-    missed = 'skip',
-    crashed = 'skip',
-    drainMs = DRAIN_MS,
-  } = rest;
+  const { timeZone = localTimeZone(), missed = 'skip', crashed = 'skip' } = rest;
   return {
     name,
     origin,
-    options: { ...rest, cron, timeZone, missed, crashed, drainMs },
+    options: { ...rest, cron, timeZone, missed, crashed },
     // A method such as sync(force = false) would take the run for its own parameter.
     work: run => Reflect.apply(Reflect.get(instance, method), instance, passRun ? [run] : []),
   };

@@ -7,6 +7,8 @@ import { invalid } from '../../base/check-options.ts';
 import type { ServiceNode } from '../service-node.ts';
 import { type CronJob, cronJobsOf } from './cron.ts';
 
+const DRAIN_MS = 20_000;
+
 class KontikiJobsModule {}
 
 /** @param service The token of a global provider of the ServiceNode. */
@@ -15,7 +17,7 @@ export function jobsModule(service: symbol): DynamicModule {
   return { module: KontikiJobsModule, providers: [hooks] };
 }
 
-function hooksOf({ node }: ServiceNode, modules: ModulesContainer): object {
+function hooksOf({ node, drainMs = DRAIN_MS }: ServiceNode, modules: ModulesContainer): object {
   const own = [...modules.values()].filter(({ metatype }) => metatype === KontikiJobsModule);
   // Nest has no hook for the start of a shutdown. It destroys modules in the order of their distance from the root.
   for (const module of own) module.distance = -1;
@@ -28,7 +30,8 @@ function hooksOf({ node }: ServiceNode, modules: ModulesContainer): object {
             '@Cron() needs exactly one KontikiModule. Use node.schedule() with several.',
           );
         checkUniqueNames(jobs);
-        for (const { name, options, work } of jobs) node.schedule(name, options, work);
+        for (const { name, options, work } of jobs)
+          node.schedule(name, { ...options, drainMs: options.drainMs ?? drainMs }, work);
       } catch (error) {
         // Nest calls no shutdown hooks after a failed start.
         await node.close();

@@ -1,12 +1,12 @@
 import { expect, test, vi } from 'vitest';
-import { Prng } from '../../../sim/time/prng.ts';
-import { type ScheduleCommand, UPSERT_RESULTS } from '../commands.ts';
-import { ScheduleTable } from '../schedule-table.ts';
-import { TimeQueue } from '../time-queue.ts';
-import { STORED_SCHEDULES } from './image.ts';
-import { oneOffExpression } from './one-off.ts';
+import { type ScheduleCommand, UPSERT_RESULTS } from '../../src/coordination/schedules/commands.ts';
+import { ScheduleTable } from '../../src/coordination/schedules/schedule-table.ts';
+import { STORED_SCHEDULES } from '../../src/coordination/schedules/stored/image.ts';
+import { oneOffExpression } from '../../src/coordination/schedules/stored/one-off.ts';
+import { TimeQueue } from '../../src/coordination/schedules/time-queue.ts';
+import { Prng } from '../../src/sim/time/prng.ts';
 
-vi.mock('./limits.ts', async original => ({
+vi.mock('../../src/coordination/schedules/stored/limits.ts', async original => ({
   ...(await original<object>()),
   ...{ STORED_MAX: 10, TOTAL_BYTES_MAX: 2000, FAILED_MAX: 2, HANDLER_RUNS_MAX: 1 },
 }));

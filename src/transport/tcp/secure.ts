@@ -65,7 +65,8 @@ export function keyedSockets(
 
 /** False on Deno, which accepts the options for pre-shared keys and then fails every handshake. */
 export function supportsSecrets(): boolean {
-  return getCiphers().includes(PSK_SUITE.toLowerCase());
+  // On Node, a system's crypto policy may leave a suite that works out of the default list.
+  return !('deno' in process.versions) || getCiphers().includes(PSK_SUITE.toLowerCase());
 }
 
 /** A peer that knows one of the secrets is a member. */

@@ -92,3 +92,27 @@ test.concurrent('handleSignals: false leaves the signal alone', async () => {
   await program.kill('SIGTERM');
   expect([program.output, program.log.includes('draining')]).toEqual(['began\n', false]);
 });
+
+test.concurrent('a call that fails during the close does not end the process early', async () => {
+  const waiter = `${JOIN} await node.lock('held'); void node.lock('held');`;
+  expect(await outputAfter('SIGTERM', waiter)).toEqual(['began', 'finished', 'closed']);
+});
+
+test.concurrent.each([
+  ['ends', 'process.exit()'],
+  ['disconnects', 'cluster.disconnect()'],
+])('a worker of node:cluster closes its node when its primary %s', async (name, call) => {
+  sandbox.write(
+    `primary-${name}.mjs`,
+    `import cluster from 'node:cluster';
+    if (cluster.isPrimary) cluster.fork().on('message', () => ${call});
+    else {
+      const { joinCluster } = await import('kontiki');
+      ${JOIN}
+      node.closed.then(() => console.log('closed'));
+      process.send('joined');
+    }`,
+  );
+  const program = sandbox.start(`primary-${name}.mjs`, [], { KONTIKI_ISOLATED: 'true' });
+  expect(await program.ended()).toBe('closed\n');
+});

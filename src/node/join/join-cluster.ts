@@ -47,12 +47,15 @@ function open(given: AnyJoinOptions): Joined {
   const logger: Logger = given.logger ?? { warn: print, error: print };
   const log = logTo(given.logger ?? { ...logger, info: print });
   const node = openPlanned(plan, logger, text => log('info', text));
-  const entry = { options: plan.options, node, log, closers: [] };
+  const entry: Joined = { options: plan.options, node, log, closers: [] };
   const forget = (): void => {
     joined.delete(given.name);
     updateSignalHandlers();
   };
-  node.then(({ closed }) => closed.then(forget, forget), forget);
+  node.then(opened => {
+    entry.opened = opened;
+    return opened.closed.then(forget, forget);
+  }, forget);
   joined.set(given.name, entry);
   updateSignalHandlers();
   return entry;

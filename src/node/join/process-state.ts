@@ -9,6 +9,8 @@ import type { AnyJoinOptions } from './options.ts';
 export interface Joined {
   readonly options: AnyJoinOptions;
   readonly node: Promise<KontikiNode<AnyStateMachine>>;
+  /** The result of `node`, once it has one. */
+  opened?: KontikiNode<AnyStateMachine>;
   readonly log: Log;
   /** Close the web frameworks that use the node, before a signal closes the node itself. */
   readonly closers: (() => PromiseLike<unknown>)[];

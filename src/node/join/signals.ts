@@ -1,7 +1,11 @@
-// The shutdown of joinCluster()'s nodes on SIGTERM and SIGINT. One pair of handlers serves all nodes of the process.
+// The shutdown of joinCluster()'s nodes on SIGTERM and SIGINT, and when a worker of node:cluster is disconnected.
+// One set of handlers serves all nodes of the process.
 
+import cluster from 'node:cluster';
 import { constants } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
+import { inspect } from 'node:util';
+import { KontikiError } from '../../base/errors.ts';
 import { type Joined, processState } from './process-state.ts';
 
 const SIGNALS = ['SIGTERM', 'SIGINT'] as const;
@@ -29,6 +33,9 @@ function handled(): Joined[] {
 function install(): () => void {
   let firstAt: number | null = null;
   let isEnding = false;
+  let closing: Promise<unknown> | undefined;
+  const closeAll = () => (closing ??= Promise.allSettled(handled().map(close)));
+  const isShuttingDown = () => firstAt !== null || closing !== undefined;
   const onSignal = (signal: Signal): void => {
     const isFirst = firstAt === null;
     firstAt ??= performance.now();
@@ -36,11 +43,23 @@ function install(): () => void {
       if (signal === 'SIGINT' && performance.now() - firstAt > DUPLICATE_MS) endProcess(signal);
     } else if (!hasApplicationHandler(signal)) {
       isEnding = true;
-      void Promise.allSettled(handled().map(close)).then(() => endProcess(signal));
+      void closeAll().then(() => endProcess(signal));
     } else if (isFirst) void Promise.allSettled(handled().map(drain));
   };
+  const onDisconnect = (): void => {
+    const worker = cluster.worker!;
+    if (!worker.exitedAfterDisconnect) {
+      // The primary is gone. Without this flag, Node calls process.exit() right after the event.
+      worker.exitedAfterDisconnect = true;
+      void closeAll().then(() => process.exit());
+    } else if (firstAt === null) void closeAll();
+  };
+  const onUncaught = (error: unknown): void => {
+    const joined = handled().find(({ opened }) => opened?.isClosing);
+    if (joined !== undefined && isShuttingDown()) survive(error, joined);
+  };
   const onExit = (): void => {
-    if (firstAt === null) return;
+    if (!isShuttingDown()) return;
     for (const { log } of handled())
       log(
         'warn',
@@ -50,12 +69,24 @@ function install(): () => void {
   const listeners = SIGNALS.map(signal => [signal, () => onSignal(signal)] as const);
   // First in the list, so that the application's once() handlers are still counted.
   for (const [signal, listener] of listeners) process.prependListener(signal, listener);
-  process.on('exit', onExit);
+  process.on('exit', onExit).on('uncaughtExceptionMonitor', onUncaught);
+  cluster.worker?.on('disconnect', onDisconnect);
   return () => {
     for (const [signal, listener] of listeners) process.off(signal, listener);
-    process.off('exit', onExit);
+    process.off('exit', onExit).off('uncaughtExceptionMonitor', onUncaught);
+    cluster.worker?.off('disconnect', onDisconnect);
     processState().removeHandlers = null;
   };
+}
+
+/** A closing node fails the application's calls. If such an error ended the process, the last checkpoint would be lost. */
+function survive(error: unknown, { log }: Joined): void {
+  if (process.listenerCount('uncaughtException') > 0) return;
+  process.once('uncaughtException', () => {
+    if (error instanceof KontikiError && error.code === 'STOPPED') return;
+    process.exitCode = 1;
+    log('error', `the node continues to close after an uncaught error: ${inspect(error)}`);
+  });
 }
 
 /** The package signal-exit, which many others use, acts only when it is alone, so each would wait for the other. */
@@ -80,8 +111,11 @@ async function drain(joined: Joined): Promise<void> {
 
 async function close(joined: Joined): Promise<void> {
   const node = await joined.node;
-  const limit = node.drainJobs().then(() => pause(REQUESTS_MS_MAX));
+  const done = new AbortController();
+  const limit = node.drainJobs().then(() => pause(REQUESTS_MS_MAX, null, { signal: done.signal }));
   await Promise.race([Promise.allSettled(joined.closers.map(async run => run())), limit]);
+  // A disconnected worker ends only when it has no timers.
+  done.abort();
   await node.close();
 }
 

@@ -1,7 +1,9 @@
 // joinCluster() in real processes: SIGTERM and SIGINT, with and without handlers of the application.
 
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, expect, test, vi } from 'vitest';
 import { Sandbox } from '../programs/sandbox.ts';
+
+vi.setConfig({ testTimeout: 120_000 });
 
 const sandbox = new Sandbox();
 afterAll(() => sandbox[Symbol.asyncDispose]());

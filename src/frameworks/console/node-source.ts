@@ -113,7 +113,12 @@ export class NodeSource {
     const isStale = await this.#isStaleAfter(() => node.read(() => null, { timeoutMs: SYNC_MS }));
     try {
       return node.localRead(() => isStale);
-    } catch {
+    } catch (error) {
+      if (error instanceof KontikiError && error.code === 'INVALID_OPTION')
+        throw new ApiError(
+          'UNAVAILABLE',
+          'This process is a client, and has no copy of the maps. Open the console of a member.',
+        );
       throw new ApiError(
         'UNAVAILABLE',
         'This instance has no copy of the maps yet, and is fetching one from the leader.',

@@ -3,7 +3,7 @@
 // a compare-and-set without a lock. The lease and the states that were saved aside are in subdirectories.
 
 import { randomBytes } from 'node:crypto';
-import { createReadStream } from 'node:fs';
+import { createReadStream, existsSync, realpathSync } from 'node:fs';
 import { readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { checkNumber, wrongValue } from '../base/check-options.ts';
@@ -34,6 +34,7 @@ import {
 import { type BackupHeader, BackupReader, verifyBackup } from './backups/format.ts';
 import type { Backup, BackupStore } from './backups/options.ts';
 import { ASIDE_KEPT } from './backups/store-calls.ts';
+import { withIdentity } from './backups/store-identity.ts';
 import { hardLink } from './system-hard-links.ts';
 import { loadLease, saveLease, subdirectory } from './system-lease-files.ts';
 
@@ -80,7 +81,7 @@ export function backupDirectory(path: string): DirectoryStore {
   DIRECTORIES.set(store.save, dir);
   const only = (id: string) => ({ load: async () => contentOf(join(dir, id)) });
   CATALOGS.set(store.load, { ...lineageRecordsIn(dir), list: () => list(dir), only });
-  return store;
+  return withIdentity(store, () => (existsSync(dir) ? realpathSync(dir) : dir));
 }
 
 /** Creates and removes a hard link, if the store is a directory. */

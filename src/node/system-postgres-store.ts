@@ -13,6 +13,7 @@ import type {
   StoredLease,
 } from './backups/checkpoint-options.ts';
 import { ASIDE_KEPT, checkLease } from './backups/store-calls.ts';
+import { withIdentity } from './backups/store-identity.ts';
 import {
   ConnectionQueue,
   type PostgresPool,
@@ -70,13 +71,35 @@ export function postgresStore(
   if (schema !== undefined && (typeof schema !== 'string' || !/^[\w-]{1,63}$/.test(schema)))
     throw wrongValue('schema', schema, 'a name of 1 to 63 letters, digits, _ and -');
   const tables = new Tables(pool, service, schema === undefined ? '' : `"${schema}".`);
-  return {
+  const store: PostgresStore = {
     save: (checkpoint, call) => tables.save(checkpoint, call),
     load: call => tables.load(call?.signal),
     loadLease: call => tables.loadLease(call?.signal),
     saveLease: (lease, call) => tables.saveLease(lease, call?.signal),
     saveAside: (checkpoint, call) => tables.saveAside(checkpoint, call?.signal),
   };
+  return withIdentity(store, () => {
+    const settings = Reflect.get(pool, 'options');
+    return settings ? JSON.stringify([...databaseOf(settings), schema, service]) : undefined;
+  });
+}
+
+/** The settings that choose the tables, from the sources that `pg` reads. The user and `options` may choose a schema. */
+function databaseOf(settings: Readonly<Record<string, unknown>>): string[] {
+  const text = String(settings['connectionString'] ?? '');
+  const url = URL.canParse(text) ? new URL(text) : null;
+  const inUrl = {
+    host: url?.hostname,
+    port: url?.port,
+    database: url?.pathname.slice(1),
+    user: url?.username,
+    options: undefined,
+  };
+  const values = Object.entries(inUrl).map(([name, part]) => {
+    const given = url?.searchParams.get(name) || part || settings[name];
+    return String(given || process.env[`PG${name.toUpperCase()}`] || '');
+  });
+  return [...values, url === null ? text : ''];
 }
 
 class Tables {

@@ -194,6 +194,9 @@ describe.runIf(requirement('postgresql', INITDB !== undefined))(
       const second = start();
       expect(await second.ended()).toBe('kept\n');
       expect(second.log).toMatch(/^(?!.*hunter2).*state and lease in postgres:/s);
+      // The key of `postgresStore(pool)`, as after a move from createNode().
+      await open().query("UPDATE kontiki_checkpoints SET service = 'default'");
+      await start().says('has the key "default"');
     });
 
     test.each(samplesOf(PAGE, 'js'))('program %# of the manual runs', async ({ text, prints }) => {

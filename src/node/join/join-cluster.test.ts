@@ -80,3 +80,9 @@ test.each([
   await expect(joinCluster(options as never)).rejects.toThrow(text);
   expect(process.listenerCount('SIGTERM')).toBe(handlers);
 });
+
+test('a client with peers does not open the store', async () => {
+  const options = { name: 'orders', peers: '/no/such/peers', store: '/no/such/volume', logger: {} };
+  await using client = await joinCluster({ ...options, role: 'client' });
+  await expect.poll(() => client.health().problem, PATIENT).toContain('same name');
+});

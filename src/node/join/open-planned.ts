@@ -22,7 +22,9 @@ export async function openPlanned(
 ): Promise<KontikiNode<AnyStateMachine>> {
   const { options } = plan;
   const { name, secret, tls, zone, role, runJobs = true, drainMs = DRAIN_MS } = options;
-  const opened = options.store === undefined ? null : openStore(options.store, name);
+  // A client needs the store only to find its peers, and may have neither the volume nor the package pg.
+  const store = role === 'client' && plan.peers !== 'store' ? undefined : options.store;
+  const opened = store === undefined ? null : openStore(store, name);
   const peers = peersOf(plan, opened);
   const node = await createNode({
     ...nodeOptionsOf(options),
@@ -63,7 +65,7 @@ function allowReloads(node: KontikiNode<AnyStateMachine>, logger: Logger): void 
 function peersOf({ peers, options: { name } }: Plan, store: OpenedStore | null): Peers {
   if (typeof peers !== 'string') return peers;
   if (peers === 'isolated') return isolatedPeers();
-  const scope = peers === 'machine' ? '' : (store?.identity ?? store?.location ?? projectRoot());
+  const scope = peers === 'machine' ? '' : (store?.identity ?? projectRoot());
   return directoryPeers(peerDirectory(name, scope));
 }
 

@@ -88,3 +88,10 @@ test.each([
     options: { name: 'orders', isolated: true, runJobs },
   });
 });
+
+test("a store of the application's own does not choose the peers", () => {
+  const options = { store: { saveLease() {} } };
+  expect(plan({}, options).peers).toBe('project');
+  expect(() => plan(DEPLOYED, options)).toThrow('two environments');
+  expect(plan({ ...DEPLOYED, KONTIKI_ONE_MACHINE: '1' }, options).peers).toBe('machine');
+});

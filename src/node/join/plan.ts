@@ -2,6 +2,7 @@
 
 import { invalid } from '../../base/check-options.ts';
 import { hostOf, isLoopback } from '../../transport/address.ts';
+import { identityOf } from '../backups/store-identity.ts';
 import { hostedPlatform } from '../system-instance-checks.ts';
 import { type AnyJoinOptions, type Variables, withVariables } from './options.ts';
 import { type Peers, parsePeers } from './peers.ts';
@@ -42,7 +43,10 @@ function isolatedPlan(given: AnyJoinOptions): Plan {
 }
 
 function defaultPeers({ store, oneMachine }: AnyJoinOptions, platform: Platform): Plan['peers'] {
-  if (store !== undefined) return 'store';
+  // openStore() refuses the values that are no stores.
+  const isUnknown =
+    typeof store === 'object' && identityOf(store) === undefined && 'saveLease' in store;
+  if (store !== undefined && !isUnknown) return 'store';
   if (oneMachine === true) {
     if (!platform.hasPrivateTmp) return 'machine';
     throw invalid(
@@ -51,6 +55,11 @@ function defaultPeers({ store, oneMachine }: AnyJoinOptions, platform: Platform)
   }
   const place = deployedPlace(platform);
   if (place === null) return 'project';
+  if (isUnknown) {
+    throw invalid(
+      `with a store of your own, Kontiki can't tell which processes of this machine share it, and two environments could form one cluster. Set KONTIKI_PEERS to a DNS name of all replicas, or to the path of a local directory for this environment. ${GUIDE}`,
+    );
+  }
   throw invalid(
     `this process runs ${place}, where other replicas may run that it can't see, and each would run every job. Set KONTIKI_PEERS to a DNS name of all replicas and KONTIKI_SECRET, or KONTIKI_STORE to a postgres:// URL or a shared directory; best all three. If all processes run right here, set KONTIKI_ONE_MACHINE=true, and in tests KONTIKI_ISOLATED=true. ${GUIDE}`,
   );

@@ -4,6 +4,8 @@ import { realpathSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { invalid } from '../../base/check-options.ts';
 import type { CheckpointStore } from '../backups/checkpoint-options.ts';
+import { BackupReader } from '../backups/format.ts';
+import { identityOf } from '../backups/store-identity.ts';
 import { backupDirectory } from '../system-backup-directory.ts';
 import type { PostgresPool } from '../system-postgres-queue.ts';
 import { postgresStore } from '../system-postgres-store.ts';
@@ -12,8 +14,8 @@ export interface OpenedStore {
   readonly store: CheckpointStore;
   /** Names the store without its password. Null for the application's own store. */
   readonly location: string | null;
-  /** Tells stores at one location apart: the user or the parameters of a URL may choose a schema. */
-  readonly identity?: string | undefined;
+  /** Tells stores apart. Undefined if that is not possible. */
+  readonly identity: string | undefined;
   close?(): Promise<void>;
 }
 
@@ -25,7 +27,7 @@ const CONNECT_MS_MAX = 5000;
 
 export function openStore(store: string | CheckpointStore, service: string): OpenedStore {
   if (typeof store !== 'string' && typeof store.saveLease === 'function')
-    return { store, location: null };
+    return { store, location: null, identity: identityOf(store) };
   if (typeof store === 'string') {
     if (/^postgres(ql)?:\/\//i.test(store)) return openPostgres(store, service);
     if (!/^$|:\/\/|password=/i.test(store)) return openDirectory(resolve(store));
@@ -40,7 +42,8 @@ function openDirectory(path: string): OpenedStore {
   // Creating the directory would give a replica without the shared volume a store of its own.
   if (statSync(path, { throwIfNoEntry: false })?.isDirectory() !== true)
     throw invalid(`the store ${path} is not a directory. Mount the shared volume, or create it.`);
-  return { store: backupDirectory(path), location: realpathSync(path) };
+  const store = backupDirectory(path);
+  return { store, location: realpathSync(path), identity: identityOf(store) };
 }
 
 function openPostgres(connectionString: string, service: string): OpenedStore {
@@ -51,12 +54,24 @@ function openPostgres(connectionString: string, service: string): OpenedStore {
     allowExitOnIdle: true,
   });
   const url = URL.canParse(connectionString) ? new URL(connectionString) : null;
+  const [store, unkeyed] = [postgresStore(pool, { service }), postgresStore(pool)];
+  const load: CheckpointStore['load'] = async call =>
+    (await store.load(call)) ?? checkNotOwn(await unkeyed.load(call), service);
   return {
-    store: postgresStore(pool, { service }),
+    store: { ...store, load },
     location: url === null ? 'PostgreSQL' : `postgres://${url.host}${url.pathname}`,
-    identity: url ? [url.username, url.host, url.pathname, url.search].join(' ') : connectionString,
+    identity: identityOf(store),
     close: () => pool.end(),
   };
+}
+
+/** A service that used `postgresStore(pool)` has its state under the default key, and must not start empty beside it. */
+async function checkNotOwn(checkpoint: Uint8Array | null, service: string): Promise<null> {
+  const header = checkpoint && (await new BackupReader(checkpoint).header().catch(() => null));
+  if (header?.service !== service) return null;
+  throw new Error(
+    `the checkpoint of ${JSON.stringify(service)} has the key "default", but a postgres:// URL uses the name as the key. Pass \`store: postgresStore(pool)\` as before, or stop all replicas and change the column \`service\` of that row in kontiki_checkpoints`,
+  );
 }
 
 /** Loads the application's copy, unseen by bundlers: an import would fail the build of every application without it. */
@@ -70,6 +85,6 @@ function loadPg(): Pg {
     }
   }
   throw invalid(
-    'a postgres:// store needs the package pg: npm install pg. In a bundle, pass `store: postgresStore(pool)` instead.',
+    'a postgres:// store needs the package pg: npm install pg. In a bundle, pass `store: postgresStore(pool, { service: name })` instead.',
   );
 }

@@ -49,9 +49,9 @@ export class ClusterSearch {
   get problem(): string {
     const { problem } = this.#parts.source;
     if (problem !== null) return problem;
-    if (this.#contacts === null) return 'it is looking up `instances`';
+    if (this.#contacts === null) return 'it is looking up the instances';
     if (this.#contacts.size === 0)
-      return '`instances` lists no instance. Start the service first: a client never starts a cluster';
+      return 'discovery lists no instance. Start the service first: a client never starts a cluster. If it runs, give the client the same name, peers and store, and on one machine the same user';
     return [...this.#contacts]
       .sort(([, a], [, b]) => Number(b.isInstance) - Number(a.isInstance))
       .slice(0, PROBLEMS_SHOWN)
@@ -124,7 +124,7 @@ export class ClusterSearch {
     if (status?.id !== answer.node) return noInstance('the node there is not an instance');
     if (status.name !== this.#parts.service)
       return noInstance(
-        `it belongs to the service ${JSON.stringify(status.name)}; check the option \`cluster\``,
+        `it belongs to the service ${JSON.stringify(status.name)}; check the option \`cluster\`, or \`name\` of joinCluster()`,
       );
     const isUsable = status.founded !== 0 && supports(formats, 'clients');
     return {

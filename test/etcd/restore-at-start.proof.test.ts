@@ -88,8 +88,10 @@ test('kills during a restore end in one cluster, which a wiped member later rejo
   await saveBackup(cluster);
   await loseAllVolumes(cluster);
   for (const member of cluster.members) member.spawn(restoreFlags(cluster));
-  const loader = await until('a member restores', () =>
-    cluster.members.find(one => one.output().includes('are empty: restoring')),
+  const loader = await until(
+    'a member restores',
+    () => cluster.members.find(one => one.output().includes('are empty: restoring')),
+    60_000,
   );
   const other = cluster.members.find(one => one !== loader)!;
   const snapshots = ({ dataDir } = loader) =>

@@ -8,7 +8,7 @@ import { freePorts } from '../support/process-ports.ts';
 
 const PATIENT = { timeout: 60_000 };
 /** The tests may run in a container. */
-const LOCAL = { KONTIKI_PEERS: './peers' };
+const LOCAL = { KONTIKI_PEERS: './peers', KONTIKI_ONE_MACHINE: 'true' };
 const CRON = '* * * * * *';
 
 test('the job of the manual runs once on five copies, and goes on until the last one ends', async () => {

@@ -37,7 +37,11 @@ async function development(app: Application): Promise<string> {
   const copy = app.checkOut('development', 1);
   const port = (await freePorts(1))[0]!;
   // A laptop needs no variable, but the proof may run in a container.
-  const variables = { PORT: `${port}`, KONTIKI_PEERS: join(app.folder, 'peers') };
+  const variables = {
+    PORT: `${port}`,
+    KONTIKI_PEERS: join(app.folder, 'peers'),
+    KONTIKI_ONE_MACHINE: 'true',
+  };
   const script = app.run(copy, 'dev', variables);
   for (const release of [1, 2, 3]) {
     if (release > 1) app.edit(copy, release);

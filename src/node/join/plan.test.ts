@@ -27,6 +27,11 @@ test.each([
   const peersWith = (more: Variables) => plan({ ...variables, ...more }, {}, machine).peers;
   const unset = { KONTIKI_PEERS: '', KONTIKI_STORE: ' ', KONTIKI_ONE_MACHINE: 'false' };
   for (const more of [{}, unset]) expect(() => peersWith(more)).toThrow(`runs ${place},`);
+  const directory = { KONTIKI_PEERS: '/shared' };
+  expect(() => peersWith(directory)).toThrow('even on a shared volume');
+  expect(peersWith({ ...directory, KONTIKI_ONE_MACHINE: '1' })).toMatchObject({
+    kind: 'directory',
+  });
   expect(peersWith({ KONTIKI_STORE: '/store' })).toBe('store');
   expect(peersWith({ KONTIKI_ONE_MACHINE: 'True\r' })).toBe('machine');
   expect(peersWith({ KONTIKI_PEERS: 'app', KONTIKI_SECRET })).toMatchObject({ kind: 'network' });

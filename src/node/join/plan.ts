@@ -33,6 +33,7 @@ export function planJoin(given: AnyJoinOptions, platform: Platform): Plan {
   if (options.peers === undefined) return { options, peers: defaultPeers(options, platform) };
   const peers = parsePeers(options.peers);
   checkPeers(peers, options);
+  if (peers.kind === 'directory') checkDirectory(options, platform);
   return { options, peers };
 }
 
@@ -72,6 +73,14 @@ function deployedPlace({ variables, isContainer }: Platform): string | null {
   const mode = variables['NODE_ENV']?.trim() ?? '';
   // Names such as `staging` and `prod` are deployments too.
   return /^(|dev.*|test.*|local.*)$/i.test(mode) ? null : `with NODE_ENV=${mode}`;
+}
+
+function checkDirectory({ store, oneMachine, role }: AnyJoinOptions, platform: Platform): void {
+  if (store !== undefined || oneMachine === true || role === 'client') return;
+  if (deployedPlace(platform) === null) return;
+  throw invalid(
+    `a directory as peers finds only the processes of one machine or container, even on a shared volume, so each other replica would run every job too. Set KONTIKI_STORE, or KONTIKI_ONE_MACHINE=true if there are no others. ${GUIDE}`,
+  );
 }
 
 function checkPeers({ kind, instances }: Peers, options: AnyJoinOptions): void {

@@ -21,6 +21,7 @@ import type { Lease } from './coordination/lease.ts';
 import type { LeaseOptions } from './coordination/leases.ts';
 import { type Lock, type LockOptions, Locks } from './coordination/lock.ts';
 import { scheduleControl } from './coordination/schedule-control.ts';
+import type { HandlerHost } from './coordination/schedule-handler.ts';
 import {
   type IntervalOptions,
   type ScheduledRun,
@@ -266,13 +267,24 @@ export class Namespace {
     options: string | ScheduleOptions | IntervalOptions,
     run: (run: ScheduledRun) => unknown,
   ): ScheduleHandle {
-    return schedule(this, this.#parts.runners, name, optionsOf(options), run);
+    return schedule(this.#scheduleHost(), this.#parts.runners, name, optionsOf(options), run);
   }
 
   /** Stores schedules, registers their handlers, and manages the schedules of all processes. */
   get schedules(): ScheduleControl & StoredScheduleCalls<ScheduledRun> {
-    this.#storedSchedules ??= storedScheduleCalls(this, this.#parts.runners);
+    this.#storedSchedules ??= storedScheduleCalls(this.#scheduleHost(), this.#parts.runners);
     return { ...scheduleControl(this), ...this.#storedSchedules };
+  }
+
+  #scheduleHost(): HandlerHost {
+    return {
+      get: this.get.bind(this),
+      getAll: this.getAll.bind(this),
+      range: this.range.bind(this),
+      txn: this.txn.bind(this),
+      watch: this.watch.bind(this),
+      elect: (key, run, options) => elect(this.#locks, key, run, options, 'campaignForKey'),
+    };
   }
 
   /** Returns the map with this name, shared by all processes. Meant for settings and other small values. */

@@ -1,8 +1,10 @@
 // The same tests of schedules for the library, in virtual time, and for the client, with a server and a fake date.
 
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { rmSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { EtcdClient } from '../../src/client/client.ts';
+import { prefixRange } from '../../src/client/operations.ts';
 import type {
   KontikiNode,
   ScheduleControl,
@@ -231,6 +233,17 @@ describe.each([
       await left(0);
     });
 
+    test('the longest id and handler name work in any script', async () => {
+      const { upsert, handle, runs, left, until, calls } = await stored();
+      const name = '請'.repeat(400);
+      handle(() => {}, name);
+      await upsert(name, { ...PAST, handler: name });
+      await upsert('later', { ...JOB, handler: name });
+      await left(1);
+      await until(async () => (await calls.list())[0]!.nodes!.length === 1);
+      expect(runs).toMatchObject([{ id: name }]);
+    });
+
     test('invalid arguments and taken names are refused', async () => {
       const { upsert, handle, jobs, left, calls } = await stored();
       jobs.schedule('coded', '@daily', () => {});
@@ -296,4 +309,47 @@ test('the callbacks of watches that share a connection keep their own contexts',
   const connected = () =>
     new Promise(resolve => etcd.watch('key', { onConnect: () => resolve(tenant.getStore()) }));
   expect([await tenant.run('a', connected), await tenant.run('b', connected)]).toEqual(['a', 'b']);
+});
+
+describe('a handler of a client', { timeout: 60_000 }, () => {
+  const PATIENT = { timeout: 40_000 };
+  const JOB = { handler: 'mail', at: 1 };
+
+  test('keeps no name of a finished job, and follows a server whose revision went back', async () => {
+    await using etcd = new EtcdClient({ endpoints: server.endpoints, deadlineMs: 30_000 });
+    const { schedules } = etcd;
+    schedules.handle('mail', () => {});
+    await schedules.upsert('before', JOB);
+    await expect.poll(() => schedules.list(), PATIENT).toEqual([]);
+    // A client refuses a lock with the name of an election that it remembers.
+    await (await etcd.lock('schedules/before')).release();
+    await server.kill(0);
+    rmSync(`${server.directory}/n1.etcd`, { recursive: true });
+    await server.restart(0);
+    await schedules.upsert('after', JOB);
+    await expect.poll(() => schedules.list(), PATIENT).toEqual([]);
+  });
+
+  test('warns if it may not write', async () => {
+    const as = (username: string) =>
+      new EtcdClient({
+        endpoints: server.endpoints,
+        deadlineMs: 30_000,
+        auth: { username, password: 'secret' },
+      });
+    await using root = as('root');
+    await root.roles.add('reader');
+    await root.roles.grant('reader', 'read', prefixRange('schedules/'));
+    for (const name of ['root', 'reader']) {
+      await root.users.add(name, 'secret');
+      await root.users.grant(name, name);
+    }
+    await root.auth.enable();
+    const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+    onTestFinished(() => warn.mockRestore());
+    await using reader = as('reader');
+    reader.schedules.handle('mail', () => {});
+    await expect.poll(() => warn.mock.calls.join(), PATIENT).toMatch(/"mail".*permission denied/);
+    await root.auth.disable();
+  });
 });

@@ -36,8 +36,9 @@ export async function elect<T>(
   name: string,
   run: (leadership: Lock) => T | Promise<T>,
   { value, ...wait }: ElectOptions,
+  call: 'campaign' | 'campaignForKey' = 'campaign',
 ): Promise<T | undefined> {
-  const campaign = () => locks.campaign(name, { ...wait, waitMs: Number.POSITIVE_INFINITY }, value);
+  const campaign = () => locks[call](name, { ...wait, waitMs: Number.POSITIVE_INFINITY }, value);
   const isLost = (lock: Lock) => lock.signal.aborted;
   return runElected({ signal: wait.signal, campaign, isLost, isClosed: () => locks.isClosed }, run);
 }

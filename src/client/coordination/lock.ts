@@ -101,20 +101,26 @@ export class Locks {
     return this.#host.leases.isClosed;
   }
 
-  lock(name: string, options: LockOptions): Promise<Lock> {
-    if (this.#elections.has(name)) return Promise.reject(electionNameError(name));
+  async lock(name: string, options: LockOptions): Promise<Lock> {
+    checked(() => checkLockName(name));
+    if (this.#elections.has(name)) throw electionNameError(name);
     return this.#acquire(name, options);
   }
 
   /** Campaigns in an election. `value` is what observers see while this process leads. */
-  campaign(name: string, options: LockOptions, value: Bytes | undefined): Promise<Lock> {
+  async campaign(name: string, options: LockOptions, value: Bytes | undefined): Promise<Lock> {
+    checked(() => checkLockName(name));
     this.#elections.add(name);
-    return this.#acquire(name, { ...options, sharedWithEtcd3: false }, value);
+    return this.campaignForKey(name, options, value);
+  }
+
+  /** Campaigns for a schedule's key. It may be longer than a lock name, and is not remembered: each job has its own. */
+  campaignForKey(key: string, options: LockOptions, value: Bytes | undefined): Promise<Lock> {
+    return this.#acquire(key, { ...options, sharedWithEtcd3: false }, value);
   }
 
   async #acquire(name: string, options: LockOptions, value: Bytes = thisProcess()): Promise<Lock> {
     const { ttlMs = TTL_MS, waitMs = WAIT_MS, signal } = options;
-    checked(() => checkLockName(name));
     checkTimes(ttlMs, waitMs);
     const wait = new Wait(this.#host.clock, waitMs, signal);
     return new LockAttempt(this.#host, name, wait, options.sharedWithEtcd3).acquire(ttlMs, value);

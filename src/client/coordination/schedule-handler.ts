@@ -85,17 +85,29 @@ export class ClientHandler {
       new Promise<void>(resolve =>
         lock.signal.aborted ? resolve() : onAbort(lock.signal, resolve),
       );
-    // The election ends without an error only if the handler is stopped or the client is closed.
-    while (await this.#host.elect(key, hold, options).catch(() => true))
-      await pause(RETRY_MS, signal);
-    this.hostEnded();
+    for (let hasWarned = false; ; await pause(RETRY_MS, signal)) {
+      try {
+        // The election ends without an error only if the handler is stopped or the client is closed.
+        await this.#host.elect(key, hold, options);
+        return this.hostEnded();
+      } catch (error) {
+        if (hasWarned) continue;
+        hasWarned = true;
+        SYSTEM.warn(
+          `the handler ${JSON.stringify(this.#handler.handler.name)} can't write below ${PREFIX}, which its runs need, and keeps trying: ${messageOf(error)}`,
+        );
+      }
+    }
   }
 
   async #follow(): Promise<void> {
     const { signal } = this.#stop;
     for (let hasWarned = false; !signal.aborted; await pause(RETRY_MS, signal)) {
       try {
-        const changes = this.#host.watch(prefixRange(PREFIX), { signal });
+        let connections = 0;
+        // Start over after a lost connection: a restored server has other schedules, and may reuse revisions.
+        const onConnect = (): void => void (++connections > 1 && changes.return());
+        const changes = this.#host.watch(prefixRange(PREFIX), { signal, onConnect });
         try {
           await changes.ready;
           const all = await this.#host.getAll(PREFIX);

@@ -196,6 +196,7 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
       table,
       read,
       locks: this.#locks,
+      lockTable: locks,
       observer: this.#scheduleMeter,
       saveStart: this.#replica.saveRunStart?.bind(this.#replica),
       isLeader: () => this.isLeader,

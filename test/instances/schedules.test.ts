@@ -115,3 +115,31 @@ test('an upsert is in a checkpoint soon, and a missing handler is reported once 
   expect([node.health().alarms, await rows.fresh()]).toEqual([undefined, []]);
   expect(node.scheduleMetrics()).toMatchObject([{ schedule: 'handler:mail', runs: 2 }]);
 });
+
+test('a handler whose only node crashes during a one-off job is reported until the job is removed', async () => {
+  const service = new Service();
+  const [node, worker] = await service.start(3);
+  worker.schedules.handle('mail', () => new Promise(() => {}));
+  await service.done(node.schedules.upsert('job', { handler: 'mail', at: 1 }));
+  await service.clock.advance(1000);
+  await service.done(worker.kill());
+  await service.clock.advance(100_000);
+  expect(node.health().alarms).toEqual([expect.stringContaining('has the handler "mail"')]);
+  expect(node.scheduleMetrics()).toMatchObject([{ lacksFunction: 1 }]);
+  await service.done(node.schedules.remove('job'));
+  expect(node.health().alarms).toBeUndefined();
+});
+
+test('a one-off job that is interrupted and not run again counts as failed', async () => {
+  const service = new Service();
+  const [node] = await service.start(1, {
+    anyReplicaCount: true,
+    checkpoint: { store: new Store() },
+  });
+  const handler = node.schedules.handle('mail', { drainMs: 0 }, () => pause(service.clock, 1500));
+  await service.done(node.schedules.upsert('job', { handler: 'mail', at: 1, crashed: 'skip' }));
+  await service.clock.until(() => node.scheduleMetrics()[0]!.running === 1);
+  await service.done(handler.stop());
+  await service.clock.advance(1000);
+  expect(node.scheduleMetrics()).toMatchObject([{ lastRunFailed: 1 }]);
+});

@@ -100,6 +100,20 @@ describe('a restore at an empty start', () => {
     expect(await cluster.values()).toEqual([6, 6, 6]);
   });
 
+  test('with finishUpgrade: false says why stored schedules wait', async () => {
+    const cluster = new Cluster();
+    await cluster.up([1], {}, [1]);
+    const old = cluster.node(1);
+    await cluster.run(old.ready.then(() => old.schedules.upsert('a', { handler: 'mail', at: 1 })));
+    await cluster.run(old.backup().then(backup => cluster.store.save(backup)));
+    await cluster.loseAll();
+    await cluster.up([1], { finishUpgrade: false }, [1]);
+    cluster.node(1).schedules.handle('mail', () => {});
+    await cluster.values();
+    await cluster.clock.advance(61_000);
+    expect(cluster.node(1).health().alarms!.join()).toContain('they need cluster format 6');
+  });
+
   test('opens the stored sample of format 1', async () => {
     const cluster = withSample();
     await cluster.up([1], {}, [1]);

@@ -6,6 +6,7 @@ import { messageOf } from '../../base/errors.ts';
 import type { Log } from '../../base/log.ts';
 import { Pace } from '../../base/pace.ts';
 import type { LeaderProposer } from '../host.ts';
+import type { LockTable } from '../locks/lock-table.ts';
 import type { Calendar, CreateCalendar } from './calendar.ts';
 import { dueCommand, isBehind, wakeTime } from './due-command.ts';
 import { RollCalls } from './roll-calls.ts';
@@ -16,6 +17,7 @@ import { TimeQueue } from './time-queue.ts';
 export interface DueParts {
   readonly clock: Clock;
   readonly table: ScheduleTable;
+  readonly lockTable: LockTable;
   readonly createCalendar: CreateCalendar;
   readonly log: Log;
   /** Whether the commands and fields of cluster format 6 may be used. */
@@ -61,7 +63,7 @@ export class DueTimeAnnouncer {
 
   constructor(parts: DueParts) {
     this.#parts = parts;
-    this.#rollCalls = new RollCalls(parts.table);
+    this.#rollCalls = new RollCalls(parts.table, parts.lockTable);
   }
 
   begin(leader: LeaderProposer): void {

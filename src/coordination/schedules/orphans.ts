@@ -76,7 +76,9 @@ export class Orphans {
     }
     if (found.size === 0) this.#calmRevision = table.revision;
     for (const handler of table.stored.missingHandlers().slice(0, HANDLERS_MAX))
-      found.set(handlerMessageFor(handler), () => !table.workers.handlers.has(handler));
+      found.set(handlerMessageFor(handler, this.#parts.hasFormat6()), () =>
+        table.stored.lacksHandler(handler),
+      );
     return found;
   }
 
@@ -100,6 +102,9 @@ function messageFor(name: string): string {
   return `no running node has a function for the schedule ${JSON.stringify(name)}, so it does not run. Start a node that registers it, or delete it with schedules.remove().`;
 }
 
-function handlerMessageFor(handler: string): string {
+function handlerMessageFor(handler: string, hasFormat6: boolean): string {
+  // A backup can bring stored schedules into a cluster whose format does not allow handlers.
+  if (!hasFormat6)
+    return `the stored schedules of the handler ${JSON.stringify(handler)} wait, because they need cluster format 6. Finish the upgrade (docs/operate/upgrade.md).`;
   return `no running node has the handler ${JSON.stringify(handler)}, so its stored schedules wait. Start a node that calls schedules.handle() for it, or delete them with schedules.remove().`;
 }

@@ -1,13 +1,15 @@
 // The leader's check of the workers (workers.ts): it proposes roll calls for as long as a crashed worker would matter.
 
 import type { LeaderProposer } from '../host.ts';
+import type { LockTable } from '../locks/lock-table.ts';
 import type { ScheduleTable } from './schedule-table.ts';
-import type { LastRun, Schedule } from './state.ts';
+import { type LastRun, lockNameOf, type Schedule } from './state.ts';
 
 const ROLL_CALL_MS = 5000;
 
 export class RollCalls {
   readonly #table: ScheduleTable;
+  readonly #locks: LockTable;
   /** The term and round that this leader has seen since `at`. */
   #seen = { term: 0, round: 0, at: 0 };
   /** The schedules that had a waiting run at the previous check, each with its last run at that time. */
@@ -15,7 +17,8 @@ export class RollCalls {
   /** The table's revision at which no registered schedule needed attention. */
   #calmRevision = -1;
 
-  constructor(table: ScheduleTable) {
+  constructor(table: ScheduleTable, locks: LockTable) {
+    this.#locks = locks;
     this.#table = table;
   }
 
@@ -37,8 +40,11 @@ export class RollCalls {
     this.#waiting = new Map();
     const table = this.#table;
     let isNeeded = table.workers.isInDoubt;
-    const check = (name: string, { versions = [], runs, last }: Readonly<Schedule>) => {
-      const waits = runs.some(run => run.token === 0 && run.retry === undefined);
+    const check = (name: string, schedule: Readonly<Schedule>) => {
+      const { versions = [], runs, last } = schedule;
+      const waits =
+        runs.some(run => run.token === 0 && run.retry === undefined) ||
+        this.#hasLostRun(name, schedule);
       if (waits) this.#waiting.set(name, last);
       isNeeded ||= versions.length > 1 || (waits && before.get(name) === last);
     };
@@ -47,5 +53,12 @@ export class RollCalls {
     if (!isNeeded && this.#waiting.size === 0) this.#calmRevision = table.revision;
     for (const name of table.stored.assigned()) check(name, table.get(name)!);
     return isNeeded;
+  }
+
+  /** Whether a stored run has lost its lock while its handler has nodes. A one-off job has no later run to reveal a crash. */
+  #hasLostRun(name: string, schedule: Readonly<Schedule>): boolean {
+    if (schedule.stored === undefined) return false;
+    const isHeld = this.#locks.isHeldBy({ name: lockNameOf(name), token: schedule.runs[0]!.token });
+    return !isHeld && this.#table.workers.nodesFor(schedule).length > 0;
   }
 }

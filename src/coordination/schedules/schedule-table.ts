@@ -60,7 +60,10 @@ export class ScheduleTable {
     return this.#revision;
   }
 
-  get stored(): Pick<StoredTable, 'all' | 'assigned' | 'missingHandlers' | 'lines'> {
+  get stored(): Pick<
+    StoredTable,
+    'all' | 'assigned' | 'missingHandlers' | 'lacksHandler' | 'lines'
+  > {
     return this.#stored;
   }
 

@@ -39,6 +39,24 @@ test('a module that is loaded again replaces its job, and a run in progress cont
   expect(warnings.filter(text => text.includes('registered again'))).toHaveLength(1);
 });
 
+test('a handler that is registered again gets the retry of a run in progress, and later jobs', async () => {
+  await using node = await joinCluster(ISOLATED);
+  const { schedules } = node;
+  const seen: string[] = [];
+  let fail = () => {};
+  schedules.handle('mail', { retries: 1, retryDelayMs: 0 }, ({ id }) => {
+    seen.push(`old ${id}`);
+    return new Promise((_, reject) => (fail = reject));
+  });
+  await schedules.upsert('a', { handler: 'mail', at: 1 });
+  await expect.poll(() => seen, PATIENT).toEqual(['old a']);
+  schedules.handle('mail', { onError() {} }, ({ id }) => seen.push(`new ${id}`));
+  fail();
+  await schedules.upsert('b', { handler: 'mail', at: 1 });
+  await expect.poll(() => schedules.list(), PATIENT).toEqual([]);
+  expect(seen.sort()).toEqual(['new a', 'new b', 'old a']);
+});
+
 test('a store keeps the state, one line states the set-up, and a later call cannot change it', async () => {
   const store = temporaryDirectory();
   onTestFinished(() => removeDirectory(store));

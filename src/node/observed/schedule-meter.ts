@@ -5,6 +5,7 @@ import { type Clock, wallOf } from '../../base/clock.ts';
 import type { RunEnded, RunObserver, RunStarted } from '../../coordination/schedules/observer.ts';
 import type { ScheduleTable } from '../../coordination/schedules/schedule-table.ts';
 import type { Schedule } from '../../coordination/schedules/state.ts';
+import { oneOffEnd } from '../../coordination/schedules/stored/one-off.ts';
 import type { NodeId } from '../../raft/types.ts';
 import type { Channel, MeterParts } from './meter.ts';
 
@@ -139,7 +140,9 @@ export class ScheduleMeter implements RunObserver {
     const isOpen = next !== undefined && (!isPaused || next.token !== 0);
     return {
       lastSuccessTime: lastSuccessOf(schedule),
-      lastRunFailed: Number(last?.end === 'failed' || last?.end === 'crashed'),
+      lastRunFailed: Number(
+        last?.end === 'failed' || last?.end === 'crashed' || oneOffEnd(schedule) === 'failed',
+      ),
       overdueSeconds: isOpen ? Math.max(0, wallOf(this.#clock) - next.due) / 1000 : 0,
       isPaused: Number(isPaused),
       lacksFunction: Number(

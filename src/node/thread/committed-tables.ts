@@ -17,10 +17,14 @@ export class CommittedTables {
   readonly #dueTimes: DueTimeAnnouncer;
   #committed: LogIndex = 0;
 
-  constructor(parts: Omit<DueParts, 'table'>) {
+  constructor(parts: Omit<DueParts, 'table' | 'lockTable'>) {
     this.#time = new LockClock(parts.clock, this.#locks);
     this.#locks.moved = () => this.#time.wake();
-    this.#dueTimes = new DueTimeAnnouncer({ ...parts, table: this.#schedules });
+    this.#dueTimes = new DueTimeAnnouncer({
+      ...parts,
+      table: this.#schedules,
+      lockTable: this.#locks,
+    });
     this.#schedules.moved = name => this.#dueTimes.scanSoon(name);
   }
 

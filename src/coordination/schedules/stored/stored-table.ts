@@ -43,7 +43,11 @@ export class StoredTable {
 
   /** The handlers that have a due run and no node. */
   missingHandlers(): string[] {
-    return [...this.#backlogs.keys()].filter(handler => !this.#workers.handlers.has(handler));
+    return [...this.#backlogs.keys()].filter(handler => this.lacksHandler(handler));
+  }
+
+  lacksHandler(handler: string): boolean {
+    return this.#backlogs.has(handler) && !this.#workers.handlers.has(handler);
   }
 
   /** Null if there are no schedules. */

@@ -16,6 +16,14 @@ test('a run that was given up after a crash is a failure, and one that runs agai
   expect(await problemOf({ history, last: { due, end: 'done' } })).toBeUndefined();
 });
 
+test('a one-off job that lost its only node, or was given up after an interruption, is a problem', async () => {
+  const lost = { history: [], nodes: [], running: { due }, blocksFrom: null };
+  expect(await problemOf(lost)).toBe('JOB_NOT_RUNNING');
+  const history = [{ due, outcome: 'interrupted' }];
+  expect(await problemOf({ history })).toBe('JOB_FAILING');
+  expect(await problemOf({ history, waiting: 1 })).toBeUndefined();
+});
+
 test('a run that starts just before the next due time and takes as long as usual does not hang', async () => {
   const history = [{ due, outcome: 'done', durationMs: 60_000 }];
   const job = { history, running: { due, startedAt: due }, blocksFrom: 5000 };

@@ -102,7 +102,8 @@ function problemOf(detail: ScheduleDetail, now: number): Problem | null {
     if (now - since.getTime() > HUNG_FACTOR * usualMs)
       return problem('JOB_HUNG', `It has been running since ${since.toISOString()}.`, running.key);
   }
-  if (nodes?.length === 0 && (next !== null || waiting > 0))
+  const hasWorkLeft = next !== null || waiting > 0 || running !== null;
+  if (nodes?.length === 0 && hasWorkLeft)
     return problem(
       'JOB_NOT_RUNNING',
       detail.handler ? `Its handler is ${JSON.stringify(detail.handler)}.` : '',
@@ -111,6 +112,8 @@ function problemOf(detail: ScheduleDetail, now: number): Problem | null {
   // The attempt after a crash is recorded only when it ends; `last` says whether there is one.
   if (outcome === 'crashed' && last?.end === 'crashed' && running === null)
     return problem('JOB_FAILING', 'Its node was lost during the run, which is not run again.');
+  if (outcome === 'interrupted' && !hasWorkLeft)
+    return problem('JOB_FAILING', 'Its last run was interrupted, and is not run again.');
   const hasFailed = outcome === 'failed' || outcome === 'timed-out';
   return hasFailed ? problem('JOB_FAILING', error ?? '') : null;
 }

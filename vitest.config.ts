@@ -9,6 +9,7 @@ const MOCKING = [
   'src/cli/locks/command-group.test.ts',
   'src/node/system-backup-directory.test.ts',
   'test/conformance/directory-store.test.ts',
+  'test/scenarios/stored-table.test.ts',
 ];
 /** The slower tests of several modules together, which would make `npm test` take twice as long. */
 const INTEGRATION = [

@@ -6,7 +6,7 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { bin, ensureBuilt, root, run } from './lib.mjs';
 
-const NOT_OURS = /(^|[\\/])(node_modules|dist)[\\/]/;
+const NOT_OURS = /(^|[\\/])(node_modules|dist|\.cache)[\\/]/;
 
 const listed = execFileSync(bin('vitest'), ['list', '--filesOnly', '--json'], { cwd: root });
 const known = new Set(JSON.parse(listed).map(({ file }) => file));

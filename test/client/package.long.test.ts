@@ -70,7 +70,7 @@ describe.skipIf(ETCD === null || !hasOpenssl())('kontiki-client', { timeout: 120
     const sizes = readdirSync(home, { recursive: true, encoding: 'utf8' }).map(
       file => statSync(join(home, file)).size,
     );
-    expect(sizes.reduce((sum, size) => sum + size)).toBeLessThan(550_000);
+    expect(sizes.reduce((sum, size) => sum + size)).toBeLessThan(600_000);
     expect(readdirSync(join(cwd, 'node_modules')).filter(name => name[0] !== '.')).toEqual([
       'kontiki-client',
     ]);

@@ -1,16 +1,15 @@
-// A signal handler replaces Node's default of exiting, so a sample's handler must end the process itself.
+// A signal handler replaces Node's default of exiting, so joinCluster()'s handler must end the process itself.
 
 import { expect, test } from 'vitest';
 import { Sandbox } from '../programs/sandbox.ts';
 import { samplesOf } from './pages.ts';
 
 /** An HTTP server, and a job whose run lasts until after the signal. */
-const serviceFor = (signal: string) => `
+const SERVICE = `
   (await import('node:http')).createServer().listen(0, '127.0.0.1');
-  node.schedule('slow', { cron: '* * * * * *', drainMs: 20_000 }, async () => {
-    const signalled = new Promise(resolve => process.once('${signal}', resolve));
+  node.schedule('slow', '* * * * * *', async () => {
     console.log('run started');
-    await signalled;
+    await new Promise(resolve => process.stdin.once('data', resolve));
     await new Promise(resolve => setTimeout(resolve, 100));
     console.log('run finished');
   });`;
@@ -19,13 +18,15 @@ test.each(['SIGTERM', 'SIGINT'] as const)(
   "the README's cron job, pasted into an HTTP service, finishes its run and exits on %s",
   async signal => {
     await using sandbox = new Sandbox();
-    sandbox.write('job.mjs', samplesOf('README.md', 'js')[0]!.text + serviceFor(signal));
-    const service = sandbox.start('job.mjs', ['a']);
+    sandbox.write('job.mjs', samplesOf('README.md', 'js')[0]!.text + SERVICE);
+    const env = { KONTIKI_ONE_MACHINE: 'true', KONTIKI_PEERS: './peers' };
+    const service = sandbox.start('job.mjs', ['a'], env);
     await service.says('run started');
     let hasExited = false;
     void service.kill(signal).then(() => (hasExited = true));
+    service.type('\n');
     await expect.poll(() => hasExited, { timeout: 60_000 }).toBe(true);
-    expect(await service.ended()).toContain('run finished');
+    expect(service.output).toContain('run finished');
   },
   120_000,
 );

@@ -4,6 +4,12 @@ import type { StateMachine } from './state-machine.ts';
 
 export type NoMachine = StateMachine<never, never, null>;
 
+const restoreNothing = (): void => {};
+
+export function isNoMachine(machine: object): boolean {
+  return 'restore' in machine && machine.restore === restoreNothing;
+}
+
 export function noMachine(): NoMachine {
   return {
     apply: () => {
@@ -12,6 +18,6 @@ export function noMachine(): NoMachine {
       );
     },
     snapshot: () => null,
-    restore: () => {},
+    restore: restoreNothing,
   };
 }

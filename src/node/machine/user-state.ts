@@ -4,6 +4,7 @@ import { KontikiError, messageOf } from '../../base/errors.ts';
 import type { Codec } from '../../base/json-codec.ts';
 import type { Log } from '../../base/log.ts';
 import { type Frame, FrameKind, invalidSnapshotError, nextFrame } from './machine-image.ts';
+import { isNoMachine } from './no-machine.ts';
 import { encodingMs } from './snapshot-cost.ts';
 import { type AnyStateMachine, type StateMachine, snapshotsInParts } from './state-machine.ts';
 
@@ -157,6 +158,8 @@ export class UserState {
 
   #warn(what: string, tookMs: number): void {
     this.#hasWarned = true;
+    // Without a state machine, the time was a pause of the process.
+    if (isNoMachine(this.user)) return;
     const next = snapshotsInParts(this.user)
       ? 'Make the parts smaller.'
       : 'Give the state machine snapshotParts() and restoreParts().';

@@ -26,6 +26,7 @@ test.each(['SIGTERM', 'SIGINT'] as const)(
     void service.kill(signal).then(() => (hasExited = true));
     service.type('\n');
     await expect.poll(() => hasExited, { timeout: 60_000 }).toBe(true);
+    expect(service.signal).toBe(signal);
     expect(service.output).toContain('run finished');
   },
   120_000,

@@ -5,6 +5,7 @@ import { parseAllDocuments } from 'yaml';
 import { samplesOf } from '../docs/pages.ts';
 import { Sandbox } from '../programs/sandbox.ts';
 import { freePorts } from '../support/process-ports.ts';
+import { onQuietMachine } from '../support/proof.ts';
 
 const PATIENT = { timeout: 60_000 };
 /** The tests may run in a container. */
@@ -20,9 +21,15 @@ test('the job of the manual runs once on five copies, and goes on until the last
   await Promise.all(copies.slice(1).map(copy => copy.kill('SIGINT')));
   await expect.poll(() => copies[0]!.output, PATIENT).toMatch(/on a, one of 1\n$/);
   await copies[0]!.kill('SIGINT');
+  for (const { signal } of copies) expect(signal).toBe('SIGINT');
   const keys = output().match(/invoices@\S+/g)!;
   expect(keys).toEqual([...new Set(keys)]);
-  for (const { log } of copies) expect(log).toMatch(/^kontiki: joining "orders": .*\n$/);
+  for (const { log } of copies) {
+    expect(log).toMatch(/^kontiki: joining "orders": /m);
+    expect(log).not.toMatch(/has lost|split brain|has failed|state machine|Error|Warning/);
+    // A busy machine can cause warnings about delays.
+    onQuietMachine(() => expect(log).toMatch(/^.*\n$/));
+  }
 }, 180_000);
 
 test('the Fastify server runs its job, answers the probes of its Deployment, and keeps its state over a restart', async () => {
@@ -48,6 +55,7 @@ test('the Fastify server runs its job, answers the probes of its Deployment, and
   const setting = `http://127.0.0.1:${port}/settings/colour`;
   expect((await fetch(setting, { method: 'PUT', body: 'blue' })).status).toBe(204);
   await server.kill('SIGTERM');
+  expect(server.signal).toBe('SIGTERM');
   const next = sandbox.start(resolve('examples/instances/server.mjs'), [], env);
   await next.says('making invoices@');
   const read = async () => (await fetch(setting)).json();

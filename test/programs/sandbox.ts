@@ -112,6 +112,11 @@ export class RunningProgram {
     this.#ended = new Promise(resolve => child.once('close', resolve));
   }
 
+  /** The signal that ended the program; null if it runs or has exited with a code. */
+  get signal(): NodeJS.Signals | null {
+    return this.#child.signalCode;
+  }
+
   type(text: string): void {
     this.#child.stdin.write(text);
   }

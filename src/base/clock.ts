@@ -41,6 +41,16 @@ export function pause(clock: Pick<Clock, 'after'>, ms: number): Promise<void> {
   return new Promise(resolve => void clock.after(ms, resolve));
 }
 
+/** Calls `fire` at this interval, until the timer is cancelled. */
+export function every(clock: Pick<Clock, 'after'>, ms: number, fire: () => void): Timer {
+  const repeat = (): void => {
+    timer = clock.after(ms, repeat);
+    fire();
+  };
+  let timer = clock.after(ms, repeat);
+  return { cancel: () => timer.cancel() };
+}
+
 /** Resolves when `work` has settled, or after `ms`. Leaves no timer running. */
 export function waitAtMost(
   clock: Pick<Clock, 'after'>,

@@ -1,12 +1,13 @@
 // The real time of this process, for everything that runs outside of the simulator.
 
-import type { Clock, Timer } from './clock.ts';
+import type { Timer } from './clock.ts';
+import type { WallClock } from './host.ts';
 import { captureContext } from './system-context.ts';
 
 /** setTimeout() fires at once for a longer delay. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
-export const systemClock: Clock = {
+export const systemClock: WallClock = {
   now: () => performance.now(),
   wall: () => Date.now(),
   cpu() {
@@ -15,11 +16,7 @@ export const systemClock: Clock = {
     const { user, system } = usage.threadCpuUsage?.() ?? usage.cpuUsage();
     return (user + system) / 1000;
   },
-  after(delayMs, fire) {
-    if (delayMs > TIMER_MS_MAX) return afterLong(delayMs, fire);
-    const timer = setTimeout(fire, delayMs);
-    return { cancel: () => clearTimeout(timer) };
-  },
+  after: (delayMs, fire) => startTimer(delayMs, fire, true),
   // libuv runs immediates right after the poll phase, which runs the callbacks of all ready sockets and files. By then
   // all input that has arrived was delivered.
   endOfTurn(run) {
@@ -28,10 +25,23 @@ export const systemClock: Clock = {
   captureContext,
 };
 
-function afterLong(delayMs: number, fire: () => void): Timer {
+/** Its timers do not keep the process alive. */
+export const backgroundClock: WallClock = {
+  ...systemClock,
+  after: (delayMs, fire) => startTimer(delayMs, fire, false),
+};
+
+function startTimer(delayMs: number, fire: () => void, keepsAlive: boolean): Timer {
+  if (delayMs > TIMER_MS_MAX) return startLongTimer(delayMs, fire, keepsAlive);
+  const timer = setTimeout(fire, delayMs);
+  if (!keepsAlive) timer.unref();
+  return { cancel: () => clearTimeout(timer) };
+}
+
+function startLongTimer(delayMs: number, fire: () => void, keepsAlive: boolean): Timer {
   const rest = () => {
-    timer = systemClock.after(delayMs - TIMER_MS_MAX, fire);
+    timer = startTimer(delayMs - TIMER_MS_MAX, fire, keepsAlive);
   };
-  let timer = systemClock.after(TIMER_MS_MAX, rest);
+  let timer = startTimer(TIMER_MS_MAX, rest, keepsAlive);
   return { cancel: () => timer.cancel() };
 }

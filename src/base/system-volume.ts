@@ -2,11 +2,7 @@
 
 import { existsSync, statfsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-
-export interface Volume {
-  readonly totalBytes: number;
-  readonly freeBytes: number;
-}
+import type { Volume } from './files.ts';
 
 const UNKNOWN: Volume = { totalBytes: Infinity, freeBytes: Infinity };
 

@@ -5,7 +5,8 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, rmSync } from 'node:fs';
 import { open, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type Volume, volumeOf } from '../../base/system-volume.ts';
+import type { Volume } from '../../base/files.ts';
+import { volumeOf } from '../../base/system-volume.ts';
 
 const MIB = 1024 * 1024;
 const FILE = 'reserve';

@@ -2,7 +2,8 @@
 // with it. Also keeps the reserve (disk-reserve.ts), and tells the alarms when the volume is too full for writes.
 
 import { messageOf } from '../../base/errors.ts';
-import { type Volume, volumeOf } from '../../base/system-volume.ts';
+import type { Volume } from '../../base/files.ts';
+import { volumeOf } from '../../base/system-volume.ts';
 import { memberDir } from '../startup/data-dir.ts';
 import {
   createReserve,

@@ -21,6 +21,7 @@ import { ALL_CALLERS, RequestScheduler, type Step } from '../scheduling/request-
 import { WriteAdmission } from '../scheduling/write-admission.ts';
 import { Alarms } from './alarms.ts';
 import { DiskSpace } from './disk-space.ts';
+import type { MemberHost } from './host.ts';
 import type { MemberTable } from './members.ts';
 import type { Replies } from './replies.ts';
 import { StoreSize } from './store-size.ts';
@@ -38,6 +39,7 @@ const WATCH_QUEUES = {
 const PING_MS = 1000;
 
 export interface MemberParts {
+  readonly host: MemberHost;
   readonly id: number;
   /** With --peer-auto-tls: the hash of this replica's certificate. */
   readonly key: string | undefined;
@@ -58,6 +60,7 @@ export interface MemberParts {
 }
 
 export class Member {
+  readonly host: MemberHost;
   readonly id: number;
   readonly key: string | undefined;
   readonly config: ServerConfig;
@@ -93,6 +96,7 @@ export class Member {
   readonly diskSpace: DiskSpace;
 
   constructor(parts: MemberParts) {
+    this.host = parts.host;
     this.id = parts.id;
     this.key = parts.key;
     this.config = parts.config;

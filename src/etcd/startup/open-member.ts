@@ -35,6 +35,7 @@ import { ServerMachine } from '../member/machine.ts';
 import { Member } from '../member/member.ts';
 import { MemberTable } from '../member/members.ts';
 import { Replies } from '../member/replies.ts';
+import { systemMemberHost } from '../member/system-host.ts';
 import { Measures } from '../metrics/measures.ts';
 import { declaredAddresses } from './auto-members.ts';
 import { importingDir, isRestored, memberDir } from './data-dir.ts';
@@ -152,6 +153,7 @@ export async function openMember(
   return {
     member: new Member({
       ...parts,
+      host: systemMemberHost,
       statuses: replica.statuses,
       key: keys?.fingerprint,
       storeCheck,

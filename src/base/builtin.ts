@@ -1,0 +1,10 @@
+// Access to Node's own implementation of a deterministic function, from code that must also load in a browser.
+
+interface Runtime {
+  readonly process?: { getBuiltinModule?(name: string): unknown };
+}
+
+/** Undefined in a runtime without Node's modules. */
+export function builtinModule<T>(name: 'node:path' | 'node:crypto'): T | undefined {
+  return (globalThis as Runtime).process?.getBuiltinModule?.(name) as T | undefined;
+}

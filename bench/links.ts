@@ -10,7 +10,7 @@ import { cpus } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import type { Message } from '../src/raft/messages.ts';
 import type { Entry } from '../src/raft/types.ts';
-import { TcpTransport } from '../src/transport/tcp/transport.ts';
+import { TcpTransport } from '../src/transport/tcp/system-transport.ts';
 
 const ENTRY_BYTES = 256;
 /** Fewer appends when they are large: the link's queue is bounded in bytes. */

@@ -1,7 +1,6 @@
 // The transport options of a node: TCP, optionally with TLS or a shared secret, or memory.
 
 import { checkNames, invalid } from '../base/check-options.ts';
-import type { Log, LogLevel } from '../base/log.ts';
 import { credentialsIn, type TlsFiles, type TlsLimits } from '../tls/credentials.ts';
 import { TlsFileError } from '../tls/reloadable.ts';
 import { parseSecrets, secretsIn } from '../tls/secrets.ts';
@@ -9,14 +8,15 @@ import { hostOf, isClientAddress, isLoopback } from '../transport/address.ts';
 import type { MemoryNetwork } from '../transport/memory.ts';
 import { certifiedSockets, secretSockets, supportsSecrets } from '../transport/tcp/secure.ts';
 import { plainSockets, type SocketLayer } from '../transport/tcp/sockets.ts';
-import { type TcpOptions, TcpTransport } from '../transport/tcp/transport.ts';
-import type { LinkEvent } from '../transport/transport.ts';
+import { type TcpOptions, TcpTransport } from '../transport/tcp/system-transport.ts';
 import type { TransportKind } from './kinds.ts';
+import { linkLog, linkOptions } from './link-options.ts';
 
 export { isLoopback } from '../transport/address.ts';
+export type { KeyClaim } from '../transport/tcp/connections.ts';
 export { listenAt, portOf } from '../transport/tcp/listen.ts';
 export { keyedSockets } from '../transport/tcp/secure.ts';
-export type { KeyClaim, SocketLayer } from '../transport/tcp/sockets.ts';
+export type { SocketLayer } from '../transport/tcp/sockets.ts';
 export type { Answer } from '../transport/transport.ts';
 
 /** Certificates of the members, in PEM. All files are read again when they change. */
@@ -78,7 +78,8 @@ export function tcpLinks(options: TcpTransportOptions, more: Partial<TcpOptions>
   const sockets = socketsFor(options, problem => warnOf(problem));
   return {
     recipe: options,
-    create({ clusterId, nodeId, address, log, nameOf = String, warn, peerLogLevel, ...times }) {
+    create(request) {
+      const { address, log, warn } = request;
       warnOf = problem => void log('warn', problem);
       const alert = warn ?? warnOf;
       for (const problem of startWarnings.splice(0)) alert(problem);
@@ -87,17 +88,10 @@ export function tcpLinks(options: TcpTransportOptions, more: Partial<TcpOptions>
       if (listens && isUnprotected(options) && !isLoopback(hostOf(listen)))
         alert(unprotectedWarning(listen));
       return new TcpTransport({
-        clusterId,
-        nodeId,
+        ...linkOptions(request),
         listen,
-        nameOf,
         sockets,
         scope: options.scope,
-        log: linkLog(log, peerLogLevel),
-        limits: {
-          ...(times.pingMs !== undefined && { pingIntervalMs: times.pingMs }),
-          ...(times.handshakeMs !== undefined && { handshakeTimeoutMs: times.handshakeMs }),
-        },
         ...more,
       });
     },
@@ -187,13 +181,5 @@ export function memoryTransport(network: MemoryNetwork): TransportKind {
   return {
     create: ({ clusterId, nodeId, address, log, peerLogLevel }) =>
       network.transport({ clusterId, nodeId, address, log: linkLog(log, peerLogLevel) }),
-  };
-}
-
-function linkLog(log: Log, peerLogLevel: LogLevel | undefined): (event: LinkEvent) => void {
-  return ({ code, message }) => {
-    if (peerLogLevel !== undefined && code.startsWith('PEER_')) return log(peerLogLevel, message);
-    const good = code === 'LISTENING' || code === 'PEER_CONNECTED';
-    log(good ? 'info' : 'warn', message);
   };
 }

@@ -4,7 +4,7 @@ import type net from 'node:net';
 import type { NodeId } from '../../src/raft/types.ts';
 import { MemoryNetwork, memoryAddress } from '../../src/transport/memory.ts';
 import { plainSockets, type SocketLayer } from '../../src/transport/tcp/sockets.ts';
-import { TcpTransport } from '../../src/transport/tcp/transport.ts';
+import { TcpTransport } from '../../src/transport/tcp/system-transport.ts';
 import { type CreateOptions, type TransportHarness, transportConformance } from './transport.ts';
 
 /** Large enough for the bursts of the suite, small enough to be filled quickly. */

@@ -1,6 +1,5 @@
 // The limits of TCP links, and their interface to the transport that owns them.
 
-import type { Socket } from 'node:net';
 import type { Message } from '../../raft/messages.ts';
 import type { NodeId } from '../../raft/types.ts';
 import type { Hello, HelloRefusal } from '../../wire/handshake.ts';
@@ -8,9 +7,9 @@ import type { PeerAddress } from '../../wire/introduction.ts';
 import type { BackoffLimits } from '../backoff.ts';
 import type { EventLimiter } from '../event-limiter.ts';
 import type { LinkClock } from '../transport.ts';
+import type { Connections, HostNames, Socket } from './connections.ts';
 import type { Self } from './handshake.ts';
 import type { SendLimits } from './send-buffer.ts';
-import type { SocketLayer } from './sockets.ts';
 
 export interface TcpLimits extends SendLimits {
   /** The time limit from the start of a connection to the end of its handshake, on either side. */
@@ -54,7 +53,8 @@ export interface LinkHost {
   readonly limits: TcpLimits;
   readonly clock: LinkClock;
   readonly random: () => number;
-  readonly sockets: SocketLayer;
+  readonly sockets: Connections;
+  readonly names: HostNames;
   readonly log: EventLimiter;
   /** The peer's name and address for messages, such as `b 127.0.0.1:7002`. */
   describe(peer: NodeId): string;

@@ -2,7 +2,6 @@
 // connection (reverse.ts). Until the handshake has shown who is there, at most one hello is read; afterwards every
 // message must come from that peer and be meant for this node, or the connection is closed.
 
-import type { Socket } from 'node:net';
 import type { Message } from '../../raft/messages.ts';
 import { NO_NODE, type NodeId } from '../../raft/types.ts';
 import { ByteWriter, WireError } from '../../wire/bytes.ts';
@@ -17,6 +16,7 @@ import {
   refuseFirstRelease,
 } from '../../wire/handshake.ts';
 import { decodeMessages } from '../../wire/message.ts';
+import type { Socket } from './connections.ts';
 import { describeRefusal, HelloReader, hello } from './handshake.ts';
 import type { LinkHost } from './host.ts';
 import { FIRST_RELEASE } from './problems.ts';

@@ -1,7 +1,7 @@
 // Starts listeners. `localhost` is bound in both IPv4 and IPv6: which one a client tries depends on its hosts file and
 // libraries, so some clients would not find a server that has only one.
 
-import type { AddressInfo, Server } from 'node:net';
+import type { AddressInfo, Server, SocketError } from './connections.ts';
 
 const LOOPBACK = ['127.0.0.1', '::1'];
 /** The error codes on a machine that lacks one of the two address families. */
@@ -16,9 +16,12 @@ export interface ListenAddress {
 }
 
 /** Listens with one server, or one per family for `localhost`. On failure, closes all of them and rejects. */
-export async function listenAt(create: () => Server, address: ListenAddress): Promise<Server[]> {
+export async function listenAt<S extends Server>(
+  create: () => S,
+  address: ListenAddress,
+): Promise<S[]> {
   if (address.host !== 'localhost') return [await listening(create(), address)];
-  const servers: Server[] = [];
+  const servers: S[] = [];
   let absence: unknown = null;
   for (const host of LOOPBACK) {
     const port = servers[0] === undefined ? address.port : portOf(servers[0]);
@@ -27,7 +30,7 @@ export async function listenAt(create: () => Server, address: ListenAddress): Pr
     } catch (error) {
       // A free port of one family may be taken in the other.
       const isSpare = address.port === 0 && servers.length > 0;
-      if (!isSpare && !ABSENT.includes((error as NodeJS.ErrnoException).code ?? '')) {
+      if (!isSpare && !ABSENT.includes((error as SocketError).code ?? '')) {
         for (const server of servers) server.close();
         throw error;
       }
@@ -57,7 +60,7 @@ export function portOf(server: Server): number {
   return (server.address() as AddressInfo).port;
 }
 
-function listening(server: Server, address: ListenAddress): Promise<Server> {
+function listening<S extends Server>(server: S, address: ListenAddress): Promise<S> {
   return new Promise((resolve, reject) => {
     server.once('error', reject);
     // Workers of node:cluster would share a port, and each get some of the others' connections.

@@ -7,7 +7,6 @@
 //    ^                │ failed                 │ lost
 //    └─ (snapshot) ── waiting <────────────────┘      waiting ──backoff──> dialing
 
-import { isIP, type Socket } from 'node:net';
 import type { Message } from '../../raft/messages.ts';
 import type { NodeId } from '../../raft/types.ts';
 import { WireError } from '../../wire/bytes.ts';
@@ -16,6 +15,7 @@ import { decodeHello, encodeHello, type Hello, type LinkPurpose } from '../../wi
 import { type HostPort, isClientAddress, parseAddress } from '../address.ts';
 import { Backoff } from '../backoff.ts';
 import type { Answer, PeerState } from '../transport.ts';
+import type { Socket } from './connections.ts';
 import { HelloReader, hasCluster, hello, problemOf, versionOfLink } from './handshake.ts';
 import type { LinkHost } from './host.ts';
 import { probe, probeRoute } from './probe.ts';
@@ -121,7 +121,9 @@ export class OutboundLink {
   }
   get #isNamed(): boolean {
     return (
-      this.#target !== null && isIP(this.#target.host) === 0 && this.#target.host !== 'localhost'
+      this.#target !== null &&
+      !this.#host.names.isIp(this.#target.host) &&
+      this.#target.host !== 'localhost'
     );
   }
   /** The wire version of the open connection; 0 without one. */
@@ -163,7 +165,7 @@ export class OutboundLink {
   /** Dials an address that another node has reported, if the peer answers a probe there. A wrong one changes nothing. */
   tryIp(ip: string): void {
     const isWanted = () => this.#phase === 'waiting' || this.#phase === 'dialing';
-    if (!isWanted() || !this.#isNamed || isIP(ip) === 0) return;
+    if (!isWanted() || !this.#isNamed || !this.#host.names.isIp(ip)) return;
     const answered = (answer: Answer): void => {
       if (!isWanted() || answer.problem !== null || answer.node !== this.peer) return;
       this.#takeSocket()?.destroy();

@@ -1,12 +1,12 @@
 // Probes an address: both sides exchange hellos, and the connection is closed. A new node uses this to learn whether a
 // cluster exists, and a leader to learn which node listens at an address that an operator gave.
 
-import type { Socket } from 'node:net';
 import { NO_NODE } from '../../raft/types.ts';
 import { WireError } from '../../wire/bytes.ts';
 import { decodeHello, encodeHello } from '../../wire/handshake.ts';
 import { parseAddress } from '../address.ts';
 import type { Answer } from '../transport.ts';
+import type { Socket, SocketError } from './connections.ts';
 import { HelloReader, hasCluster, hello, isOtherCluster, problemOf } from './handshake.ts';
 import type { LinkHost } from './host.ts';
 import { formatProblem, HUNG_UP, socketProblem } from './problems.ts';
@@ -88,7 +88,7 @@ export function probeRoute(
   const unanswered = () => !socket.bytesRead && { isReset: true };
   socket.on('error', error => {
     const problem = formatProblem(socketProblem(error));
-    const isReset = RESETS.has((error as NodeJS.ErrnoException).code) && unanswered();
+    const isReset = RESETS.has(error.code) && unanswered();
     finish({ problem, ...(isRefusal(error) && { isRefused: true }), ...isReset });
   });
   socket.on('close', () => finish({ problem: HUNG_UP, ...unanswered() }));
@@ -97,7 +97,7 @@ export function probeRoute(
 /** A name with several IP addresses fails with one error for each, and all must be refusals. */
 function isRefusal(error: Error): boolean {
   const errors: unknown[] = error instanceof AggregateError ? error.errors : [error];
-  return errors.every(one => (one as NodeJS.ErrnoException).code === 'ECONNREFUSED');
+  return errors.every(one => (one as SocketError).code === 'ECONNREFUSED');
 }
 
 function answerOf(host: LinkHost, socket: Socket, bytes: Uint8Array): Answer {

@@ -17,7 +17,7 @@ import { parseAddress } from '../address.ts';
 import { TCP_LIMITS } from './host.ts';
 import { secretSockets } from './secure.ts';
 import { plainSockets, type SocketLayer } from './sockets.ts';
-import { TcpTransport } from './transport.ts';
+import { TcpTransport } from './system-transport.ts';
 
 const NAME = 'pod-2:2380';
 const opened: { close(): Promise<void> }[] = [];

@@ -6,7 +6,6 @@
 // Two nodes that have both just restarted can't dial each other at all. So a node that accepts a link tells the dialer
 // the IP addresses of its other peers, and the dialer tries them (OutboundLink.tryIp).
 
-import type { Socket } from 'node:net';
 import { WireError } from '../../wire/bytes.ts';
 import {
   decodeHello,
@@ -15,6 +14,7 @@ import {
   REVERSE_VERSION_MIN,
 } from '../../wire/handshake.ts';
 import { parseAddress } from '../address.ts';
+import type { Socket } from './connections.ts';
 import { HelloReader, hasCluster, hello, problemOf } from './handshake.ts';
 import type { LinkHost } from './host.ts';
 import type { InboundLink } from './inbound.ts';

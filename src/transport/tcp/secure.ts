@@ -17,14 +17,9 @@ import { TlsRefusal } from '../../tls/problems.ts';
 import type { Reloadable } from '../../tls/reloadable.ts';
 import type { Secrets } from '../../tls/secrets.ts';
 import { formatAddress } from '../address.ts';
+import type { DialTarget, KeyClaim } from './connections.ts';
 import { LegacySecrets, SKIPS_COMMENTS } from './legacy-secrets.ts';
-import {
-  type DialTarget,
-  KEEP_ALIVE_MS,
-  type KeyClaim,
-  lookupFor,
-  type SocketLayer,
-} from './sockets.ts';
+import { KEEP_ALIVE_MS, lookupFor, type SocketLayer } from './sockets.ts';
 
 /** The TLS handshake timeout, the same as the link's own handshake timeout. */
 const HANDSHAKE_MS = 3000;

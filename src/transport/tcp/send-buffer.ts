@@ -4,12 +4,12 @@
 //
 // A buffer may be reused as soon as `writableLength` is 0: the kernel (or TLS) has copied it by then.
 
-import type { Socket } from 'node:net';
 import type { Message } from '../../raft/messages.ts';
 import { ByteWriter, WireError } from '../../wire/bytes.ts';
 import { beginFrame, endFrame } from '../../wire/frame.ts';
 import { encodeMessages, WIRE_VERSION } from '../../wire/message.ts';
 import { messageBytes } from '../message-size.ts';
+import type { Socket } from './connections.ts';
 
 export interface SendLimits {
   /** The limits of the queue. A message that would exceed either is dropped. */

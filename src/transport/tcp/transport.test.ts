@@ -32,7 +32,7 @@ import { encodeMessages } from '../../wire/message.ts';
 import type { Transport } from '../transport.ts';
 import { TCP_LIMITS } from './host.ts';
 import { plainSockets } from './sockets.ts';
-import { type TcpOptions, TcpTransport } from './transport.ts';
+import { type TcpOptions, TcpTransport } from './system-transport.ts';
 
 const hasIpv6 = Object.values(networkInterfaces()).some(all => all?.some(a => a.address === '::1'));
 const opened: { close(): Promise<void> }[] = [];

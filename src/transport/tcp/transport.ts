@@ -2,7 +2,6 @@
 // on those that it accepted. So each direction is an independent ordered stream, and simultaneous dials need no
 // tie-break. If only one side can dial, it also opens the connections for the other direction (reverse.ts).
 
-import type { AddressInfo, Server, Socket } from 'node:net';
 import type { Message } from '../../raft/messages.ts';
 import { NO_NODE, type NodeId } from '../../raft/types.ts';
 import type { Hello, HelloRefusal, LinkPurpose } from '../../wire/handshake.ts';
@@ -20,7 +19,7 @@ import {
   TransportError,
   type TransportEvents,
 } from '../transport.ts';
-import { Aliases } from './aliases.ts';
+import type { AddressInfo, Connections, HostNames, Server, Socket } from './connections.ts';
 import { isSameCluster, refusalOf, type Self } from './handshake.ts';
 import { type LinkHost, TCP_LIMITS, type TcpLimits } from './host.ts';
 import { InboundLink } from './inbound.ts';
@@ -29,12 +28,11 @@ import { OutboundLink } from './outbound.ts';
 import { probe } from './probe.ts';
 import { formatProblemOf, listenError, socketProblem } from './problems.ts';
 import { ReverseOffers } from './reverse.ts';
-import { plainSockets, type SocketLayer } from './sockets.ts';
 
-export interface TcpOptions {
+export interface LinkOptions {
   readonly clusterId: number;
   readonly nodeId: NodeId;
-  /** The `host:port` to listen on. With port 0 the system picks a free one; see TcpTransport.address. Nothing listens at a clientAddress(). */
+  /** The `host:port` to listen on. With port 0 the system picks a free one; see SocketTransport.address. Nothing listens at a clientAddress(). */
   readonly listen: string;
   /** Further addresses to listen on. */
   readonly alsoListen?: readonly string[];
@@ -48,19 +46,16 @@ export interface TcpOptions {
   readonly limits?: Partial<TcpLimits>;
   /** See scope.ts. */
   readonly scope?: string | undefined;
-  readonly sockets?: SocketLayer;
-  readonly clock?: LinkClock;
-  /** For the jitter of redials. */
-  readonly random?: () => number;
 }
 
-const systemClock: LinkClock = {
-  now: () => performance.now(),
-  after(delayMs, fire) {
-    const timer = setTimeout(fire, delayMs);
-    return { cancel: () => clearTimeout(timer) };
-  },
-};
+/** The machine that a transport runs on. */
+export interface LinkEnvironment {
+  readonly sockets: Connections;
+  readonly names: HostNames;
+  readonly clock: LinkClock;
+  /** For the jitter of redials. */
+  readonly random: () => number;
+}
 
 interface Peer {
   readonly address: string;
@@ -70,7 +65,7 @@ interface Peer {
   inboundBytes: number;
 }
 
-export class TcpTransport implements GuardedTransport {
+export class SocketTransport implements GuardedTransport {
   readonly #self: { -readonly [Key in keyof Self]: Self[Key] };
   readonly #listen: readonly HostPort[];
   readonly #limits: TcpLimits;
@@ -80,7 +75,6 @@ export class TcpTransport implements GuardedTransport {
   readonly #inbound = new Set<InboundLink>();
   /** Every socket that is not closed yet; close() waits for all of them. */
   readonly #sockets = new Set<Socket>();
-  readonly #aliases = new Aliases();
   readonly #eventQueue: LinkEventQueue;
   readonly #outboundEvents = {
     up: (link: OutboundLink) => this.#linkUp(link),
@@ -108,8 +102,7 @@ export class TcpTransport implements GuardedTransport {
   #closing: Promise<void> | null = null;
 
   /** Throws a TransportError BAD_ADDRESS. */
-  constructor(options: TcpOptions) {
-    const clock = options.clock ?? systemClock;
+  constructor(options: LinkOptions, { sockets, names, clock, random }: LinkEnvironment) {
     this.#self = {
       clusterId: options.clusterId,
       nodeId: options.nodeId,
@@ -123,14 +116,18 @@ export class TcpTransport implements GuardedTransport {
       now: () => clock.now(),
       intervalMs: this.#limits.logIntervalMs,
     });
-    this.#eventQueue = new LinkEventQueue(queueMicrotask, () => this.#events);
+    this.#eventQueue = new LinkEventQueue(
+      run => queueMicrotask(run),
+      () => this.#events,
+    );
     const nameOf = options.nameOf ?? String;
     this.#host = {
       self: this.#self,
       limits: this.#limits,
       clock,
-      random: options.random ?? Math.random,
-      sockets: options.sockets ?? plainSockets,
+      random,
+      sockets,
+      names,
       log: this.#log,
       describe: id => `${nameOf(id)} ${this.#peers.get(id)?.address ?? ''}`.trimEnd(),
       routesTo: address => [...new Set([address, ...(options.addressesBeside?.(address) ?? [])])],
@@ -375,7 +372,7 @@ export class TcpTransport implements GuardedTransport {
     const addresses = known.length > 0 ? [...known, ...announced] : [claimed];
     const isNamed = (address: string): boolean => isFrom(socket, hostOf(address));
     if (addresses.some(isNamed)) return null;
-    if (isNamed(claimed) && addresses.some(place => this.#aliases.areSame(place, claimed)))
+    if (isNamed(claimed) && addresses.some(place => this.#host.names.areSame(place, claimed)))
       return null;
     const where = [...new Set(addresses)].join(' or ') || 'no known address';
     return `claims to be node ${nodeId} at ${where}, but its certificate does not name that host`;

@@ -44,7 +44,10 @@ async function sampleServer(build: string, into: string): Promise<ServerData> {
       packMembers(cluster, join(into, 'server-killed.tar.br'));
       for (const member of cluster.members) member.spawn([`--backup-dir=${backups}`]);
       await cluster.ready();
-      await until('a backup is made', async () => (await listBackups(backups)).length > 0);
+      await until(
+        'a backup is made',
+        async () => (await listBackups(systemHost, backups)).length > 0,
+      );
       const contents = await readContents(cluster.endpoints[0]!);
       for (const member of cluster.members) await member.terminate();
       packMembers(cluster, join(into, 'server.tar.br'));

@@ -42,10 +42,9 @@ export type { AddOptions, MemberCalls, MemberInfo } from '../replica/members/mem
 export type { InstanceInfo, NodeReport } from '../replica/replica.ts';
 export type { Settings, Timing } from '../replica/settings.ts';
 export { type DnsOptions, dnsInstances } from '../replica/system-dns.ts';
+export type { MemberProof, MemberTls } from '../replica/peer-options.ts';
 export { fileStorage, memoryStorage } from '../replica/system-storage.ts';
 export {
-  type MemberProof,
-  type MemberTls,
   memoryTransport,
   type TcpTransportOptions,
   tcpTransport,

@@ -1,4 +1,4 @@
-// The library's backups in a directory (replica/system-backup-store.ts). Each is a file whose name holds its time.
+// The library's backups in a directory (replica/backup-store.ts). Each is a file whose name holds its time.
 // Checkpoints are numbered instead: creating the next number fails if another process has done so, which makes a save
 // a compare-and-set without a lock. The lease and the states that were saved aside are in subdirectories.
 
@@ -8,19 +8,20 @@ import { readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { checkNumber, wrongValue } from '../base/check-options.ts';
 import { KontikiError } from '../base/errors.ts';
+import { hasCode } from '../base/files.ts';
+import { systemHost } from '../base/system-host.ts';
 import type { CheckpointVersion } from '../members/instances/io.ts';
 import { isFromElsewhere } from '../members/lineage.ts';
 import { type StoredBackup, UNKNOWN_CLUSTER } from '../members/start/choose-backup.ts';
 import { sequenceOf } from '../replica/backup-order.ts';
 import {
   describeBackups,
-  hasCode,
   prepareDirectory,
   readBackupDirectory,
   saveBackup,
   writeAtomically,
-} from '../replica/system-backup-store.ts';
-import { lineageRecordsIn } from '../replica/system-lineage-records.ts';
+} from '../replica/backup-store.ts';
+import { lineageRecordsIn } from '../replica/lineage-records.ts';
 import { CATALOGS, describeBackup } from './backups/catalog.ts';
 import {
   type CheckpointSaveOptions,
@@ -80,7 +81,7 @@ export function backupDirectory(path: string): DirectoryStore {
   };
   DIRECTORIES.set(store.save, dir);
   const only = (id: string) => ({ load: async () => contentOf(join(dir, id)) });
-  CATALOGS.set(store.load, { ...lineageRecordsIn(dir), list: () => list(dir), only });
+  CATALOGS.set(store.load, { ...lineageRecordsIn(systemHost, dir), list: () => list(dir), only });
   return withIdentity(store, () => (existsSync(dir) ? realpathSync(dir) : dir));
 }
 
@@ -114,12 +115,12 @@ async function save(
         found?.cluster === backup.cluster && !isFromElsewhere(found.lineage, backup.lineage ?? null)
       );
     };
-    await saveBackup(dir, { ...file, name, keep, isBackup, isOwn, verify });
+    await saveBackup(systemHost, dir, { ...file, name, keep, isBackup, isOwn, verify });
     return true;
   }
   const publish = async (path: string) =>
     linkCheckpoint(dir, path, replacesUpTo, (await verify(path)).service);
-  if (!(await writeAtomically(dir, file, publish))) return false;
+  if (!(await writeAtomically(systemHost, dir, file, publish))) return false;
   for (const old of checkpointsOf(await readdir(dir)).slice(0, -keep))
     await rm(join(dir, old), { force: true });
   return true;
@@ -135,6 +136,7 @@ async function saveAside(
   const time = state.createdAt.toISOString().replaceAll(':', '-');
   const name = `${time}-${state.generation}-${state.index}${EXTENSION}`;
   await writeAtomically(
+    systemHost,
     folder,
     { temporary: temporaryName(), content: state, signal },
     async path => {
@@ -149,7 +151,11 @@ async function saveAside(
 }
 
 function prepare(dir: string): Promise<void> {
-  return prepareDirectory(dir, name => TEMPORARY.test(name) && isAbandoned(join(dir, name)));
+  return prepareDirectory(
+    systemHost,
+    dir,
+    name => TEMPORARY.test(name) && isAbandoned(join(dir, name)),
+  );
 }
 
 function temporaryName(): string {
@@ -218,12 +224,12 @@ function list(dir: string): Promise<StoredBackup[]> {
     });
     return { ...found, id, time: timeOf(id) || 0 };
   };
-  return describeBackups(() => restorable(dir), describe);
+  return describeBackups(systemHost, () => restorable(dir), describe);
 }
 
 /** The name of the newest checkpoint or, if there is none, the names of the backups, oldest first. */
 async function restorable(dir: string): Promise<string[]> {
-  const names = await readBackupDirectory(dir);
+  const names = await readBackupDirectory(systemHost, dir);
   const checkpoints = checkpointsOf(names);
   if (checkpoints.length > 0) return checkpoints.slice(-1);
   if (names.some(isBackup)) return [...sequenceOf(names, isBackup).keys()];

@@ -3,7 +3,7 @@
 
 import { link } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { hasCode } from '../replica/system-backup-store.ts';
+import { hasCode } from '../base/files.ts';
 
 /** Linux reports a missing link() as EPERM, and Node on Windows as EISDIR. */
 const UNSUPPORTED = ['ENOTSUP', 'EOPNOTSUPP', 'ENOSYS', 'EPERM', 'EMLINK', 'EISDIR'];

@@ -7,8 +7,10 @@
 import { randomBytes } from 'node:crypto';
 import { mkdir, readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { hasCode } from '../base/files.ts';
 import { syncDirectory } from '../base/system-directory.ts';
-import { hasCode, readBackupDirectory, writeAtomically } from '../replica/system-backup-store.ts';
+import { systemHost } from '../base/system-host.ts';
+import { readBackupDirectory, writeAtomically } from '../replica/backup-store.ts';
 import type { StoredLease } from './backups/checkpoint-options.ts';
 import { checkLease } from './backups/store-calls.ts';
 import { hardLink } from './system-hard-links.ts';
@@ -48,7 +50,7 @@ export async function saveLease(
   const folder = await subdirectory(dir, FOLDER);
   const temporary = `${nameOf(revision)}.${randomBytes(8).toString('hex')}.tmp`;
   const file = { temporary, content: [Buffer.from(value)], mode: MODE };
-  const isLinked = await writeAtomically(folder, file, async path => {
+  const isLinked = await writeAtomically(systemHost, folder, file, async path => {
     if (newestOf(await readdir(folder)) !== revision - 1) return false;
     signal?.throwIfAborted();
     try {
@@ -73,7 +75,7 @@ export async function subdirectory(dir: string, name: string): Promise<string> {
     await mkdir(join(dir, name));
     await syncDirectory(dir);
   } catch (error) {
-    if (hasCode(error, 'ENOENT')) await readBackupDirectory(dir);
+    if (hasCode(error, 'ENOENT')) await readBackupDirectory(systemHost, dir);
     if (!hasCode(error, 'EEXIST')) throw error;
   }
   return join(dir, name);
@@ -85,7 +87,9 @@ async function list(dir: string): Promise<string[]> {
   } catch (error) {
     if (!hasCode(error, 'ENOENT')) throw error;
     // This throws if `dir` is missing too, and makes an NFS client check its cached ENOENT.
-    return (await readBackupDirectory(dir)).includes(FOLDER) ? readdir(join(dir, FOLDER)) : [];
+    return (await readBackupDirectory(systemHost, dir)).includes(FOLDER)
+      ? readdir(join(dir, FOLDER))
+      : [];
   }
 }
 

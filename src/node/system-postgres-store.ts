@@ -4,7 +4,7 @@
 import { buffer } from 'node:stream/consumers';
 import { checkNames, invalid, wrongValue } from '../base/check-options.ts';
 import { messageOf } from '../base/errors.ts';
-import { hasCode } from '../replica/system-backup-store.ts';
+import { hasCode } from '../base/files.ts';
 import type {
   CheckpointSaveOptions,
   CheckpointStore,

@@ -1,7 +1,7 @@
 // The transport options of a node: TCP, optionally with TLS or a shared secret, or memory.
 
 import { checkNames, invalid } from '../base/check-options.ts';
-import { credentialsIn, type TlsFiles, type TlsLimits } from '../tls/credentials.ts';
+import { credentialsIn } from '../tls/credentials.ts';
 import { TlsFileError } from '../tls/reloadable.ts';
 import { parseSecrets, secretsIn } from '../tls/secrets.ts';
 import { hostOf, isClientAddress, isLoopback } from '../transport/address.ts';
@@ -11,36 +11,12 @@ import { plainSockets, type SocketLayer } from '../transport/tcp/sockets.ts';
 import { type TcpOptions, TcpTransport } from '../transport/tcp/system-transport.ts';
 import type { TransportKind } from './kinds.ts';
 import { linkLog, linkOptions } from './link-options.ts';
+import type { MemberProof, MemberTls } from './peer-options.ts';
 
-export { isLoopback } from '../transport/address.ts';
 export type { KeyClaim } from '../transport/tcp/connections.ts';
 export { listenAt, portOf } from '../transport/tcp/listen.ts';
 export { keyedSockets } from '../transport/tcp/secure.ts';
 export type { SocketLayer } from '../transport/tcp/sockets.ts';
-export type { Answer } from '../transport/transport.ts';
-
-/** Certificates of the members, in PEM. All files are read again when they change. */
-export interface MemberTls extends TlsFiles, TlsLimits {
-  /** The authority that signs the members' certificates, and no others. */
-  readonly caFile: string;
-}
-
-/** How members authenticate each other. Must be the same on all of them. */
-export interface MemberProof {
-  /** Mutual TLS. Each certificate must name the host in its member's address. */
-  readonly tls?: MemberTls;
-  /**
-   * A shared secret of 16 characters or more, such as the output of `openssl rand -hex 32`. A file may hold several,
-   * one per line: the first is used and all are accepted, so that the secret can be rotated node by node. Lines that
-   * begin with `#` are comments.
-   */
-  readonly secret?: string | { readonly file: string };
-  /**
-   * A name for this deployment, such as its namespace. Nodes with different scopes refuse each other, so a copy of the
-   * data and credentials can't join the original. A running cluster can adopt a scope node by node.
-   */
-  readonly scope?: string;
-}
 
 export interface TcpTransportOptions extends MemberProof {
   /** `host:port` to listen on, when it is not the address in `peers` (containers, NAT). */

@@ -2,13 +2,7 @@
 
 import type { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
-
-export interface AllowedNames {
-  /** The other side's certificate must have one of these common names. Default: any. */
-  readonly allowedCommonNames?: readonly string[] | undefined;
-  /** The other side's certificate must be valid for one of these host names or IP addresses. Default: any. */
-  readonly allowedHostnames?: readonly string[] | undefined;
-}
+import type { AllowedNames } from './settings.ts';
 
 /** As in Go: the common name is no host name, and a wildcard stands for a whole label. */
 const HOST_RULES = { subject: 'never', partialWildcards: false } as const;

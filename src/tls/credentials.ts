@@ -7,26 +7,14 @@ import {
   type SecureContextOptions,
   type TLSSocket,
 } from 'node:tls';
-import { type AllowedNames, nameRefusal } from './allowed-names.ts';
+import { nameRefusal } from './allowed-names.ts';
 import { normalizePem } from './pem.ts';
 import { presentedCertificates } from './presented.ts';
 import { Reloadable, TlsFileError } from './reloadable.ts';
 import { parseRevocationLists } from './revocation-list.ts';
 import { CHAIN_LENGTH_MAX, oneLine, Revocations } from './revocations.ts';
+import type { AllowedNames, TlsFiles, TlsLimits } from './settings.ts';
 import { certificatesIn, isValidNow, nextValidityChangeMs, trustedAuthorities } from './trust.ts';
-
-export interface TlsFiles extends AllowedNames {
-  /** A PEM file with the certificate, followed by its intermediate CAs. */
-  readonly certFile: string;
-  readonly keyFile: string;
-  /** PEM: the root or intermediate CAs by which the other side's certificate is checked. */
-  readonly caFile?: string | undefined;
-  /** PEM or DER: one or more certificate revocation lists. */
-  readonly crlFile?: string | undefined;
-}
-
-/** The TLS settings that do not name files. */
-export type TlsLimits = Pick<SecureContextOptions, 'ciphers' | 'minVersion' | 'maxVersion'>;
 
 export interface Credentials {
   readonly options: SecureContextOptions;

@@ -6,6 +6,7 @@ import { gzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { emptyRangeRequest } from '../../src/api/kv-codec.ts';
+import { systemHost } from '../../src/base/system-host.ts';
 import { serveSettings } from '../../src/cli/serve/serve-config.ts';
 import { PageType, SnapshotError } from '../../src/etcd/backup/bolt-format.ts';
 import { type Part, writeBolt } from '../../src/etcd/backup/bolt-writer.ts';
@@ -39,7 +40,7 @@ const restore = (...flags: string[]) =>
   runHere(['snapshot', 'restore', file, '--data-dir', dataDir, ...flags]);
 
 function imported(skipHashCheck = false): Promise<KvMachine> {
-  return withSnapshot(file, async snapshot => {
+  return withSnapshot(systemHost, file, async snapshot => {
     const summary = await snapshot.check({ skipHashCheck }, async () => {});
     const backend = new MemoryBackend();
     const target = new StoreImport(backend);

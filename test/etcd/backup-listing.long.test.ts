@@ -4,6 +4,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { backupFileName } from '../../src/etcd/backup/backup-dir.ts';
 import { storedBackups } from '../../src/etcd/backup/location.ts';
 import { withSnapshot } from '../../src/etcd/backup/snapshot-file.ts';
+import { systemServerHost } from '../../src/etcd/system-host.ts';
 import { removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
 
 vi.mock('../../src/etcd/backup/snapshot-file.ts', { spy: true });
@@ -11,7 +12,7 @@ vi.mock('../../src/etcd/backup/snapshot-file.ts', { spy: true });
 test('backups are listed without synchronous reads on this thread, and I/O errors are reported', async () => {
   const dir = temporaryDirectory();
   onTestFinished(() => removeDirectory(dir));
-  const list = () => storedBackups(dir, new AbortController().signal);
+  const list = () => storedBackups(systemServerHost, dir, new AbortController().signal);
   const name = (revision: number) => backupFileName({ time: 0, cluster: 'a', revision });
   writeFileSync(join(dir, name(1)), 'damaged');
   expect(await list()).toMatchObject([{ id: name(1), lineage: null }]);

@@ -4,6 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
+import { systemHost } from '../../src/base/system-host.ts';
 import { EtcdClient, op } from '../../src/client/index.ts';
 import { listBackups } from '../../src/etcd/backup/backup-dir.ts';
 import { runHere } from '../cli/program.ts';
@@ -59,7 +60,7 @@ function anonymousMegabytes({ pid }: MemberProcess): number {
 }
 
 async function expectIntact(dir: string): Promise<number> {
-  const files = await listBackups(dir);
+  const files = await listBackups(systemHost, dir);
   for (const { path } of files) expect((await runHere(['snapshot', 'status', path])).code).toBe(0);
   return files.length;
 }
@@ -88,7 +89,7 @@ test('a backup of 1 GB by the leader, under load, stays below 300 MB and causes 
   };
   await until('the backup is written', isDone, 600_000);
   const latencies = await stopLoad();
-  const { size } = statSync((await listBackups(dir))[0]!.path);
+  const { size } = statSync((await listBackups(systemHost, dir))[0]!.path);
   const [p99, max] = [0.99, 1].map(q => latencies[Math.floor(q * (latencies.length - 1))]);
   const took = /wrote a backup.*"took":"(\w+)"/.exec(member.output())![1];
   console.log({ size, took, before, peak, writes: latencies.length, p99, max });
@@ -107,7 +108,11 @@ test('a kill at any moment leaves the earlier backups intact', async () => {
   const parts = (): string[] => readdirSync(dir).filter(name => name.endsWith('.part'));
   await member.kill();
   member.spawn(flags);
-  await until('two backups exist', async () => (await listBackups(dir)).length >= 2, 60_000);
+  await until(
+    'two backups exist',
+    async () => (await listBackups(systemHost, dir)).length >= 2,
+    60_000,
+  );
   const tookMs = Number(/wrote a backup.*"took":"(\d+)/.exec(member.output())![1]);
   const KILLS = 20;
   let [interrupted, leftOver] = [0, ['']];
@@ -133,7 +138,7 @@ test('with a directory for each member, no time has two backups, and a minority 
     one.spawn([`--backup-dir=${dirOf(one)}`, '--backup-schedule=3s']);
   const slots = async (): Promise<number[]> => {
     const lists = await Promise.all(
-      cluster.members.map(one => listBackups(dirOf(one)).catch(() => [])),
+      cluster.members.map(one => listBackups(systemHost, dirOf(one)).catch(() => [])),
     );
     return lists.flat().map(({ time }) => Math.floor(time / 3000));
   };
@@ -189,7 +194,11 @@ test.runIf(hasHistory())(
     await old.member(0).terminate();
     const dir = join(now.directory, 'backups');
     now.member(0).spawn([`--backup-dir=${dir}`, '--backup-schedule=1s']);
-    await until('three backups exist', async () => (await listBackups(dir)).length >= 3, 60_000);
+    await until(
+      'three backups exist',
+      async () => (await listBackups(systemHost, dir)).length >= 3,
+      60_000,
+    );
     await now.member(0).terminate();
     await old.restart(0);
     await fill(old, 1);

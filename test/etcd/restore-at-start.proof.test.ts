@@ -4,6 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
+import { systemHost } from '../../src/base/system-host.ts';
 import { EtcdClient } from '../../src/client/index.ts';
 import { backupFileName, listBackups } from '../../src/etcd/backup/backup-dir.ts';
 import { importingDir } from '../../src/etcd/startup/data-dir.ts';
@@ -49,11 +50,17 @@ test('a scheduled backup is restored with --peer-auto-tls and --wal-dir', async 
   await cluster.ready();
   await put(cluster, 'k', 'saved');
   const old = await expectValue(cluster, 'saved');
-  await until('the key is backed up', async () => (await listBackups(dir)).at(-1)?.revision === 2);
+  await until(
+    'the key is backed up',
+    async () => (await listBackups(systemHost, dir)).at(-1)?.revision === 2,
+  );
   await loseAllVolumes(cluster);
   start();
   expect(await expectValue(cluster, 'saved')).not.toBe(old);
-  await until('backups go on', async () => (await listBackups(dir)).at(-1)!.revision > 1e9);
+  await until(
+    'backups go on',
+    async () => (await listBackups(systemHost, dir)).at(-1)!.revision > 1e9,
+  );
 });
 
 test('the advice for a refused, misnamed and damaged backup leads to a restored cluster', async () => {

@@ -3,6 +3,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
+import { systemHost } from '../../src/base/system-host.ts';
 import { EtcdClient } from '../../src/client/index.ts';
 import { backupFileName, listBackups } from '../../src/etcd/backup/backup-dir.ts';
 import { runHere } from '../cli/program.ts';
@@ -31,7 +32,7 @@ test('one member makes a backup, a failed command is retried elsewhere, and a re
   await cluster.ready();
   await cluster.converged();
   expect(await times()).toEqual(before);
-  const files = await listBackups(dir);
+  const files = await listBackups(systemHost, dir);
   expect(files).toHaveLength(1);
   expect(readFileSync(calls, 'utf8')).toBe(`${files[0]!.path}\n`.repeat(2));
 });
@@ -59,10 +60,10 @@ test('with authentication on, backups resume once their directory is usable, and
   expect(await backupMetric(member, 'failures_total')).toBeGreaterThan(0);
 
   rmSync(dir);
-  const first = await until('a backup exists', async () => (await listBackups(dir))[0]);
+  const first = await until('a backup exists', async () => (await listBackups(systemHost, dir))[0]);
   await until('the first backup is removed', () => !existsSync(first.path));
   expect(await member.terminate()).toBe(0);
-  const [newest] = await listBackups(dir);
+  const [newest] = await listBackups(systemHost, dir);
   const { stdout } = await runHere(['snapshot', 'status', newest!.path, '-o', 'json']);
   expect(JSON.parse(stdout)).toMatchObject({ revision: 2, hasPermissions: true });
 });
@@ -85,7 +86,7 @@ test("a future date and a lost revision do not outrank a new backup, and other c
   member.spawn([`--backup-dir=${dir}`, '--backup-schedule=8000h', '--backup-keep=1']);
   await member.waitForOutput('wrote a backup');
   expect(member.output()).toContain('the last backup has writes that this cluster lacks');
-  const newest = (await listBackups(dir)).at(-1)!;
+  const newest = (await listBackups(systemHost, dir)).at(-1)!;
   expect(newest.time).toBeLessThanOrEqual(Date.now());
   expect(readdirSync(dir).sort()).toEqual([...kept, backupFileName(newest)].sort());
 });

@@ -6,6 +6,7 @@ import { afterAll } from 'vitest';
 import { encodeUser } from '../../src/api/auth-codec.ts';
 import { encodeKeyValue } from '../../src/api/common-codec.ts';
 import { toBytes } from '../../src/api/proto-writer.ts';
+import { systemHost } from '../../src/base/system-host.ts';
 import { type BoltEntry, SnapshotError } from '../../src/etcd/backup/bolt-format.ts';
 import { writeBolt } from '../../src/etcd/backup/bolt-writer.ts';
 import {
@@ -15,6 +16,7 @@ import {
 } from '../../src/etcd/backup/etcd-records.ts';
 import { restoreSnapshot } from '../../src/etcd/backup/restore.ts';
 import { withSnapshot } from '../../src/etcd/backup/snapshot-file.ts';
+import { systemServerHost } from '../../src/etcd/system-host.ts';
 import { MemoryBackend } from '../../src/kv/backend/memory.ts';
 import { StoreImport } from '../../src/kv/mvcc/store-import.ts';
 import { removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
@@ -75,7 +77,7 @@ fuzz('backup file, read into memory', {
   inputs: 150,
   make: damaged,
   parse: bytes =>
-    withSnapshot(saved(bytes), async file => {
+    withSnapshot(systemHost, saved(bytes), async file => {
       const summary = await file.check({ skipHashCheck: true }, pause);
       const backend = new MemoryBackend();
       file.copyAccountsTo(backend);
@@ -103,7 +105,9 @@ fuzz('backup file, restored', {
       dropPermissions: false,
     };
     rmSync(dataDir, { recursive: true, force: true });
-    return withSnapshot(saved(bytes), file => restoreSnapshot(file, settings, pause));
+    return withSnapshot(systemHost, saved(bytes), file =>
+      restoreSnapshot(systemServerHost, file, settings, pause),
+    );
   },
   isTyped,
 });

@@ -2,6 +2,7 @@
 
 import { pathToFileURL } from 'node:url';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { systemHost } from '../../src/base/system-host.ts';
 import { listBackups } from '../../src/etcd/backup/backup-dir.ts';
 import type * as present from '../../src/node/index.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
@@ -29,7 +30,11 @@ describe.skipIf(!hasHistory())('de3bbbd', { timeout: 120_000 }, () => {
     await call(before, 'user/grant', { user: 'root', role: 'root' });
     await before.member(0).terminate();
     before.member(0).spawn(flags);
-    await until('a backup is made', async () => (await listBackups(backups)).length > 0, 60_000);
+    await until(
+      'a backup is made',
+      async () => (await listBackups(systemHost, backups)).length > 0,
+      60_000,
+    );
     await using now = await ProcessCluster.start({ size: 1, flags });
     await call(now, 'enable', {});
     await call(now, 'authenticate', ROOT);

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { describe, expect, test } from 'vitest';
 import { storedBackups } from '../../src/etcd/backup/location.ts';
+import { systemServerHost } from '../../src/etcd/system-host.ts';
 import { CATALOGS } from '../../src/node/backups/catalog.ts';
 import * as present from '../../src/node/index.ts';
 import { ProcessCluster } from '../support/processes.ts';
@@ -63,7 +64,7 @@ describe('with a lineage', { timeout: 90_000 }, () => {
     using library = new Sample('lineage-1', 'library-backup');
     const catalog = CATALOGS.get(present.backupDirectory(library.directory).load)!;
     const backups = [
-      ...(await storedBackups(server.directory, new AbortController().signal)),
+      ...(await storedBackups(systemServerHost, server.directory, new AbortController().signal)),
       ...(await catalog.list(new AbortController().signal)),
     ];
     expect(backups.map(({ lineage }) => lineage)).toEqual([
@@ -105,9 +106,10 @@ describe('with a lineage', { timeout: 90_000 }, () => {
   test('the stored marker puts its backup after a later name', async () => {
     using sample = new Sample('lineage-1', 'server-backup');
     writeFileSync(join(sample.directory, 'kontiki-21000101T000000Z-a-1.db'), '');
-    expect((await storedBackups(sample.directory, new AbortController().signal))[0]!.cluster).toBe(
-      0xa,
-    );
+    expect(
+      (await storedBackups(systemServerHost, sample.directory, new AbortController().signal))[0]!
+        .cluster,
+    ).toBe(0xa);
   });
 
   test.skipIf(!hasHistory())('de3bbbd restores both', async () => {

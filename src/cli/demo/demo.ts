@@ -2,6 +2,7 @@
 // happen.
 
 import { KontikiError } from '../../base/errors.ts';
+import { systemHost } from '../../base/system-host.ts';
 import { jsonLogger, silentLogger } from '../../etcd/config/logger.ts';
 import { nodeFailureReport } from '../serve/node-advice.ts';
 import type { CliContext } from '../terminal/context.ts';
@@ -30,7 +31,9 @@ const POLL_MS = 20;
 export function demo(this: CliContext, flags: DemoFlags): Promise<void> {
   return reporting(this, async () => {
     const { stderr } = this.process;
-    const logger = flags.verbose ? jsonLogger('info', line => stderr.write(line)) : silentLogger;
+    const logger = flags.verbose
+      ? jsonLogger(systemHost, 'info', line => stderr.write(line))
+      : silentLogger;
     const signals = new StopSignals(logger);
     const ports = await demoPorts(flags.nodes, flags.basePort);
     const startedAt = performance.now();

@@ -1,6 +1,7 @@
 // The flags for scheduled backups.
 
 import { basename, isAbsolute, relative, resolve, sep } from 'node:path';
+import { systemCalendar } from '../../coordination/system-calendar.ts';
 import { backupTimes } from '../../etcd/backup/scheduled/times.ts';
 import { type BackupConfig, type BackupSchedule, splitList } from '../../etcd/config/config.ts';
 import { innerId } from '../../etcd/config/identity.ts';
@@ -117,7 +118,7 @@ function cronSchedule({ text, source }: GivenValue, zone: GivenValue | undefined
   const cron: BackupSchedule = { kind: 'cron', expression: text.trim(), timeZone };
   let next: number;
   try {
-    next = backupTimes(cron)(Date.now());
+    next = backupTimes(cron, systemCalendar)(Date.now());
   } catch (error) {
     throw usageError(
       `${source}: ${JSON.stringify(text)} is not a cron expression (${(error as Error).message}).`,

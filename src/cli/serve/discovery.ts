@@ -2,6 +2,7 @@
 
 import { lookup } from 'node:dns/promises';
 import { messageOf } from '../../base/errors.ts';
+import { systemHost } from '../../base/system-host.ts';
 import { ConfigError, parseUrl, type ServerConfig } from '../../etcd/config/config.ts';
 import type { Logger } from '../../etcd/config/logger.ts';
 import { hasMember } from '../../etcd/startup/data-dir.ts';
@@ -41,7 +42,7 @@ export async function discovered(
     return found;
   } catch (error) {
     const text = `--discovery-srv: ${messageOf(error)}`;
-    if (!hasMember(config.dataDir)) throw new ConfigError(text);
+    if (!hasMember(systemHost, config.dataDir)) throw new ConfigError(text);
     logger.warn(text);
     // Keep the peer URLs that the cluster has recorded for this member.
     return { ...config, initialAdvertisePeerUrls: [] };

@@ -2,6 +2,7 @@
 // environment variables.
 
 import { resolve } from 'node:path';
+import { systemHost } from '../../base/system-host.ts';
 import { hasMember } from '../../etcd/startup/data-dir.ts';
 import type { Environment } from '../terminal/context.ts';
 import { readConfigFile } from './config-file.ts';
@@ -69,7 +70,7 @@ function unquoted(given: Given): Given {
 /** Keeps using an existing data directory with quotes in its name, so that the member does not start empty. */
 function withOldDirectory(given: Given, raw: Given): GivenSettings {
   const [meant, literal] = [dataDirOf(given), dataDirOf(raw)];
-  if (meant === literal || !hasMember(literal)) return { given, warnings: [] };
+  if (meant === literal || !hasMember(systemHost, literal)) return { given, warnings: [] };
   return {
     given: new Map(given).set('data-dir', { text: literal, source: '--data-dir' }),
     warnings: [
@@ -88,9 +89,9 @@ function emptyFlagDirectory(raw: Given): string | null {
  */
 function withFormerDirectory(settings: GivenSettings, former: string | null): GivenSettings {
   const current = dataDirOf(settings.given);
-  if (former === null || resolve(former) === resolve(current) || !hasMember(former))
+  if (former === null || resolve(former) === resolve(current) || !hasMember(systemHost, former))
     return settings;
-  const [unused, used] = hasMember(current) ? [former, current] : [null, former];
+  const [unused, used] = hasMember(systemHost, current) ? [former, current] : [null, former];
   const warning =
     unused === null
       ? `using the data in ${resolve(used)}, not ${current}: pass that directory as --data-dir`

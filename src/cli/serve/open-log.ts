@@ -1,5 +1,6 @@
 // The logger of a server, with all of its outputs.
 
+import { systemHost } from '../../base/system-host.ts';
 import { jsonLogger, type Logger } from '../../etcd/config/logger.ts';
 import type { CliProcess } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
@@ -25,7 +26,7 @@ export function openLog(process: CliProcess, settings: LogSettings): OpenLog {
   const write = (line: string): void => {
     for (const output of outputs) output.write(line);
   };
-  const logger = jsonLogger(settings.level, write, settings.format);
+  const logger = jsonLogger(systemHost, settings.level, write, settings.format);
   return { logger, finish: () => Promise.all(files.map(file => file.cleanedUp)) };
 }
 

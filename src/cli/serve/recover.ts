@@ -4,7 +4,8 @@ import { KontikiError } from '../../base/errors.ts';
 import { ConfigError } from '../../etcd/config/config.ts';
 import { describeLoss } from '../../etcd/startup/loss-report.ts';
 import { type NamedLoss, recoverData } from '../../etcd/startup/recover.ts';
-import type { MemberProof } from '../../replica/system-transport.ts';
+import { systemServerHost } from '../../etcd/system-host.ts';
+import type { MemberProof } from '../../replica/peer-options.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { CliError, reporting, usageError } from '../terminal/report.ts';
@@ -45,7 +46,7 @@ export function recover(this: CliContext, flags: RecoverFlags): Promise<void> {
       peerAutoTls,
       acceptSecondCluster,
     };
-    const isDone = await recoverData(dataDir, settings, accept).catch(refused);
+    const isDone = await recoverData(systemServerHost, dataDir, settings, accept).catch(refused);
     stdout.write(isDone ? DONE : undone);
     if (isDone && !isAlone) stdout.write(EMPTY_THE_OTHERS);
     if (isDone && !isAlone && peerAutoTls) stdout.write(NEW_KEYS);

@@ -1,6 +1,7 @@
 // Values that an earlier release ignored and that are invalid today. A start script that worked with that release
 // must keep working, so such a value is dropped with a warning.
 
+import { systemHost } from '../../base/system-host.ts';
 import { hasMember } from '../../etcd/startup/data-dir.ts';
 import { CliError } from '../terminal/report.ts';
 import { progressInterval, retention } from './compaction-settings.ts';
@@ -69,7 +70,7 @@ export function dropInvalidLegacyValues(settings: GivenSettings): GivenSettings 
   };
   dropInvalid(FORMERLY_IGNORED, () => true);
   dropInvalid(FORMERLY_UNKNOWN, isVariable);
-  dropInvalid(IGNORED_BY_FIRST_RELEASE, () => hasMember(dataDirOf(given)));
+  dropInvalid(IGNORED_BY_FIRST_RELEASE, () => hasMember(systemHost, dataDirOf(given)));
   for (const name of OFF_WHEN_EMPTY) if (given.get(name)?.text === '') given.delete(name);
   return { given, warnings: [...new Set(warnings)] };
 }

@@ -1,6 +1,7 @@
 // Builds the server's configuration from flags and environment variables. All checks that need no open file or socket
 // are made here, so that they exit with the usage code.
 
+import { systemHost } from '../../base/system-host.ts';
 import {
   CONFIG_DEFAULTS,
   ConfigError,
@@ -91,7 +92,7 @@ function serverConfig(given: Given): ServerConfig {
     dataDir,
     walDir: text('wal-dir', defaults.walDir),
     ...clientUrls(given),
-    ...peerUrls(given, { name, cluster, isNew: !hasMember(dataDir) }),
+    ...peerUrls(given, { name, cluster, isNew: !hasMember(systemHost, dataDir) }),
     initialCluster: cluster,
     initialClusterState: clusterState(given.get('initial-cluster-state')),
     initialClusterToken: text('initial-cluster-token', defaults.initialClusterToken),
@@ -208,10 +209,11 @@ function refuseWildcard(listen: string, advertise: string, listening: readonly s
 
 /** Refuses an unusable data directory. In etcd's directory, a new member would silently serve an empty store. */
 function refuseForeignData(dataDir: string): void {
-  if (isFile(dataDir)) throw usageError(`--data-dir: ${dataDir} is a file, not a directory.`);
-  const unfinished = unfinishedRestore(dataDir);
+  if (isFile(systemHost, dataDir))
+    throw usageError(`--data-dir: ${dataDir} is a file, not a directory.`);
+  const unfinished = unfinishedRestore(systemHost, dataDir);
   if (unfinished !== null) throw usageError(`${unfinished}.`);
-  if (!holdsEtcdData(dataDir)) return;
+  if (!holdsEtcdData(systemHost, dataDir)) return;
   throw usageError(`--data-dir: ${dataDir} holds the data of etcd, which Kontiki can't read.`, [
     '--data-dir DIR                   names another directory, for a new cluster',
     'kontiki snapshot restore FILE    fills it from a snapshot of etcd, with revisions and leases',
@@ -224,7 +226,7 @@ function check(config: ServerConfig): void {
   usage(() => {
     checkConfig(config);
     checkAutoMembers(config);
-    if (!hasMember(config.dataDir)) initialCluster(config);
+    if (!hasMember(systemHost, config.dataDir)) initialCluster(config);
   });
   const listeners = [
     ...config.listenClientUrls.map(url => ['listen-client-urls', url] as const),

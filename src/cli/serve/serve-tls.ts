@@ -2,9 +2,8 @@
 // warning.
 
 import { isSecure, type ServerConfig, type TlsConfig } from '../../etcd/config/config.ts';
-import type { MemberProof } from '../../replica/system-transport.ts';
-import type { AllowedNames } from '../../tls/allowed-names.ts';
-import type { TlsFiles, TlsLimits } from '../../tls/credentials.ts';
+import type { MemberProof } from '../../replica/peer-options.ts';
+import type { AllowedNames, TlsFiles, TlsLimits } from '../../tls/settings.ts';
 import { ciphersOf, versionOf } from '../../tls/suites.ts';
 import { usageError } from '../terminal/report.ts';
 import { integerOf, isOn, listOf } from './go-flags.ts';

@@ -3,9 +3,8 @@
 import { KontikiError } from '../../base/errors.ts';
 import { ConfigError } from '../../etcd/config/config.ts';
 import type { Logger } from '../../etcd/config/logger.ts';
+import { serveUntilEnd } from '../../etcd/serve-loop.ts';
 import { EtcdServer } from '../../etcd/server.ts';
-import type { OpenOptions } from '../../etcd/startup/start.ts';
-import { isRemoval } from '../../replica/driver/errors.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { ownCommand } from '../terminal/own-command.ts';
@@ -43,39 +42,22 @@ async function run(context: CliContext, settings: ServeSettings): Promise<void> 
   // Node defines this global as a getter. Make it a plain value, because every turn reads the clock several times.
   Object.defineProperty(globalThis, 'performance', { value: performance, writable: true });
   try {
-    await serveUntilEnd(context, settings, logger, signals);
+    const { config, discovery } = settings;
+    const failure = await serveUntilEnd({
+      autoMembers: config.autoMembers,
+      stopRequested: signals.first,
+      start: async options =>
+        EtcdServer.start(await discovered(config, discovery, logger), logger, options),
+      onReady(server) {
+        notifyReady(context.process.env, logger);
+        hint(context, settings, server);
+      },
+    }).catch(reportFailedStart);
+    if (failure !== null) throw new CliError(stopReport(failure));
   } finally {
     await finish();
     signals.close();
   }
-}
-
-/** With --auto-members a removed server does not exit: its restart would look like a new declaration of its old list. */
-async function serveUntilEnd(
-  context: CliContext,
-  settings: ServeSettings,
-  logger: Logger,
-  signals: StopSignals,
-): Promise<void> {
-  const stopping = new AbortController();
-  const { signal } = stopping;
-  void signals.first.then(() => stopping.abort());
-  let hasServed = false;
-  do {
-    const server = await start(settings, logger, { signal, hasServed });
-    if (server === null) return;
-    logger.info('serving clients', { urls: server.clientUrls });
-    void server.ready.then(() => {
-      hasServed = true;
-      notifyReady(context.process.env, logger);
-      hint(context, settings, server);
-    });
-    await Promise.race([signals.first, server.closed]);
-    await server.stop();
-    const failure = await server.closed;
-    if (failure !== null && !(settings.config.autoMembers && isRemoval(failure)))
-      throw new CliError(stopReport(failure));
-  } while (!signal.aborted);
 }
 
 /** The state of a process with an uncaught error is unknown, so it ends; its disk is crash-safe. */
@@ -86,24 +68,14 @@ function logUncaught(logger: Logger): void {
   });
 }
 
-/** Resolves to null if a removed server is stopped while it waits to be added again. */
-async function start(
-  { config, discovery }: ServeSettings,
-  logger: Logger,
-  options: Required<OpenOptions>,
-): Promise<EtcdServer | null> {
-  try {
-    return await EtcdServer.start(await discovered(config, discovery, logger), logger, options);
-  } catch (error) {
-    if (config.autoMembers && options.signal.aborted && isRemoval(error)) return null;
-    // The settings are already validated, so the cause is the environment: ports, files or other servers.
-    if (error instanceof ConfigError) {
-      const headline = `The server can't start: ${error.message}.`;
-      throw new CliError({ headline, details: [], exitCode: ExitCode.FAILED });
-    }
-    if (!(error instanceof KontikiError)) throw error;
-    throw new CliError(nodeFailureReport("The server can't start.", error));
+function reportFailedStart(error: unknown): never {
+  // The settings are already validated, so the cause is the environment: ports, files or other servers.
+  if (error instanceof ConfigError) {
+    const headline = `The server can't start: ${error.message}.`;
+    throw new CliError({ headline, details: [], exitCode: ExitCode.FAILED });
   }
+  if (!(error instanceof KontikiError)) throw error;
+  throw new CliError(nodeFailureReport("The server can't start.", error));
 }
 
 /** Prints example commands if stderr is a terminal. */

@@ -1,5 +1,6 @@
 // `kontiki snapshot restore`.
 
+import { systemHost } from '../../base/system-host.ts';
 import { type RestoreSettings, restoreSnapshot } from '../../etcd/backup/restore.ts';
 import { withSnapshot } from '../../etcd/backup/snapshot-file.ts';
 import {
@@ -9,6 +10,7 @@ import {
   listedUrls,
   splitList,
 } from '../../etcd/config/config.ts';
+import { systemServerHost } from '../../etcd/system-host.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { reporting, usageError } from '../terminal/report.ts';
 import { runSnapshotTask } from './snapshot-task.ts';
@@ -33,7 +35,9 @@ export function restore(this: CliContext, flags: RestoreFlags, file: string): Pr
       output: flags.output,
       done: 'restored',
       run: pause =>
-        withSnapshot(file, snapshot => restoreSnapshot(snapshot, settingsOf(flags), pause)),
+        withSnapshot(systemHost, file, snapshot =>
+          restoreSnapshot(systemServerHost, snapshot, settingsOf(flags), pause),
+        ),
     }),
   );
 }

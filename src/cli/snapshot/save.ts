@@ -4,6 +4,7 @@
 import { randomUUID } from 'node:crypto';
 import { statSync } from 'node:fs';
 import { open, rm } from 'node:fs/promises';
+import { systemHost } from '../../base/system-host.ts';
 import { type Pause, type SnapshotSummary, withSnapshot } from '../../etcd/backup/snapshot-file.ts';
 import { renameDurably } from '../../etcd/startup/durable-files.ts';
 import type { CliContext } from '../terminal/context.ts';
@@ -39,10 +40,10 @@ async function saveAs(file: string, download: Download): Promise<SnapshotSummary
   const part = `${file}.${randomUUID().slice(0, 8)}.part`;
   try {
     await request(session, { kind: 'read' }, () => receive(part, endpoint, download));
-    const summary = await withSnapshot(part, saved =>
+    const summary = await withSnapshot(systemHost, part, saved =>
       saved.check({ skipHashCheck: false }, download.pause),
     );
-    renameDurably(part, file);
+    renameDurably(systemHost, part, file);
     // Behind a load balancer, the snapshot may come from another member than the confirmation.
     if (currentRevision === null || summary.revision < currentRevision) {
       session.warn(

@@ -1,5 +1,6 @@
 // `kontiki snapshot status`.
 
+import { systemHost } from '../../base/system-host.ts';
 import { withSnapshot } from '../../etcd/backup/snapshot-file.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { reporting } from '../terminal/report.ts';
@@ -17,7 +18,7 @@ export function status(this: CliContext, flags: CheckFlags, file: string): Promi
       file,
       output: flags.output,
       done: 'checked',
-      run: pause => withSnapshot(file, snapshot => snapshot.check(flags, pause)),
+      run: pause => withSnapshot(systemHost, file, snapshot => snapshot.check(flags, pause)),
     }),
   );
 }

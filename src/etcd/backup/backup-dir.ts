@@ -2,8 +2,8 @@
 //
 //     kontiki-20260131T030000Z-CLUSTER-REVISION.db
 
-import { readdir } from 'node:fs/promises';
-import { join } from 'node:path';
+import type { Host } from '../../base/host.ts';
+import { join } from '../../base/path.ts';
 import { sequenceOf } from '../../replica/backup-order.ts';
 
 export interface BackupName {
@@ -36,7 +36,7 @@ export function parseBackupName(name: string): BackupName | null {
 export const isBackup = (name: string): boolean => parseBackupName(name) !== null;
 
 /** Lists the backups of all clusters, oldest first. Rejects if the directory is missing or unreadable. */
-export async function listBackups(dir: string): Promise<BackupFile[]> {
-  const names = [...sequenceOf(await readdir(dir), isBackup).keys()];
+export async function listBackups(host: Host, dir: string): Promise<BackupFile[]> {
+  const names = [...sequenceOf(await host.files.readdir(dir), isBackup).keys()];
   return names.map(name => ({ ...parseBackupName(name)!, path: join(dir, name) }));
 }

@@ -6,6 +6,8 @@
 //     meta     magic(4) version(4) pageBytes(4) flags(4) root(8) 0(8) freelist(8) pages(8) txid(8) checksum(8)
 //     bucket   root(8) sequence(8); with root 0 a leaf page follows in place
 
+import { viewOf } from '../../base/bytes.ts';
+
 export const PageType = { BRANCH: 1, LEAF: 2, META: 4, FREELIST: 16 } as const;
 export const HEADER_BYTES = 16;
 export const ELEMENT_BYTES = 16;
@@ -44,37 +46,40 @@ export function damaged(why: string): SnapshotError {
   return new SnapshotError(`is damaged: ${why}`);
 }
 
-export function encodeMeta({ pageBytes, root, pages, txid }: Meta): Buffer {
-  const bytes = Buffer.alloc(META_BYTES);
-  bytes.writeUInt32LE(MAGIC, 0);
-  bytes.writeUInt32LE(VERSION, 4);
-  bytes.writeUInt32LE(pageBytes, 8);
+export function encodeMeta({ pageBytes, root, pages, txid }: Meta): Uint8Array {
+  const bytes = new Uint8Array(META_BYTES);
+  const view = viewOf(bytes);
+  view.setUint32(0, MAGIC, true);
+  view.setUint32(4, VERSION, true);
+  view.setUint32(8, pageBytes, true);
   writeNumber(bytes, root, 16);
   writeNumber(bytes, FREELIST_PAGE, 32);
   writeNumber(bytes, pages, 40);
   writeNumber(bytes, txid, 48);
-  bytes.writeBigUInt64LE(fnv1a(bytes.subarray(0, CHECKED_BYTES)), CHECKED_BYTES);
+  view.setBigUint64(CHECKED_BYTES, fnv1a(bytes.subarray(0, CHECKED_BYTES)), true);
   return bytes;
 }
 
 /** Returns null if the bytes are not a valid meta page. */
-export function decodeMeta(bytes: Buffer): Meta | null {
-  if (bytes.readUInt32LE(0) !== MAGIC || bytes.readUInt32LE(4) !== VERSION) return null;
-  if (bytes.readBigUInt64LE(CHECKED_BYTES) !== fnv1a(bytes.subarray(0, CHECKED_BYTES))) return null;
+export function decodeMeta(bytes: Uint8Array): Meta | null {
+  const view = viewOf(bytes);
+  if (view.getUint32(0, true) !== MAGIC || view.getUint32(4, true) !== VERSION) return null;
+  if (view.getBigUint64(CHECKED_BYTES, true) !== fnv1a(bytes.subarray(0, CHECKED_BYTES)))
+    return null;
   return {
-    pageBytes: bytes.readUInt32LE(8),
+    pageBytes: view.getUint32(8, true),
     root: readNumber(bytes, 16),
     pages: readNumber(bytes, 40),
     txid: readNumber(bytes, 48),
   };
 }
 
-export function readNumber(bytes: Buffer, at: number): number {
-  return Number(bytes.readBigUInt64LE(at));
+export function readNumber(bytes: Uint8Array, at: number): number {
+  return Number(viewOf(bytes).getBigUint64(at, true));
 }
 
-export function writeNumber(bytes: Buffer, value: number, at: number): void {
-  bytes.writeBigUInt64LE(BigInt(value), at);
+export function writeNumber(bytes: Uint8Array, value: number, at: number): void {
+  viewOf(bytes).setBigUint64(at, BigInt(value), true);
 }
 
 function fnv1a(bytes: Uint8Array): bigint {

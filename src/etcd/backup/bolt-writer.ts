@@ -1,6 +1,8 @@
 // Writes a bbolt database from its first byte to its last, with one page of each tree level in memory. The
 // first page names the root and the length, so the content is read twice: to count pages, then to fill them.
 
+import { concatBytes, viewOf } from '../../base/bytes.ts';
+import { utf8Of } from '../../base/utf8.ts';
 import {
   type BoltEntry,
   BUCKET_BYTES,
@@ -19,7 +21,7 @@ const PAGE_BYTES = 4096;
 export type Buckets = Readonly<Record<string, () => Iterable<readonly BoltEntry[]>>>;
 
 export interface Part {
-  readonly bytes: Buffer;
+  readonly bytes: Uint8Array;
   readonly remainingBytes: number;
 }
 
@@ -36,7 +38,7 @@ export function* writeBolt(buckets: Buckets): Generator<Part | null, void> {
   const written = new Pages(ready);
   for (const _ of writeTrees(buckets, written)) {
     const remainingBytes = (counted.count - written.count) * PAGE_BYTES;
-    yield { bytes: Buffer.concat(ready.splice(0)), remainingBytes };
+    yield { bytes: concatBytes(ready.splice(0)), remainingBytes };
   }
   if (written.count !== counted.count) throw new Error('the content changed while it was written');
 }
@@ -49,15 +51,15 @@ function* writeTrees(buckets: Buckets, pages: Pages): Generator<void> {
       for (const entry of batch) tree.add(entry);
       yield;
     }
-    const value = Buffer.alloc(BUCKET_BYTES);
+    const value = new Uint8Array(BUCKET_BYTES);
     writeNumber(value, tree.end(), 0);
-    names.add({ key: Buffer.from(name), value });
+    names.add({ key: utf8Of(name), value });
   }
   pages.root = names.end();
   yield;
 }
 
-function firstPages({ root, count }: Pages): Buffer[] {
+function firstPages({ root, count }: Pages): Uint8Array[] {
   const metas = [0, 1].map(id => {
     const page = blankPage({ id, type: PageType.META, count: 0, length: 1 });
     page.set(encodeMeta({ pageBytes: PAGE_BYTES, root, pages: count, txid: 2 - id }), HEADER_BYTES);
@@ -122,18 +124,19 @@ class Tree {
 class Pages {
   count = FREELIST_PAGE + 1;
   root = 0;
-  readonly #output: Buffer[] | null;
+  readonly #output: Uint8Array[] | null;
 
-  constructor(output: Buffer[] | null) {
+  constructor(output: Uint8Array[] | null) {
     this.#output = output;
   }
 
   leaf(entries: readonly BoltEntry[], { bytes, flags }: { bytes: number; flags: number }): number {
     return this.#add({ type: PageType.LEAF, bytes }, entries, (page, { key, value }, at, data) => {
-      page.writeUInt32LE(flags, at);
-      page.writeUInt32LE(data - at, at + 4);
-      page.writeUInt32LE(key.length, at + 8);
-      page.writeUInt32LE(value.length, at + 12);
+      const view = viewOf(page);
+      view.setUint32(at, flags, true);
+      view.setUint32(at + 4, data - at, true);
+      view.setUint32(at + 8, key.length, true);
+      view.setUint32(at + 12, value.length, true);
       page.set(key, data);
       page.set(value, data + key.length);
       return key.length + value.length;
@@ -143,8 +146,9 @@ class Pages {
   branch(children: readonly Child[]): number {
     const bytes = branchBytes(children);
     return this.#add({ type: PageType.BRANCH, bytes }, children, (page, child, at, data) => {
-      page.writeUInt32LE(data - at, at);
-      page.writeUInt32LE(child.key.length, at + 4);
+      const view = viewOf(page);
+      view.setUint32(at, data - at, true);
+      view.setUint32(at + 4, child.key.length, true);
       writeNumber(page, child.page, at + 8);
       page.set(child.key, data);
       return child.key.length;
@@ -155,7 +159,7 @@ class Pages {
   #add<T>(
     { type, bytes }: { type: number; bytes: number },
     items: readonly T[],
-    write: (page: Buffer, item: T, at: number, data: number) => number,
+    write: (page: Uint8Array, item: T, at: number, data: number) => number,
   ): number {
     const id = this.count;
     const length = roundUpToPages(bytes) / PAGE_BYTES;
@@ -178,11 +182,12 @@ function branchBytes(children: readonly Child[]): number {
   return children.reduce((sum, { key }) => sum + ELEMENT_BYTES + key.length, HEADER_BYTES);
 }
 
-function blankPage(header: Record<'id' | 'type' | 'count' | 'length', number>): Buffer {
-  const page = Buffer.alloc(header.length * PAGE_BYTES);
+function blankPage(header: Record<'id' | 'type' | 'count' | 'length', number>): Uint8Array {
+  const page = new Uint8Array(header.length * PAGE_BYTES);
   writeNumber(page, header.id, 0);
-  page.writeUInt16LE(header.type, 8);
-  page.writeUInt16LE(header.count, 10);
-  page.writeUInt32LE(header.length - 1, 12);
+  const view = viewOf(page);
+  view.setUint16(8, header.type, true);
+  view.setUint16(10, header.count, true);
+  view.setUint32(12, header.length - 1, true);
   return page;
 }

@@ -6,6 +6,8 @@
 
 import { decodeUser } from '../../api/auth-codec.ts';
 import { decodeRole } from '../../api/auth-roles-codec.ts';
+import { textOf, viewOf } from '../../base/bytes.ts';
+import { utf8Of } from '../../base/utf8.ts';
 import type { Backend, View } from '../../kv/backend/backend.ts';
 import { Accounts, INITIAL_SETTINGS, SETTINGS } from '../access/accounts.ts';
 import { ROLE, readJson, readRecord, recordNames, USER } from '../access/records.ts';
@@ -19,11 +21,11 @@ const REVISION_BYTES = 8;
 export function accountBuckets(view: View): Buckets {
   const { isOn, revision } = readJson(view, SETTINGS, INITIAL_SETTINGS);
   if (!isOn && revision === INITIAL_SETTINGS.revision) return {};
-  const value = Buffer.alloc(REVISION_BYTES);
-  value.writeBigUInt64BE(BigInt(revision));
-  const enabled = { key: Buffer.from('authEnabled'), value: Uint8Array.of(Number(isOn)) };
+  const value = new Uint8Array(REVISION_BYTES);
+  viewOf(value).setBigUint64(0, BigInt(revision));
+  const enabled = { key: utf8Of('authEnabled'), value: Uint8Array.of(Number(isOn)) };
   return {
-    auth: () => [[enabled, { key: Buffer.from('authRevision'), value }]],
+    auth: () => [[enabled, { key: utf8Of('authRevision'), value }]],
     authUsers: () => entriesOf(view, USER),
     authRoles: () => entriesOf(view, ROLE),
   };
@@ -31,7 +33,7 @@ export function accountBuckets(view: View): Buckets {
 
 function* entriesOf(view: View, prefix: string): Generator<BoltEntry[]> {
   for (const name of recordNames(view, prefix))
-    yield [{ key: Buffer.from(name), value: readRecord(view, prefix + name)! }];
+    yield [{ key: utf8Of(name), value: readRecord(view, prefix + name)! }];
 }
 
 export function hasPermissions(bolt: BoltReader): boolean {
@@ -41,9 +43,9 @@ export function hasPermissions(bolt: BoltReader): boolean {
 export function copyAccounts(bolt: BoltReader, backend: Backend): void {
   const accounts = new Accounts(backend);
   for (const { key, value } of bolt.entries('authUsers'))
-    accounts.putUser(key.toString(), decodeUser(value));
+    accounts.putUser(textOf(key), decodeUser(value));
   for (const { key, value } of bolt.entries('authRoles'))
-    accounts.putRole(key.toString(), decodeRole(value));
+    accounts.putRole(textOf(key), decodeRole(value));
   accounts.set({ isOn: hasPermissions(bolt), revision: revisionOf(bolt) });
   if (!accounts.settings.isOn || accounts.rightsOf(ROOT).isRoot) return;
   throw new SnapshotError(
@@ -52,8 +54,9 @@ export function copyAccounts(bolt: BoltReader, backend: Backend): void {
 }
 
 function revisionOf(bolt: BoltReader): number {
-  const bytes = bolt.get('auth', 'authRevision') ?? Buffer.alloc(REVISION_BYTES);
-  const revision = bytes.length === REVISION_BYTES ? Number(bytes.readBigUInt64BE()) : Number.NaN;
+  const bytes = bolt.get('auth', 'authRevision') ?? new Uint8Array(REVISION_BYTES);
+  const revision =
+    bytes.length === REVISION_BYTES ? Number(viewOf(bytes).getBigUint64(0)) : Number.NaN;
   if (!Number.isSafeInteger(revision))
     throw damaged('the revision of users and roles is malformed');
   return Math.max(INITIAL_SETTINGS.revision, revision);

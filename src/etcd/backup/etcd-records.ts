@@ -8,6 +8,9 @@ import { decodeKeyValue } from '../../api/common-codec.ts';
 import { readerOf } from '../../api/proto-reader.ts';
 import { toBytes } from '../../api/proto-writer.ts';
 import { readKey } from '../../api/stored-key-value.ts';
+import { concatBytes, viewOf } from '../../base/bytes.ts';
+import { utf8Of } from '../../base/utf8.ts';
+import { copyOf } from '../../kv/bytes.ts';
 import { type Lease, TTL_MAX } from '../../kv/mvcc/lease-table.ts';
 import { type LogRecord, REVISION_MAX, type Revision } from '../../kv/mvcc/record.ts';
 import type { ImportedChange } from '../../kv/mvcc/store-import.ts';
@@ -18,35 +21,38 @@ export const COMPACTION_DONE = 'finishedCompactRev';
 
 const REVISION_BYTES = 17;
 const SEPARATOR = 0x5f;
-const DELETION = Buffer.from('t');
+const DELETION = utf8Of('t');
+const REVISION = new Uint8Array(REVISION_BYTES).fill(SEPARATOR);
+const REVISION_VIEW = viewOf(REVISION);
 
 export type GrantedLease = Pick<Lease, 'id' | 'ttl'>;
 
-export function encodeRevision({ main, sub }: Revision): Buffer {
-  const bytes = Buffer.alloc(REVISION_BYTES, SEPARATOR);
-  bytes.writeBigUInt64BE(BigInt(main), 0);
-  bytes.writeBigUInt64BE(BigInt(sub), 9);
-  return bytes;
+export function encodeRevision({ main, sub }: Revision): Uint8Array {
+  // A DataView would move each of these small arrays off V8's heap.
+  REVISION_VIEW.setBigUint64(0, BigInt(main));
+  REVISION_VIEW.setBigUint64(9, BigInt(sub));
+  return REVISION.slice();
 }
 
-export function decodeRevision(bytes: Buffer): Revision {
+export function decodeRevision(bytes: Uint8Array): Revision {
   if (bytes.length < REVISION_BYTES || bytes[8] !== SEPARATOR)
     throw damaged('a revision is malformed');
-  const main = Number(bytes.readBigUInt64BE(0));
-  const sub = Number(bytes.readBigUInt64BE(9));
+  const view = viewOf(bytes);
+  const main = Number(view.getBigUint64(0));
+  const sub = Number(view.getBigUint64(9));
   if (main > REVISION_MAX || sub >= 2 ** 32) throw damaged(`revision ${main}.${sub} is too high`);
   return { main, sub };
 }
 
 export function encodeChange(revision: Revision, { isTombstone, encodedKv }: LogRecord): BoltEntry {
   const key = encodeRevision(revision);
-  if (!isTombstone) return { key, value: Buffer.from(encodedKv) };
+  if (!isTombstone) return { key, value: copyOf(encodedKv) };
   const value = toBytes((deleted: Uint8Array, w) => w.bytes(1, deleted), readKey(encodedKv));
-  return { key: Buffer.concat([key, DELETION]), value };
+  return { key: concatBytes([key, DELETION]), value };
 }
 
 /** Decodes a record of the `key` bucket. A change with an empty key only advances the revision. */
-export function decodeChange(key: Buffer, value: Buffer): ImportedChange {
+export function decodeChange(key: Uint8Array, value: Uint8Array): ImportedChange {
   const revision = decodeRevision(key);
   const kv = decodeKeyValue(value);
   const isDeletion = key.length > REVISION_BYTES;

@@ -1,28 +1,24 @@
 // --backup-dir as a member's backup location. To become the first snapshot of a new cluster, a backup is imported into a
 // temporary database, whose image is the snapshot.
 
-import { rm } from 'node:fs/promises';
-import { join } from 'node:path';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { hasCode } from '../../base/files.ts';
+import { join } from '../../base/path.ts';
 import { KvMachine } from '../../kv/kv-machine.ts';
 import { openDatabase } from '../../kv/lmdb/open.ts';
 import { REVISION_MAX } from '../../kv/mvcc/record.ts';
 import type { StoredBackup } from '../../members/start/choose-backup.ts';
 import type { BackupLocation, OpenBackupRequest } from '../../replica/backup-location.ts';
 import { sequenceOf } from '../../replica/backup-order.ts';
-import {
-  describeBackups,
-  hasCode,
-  readBackupDirectory,
-} from '../../replica/system-backup-store.ts';
-import { lineageRecordsIn } from '../../replica/system-lineage-records.ts';
+import { describeBackups, readBackupDirectory } from '../../replica/backup-store.ts';
+import { lineageRecordsIn } from '../../replica/lineage-records.ts';
 import { innerId } from '../config/identity.ts';
 import type { Logger } from '../config/logger.ts';
+import type { ServerHost } from '../host.ts';
 import { importingDir, RESTORED_AT } from '../startup/data-dir.ts';
 import { backupFileName, isBackup, parseBackupName } from './backup-dir.ts';
 import { SnapshotError } from './bolt-format.ts';
 import { importSnapshot } from './restore.ts';
-import { type LineageResult, readLineages } from './scheduled/verify.ts';
+import type { LineageResult } from './scheduled/verify.ts';
 import { type Pause, type SnapshotFile, withSnapshot } from './snapshot-file.ts';
 
 const PROGRESS_MS = 5000;
@@ -45,7 +41,7 @@ export interface LocationParts {
 /** The directory looks like that of another program, such as a backup script. An I/O error is no such sign. */
 class ForeignDirError extends Error {}
 
-export function backupDirLocation(parts: LocationParts): BackupLocation {
+export function backupDirLocation(host: ServerHost, parts: LocationParts): BackupLocation {
   let hasWarned = false;
   const ignoreIfOptional = (error: unknown): [] => {
     if (!parts.isDirOptional || !(error instanceof ForeignDirError)) throw error;
@@ -59,16 +55,18 @@ export function backupDirLocation(parts: LocationParts): BackupLocation {
     return [];
   };
   return {
-    ...lineageRecordsIn(parts.backupDir),
-    list: signal => storedBackups(parts.backupDir, signal).catch(ignoreIfOptional),
+    ...lineageRecordsIn(host, parts.backupDir),
+    list: signal => storedBackups(host, parts.backupDir, signal).catch(ignoreIfOptional),
     async verify(id, signal) {
       const path = join(parts.backupDir, id);
-      const pause = pauseFor(parts.logger, signal);
-      const { checksum, revision } = await withBackup(path, file => file.check(CHECKED, pause));
+      const pause = pauseFor(host, parts.logger, signal);
+      const { checksum, revision } = await withBackup(host, path, file =>
+        file.check(CHECKED, pause),
+      );
       return { checksum, name: `${path} (revision ${revision})` };
     },
     async open(request, signal) {
-      const content = imageOf(parts, request, pauseFor(parts.logger, signal));
+      const content = imageOf(host, parts, request, pauseFor(host, parts.logger, signal));
       return { index: RESTORED_AT.index, content };
     },
   };
@@ -86,20 +84,21 @@ export function restoredRevision(inBackup: number, wall: number): number {
 }
 
 async function* imageOf(
+  host: ServerHost,
   { backupDir, dataDir, logger }: LocationParts,
   { id, checksum, book }: OpenBackupRequest,
   pause: Pause,
 ): AsyncGenerator<Uint8Array, void> {
   const path = join(backupDir, id);
   const directory = importingDir(dataDir);
-  await rm(directory, { recursive: true, force: true });
-  const backend = await openDatabase(directory, text => logger.info(text));
+  await host.files.rmTree(directory);
+  const backend = await openDatabase(host, directory, text => logger.info(text));
   try {
-    await withBackup(path, async file => {
+    await withBackup(host, path, async file => {
       const found = await file.check(CHECKED, pause);
       if (found.checksum !== checksum)
         throw new Error(`${path} has changed since the members agreed on it`);
-      const revision = restoredRevision(found.revision, Date.now());
+      const revision = restoredRevision(found.revision, host.clock.wall());
       logger.info('the revision moves ahead, and the history is compacted', {
         from: found.revision,
         to: revision,
@@ -110,18 +109,22 @@ async function* imageOf(
     await backend.flush();
     yield* new KvMachine(backend).snapshot().content();
   } finally {
-    await backend.close().finally(() => rm(directory, { recursive: true, force: true }));
+    await backend.close().finally(() => host.files.rmTree(directory));
   }
 }
 
 /** A file that is named for cluster 0 is the operator's choice, so its lineage does not count. */
-export function storedBackups(dir: string, signal: AbortSignal): Promise<StoredBackup[]> {
+export function storedBackups(
+  host: ServerHost,
+  dir: string,
+  signal: AbortSignal,
+): Promise<StoredBackup[]> {
   const results = new Map<string, LineageResult>();
   const list = async (): Promise<string[]> => {
-    const ids = await backupsIn(dir);
+    const ids = await backupsIn(host, dir);
     const unread = ids.filter(id => !results.has(id));
     const paths = unread.map(id => join(dir, id));
-    for (const [i, result] of (await readLineages(paths, signal)).entries())
+    for (const [i, result] of (await host.backups.readLineages(paths, signal)).entries())
       results.set(unread[i]!, result);
     return ids;
   };
@@ -133,26 +136,30 @@ export function storedBackups(dir: string, signal: AbortSignal): Promise<StoredB
     if (ioError !== undefined) throw new Error(ioError);
     return { id, cluster, position, time, lineage: found?.cluster === cluster ? found : null };
   };
-  return describeBackups(list, describe);
+  return describeBackups(host, list, describe);
 }
 
 /** Empty only if the directory exists and holds nothing that looks like a backup. */
-async function backupsIn(dir: string): Promise<string[]> {
-  const files = await readBackupDirectory(dir).catch(({ message, cause }: Error) => {
+async function backupsIn(host: ServerHost, dir: string): Promise<string[]> {
+  const files = await readBackupDirectory(host, dir).catch(({ message, cause }: Error) => {
     const isForeign = hasCode(cause, 'ENOENT', 'EACCES', 'EPERM', 'ENOTDIR');
     throw new (isForeign ? ForeignDirError : Error)(`--backup-dir: ${message}`);
   });
   if (files.some(isBackup)) return [...sequenceOf(files, isBackup).keys()];
   const misnamed = files.find(name => name.endsWith('.db'));
   if (misnamed === undefined) return [];
-  const name = backupFileName({ time: Date.now(), cluster: '0', revision: 0 });
+  const name = backupFileName({ time: host.clock.wall(), cluster: '0', revision: 0 });
   throw new ForeignDirError(
     `${join(dir, misnamed)} is not named like a scheduled backup. Move it away, or to restore it, rename it to ${name}`,
   );
 }
 
-function withBackup<T>(path: string, use: (file: SnapshotFile) => Promise<T>): Promise<T> {
-  return withSnapshot(path, use).catch(error => {
+function withBackup<T>(
+  host: ServerHost,
+  path: string,
+  use: (file: SnapshotFile) => Promise<T>,
+): Promise<T> {
+  return withSnapshot(host, path, use).catch(error => {
     if (hasCode(error, 'EACCES', 'EPERM'))
       error.message += '. Make it readable, or choose another backup with --restore-from';
     if (!(error instanceof SnapshotError)) throw error;
@@ -162,13 +169,13 @@ function withBackup<T>(path: string, use: (file: SnapshotFile) => Promise<T>): P
   });
 }
 
-function pauseFor(logger: Logger, signal: AbortSignal): Pause {
-  let loggedAt = performance.now();
+function pauseFor(host: ServerHost, logger: Logger, signal: AbortSignal): Pause {
+  let loggedAt = host.clock.now();
   return async step => {
-    await nextTurn();
+    await new Promise<void>(resolve => host.clock.endOfTurn(resolve));
     signal.throwIfAborted();
-    if (performance.now() - loggedAt < PROGRESS_MS) return;
-    loggedAt = performance.now();
+    if (host.clock.now() - loggedAt < PROGRESS_MS) return;
+    loggedAt = host.clock.now();
     logger.info('reading the backup', { step });
   };
 }

@@ -1,10 +1,8 @@
 // Creates the data directory of a member of a new cluster from a snapshot (docs/adr/0024). The directory is built under
 // a temporary name and renamed when complete, so a server never starts on a partial restore.
 
-import { randomUUID } from 'node:crypto';
-import { existsSync } from 'node:fs';
-import { mkdir, rm } from 'node:fs/promises';
-import { join } from 'node:path';
+import { hexOf } from '../../base/bytes.ts';
+import { join } from '../../base/path.ts';
 import type { Backend } from '../../kv/backend/backend.ts';
 import { KvMachine } from '../../kv/kv-machine.ts';
 import { openDatabase } from '../../kv/lmdb/open.ts';
@@ -14,9 +12,9 @@ import { EMPTY_CONFIG, encodeAddressBook } from '../../members/address-book.ts';
 import { bootstrapFormats } from '../../members/formats.ts';
 import { addressesOf, boundedPredecessors, type Predecessor } from '../../members/lineage.ts';
 import { CONFIG_DATA } from '../../replica/driver/apply/apply-batch.ts';
-import { fileStorage } from '../../replica/system-storage.ts';
 import { ConfigError, type InitialCluster, peerAddress } from '../config/config.ts';
 import { tokenId } from '../config/identity.ts';
+import type { ServerHost } from '../host.ts';
 import { memberDir, RESTORED_AT, restoringDir, unfinishedRestore } from '../startup/data-dir.ts';
 import { makeDirectory, renameDurably } from '../startup/durable-files.ts';
 import { claimLog, placeLog, walDirOf } from '../startup/wal-dir.ts';
@@ -50,12 +48,13 @@ interface RestoreJob extends ImportJob {
 
 /** Resolves to the summary with the revisions of the new cluster. */
 export async function restoreSnapshot(
+  host: ServerHost,
   file: SnapshotFile,
   settings: RestoreSettings,
   pause: Pause,
 ): Promise<SnapshotSummary> {
   const { dataDir, cluster, dropPermissions } = settings;
-  checkUnused(dataDir);
+  checkUnused(host, dataDir);
   const found = await file.check(settings, pause);
   const summary = restoredSummary(found, settings);
   const source = file.lineage() ?? undefined;
@@ -66,23 +65,31 @@ export async function restoreSnapshot(
       ...source.predecessors,
     ]);
   const building = restoringDir(dataDir);
-  makeDirectory(dataDir);
-  await mkdir(building, { mode: 0o700 });
+  makeDirectory(host, dataDir);
+  if ((await host.files.mkdir(building, 0o700)) === undefined)
+    throw new ConfigError(`--data-dir: another restore into ${dataDir} has begun`);
   try {
-    placeLog(building, walDirOf(settings));
-    await writeMember(building, { file, summary, cluster, predecessors, pause, dropPermissions });
-    renameDurably(building, memberDir(dataDir));
-    claimLog(memberDir(dataDir));
+    placeLog(host, building, walDirOf(host, settings));
+    await writeMember(host, building, {
+      file,
+      summary,
+      cluster,
+      predecessors,
+      pause,
+      dropPermissions,
+    });
+    renameDurably(host, building, memberDir(dataDir));
+    claimLog(host, memberDir(dataDir));
   } finally {
-    await rm(building, { recursive: true, force: true });
+    await host.files.rmTree(building);
   }
   return summary;
 }
 
-function checkUnused(dataDir: string): void {
-  const unfinished = unfinishedRestore(dataDir);
+function checkUnused(host: ServerHost, dataDir: string): void {
+  const unfinished = unfinishedRestore(host, dataDir);
   if (unfinished !== null) throw new ConfigError(unfinished);
-  if (!existsSync(memberDir(dataDir))) return;
+  if (!host.files.existsSync(memberDir(dataDir))) return;
   throw new ConfigError(
     `--data-dir: ${dataDir} holds the data of a member. Move it aside, or name another directory`,
   );
@@ -96,14 +103,18 @@ function restoredSummary(found: SnapshotSummary, settings: RestoreSettings): Sna
   throw new ConfigError(`--bump-revision: ${revision} leaves too few revisions for later writes`);
 }
 
-async function writeMember(directory: string, restoration: RestoreJob): Promise<void> {
+async function writeMember(
+  host: ServerHost,
+  directory: string,
+  restoration: RestoreJob,
+): Promise<void> {
   const { clusterId, self, members } = restoration.cluster;
-  const { book, birth } = bootstrapState(restoration);
+  const { book, birth } = bootstrapState(host, restoration);
   const log = (): void => {};
   const identity = { clusterId, nodeId: self.id, birth };
-  const store = await fileStorage(directory).open(identity, { trailingEntries: 0, log });
+  const store = await host.storage(directory).open(identity, { trailingEntries: 0, log });
   try {
-    const backend = await openDatabase(join(directory, 'db'), log);
+    const backend = await openDatabase(host, join(directory, 'db'), log);
     await importSnapshot(backend, book, restoration).finally(() => backend.close());
     const voters = members.map(({ id }) => id).sort((a, b) => a - b);
     await store.bootstrap({
@@ -122,7 +133,10 @@ async function writeMember(directory: string, restoration: RestoreJob): Promise<
 }
 
 /** Members agree on the identity of the cluster only if they restore the same content with the same settings. */
-function bootstrapState({ summary, cluster, predecessors, dropPermissions }: RestoreJob): {
+function bootstrapState(
+  host: ServerHost,
+  { summary, cluster, predecessors, dropPermissions }: RestoreJob,
+): {
   book: Uint8Array;
   birth: number;
 } {
@@ -136,7 +150,7 @@ function bootstrapState({ summary, cluster, predecessors, dropPermissions }: Res
     dropPermissions,
     places.sort((a, b) => a.id - b.id),
   ];
-  const seed = places.length === 1 ? randomUUID() : JSON.stringify(shared);
+  const seed = places.length === 1 ? hexOf(host.randomBytes(16)) : JSON.stringify(shared);
   const members = new Map(
     places.map(({ id, address }) => [id, { address, birth: tokenId(seed + id) }]),
   );

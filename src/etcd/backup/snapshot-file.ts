@@ -1,9 +1,11 @@
 // Reads and verifies a snapshot file: its checksum, summary and records.
 
-import { createHash } from 'node:crypto';
-import { closeSync, openSync, statSync } from 'node:fs';
 import { ProtoError } from '../../api/proto-error.ts';
+import { hexOf } from '../../base/bytes.ts';
+import { createHash } from '../../base/hashes.ts';
+import type { Host } from '../../base/host.ts';
 import type { Backend } from '../../kv/backend/backend.ts';
+import { compareBytes } from '../../kv/bytes.ts';
 import type { ImportedChange } from '../../kv/mvcc/store-import.ts';
 import { decodeLineage, type Lineage } from '../../members/lineage.ts';
 import { CHECKSUM_BYTES, damaged, SnapshotError } from './bolt-format.ts';
@@ -44,18 +46,20 @@ export interface SnapshotSummary {
 
 /** Throws a SnapshotError, or the system's error for a file that can't be opened. */
 export async function withSnapshot<T>(
+  host: Pick<Host, 'files'>,
   path: string,
   use: (file: SnapshotFile) => Promise<T>,
 ): Promise<T> {
   // Pages are read in random order, so a pipe can't be used.
-  if (!statSync(path).isFile()) throw new SnapshotError('is not a regular file');
-  const descriptor = openSync(path, 'r');
+  if ((host.files.statSync(path)?.kind ?? 'file') !== 'file')
+    throw new SnapshotError('is not a regular file');
+  const file = host.files.openSync(path);
   try {
-    return await use(new SnapshotFile(new BoltReader(descriptor)));
+    return await use(new SnapshotFile(new BoltReader(file)));
   } catch (error) {
     throw error instanceof ProtoError ? damaged(`a record is malformed (${error.message})`) : error;
   } finally {
-    closeSync(descriptor);
+    file.close();
   }
 }
 
@@ -143,14 +147,14 @@ export class SnapshotFile {
     }
     const end = this.#bolt.fileBytes - rest;
     const digest = await this.#hashUpTo(end, pause);
-    if (isSkipped || digest.equals(this.#bolt.read({ at: end, length: rest })))
-      return digest.toString('hex');
+    if (isSkipped || compareBytes(digest, this.#bolt.read({ at: end, length: rest })) === 0)
+      return hexOf(digest);
     throw damaged('its content does not match its checksum');
   }
 
-  async #hashUpTo(end: number, pause: Pause): Promise<Buffer> {
+  async #hashUpTo(end: number, pause: Pause): Promise<Uint8Array> {
     const hash = createHash('sha256');
-    const buffer = Buffer.allocUnsafe(STEP_BYTES);
+    const buffer = new Uint8Array(Math.min(end, STEP_BYTES));
     for (let at = 0; at < end; at += STEP_BYTES) {
       hash.update(this.#bolt.read({ at, length: Math.min(STEP_BYTES, end - at) }, buffer));
       await pause(`checking the checksum: ${Math.floor((100 * at) / end)} %`);

@@ -1,9 +1,10 @@
 // Writes a point-in-time view of the store in etcd's snapshot format. Members, alarms and the storage version are
 // omitted, so that every etcd release from 3.4 on accepts the file.
 
-import { createHash } from 'node:crypto';
+import { createHash } from '../../base/hashes.ts';
+import { utf8Of } from '../../base/utf8.ts';
 import { Table, type View } from '../../kv/backend/backend.ts';
-import { EMPTY, successor } from '../../kv/bytes.ts';
+import { compareBytes, copyOf, EMPTY, successor } from '../../kv/bytes.ts';
 import { leaseFrom } from '../../kv/mvcc/lease-table.ts';
 import { decodeRecord, readLeaseKey, readRevisionKey, revisionKey } from '../../kv/mvcc/record.ts';
 import type { StoreReads } from '../../kv/mvcc/store-reads.ts';
@@ -34,14 +35,14 @@ export function* writeSnapshot(
 ): Generator<Part | null, void> {
   const hash = createHash('sha256');
   const ofLineage = lineage
-    ? [{ key: Buffer.from(LINEAGE), value: Buffer.from(JSON.stringify(lineage)) }]
+    ? [{ key: utf8Of(LINEAGE), value: utf8Of(JSON.stringify(lineage)) }]
     : [];
   const database = writeBolt({
     ...accountBuckets(store.view),
     key: () => changesOf(store),
     lease: () => batchesOf(store.view, Table.LEASE, leaseEntry),
     meta: () => [
-      [...compactionOf(store, isSwept), ...ofLineage].sort((a, b) => Buffer.compare(a.key, b.key)),
+      [...compactionOf(store, isSwept), ...ofLineage].sort((a, b) => compareBytes(a.key, b.key)),
     ],
   });
   for (const part of database) {
@@ -72,7 +73,7 @@ function* changesOf({ view, readRevision }: StoreReads): Generator<BoltEntry[]> 
 }
 
 function leaseEntry({ key, value }: BoltEntry): BoltEntry {
-  return { key: Buffer.from(key), value: encodeLease(leaseFrom(readLeaseKey(key).lease, value)) };
+  return { key: copyOf(key), value: encodeLease(leaseFrom(readLeaseKey(key).lease, value)) };
 }
 
 /**
@@ -83,7 +84,7 @@ function compactionOf({ compactRevision }: StoreReads, isSwept: boolean): BoltEn
   if (compactRevision < 0) return [];
   const value = encodeRevision({ main: compactRevision, sub: 0 });
   const names = isSwept ? [COMPACTION_DONE, COMPACTION_BEGUN] : [COMPACTION_BEGUN];
-  return names.map(name => ({ key: Buffer.from(name), value }));
+  return names.map(name => ({ key: utf8Of(name), value }));
 }
 
 /** Scans a table in batches. No cursor stays open between batches, because the view may be released then. */

@@ -1,10 +1,10 @@
 // The server's configuration and its local validation: URLs, the initial cluster and conflicting settings. Errors name
 // the flags, because that is where users fix them.
 
-import type { KeyObject } from 'node:crypto';
+import { utf8Of } from '../../base/utf8.ts';
 import type { LineageChoices } from '../../members/lineage.ts';
-import type { MemberProof } from '../../replica/system-transport.ts';
-import type { TlsFiles, TlsLimits } from '../../tls/credentials.ts';
+import type { MemberProof } from '../../replica/peer-options.ts';
+import type { TlsFiles, TlsLimits } from '../../tls/settings.ts';
 import { memberId, tokenId } from './identity.ts';
 
 export class ConfigError extends Error {
@@ -54,11 +54,12 @@ export interface BackupConfig {
   readonly commandTimeoutMs: number;
 }
 
+/** The keys are Node's KeyObjects. */
 export interface JwtKeys {
   readonly algorithm: string;
   /** Null: this member checks tokens, and issues none. */
-  readonly signingKey: KeyObject | null;
-  readonly verifyingKey: KeyObject;
+  readonly signingKey: object | null;
+  readonly verifyingKey: object;
 }
 
 export interface TokenConfig {
@@ -336,7 +337,7 @@ export function parseUrl(flag: string, text: string): { host: string; port: numb
       `--${flag}: the scheme ${scheme} of ${JSON.stringify(text)} is not supported, use http or https`,
     );
   }
-  if (Buffer.byteLength(host!) > HOST_BYTES_MAX)
+  if (utf8Of(host!).length > HOST_BYTES_MAX)
     throw new ConfigError(`--${flag}: a host name has at most ${HOST_BYTES_MAX} bytes`);
   if (Number(port) > 65535) throw new ConfigError(`--${flag}: port ${port} is out of range`);
   return { host: host!.replace(/^\[|\]$/g, ''), port: Number(port) };

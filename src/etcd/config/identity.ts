@@ -4,7 +4,8 @@
 // the 64 bits are kept, because the core's ids are safe integers; clients see them as uint64 and
 // never compute them.
 
-import { createHash } from 'node:crypto';
+import { viewOf } from '../../base/bytes.ts';
+import { createHash } from '../../base/hashes.ts';
 
 const ID_BITS = 53n;
 
@@ -44,8 +45,8 @@ export function clusterName(cluster: number): string {
   return hexId(wideId(cluster));
 }
 
-function idOf(digest: Buffer): number {
-  const id = innerId(digest.readBigUInt64BE(0));
+function idOf(digest: Uint8Array): number {
+  const id = innerId(viewOf(digest).getBigUint64(0));
   // 0 means "no node" everywhere.
   return id === 0 ? 1 : id;
 }

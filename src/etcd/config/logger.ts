@@ -1,6 +1,8 @@
 // Structured log lines: one JSON object each, on stderr, in the field names that etcd's own logs use,
 // so that existing log pipelines and scripts that wait for a message go on working.
 
+import type { Host } from '../../base/host.ts';
+
 export type Level = 'debug' | 'info' | 'warn' | 'error';
 
 export type Fields = Readonly<Record<string, unknown>>;
@@ -22,6 +24,7 @@ export type LogFormat = 'json' | 'console';
 
 /** `write` gets whole lines with their newline. */
 export function jsonLogger(
+  host: Host,
   level: Level,
   write: (line: string) => void,
   format: LogFormat = 'json',
@@ -30,7 +33,12 @@ export function jsonLogger(
     (at: Level) =>
     (message: string, fields: Fields = {}) => {
       if (LEVELS.indexOf(at) < LEVELS.indexOf(level)) return;
-      const record = { level: at, ts: new Date().toISOString(), msg: message, ...fields };
+      const record = {
+        level: at,
+        ts: new Date(host.clock.wall()).toISOString(),
+        msg: message,
+        ...fields,
+      };
       write(
         `${format === 'json' ? JSON.stringify(record) : [record.ts, at, oneLine(message), JSON.stringify(fields)].join('\t')}\n`,
       );

@@ -4,6 +4,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { messageOf } from '../../base/errors.ts';
+import { systemHost } from '../../base/system-host.ts';
 import type { Logger } from '../config/logger.ts';
 import { writeDurably } from '../startup/durable-files.ts';
 
@@ -32,7 +33,7 @@ export function outvotedFile(directory: string, logger: Pick<Logger, 'warn'>): O
     },
     write(outvoted) {
       try {
-        writeDurably(path, encodeOutvoted(outvoted));
+        writeDurably(systemHost, path, encodeOutvoted(outvoted));
         return true;
       } catch (error) {
         logger.warn('could not save the CORRUPT alarms for the next start. Check the disk', {

@@ -1,10 +1,8 @@
 // Determines the identity of a member that starts without data. A member added to a running cluster
 // (--initial-cluster-state existing) is not given its id: it queries the running members and finds itself by peer URL.
 
-import { setTimeout as sleep } from 'node:timers/promises';
-import { pause } from '../../base/clock.ts';
-import { systemClock } from '../../base/system-clock.ts';
-import { type Answer, tcpLinks } from '../../replica/system-transport.ts';
+import { pause, waitAtMost } from '../../base/clock.ts';
+import type { Answer } from '../../replica/peer-options.ts';
 import {
   ConfigError,
   type InitialCluster,
@@ -14,7 +12,7 @@ import {
   type ServerConfig,
 } from '../config/config.ts';
 import { hexId } from '../config/identity.ts';
-import { queryOnlyLinks } from './peer-keys.ts';
+import type { ServerHost } from '../host.ts';
 
 /** The time to keep asking. The queried member may not have applied the addition yet, or may still be starting. */
 const JOIN_TIMEOUT_MS = 10_000;
@@ -25,15 +23,15 @@ const PROBE_TIMEOUT_MS = 2000;
 type Found = Extract<Answer, { problem: null }>;
 
 /** Determines the member's id and initial cluster from its flags and from the running members. */
-export function findIdentity(config: ServerConfig): Promise<InitialCluster> {
+export function findIdentity(host: ServerHost, config: ServerConfig): Promise<InitialCluster> {
   // With --auto-members no operator adds the member, so it is not listed yet.
   return config.initialClusterState === 'existing' && !config.autoMembers
-    ? findOwnMember(config)
-    : findInitialMembers(config);
+    ? findOwnMember(host, config)
+    : findInitialMembers(host, config);
 }
 
 /** Rejects with a ConfigError when no member of a cluster answers, or none knows of this one. */
-async function findOwnMember(config: ServerConfig): Promise<InitialCluster> {
+async function findOwnMember(host: ServerHost, config: ServerConfig): Promise<InitialCluster> {
   const { self, members } = initialCluster(config);
   const others = members.filter(member => member !== self).flatMap(addressesOf);
   if (others.length === 0) {
@@ -42,8 +40,8 @@ async function findOwnMember(config: ServerConfig): Promise<InitialCluster> {
         'there is nobody to join',
     );
   }
-  const { ask, close } = openQueryTransport(config);
-  const endAt = systemClock.now() + JOIN_TIMEOUT_MS;
+  const { ask, close } = openQueryTransport(host, config);
+  const endAt = host.clock.now() + JOIN_TIMEOUT_MS;
   try {
     for (;;) {
       const answers = await Promise.all(others.map(ask));
@@ -52,8 +50,8 @@ async function findOwnMember(config: ServerConfig): Promise<InitialCluster> {
         const id = listedId(self, answer);
         if (id !== undefined) return clusterFromAnswer(id, answer, { self, members });
       }
-      if (systemClock.now() >= endAt) throw joinError(self, found, { others, answers });
-      await pause(systemClock, RETRY_MS);
+      if (host.clock.now() >= endAt) throw joinError(self, found, { others, answers });
+      await pause(host.clock, RETRY_MS);
     }
   } finally {
     await close();
@@ -65,13 +63,13 @@ async function findOwnMember(config: ServerConfig): Promise<InitialCluster> {
  * token, so a member of such a cluster that lost its disk has to take the id from the others. If the cluster runs and
  * lists another id at this member's peer URL, as after `member remove` and `member add`, the member takes that id.
  */
-async function findInitialMembers(config: ServerConfig): Promise<InitialCluster> {
+async function findInitialMembers(host: ServerHost, config: ServerConfig): Promise<InitialCluster> {
   const initial = initialCluster(config);
   const others = initial.members.filter(member => member !== initial.self).flatMap(addressesOf);
   // Ids of members are derived from the token: a cluster with another token has none of them.
   const isInitialMember = ({ id }: { id: number }) =>
     initial.members.some(member => member.id === id);
-  const found = await askBriefly(config, others);
+  const found = await askBriefly(host, config, others);
   const [newest] = found
     .filter(
       one =>
@@ -92,17 +90,21 @@ function listedId(self: InitialMember, { introduction }: Found): number | undefi
   return introduction.members.find(({ address }) => own.includes(address))?.id;
 }
 
-async function askBriefly(config: ServerConfig, addresses: readonly string[]): Promise<Found[]> {
-  const { ask, close } = openQueryTransport(config);
+async function askBriefly(
+  host: ServerHost,
+  config: ServerConfig,
+  addresses: readonly string[],
+): Promise<Found[]> {
+  const { ask, close } = openQueryTransport(host, config);
   const answers: Answer[] = [];
   const all = Promise.all(addresses.map(async address => answers.push(await ask(address))));
-  await Promise.race([all, sleep(PROBE_TIMEOUT_MS, undefined, { ref: false })]);
+  await waitAtMost(host.background, PROBE_TIMEOUT_MS, all);
   await close();
   return answers.filter(isInCluster);
 }
 
-function openQueryTransport(config: ServerConfig) {
-  const transport = tcpLinks(config.memberProof, queryOnlyLinks(config.peerAutoTls)).create({
+function openQueryTransport(host: ServerHost, config: ServerConfig) {
+  const transport = host.peers.queryLinks(config.memberProof, config.peerAutoTls).create({
     clusterId: 0,
     nodeId: 0,
     address: '127.0.0.1:0',

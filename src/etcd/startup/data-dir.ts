@@ -1,7 +1,7 @@
 // The layout of a data directory, and checks that work without opening it.
 
-import { existsSync, statSync } from 'node:fs';
-import { join } from 'node:path';
+import type { Host } from '../../base/host.ts';
+import { join } from '../../base/path.ts';
 import type { PersistentState } from '../../raft/types.ts';
 
 /** A restored log begins after the index of a bootstrap entry, so a member that comes later is sent the state. */
@@ -12,25 +12,27 @@ export function memberDir(dataDir: string): string {
 }
 
 /** Whether the directory already holds a member. If so, the settings for new members are ignored. */
-export function hasMember(dataDir: string): boolean {
-  return existsSync(join(memberDir(dataDir), 'identity'));
+export function hasMember(host: Host, dataDir: string): boolean {
+  return host.files.existsSync(join(memberDir(dataDir), 'identity'));
 }
 
-/** Like hasMember(), but also true for a damaged member that has lost its identity file. */
-export function hasMemberFiles(dataDir: string): boolean {
-  return ['identity', 'log', 'db'].some(name => existsSync(join(memberDir(dataDir), name)));
+/** Like hasMember(host, ), but also true for a damaged member that has lost its identity file. */
+export function hasMemberFiles(host: Host, dataDir: string): boolean {
+  return ['identity', 'log', 'db'].some(name =>
+    host.files.existsSync(join(memberDir(dataDir), name)),
+  );
 }
 
 /**
  * Whether the directory holds etcd's data. etcd uses the same directory names, so a drop-in replacement can meet them.
  */
-export function holdsEtcdData(dataDir: string): boolean {
-  const has = (name: string) => existsSync(join(memberDir(dataDir), name));
-  return !hasMember(dataDir) && (has('wal') || has('snap'));
+export function holdsEtcdData(host: Host, dataDir: string): boolean {
+  const has = (name: string) => host.files.existsSync(join(memberDir(dataDir), name));
+  return !hasMember(host, dataDir) && (has('wal') || has('snap'));
 }
 
-export function isFile(dataDir: string): boolean {
-  return statSync(dataDir, { throwIfNoEntry: false })?.isFile() ?? false;
+export function isFile(host: Host, dataDir: string): boolean {
+  return host.files.statSync(dataDir)?.kind === 'file';
 }
 
 /** The temporary database into which a running member imports a backup. */
@@ -47,9 +49,9 @@ export function restoringDir(dataDir: string): string {
  * Returns an error message if a restore is unfinished, or null. A server started there would bootstrap an empty
  * cluster.
  */
-export function unfinishedRestore(dataDir: string): string | null {
+export function unfinishedRestore(host: Host, dataDir: string): string | null {
   const directory = restoringDir(dataDir);
-  if (hasMember(dataDir) || !existsSync(directory)) return null;
+  if (hasMember(host, dataDir) || !host.files.existsSync(directory)) return null;
   return `--data-dir: a restore into ${dataDir} has not finished. If it does not run any more, remove ${directory} and restore again`;
 }
 

@@ -1,26 +1,25 @@
 // File and directory operations that survive a power loss.
 
-import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
-import { dirname, resolve } from 'node:path';
-import { syncDirectorySync } from '../../base/system-directory.ts';
+import type { Host } from '../../base/host.ts';
+import { dirname } from '../../base/path.ts';
 
 /** The content of `from` must be synced before. */
-export function renameDurably(from: string, to: string): void {
-  renameSync(from, to);
-  syncDirectorySync(dirname(to));
+export function renameDurably(host: Host, from: string, to: string): void {
+  host.files.renameSync(from, to);
+  host.files.syncDirectorySync(dirname(to));
 }
 
 /** Replaces a file atomically, readable only by its owner. */
-export function writeDurably(file: string, text: string): void {
-  writeFileSync(`${file}.new`, text, { mode: 0o600, flush: true });
-  renameDurably(`${file}.new`, file);
+export function writeDurably(host: Host, file: string, text: string): void {
+  host.files.writeFileSync(`${file}.new`, text, { mode: 0o600, flush: true });
+  renameDurably(host, `${file}.new`, file);
 }
 
 /** Creates a directory and its missing parents, accessible only to the owner. */
-export function makeDirectory(path: string): void {
-  const parent = dirname(resolve(path));
-  if (existsSync(path) || parent === path) return;
-  makeDirectory(parent);
-  mkdirSync(path, { recursive: true, mode: 0o700 });
-  syncDirectorySync(parent);
+export function makeDirectory(host: Host, path: string): void {
+  const parent = dirname(host.files.resolve(path));
+  if (host.files.existsSync(path) || parent === path) return;
+  makeDirectory(host, parent);
+  host.files.mkdirSync(path, 0o700);
+  host.files.syncDirectorySync(parent);
 }

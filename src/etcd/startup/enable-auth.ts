@@ -1,9 +1,9 @@
 // Turns authentication on for --root-password-file whenever it is off: in a new cluster, after a restore, or after
 // `auth disable` through a member without the flag. Meanwhile access/callers.ts refuses all clients.
 
-import { setTimeout as sleep } from 'node:timers/promises';
 import * as codec from '../../api/auth-codec.ts';
 import { type Encode, toBytes } from '../../api/proto-writer.ts';
+import { pause } from '../../base/clock.ts';
 import { type CommandTag, encodeCommand } from '../../kv/commands/command.ts';
 import { ACCOUNT_CHANGES, type AccountChange } from '../access/account-changes.ts';
 import { Passwords } from '../access/passwords.ts';
@@ -20,25 +20,25 @@ const WARNING_MS = 5000;
 
 /** Runs until the member stops. Never rejects. */
 export async function keepAuthEnabled(member: Member, passwordFile: string): Promise<void> {
-  const { callers, driver, barrier, logger } = member;
+  const { host, callers, driver, barrier, logger } = member;
   let hash: string | undefined;
   let warnAt: number | null = null;
   while (!member.stopping && !member.kv.isClosed) {
     try {
       if (callers.awaitsAuth && driver.leader !== 0 && barrier.isOpen) {
-        hash ??= await hashOf(readRootPassword(passwordFile), member.config.bcryptCost);
+        hash ??= await hashOf(member, readRootPassword(host, passwordFile));
         await enable(member, hash);
       }
       warnAt = null;
     } catch (error) {
       // A single failure is normal, however long the attempt took: another member with the flag was faster.
-      warnAt ??= performance.now() + WARNING_MS;
-      if (callers.awaitsAuth && performance.now() >= warnAt) {
+      warnAt ??= host.clock.now() + WARNING_MS;
+      if (callers.awaitsAuth && host.clock.now() >= warnAt) {
         warnAt = null;
         logger.warn(adviceFor(member, error), { error: String(error) });
       }
     }
-    await sleep(CHECK_MS, undefined, { ref: false });
+    await pause(host.background, CHECK_MS);
   }
 }
 
@@ -50,10 +50,10 @@ function adviceFor(member: Member, error: unknown): string {
     : 'no client is served, because authentication needs a finished upgrade. Start without --root-password-file, and run `kontiki upgrade --finish` first';
 }
 
-async function hashOf(password: string, cost: number): Promise<string> {
-  const passwords = new Passwords(cost);
+async function hashOf({ host, config }: Member, password: string): Promise<string> {
+  const passwords = new Passwords(host, config.bcryptCost);
   const hash = await passwords.hash({ ended: false }, password).finally(() => passwords.close());
-  return hash.toString('base64');
+  return base64Of(hash);
 }
 
 async function enable(member: Member, hashedPassword: string): Promise<void> {

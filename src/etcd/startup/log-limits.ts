@@ -1,8 +1,8 @@
 // The byte limits of the log. On a volume of less than 1 GiB they shrink with the volume, so that the log takes about a
 // sixth of it at most.
 
-import { join } from 'node:path';
-import { volumeOf } from '../../base/system-volume.ts';
+import type { Host } from '../../base/host.ts';
+import { join } from '../../base/path.ts';
 
 const MIB = 1024 * 1024;
 const SEGMENT_SHARE = 1 / 64;
@@ -15,8 +15,8 @@ export interface LogLimits {
   readonly compactionBytes: number;
 }
 
-export function logLimits(memberDirectory: string): LogLimits {
-  const { totalBytes } = volumeOf(join(memberDirectory, 'log'));
+export function logLimits(host: Host, memberDirectory: string): LogLimits {
+  const { totalBytes } = host.files.volumeOf(join(memberDirectory, 'log'));
   const share = Math.floor((totalBytes * SEGMENT_SHARE) / MIB);
   const segmentBytes = MIB * Math.max(1, Math.min(SEGMENT_MIB_MAX, share));
   return { segmentBytes, compactionBytes: SEGMENTS_PER_COMPACTION * segmentBytes };

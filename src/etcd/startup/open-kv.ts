@@ -1,7 +1,6 @@
 // Opens the key-value store. A corrupt database is moved aside and rebuilt, either from the local snapshot and log or
 // from a snapshot sent by the leader (docs/adr/0020). If neither is possible, it is left for the operator.
 
-import { rename, rm } from 'node:fs/promises';
 import { messageOf } from '../../base/errors.ts';
 import { KvMachine } from '../../kv/kv-machine.ts';
 import { openDatabase } from '../../kv/lmdb/open.ts';
@@ -19,18 +18,20 @@ interface RaftState {
 }
 
 export async function openKv(
+  host: DatabaseHost,
   directory: string,
   log: RaftState,
   logger: Logger,
 ): Promise<KvMachine> {
-  const open = async () => new KvMachine(await openDatabase(directory, text => logger.info(text)));
+  const open = async () =>
+    new KvMachine(await openDatabase(host, directory, text => logger.info(text)));
   try {
     return await open();
   } catch (error) {
     if (diskProblemOf(error) !== 'damaged' || !isReplaceable(log)) throw error;
     const kept = `${directory}.damaged`;
-    await rm(kept, { recursive: true, force: true });
-    await rename(directory, kept);
+    await host.files.rmTree(kept);
+    await host.files.rename(directory, kept);
     const fields = { error: messageOf(error), kept };
     logger.warn('the database is damaged: it is moved aside and rebuilt', fields);
     return open();

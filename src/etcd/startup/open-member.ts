@@ -1,13 +1,13 @@
 // Builds a running member from the configuration. Once a member has data, the data determines its id, its cluster and
 // its peers' addresses. The --initial-* flags only bootstrap a cluster.
 
-import { rm } from 'node:fs/promises';
-import { join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
 import type { LogLevel } from '../../base/log.ts';
+import { join } from '../../base/path.ts';
 import { responseCacheCodec, SESSIONS_MAX } from '../../kv/commands/session-responses.ts';
 import { supports } from '../../members/features.ts';
 import type { BackupParts } from '../../replica/backup-location.ts';
+import { givenCluster } from '../../replica/directory-storage.ts';
 import type { DriverEvents } from '../../replica/driver/driver-types.ts';
 import { machineError, startError } from '../../replica/driver/errors.ts';
 import type { StorageKind } from '../../replica/kinds.ts';
@@ -15,7 +15,6 @@ import type { Membership } from '../../replica/members/membership.ts';
 import type { Wording } from '../../replica/members/texts.ts';
 import { Replica, type ReplicaParts } from '../../replica/replica.ts';
 import { driverSettings } from '../../replica/settings.ts';
-import { givenCluster } from '../../replica/system-storage.ts';
 import { CALLER_HEADER_BYTES_MAX } from '../access/caller-header.ts';
 import { openAuditLog } from '../audit/audit-log.ts';
 import { backupDirLocation } from '../backup/location.ts';
@@ -28,21 +27,19 @@ import {
 } from '../config/config.ts';
 import { clusterName, hexId, tokenId } from '../config/identity.ts';
 import type { Logger } from '../config/logger.ts';
-import { BUDGET } from '../config/memory-budget.ts';
 import { outvotedFile } from '../corruption/outvoted-file.ts';
 import { StoreCheck } from '../corruption/store-check.ts';
+import type { PeerCredentials, ServerHost } from '../host.ts';
 import { ServerMachine } from '../member/machine.ts';
 import { Member } from '../member/member.ts';
 import { MemberTable } from '../member/members.ts';
 import { Replies } from '../member/replies.ts';
-import { systemMemberHost } from '../member/system-host.ts';
 import { Measures } from '../metrics/measures.ts';
 import { declaredAddresses } from './auto-members.ts';
 import { importingDir, isRestored, memberDir } from './data-dir.ts';
+import { knownPeers } from './known-peers.ts';
 import { logLimits } from './log-limits.ts';
 import { openKv } from './open-kv.ts';
-import { PeerKeys } from './peer-keys.ts';
-import { peerLinks } from './peer-links.ts';
 import { restoredFlagsWarning } from './restored-flags.ts';
 
 export interface OpenMember {
@@ -62,6 +59,7 @@ export interface OpenLog {
 
 /** Opens the database, connects to the peers, and begins to take part. */
 export async function openMember(
+  host: ServerHost,
   config: ServerConfig,
   logger: Logger,
   clock: Clock,
@@ -72,30 +70,30 @@ export async function openMember(
   const log = (level: LogLevel, message: string) => logger[level](message);
   const dir = memberDir(config.dataDir);
   const { clusterId, nodeId: id } = store.identity;
-  const audit = await openAuditLog(config.audit, logger).catch(async error => {
+  const audit = await openAuditLog(host, config.audit, logger).catch(async error => {
     await store.close();
     throw error;
   });
-  const keys = await openKeys(dir, config, store);
-  const kv = await openKv(join(dir, 'db'), store, logger).catch(async error => {
+  const credentials = await openCredentials(host, config, logger, store);
+  const kv = await openKv(host, join(dir, 'db'), store, logger).catch(async error => {
     await store.close();
     throw startError(error);
   });
   const address = ownAddress(config);
   const nameOf = (peer: number) => members.nameOf(peer);
-  const links = peerLinks(config, { members, keys, logger, membership: () => membership });
+  const links = credentials.links(knownPeers({ members, membership: () => membership }));
   const transport = links.create({ clusterId, nodeId: id, address, nameOf, log });
   const peers = (initial?.members ?? []).map(peer => {
     return { id: peer.id, address: peerAddress(peer.peerUrls[0]!) };
   });
   const machine = new ServerMachine(kv, member => members.set(member), audit);
   logStart(logger, config, members.shownId(id));
-  const measures = new Measures(config, logger);
+  const measures = new Measures(host, config, logger);
   store.timeSyncs?.(measures.logSyncs);
   kv.store.backend.timeCommits?.(measures.commits);
   machine.stopwatch = measures.applies;
   const storeCheck = new StoreCheck({
-    file: outvotedFile(join(dir, 'db'), logger),
+    file: outvotedFile(host, join(dir, 'db'), logger),
     autoRepair: config.autoRepair,
     kv,
     nameOf,
@@ -108,14 +106,14 @@ export async function openMember(
     : null;
   const replica: Replica = new Replica(
     {
-      ...replicaSettings(config, id, wordsFor(config, nameOf)),
+      ...replicaSettings(host, config, id, wordsFor(config, nameOf)),
       address,
       peers,
       store,
       transport,
       log,
       clock,
-      ...(await backupPartsOf(config, logger)),
+      ...(await backupPartsOf(host, config, logger)),
       // Each member writes its name to the log after its first start; a restored backup has no names yet.
       hasRunBefore: () => Boolean(members.get(id)?.name) || isRestored(store.recovered),
     },
@@ -153,9 +151,9 @@ export async function openMember(
   return {
     member: new Member({
       ...parts,
-      host: systemMemberHost,
+      host,
       statuses: replica.statuses,
-      key: keys?.fingerprint,
+      key: credentials.key,
       storeCheck,
       gate: machine.gate,
       backupRecord: () => machine.backupRecord,
@@ -165,13 +163,14 @@ export async function openMember(
 }
 
 function replicaSettings(
+  host: ServerHost,
   config: ServerConfig,
   id: number,
   words: Wording,
 ): Omit<ReplicaParts, 'address' | 'peers' | 'store' | 'transport' | 'log' | 'clock'> {
-  const settings = driverSettings(timing(config), { id, voters: [], random: Math.random });
-  const onVolume = logLimits(memberDir(config.dataDir));
-  const compactionBytes = Math.min(onVolume.compactionBytes, BUDGET.logCompaction);
+  const settings = driverSettings(timing(config), { id, voters: [], random: host.random });
+  const onVolume = logLimits(host, memberDir(config.dataDir));
+  const compactionBytes = Math.min(onVolume.compactionBytes, host.budget.logCompaction);
   return {
     driver: {
       ...settings,
@@ -180,21 +179,21 @@ function replicaSettings(
         preVote: config.preVote,
         hurriesWithoutLink: true,
         trailingBytesMax: compactionBytes,
-        heldBytesMax: BUDGET.logHeld,
-        uncommittedBytesMax: BUDGET.logHeld,
-        inflightBytesMax: BUDGET.replication,
+        heldBytesMax: host.budget.logHeld,
+        uncommittedBytesMax: host.budget.logHeld,
+        inflightBytesMax: host.budget.replication,
         entryBytesMax: entryBytesMax(config),
       },
       limits: {
         ...settings.limits,
         sessionsMax: SESSIONS_MAX,
         snapshotBytes: compactionBytes,
-        machineBacklogBytesMax: BUDGET.unflushedHard,
+        machineBacklogBytesMax: host.budget.unflushedHard,
       },
       replies: responseCacheCodec,
       words: { ...words, rejoining: 'start the server again' },
     },
-    random: Math.random,
+    random: host.random,
     join: config.initialClusterState === 'existing',
     // A member that joins has learned the token from its cluster.
     token: config.initialClusterState === 'new' ? tokenId(config.initialClusterToken) : undefined,
@@ -209,13 +208,14 @@ function replicaSettings(
 
 /** Also removes the temporary database that a crash during a restore has left. The directory must be locked. */
 async function backupPartsOf(
+  host: ServerHost,
   { backup, dataDir, rehearsal }: ServerConfig,
   logger: Logger,
 ): Promise<BackupParts> {
-  await rm(importingDir(dataDir), { recursive: true, force: true }).catch(() => {});
+  await host.files.rmTree(importingDir(dataDir)).catch(() => {});
   if (backup === null) return { choices: { isRehearsal: rehearsal } };
   const { dir: backupDir, isDirOptional = false } = backup;
-  const backupLocation = backupDirLocation({ backupDir, isDirOptional, dataDir, logger });
+  const backupLocation = backupDirLocation(host, { backupDir, isDirOptional, dataDir, logger });
   return { backupLocation, restores: backup.restores, choices: backup.choices };
 }
 
@@ -225,13 +225,14 @@ function shownCluster(membership: Membership, clusterId: number): () => number {
   return () => (membership.cluster === given ? clusterId : membership.cluster);
 }
 
-async function openKeys(
-  dir: string,
+async function openCredentials(
+  host: ServerHost,
   config: ServerConfig,
+  logger: Logger,
   store: { close(): Promise<void> },
-): Promise<PeerKeys | null> {
+): Promise<PeerCredentials> {
   try {
-    return config.peerAutoTls === null ? null : new PeerKeys(dir);
+    return host.peers.open(config, logger);
   } catch (error) {
     await store.close();
     throw error;

@@ -1,7 +1,7 @@
 // Warns about unauthenticated peer ports. Without credentials, members trust any peer that speaks their protocol, so
 // anyone who can reach the port can change all data.
 
-import { isLoopback } from '../../replica/system-transport.ts';
+import { isLoopback } from '../../replica/peer-options.ts';
 import { parseUrl, type ServerConfig } from '../config/config.ts';
 
 /** Returns no warning if peers are authenticated, all peer URLs are loopback, or --allow-insecure-peers is set. */

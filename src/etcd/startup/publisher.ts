@@ -1,6 +1,7 @@
 // Publishes this member's name and URLs through the log after startup. The member is not ready until that is applied.
 // While there is no leader, logs what the member is waiting for.
 
+import type { Clock, Timer } from '../../base/clock.ts';
 import type { KontikiError } from '../../base/errors.ts';
 import { supports } from '../../members/features.ts';
 import type { Member } from '../member/member.ts';
@@ -17,16 +18,19 @@ export const LEADER_LACKS_STATE =
 export class Publisher {
   readonly done: Promise<void>;
   readonly #member: Member;
+  readonly #clock: Clock;
   #resolve: () => void = () => {};
-  #timer: NodeJS.Timeout | null = null;
+  #timer: Timer | null = null;
   #stopped = false;
   #campaignAt: number | null = null;
   #campaigned = false;
-  #loggedAt = performance.now();
+  #loggedAt: number;
   #leadsWithoutStateSince: number | null = null;
 
   constructor(member: Member) {
     this.#member = member;
+    this.#clock = member.host.clock;
+    this.#loggedAt = this.#clock.now();
     this.done = new Promise(resolve => {
       this.#resolve = resolve;
     });
@@ -35,7 +39,7 @@ export class Publisher {
 
   stop(): void {
     this.#stopped = true;
-    if (this.#timer !== null) clearTimeout(this.#timer);
+    this.#timer?.cancel();
   }
 
   #check(): void {
@@ -60,14 +64,14 @@ export class Publisher {
     const { voters } = raft.config;
     const isQuorum = voters.length > 0 && 2 * connected > voters.length;
     if (!isQuorum || !this.#member.config.preVote) return;
-    this.#campaignAt ??= performance.now() + Math.random() * FIRST_CAMPAIGN_SPREAD_MS;
-    if (this.#campaigned || performance.now() < this.#campaignAt) return;
+    this.#campaignAt ??= this.#clock.now() + this.#member.host.random() * FIRST_CAMPAIGN_SPREAD_MS;
+    if (this.#campaigned || this.#clock.now() < this.#campaignAt) return;
     this.#campaigned = true;
     this.#member.driver.campaign();
   }
 
   #again(): void {
-    if (!this.#stopped) this.#timer = setTimeout(() => this.#check(), CHECK_MS);
+    if (!this.#stopped) this.#timer = this.#clock.after(CHECK_MS, () => this.#check());
   }
 
   #publish(): void {
@@ -109,7 +113,7 @@ export class Publisher {
   #logLostState(): void {
     const { driver, logger } = this.#member;
     const isStuck = driver.isLeader && driver.lacksState;
-    const now = performance.now();
+    const now = this.#clock.now();
     this.#leadsWithoutStateSince = isStuck ? (this.#leadsWithoutStateSince ?? now) : null;
     if (now - (this.#leadsWithoutStateSince ?? now) < WAITING_LOG_MS) return;
     this.#leadsWithoutStateSince = now;
@@ -117,8 +121,8 @@ export class Publisher {
   }
 
   #logWaiting(): void {
-    if (performance.now() - this.#loggedAt < WAITING_LOG_MS) return;
-    this.#loggedAt = performance.now();
+    if (this.#clock.now() - this.#loggedAt < WAITING_LOG_MS) return;
+    this.#loggedAt = this.#clock.now();
     const { driver, membership, members, config, logger } = this.#member;
     // The membership module logs what a member without data is waiting for.
     if (membership.waitsFor !== null) return;

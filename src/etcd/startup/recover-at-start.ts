@@ -3,12 +3,11 @@
 // once, and a manifest can give it to every member and leave it there.
 
 import { KontikiError } from '../../base/errors.ts';
-import { systemClock } from '../../base/system-clock.ts';
 import { successorsOf } from '../../members/lineage.ts';
 import { readBriefly } from '../../replica/backup-location.ts';
+import { lineageRecordsIn } from '../../replica/lineage-records.ts';
 import { LOCK_WAIT_MS } from '../../replica/settings.ts';
 import type { NamedData } from '../../replica/start.ts';
-import { lineageRecordsIn } from '../../replica/system-lineage-records.ts';
 import {
   type BackupConfig,
   ConfigError,
@@ -18,12 +17,14 @@ import {
 } from '../config/config.ts';
 import { clusterName, hexId, innerId } from '../config/identity.ts';
 import type { Logger } from '../config/logger.ts';
+import type { ServerHost } from '../host.ts';
 import { hasMemberFiles } from './data-dir.ts';
 import { describeLoss } from './loss-report.ts';
 import { type NamedLoss, openRecovery, type Recovery, type RecoverySettings } from './recover.ts';
 
 /** Null unless the setting names this member, and its data can be recovered. */
 export async function inspectForRecovery(
+  host: ServerHost,
   config: ServerConfig,
   logger: Logger,
 ): Promise<NamedData | null> {
@@ -35,12 +36,12 @@ export async function inspectForRecovery(
       '--recover-from has no effect here, because it names neither this member nor one in --initial-cluster',
       { 'recover-from': member, name },
     );
-  if (member !== name || !hasMemberFiles(dataDir)) return null;
+  if (member !== name || !hasMemberFiles(host, dataDir)) return null;
   const named = recoverFrom.cluster === null ? null : innerId(recoverFrom.cluster);
-  const recovery = await open(config, logger, cluster => named === null || cluster === named);
+  const recovery = await open(host, config, logger, cluster => named === null || cluster === named);
   if (recovery === null) return null;
   const isAccepted = recovery.cluster === named;
-  const successors = isAccepted ? await successorsIn(config.backup, recovery) : [];
+  const successors = isAccepted ? await successorsIn(host, config.backup, recovery) : [];
   const isUnfinished = named !== null && recovery.isUnfinished;
   return {
     facts: { directory: 'named', isAccepted, isUnfinished, successors },
@@ -60,11 +61,12 @@ export async function inspectForRecovery(
 }
 
 async function successorsIn(
+  host: ServerHost,
   backup: BackupConfig | null,
   { membership }: Recovery,
 ): Promise<number[]> {
   if (backup === null) return [];
-  const records = await readBriefly(systemClock, lineageRecordsIn(backup.dir).readRecords);
+  const records = await readBriefly(host.clock, lineageRecordsIn(host, backup.dir).readRecords);
   return successorsOf(membership, records ?? [], backup.choices);
 }
 
@@ -95,6 +97,7 @@ function configuredPeers(config: ServerConfig): NonNullable<RecoverySettings['pe
 
 /** Null if the data can't be recovered at all. The normal start then reports the problem, or repairs the member. */
 async function open(
+  host: ServerHost,
   config: ServerConfig,
   logger: Logger,
   isWanted: (cluster: number) => boolean,
@@ -109,7 +112,7 @@ async function open(
     backupDir: config.backup?.dir,
   };
   try {
-    return await openRecovery(config.dataDir, settings, isWanted);
+    return await openRecovery(host, config.dataDir, settings, isWanted);
   } catch (error) {
     const isKnown = error instanceof KontikiError || error instanceof ConfigError;
     if (!isKnown || (error instanceof KontikiError && error.code === 'STORAGE_LOCKED')) throw error;

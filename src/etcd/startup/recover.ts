@@ -1,12 +1,11 @@
 // `kontiki recover`: turns one member's data into a single-member cluster after a permanent loss of quorum, or after
 // damage to the last copy.
 
-import { existsSync, lstatSync, unlinkSync } from 'node:fs';
-import { join } from 'node:path';
 import { escapeControls } from '../../base/escape.ts';
-import { systemClock } from '../../base/system-clock.ts';
+import { join } from '../../base/path.ts';
 import { clusterIn, type MembershipVersion } from '../../members/address-book.ts';
 import { readBriefly } from '../../replica/backup-location.ts';
+import { givenCluster } from '../../replica/directory-storage.ts';
 import { startError } from '../../replica/driver/errors.ts';
 import type { PeerAddress } from '../../replica/kinds.ts';
 import {
@@ -16,6 +15,7 @@ import {
   type RecoveryParts,
 } from '../../replica/lost-quorum.ts';
 import { configsIn } from '../../replica/members/stored-configs.ts';
+import type { MemberProof } from '../../replica/peer-options.ts';
 import {
   damageOf,
   type Inspection,
@@ -24,13 +24,11 @@ import {
   type SalvageSources,
   salvageStore,
 } from '../../replica/salvage.ts';
-import { fileStorage, givenCluster } from '../../replica/system-storage.ts';
-import { type MemberProof, tcpLinks } from '../../replica/system-transport.ts';
 import { REVISION_BUMP, storedBackups } from '../backup/location.ts';
 import { ConfigError } from '../config/config.ts';
 import { outvotedFile } from '../corruption/outvoted-file.ts';
+import type { ServerHost } from '../host.ts';
 import { hasMemberFiles, memberDir } from './data-dir.ts';
-import { queryOnlyLinks } from './peer-keys.ts';
 import {
   bookInSnapshot,
   type ExaminedDatabase,
@@ -78,27 +76,30 @@ export interface Recovery {
 
 /** See recoverCluster(). Rejects with a ConfigError or a KontikiError. */
 export async function recoverData(
+  host: ServerHost,
   dataDir: string,
   settings: RecoverySettings,
   accept: AcceptNamedLoss,
 ): Promise<boolean> {
-  return (await openRecovery(dataDir, settings)).run(accept);
+  return (await openRecovery(host, dataDir, settings)).run(accept);
 }
 
 /** @param isWanted Saves the verification of a database of another cluster. Such a recovery must not be run. */
 export async function openRecovery(
+  host: ServerHost,
   dataDir: string,
   settings: RecoverySettings,
   isWanted: (cluster: number) => boolean = () => true,
 ): Promise<Recovery> {
-  if (!hasMemberFiles(dataDir)) throw new ConfigError(`there is no member's data in ${dataDir}`);
+  if (!hasMemberFiles(host, dataDir))
+    throw new ConfigError(`there is no member's data in ${dataDir}`);
   const { proof, peerAutoTls, acceptSecondCluster, peers = [], lockWaitMs = 0 } = settings;
-  const links = tcpLinks(proof, queryOnlyLinks(peerAutoTls ? {} : null));
+  const links = host.peers.queryLinks(proof, peerAutoTls ? {} : null);
   const dir = memberDir(dataDir);
-  claimLog(dir);
+  claimLog(host, dir);
   const log = () => {};
   const request = { trailingEntries: Number.MAX_SAFE_INTEGER, log, isAnyNode: true, lockWaitMs };
-  const storage = fileStorage(dir);
+  const storage = host.storage(dir);
   const inspection = await storage.inspect!(request).catch(asStartError);
   const shown = (cluster: number) => {
     const clusterId = inspection.log.owner?.clusterId ?? 0;
@@ -107,9 +108,10 @@ export async function openRecovery(
   const open = async () => {
     const verifies = (book: Uint8Array) =>
       inspection.isUnfinished || isWanted(shown(clusterIn(book)));
-    const database = await examineDatabase(join(dir, 'db'), verifies);
+    const database = await examineDatabase(host, join(dir, 'db'), verifies);
     const sources = sourcesOf(inspection, database, settings.name);
-    if (damageOf(sources).length > 0) return { database, ...(await salvaged(dir, sources, peers)) };
+    if (damageOf(sources).length > 0)
+      return { database, ...(await salvaged(host, dir, sources, peers)) };
     await inspection.close();
     const store = await storage.open({ clusterId: 0, nodeId: 0 }, request);
     const configs = configsIn(store, { bookkeeping: name => [[name, database.book]] });
@@ -131,7 +133,7 @@ export async function openRecovery(
     async run(accept) {
       const { backupDir } = settings;
       const backups = backupDir
-        ? await readBriefly(systemClock, signal => storedBackups(backupDir, signal))
+        ? await readBriefly(host.clock, signal => storedBackups(host, backupDir, signal))
         : null;
       const transport = links.create({ ...data.store.identity, address: '127.0.0.1:0', log });
       const words = { nameOf, force: '--accept-second-cluster' };
@@ -140,10 +142,10 @@ export async function openRecovery(
         transport,
         backups,
         acceptSecondCluster,
-        random: Math.random,
+        random: host.random,
         ...words,
       };
-      const outvoted = outvotedFile(join(dir, 'db'), { warn: log }).read();
+      const outvoted = outvotedFile(host, join(dir, 'db'), { warn: log }).read();
       const outvotedAt = outvoted.get(data.store.identity.nodeId);
       return forceNewCluster(parts, loss =>
         accept({ ...loss, nameOf, revisionBump, outvotedAt, hasReadBackups: backups !== null }),
@@ -174,6 +176,7 @@ function sourcesOf(
 }
 
 async function salvaged(
+  host: ServerHost,
   dir: string,
   sources: SalvageSources,
   peers: readonly PeerAddress[],
@@ -184,8 +187,8 @@ async function salvaged(
 > {
   const plan = await planSalvage(sources);
   const store = salvageStore(sources, plan, recoveryEntry => {
-    removeDanglingLink(join(dir, 'log'));
-    return salvageDatabase(dir, sources.inspection, plan, recoveryEntry);
+    removeDanglingLink(host, join(dir, 'log'));
+    return salvageDatabase(host, dir, sources.inspection, plan, recoveryEntry);
   });
   const revisionBump = mayLoseWrites(plan) ? REVISION_BUMP : 0;
   const possibleVoters = [...plan.possibleVoters, ...peers];
@@ -199,7 +202,7 @@ async function salvaged(
 }
 
 /** If the disk of --wal-dir is lost, the new log is kept in the data directory. */
-function removeDanglingLink(link: string): void {
-  const isLink = lstatSync(link, { throwIfNoEntry: false })?.isSymbolicLink() ?? false;
-  if (isLink && !existsSync(link)) unlinkSync(link);
+function removeDanglingLink(host: ServerHost, link: string): void {
+  const isLink = host.files.lstatSync(link)?.kind === 'link';
+  if (isLink && !host.files.existsSync(link)) host.files.rmSync(link);
 }

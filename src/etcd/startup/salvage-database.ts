@@ -1,10 +1,7 @@
 // The database's part in a salvage (replica/salvage.ts): verifies it, and brings it to the last intact entry.
 
-import { existsSync, readdirSync, statSync } from 'node:fs';
-import { join } from 'node:path';
 import { messageOf } from '../../base/errors.ts';
-import { systemClock } from '../../base/system-clock.ts';
-import { syncDirectorySync } from '../../base/system-directory.ts';
+import { join } from '../../base/path.ts';
 import { type Replacement, TABLE_COUNT, Table, ZERO_POSITION } from '../../kv/backend/backend.ts';
 import { MemoryBackend } from '../../kv/backend/memory.ts';
 import { EMPTY } from '../../kv/bytes.ts';
@@ -53,13 +50,14 @@ const NO_DATABASE: ExaminedDatabase = {
 
 /** @param verifies Decides from the address book whether all records are read, which is slow for a large database. */
 export async function examineDatabase(
+  host: DatabaseHost,
   directory: string,
   verifies: (book: Uint8Array) => boolean,
 ): Promise<ExaminedDatabase> {
   // Opening would create a database.
-  if (!hasDataFile(directory)) return NO_DATABASE;
+  if (!hasDataFile(host, directory)) return NO_DATABASE;
   try {
-    const backend = await openDatabase(directory, () => {});
+    const backend = await openDatabase(host, directory, () => {});
     try {
       const kv = new KvMachine(backend);
       const book = storedBook(kv);
@@ -74,11 +72,13 @@ export async function examineDatabase(
   }
 }
 
-function hasDataFile(directory: string): boolean {
-  if (!existsSync(directory)) return false;
+function hasDataFile(host: DatabaseHost, directory: string): boolean {
+  if (!host.files.existsSync(directory)) return false;
   const sizeIn = (state: string) =>
-    statSync(join(directory, state, 'data.mdb'), { throwIfNoEntry: false })?.size ?? 0;
-  return readdirSync(directory).some(name => name.startsWith('state-') && sizeIn(name) > 0);
+    host.files.statSync(join(directory, state, 'data.mdb'))?.size ?? 0;
+  return host.files
+    .readdirSync(directory)
+    .some(name => name.startsWith('state-') && sizeIn(name) > 0);
 }
 
 /** Reads every record, which checks its checksum. */
@@ -124,6 +124,7 @@ export async function bookInSnapshot(
  * that other members receive it as a snapshot.
  */
 export async function salvageDatabase(
+  host: DatabaseHost,
   memberDirectory: string,
   inspection: Inspection,
   plan: SalvagePlan,
@@ -132,17 +133,17 @@ export async function salvageDatabase(
   const directory = join(memberDirectory, 'db');
   const { source } = plan.salvage;
   const { snapshot, entries } = plan.state;
-  if (source !== 'database' && existsSync(directory)) {
-    renameDurably(directory, join(plan.salvage.keptIn, 'db'));
-    syncDirectorySync(memberDirectory);
+  if (source !== 'database' && host.files.existsSync(directory)) {
+    renameDurably(host, directory, join(plan.salvage.keptIn, 'db'));
+    host.files.syncDirectorySync(memberDirectory);
   }
-  const kv = new KvMachine(await openDatabase(directory, () => {}));
+  const kv = new KvMachine(await openDatabase(host, directory, () => {}));
   try {
     if (source === 'snapshot')
       await readSnapshot(inspection, snapshot, content => kv.restore(snapshot.last, content));
-    await applyAll(kv, entries);
+    await applyAll(host, kv, entries);
     if (mayLoseWrites(plan)) {
-      kv.store.skipRevisions(revisionBumpAt(kv.store.revision, Date.now()));
+      kv.store.skipRevisions(revisionBumpAt(kv.store.revision, host.clock.wall()));
       kv.commit(kv.applied, new Map());
     }
   } finally {
@@ -152,11 +153,15 @@ export async function salvageDatabase(
   return { snapshot: { last: kv.applied, config, configIndex }, entries: [recoveryEntry] };
 }
 
-async function applyAll(kv: KvMachine, entries: readonly Entry[]): Promise<void> {
+async function applyAll(
+  host: DatabaseHost,
+  kv: KvMachine,
+  entries: readonly Entry[],
+): Promise<void> {
   const first = entries[0]?.index ?? 0;
   const parts = {
     machine: new ServerMachine(kv, () => {}),
-    clock: systemClock,
+    clock: host.clock,
     replies: responseCacheCodec,
     sessionsMax: SESSIONS_MAX,
     entryAt: (index: number) => entries[index - first],

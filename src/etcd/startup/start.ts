@@ -6,8 +6,6 @@ import { startError } from '../../replica/driver/errors.ts';
 import type { RepairLinks, RepairParts } from '../../replica/repair.ts';
 import { LOCK_WAIT_MS } from '../../replica/settings.ts';
 import { type MemberIds, startMember } from '../../replica/start.ts';
-import { fileStorage } from '../../replica/system-storage.ts';
-import { tcpLinks, tcpTransport } from '../../replica/system-transport.ts';
 import {
   ConfigError,
   type InitialCluster,
@@ -15,14 +13,14 @@ import {
   peerAddress,
   type ServerConfig,
 } from '../config/config.ts';
-import { hexId } from '../config/identity.ts';
 import type { Logger } from '../config/logger.ts';
+import type { ServerHost } from '../host.ts';
 import { declaredAddresses } from './auto-members.ts';
 import { findIdentity } from './bootstrap.ts';
 import { hasMember, memberDir } from './data-dir.ts';
+import { NO_KNOWN_PEERS } from './known-peers.ts';
 import { logLimits } from './log-limits.ts';
 import { type OpenMember, openMember, ownAddress } from './open-member.ts';
-import { PeerKeys } from './peer-keys.ts';
 import { inspectForRecovery } from './recover-at-start.ts';
 import { placeLog, walDirOf } from './wal-dir.ts';
 
@@ -34,38 +32,39 @@ export interface OpenOptions {
 }
 
 export async function startServerMember(
+  host: ServerHost,
   config: ServerConfig,
   logger: Logger,
   clock: Clock,
   options: OpenOptions,
 ): Promise<OpenMember> {
   // Validate the peer credential files before opening any data.
-  tcpTransport(config.memberProof);
+  host.peers.check(config.memberProof);
   const dir = memberDir(config.dataDir);
-  const storage = fileStorage(dir);
+  const storage = host.storage(dir);
   const log = (level: LogLevel, message: string) => logger[level](message);
-  const isNew = !hasMember(config.dataDir);
+  const isNew = !hasMember(host, config.dataDir);
   let initial: InitialCluster | null = null;
   return startMember({
-    ...{ ...options, clock, log, random: Math.random },
+    ...{ ...options, clock, log, random: host.random },
     autoRepair: config.autoRepair,
     autoMembers: config.autoMembers,
-    inspectForRecovery: () => inspectForRecovery(config, logger),
+    inspectForRecovery: () => inspectForRecovery(host, config, logger),
     async openStore() {
-      initial = await resolveInitialCluster(config, logger);
-      return openStore(dir, config, initial, log);
+      initial = await resolveInitialCluster(host, config, logger);
+      return openStore(host, dir, config, initial, log);
     },
-    configuredIds: () => (isNew ? null : configuredIds(config)),
+    configuredIds: () => (isNew ? null : configuredIds(host, config)),
     measureSetAside: storage.measureSetAside,
     openDamaged: storage.openDamaged!,
-    connect: stored => connect(config, logger, stored),
-    launch: store => openMember(config, logger, clock, { store, initial }),
+    connect: stored => connect(host, config, logger, stored),
+    launch: store => openMember(host, config, logger, clock, { store, initial }),
   });
 }
 
-async function configuredIds(config: ServerConfig): Promise<MemberIds | null> {
+async function configuredIds(host: ServerHost, config: ServerConfig): Promise<MemberIds | null> {
   try {
-    const { clusterId, self } = await findIdentity(config);
+    const { clusterId, self } = await findIdentity(host, config);
     return { clusterId, nodeId: self.id };
   } catch (error) {
     if (error instanceof ConfigError) return null;
@@ -78,10 +77,11 @@ async function configuredIds(config: ServerConfig): Promise<MemberIds | null> {
  * harmless.
  */
 async function resolveInitialCluster(
+  host: ServerHost,
   config: ServerConfig,
   logger: Logger,
 ): Promise<InitialCluster | null> {
-  if (!hasMember(config.dataDir)) return findIdentity(config);
+  if (!hasMember(host, config.dataDir)) return findIdentity(host, config);
   try {
     return initialCluster(config);
   } catch (error) {
@@ -94,6 +94,7 @@ async function resolveInitialCluster(
 }
 
 function openStore(
+  host: ServerHost,
   dir: string,
   config: ServerConfig,
   initial: InitialCluster | null,
@@ -102,13 +103,14 @@ function openStore(
   const identity = {
     clusterId: initial?.clusterId ?? 0,
     nodeId: initial?.self.id ?? 0,
-    birth: randomId(Math.random),
+    birth: randomId(host.random),
   };
-  const warning = placeLog(dir, walDirOf(config));
+  const warning = placeLog(host, dir, walDirOf(host, config));
   if (warning !== null) log('warn', warning);
   const trailingEntries = config.snapshotCatchupEntries;
-  const { segmentBytes } = logLimits(dir);
-  return fileStorage(dir)
+  const { segmentBytes } = logLimits(host, dir);
+  return host
+    .storage(dir)
     .open(identity, {
       trailingEntries,
       segmentBytes,
@@ -120,20 +122,19 @@ function openStore(
 }
 
 async function connect(
+  host: ServerHost,
   config: ServerConfig,
   logger: Logger,
   stored: Parameters<RepairParts['connect']>[0],
 ): Promise<RepairLinks> {
   const initial = await (stored === null
-    ? findIdentity(config)
-    : resolveInitialCluster(config, logger));
+    ? findIdentity(host, config)
+    : resolveInitialCluster(host, config, logger));
   const identity = stored ?? { clusterId: initial!.clusterId, nodeId: initial!.self.id };
   // The flags may derive another id for this member than it has, so it is recognised by its entry.
   const others = (initial?.members ?? []).filter(member => member !== initial?.self);
   const peers = others.map(({ id, peerUrls }) => ({ id, address: peerAddress(peerUrls[0]!) }));
-  const [listen, ...alsoListen] = config.listenPeerUrls.map(peerAddress) as [string, ...string[]];
-  const options = { listen, allowInsecurePeers: true, ...config.memberProof };
-  const links = tcpLinks(options, { alsoListen, ...keyedLinks(config, logger) });
+  const links = host.peers.open(config, logger).links(NO_KNOWN_PEERS);
   const address = ownAddress(config);
   const transport = links.create({
     ...identity,
@@ -141,15 +142,4 @@ async function connect(
     log: (_, message) => logger.debug(message),
   });
   return { identity, transport, address, peers, declares: declaredAddresses(config) };
-}
-
-/** With --peer-auto-tls the member keeps its key, and trusts only the peers whose keys it knows. */
-function keyedLinks({ peerAutoTls, dataDir }: ServerConfig, logger: Logger) {
-  if (peerAutoTls === null) return {};
-  const known = { nameOf: hexId, keyOf: () => undefined, isExpected: () => false };
-  return {
-    sockets: new PeerKeys(memberDir(dataDir)).sockets(peerAutoTls, known, problem =>
-      logger.warn(problem),
-    ),
-  };
 }

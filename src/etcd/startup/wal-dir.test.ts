@@ -2,12 +2,14 @@ import { cpSync, realpathSync, renameSync, rmSync, writeFileSync } from 'node:fs
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { removeDirectory, temporaryDirectory } from '../../../test/support/process-ports.ts';
+import { systemHost } from '../../base/system-host.ts';
+import { systemServerHost } from '../system-host.ts';
 import { recoverData } from './recover.ts';
 import { placeLog, walDirOf } from './wal-dir.ts';
 
 const root = temporaryDirectory();
 afterAll(() => removeDirectory(root));
-const place = (name: string) => placeLog(join(root, name, 'member'), join(root, 'wal'));
+const place = (name: string) => placeLog(systemHost, join(root, name, 'member'), join(root, 'wal'));
 
 test('a copy of a data directory gets the log only when the original has left its place', async () => {
   place('first');
@@ -15,9 +17,9 @@ test('a copy of a data directory gets the log only when the original has left it
   cpSync(join(root, 'first'), join(root, 'copy'), { recursive: true });
   expect(() => place('copy')).toThrow('is a copy of');
   const settings = { proof: {}, acceptSecondCluster: true };
-  await expect(recoverData(join(root, 'copy'), settings, () => true)).rejects.toThrow(
-    'is a copy of',
-  );
+  await expect(
+    recoverData(systemServerHost, join(root, 'copy'), settings, () => true),
+  ).rejects.toThrow('is a copy of');
   expect(place('first')).toBeNull();
   renameSync(join(root, 'first'), join(root, 'aside'));
   expect(place('copy')).toBeNull();
@@ -37,5 +39,5 @@ test.each([
   ['./data/member/', ''],
   ['data/member-wal', 'data/member-wal'],
 ])('--wal-dir %s counts as %j', (walDir, meant) => {
-  expect(walDirOf({ dataDir: 'data', walDir })).toBe(meant);
+  expect(walDirOf(systemHost, { dataDir: 'data', walDir })).toBe(meant);
 });

@@ -1,18 +1,9 @@
 // --wal-dir: the log on a disk of its own. `member/log` is then a link to a directory there. Each replica makes
 // a new one, so a member whose data directory was emptied never meets the log of the replica before it.
 
-import {
-  existsSync,
-  lstatSync,
-  mkdtempSync,
-  readFileSync,
-  readlinkSync,
-  realpathSync,
-  statSync,
-  symlinkSync,
-} from 'node:fs';
-import { basename, dirname, join, resolve, sep } from 'node:path';
-import { syncDirectorySync } from '../../base/system-directory.ts';
+import { hexOf, textOf } from '../../base/bytes.ts';
+import type { Host } from '../../base/host.ts';
+import { basename, dirname, join, sep } from '../../base/path.ts';
 import { ConfigError } from '../config/config.ts';
 import { memberDir } from './data-dir.ts';
 import { makeDirectory, writeDurably } from './durable-files.ts';
@@ -22,20 +13,25 @@ const PREFIX = 'kontiki-log-';
 const OWNER = '.owner';
 
 /** Returns the effective --wal-dir. A path inside the member directory, like etcd's `member/wal`, needs no link. */
-export function walDirOf({ dataDir, walDir = '' }: { dataDir: string; walDir?: string }): string {
-  return (resolve(walDir) + sep).startsWith(resolve(memberDir(dataDir)) + sep) ? '' : walDir;
+export function walDirOf(
+  host: Host,
+  { dataDir, walDir = '' }: { dataDir: string; walDir?: string },
+): string {
+  return (host.files.resolve(walDir) + sep).startsWith(host.files.resolve(memberDir(dataDir)) + sep)
+    ? ''
+    : walDir;
 }
 
 /** Call it before the log is opened. Returns a warning, or null. Throws a ConfigError. */
-export function placeLog(memberDirectory: string, walDir: string): string | null {
+export function placeLog(host: Host, memberDirectory: string, walDir: string): string | null {
   const link = join(memberDirectory, 'log');
-  const found = statOf(link);
-  if (found === 'link') checkLink(link, walDir);
+  const found = statOf(host, link);
+  if (found === 'link') checkLink(host, link, walDir);
   else if (walDir === '') return null;
-  else if (found === 'absent') makeLink(link, walDir);
+  else if (found === 'absent') makeLink(host, link, walDir);
   else
     return `--wal-dir has no effect here: the log of this member is in ${link}. A member that starts with an empty --data-dir uses it`;
-  claimLog(memberDirectory);
+  claimLog(host, memberDirectory);
   return null;
 }
 
@@ -43,30 +39,31 @@ export function placeLog(memberDirectory: string, walDir: string): string | null
  * A copy of a data directory has the same link, and would destroy the log of the original. A directory that was
  * moved takes its log along. Throws a ConfigError.
  */
-export function claimLog(memberDirectory: string): void {
+export function claimLog(host: Host, memberDirectory: string): void {
   const link = join(memberDirectory, 'log');
-  if (statOf(link) !== 'link' || !existsSync(link)) return;
-  const file = realpathSync(link) + OWNER;
-  const owner = existsSync(file) ? readFileSync(file, 'utf8') : '';
-  if (isSame(owner, memberDirectory)) return;
-  if (owner !== '' && isSame(join(owner, 'log'), link)) {
+  if (statOf(host, link) !== 'link' || !host.files.existsSync(link)) return;
+  const file = host.files.realpathSync(link) + OWNER;
+  const owner = host.files.existsSync(file) ? textOf(host.files.readFileSync(file)) : '';
+  if (isSame(host, owner, memberDirectory)) return;
+  if (owner !== '' && isSame(host, join(owner, 'log'), link)) {
     throw new ConfigError(
       `${dirname(memberDirectory)} is a copy of ${dirname(owner)}, and both link to one log in --wal-dir. If the copy takes its place, stop and rename the original. For a second store use kontiki snapshot save and restore`,
     );
   }
-  writeDurably(file, realpathSync(memberDirectory));
+  writeDurably(host, file, host.files.realpathSync(memberDirectory));
 }
 
-function isSame(one: string, other: string): boolean {
-  if (!existsSync(one)) return false;
-  const [a, b] = [statSync(one, { bigint: true }), statSync(other, { bigint: true })];
-  return a.dev === b.dev && a.ino === b.ino;
+function isSame(host: Host, one: string, other: string): boolean {
+  return (
+    host.files.existsSync(one) && host.files.statSync(one)?.id === host.files.statSync(other)?.id
+  );
 }
 
 /** Classifies the log's path. A symlink made by an operator counts as 'other', because --wal-dir does not manage it. */
-function statOf(link: string): 'link' | 'other' | 'absent' {
+function statOf(host: Host, link: string): 'link' | 'other' | 'absent' {
   try {
-    return lstatSync(link).isSymbolicLink() && basename(readlinkSync(link)).startsWith(PREFIX)
+    return host.files.lstatSync(link)?.kind === 'link' &&
+      basename(host.files.readlinkSync(link)).startsWith(PREFIX)
       ? 'link'
       : 'other';
   } catch {
@@ -74,23 +71,28 @@ function statOf(link: string): 'link' | 'other' | 'absent' {
   }
 }
 
-function checkLink(link: string, walDir: string): void {
-  const target = readlinkSync(link);
-  if (!existsSync(link)) {
+function checkLink(host: Host, link: string, walDir: string): void {
+  const target = host.files.readlinkSync(link);
+  if (!host.files.existsSync(link)) {
     throw new ConfigError(
       `--wal-dir: the log of this member, ${target}, is missing. Mount its disk. --auto-repair does not act on this, because the disk may only be unmounted. If the disk is lost and a majority of the other members is healthy, start the member with an empty --data-dir. Otherwise keep --data-dir, which may be the last copy, and run \`kontiki recover\` on it or start with --recover-from NAME`,
     );
   }
-  if (existsSync(walDir) && realpathSync(walDir) === dirname(realpathSync(link))) return;
+  if (
+    host.files.existsSync(walDir) &&
+    host.files.realpathSync(walDir) === dirname(host.files.realpathSync(link))
+  )
+    return;
   throw new ConfigError(`--wal-dir must be ${dirname(target)}: the log of this member is there`);
 }
 
-function makeLink(link: string, walDir: string): void {
+function makeLink(host: Host, link: string, walDir: string): void {
   try {
-    for (const directory of [walDir, dirname(link)]) makeDirectory(directory);
-    const target = mkdtempSync(resolve(walDir, PREFIX));
-    syncDirectorySync(walDir);
-    symlinkSync(target, link, 'junction');
+    for (const directory of [walDir, dirname(link)]) makeDirectory(host, directory);
+    const target = join(host.files.resolve(walDir), PREFIX + hexOf(host.randomBytes(6)));
+    host.files.mkdirSync(target, 0o700);
+    host.files.syncDirectorySync(walDir);
+    host.files.symlinkSync(target, link);
   } catch (error) {
     throw new ConfigError(
       `--wal-dir: can't keep the log in ${walDir}: ${(error as Error).message}`,

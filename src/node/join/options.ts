@@ -2,7 +2,7 @@
 
 import { checkNames, invalid, wrongValue } from '../../base/check-options.ts';
 import type { Logger } from '../../base/log.ts';
-import type { MemberTls } from '../../replica/system-transport.ts';
+import type { MemberTls } from '../../replica/peer-options.ts';
 import type { CheckpointSettings, CheckpointStore } from '../backups/checkpoint-options.ts';
 import type { InstanceOptions, InstanceSource } from '../instances/options.ts';
 import type { NoMachine } from '../machine/no-machine.ts';

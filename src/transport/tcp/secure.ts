@@ -10,12 +10,13 @@ import {
   type TLSSocket,
   type TlsOptions,
 } from 'node:tls';
-import type { Credentials, TlsLimits } from '../../tls/credentials.ts';
+import type { Credentials } from '../../tls/credentials.ts';
 import { Handshakes } from '../../tls/handshakes.ts';
 import { presentedCertificates } from '../../tls/presented.ts';
 import { TlsRefusal } from '../../tls/problems.ts';
 import type { Reloadable } from '../../tls/reloadable.ts';
 import type { Secrets } from '../../tls/secrets.ts';
+import type { TlsLimits } from '../../tls/settings.ts';
 import { formatAddress } from '../address.ts';
 import type { DialTarget, KeyClaim } from './connections.ts';
 import { LegacySecrets, SKIPS_COMMENTS } from './legacy-secrets.ts';

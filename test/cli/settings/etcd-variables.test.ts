@@ -7,6 +7,7 @@ import { environmentFlags } from '../../../src/cli/serve/go-flags.ts';
 import { serveSettings } from '../../../src/cli/serve/serve-config.ts';
 import { SERVE_FLAGS, USED_FLAGS } from '../../../src/cli/serve/serve-flags.ts';
 import { backupDirLocation } from '../../../src/etcd/backup/location.ts';
+import { systemServerHost } from '../../../src/etcd/system-host.ts';
 import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 
 const DEFAULTS = serveSettings([], {}).config;
@@ -98,7 +99,12 @@ test('an optional directory may be missing or foreign, but a damaged backup is n
   const logger = { debug() {}, info() {}, warn: vi.fn(), error() {} };
   const { signal } = new AbortController();
   const find = async (backupDir: string, isDirOptional: boolean) => {
-    const location = backupDirLocation({ backupDir, isDirOptional, dataDir, logger });
+    const location = backupDirLocation(systemServerHost, {
+      backupDir,
+      isDirOptional,
+      dataDir,
+      logger,
+    });
     const [backup] = await location.list(signal);
     return backup === undefined ? null : location.verify(backup.id, signal);
   };

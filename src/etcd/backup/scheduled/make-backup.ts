@@ -1,16 +1,16 @@
 // One scheduled backup: writes the file, removes old ones, and runs --backup-command.
 
-import { randomUUID } from 'node:crypto';
-import { join } from 'node:path';
 import { onAbort } from '../../../base/abort.ts';
+import { hexOf } from '../../../base/bytes.ts';
 import { messageOf } from '../../../base/errors.ts';
 import { Pace } from '../../../base/pace.ts';
-import { systemClock } from '../../../base/system-clock.ts';
+import { join } from '../../../base/path.ts';
 import { isFromElsewhere } from '../../../members/lineage.ts';
 import type { BackupTimes } from '../../../replica/backup-policy.ts';
-import { prepareDirectory, saveBackup } from '../../../replica/system-backup-store.ts';
+import { prepareDirectory, saveBackup } from '../../../replica/backup-store.ts';
 import type { BackupConfig } from '../../config/config.ts';
 import { hexId } from '../../config/identity.ts';
+import type { ServerHost } from '../../host.ts';
 import type { Member } from '../../member/member.ts';
 import {
   type BackupFile,
@@ -21,14 +21,13 @@ import {
   parseBackupName,
 } from '../backup-dir.ts';
 import { writeSnapshot } from '../write-snapshot.ts';
-import { runBackupCommand } from './command.ts';
 import type { LastBackup } from './record.ts';
 import type { Task } from './task.ts';
-import { readLineages, verifyBackup } from './verify.ts';
 
 const PART = /^\.(.+)\.[0-9a-f]{8}\.part$/;
 
 export interface BackupJob {
+  readonly host: ServerHost;
   readonly member: Member;
   readonly config: BackupConfig;
   readonly times: BackupTimes;
@@ -36,15 +35,16 @@ export interface BackupJob {
 
 /** The member must hold the claim. Having applied it, the member has every write that was acknowledged before. */
 export async function makeBackup(job: BackupJob, task: Task): Promise<LastBackup> {
-  const { member, config, times } = job;
+  const { host, member, config, times } = job;
   const { dir, command, commandTimeoutMs: timeoutMs } = config;
   const cluster = hexId(member.members.shownId(member.membership.cluster));
   await prepareDirectory(
+    host,
     dir,
     name => parseBackupName(PART.exec(name)?.[1] ?? '')?.cluster === cluster,
   );
-  const files = (await listBackups(dir)).filter(file => file.cluster === cluster);
-  const lineages = await readLineages(
+  const files = (await listBackups(host, dir)).filter(file => file.cluster === cluster);
+  const lineages = await host.backups.readLineages(
     files.map(({ path }) => path),
     task.signal,
   );
@@ -52,7 +52,7 @@ export async function makeBackup(job: BackupJob, task: Task): Promise<LastBackup
     (_, i) => !isFromElsewhere(lineages[i]!.lineage, member.membership.lineage),
   );
   const last = own.at(-1);
-  const now = Date.now();
+  const now = host.clock.wall();
   const isRolledBack = last !== undefined && last.revision > member.kv.store.revision;
   if (isRolledBack) {
     member.logger.warn(
@@ -65,7 +65,7 @@ export async function makeBackup(job: BackupJob, task: Task): Promise<LastBackup
     last && !isRolledBack && last.time <= now && times(last.time) > now ? last : null;
   const file =
     existing ?? (await writeStore(job, { time: now - (now % 1000), cluster }, own, task));
-  if (command !== null) await runBackupCommand({ command, timeoutMs }, file, task);
+  if (command !== null) await host.backups.runCommand({ command, timeoutMs }, file, task);
   return {
     member: member.id,
     time: existing?.time ?? now,
@@ -75,13 +75,13 @@ export async function makeBackup(job: BackupJob, task: Task): Promise<LastBackup
 }
 
 async function writeStore(
-  { member: { kv, logger, membership }, config: { dir, keep } }: BackupJob,
+  { host, member: { kv, logger, membership }, config: { dir, keep } }: BackupJob,
   { time, cluster }: Omit<BackupName, 'revision'>,
   earlier: readonly BackupFile[],
   task: Task,
 ): Promise<BackupFile> {
   task.signal.throwIfAborted();
-  const startedAt = performance.now();
+  const startedAt = host.clock.now();
   const store = kv.freeze();
   if ('text' in store) throw new Error('too many snapshots of the store are in progress');
   const { readRevision: revision } = store;
@@ -94,7 +94,7 @@ async function writeStore(
     isOpen = false;
   };
   async function* content(): AsyncGenerator<Uint8Array, void> {
-    const pace = new Pace(systemClock);
+    const pace = new Pace(host.clock);
     let bytes = 0;
     // The view is released on abort, and must not be read again.
     task.signal.throwIfAborted();
@@ -110,9 +110,9 @@ async function writeStore(
   const forget = onAbort(task.signal, release);
   try {
     const name = backupFileName({ time, cluster, revision });
-    await saveBackup(dir, {
+    await saveBackup(host, dir, {
       name,
-      temporary: `.${name}.${randomUUID().slice(0, 8)}.part`,
+      temporary: `.${name}.${hexOf(host.randomBytes(4))}.part`,
       content: content(),
       signal: task.signal,
       keep,
@@ -120,12 +120,12 @@ async function writeStore(
       isOwn: other => other === name || earlier.some(({ path }) => path === join(dir, other)),
       verify(path) {
         release();
-        return verifyBackup(path, task);
+        return host.backups.verify(path, task);
       },
       onPruneError: error =>
         logger.warn('old backups could not be removed', { dir, error: messageOf(error) }),
     });
-    const took = `${Math.round(performance.now() - startedAt)}ms`;
+    const took = `${Math.round(host.clock.now() - startedAt)}ms`;
     logger.info('wrote a backup', { file: join(dir, name), revision, took });
     return { time, cluster, revision, path: join(dir, name) };
   } finally {

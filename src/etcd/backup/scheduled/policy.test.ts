@@ -1,10 +1,11 @@
 import { expect, test } from 'vitest';
+import { systemCalendar } from '../../../coordination/system-calendar.ts';
 import { BackupPolicy, CLAIM_EXPIRY_MS, type Role } from './policy.ts';
 import { type BackupRecord, NO_BACKUP } from './record.ts';
 import { backupTimes } from './times.ts';
 
 const HOUR = 3_600_000;
-const hourly = backupTimes({ kind: 'interval', ms: HOUR });
+const hourly = backupTimes({ kind: 'interval', ms: HOUR }, systemCalendar);
 const at = (ms: number, skew = 0) => ({ wall: ms + skew, monotonic: ms });
 const madeAt = (time: number, member = 2): BackupRecord => ({
   sequence: 2,
@@ -73,6 +74,9 @@ test.each([0, 5000, 0.7 * HOUR, 10_000 * HOUR])(
 );
 
 test('a cron expression is read in its time zone', () => {
-  const times = backupTimes({ kind: 'cron', expression: '0 3 * * *', timeZone: 'Asia/Tokyo' });
+  const times = backupTimes(
+    { kind: 'cron', expression: '0 3 * * *', timeZone: 'Asia/Tokyo' },
+    systemCalendar,
+  );
   expect(times(Date.parse('2026-01-01T00:00Z'))).toBe(Date.parse('2026-01-01T18:00Z'));
 });

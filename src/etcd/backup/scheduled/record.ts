@@ -2,6 +2,9 @@
 // changes it shares the tag of the member records. Releases without scheduled backups skip it as a malformed member
 // record, so it needs no new cluster format. It is not part of the store's hash.
 
+import { textOf } from '../../../base/bytes.ts';
+import { utf8Of } from '../../../base/utf8.ts';
+
 export interface BackupRecord {
   /** A record is applied only if its sequence is higher than the stored one, so the first of two claims wins. */
   readonly sequence: number;
@@ -24,13 +27,13 @@ export const BACKUP_RECORD = 'etcd/backup';
 export const NO_BACKUP: BackupRecord = { sequence: 0, claimedBy: 0, last: null };
 
 export function encodeBackupRecord(backup: BackupRecord): Uint8Array {
-  return Buffer.from(JSON.stringify({ backup }));
+  return utf8Of(JSON.stringify({ backup }));
 }
 
 /** Returns null for a member record, or for malformed bytes. */
 export function decodeBackupRecord(bytes: Uint8Array): BackupRecord | null {
   try {
-    const { sequence, claimedBy, last } = JSON.parse(Buffer.from(bytes).toString()).backup;
+    const { sequence, claimedBy, last } = JSON.parse(textOf(bytes)).backup;
     const numbers = last === null ? [] : [last.member, last.time, last.revision];
     const isValid = [sequence, claimedBy, ...numbers].every(Number.isSafeInteger);
     return isValid ? { sequence, claimedBy, last } : null;

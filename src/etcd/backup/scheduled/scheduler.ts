@@ -2,9 +2,11 @@
 // A member that is cut off can't commit a claim, so it makes no backup. The winner renews its claim while it works, and
 // then records the result. If it fails or dies, another member takes over.
 
-import { setTimeout as sleep } from 'node:timers/promises';
+import { every, pause, type Timer, waitAtMost } from '../../../base/clock.ts';
 import { messageOf } from '../../../base/errors.ts';
+import type { WallClock } from '../../../base/host.ts';
 import type { BackupConfig } from '../../config/config.ts';
+import type { ServerHost } from '../../host.ts';
 import type { Member } from '../../member/member.ts';
 import { MEMBER_TAG } from '../../member/members.ts';
 import { MetricsText } from '../../metrics/text.ts';
@@ -28,33 +30,41 @@ export class BackupScheduler {
   readonly #job: BackupJob;
   readonly #member: Member;
   readonly #policy: BackupPolicy;
-  readonly #timer: NodeJS.Timeout;
-  readonly #startedAt = Date.now();
+  readonly #timer: Timer;
+  readonly #clock: WallClock;
+  readonly #startedAt: number;
   #attempt: { readonly abort: AbortController; readonly done: Promise<void> } | null = null;
   #failures = 0;
   /** The last error, and the cluster's last good backup at that time. */
   #lastFailure: { readonly text: string; readonly after: number | undefined } | null = null;
 
   /** Returns null if this member makes no backups. */
-  static start(member: Member): BackupScheduler | null {
+  static start(host: ServerHost, member: Member): BackupScheduler | null {
     const { backup } = member.config;
     if (backup === null || backup.schedule.kind === 'off' || member.config.rehearsal) return null;
-    return new BackupScheduler(member, backup);
+    return new BackupScheduler(host, member, backup);
   }
 
-  private constructor(member: Member, config: BackupConfig) {
+  private constructor(host: ServerHost, member: Member, config: BackupConfig) {
     this.#member = member;
-    this.#job = { member, config, times: backupTimes(config.schedule) };
+    this.#clock = host.background;
+    this.#startedAt = this.#clock.wall();
+    this.#job = {
+      host,
+      member,
+      config,
+      times: backupTimes(config.schedule, host.backups.calendar),
+    };
     this.#policy = new BackupPolicy(member.id, this.#job.times);
-    this.#timer = setInterval(() => this.#poll(), POLL_MS).unref();
+    this.#timer = every(this.#clock, POLL_MS, () => this.#poll());
   }
 
   /** Cancels the backup in progress, and releases its claim if the member still can. */
   async stop(): Promise<void> {
-    clearInterval(this.#timer);
+    this.#timer.cancel();
     if (this.#attempt === null) return;
     this.#attempt.abort.abort(new Cancelled('the server is stopping'));
-    await Promise.race([this.#attempt.done, sleep(STOP_MS_MAX, undefined, { ref: false })]);
+    await waitAtMost(this.#clock, STOP_MS_MAX, this.#attempt.done);
   }
 
   /** The error of this member's last attempt, until any member has made a backup. */
@@ -92,7 +102,7 @@ export class BackupScheduler {
     // A recovered cluster inherits the record, but not the backup.
     const last =
       (record.last?.cluster ?? membership.cluster) === membership.cluster ? record.last : null;
-    if (!this.#policy.shouldClaim({ ...record, last }, this.#role(), clocks())) return;
+    if (!this.#policy.shouldClaim({ ...record, last }, this.#role(), clocks(this.#clock))) return;
     if (storeCheck.alarms.get(id)?.isOutvoted) return;
     const abort = new AbortController();
     const done = this.#run(abort).finally(() => {
@@ -125,34 +135,35 @@ export class BackupScheduler {
     while (this.#hasClaim && !this.#member.kv.isClosed) {
       await this.#propose({ ...result, claimedBy: 0 });
       if (abort.signal.aborted) return;
-      if (this.#hasClaim) await sleep(POLL_MS, undefined, { ref: false });
+      if (this.#hasClaim) await pause(this.#clock, POLL_MS);
     }
   }
 
   /** Makes the backup, and renews the claim for as long as it makes progress. */
   async #work(abort: AbortController): ReturnType<typeof makeBackup> {
     const { logger, id } = this.#member;
-    let loggedAt = performance.now();
-    const stall = setTimeout(() => {
-      const error = new Error(`no progress for ${STALL_MS_MAX / 1000} seconds`);
-      this.#report(error);
-      abort.abort(new Cancelled(error.message));
-    }, STALL_MS_MAX).unref();
-    const renewals = setInterval(() => {
+    let loggedAt = this.#clock.now();
+    let progressAt = loggedAt;
+    const renewals = every(this.#clock, RENEW_MS, () => {
+      if (this.#clock.now() - progressAt >= STALL_MS_MAX) {
+        const error = new Error(`no progress for ${STALL_MS_MAX / 1000} seconds`);
+        this.#report(error);
+        abort.abort(new Cancelled(error.message));
+        renewals.cancel();
+      }
       if (!this.#hasClaim) abort.abort(new Cancelled('another member has taken over'));
       if (!abort.signal.aborted) void this.#propose({ claimedBy: id });
-    }, RENEW_MS).unref();
+    });
     const progress = (step: string): void => {
-      stall.refresh();
-      if (performance.now() - loggedAt < PROGRESS_LOG_MS) return;
-      loggedAt = performance.now();
+      progressAt = this.#clock.now();
+      if (progressAt - loggedAt < PROGRESS_LOG_MS) return;
+      loggedAt = progressAt;
       logger.info('a backup is in progress', { step });
     };
     try {
       return await makeBackup(this.#job, { signal: abort.signal, progress });
     } finally {
-      clearTimeout(stall);
-      clearInterval(renewals);
+      renewals.cancel();
     }
   }
 
@@ -164,7 +175,7 @@ export class BackupScheduler {
     }
     this.#failures += 1;
     this.#lastFailure = { text: messageOf(error), after: this.#member.backupRecord().last?.time };
-    this.#policy.failed(clocks());
+    this.#policy.failed(clocks(this.#clock));
     logger.error('a backup failed, and will be retried. Check --backup-dir and --backup-command', {
       dir: this.#job.config.dir,
       error: messageOf(error),
@@ -185,6 +196,6 @@ export class BackupScheduler {
   }
 }
 
-function clocks(): Clocks {
-  return { wall: Date.now(), monotonic: performance.now() };
+function clocks(clock: WallClock): Clocks {
+  return { wall: clock.wall(), monotonic: clock.now() };
 }

@@ -1,18 +1,9 @@
-// Reads backup files in a worker thread. The reads are synchronous, and on a slow network volume they would block
-// the event loop for longer than an election timeout.
+// Reads of backup files. They are synchronous, so a real server runs them in a worker thread (system-verify.ts).
 
-import { once } from 'node:events';
-import { onAbort } from '../../../base/abort.ts';
+import type { FileError } from '../../../base/files.ts';
+import type { Host } from '../../../base/host.ts';
 import type { Lineage } from '../../../members/lineage.ts';
-import { startWorker } from '../../start-worker.ts';
-import type { Task } from './task.ts';
-
-/** With V8's defaults, dead read buffers add 150 MB to the process before they are collected. */
-const resourceLimits = { maxYoungGenerationSizeMb: 3, maxOldGenerationSizeMb: 64 };
-
-export function verifyBackup(path: string, { signal, progress }: Task): Promise<void> {
-  return runWorker(path, signal, progress);
-}
+import { type Pause, withSnapshot } from '../snapshot-file.ts';
 
 export interface LineageResult {
   /** Null for a file that has no lineage, or can't be read. */
@@ -21,24 +12,20 @@ export interface LineageResult {
   readonly ioError?: string;
 }
 
-export async function readLineages(
-  paths: readonly string[],
-  signal: AbortSignal,
-): Promise<LineageResult[]> {
-  const results: LineageResult[] = [];
-  if (paths.length > 0) await runWorker<LineageResult>(paths, signal, one => results.push(one));
-  return results;
+export async function readLineage(host: Pick<Host, 'files'>, path: string): Promise<LineageResult> {
+  try {
+    return { lineage: await withSnapshot(host, path, async file => file.lineage()) };
+  } catch (error) {
+    const { syscall, code, message } = error as FileError;
+    const isIoError = syscall !== undefined && code !== 'EACCES' && code !== 'EPERM';
+    return { lineage: null, ...(isIoError && { ioError: message }) };
+  }
 }
 
-async function runWorker<T>(
-  workerData: unknown,
-  signal: AbortSignal,
-  onMessage: (value: T) => void,
-): Promise<void> {
-  const options = { workerData, resourceLimits };
-  const worker = startWorker(import.meta.url, 'verify-worker', options).on('message', onMessage);
-  const forget = onAbort(signal, () => void worker.terminate());
-  const [exitCode] = await once(worker, 'exit').finally(forget);
-  signal.throwIfAborted();
-  if (exitCode !== 0) throw new Error(`the verification ended with exit code ${exitCode}`);
+export async function verifyFile(host: Host, path: string, pause: Pause): Promise<void> {
+  await withSnapshot(host, path, file => file.check({ skipHashCheck: false }, pause)).catch(
+    (error: Error) => {
+      throw new Error('syscall' in error ? error.message : `the written file ${error.message}`);
+    },
+  );
 }

@@ -1,10 +1,10 @@
 // The backup directory of the server and the library. A backup is written under a temporary name, synced, read back and
 // then renamed, so a crash leaves only complete backups. The volume may hang, so all I/O is asynchronous and sequential.
 
-import { mkdir, open, readdir, rename, rm, writeFile } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
 import { messageOf } from '../base/errors.ts';
-import { syncDirectory } from '../base/system-directory.ts';
+import { hasCode } from '../base/files.ts';
+import type { Host } from '../base/host.ts';
+import { dirname, join } from '../base/path.ts';
 import type { StoredBackup } from '../members/start/choose-backup.ts';
 import {
   misdatedFirst,
@@ -37,35 +37,33 @@ export interface NewBackup extends NewFile {
   readonly onPruneError?: (error: unknown) => void;
 }
 
-export function hasCode(error: unknown, ...codes: string[]): error is NodeJS.ErrnoException {
-  return codes.includes((error as NodeJS.ErrnoException | null)?.code ?? '');
-}
-
 /** Creates the directory, and removes the temporary files that a crash has left. */
 export async function prepareDirectory(
+  host: Host,
   dir: string,
   isAbandoned: (name: string) => boolean | Promise<boolean>,
 ): Promise<void> {
-  const created = await mkdir(dir, { recursive: true, mode: 0o700 });
+  const created = await host.files.mkdir(dir, 0o700);
   for (let path = dir; created !== undefined && path !== dirname(created); path = dirname(path))
-    await syncDirectory(dirname(path));
-  for (const name of await readdir(dir))
-    if (await isAbandoned(name)) await rm(join(dir, name), { force: true });
+    await host.files.syncDirectory(dirname(path));
+  for (const name of await host.files.readdir(dir))
+    if (await isAbandoned(name)) await host.files.rm(join(dir, name));
 }
 
 /** Writes and syncs the temporary file. `publish` gives it its name. */
 export async function writeAtomically<T>(
+  host: Host,
   dir: string,
   { temporary, content, signal, mode = 0o600 }: NewFile,
   publish: (path: string) => Promise<T>,
 ): Promise<T> {
   const path = join(dir, temporary);
-  const file = await open(path, 'wx', mode);
+  const file = await host.files.create(path, mode);
   try {
     let unsynced = 0;
     for await (const piece of content) {
       signal?.throwIfAborted();
-      await file.writeFile(piece);
+      await file.appendFile(piece);
       unsynced += piece.length;
       if (unsynced < SYNC_BYTES) continue;
       unsynced = 0;
@@ -74,46 +72,55 @@ export async function writeAtomically<T>(
     await file.sync();
     await file.close();
     const result = await publish(path);
-    await syncDirectory(dir);
+    await host.files.syncDirectory(dir);
     return result;
   } finally {
     // If this fails, a later backup removes the file.
     await file
       .close()
-      .finally(() => rm(path, { force: true }))
+      .finally(() => host.files.rm(path))
       .catch(() => {});
   }
 }
 
 /** Stores the backup as the newest, and prunes. On a full volume it makes room for the retry, and rejects. */
-export async function saveBackup(dir: string, backup: NewBackup): Promise<void> {
+export async function saveBackup(host: Host, dir: string, backup: NewBackup): Promise<void> {
   // Chosen before the write, so that a slow save does not pass a newer backup.
-  const marker = nextMarker(sequenceOf(await readdir(dir), backup.isBackup), backup.name);
-  await writeAtomically(dir, backup, async path => {
+  const marker = nextMarker(
+    sequenceOf(await host.files.readdir(dir), backup.isBackup),
+    backup.name,
+  );
+  await writeAtomically(host, dir, backup, async path => {
     await backup.verify(path);
-    if (marker !== null) await writeFile(join(dir, marker), '').then(() => syncDirectory(dir));
-    await rename(path, join(dir, backup.name));
+    if (marker !== null)
+      await host.files.writeFile(join(dir, marker), '').then(() => host.files.syncDirectory(dir));
+    await host.files.rename(path, join(dir, backup.name));
   }).catch(async error => {
     if (!hasCode(error, 'ENOSPC', 'EDQUOT')) throw error;
-    const removed = await prune(dir, backup, true).catch(failure => [
+    const removed = await prune(host, dir, backup, true).catch(failure => [
       `none (${messageOf(failure)})`,
     ]);
     error.message += `. The backup volume is full: enlarge it, keep fewer backups, or remove those of former clusters. Backups removed to make room: ${removed.join(', ') || 'none'}`;
     throw error;
   });
-  await prune(dir, backup, false).catch(backup.onPruneError);
+  await prune(host, dir, backup, false).catch(backup.onPruneError);
 }
 
-async function prune(dir: string, backup: NewBackup, isFull: boolean): Promise<string[]> {
+async function prune(
+  host: Host,
+  dir: string,
+  backup: NewBackup,
+  isFull: boolean,
+): Promise<string[]> {
   if (backup.keep === Number.POSITIVE_INFINITY) return [];
-  const sequence = sequenceOf(await readdir(dir), backup.isBackup);
+  const sequence = sequenceOf(await host.files.readdir(dir), backup.isBackup);
   const own: string[] = [];
   for (const name of sequence.keys()) if (await backup.isOwn(name)) own.push(name);
   const expired = isFull
     ? expiredBackups(own, await lastGood(dir, own, backup), Math.min(backup.keep, own.length - 1))
     : expiredBackups(own, backup.name, backup.keep);
   for (const name of [...expired, ...obsoleteMarkers(sequence, expired)])
-    await rm(join(dir, name), { force: true });
+    await host.files.rm(join(dir, name));
   return expired;
 }
 
@@ -136,8 +143,8 @@ async function lastGood(
 }
 
 /** The files of the directory, for a restore. The error's cause is that of the system. */
-export function readBackupDirectory(dir: string): Promise<string[]> {
-  return readdir(dir).catch(cause => {
+export function readBackupDirectory(host: Host, dir: string): Promise<string[]> {
+  return host.files.readdir(dir).catch(cause => {
     // The volume may not be mounted, so a missing directory does not prove that there is no backup.
     const text = hasCode(cause, 'ENOENT')
       ? `${dir} does not exist. Mount it, or create it if this is a new cluster`
@@ -148,6 +155,7 @@ export function readBackupDirectory(dir: string): Promise<string[]> {
 
 /** Describes the listed backups. If one was pruned meanwhile, it lists again, because a newer one has taken its place. */
 export async function describeBackups(
+  host: Host,
   list: () => Promise<string[]>,
   describe: (name: string) => Promise<StoredBackup>,
 ): Promise<StoredBackup[]> {
@@ -157,7 +165,7 @@ export async function describeBackups(
     if (name === undefined)
       return misdatedFirst(
         names.map(one => found.get(one)!),
-        Date.now(),
+        host.clock.wall(),
       );
     try {
       found.set(name, await describe(name));

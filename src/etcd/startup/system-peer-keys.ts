@@ -6,24 +6,17 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { systemHost } from '../../base/system-host.ts';
 import { type KeyClaim, keyedSockets, type SocketLayer } from '../../replica/system-transport.ts';
-import type { TlsLimits } from '../../tls/credentials.ts';
 import { selfSigned } from '../../tls/self-signed.ts';
+import type { TlsLimits } from '../../tls/settings.ts';
 import { ConfigError } from '../config/config.ts';
 import { writeDurably } from './durable-files.ts';
+import type { KnownPeers } from './known-peers.ts';
 
 /** Members check only a certificate's hash, so its expiry does not matter. */
 const VALID_YEARS = 20;
 const LINE = /^(\d{1,16}) ((?:[0-9A-F]{2}:){31}[0-9A-F]{2})$/;
-
-/** The membership information that key verification needs. */
-export interface KnownMembers {
-  nameOf(id: number): string;
-  /** The key that the replicated state names. */
-  keyOf(id: number): string | undefined;
-  /** Whether the node may be trusted on first use: it is a member, or has been added and not joined yet. */
-  isExpected(claim: KeyClaim): boolean;
-}
 
 export class PeerKeys {
   readonly fingerprint: string;
@@ -41,7 +34,7 @@ export class PeerKeys {
 
   sockets(
     limits: TlsLimits,
-    cluster: KnownMembers,
+    cluster: KnownPeers,
     onProblem: (problem: string) => void,
   ): SocketLayer {
     return keyedSockets(
@@ -52,7 +45,7 @@ export class PeerKeys {
   }
 
   /** Verifies a peer's key. Returns the reason for rejecting it, or null to accept it. */
-  verify(claim: KeyClaim, cluster: KnownMembers): string | null {
+  verify(claim: KeyClaim, cluster: KnownPeers): string | null {
     const known = cluster.keyOf(claim.nodeId) ?? this.#known.get(claim.nodeId);
     if (known === claim.key) return null;
     const name = cluster.nameOf(claim.nodeId);
@@ -68,7 +61,11 @@ export class PeerKeys {
   #remember({ nodeId, key }: KeyClaim): string | null {
     const known = new Map(this.#known).set(nodeId, key);
     try {
-      writeDurably(this.#knownFile, [...known].map(pair => `${pair.join(' ')}\n`).join(''));
+      writeDurably(
+        systemHost,
+        this.#knownFile,
+        [...known].map(pair => `${pair.join(' ')}\n`).join(''),
+      );
     } catch (error) {
       return `its key can't be saved: ${(error as Error).message}`;
     }
@@ -95,7 +92,7 @@ function newKey(): string {
 }
 
 function ownKey(file: string): string {
-  if (!existsSync(file)) writeDurably(file, newKey());
+  if (!existsSync(file)) writeDurably(systemHost, file, newKey());
   const pem = readFileSync(file, 'utf8');
   if (new X509Certificate(pem).checkPrivateKey(createPrivateKey(pem))) return pem;
   throw new Error('the key does not belong to the certificate');

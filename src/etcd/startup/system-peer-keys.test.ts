@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { removeDirectory, temporaryDirectory } from '../../../test/support/process-ports.ts';
-import { PeerKeys } from './peer-keys.ts';
+import { PeerKeys } from './system-peer-keys.ts';
 
 const [MET, OTHER] = ['AB', 'CD'].map(byte => Array(32).fill(byte).join(':')) as [string, string];
 

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { describeBackups } from './system-backup-store.ts';
+import { systemHost } from '../base/system-host.ts';
+import { describeBackups } from './backup-store.ts';
 
 async function describe(id: string) {
   if (id === 'bad') throw new Error('no such file');
@@ -11,12 +12,12 @@ test('a backup that is pruned during the listing gives way to the one that repla
     ['a', 'bad'],
     ['a', 'new'],
   ];
-  const found = await describeBackups(async () => listings.shift()!, describe);
+  const found = await describeBackups(systemHost, async () => listings.shift()!, describe);
   expect(found.map(({ id }) => id)).toEqual(['a', 'new']);
 });
 
 test('an I/O error does not pass for a backup without a lineage, which any cluster would restore', async () => {
-  await expect(describeBackups(async () => ['a', 'bad'], describe)).rejects.toThrow(
+  await expect(describeBackups(systemHost, async () => ['a', 'bad'], describe)).rejects.toThrow(
     /backup bad .* move it away/,
   );
 });

@@ -44,6 +44,7 @@ const table = {
     'grpc',
     'console',
     'etcd',
+    'client',
   ],
   frameworks: ['base', 'node', 'coordination', 'console'],
   testing: ['base', 'raft', 'replica', 'node', 'sim'],

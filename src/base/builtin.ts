@@ -5,6 +5,6 @@ interface Runtime {
 }
 
 /** Undefined in a runtime without Node's modules. */
-export function builtinModule<T>(name: 'node:path' | 'node:crypto'): T | undefined {
+export function builtinModule<T>(name: 'node:path' | 'node:crypto' | 'node:buffer'): T | undefined {
   return (globalThis as Runtime).process?.getBuiltinModule?.(name) as T | undefined;
 }

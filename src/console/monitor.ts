@@ -32,18 +32,9 @@ export interface MonitorOptions {
   log(level: 'info' | 'warn' | 'error', message: string, problem: Problem | null): void;
   /** Whether this member logs new problems; by default it does. The end of a logged problem is always logged. */
   logsProblems?(): boolean;
-  /** By default the system's clock, with timers that keep no process alive. */
-  readonly clock?: MonitorClock;
+  /** Its timers should keep no process alive. */
+  readonly clock: MonitorClock;
 }
-
-const backgroundClock: MonitorClock = {
-  now: () => performance.now(),
-  wall: () => Date.now(),
-  after(delayMs, fire) {
-    const timer = setTimeout(fire, delayMs).unref();
-    return { cancel: () => clearTimeout(timer) };
-  },
-};
 
 interface CommitReading {
   readonly atMs: number;
@@ -64,7 +55,7 @@ export class ClusterMonitor {
   /** Starts sampling. */
   constructor(options: MonitorOptions) {
     this.#options = options;
-    this.#clock = options.clock ?? backgroundClock;
+    this.#clock = options.clock;
     this.#previous = { atMs: this.#clock.now(), counters: options.counters() };
     this.#timer = this.#clock.after(SAMPLE_MS, this.#tick);
   }

@@ -21,6 +21,7 @@ import { KvMachine } from '../kv/kv-machine.ts';
 import type { ProposalSink, ReadSink } from '../replica/driver/driver-types.ts';
 import type { Member } from './member/member.ts';
 import { Replies } from './member/replies.ts';
+import { systemMemberHost } from './member/system-host.ts';
 import { RequestScheduler } from './scheduling/request-scheduler.ts';
 import { WriteAdmission } from './scheduling/write-admission.ts';
 import { KvService } from './services/kv-service.ts';
@@ -59,8 +60,9 @@ function serviceOf(kv: KvMachine): KvService {
   };
   const replies = new Replies({ cluster: () => 1, memberId: 2 }, () => 3);
   const config = { maxRequestBytes: 1e6, maxTxnOps: 128, quotaBackendBytes: 1e9 };
-  const work = new RequestScheduler();
+  const work = new RequestScheduler(systemMemberHost.workClock);
   return new KvService({
+    host: systemMemberHost,
     kv,
     driver,
     callers: {
@@ -70,7 +72,7 @@ function serviceOf(kv: KvMachine): KvService {
     replies,
     config,
     work,
-    admission: new WriteAdmission(work, () => true),
+    admission: new WriteAdmission(work, () => true, systemMemberHost.workClock, Infinity),
   } as unknown as Member);
 }
 

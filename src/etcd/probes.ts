@@ -41,6 +41,15 @@ export const READYZ = [
   'stopping',
 ];
 
+/** The part of a URL that probes read. */
+interface ProbeUrl {
+  readonly searchParams: {
+    get(name: string): string | null;
+    getAll(name: string): string[];
+    has(name: string): boolean;
+  };
+}
+
 export interface HttpResponse {
   readonly status: number;
   /** Plain text when left out. */
@@ -50,7 +59,7 @@ export interface HttpResponse {
 
 export const NOT_FOUND: HttpResponse = { status: 404, body: '404 page not found\n' };
 
-export async function health(member: Member, url: URL): Promise<HttpResponse> {
+export async function health(member: Member, url: ProbeUrl): Promise<HttpResponse> {
   if (member.driver.leader === 0) return healthResponse('RAFT NO LEADER');
   if (splitOf(member) !== null) return healthResponse('TWO CLUSTERS');
   if (member.callers.awaitsAuth) return healthResponse('AUTHENTICATION OFF');
@@ -69,7 +78,7 @@ export async function checks(
   member: Member,
   all: readonly string[],
   only: string | undefined,
-  url: URL,
+  url: ProbeUrl,
 ): Promise<HttpResponse> {
   const names = all
     .filter(name => name !== 'declared_members' || member.config.autoMembers)
@@ -120,9 +129,9 @@ async function declaredMembers(member: Member): Promise<string | null> {
 
 function linearizableRead(member: Member): Promise<string | null> {
   return new Promise(resolve => {
-    const timer = setTimeout(() => resolve('timed out'), CHECK_TIMEOUT_MS);
+    const timer = member.host.clock.after(CHECK_TIMEOUT_MS, () => resolve('timed out'));
     const settle = (problem: string | null) => {
-      clearTimeout(timer);
+      timer.cancel();
       resolve(problem);
     };
     member.driver.read({ ready: () => settle(null), failed: error => settle(error.message) });

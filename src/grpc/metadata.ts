@@ -50,11 +50,13 @@ export class Metadata {
 /** gRPC peers may leave base64 padding out, so both forms are read. */
 export function decodeBase64(text: string): Uint8Array | undefined {
   if (!/^[A-Za-z0-9+/]*={0,2}$/.test(text)) return undefined;
-  return new Uint8Array(Buffer.from(text, 'base64'));
+  const digits = text.replaceAll('=', '');
+  const whole = digits.length % 4 === 1 ? digits.slice(0, -1) : digits;
+  return Uint8Array.from(atob(whole), character => character.charCodeAt(0));
 }
 
 export function encodeBase64(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('base64');
+  return btoa(Array.from(bytes, byte => String.fromCharCode(byte)).join(''));
 }
 
 /** A metadata name a peer will accept: lower-case token, no pseudo header, nothing gRPC reserves. */

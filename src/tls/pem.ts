@@ -1,15 +1,6 @@
-// Text files as editors and shells save them, and the PEM blocks in them.
+// The PEM blocks in text files.
 
-/** Decodes UTF-8, or UTF-16 with a byte-order mark, which Windows PowerShell writes. Drops byte-order marks. */
-export function decodeText(bytes: Uint8Array): string {
-  const buffer = Buffer.from(bytes);
-  const pairs = buffer.subarray(0, buffer.length - (buffer.length % 2));
-  const mark = buffer.toString('hex', 0, 2);
-  if (mark === 'feff') pairs.swap16();
-  const text = mark === 'feff' || mark === 'fffe' ? pairs.toString('utf16le') : buffer.toString();
-  // Concatenated files have a mark in the middle too.
-  return text.replaceAll('\ufeff', '');
-}
+import { decodeText } from './text-files.ts';
 
 /** Rewrites PEM as OpenSSL needs it: UTF-8, no indentation, and a line break between concatenated files. */
 export function normalizePem(content: string | Uint8Array): string {

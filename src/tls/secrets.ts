@@ -2,8 +2,8 @@
 // machine at a time.
 
 import { createHash, scryptSync } from 'node:crypto';
-import { decodeText } from './pem.ts';
 import { Reloadable, TlsFileError } from './reloadable.ts';
+import { decodeText, linesOf, secretLines } from './text-files.ts';
 
 export interface SharedKey {
   /** The PSK identity, which tells the peer which secret is used. Too short to reveal anything to an eavesdropper. */
@@ -54,23 +54,11 @@ export function parseSecrets(content: Buffer, where: string, warn: Warn): Secret
   return { keys, legacyKeys };
 }
 
-/** The trimmed lines that are neither blank nor comments. */
-export function secretLines(text: string): string[] {
-  const lines = linesOf(text);
-  const plain = lines.filter(line => !line.startsWith('#'));
-  // A generated password may begin with `#`.
-  return plain.length > 0 ? plain : lines;
-}
-
 function legacyLines(content: Buffer, secrets: readonly string[]): string[] {
   const lines = linesOf(content.toString());
   // Earlier releases refused a file with a short line, so no cluster runs with one.
   if (lines.some(line => line.length < SECRET_CHARS_MIN)) return [];
   return lines.filter(line => !secrets.includes(line));
-}
-
-function linesOf(text: string): string[] {
-  return [...new Set(text.split('\n').map(line => line.trim()))].filter(line => line !== '');
 }
 
 function keyOf(secret: string, where: string): SharedKey {

@@ -8,6 +8,7 @@ import { etcdErrors } from '../../src/api/errors.ts';
 import { serveSettings } from '../../src/cli/serve/serve-config.ts';
 import { Accounts } from '../../src/etcd/access/accounts.ts';
 import { Tokens } from '../../src/etcd/access/tokens.ts';
+import { systemMemberHost } from '../../src/etcd/member/system-host.ts';
 import { MemoryBackend } from '../../src/kv/backend/memory.ts';
 import { removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
 
@@ -27,7 +28,12 @@ function tokensOf(flag: string, secret = 'of the cluster'): Tokens {
   const accounts = new Accounts(new MemoryBackend());
   accounts.set({ secret });
   const membership = { cluster: 1, committedVersion: () => ({ cluster: 1, origin: null }) };
-  return new Tokens(serveSettings([flag], {}).config.tokens, accounts, membership);
+  return new Tokens(
+    systemMemberHost,
+    serveSettings([flag], {}).config.tokens,
+    accounts,
+    membership,
+  );
 }
 
 async function userOf(tokens: Tokens, token: string): Promise<string | undefined> {

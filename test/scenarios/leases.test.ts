@@ -10,6 +10,7 @@ import type { TxnResult } from '../../src/api/results.ts';
 import { encodeTxnRequest } from '../../src/api/txn-codec.ts';
 import type { KontikiError } from '../../src/base/errors.ts';
 import type { Member } from '../../src/etcd/member/member.ts';
+import { systemMemberHost } from '../../src/etcd/member/system-host.ts';
 import { LeaseKeeper } from '../../src/etcd/services/lease-keeper.ts';
 import { MemoryBackend } from '../../src/kv/backend/memory.ts';
 import { CommandTag, encodeCommand } from '../../src/kv/commands/command.ts';
@@ -59,7 +60,12 @@ class Leader {
   constructor(prng: Prng) {
     this.#prng = prng;
     const membership = { committedVersion: () => ({ formats: WIRE_VERSION }) };
-    this.keeper = new LeaseKeeper({ kv, driver: this, membership } as unknown as Member);
+    this.keeper = new LeaseKeeper({
+      host: systemMemberHost,
+      kv,
+      driver: this,
+      membership,
+    } as unknown as Member);
   }
 
   propose(command: Uint8Array, sink: ProposalSink): void {

@@ -6,6 +6,9 @@ import * as userCodec from '../../api/auth-codec.ts';
 import type * as roles from '../../api/auth-roles.ts';
 import * as roleCodec from '../../api/auth-roles-codec.ts';
 import { type ErrorStatus, etcdErrors, kontikiErrors } from '../../api/errors.ts';
+import { bytesOfBase64 } from '../../base/base64.ts';
+import { hexOf } from '../../base/bytes.ts';
+import { utf8Of } from '../../base/utf8.ts';
 import { compareBytes, EMPTY } from '../../kv/bytes.ts';
 import { rangeBound } from '../../kv/mvcc/version-reader.ts';
 import { keyField } from '../audit/audit-log.ts';
@@ -89,7 +92,7 @@ export const ACCOUNT_CHANGES = {
     revokePermission,
     request => ({ role: request.role, ...rangeFields(request) }),
   ),
-  tokenSecret: change(0x9b, bytes => Buffer.from(bytes).toString('hex'), storeSecret),
+  tokenSecret: change(0x9b, hexOf, storeSecret),
 } as const;
 
 function enable(accounts: Accounts): Refusal {
@@ -113,7 +116,7 @@ function storeSecret(accounts: Accounts, secret: string): Refusal {
 }
 
 function addUser(accounts: Accounts, request: users.AuthUserAddRequest): Refusal {
-  const name = Buffer.from(request.name);
+  const name = utf8Of(request.name);
   if (name.length === 0) return etcdErrors.userEmpty;
   if (name.length > NAME_BYTES_MAX) return kontikiErrors.nameTooLong;
   if (accounts.user(request.name) !== null) return etcdErrors.userExists;
@@ -128,7 +131,7 @@ function changePassword(
 ): Refusal {
   const user = accounts.user(name);
   if (user === null) return etcdErrors.userNotFound;
-  const password = user.options?.noPassword ? EMPTY : Buffer.from(hashedPassword, 'base64');
+  const password = user.options?.noPassword ? EMPTY : bytesOfBase64(hashedPassword);
   accounts.putUser(name, { ...user, password });
   accounts.invalidateTokens(name);
   return accounts.bumpRevision();
@@ -150,7 +153,7 @@ function grantRole(
   if (role !== ROOT && accounts.role(role) === null) return etcdErrors.roleNotFound;
   if (user.roles.includes(role)) return null;
   // Keep the roles sorted by bytes: etcd binary-searches this list if it restores a snapshot of this store.
-  const sorted = [...user.roles, role].sort((a, b) => compareBytes(Buffer.from(a), Buffer.from(b)));
+  const sorted = [...user.roles, role].sort((a, b) => compareBytes(utf8Of(a), utf8Of(b)));
   accounts.putUser(name, { ...user, roles: sorted });
   return accounts.bumpRevision();
 }
@@ -174,9 +177,9 @@ function removeRoleFromUser(
 
 function addRole(accounts: Accounts, { name }: roles.AuthRoleAddRequest): Refusal {
   if (name === '') return etcdErrors.roleEmpty;
-  if (Buffer.byteLength(name) > NAME_BYTES_MAX) return kontikiErrors.nameTooLong;
+  if (utf8Of(name).length > NAME_BYTES_MAX) return kontikiErrors.nameTooLong;
   if (accounts.role(name) !== null) return etcdErrors.roleExists;
-  accounts.putRole(name, { name: Buffer.from(name), keyPermission: [] });
+  accounts.putRole(name, { name: utf8Of(name), keyPermission: [] });
   return accounts.bumpRevision();
 }
 

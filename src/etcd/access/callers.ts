@@ -1,6 +1,7 @@
 // Identifies a caller by its token or certificate, and checks that this member's state allows the call.
 
 import { type ErrorStatus, etcdErrors, kontikiErrors } from '../../api/errors.ts';
+import { utf8Of } from '../../base/utf8.ts';
 import type { ServerCall } from '../../grpc/calls.ts';
 import { taggedInPlace } from '../../grpc/http2/headroom.ts';
 import { EMPTY } from '../../kv/bytes.ts';
@@ -8,6 +9,7 @@ import { type CommandTag, encodeCommand } from '../../kv/commands/command.ts';
 import type { KvMachine } from '../../kv/kv-machine.ts';
 import type { ServerConfig } from '../config/config.ts';
 import type { Fields } from '../config/logger.ts';
+import type { MemberHost } from '../member/host.ts';
 import type { AccountSettings, Accounts } from './accounts.ts';
 import {
   ANONYMOUS_CALLER,
@@ -45,6 +47,7 @@ interface Admission {
 }
 
 export interface CallersParts {
+  readonly host: MemberHost;
   readonly config: ServerConfig;
   readonly kv: KvMachine;
   readonly gate: Gate;
@@ -66,7 +69,7 @@ export class Callers {
   constructor(parts: CallersParts) {
     this.#parts = parts;
     this.accounts = parts.gate.accounts;
-    this.tokens = new Tokens(parts.config.tokens, this.accounts, parts.membership);
+    this.tokens = new Tokens(parts.host, parts.config.tokens, this.accounts, parts.membership);
   }
 
   /** Whether calls need authorization. */
@@ -213,7 +216,7 @@ export class Callers {
   #userOf(commonName: string, token: string | undefined, pass: VerifiedToken | undefined): string {
     const isCertified = token === undefined && this.#parts.config.clientCertAuth;
     const name = isCertified ? commonName : (pass?.user ?? '');
-    return Buffer.byteLength(name) > NAME_BYTES_MAX ? '' : name;
+    return utf8Of(name).length > NAME_BYTES_MAX ? '' : name;
   }
 
   #newIdentity(

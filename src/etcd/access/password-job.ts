@@ -1,4 +1,4 @@
-// What passwords.ts and its worker thread both know.
+// The interfaces between passwords.ts, its hasher and the worker thread.
 
 /** bcrypt ignores the rest of a longer password. */
 export const PASSWORD_BYTES_MAX = 72;
@@ -8,3 +8,10 @@ export type PasswordJob = { readonly password: string } & (
   | { readonly cost: number }
   | { readonly hash: string }
 );
+
+/** Computes bcrypt hashes. Calls must not overlap. */
+export interface PasswordHasher {
+  hash(password: string, cost: number): Promise<string>;
+  verify(password: string, hash: string): Promise<boolean>;
+  close(): void;
+}

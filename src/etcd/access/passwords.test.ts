@@ -1,10 +1,11 @@
 import { Worker } from 'node:worker_threads';
 import { compareSync, hashSync } from 'bcryptjs';
 import { afterAll, afterEach, expect, test, vi } from 'vitest';
+import { systemMemberHost } from '../member/system-host.ts';
 import { Passwords } from './passwords.ts';
 
 const CALL = { ended: false };
-const passwords = new Passwords(4);
+const passwords = new Passwords(systemMemberHost, 4);
 const matches = (password: string, hash: string) =>
   passwords.matches(CALL, password, Buffer.from(hash));
 
@@ -14,7 +15,10 @@ afterAll(() => passwords.close());
 test.each(['secret', '', 'pässwörd 密码 🔑', 'a\0b', 'x'.repeat(72), `${'x'.repeat(70)}ü`])(
   'hashes of %j agree with another implementation',
   async password => {
-    const [ours, theirs] = [String(await passwords.hash(CALL, password)), hashSync(password, 4)];
+    const [ours, theirs] = [
+      Buffer.from(await passwords.hash(CALL, password)).toString(),
+      hashSync(password, 4),
+    ];
     expect(compareSync(password, ours)).toBe(true);
     for (const tried of [password, `${password}\0x`, `${password}!`, password.slice(0, 1), '']) {
       for (const hash of [ours, theirs, theirs.replace('$2b', '$2y')])

@@ -16,6 +16,8 @@ import { decodeAlarmRequest } from '../../api/maintenance-codec.ts';
 import { decodeAppendRequest, decodeUpgradeRequest } from '../../api/store-codec.ts';
 import { decodeTxnRequest } from '../../api/txn-codec.ts';
 import { decodeWatchRequest } from '../../api/watch-request-codec.ts';
+import { concatBytes } from '../../base/bytes.ts';
+import { utf8Of } from '../../base/utf8.ts';
 import type { View } from '../../kv/backend/backend.ts';
 import { prefixEnd } from '../../kv/bytes.ts';
 import type { Rights } from './rights.ts';
@@ -60,7 +62,7 @@ export const requires = {
   },
   /** For a lock or an election, whose name is the first field. Its writes are checked as transactions of the caller. */
   line(rights, request) {
-    const prefix = Buffer.concat([decodeLeaderRequest(request).name, Buffer.from('/')]);
+    const prefix = concatBytes([decodeLeaderRequest(request).name, utf8Of('/')]);
     return rights.read.has(prefix, prefixEnd(prefix)!);
   },
   alarm: (_, request) => decodeAlarmRequest(request).action === AlarmAction.GET,

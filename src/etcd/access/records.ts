@@ -3,6 +3,8 @@
 //
 //     a:settings  a:user:NAME  a:since:NAME  a:role:NAME  a:alarms
 
+import { textOf } from '../../base/bytes.ts';
+import { utf8Of } from '../../base/utf8.ts';
 import { type Backend, Table, type View } from '../../kv/backend/backend.ts';
 import { copyOf, prefixEnd } from '../../kv/bytes.ts';
 
@@ -27,11 +29,11 @@ export function writeRecord(backend: Backend, name: string, value: Uint8Array | 
 
 export function readJson<T>(view: View, name: string, otherwise: T): T {
   const bytes = readRecord(view, name);
-  return bytes === undefined ? otherwise : JSON.parse(Buffer.from(bytes).toString());
+  return bytes === undefined ? otherwise : JSON.parse(textOf(bytes));
 }
 
 export function writeJson(backend: Backend, name: string, value: unknown): void {
-  writeRecord(backend, name, value === null ? null : Buffer.from(JSON.stringify(value)));
+  writeRecord(backend, name, value === null ? null : utf8Of(JSON.stringify(value)));
 }
 
 /** Lists the names of the records with this prefix, without the prefix, in byte order. */
@@ -39,7 +41,7 @@ export function recordNames(view: View, prefix: string): string[] {
   const from = recordKey(prefix);
   const names: string[] = [];
   const cursor = view.scan(Table.META, from, prefixEnd(from));
-  while (cursor.next()) names.push(Buffer.from(cursor.key.subarray(from.length)).toString());
+  while (cursor.next()) names.push(textOf(cursor.key.subarray(from.length)));
   cursor.close();
   return names;
 }

@@ -5,6 +5,7 @@ import type { Permission } from '../../api/auth-roles.ts';
 import { decodeRole, encodeRole } from '../../api/auth-roles-codec.ts';
 import { ProtoReader } from '../../api/proto-reader.ts';
 import { toBytes } from '../../api/proto-writer.ts';
+import { concatBytes } from '../../base/bytes.ts';
 import { compareBytes, EMPTY } from '../../kv/bytes.ts';
 
 const PERMISSION_FIELD = 2;
@@ -24,7 +25,7 @@ export function withPermissionsOf(
   const keyPermission = change(between(from, to));
   if (keyPermission === null) return null;
   const changed = toBytes(encodeRole, { name: EMPTY, keyPermission });
-  return Buffer.concat([record.subarray(0, offsets[from]), changed, record.subarray(offsets[to])]);
+  return concatBytes([record.subarray(0, offsets[from]), changed, record.subarray(offsets[to])]);
 }
 
 /** The offset of each permission, and then that of the end. */

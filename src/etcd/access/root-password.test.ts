@@ -2,6 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { removeDirectory, temporaryDirectory } from '../../../test/support/process-ports.ts';
+import { systemMemberHost } from '../member/system-host.ts';
 import { readRootPassword } from './root-password.ts';
 
 const directory = temporaryDirectory();
@@ -9,7 +10,7 @@ afterAll(() => removeDirectory(directory));
 
 function read(content: string | Buffer): string {
   writeFileSync(join(directory, 'password'), content);
-  return readRootPassword(join(directory, 'password'));
+  return readRootPassword(systemMemberHost, join(directory, 'password'));
 }
 
 test.each([

@@ -1,15 +1,16 @@
 // Reads --root-password-file as editors, shells and configuration tools save it.
 
-import { readFileSync } from 'node:fs';
-import { decodeText } from '../../tls/pem.ts';
-import { secretLines } from '../../tls/secrets.ts';
+import type { FileError } from '../../base/files.ts';
+import type { Host } from '../../base/host.ts';
+import { utf8Of } from '../../base/utf8.ts';
+import { decodeText, secretLines } from '../../tls/text-files.ts';
 import { ConfigError } from '../config/config.ts';
 import type { Logger } from '../config/logger.ts';
 import { PASSWORD_BYTES_MAX } from './password-job.ts';
 
 /** Throws a ConfigError, whose message never contains the password. */
-export function readRootPassword(file: string): string {
-  const text = readText(file);
+export function readRootPassword(host: Host, file: string): string {
+  const text = readText(host, file);
   const problem = problemOf(text);
   if (problem !== null) throw new ConfigError(`--root-password-file: ${file} ${problem}`);
   return passwordIn(text);
@@ -19,8 +20,12 @@ export function readRootPassword(file: string): string {
  * Throws a ConfigError if the file can't be read. Its content never stops a start: authentication may be on already,
  * and the chart of 0.4 took any Secret.
  */
-export function checkRootPasswordFile(file: string, logger: Pick<Logger, 'warn'>): void {
-  const text = readText(file);
+export function checkRootPasswordFile(
+  host: Host,
+  file: string,
+  logger: Pick<Logger, 'warn'>,
+): void {
+  const text = readText(host, file);
   const problem = problemOf(text);
   if (problem !== null)
     logger.warn(
@@ -32,11 +37,11 @@ export function checkRootPasswordFile(file: string, logger: Pick<Logger, 'warn'>
     );
 }
 
-function readText(file: string): string {
+function readText(host: Host, file: string): string {
   try {
-    return decodeText(readFileSync(file));
+    return decodeText(host.files.readFileSync(file));
   } catch (error) {
-    const { code } = error as NodeJS.ErrnoException;
+    const { code } = error as FileError;
     throw new ConfigError(`--root-password-file: ${file} can't be read (${code})`);
   }
 }
@@ -48,7 +53,7 @@ function problemOf(text: string): string | null {
   if (/[\0\ufffd]/.test(password)) return 'has an unknown encoding: save it as UTF-8';
   if (/^#(\s|$)/.test(first) || (first.startsWith('#') && password !== first))
     return 'has only a comment: add the password';
-  if (Buffer.byteLength(password) > PASSWORD_BYTES_MAX)
+  if (utf8Of(password).length > PASSWORD_BYTES_MAX)
     return `has a password of more than ${PASSWORD_BYTES_MAX} bytes: choose a shorter one`;
   return null;
 }

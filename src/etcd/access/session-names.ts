@@ -3,7 +3,8 @@
 // permutation keyed by the user and the cluster's secret (a Feistel network of HMACs). For any other user, the same
 // name maps to a different id.
 
-import { createHmac } from 'node:crypto';
+import { viewOf } from '../../base/bytes.ts';
+import { createHmac } from '../../base/hashes.ts';
 
 const HALF = 2 ** 26;
 /** Names are greater than every session id. */
@@ -44,7 +45,7 @@ export class SessionNames {
       const hash = createHmac('sha256', this.secret)
         .update(`session ${round} ${right} ${this.#user}`)
         .digest();
-      [left, right] = [right, left ^ (hash.readUInt32BE() % HALF)];
+      [left, right] = [right, left ^ (viewOf(hash).getUint32(0) % HALF)];
     }
     return right * HALF + left;
   }

@@ -4,6 +4,7 @@
 import { type ErrorStatus, etcdErrors } from '../../api/errors.ts';
 import type { MembershipVersion } from '../../members/address-book.ts';
 import type { TokenConfig } from '../config/config.ts';
+import type { MemberHost } from '../member/host.ts';
 import type { Accounts } from './accounts.ts';
 import { epochOf, jwtOf, readJwt, readSimpleToken, simpleToken } from './token-formats.ts';
 
@@ -30,6 +31,7 @@ export interface TokenCluster {
 }
 
 export class Tokens {
+  readonly #host: MemberHost;
   readonly #membership: TokenCluster;
   readonly #config: TokenConfig;
   readonly #accounts: Accounts;
@@ -40,7 +42,8 @@ export class Tokens {
   /** Verifications in progress. Thousands of calls may arrive with the same new token. */
   readonly #checking = new Map<string, Promise<void>>();
 
-  constructor(config: TokenConfig, accounts: Accounts, membership: TokenCluster) {
+  constructor(host: MemberHost, config: TokenConfig, accounts: Accounts, membership: TokenCluster) {
+    this.#host = host;
     this.#membership = membership;
     this.#config = config;
     this.#accounts = accounts;
@@ -51,11 +54,11 @@ export class Tokens {
     const payload = {
       username: user,
       revision: signedAt,
-      exp: Math.ceil((Date.now() + ttlMs) / 1000),
+      exp: Math.ceil((this.#host.clock.wall() + ttlMs) / 1000),
     };
     return jwt === null
       ? simpleToken(payload, this.#simpleKey)
-      : jwtOf({ ...payload, kontiki_epoch: this.#epoch }, jwt);
+      : jwtOf(this.#host.jwt, { ...payload, kontiki_epoch: this.#epoch }, jwt);
   }
 
   /** Returns the token's claims, or undefined until check() has verified its signature. */
@@ -127,7 +130,7 @@ export class Tokens {
     void Promise.resolve().then(() => {
       this.#nowMs = 0;
     });
-    this.#nowMs = Date.now();
+    this.#nowMs = this.#host.clock.wall();
     return this.#nowMs;
   }
 
@@ -135,8 +138,10 @@ export class Tokens {
     const [{ jwt }, { secret }] = [this.#config, this.#accounts.settings];
     const bare = token.replace(/^Bearer /, '');
     const payload =
-      jwt === null ? readSimpleToken(bare, this.#simpleKey) : await readJwt(bare, jwt);
-    if (payload === null || payload.exp * 1000 <= Date.now()) return;
+      jwt === null
+        ? readSimpleToken(bare, this.#simpleKey)
+        : await readJwt(this.#host.jwt, bare, jwt);
+    if (payload === null || payload.exp * 1000 <= this.#host.clock.wall()) return;
     if (this.#mayBeOfPredecessor(payload.kontiki_epoch)) return;
     if (this.#known.size === CACHED_TOKENS_MAX)
       this.#known.delete(this.#known.keys().next().value!);

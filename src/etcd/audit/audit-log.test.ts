@@ -9,9 +9,10 @@ import { KvMachine } from '../../kv/kv-machine.ts';
 import { Gate } from '../access/gate.ts';
 import type { AuditConfig } from '../config/config.ts';
 import { silentLogger } from '../config/logger.ts';
-import { AuditFile } from './audit-file.ts';
+import { systemMemberHost } from '../member/system-host.ts';
 import { keyField, openAuditLog } from './audit-log.ts';
 import { AuditQueue } from './audit-queue.ts';
+import { AuditFile } from './system-audit-file.ts';
 
 function configOf(fileBytesMax = 1e6): AuditConfig & { directory: string } {
   const directory = temporaryDirectory();
@@ -23,7 +24,7 @@ function configOf(fileBytesMax = 1e6): AuditConfig & { directory: string } {
 async function run(config: AuditConfig, keys: string[], stored: string[] = []): Promise<unknown[]> {
   const kv = new KvMachine(new MemoryBackend());
   for (const key of stored) apply(kv, put(key, ''));
-  const { audit } = new Gate(kv, await openAuditLog(config, silentLogger));
+  const { audit } = new Gate(kv, await openAuditLog(systemMemberHost, config, silentLogger));
   for (const key of keys) apply(kv, put(key, 'secret'));
   await until('lines are written', () => audit!.queue.counts.written > 0);
   const lines = readFileSync(config.path, 'utf8').split('\n');
@@ -63,9 +64,9 @@ test('the oldest file goes when a new one begins', async () => {
 
 test('a path that is no file is refused at the start', async () => {
   const config = configOf();
-  await expect(openAuditLog({ ...config, path: config.directory }, silentLogger)).rejects.toThrow(
-    /--audit-log: .* not a regular file/,
-  );
+  await expect(
+    openAuditLog(systemMemberHost, { ...config, path: config.directory }, silentLogger),
+  ).rejects.toThrow(/--audit-log: .* not a regular file/);
 });
 
 test('a full disk costs bounded memory, and what is dropped is named afterwards', async () => {
@@ -74,7 +75,7 @@ test('a full disk costs bounded memory, and what is dropped is named afterwards'
     if (queue.counts.failures === 0) throw new Error('ENOSPC');
     last = lines;
   };
-  const queue: AuditQueue = new AuditQueue({ append }, silentLogger);
+  const queue: AuditQueue = new AuditQueue(systemMemberHost, { append }, silentLogger);
   for (let revision = 1; revision <= 20; revision++) queue.add('x'.repeat(2 ** 20), revision);
   await until('the disk has room again', () => queue.counts.written === 17);
   expect(queue.counts).toEqual({ written: 17, dropped: 4, failures: 1 });

@@ -1,15 +1,18 @@
 // The audit log: one JSON line for each change that this member applies, whichever member was called.
 // Values and passwords are never logged.
 
-import { isUtf8 } from 'node:buffer';
 import { EventType } from '../../api/common.ts';
+import { base64Of } from '../../base/base64.ts';
+import { textOf } from '../../base/bytes.ts';
+import { utf8Of } from '../../base/utf8.ts';
+import { compareBytes } from '../../kv/bytes.ts';
 import { CommandTag } from '../../kv/commands/command-tag.ts';
 import type { Change } from '../../kv/mvcc/changes.ts';
 import { ANONYMOUS_CALLER, type CallerHeader } from '../access/caller-header.ts';
 import { type AuditConfig, ConfigError } from '../config/config.ts';
 import type { Fields, Logger } from '../config/logger.ts';
-import { AuditFile } from './audit-file.ts';
-import { AuditQueue } from './audit-queue.ts';
+import type { MemberHost } from '../member/host.ts';
+import { AuditQueue, type LineSink } from './audit-queue.ts';
 
 const CAUSES: Readonly<Record<number, string>> = {
   [CommandTag.TXN]: 'txn',
@@ -18,16 +21,22 @@ const CAUSES: Readonly<Record<number, string>> = {
   [CommandTag.LEASE_EXPIRE]: 'leaseExpiry',
 };
 
+export interface AuditSink extends LineSink {
+  /** Resolves to the last complete lines. */
+  open(): Promise<string[]>;
+}
+
 export async function openAuditLog(
+  host: MemberHost,
   config: AuditConfig | null,
   logger: Logger,
 ): Promise<AuditLog | null> {
   if (config === null) return null;
-  const file = new AuditFile(config);
+  const file = host.auditSink(config);
   const tail = await file.open().catch((error: Error) => {
     throw new ConfigError(`--audit-log: ${error.message}`);
   });
-  return new AuditLog(new AuditQueue(file, logger), tail);
+  return new AuditLog(new AuditQueue(host, file, logger), tail);
 }
 
 export class AuditLog {
@@ -92,8 +101,7 @@ function fieldsOf({ user, address }: CallerHeader, event: AuditEvent): string {
 
 /** Formats a key as text if it is UTF-8, otherwise as base64 in the field `<name>Base64`. */
 export function keyField(name: string, key: Uint8Array): Fields {
-  const bytes = Buffer.from(key.buffer, key.byteOffset, key.length);
-  return isUtf8(bytes)
-    ? { [name]: bytes.toString() }
-    : { [`${name}Base64`]: bytes.toString('base64') };
+  const text = textOf(key);
+  const isUtf8 = !text.includes('\ufffd') || compareBytes(utf8Of(text), key) === 0;
+  return isUtf8 ? { [name]: text } : { [`${name}Base64`]: base64Of(key) };
 }

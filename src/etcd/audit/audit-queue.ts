@@ -1,7 +1,8 @@
 // Buffers lines for the audit log. The member never waits for the file: when the buffer is full, lines are dropped and
 // a `gap` line later names the affected revisions.
 
-import { setTimeout as pause } from 'node:timers/promises';
+import { pause, waitAtMost } from '../../base/clock.ts';
+import type { Host } from '../../base/host.ts';
 import type { Logger } from '../config/logger.ts';
 
 const WAITING_CHARS_MAX = 16 * 1024 * 1024;
@@ -20,6 +21,7 @@ export interface Gap {
 
 export class AuditQueue {
   readonly counts = { written: 0, dropped: 0, failures: 0 };
+  readonly #host: Host;
   readonly #sink: LineSink;
   readonly #logger: Logger;
   readonly #lines: string[] = [];
@@ -29,7 +31,8 @@ export class AuditQueue {
   #isFailing = false;
   #isClosed = false;
 
-  constructor(sink: LineSink, logger: Logger) {
+  constructor(host: Host, sink: LineSink, logger: Logger) {
+    this.#host = host;
     this.#sink = sink;
     this.#logger = logger;
   }
@@ -47,14 +50,12 @@ export class AuditQueue {
   }
 
   async close(): Promise<void> {
-    const over = new AbortController();
-    await Promise.race([this.#writing, pause(CLOSE_MS_MAX, null, { signal: over.signal })]);
-    over.abort();
+    if (this.#writing !== null) await waitAtMost(this.#host.clock, CLOSE_MS_MAX, this.#writing);
     this.#isClosed = true;
   }
 
   #push(fields: string): void {
-    const line = `{"time":"${new Date().toISOString()}",${fields}\n`;
+    const line = `{"time":"${new Date(this.#host.clock.wall()).toISOString()}",${fields}\n`;
     this.#lines.push(line);
     this.#chars += line.length;
     this.#writing ??= Promise.resolve().then(() => this.#writeAll());
@@ -84,6 +85,6 @@ export class AuditQueue {
     if (!this.#isFailing)
       this.#logger.error("the audit log can't be written", { error: String(error) });
     this.#isFailing = true;
-    return pause(RETRY_MS, undefined, { ref: false });
+    return pause(this.#host.background, RETRY_MS);
   }
 }

@@ -2,9 +2,6 @@
 // that a burst or a slow follower slows the clients down instead of getting the member killed. Node itself limits the
 // heap to half of a container's memory, but to no less than 256 MB.
 
-import { getHeapStatistics } from 'node:v8';
-import { memoryLimitBytes } from '../../base/system-memory.ts';
-
 const MIB = 1024 * 1024;
 /** The memory of a member that has been under load, without the buffers below. */
 const BASE_BYTES = 160 * MIB;
@@ -49,5 +46,3 @@ export function memoryBudget(heapBytes: number, limitBytes: number | null): Memo
   });
   return Object.fromEntries(sizes) as MemoryBudget;
 }
-
-export const BUDGET = memoryBudget(getHeapStatistics().heap_size_limit, memoryLimitBytes());

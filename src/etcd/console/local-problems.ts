@@ -1,14 +1,12 @@
 // The problems that a member detects itself, and reports to its peers in its status.
 
-import { X509Certificate } from 'node:crypto';
-import { readFileSync } from 'node:fs';
 import { AlarmType } from '../../api/maintenance.ts';
 import type { LocalProblem } from '../../base/member-status.ts';
 import type { ProblemName } from '../../console/api.ts';
 import type { NodeReport } from '../../replica/replica.ts';
 import { alarmName } from '../access/alarm-table.ts';
-
 import type { ServerConfig } from '../config/config.ts';
+import type { MemberHost } from '../member/host.ts';
 import type { Member } from '../member/member.ts';
 
 const MIB = 1024 * 1024;
@@ -65,10 +63,11 @@ export class LocalProblems {
   }
 
   #certificateProblems(): readonly LocalProblem[] {
-    if (performance.now() - this.#certificatesReadAt >= CERTIFICATE_CHECK_MS) {
-      this.#certificatesReadAt = performance.now();
+    const { host } = this.#member;
+    if (host.clock.now() - this.#certificatesReadAt >= CERTIFICATE_CHECK_MS) {
+      this.#certificatesReadAt = host.clock.now();
       const details = certificateFilesOf(this.#member.config).flatMap(file =>
-        expiryOf(file, Date.now()),
+        expiryOf(host, file, host.clock.wall()),
       );
       this.#certificates = problem('CERTIFICATE_EXPIRING', details.join(' ') || null);
     }
@@ -98,14 +97,11 @@ function certificateFilesOf({ clientTls, memberProof }: ServerConfig): string[] 
   ];
 }
 
-export function expiryOf(file: string, now: number): string[] {
-  try {
-    const { validFrom, validTo } = new X509Certificate(readFileSync(file));
-    const [from, to] = [Date.parse(validFrom), Date.parse(validTo)];
-    const warningMs = Math.min(EXPIRY_WARNING.ms, EXPIRY_WARNING.shareOfLife * (to - from));
-    return to - now < warningMs ? [`${file} is valid until ${new Date(to).toISOString()}.`] : [];
-  } catch {
-    // The TLS layer logs a file that it cannot read, and keeps the certificate that it has.
-    return [];
-  }
+export function expiryOf(host: MemberHost, file: string, now: number): string[] {
+  const validity = host.certificateValidity(file);
+  // The TLS layer logs a file that it cannot read, and keeps the certificate that it has.
+  if (validity === null) return [];
+  const { from, to } = validity;
+  const warningMs = Math.min(EXPIRY_WARNING.ms, EXPIRY_WARNING.shareOfLife * (to - from));
+  return to - now < warningMs ? [`${file} is valid until ${new Date(to).toISOString()}.`] : [];
 }

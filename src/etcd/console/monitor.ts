@@ -2,7 +2,6 @@
 // for its status, logs problems, and supplies them to `kontiki status`.
 
 import { methods } from '../../api/methods.ts';
-import { processFacts } from '../../base/system-memory.ts';
 import type { Problem } from '../../console/api.ts';
 import type { ClusterFacts, KnownMember } from '../../console/cluster-report.ts';
 import { ClusterMonitor, type Counters } from '../../console/monitor.ts';
@@ -17,12 +16,12 @@ const PROCESS_FACTS_MS = 2000;
 const WRITE_PATHS = [methods.kv.put, methods.kv.deleteRange, methods.kv.txn].map(m => m.path);
 
 export function startMonitor(member: Member, backupFailure: () => string | null): ClusterMonitor {
-  const { config, statuses, kv, size, logger } = member;
+  const { host, config, statuses, kv, size, logger } = member;
   const problems = new LocalProblems(member, backupFailure);
-  let measured = { at: Number.NEGATIVE_INFINITY, facts: processFacts() };
+  let measured = { at: Number.NEGATIVE_INFINITY, facts: host.processFacts() };
   const recentFacts = () => {
-    const at = performance.now();
-    if (at - measured.at >= PROCESS_FACTS_MS) measured = { at, facts: processFacts() };
+    const at = host.clock.now();
+    if (at - measured.at >= PROCESS_FACTS_MS) measured = { at, facts: host.processFacts() };
     return measured.facts;
   };
   statuses.describe(report => ({
@@ -34,6 +33,7 @@ export function startMonitor(member: Member, backupFailure: () => string | null)
     problems: problems.list(report),
   }));
   return new ClusterMonitor({
+    clock: host.background,
     facts: () => factsOf(member),
     counters: () => countersOf(member),
     log: (level, message, problem) =>

@@ -1,10 +1,10 @@
 // The file `outvoted` keeps the verdicts of the store check across restarts. It lies in the database's folder, so that it
 // is set aside with the store. Older releases ignore it.
 
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { textOf } from '../../base/bytes.ts';
 import { messageOf } from '../../base/errors.ts';
-import { systemHost } from '../../base/system-host.ts';
+import type { Host } from '../../base/host.ts';
+import { join } from '../../base/path.ts';
 import type { Logger } from '../config/logger.ts';
 import { writeDurably } from '../startup/durable-files.ts';
 
@@ -20,12 +20,16 @@ export interface OutvotedFile {
   write(outvoted: Outvoted): boolean;
 }
 
-export function outvotedFile(directory: string, logger: Pick<Logger, 'warn'>): OutvotedFile {
+export function outvotedFile(
+  host: Host,
+  directory: string,
+  logger: Pick<Logger, 'warn'>,
+): OutvotedFile {
   const path = join(directory, 'outvoted');
   return {
     read() {
       try {
-        const { version, members } = JSON.parse(readFileSync(path, 'utf8'));
+        const { version, members } = JSON.parse(textOf(host.files.readFileSync(path)));
         return new Map(version === VERSION ? members : []);
       } catch {
         return new Map();
@@ -33,7 +37,7 @@ export function outvotedFile(directory: string, logger: Pick<Logger, 'warn'>): O
     },
     write(outvoted) {
       try {
-        writeDurably(systemHost, path, encodeOutvoted(outvoted));
+        writeDurably(host, path, encodeOutvoted(outvoted));
         return true;
       } catch (error) {
         logger.warn('could not save the CORRUPT alarms for the next start. Check the disk', {

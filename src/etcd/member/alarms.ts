@@ -4,6 +4,7 @@
 import { AlarmAction, type AlarmMember, AlarmType } from '../../api/maintenance.ts';
 import { encodeAlarmRequest } from '../../api/maintenance-codec.ts';
 import { toBytes } from '../../api/proto-writer.ts';
+import { every, type Timer } from '../../base/clock.ts';
 import { ALARM_TAG } from '../access/alarm-table.ts';
 import type { Member } from './member.ts';
 
@@ -11,7 +12,7 @@ const POLL_MS = 500;
 
 export class Alarms {
   readonly #member: Member;
-  readonly #timer = setInterval(() => this.#poll(), POLL_MS).unref();
+  readonly #timer: Timer;
   /** The size of the last rejected write. */
   #rejectedBytes = 0;
   #wasPublished = false;
@@ -19,6 +20,7 @@ export class Alarms {
 
   constructor(member: Member) {
     this.#member = member;
+    this.#timer = every(member.host.background, POLL_MS, () => this.#poll());
   }
 
   /** Whether a write of this size fits into the quota and the volume. Raises the alarm if not. */
@@ -63,7 +65,7 @@ export class Alarms {
   }
 
   stop(): void {
-    clearInterval(this.#timer);
+    this.#timer.cancel();
   }
 
   get #own(): AlarmMember {

@@ -1,9 +1,10 @@
 // Automatic compaction, as set by --auto-compaction-mode and --auto-compaction-retention. Every member samples its
 // revision over time and keeps the samples across restarts, and the leader proposes the compactions.
 
-import { join } from 'node:path';
 import { encodeCompactionRequest } from '../../api/kv-codec.ts';
 import { toBytes } from '../../api/proto-writer.ts';
+import { every } from '../../base/clock.ts';
+import { join } from '../../base/path.ts';
 import { CommandTag } from '../../kv/commands/command.ts';
 import { isRefusal } from '../../kv/mvcc/store.ts';
 import type { Retention } from '../config/config.ts';
@@ -83,35 +84,32 @@ export class CompactionSchedule {
 
 /** Runs automatic compaction until the member stops. */
 export function startAutoCompaction(member: Member): void {
-  const { config, driver, kv, barrier, membership, logger } = member;
+  const { host, config, driver, kv, barrier, membership, logger } = member;
   const { retention } = config;
   if (retention === null) return;
   const file = join(memberDir(config.dataDir), 'compaction');
   let schedule: CompactionSchedule | null = null;
   let pollAtMs = 0;
   let isSaving = false;
-  const timer = setInterval(() => {
-    const nowMs = steadyNow();
+  // Monotonic time is added to this, so that a jump of the wall clock does not age the history.
+  const originMs = host.clock.wall() - host.clock.now();
+  const timer = every(host.background, TICK_MS, () => {
+    const nowMs = originMs + host.clock.now();
     if (nowMs < pollAtMs || kv.isClosed || !barrier.isOpen || driver.leader === 0) return;
     const { cluster } = membership;
-    schedule ??= new CompactionSchedule(retention, nowMs, readHistory(file, cluster));
+    schedule ??= new CompactionSchedule(retention, nowMs, readHistory(host, file, cluster));
     pollAtMs = nowMs + schedule.pollMs;
     const revision = schedule.poll(nowMs, kv.store.revision, driver.isLeader);
     if (revision > Math.max(0, kv.store.compactRevision)) compact(member, revision);
     if (isSaving) return;
     isSaving = true;
-    void writeHistory(file, cluster, schedule.history)
+    void writeHistory(host, file, cluster, schedule.history)
       .catch(error => logger.debug('the compaction times were not saved', { error: String(error) }))
       .finally(() => {
         isSaving = false;
       });
-  }, TICK_MS).unref();
-  void driver.closed.then(() => clearInterval(timer));
-}
-
-/** The wall clock at the start of the process plus monotonic time. A jump of the clock does not age the history. */
-function steadyNow(): number {
-  return performance.timeOrigin + performance.now();
+  });
+  void driver.closed.then(() => timer.cancel());
 }
 
 function compact({ driver, logger, callers }: Member, revision: number): void {

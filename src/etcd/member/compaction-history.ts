@@ -2,9 +2,9 @@
 // time across restarts. It is only a hint. If it is missing, damaged or newer, the retention period starts again, and
 // more history is kept.
 
-import { createHash } from 'node:crypto';
-import { readFileSync } from 'node:fs';
-import { rename, writeFile } from 'node:fs/promises';
+import { hexOf, textOf } from '../../base/bytes.ts';
+import { createHash } from '../../base/hashes.ts';
+import type { Host } from '../../base/host.ts';
 
 export interface RevisionSample {
   readonly atMs: number;
@@ -43,22 +43,30 @@ export function decodeHistory(cluster: number, text: string): CompactionHistory 
 }
 
 function checksumOf(content: object): string {
-  return createHash('sha256').update(JSON.stringify(content)).digest('hex').slice(0, 16);
+  return hexOf(createHash('sha256').update(JSON.stringify(content)).digest()).slice(0, 16);
 }
 
-export function readHistory(file: string, cluster: number): CompactionHistory | null {
+export function readHistory(
+  { files }: Host,
+  file: string,
+  cluster: number,
+): CompactionHistory | null {
   try {
-    return decodeHistory(cluster, readFileSync(file, 'utf8'));
+    return decodeHistory(cluster, textOf(files.readFileSync(file)));
   } catch {
     return null;
   }
 }
 
 export async function writeHistory(
+  { files }: Host,
   file: string,
   cluster: number,
   history: CompactionHistory,
 ): Promise<void> {
-  await writeFile(`${file}.new`, encodeHistory(cluster, history), { mode: 0o600, flush: true });
-  await rename(`${file}.new`, file);
+  await files.writeFile(`${file}.new`, encodeHistory(cluster, history), {
+    mode: 0o600,
+    flush: true,
+  });
+  await files.rename(`${file}.new`, file);
 }

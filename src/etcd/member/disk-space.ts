@@ -1,9 +1,10 @@
 // Gives disk space back: defragments the database on request or when most of its file is free, and releases the log
 // with it. Also keeps the reserve (disk-reserve.ts), and tells the alarms when the volume is too full for writes.
 
+import { every, type Timer } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { Volume } from '../../base/files.ts';
-import { volumeOf } from '../../base/system-volume.ts';
+import type { Host } from '../../base/host.ts';
 import { memberDir } from '../startup/data-dir.ts';
 import {
   createReserve,
@@ -27,9 +28,10 @@ const DISK_BYTES_PER_BYTE = 3;
 export class DiskSpace {
   /** As last measured. */
   volume: Volume = { totalBytes: Infinity, freeBytes: Infinity };
+  readonly #host: Host;
   readonly #member: Member;
   readonly #directory: string;
-  readonly #timer = setInterval(() => this.#poll(), POLL_MS).unref();
+  readonly #timer: Timer;
   #defragmenting: Promise<void> | null = null;
   #defragmentAt = 0;
   #reserveAt = 0;
@@ -39,6 +41,8 @@ export class DiskSpace {
 
   constructor(member: Member) {
     this.#member = member;
+    this.#host = member.host;
+    this.#timer = every(member.host.background, POLL_MS, () => this.#poll());
     this.#directory = memberDir(member.config.dataDir);
     this.#poll();
   }
@@ -64,7 +68,7 @@ export class DiskSpace {
   }
 
   stop(): void {
-    clearInterval(this.#timer);
+    this.#timer.cancel();
   }
 
   async #defragment(): Promise<void> {
@@ -74,17 +78,17 @@ export class DiskSpace {
     await driver.releaseLog();
     if (kv.isClosed) throw new Error('the member is stopping');
     const { totalBytes, inUseBytes } = kv.size();
-    const startedAt = performance.now();
+    const startedAt = this.#host.clock.now();
     let loggedAt = startedAt;
     logger.info('defragmenting', { 'file-bytes': totalBytes, 'in-use-bytes': inUseBytes });
     await kv.store.backend.defragment?.(copiedBytes => {
-      if (performance.now() - loggedAt < PROGRESS_MS) return;
-      loggedAt = performance.now();
+      if (this.#host.clock.now() - loggedAt < PROGRESS_MS) return;
+      loggedAt = this.#host.clock.now();
       logger.info('defragmenting', { 'copied-bytes': copiedBytes, 'in-use-bytes': inUseBytes });
     });
     if (kv.isClosed) throw new Error('the member is stopping');
     size.invalidate();
-    const ms = Math.round(performance.now() - startedAt);
+    const ms = Math.round(this.#host.clock.now() - startedAt);
     logger.info('defragmented', { 'file-bytes': size.get().totalBytes, ms });
     this.#checkVolume();
   }
@@ -96,19 +100,19 @@ export class DiskSpace {
     const { totalBytes, inUseBytes } = size.get();
     // On a full volume, any gain is worth the copy.
     const isMostlyFree = totalBytes > 2 * inUseBytes + (this.#isLow ? MIB : SLACK_BYTES);
-    const isIdle = this.#defragmenting === null && performance.now() >= this.#defragmentAt;
+    const isIdle = this.#defragmenting === null && this.#host.clock.now() >= this.#defragmentAt;
     if (!config.autoDefrag || !isMostlyFree || !isIdle || !kv.isSwept) return;
     this.defragment().catch(error => {
-      this.#defragmentAt = performance.now() + RETRY_MS;
+      this.#defragmentAt = this.#host.clock.now() + RETRY_MS;
       if (!kv.isClosed) logger.warn('could not defragment', { error: messageOf(error) });
     });
   }
 
   #checkVolume(): void {
     const { driver, logger } = this.#member;
-    const volume = volumeOf(this.#directory);
+    const volume = this.#host.files.volumeOf(this.#directory);
     this.volume = volume;
-    const isReserved = hasReserve(this.#directory);
+    const isReserved = hasReserve(this.#host, this.#directory);
     const isScarce = !isReserved && !hasRoomForReserve(volume);
     this.#allowedBytes = isScarce ? this.#roomIn(volume) / DISK_BYTES_PER_BYTE : Infinity;
     const isLow = this.#allowedBytes <= 0;
@@ -134,9 +138,9 @@ export class DiskSpace {
   }
 
   #reserve(volume: Volume): void {
-    if (performance.now() < this.#reserveAt) return;
-    this.#reserveAt = performance.now() + RETRY_MS;
-    createReserve(this.#directory, volume).then(
+    if (this.#host.clock.now() < this.#reserveAt) return;
+    this.#reserveAt = this.#host.clock.now() + RETRY_MS;
+    createReserve(this.#host, this.#directory, volume).then(
       () => (this.#reserveAt = 0),
       error =>
         this.#member.logger.warn('could not reserve disk space', { error: messageOf(error) }),

@@ -42,7 +42,9 @@ export class MemberChanges {
     };
     check();
     // A server that was started before being added already has an id.
-    const id = this.#member.membership.waitingAt(address) ?? memberId(peerUrls, String(Date.now()));
+    const id =
+      this.#member.membership.waitingAt(address) ??
+      memberId(peerUrls, String(this.#member.host.clock.wall()));
     // Publish the URLs first. Clients do not see them until the member is added.
     await this.#publish({ id, name: '', peerUrls, clientUrls: [] });
     await this.#edit(() => {

@@ -1,5 +1,6 @@
 // The running member as the services see it: its Raft driver, store, response encoder and configuration.
 
+import { every } from '../../base/clock.ts';
 import { HeldBytes } from '../../grpc/http2/held-bytes.ts';
 import type { KvMachine } from '../../kv/kv-machine.ts';
 import { WatchHub } from '../../kv/watch/hub.ts';
@@ -13,7 +14,6 @@ import type { Gate } from '../access/gate.ts';
 import type { BackupRecord } from '../backup/scheduled/record.ts';
 import type { ServerConfig } from '../config/config.ts';
 import type { Logger } from '../config/logger.ts';
-import { BUDGET } from '../config/memory-budget.ts';
 import type { StoreCheck } from '../corruption/store-check.ts';
 import { KeyCount } from '../metrics/key-count.ts';
 import type { Measures } from '../metrics/measures.ts';
@@ -28,12 +28,11 @@ import { StoreSize } from './store-size.ts';
 import { Sweeper } from './sweeper.ts';
 
 /**
- * The limits on queued events, per watch and in total. A watch that exceeds them catches up from the history instead.
+ * The limits on queued events per watch. A watch that exceeds them catches up from the history instead.
  */
 const WATCH_QUEUES = {
   queueEventsMax: 1024,
   queueBytesMax: 1024 * 1024,
-  allBytesMax: BUDGET.watchEvents,
 };
 
 const PING_MS = 1000;
@@ -78,11 +77,11 @@ export class Member {
   readonly callers: Callers;
   readonly gate: Gate;
   readonly backupRecord: () => BackupRecord;
-  readonly alarms: Alarms = new Alarms(this);
+  readonly alarms: Alarms;
   /** The bytes held for all callers together. */
-  readonly held = new HeldBytes(BUDGET.clients);
+  readonly held: HeldBytes;
   /** Shares the event loop fairly among callers. */
-  readonly work = new RequestScheduler();
+  readonly work: RequestScheduler;
   /** Queues writes while the disk or the store is behind. */
   readonly admission: WriteAdmission;
   /** All watches of this member's store. */
@@ -96,7 +95,8 @@ export class Member {
   readonly diskSpace: DiskSpace;
 
   constructor(parts: MemberParts) {
-    this.host = parts.host;
+    const { host } = parts;
+    this.host = host;
     this.id = parts.id;
     this.key = parts.key;
     this.config = parts.config;
@@ -117,26 +117,34 @@ export class Member {
       ...parts,
       supportsAccessControl: () => this.supports('accessControl'),
     });
-    this.size = new StoreSize(parts.kv);
+    this.alarms = new Alarms(this);
+    this.held = new HeldBytes(host.budget.clients);
+    this.work = new RequestScheduler(host.workClock);
+    this.size = new StoreSize(host.clock, parts.kv);
     this.keyCount = new KeyCount(parts.kv, this.work);
-    this.sweeper = new Sweeper(parts.kv, parts.logger, () => this.size.invalidate());
-    const hasRoom = () => parts.kv.backlogBytes <= BUDGET.unflushed;
-    this.admission = new WriteAdmission(this.work, hasRoom);
+    this.sweeper = new Sweeper(host, parts.kv, parts.logger, () => this.size.invalidate());
+    const hasRoom = () => parts.kv.backlogBytes <= host.budget.unflushed;
+    this.admission = new WriteAdmission(
+      this.work,
+      hasRoom,
+      host.workClock,
+      host.budget.waitingWrites,
+    );
     // `work` is called while a batch is being applied, so defer the read to a later turn.
     const read = () => this.work.runJob(ALL_CALLERS, this.#readHistory);
     const work = () => this.work.enqueue(ALL_CALLERS, read);
     this.watches = new WatchHub(parts.kv, {
       ...WATCH_QUEUES,
+      allBytesMax: host.budget.watchEvents,
       work,
       held: bytes => this.held.add(bytes),
     });
     this.diskSpace = new DiskSpace(this);
-    const pings = setInterval(
-      () => this.measures.recordPings(this.driver.report().links),
-      PING_MS,
-    ).unref();
+    const pings = every(host.background, PING_MS, () =>
+      this.measures.recordPings(this.driver.report().links),
+    );
     void parts.driver.closed.then(() => {
-      clearInterval(pings);
+      pings.cancel();
       this.sweeper.stop();
       this.storeCheck.stop();
       this.alarms.stop();

@@ -1,5 +1,6 @@
 // The size of the database, for the quota and for reports. Asking LMDB with each write would cost too much.
 
+import type { Clock } from '../../base/clock.ts';
 import type { BackendSize } from '../../kv/backend/backend.ts';
 import type { KvMachine } from '../../kv/kv-machine.ts';
 
@@ -8,18 +9,20 @@ const AGE_MS_MAX = 200;
 type Store = Pick<KvMachine, 'size' | 'flush' | 'backlogBytes'>;
 
 export class StoreSize {
+  readonly #clock: Clock;
   readonly #kv: Store;
   #size: BackendSize = { totalBytes: 0, inUseBytes: 0 };
   #measuredAt = Number.NEGATIVE_INFINITY;
   #isFlushing = false;
 
-  constructor(kv: Store) {
+  constructor(clock: Clock, kv: Store) {
+    this.#clock = clock;
     this.#kv = kv;
   }
 
   /** Returns the cached size. Free pages are reused, and only a defragmentation shrinks the file. */
   get(): BackendSize {
-    const now = performance.now();
+    const now = this.#clock.now();
     if (now - this.#measuredAt > AGE_MS_MAX) {
       this.#measuredAt = now;
       this.#size = this.#kv.size();

@@ -9,6 +9,7 @@ import { KvMachine } from '../../kv/kv-machine.ts';
 import { LmdbBackend } from '../../kv/lmdb/backend.ts';
 import type { Logger } from '../config/logger.ts';
 import { Sweeper } from './sweeper.ts';
+import { systemMemberHost } from './system-host.ts';
 
 const KEYS = 3000;
 /** More looks than this in one turn: others never have theirs. */
@@ -30,7 +31,9 @@ beforeEach(() => {
     if (looks > LOOKS_MAX) throw new Error('the sweep leaves no turn to anybody else');
     return sweep(budget);
   };
-  sweeper = new Sweeper(kv, { warn: () => void (warnings += 1) } as unknown as Logger);
+  sweeper = new Sweeper(systemMemberHost, kv, {
+    warn: () => void (warnings += 1),
+  } as unknown as Logger);
 });
 afterEach(async () => {
   sweeper.stop();

@@ -1,8 +1,10 @@
 // Removes compacted versions in the background, independently on each member. Each batch of writes also removes as much
 // as it writes. The sweeper does the rest, a little per turn, even when there are no writes.
 
+import { every, type Timer } from '../../base/clock.ts';
 import type { KvMachine } from '../../kv/kv-machine.ts';
 import type { Logger } from '../config/logger.ts';
+import type { MemberHost } from './host.ts';
 
 /** About a millisecond. */
 const RECORDS_PER_TURN = 150;
@@ -13,19 +15,21 @@ const POLL_MS = 500;
 const REST_MS = 2;
 
 export class Sweeper {
+  readonly #host: MemberHost;
   readonly #kv: KvMachine;
   readonly #logger: Logger;
   readonly #onSwept: () => void;
-  readonly #timer: NodeJS.Timeout;
+  readonly #timer: Timer;
   #waiting: (() => void)[] = [];
   #isSweeping = false;
   #isStopped = false;
 
-  constructor(kv: KvMachine, logger: Logger, onSwept: () => void = () => {}) {
+  constructor(host: MemberHost, kv: KvMachine, logger: Logger, onSwept: () => void = () => {}) {
+    this.#host = host;
     this.#onSwept = onSwept;
     this.#kv = kv;
     this.#logger = logger;
-    this.#timer = setInterval(() => this.#poll(), POLL_MS).unref();
+    this.#timer = every(host.background, POLL_MS, () => this.#poll());
   }
 
   /** Calls `done` once all compacted versions are removed and that is flushed to disk. */
@@ -37,7 +41,7 @@ export class Sweeper {
   /** Stops the sweep before the store is closed, so that no later turn touches the store. */
   stop(): void {
     this.#isStopped = true;
-    clearInterval(this.#timer);
+    this.#timer.cancel();
   }
 
   #poll(): void {
@@ -47,7 +51,7 @@ export class Sweeper {
   #begin(): void {
     if (this.#isSweeping) return;
     this.#isSweeping = true;
-    setImmediate(() => this.#sweep());
+    this.#host.workClock.nextTurn(() => this.#sweep());
   }
 
   #sweep(): void {
@@ -79,8 +83,8 @@ export class Sweeper {
   #scheduleNextStep(): void {
     const next = () => this.#sweep();
     const later = () => {
-      if (this.#waiting.length > 0) setImmediate(next);
-      else setTimeout(next, REST_MS).unref();
+      if (this.#waiting.length > 0) this.#host.workClock.nextTurn(next);
+      else this.#host.workClock.later(next, REST_MS);
     };
     if (this.#kv.backlogBytes > BACKLOG_BYTES_MAX) this.#kv.flush().then(later, later);
     else later();

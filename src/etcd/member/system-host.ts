@@ -1,7 +1,49 @@
 // The real machine of a running member.
 
+import { X509Certificate } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { getHeapStatistics } from 'node:v8';
 import { systemHost } from '../../base/system-host.ts';
-import { BUDGET } from '../config/memory-budget.ts';
+import { memoryLimitBytes, processFacts } from '../../base/system-memory.ts';
+import { BcryptThread } from '../access/system-bcrypt.ts';
+import { systemJwt } from '../access/system-jwt.ts';
+import { AuditFile } from '../audit/system-audit-file.ts';
+import { memoryBudget } from '../config/memory-budget.ts';
+import { descriptorsMax, openDescriptors } from '../descriptors.ts';
 import type { MemberHost } from './host.ts';
 
-export const systemMemberHost: MemberHost = { ...systemHost, budget: BUDGET };
+const heapBytes = getHeapStatistics().heap_size_limit;
+
+export const systemMemberHost: MemberHost = {
+  ...systemHost,
+  budget: memoryBudget(heapBytes, memoryLimitBytes()),
+  heapBytes,
+  workClock: {
+    now: () => performance.now(),
+    nextTurn: run => void setImmediate(run),
+    later: (run, ms) => void setTimeout(run, ms).unref(),
+  },
+  jwt: systemJwt,
+  passwordHasher: () => new BcryptThread(),
+  auditSink: config => new AuditFile(config),
+  processFacts,
+  processUsage() {
+    const { user, system } = process.cpuUsage();
+    const cpuSeconds = (user + system) / 1e6;
+    return {
+      memoryBytes: process.memoryUsage.rss(),
+      startedAtMs: Date.now() - 1000 * process.uptime(),
+      cpuSeconds,
+      openDescriptors: openDescriptors(),
+      descriptorsMax: descriptorsMax(),
+    };
+  },
+  certificateValidity(file) {
+    try {
+      const { validFrom, validTo } = new X509Certificate(readFileSync(file));
+      return { from: Date.parse(validFrom), to: Date.parse(validTo) };
+    } catch {
+      return null;
+    }
+  },
+};

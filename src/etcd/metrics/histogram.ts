@@ -1,5 +1,6 @@
 // A Prometheus histogram of durations.
 
+import type { Clock } from '../../base/clock.ts';
 import type { Stopwatch } from '../../base/stopwatch.ts';
 
 /** The upper bounds of etcd's buckets, in seconds. */
@@ -12,9 +13,11 @@ export class Histogram implements Stopwatch {
   /** The count of each bucket, not cumulative. */
   readonly counts: number[];
   seconds = 0;
+  readonly #clock: Clock;
   #startedAtMs: number | null = null;
 
-  constructor(bounds: readonly number[]) {
+  constructor(clock: Clock, bounds: readonly number[]) {
+    this.#clock = clock;
     this.bounds = [...bounds, Infinity];
     this.counts = this.bounds.map(() => 0);
   }
@@ -27,11 +30,11 @@ export class Histogram implements Stopwatch {
   }
 
   start(): void {
-    this.#startedAtMs = performance.now();
+    this.#startedAtMs = this.#clock.now();
   }
 
   stop(): void {
-    if (this.#startedAtMs !== null) this.add(performance.now() - this.#startedAtMs);
+    if (this.#startedAtMs !== null) this.add(this.#clock.now() - this.#startedAtMs);
     this.#startedAtMs = null;
   }
 }

@@ -1,6 +1,8 @@
 // Counters and timers that exist only for metrics, and the warnings about slow operations.
 
 import { methods } from '../../api/methods.ts';
+import type { Clock } from '../../base/clock.ts';
+import type { Host } from '../../base/host.ts';
 import type { Stopwatch } from '../../base/stopwatch.ts';
 import type { ServerCall } from '../../grpc/calls.ts';
 import type { DriverReport } from '../../replica/driver/driver-types.ts';
@@ -32,28 +34,32 @@ export class Measures {
   leaderChanges = 0;
   failedProposals = 0;
   slowApplies = 0;
-  readonly logSyncs = new Histogram(DISK_BOUNDS);
-  readonly commits = new Histogram(DISK_BOUNDS);
+  readonly logSyncs: Histogram;
+  readonly commits: Histogram;
   /** Ping times by member id. */
   roundTrips = new Map<number, Histogram>();
   /** Call durations by method path. */
   readonly calls = new Map<string, Histogram>();
+  readonly #clock: Clock;
   readonly #config: ServerConfig;
   readonly #logger: Logger;
   readonly #warnedAtMs = new Map<string, number>();
   #applyingSinceMs = 0;
 
-  constructor(config: ServerConfig, logger: Logger) {
+  constructor({ clock }: Host, config: ServerConfig, logger: Logger) {
+    this.#clock = clock;
+    this.logSyncs = new Histogram(clock, DISK_BOUNDS);
+    this.commits = new Histogram(clock, DISK_BOUNDS);
     this.#config = config;
     this.#logger = logger;
   }
 
   readonly applies: Stopwatch = {
     start: () => {
-      this.#applyingSinceMs = performance.now();
+      this.#applyingSinceMs = this.#clock.now();
     },
     stop: () => {
-      const ms = performance.now() - this.#applyingSinceMs;
+      const ms = this.#clock.now() - this.#applyingSinceMs;
       if (ms <= this.#config.slowApplyMs) return;
       this.slowApplies += 1;
       this.#warn('a batch of commands was slow to apply', ms, {});
@@ -62,7 +68,7 @@ export class Measures {
 
   answered({ path, peer }: ServerCall, ms: number): void {
     if (LONG_BY_DESIGN.has(path)) return;
-    if (!this.calls.has(path)) this.calls.set(path, new Histogram(CALL_BOUNDS));
+    if (!this.calls.has(path)) this.calls.set(path, new Histogram(this.#clock, CALL_BOUNDS));
     this.calls.get(path)!.add(ms);
     if (ms > this.#config.slowCallMs) this.#warn('a call was slow', ms, { path, remote: peer });
   }
@@ -70,14 +76,17 @@ export class Measures {
   /** Records the latest round-trip times. Call it at the interval at which members ping each other. */
   recordPings(links: DriverReport['links']): void {
     this.roundTrips = new Map(
-      links.map(({ id }) => [id, this.roundTrips.get(id) ?? new Histogram(NETWORK_BOUNDS)]),
+      links.map(({ id }) => [
+        id,
+        this.roundTrips.get(id) ?? new Histogram(this.#clock, NETWORK_BOUNDS),
+      ]),
     );
     for (const { id, state, roundTripMs } of links)
       if (state === 'connected' && roundTripMs !== null) this.roundTrips.get(id)!.add(roundTripMs);
   }
 
   #warn(text: string, ms: number, fields: Fields): void {
-    const now = performance.now();
+    const now = this.#clock.now();
     if (now - (this.#warnedAtMs.get(text) ?? -Infinity) < WARNING_PAUSE_MS) return;
     this.#warnedAtMs.set(text, now);
     this.#logger.warn(text, { took: `${Math.round(ms)}ms`, ...fields });

@@ -8,7 +8,6 @@ import type { DriverReport } from '../../replica/driver/driver-types.ts';
 import { alarmName } from '../access/alarm-table.ts';
 import { hexId } from '../config/identity.ts';
 import { API_VERSION, CLUSTER_VERSION } from '../config/version.ts';
-import { type ConnectionLimiter, descriptorsMax, openDescriptors } from '../descriptors.ts';
 import type { Member } from '../member/member.ts';
 import { type Labels, MetricsText } from './text.ts';
 
@@ -23,7 +22,7 @@ export function metricsText(member: Member): string {
   workMetrics(text, member);
   durationMetrics(text, member);
   accessMetrics(text, member);
-  processMetrics(text);
+  processMetrics(text, member);
   return text.toString();
 }
 
@@ -203,20 +202,14 @@ function accessMetrics(text: MetricsText, { gate, alarms }: Member): void {
   text.one('kontiki_audit_failures_total', 'counter', 'Failed writes to the audit log.', failures);
 }
 
-function processMetrics(text: MetricsText): void {
-  const { rss } = process.memoryUsage();
-  const { user, system } = process.cpuUsage();
-  const started = Date.now() / 1000 - process.uptime();
-  text.one('process_resident_memory_bytes', 'gauge', 'Resident memory.', rss);
-  text.one('process_cpu_seconds_total', 'counter', 'CPU time.', (user + system) / 1e6);
-  text.one('process_start_time_seconds', 'gauge', 'Start time.', started);
-  text.one('process_open_fds', 'gauge', 'Open file descriptors.', openDescriptors());
-  text.one(
-    'process_max_fds',
-    'gauge',
-    'Maximum number of open file descriptors.',
-    descriptorsMax(),
-  );
+function processMetrics(text: MetricsText, { host }: Member): void {
+  const { memoryBytes, startedAtMs, cpuSeconds, openDescriptors, descriptorsMax } =
+    host.processUsage();
+  text.one('process_resident_memory_bytes', 'gauge', 'Resident memory.', memoryBytes);
+  text.one('process_cpu_seconds_total', 'counter', 'CPU time.', cpuSeconds);
+  text.one('process_start_time_seconds', 'gauge', 'Start time.', startedAtMs / 1000);
+  text.one('process_open_fds', 'gauge', 'Open file descriptors.', openDescriptors);
+  text.one('process_max_fds', 'gauge', 'Maximum number of open file descriptors.', descriptorsMax);
 }
 
 export function grpcMetricsText(stats: ServerStats): string {
@@ -239,7 +232,11 @@ export function grpcMetricsText(stats: ServerStats): string {
   return text.toString();
 }
 
-export function socketMetricsText({ taken, max, refused }: ConnectionLimiter): string {
+export function socketMetricsText({
+  taken,
+  max,
+  refused,
+}: Readonly<Record<'taken' | 'max' | 'refused', number>>): string {
   const text = new MetricsText();
   text.one('kontiki_client_connections', 'gauge', 'Open connections of clients.', taken);
   const bound =

@@ -193,11 +193,12 @@ test('nothing in the services takes turns of its own', () => {
   const files = readdirSync(folder, { recursive: true, encoding: 'utf8' });
   const own = files.filter(name => {
     if (!/^[^.]+\.ts$/.test(name)) return false;
-    return /\bsetImmediate\b/.test(readFileSync(join(folder, name), 'utf8'));
+    return /\b(setImmediate|nextTurn|endOfTurn)\b/.test(readFileSync(join(folder, name), 'utf8'));
   });
   // One job in all, whatever clients ask for: it removes what compactions have hidden.
   // And a restore at an empty start, which ends before any client is served.
-  expect(own.filter(name => !/(sweeper|location)\.ts$/.test(name))).toEqual([
+  // The host and the server only supply the clocks.
+  expect(own.filter(name => !/(sweeper|location|system-host|server)\.ts$/.test(name))).toEqual([
     join('scheduling', 'request-scheduler.ts'),
   ]);
 });

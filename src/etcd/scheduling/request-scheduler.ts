@@ -48,12 +48,6 @@ export interface SchedulerClock {
   later(run: () => void, ms: number): void;
 }
 
-const SYSTEM: SchedulerClock = {
-  now: () => performance.now(),
-  nextTurn: run => void setImmediate(run),
-  later: (run, ms) => void setTimeout(run, ms).unref(),
-};
-
 export class RequestScheduler {
   /** Whether a caller waits for a write, or did a moment ago. */
   isWriting: () => boolean = () => false;
@@ -69,7 +63,7 @@ export class RequestScheduler {
   #isScheduled = false;
   #deferred = 0;
 
-  constructor(clock: SchedulerClock = SYSTEM) {
+  constructor(clock: SchedulerClock) {
     this.#clock = clock;
   }
 

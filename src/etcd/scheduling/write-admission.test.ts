@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import type { ServerCall } from '../../grpc/calls.ts';
+import { systemMemberHost } from '../member/system-host.ts';
 import { RequestScheduler } from './request-scheduler.ts';
 import { type PendingWrite, WriteAdmission } from './write-admission.ts';
 
@@ -14,7 +15,12 @@ function setup() {
   const work = new RequestScheduler({ now: () => 1, nextTurn: run => turns.push(run), later() {} });
   const store = { room: 0, isOpen: true, done: [] as number[], refused: [] as number[] };
   const clock = { now: () => now, later: (run: () => void) => void timers.push(run) };
-  const late = new WriteAdmission(work, () => store.isOpen, clock);
+  const late = new WriteAdmission(
+    work,
+    () => store.isOpen,
+    clock,
+    systemMemberHost.budget.waitingWrites,
+  );
   const connection = { isHeldUp: false, holdUnsent() {}, holdWaiting: (n: number) => (held += n) };
   const write = (number: number): PendingWrite => ({
     call: { connection, ended: false } as unknown as ServerCall,

@@ -7,7 +7,6 @@
 // large ones that wait only for that limit.
 
 import type { ServerCall } from '../../grpc/calls.ts';
-import { BUDGET } from '../config/memory-budget.ts';
 import type { RequestScheduler } from './request-scheduler.ts';
 
 const RETRY_MS = 10;
@@ -17,7 +16,6 @@ const CONTENDED_LARGE_BYTES_MAX = 512 * 1024;
 const SMALL_BYTES_MAX = 16 * 1024;
 /** The next small write is expected for this long after the last one came or was answered. */
 const SMALL_MS = 50;
-const QUEUE_BYTES_MAX = BUDGET.waitingWrites;
 /** The maximum number of writes retried at once. The number halves if any was turned back, and doubles otherwise. */
 const RETRIES_MAX = 256;
 
@@ -41,15 +39,11 @@ interface Clock {
   later(run: () => void, ms: number): void;
 }
 
-const SYSTEM: Clock = {
-  now: () => performance.now(),
-  later: (run, ms) => void setTimeout(run, ms).unref(),
-};
-
 export class WriteAdmission {
   readonly #work: RequestScheduler;
   readonly #hasRoom: () => boolean;
   readonly #clock: Clock;
+  readonly #queueBytesMax: number;
   readonly #queue: PendingWrite[] = [];
   #bytes = 0;
   #inFlightBytes = 0;
@@ -63,7 +57,8 @@ export class WriteAdmission {
   #isRetryScheduled = false;
 
   /** `hasRoom` returns false while the store is too far behind to accept writes. */
-  constructor(work: RequestScheduler, hasRoom: () => boolean, clock = SYSTEM) {
+  constructor(work: RequestScheduler, hasRoom: () => boolean, clock: Clock, queueBytesMax: number) {
+    this.#queueBytesMax = queueBytesMax;
     this.#work = work;
     this.#hasRoom = hasRoom;
     this.#clock = clock;
@@ -119,7 +114,7 @@ export class WriteAdmission {
 
   #enqueue(write: PendingWrite): void {
     const isNew = write.position === null;
-    if (isNew && this.#bytes + write.bytes > QUEUE_BYTES_MAX) return write.refuse();
+    if (isNew && this.#bytes + write.bytes > this.#queueBytesMax) return write.refuse();
     write.position ??= { number: this.#nextNumber++, until: this.#clock.now() + WAIT_MS_MAX };
     const { number } = write.position;
     const at = isNew ? -1 : this.#queue.findIndex(({ position }) => position!.number > number);

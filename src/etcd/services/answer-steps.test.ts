@@ -6,6 +6,7 @@ import type { ServerCall } from '../../grpc/calls.ts';
 import { Status } from '../../grpc/status.ts';
 import { MemoryBackend } from '../../kv/backend/memory.ts';
 import { KvMachine } from '../../kv/kv-machine.ts';
+import { systemMemberHost } from '../member/system-host.ts';
 import { RequestScheduler } from '../scheduling/request-scheduler.ts';
 import { answerInSteps } from './answer-steps.ts';
 
@@ -36,12 +37,15 @@ test('a small read that asks for all there is a hundred times gathers no more th
     nextTurn: run => turns.push(run),
     later: () => {},
   });
-  answerInSteps(work, {
-    call: call as unknown as ServerCall,
-    bytesMax,
-    begin: room => kv.startReadTxn({ ...emptyTxnRequest(), success }, room),
-    answer: () => expect.unreachable('an answer that is too large'),
-  });
+  answerInSteps(
+    { host: systemMemberHost, work },
+    {
+      call: call as unknown as ServerCall,
+      bytesMax,
+      begin: room => kv.startReadTxn({ ...emptyTxnRequest(), success }, room),
+      answer: () => expect.unreachable('an answer that is too large'),
+    },
+  );
   for (let run = turns.shift(); run !== undefined; run = turns.shift()) run();
   expect(refused).toEqual([Status.RESOURCE_EXHAUSTED]);
   expect(most).toBeGreaterThan(bytesMax);

@@ -1,18 +1,21 @@
 // Builds and sends large responses in steps, so that other callers are served in between. The collected data is charged
 // to the caller's connection until it is sent.
 
-import { getHeapStatistics } from 'node:v8';
 import type { ErrorStatus } from '../../api/errors.ts';
 import type { ServerCall } from '../../grpc/calls.ts';
 import { Status, type StatusCode } from '../../grpc/status.ts';
 import { ResponseBudget } from '../../kv/mvcc/response-budget.ts';
-import type { RequestScheduler, Step } from '../scheduling/request-scheduler.ts';
+import type { MemberHost } from '../member/host.ts';
+import type { Member } from '../member/member.ts';
+import type { Step } from '../scheduling/request-scheduler.ts';
 
 /** The keys read per step: about half a millisecond on an idle machine. */
 const STEP_KEYS = 200;
 
 /** The maximum response size. While a response is encoded, it is in memory twice. */
-const READ_BYTES_MAX = Math.min(256 * 1024 * 1024, getHeapStatistics().heap_size_limit / 8);
+export function responseBytesMax({ heapBytes }: MemberHost): number {
+  return Math.min(256 * 1024 * 1024, heapBytes / 8);
+}
 
 const TOO_LARGE = 'the answer is too large to be sent; read fewer keys at a time, with a limit';
 
@@ -33,8 +36,11 @@ export interface SlicedResponse<T> {
   answer(result: T, bytes: number): Step | null;
 }
 
-export function answerInSteps<T>(work: RequestScheduler, answering: SlicedResponse<T>): void {
-  work.runJob(answering.call.connection, new AnswerSteps(answering).first);
+export function answerInSteps<T>(
+  { host, work }: Pick<Member, 'host' | 'work'>,
+  answering: SlicedResponse<T>,
+): void {
+  work.runJob(answering.call.connection, new AnswerSteps(host, answering).first);
 }
 
 class AnswerSteps<T> {
@@ -43,10 +49,10 @@ class AnswerSteps<T> {
   #job: SlicedJob<T> | null = null;
   #heldBytes = 0;
 
-  constructor(answering: SlicedResponse<T>) {
+  constructor(host: MemberHost, answering: SlicedResponse<T>) {
     this.#answering = answering;
     this.#responseBudget = new ResponseBudget(
-      Math.min(READ_BYTES_MAX, answering.bytesMax ?? Infinity),
+      Math.min(responseBytesMax(host), answering.bytesMax ?? Infinity),
     );
   }
 

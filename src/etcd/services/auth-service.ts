@@ -1,11 +1,11 @@
 // The Auth service: signing in, and users and roles. Passwords are hashed here, so the log never has one.
 
-import { randomBytes } from 'node:crypto';
 import type { AuthUserChangePasswordRequest } from '../../api/auth.ts';
 import * as userCodec from '../../api/auth-codec.ts';
 import * as roleCodec from '../../api/auth-roles-codec.ts';
 import { EtcdError, etcdErrors, kontikiErrors } from '../../api/errors.ts';
 import { type Encode, toBytes } from '../../api/proto-writer.ts';
+import { base64Of } from '../../base/base64.ts';
 import type { UnaryCall } from '../../grpc/calls.ts';
 import { ACCOUNT_CHANGES, type AccountChange } from '../access/account-changes.ts';
 import type { Accounts } from '../access/accounts.ts';
@@ -27,7 +27,7 @@ export class AuthService {
 
   constructor(member: Member) {
     this.#member = member;
-    this.#passwords = new Passwords(member.config.bcryptCost);
+    this.#passwords = new Passwords(member.host, member.config.bcryptCost);
   }
 
   async status(call: UnaryCall): Promise<void> {
@@ -153,7 +153,7 @@ export class AuthService {
   async #hashed<T extends AuthUserChangePasswordRequest>(call: UnaryCall, request: T): Promise<T> {
     if (request.password === '' && request.hashedPassword !== '') return request;
     const hash = await this.#passwords.hash(call, request.password);
-    return { ...request, password: '', hashedPassword: hash.toString('base64') };
+    return { ...request, password: '', hashedPassword: base64Of(hash) };
   }
 
   #send<T>(call: UnaryCall, encode: Encode<T>, body: T): void {
@@ -170,6 +170,9 @@ export async function ensureSecret(member: Member): Promise<void> {
   if (!isOn || secret !== '') return;
   await commitAccessCommand(
     member,
-    member.callers.ownCommand(ACCOUNT_CHANGES.tokenSecret.tag, randomBytes(SECRET_BYTES)),
+    member.callers.ownCommand(
+      ACCOUNT_CHANGES.tokenSecret.tag,
+      member.host.randomBytes(SECRET_BYTES),
+    ),
   );
 }

@@ -3,6 +3,7 @@
 import { type HealthCheckResponse, ServingStatus } from '../../api/health.ts';
 import { decodeHealthCheckRequest, encodeHealthCheckResponse } from '../../api/health-codec.ts';
 import { toBytes } from '../../api/proto-writer.ts';
+import { every, type Timer } from '../../base/clock.ts';
 import type { StreamCall, UnaryCall } from '../../grpc/calls.ts';
 import { Status } from '../../grpc/status.ts';
 import type { Member } from '../member/member.ts';
@@ -13,7 +14,7 @@ const WATCH_INTERVAL_MS = 1000;
 export class HealthService {
   readonly #member: Member;
   readonly #watchers = new Map<StreamCall, number>();
-  #timer: NodeJS.Timeout | null = null;
+  #timer: Timer | null = null;
 
   constructor(member: Member) {
     this.#member = member;
@@ -34,11 +35,13 @@ export class HealthService {
     }
     this.#sendStatus(call);
     call.onCancel = () => this.#forget(call);
-    this.#timer ??= setInterval(() => this.#sendStatusToAll(), WATCH_INTERVAL_MS).unref();
+    this.#timer ??= every(this.#member.host.background, WATCH_INTERVAL_MS, () =>
+      this.#sendStatusToAll(),
+    );
   }
 
   close(): void {
-    if (this.#timer !== null) clearInterval(this.#timer);
+    this.#timer?.cancel();
     this.#timer = null;
     this.#watchers.clear();
   }

@@ -10,6 +10,7 @@ import {
 import { toBytes } from '../../api/proto-writer.ts';
 import type { UnaryCall } from '../../grpc/calls.ts';
 import type { Member } from '../member/member.ts';
+import { systemMemberHost } from '../member/system-host.ts';
 import { RequestScheduler } from '../scheduling/request-scheduler.ts';
 import { WriteAdmission } from '../scheduling/write-admission.ts';
 import { KvService } from './kv-service.ts';
@@ -28,10 +29,15 @@ const requests = {
 /** Runs each of the writes; how many were proposed, and how many wait. */
 function writeAll(hasRoom: boolean): { proposed: number; waiting: number } {
   let proposed = 0;
-  const admission = new WriteAdmission(new RequestScheduler(), () => hasRoom, {
-    now: () => 0,
-    later() {},
-  });
+  const admission = new WriteAdmission(
+    new RequestScheduler(systemMemberHost.workClock),
+    () => hasRoom,
+    {
+      now: () => 0,
+      later() {},
+    },
+    Infinity,
+  );
   const member = {
     admission,
     config: { maxRequestBytes: 1024, quotaBackendBytes: 1e9 },

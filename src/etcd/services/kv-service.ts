@@ -291,8 +291,9 @@ class RangeRead implements ReadSink {
   }
 }
 
-function answerTxn({ kv, work, replies }: Member, call: UnaryCall, request: TxnRequest): void {
-  answerInSteps(work, {
+function answerTxn(member: Member, call: UnaryCall, request: TxnRequest): void {
+  const { kv, replies } = member;
+  answerInSteps(member, {
     call,
     bytesMax: ANSWER_BYTES_MAX,
     begin: responseBudget => kv.startReadTxn(request, responseBudget),
@@ -315,7 +316,7 @@ function answerRange(member: Member, call: UnaryCall, request: RangeRequest): vo
     return member.replies.send(call, result.revision, encodeRangeResult, result);
   }
   const list = new PagedList(RANGE_KVS);
-  answerInSteps(work, {
+  answerInSteps(member, {
     call,
     begin(responseBudget) {
       const job = kv.startRange(request, responseBudget);

@@ -16,6 +16,7 @@ import { KvMachine } from '../../kv/kv-machine.ts';
 import { clockOf, leaseOf } from '../../kv/mvcc/lease-table.ts';
 import type { ProposalSink } from '../../replica/driver/driver-types.ts';
 import type { Member } from '../member/member.ts';
+import { systemMemberHost } from '../member/system-host.ts';
 import { LeaseKeeper } from './lease-keeper.ts';
 
 const TTL_MS = 2000;
@@ -37,13 +38,13 @@ const driver = {
 };
 
 beforeEach(() => {
-  vi.useFakeTimers({ toFake: ['setTimeout', 'setInterval', 'clearInterval', 'performance'] });
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
   kv = new KvMachine(new MemoryBackend());
   driver.isLeader = true;
   formats = 4;
   commitMs = () => 5;
   const membership = { committedVersion: () => ({ formats }) };
-  keeper = new LeaseKeeper({ kv, driver, membership } as unknown as Member);
+  keeper = new LeaseKeeper({ host: systemMemberHost, kv, driver, membership } as unknown as Member);
 });
 
 afterEach(() => {

@@ -1,5 +1,6 @@
 // Advances the replicated lease clock while this member is the leader. See kv/lease-time.ts.
 
+import { every, type Timer } from '../../base/clock.ts';
 import { LeaseTime } from '../../kv/lease-time.ts';
 import { supports } from '../../members/features.ts';
 import type { Member } from '../member/member.ts';
@@ -8,16 +9,16 @@ import type { Member } from '../member/member.ts';
 const TICK_MS = 150;
 
 export class LeaseKeeper {
-  readonly #timer: NodeJS.Timeout;
+  readonly #timer: Timer;
 
-  constructor({ kv, driver, membership }: Member) {
+  constructor({ host, kv, driver, membership }: Member) {
     const endsPromptly = (): boolean =>
       supports(membership.committedVersion().formats, 'promptLeaseExpiry');
-    const time = new LeaseTime({ kv, driver, endsPromptly, now: () => performance.now() });
-    this.#timer = setInterval(() => time.tick(), TICK_MS).unref();
+    const time = new LeaseTime({ kv, driver, endsPromptly, now: () => host.clock.now() });
+    this.#timer = every(host.background, TICK_MS, () => time.tick());
   }
 
   close(): void {
-    clearInterval(this.#timer);
+    this.#timer.cancel();
   }
 }

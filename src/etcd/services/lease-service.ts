@@ -1,7 +1,6 @@
 // The Lease service. Grants, renewals and revocations are log commands, so any member can serve them, and a leader
 // change neither extends nor shortens a lease. lease-keeper.ts advances the lease clock.
 
-import { randomBytes } from 'node:crypto';
 import { type ErrorStatus, etcdErrors } from '../../api/errors.ts';
 import {
   decodeLeaseGrantRequest,
@@ -13,6 +12,7 @@ import {
   encodeLeaseTimeToLiveResponse,
 } from '../../api/lease-codec.ts';
 import { toBytes } from '../../api/proto-writer.ts';
+import { viewOf } from '../../base/bytes.ts';
 import type { StreamCall, UnaryCall } from '../../grpc/calls.ts';
 import { EMPTY } from '../../kv/bytes.ts';
 import { CommandTag, type LeaseGrantResult } from '../../kv/commands/command.ts';
@@ -56,7 +56,7 @@ export class LeaseService {
     const { id, ttl } = decodeLeaseGrantRequest(message);
     const seconds = Math.max(ttl, this.#ttlMin);
     // Choose the random id before proposing, because applying a command must be deterministic.
-    const request = { id: id === 0n ? freshId() : id, ttl: seconds };
+    const request = { id: id === 0n ? freshId(this.#member) : id, ttl: seconds };
     const command = this.#member.callers.command(
       call,
       CommandTag.LEASE_GRANT,
@@ -88,7 +88,7 @@ export class LeaseService {
   timeToLive(call: UnaryCall, message: Uint8Array): void {
     const { id, keys: withKeys } = decodeLeaseTimeToLiveRequest(message);
     this.#read(call, () =>
-      answerInSteps(this.#member.work, {
+      answerInSteps(this.#member, {
         call,
         begin: responseBudget =>
           new KeysOfLease(this.#member, withKeys ? id : null, responseBudget),
@@ -98,7 +98,7 @@ export class LeaseService {
   }
 
   leases(call: UnaryCall): void {
-    const { kv, replies, work } = this.#member;
+    const { kv, replies } = this.#member;
     const send = (ids: ReadonlySet<bigint> | ErrorStatus) => {
       if (isRefusal(ids)) {
         refuse(call, ids);
@@ -111,7 +111,7 @@ export class LeaseService {
     };
     const begin = (responseBudget: ResponseBudget) =>
       new AllLeases(this.#member, responseBudget, this.#member.callers.rightsOf(call));
-    this.#read(call, () => answerInSteps(work, { call, begin, answer: send }));
+    this.#read(call, () => answerInSteps(this.#member, { call, begin, answer: send }));
   }
 
   get #ttlMin(): number {
@@ -158,7 +158,7 @@ export function withLease(
   answered: ResultSink<bigint>,
 ): void {
   if (asked !== 0n) return answered.done(asked);
-  const id = freshId();
+  const id = freshId(member);
   const request = toBytes(encodeLeaseGrantRequest, { id, ttl: IMPLICIT_TTL_SECONDS });
   member.driver.propose(member.callers.command(call, CommandTag.LEASE_GRANT, request), {
     applied: result =>
@@ -224,7 +224,7 @@ class AllLeases implements SlicedJob<ReadonlySet<bigint> | ErrorStatus> {
 }
 
 /** Returns a random positive 63-bit id. The chance of a collision is negligible. */
-function freshId(): bigint {
-  const id = randomBytes(ID_BYTES).readBigInt64BE() & 0x7fff_ffff_ffff_ffffn;
+function freshId({ host }: Member): bigint {
+  const id = viewOf(host.randomBytes(ID_BYTES)).getBigInt64(0) & 0x7fff_ffff_ffff_ffffn;
   return id === 0n ? 1n : id;
 }

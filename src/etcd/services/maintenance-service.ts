@@ -152,8 +152,8 @@ export class MaintenanceService {
   }
 
   #hashAt(call: UnaryCall, revision: number, done: (result: HashResult) => void): void {
-    const { kv, work } = this.#member;
-    answerInSteps(work, {
+    const { kv } = this.#member;
+    answerInSteps(this.#member, {
       call,
       begin: () => kv.startHash(revision),
       answer: result => {

@@ -8,6 +8,7 @@ import { MemoryBackend } from '../../kv/backend/memory.ts';
 import { KvMachine } from '../../kv/kv-machine.ts';
 import type { Member } from '../member/member.ts';
 import { Replies } from '../member/replies.ts';
+import { systemMemberHost } from '../member/system-host.ts';
 import { RequestScheduler } from '../scheduling/request-scheduler.ts';
 import { RangeStream } from './range-stream.ts';
 
@@ -55,9 +56,9 @@ class Reader {
 test('a hundred lists that nobody reads take one chunk each, and are complete for those who read', async () => {
   const kv = new KvMachine(new MemoryBackend());
   for (let i = 0; i < KEYS; i++) apply(kv, put(`k${String(i).padStart(5, '0')}`, VALUE));
-  const work = new RequestScheduler();
+  const work = new RequestScheduler(systemMemberHost.workClock);
   const replies = new Replies({ cluster: () => 1, memberId: 2 }, () => 3);
-  const member = { kv, work, replies } as unknown as Member;
+  const member = { host: systemMemberHost, kv, work, replies } as unknown as Member;
   const settled = async () => {
     while (work.waiting > 0) await new Promise(resolve => setImmediate(resolve));
   };

@@ -63,10 +63,10 @@ export class RangeStream {
 
   readNextChunk(): void {
     this.#isBlocked = false;
-    const { kv, work } = this.#member;
+    const { kv } = this.#member;
     const limit = Math.min(this.#chunkKeys, this.#limit - this.#sent);
     const request = { ...this.#rest, limit };
-    answerInSteps(work, {
+    answerInSteps(this.#member, {
       call: this.#call,
       begin: responseBudget =>
         request.countOnly
@@ -101,8 +101,8 @@ export class RangeStream {
   #countRest(last: RangeResult): null {
     const { key, rangeEnd, revision } = this.#rest;
     const request = { ...emptyRangeRequest(), key, rangeEnd, revision, countOnly: true };
-    const { kv, work } = this.#member;
-    answerInSteps(work, {
+    const { kv } = this.#member;
+    answerInSteps(this.#member, {
       call: this.#call,
       begin: responseBudget => kv.startRange(request, responseBudget),
       answer: ({ count }) => this.#end({ ...last, count: this.#sent + count }),

@@ -3,6 +3,7 @@ import type { ClusterMonitor } from '../../console/monitor.ts';
 import type { StreamCall, UnaryCall } from '../../grpc/calls.ts';
 import { Status } from '../../grpc/status.ts';
 import type { Member } from '../member/member.ts';
+import { systemMemberHost } from '../member/system-host.ts';
 import { createServices } from './services.ts';
 
 // Thousands of requests may come in one packet: a service that does not wait for its turn holds up the
@@ -15,7 +16,7 @@ test('every request waits when the turn has had its time, on the account of its 
   };
   const config = { watchProgressNotifyIntervalMs: 1000, electionTimeoutMs: 1000 };
   const { handlers, close } = createServices(
-    { work, config } as unknown as Member,
+    { host: systemMemberHost, work, config } as unknown as Member,
     {} as ClusterMonitor,
   );
   let held = 0;
@@ -45,7 +46,7 @@ test('a member whose store is closed, since its node has failed, sends every cal
   const config = { watchProgressNotifyIntervalMs: 1000, electionTimeoutMs: 1000 };
   const kv = { isClosed: true };
   const { handlers, close } = createServices(
-    { work, config, kv } as unknown as Member,
+    { host: systemMemberHost, work, config, kv } as unknown as Member,
     {} as ClusterMonitor,
   );
   const refused: unknown[] = [];

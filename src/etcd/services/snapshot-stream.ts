@@ -2,6 +2,7 @@
 
 import { etcdErrors } from '../../api/errors.ts';
 import { encodeSnapshotResponse } from '../../api/maintenance-codec.ts';
+import type { Timer } from '../../base/clock.ts';
 import type { StreamCall } from '../../grpc/calls.ts';
 import { Status, type StatusCode } from '../../grpc/status.ts';
 import type { FrozenStore } from '../../kv/mvcc/store-reads.ts';
@@ -47,16 +48,14 @@ class SnapshotStream {
   readonly #call: StreamCall;
   readonly #store: FrozenStore;
   readonly #parts: Iterator<Part | null, void>;
-  readonly #stall: NodeJS.Timeout;
+  #stall: Timer | null = null;
 
   constructor(member: Member, call: StreamCall, store: FrozenStore) {
     this.#member = member;
     this.#call = call;
     this.#store = store;
     this.#parts = writeSnapshot(store, member.kv.isSwept, member.membership.lineage);
-    const stalled = (): null =>
-      this.#end(Status.DEADLINE_EXCEEDED, 'the client stopped reading the snapshot');
-    this.#stall = setTimeout(stalled, STALL_MS_MAX).unref();
+    this.#restartStallTimer();
     call.onCancel = () => this.#end(Status.CANCELLED, 'the call was cancelled');
     call.sendHeaders();
     member.callers.audit(call, 'snapshot');
@@ -69,7 +68,7 @@ class SnapshotStream {
 
   readonly #step: Step = () => {
     if (this.#call.ended) return null;
-    this.#stall.refresh();
+    this.#restartStallTimer();
     try {
       const next = this.#parts.next();
       if (next.done) return this.#end(Status.OK, '');
@@ -78,6 +77,13 @@ class SnapshotStream {
       return this.#end(Status.INTERNAL, `the snapshot could not be created: ${String(error)}`);
     }
   };
+
+  #restartStallTimer(): void {
+    this.#stall?.cancel();
+    this.#stall = this.#member.host.background.after(STALL_MS_MAX, () =>
+      this.#end(Status.DEADLINE_EXCEEDED, 'the client stopped reading the snapshot'),
+    );
+  }
 
   #send({ bytes: blob, remainingBytes }: Part): Step | null {
     const response = { header: null, blob, remainingBytes, version: STORAGE_VERSION };
@@ -92,7 +98,7 @@ class SnapshotStream {
   }
 
   #end(code: StatusCode, why: string): null {
-    clearTimeout(this.#stall);
+    this.#stall?.cancel();
     this.#store.release();
     this.#call.end(code, why);
     const fields = { revision: this.#store.readRevision, remote: this.#call.peer };

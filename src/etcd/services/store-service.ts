@@ -20,11 +20,12 @@ export class StoreService {
    * Clients outlive a restore or recovery, after which log indexes are used again. Without the offset, two clients could
    * share a session, and the writes of one would be taken for retries of the other's.
    */
-  readonly #sessionOffset = randomId(Math.random) % SESSION_OFFSET_MAX;
+  readonly #sessionOffset: number;
 
   constructor(member: Member, kv: KvService) {
     this.#member = member;
     this.#kv = kv;
+    this.#sessionOffset = randomId(member.host.random) % SESSION_OFFSET_MAX;
   }
 
   append(call: UnaryCall, message: Uint8Array): void {

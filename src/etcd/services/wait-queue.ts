@@ -6,6 +6,8 @@
 import { decodeKeyValue } from '../../api/common-codec.ts';
 import { Code, type ErrorStatus } from '../../api/errors.ts';
 import type { RequestOp, TxnRequest } from '../../api/kv.ts';
+import { concatBytes } from '../../base/bytes.ts';
+import { utf8Of } from '../../base/utf8.ts';
 import type { UnaryCall } from '../../grpc/calls.ts';
 import { EMPTY } from '../../kv/bytes.ts';
 import type { Watcher } from '../../kv/watch/watcher.ts';
@@ -51,7 +53,7 @@ export function joinQueue(
   queue: { readonly prefix: Uint8Array; readonly lease: bigint; readonly value: Uint8Array | null },
   answered: ResultSink<QueueEntry>,
 ): void {
-  const key = Buffer.concat([queue.prefix, Buffer.from(queue.lease.toString(16))]);
+  const key = concatBytes([queue.prefix, utf8Of(queue.lease.toString(16))]);
   const mark = queue.value === null ? touch(key) : put(key, queue.value, queue.lease);
   const request = {
     compare: [wasCreatedAt(key, 0)],

@@ -2,6 +2,7 @@
 // watch-stream.ts, and event dispatch is in kv/watch/hub.ts.
 
 import { etcdErrors } from '../../api/errors.ts';
+import { every, type Timer } from '../../base/clock.ts';
 import type { StreamCall } from '../../grpc/calls.ts';
 import type { Member } from '../member/member.ts';
 import { refuse } from '../member/replies.ts';
@@ -16,16 +17,16 @@ const PROGRESS_JITTER = 0.1;
 export class WatchService {
   readonly #member: Member;
   readonly #streams = new Set<WatchStream>();
-  readonly #progressTimer: NodeJS.Timeout;
-  readonly #leaderTimer: NodeJS.Timeout;
+  readonly #progressTimer: Timer;
+  readonly #leaderTimer: Timer;
   #checksWithoutLeader = 0;
 
   constructor(member: Member) {
     this.#member = member;
     const { watchProgressNotifyIntervalMs, electionTimeoutMs } = member.config;
-    const progressMs = watchProgressNotifyIntervalMs * (1 + Math.random() * PROGRESS_JITTER);
-    this.#progressTimer = setInterval(() => this.#notifyProgress(), progressMs).unref();
-    this.#leaderTimer = setInterval(() => this.#checkLeader(), electionTimeoutMs).unref();
+    const progressMs = watchProgressNotifyIntervalMs * (1 + member.host.random() * PROGRESS_JITTER);
+    this.#progressTimer = every(member.host.background, progressMs, () => this.#notifyProgress());
+    this.#leaderTimer = every(member.host.background, electionTimeoutMs, () => this.#checkLeader());
   }
 
   watch(call: StreamCall): void {
@@ -43,8 +44,8 @@ export class WatchService {
 
   /** Ends all streams with UNAVAILABLE, which makes clients resume on another member. */
   close(): void {
-    clearInterval(this.#progressTimer);
-    clearInterval(this.#leaderTimer);
+    this.#progressTimer.cancel();
+    this.#leaderTimer.cancel();
     for (const stream of [...this.#streams]) stream.end(etcdErrors.stopped);
   }
 

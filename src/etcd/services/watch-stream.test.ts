@@ -12,6 +12,7 @@ import { KvMachine } from '../../kv/kv-machine.ts';
 import { WatchHub, type WatchHubOptions } from '../../kv/watch/hub.ts';
 import type { Member } from '../member/member.ts';
 import { Replies } from '../member/replies.ts';
+import { systemMemberHost } from '../member/system-host.ts';
 import type { Step } from '../scheduling/request-scheduler.ts';
 import { WatchStream } from './watch-stream.ts';
 
@@ -22,6 +23,7 @@ function streamOf(options: WatchHubOptions = {}) {
   const work = { hasTimeFor: () => true, runJob: (_: object, step: Step) => steps.push(step) };
   const replies = new Replies({ memberId: 1, cluster: () => 1 }, () => 1);
   const member = {
+    host: systemMemberHost,
     kv: machine,
     work,
     barrier: { isOpen: true },

@@ -4,7 +4,6 @@
 //
 // Events for a slow reader wait in the watch's bounded queue. Beyond that, they are read from the store's history.
 
-import { getHeapStatistics } from 'node:v8';
 import { type ErrorStatus, etcdErrors, watchCancelReasons } from '../../api/errors.ts';
 import type { WatchResult } from '../../api/results.ts';
 import { encodeWatchResult } from '../../api/results-codec.ts';
@@ -18,6 +17,7 @@ import { mayWatch, requires } from '../access/permission-checks.ts';
 import { GRPC_OVERHEAD_BYTES } from '../config/config.ts';
 import type { Member } from '../member/member.ts';
 import type { Caller, Step } from '../scheduling/request-scheduler.ts';
+import { responseBytesMax } from './answer-steps.ts';
 import { LargeBatchSender } from './large-batch-sender.ts';
 import { permittedMessages } from './permitted.ts';
 
@@ -26,15 +26,12 @@ const MESSAGE_EVENTS_MAX = 1000;
 const MESSAGE_BYTES_MAX = 256 * 1024;
 /** The event limit per message with prevKv, because each previous value may be as large as a request. */
 const MESSAGE_PREVIOUS_MAX = 16;
-/** The maximum size of one revision's events for clients that do not accept fragments. */
-const REVISION_BYTES_MAX = Math.min(256 * 1024 * 1024, getHeapStatistics().heap_size_limit / 8);
 /** The messages sent per scheduler step. */
 const STEP_MESSAGES = 32;
 /** The watch id of a progress notification for the whole stream. No watch has this id. */
 const WHOLE_STREAM = -1;
 /** The memory of an idle watch. All watches together may use a quarter of the heap. */
 const WATCH_BYTES = 2048;
-const WATCHES_MAX = Math.floor(getHeapStatistics().heap_size_limit / 4 / WATCH_BYTES);
 
 interface Watch {
   readonly id: number;
@@ -157,7 +154,8 @@ export class WatchStream implements Caller {
   /** Returns why a watch can't be created, in etcd's order. An empty range and a duplicate id are checked later. */
   #refusalOf({ startRevision }: WatchCreateRequest): string | null {
     if (startRevision < 0) return watchCancelReasons.compacted;
-    return this.#member.watches.size >= WATCHES_MAX ? watchCancelReasons.tooMany : null;
+    const watchesMax = Math.floor(this.#member.host.heapBytes / 4 / WATCH_BYTES);
+    return this.#member.watches.size >= watchesMax ? watchCancelReasons.tooMany : null;
   }
 
   #isTaken(id: number): boolean {
@@ -278,7 +276,7 @@ export class WatchStream implements Caller {
       batch,
       connection: this.#call.connection,
       release: this.#member.watches.keep(batch),
-      partBytesMax: request.fragment ? this.#fragmentBytes : REVISION_BYTES_MAX,
+      partBytesMax: request.fragment ? this.#fragmentBytes : responseBytesMax(this.#member.host),
       send: (records, isLast) => {
         if (!isLast && !request.fragment)
           return this.#cancelWithReason(watch, watchCancelReasons.tooLarge);

@@ -3,6 +3,7 @@
 
 import * as codec from '../../api/auth-codec.ts';
 import { type Encode, toBytes } from '../../api/proto-writer.ts';
+import { base64Of } from '../../base/base64.ts';
 import { pause } from '../../base/clock.ts';
 import { type CommandTag, encodeCommand } from '../../kv/commands/command.ts';
 import { ACCOUNT_CHANGES, type AccountChange } from '../access/account-changes.ts';

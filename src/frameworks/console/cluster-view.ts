@@ -1,6 +1,7 @@
 // Feeds the cluster monitor from an embedded node.
 
 import type { MemberStatus, ReceivedStatus } from '../../base/member-status.ts';
+import { backgroundClock } from '../../base/system-clock.ts';
 import { processFacts } from '../../base/system-memory.ts';
 import { VERSION } from '../../base/version.ts';
 import type { ClusterReport } from '../../console/api.ts';
@@ -30,6 +31,7 @@ export class ClusterView {
     this.#node = node;
     this.#schedules = schedules;
     this.#monitor = new ClusterMonitor({
+      clock: backgroundClock,
       facts: () => this.#facts(),
       counters: () => this.#counters(),
       log: (level, message) => node.inspector.log(level, message),

@@ -8,6 +8,7 @@ import { serveSettings } from '../../../src/cli/serve/serve-config.ts';
 import { SERVE_FLAGS, USED_FLAGS } from '../../../src/cli/serve/serve-flags.ts';
 import type { ClusterMonitor } from '../../../src/console/monitor.ts';
 import type { Member } from '../../../src/etcd/member/member.ts';
+import { systemMemberHost } from '../../../src/etcd/member/system-host.ts';
 import { createServices } from '../../../src/etcd/services/services.ts';
 
 const linesOf = (path: string) =>
@@ -58,7 +59,10 @@ test('each flag has one row, with its state and the reason that the server gives
 
 test('each call is listed as served or as missing', () => {
   const config = { watchProgressNotifyIntervalMs: 1000, electionTimeoutMs: 1000 };
-  const { handlers, close } = createServices({ config } as Member, {} as ClusterMonitor);
+  const { handlers, close } = createServices(
+    { host: systemMemberHost, config } as Member,
+    {} as ClusterMonitor,
+  );
   close();
   const paths = Object.values(methods).flatMap(service =>
     Object.values(service).map(({ path }) => path),

@@ -59,6 +59,8 @@ const table = {
     'grpc',
     'api',
     'etcd',
+    'members',
+    'coordination',
     'client',
     'console',
     'sim',

@@ -36,12 +36,14 @@ export function failureReport(result: SimResult, options: ReportOptions = {}): s
     `  ${plan.nodes} nodes; trouble: ${plan.classes.join(', ') || 'none'}`,
     ...faultLines(result.faults, options.faultsMax ?? 30),
     ...columns(result, options.rowsMax ?? 40),
+    ...(result.log === undefined ? [] : ['', 'the end of the log', ...result.log]),
   );
   return lines.join('\n');
 }
 
 /** The playground cannot run a user's state machine, so it gets such a run as a trace file. */
-function watchLine({ stack }: SimResult, command: string, trace: string | null): string[] {
+function watchLine({ stack, log }: SimResult, command: string, trace: string | null): string[] {
+  if (log !== undefined) return [`  log:    ${command} --trace FILE`];
   if (stack !== 'own') return [`  watch:  ${command} --open`];
   return trace === null ? [] : [`  watch:  npx kontiki playground, and drop ${trace} on the page`];
 }

@@ -16,7 +16,7 @@ import { Judge } from './oracles/judge.ts';
 import { Shadow } from './oracles/shadow.ts';
 import { Traffic } from './oracles/traffic.ts';
 import { PastRun, pastFaultsOf } from './past/past-run.ts';
-import { ResizeRun } from './resize/resize-run.ts';
+import { runsServers } from './server/plan.ts';
 import { Prng } from './time/prng.ts';
 import { World } from './time/world.ts';
 import { TraceRing } from './trace-ring.ts';
@@ -33,7 +33,7 @@ export function simulate(options: SimulateOptions): Promise<SimResult> {
 }
 
 /**
- * Like simulate(), with the caller's workload and state machine. Plans with backup, instance or resize faults use
+ * Like simulate(), with the caller's workload and state machine. Plans with servers, instances or backup faults use
  * their own workload.
  */
 export async function simulateWorkload(
@@ -42,7 +42,11 @@ export async function simulateWorkload(
 ): Promise<SimResult> {
   const plan = drawPlan(options);
   if (hasInstanceFaults(plan)) return new InstancesRun(options, plan).run();
-  if (plan.classes.includes('resize')) return new ResizeRun(options, plan).run();
+  if (runsServers(plan)) {
+    // The server is most of the code, and other runs need none of it.
+    const { ServerRun } = await import('./server/server-run.ts');
+    return new ServerRun(options, plan).run();
+  }
   if (pastFaultsOf(plan).length > 0) {
     return new PastRun(options, plan, new TraceRing(options.traceMax ?? TRACE_MAX)).run();
   }

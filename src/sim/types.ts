@@ -108,13 +108,33 @@ export const INSTANCE_FAULT_CLASSES = [
 export type InstanceFaultClass = (typeof INSTANCE_FAULT_CLASSES)[number];
 
 /**
- * Fault classes for servers with automatic membership. No seed draws them; a plan that names `resize` gets a special kind
- * of run (resize/resize-run.ts), in which a StatefulSet changes its size. `rollBack` undoes that in mid-rollout.
+ * Fault classes for servers with automatic membership. With `resize` a StatefulSet changes its size, and `rollBack`
+ * undoes that in mid-rollout.
  */
 export const RESIZE_FAULT_CLASSES = ['resize', 'rollBack'] as const;
+/**
+ * Fault classes of the platform below servers (server/faults). A plan that names one, or `resize`, runs servers.
+ * - volumes: `lostVolumes` (any number), `lateVolume` (missing for one start), `wrongStore` (with valid checksums);
+ * - the backup location: `backupsMissing` (unmounted or hanging), `backupsFull`, `backupsShared`, `backupDamaged`;
+ * - `clusterCopy` (in another namespace), `clockAhead`, `stalledRollout`, and `staleList` (at one member).
+ */
+export const PLATFORM_FAULT_CLASSES = [
+  'lostVolumes',
+  'lateVolume',
+  'wrongStore',
+  'backupsMissing',
+  'backupsFull',
+  'backupsShared',
+  'backupDamaged',
+  'clusterCopy',
+  'clockAhead',
+  'stalledRollout',
+  'staleList',
+] as const;
 /** Adds clients to a run of instances. They start, exit, crash, pause and are cut off (instances/scripts.ts). */
 export const CLIENT_FAULT_CLASSES = ['clientChurn'] as const;
 export type FaultClass =
+  | (typeof PLATFORM_FAULT_CLASSES)[number]
   | (typeof CLIENT_FAULT_CLASSES)[number]
   | (typeof RESIZE_FAULT_CLASSES)[number]
   | InstanceFaultClass
@@ -187,6 +207,8 @@ export interface Plan {
   readonly autoRepair?: boolean;
   /** Nodes of the stack `node` create and run stored schedules. No seed draws this. */
   readonly storedSchedules?: boolean;
+  /** Runs whole servers on a simulated platform, whatever the stack. */
+  readonly servers?: boolean;
   readonly clients: number;
   /** Operations of all clients together. */
   readonly operationsPerSecond: number;
@@ -221,6 +243,8 @@ export interface SimulateOptions {
     /** The other nodes that do not run at this moment. */
     down?: readonly number[],
   ) => void;
+  /** In a run of servers: called with each line of their logs, each fault and each action of the operator. */
+  readonly onLog?: (line: string) => void;
   /** Steps of the trace kept for the report. */
   readonly traceMax?: number;
 }
@@ -281,4 +305,6 @@ export interface SimResult {
   readonly operations: readonly number[];
   /** The last steps of all cores, oldest first. */
   readonly trace: readonly { readonly timeMs: number; readonly event: TraceEvent }[];
+  /** In a run of servers: the last lines for `onLog`. */
+  readonly log?: readonly string[];
 }

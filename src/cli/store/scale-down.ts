@@ -5,6 +5,7 @@ import type { Member } from '../../api/cluster.ts';
 import type { EtcdClient } from '../../client/client.ts';
 import { ClientError } from '../../client/client-error.ts';
 import { Status } from '../../grpc/status.ts';
+import { nextStep, type PlannedMember, type Step, surplus } from '../../members/scale-down-plan.ts';
 import { connect } from '../terminal/connect.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
@@ -19,7 +20,6 @@ import {
 } from '../terminal/session.ts';
 import { printable } from '../terminal/table.ts';
 import { fetchStatus, viewCluster } from './cluster-view.ts';
-import { nextStep, type PlannedMember, type Step, surplus } from './scale-down-plan.ts';
 
 const SCHEMA = 'kontiki.scale-down/1';
 /** Leadership may keep returning to a member that is to leave. */

@@ -66,18 +66,10 @@ const REPAIR: Partial<Plan> = {
 
 /** Servers with automatic membership in a StatefulSet: about five changes of its size. */
 const RESIZE: Partial<Plan> = {
-  ...USUAL,
-  tickMs: 50,
-  heartbeatTicks: 4,
-  electionTicks: 20,
-  delayMs: 3,
-  syncMs: 2,
-  bytesPerMs: 0,
-  queueMessagesMax: 4096,
-  requestTimeoutMs: 5000,
-  snapshotCount: 60,
+  nodes: 3,
   durationMs: 150_000,
-  classes: [...RESIZE_FAULT_CLASSES, 'crash', 'partition', 'lostDisk'],
+  operationsPerSecond: 1,
+  classes: ['resize', ...RESIZE_FAULT_CLASSES, 'crash', 'partition', 'lostDisk'],
 };
 
 /** Stored schedules on the stack `node`, with frequent snapshots. */
@@ -97,4 +89,5 @@ export const NAMED_PLANS: Readonly<Record<string, (stack: Stack) => Partial<Plan
   repair: () => REPAIR,
   resize: () => RESIZE,
   stored: () => STORED,
+  production: () => ({ servers: true }),
 };

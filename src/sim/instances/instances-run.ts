@@ -156,7 +156,7 @@ export class InstancesRun {
 export function episodeStats(
   world: World,
   { checks, faults, marks }: Judge,
-  network: SimNetwork,
+  network: Pick<SimNetwork, 'delivered'>,
   counts: Pick<SimStats, 'operations' | 'acknowledged' | 'restarts'> & Partial<SimStats>,
 ): SimStats {
   const { operations, acknowledged, restarts, membershipChanges = 0 } = counts;

@@ -80,6 +80,12 @@ export const PROPERTIES = {
   declared:
     'automatic membership removes no member that every list declares, stays at the declared size or above, and keeps one cluster',
   flapping: 'a member is added or removed at most once for each resize or rollback',
+  oneCluster: 'of one lineage, at most one cluster acknowledges writes at a time',
+  announcedLoss:
+    'an acknowledged write is lost only if a restore or recovery has announced the loss',
+  lastBackup: "a cluster's last good backup is never deleted",
+  ownData: 'no data reaches another lineage',
+  heals: 'once the faults stop, the cluster becomes healthy, by itself or by following the advice',
   resized: 'after a rollout the voters are the declared members',
   own: "the user's state machine is deterministic",
 } as const;

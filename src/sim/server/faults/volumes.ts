@@ -1,0 +1,120 @@
+// Faults of the members' volumes.
+
+import { majority } from '../../../raft/quorum.ts';
+import type { SimVolume } from '../../host/files/volume.ts';
+import type { Pod } from '../platform/pod.ts';
+import {
+  type Faults,
+  lasting,
+  namesOf,
+  onePod,
+  type Strike,
+  somePods,
+  type VolumeImages,
+} from './fault.ts';
+
+export const VOLUME_FAULTS: Faults = {
+  async slowDisk(strike) {
+    const { volume, name } = onePod(strike);
+    volume.slowness = strike.random.pick([20, 200, 2000]);
+    strike.record(`the disk of ${name} is ${volume.slowness} times slower`);
+    await lasting(strike, 1000, 15_000);
+    volume.slowness = 1;
+  },
+
+  async fsyncError(strike) {
+    const { volume, name } = onePod(strike);
+    strike.record(`the next sync of ${name} fails`);
+    volume.failNextSync = true;
+    await lasting(strike, 2000, 5000);
+    volume.failNextSync = false;
+  },
+
+  async fullDisk(strike) {
+    const pods = strike.random.chance(0.7) ? [onePod(strike)] : somePods(strike, 0.5);
+    const volumes = pods.map(({ volume }) => volume);
+    const freeBytes = strike.random.pick([0, 20_000, 500_000]);
+    strike.record(`${namesOf(pods)}: ${freeBytes} bytes are free`);
+    for (const volume of volumes) volume.fill(freeBytes);
+    await lasting(strike, 3000, 25_000);
+    for (const volume of volumes) volume.fill(null);
+  },
+
+  bitRot(strike) {
+    const { random } = strike;
+    for (const pod of random.chance(0.8) ? [onePod(strike)] : somePods(strike, 0.5)) {
+      const log = pod.config.walDir === '' ? '/kontiki/member/log' : '/wal';
+      // Most damage is found only at a start.
+      if (random.chance(0.8)) pod.kill();
+      const where = pod.volume.rot(random, random.pick(['/', log, '/kontiki/member/db']));
+      if (where !== null) strike.record(`${pod.name}: a bit flips in ${where}`);
+    }
+  },
+
+  /** One volume of a cluster that can spare it. */
+  lostDisk(strike) {
+    const { main } = strike.platform;
+    if (main.values.replicas < 3 || !main.isRolledOut || strike.episode.pending.size > 0) return;
+    const pod = onePod(strike);
+    strike.record(`${pod.name} loses its volume`);
+    mount(pod, pod.emptyVolume());
+  },
+
+  lostVolumes(strike) {
+    const pods = somePods(strike, 0.5);
+    strike.record(`${namesOf(pods)}: the volume is lost`);
+    for (const pod of pods) mount(pod, pod.emptyVolume());
+  },
+
+  async lateVolume(strike) {
+    if (strike.episode.struck.includes('lateVolume')) return;
+    const pods = somePods(strike, 0.6);
+    const volumes = pods.map(({ volume }) => volume);
+    strike.record(`${namesOf(pods)}: started without the volume`);
+    for (const pod of pods) mount(pod, pod.emptyVolume());
+    await lasting(strike, 2000, 30_000);
+    strike.record(`${namesOf(pods)}: the volume is mounted`);
+    const isAtOnce = strike.random.chance(0.7);
+    for (const [i, pod] of pods.entries()) {
+      mount(pod, volumes[i]!);
+      if (!isAtOnce) await lasting(strike, 0, 5000);
+    }
+  },
+
+  oldImage(strike) {
+    const { images, random, lineage, membership } = strike;
+    const image = random.pick(images);
+    const chosen = random.chance(0.6) ? [onePod(strike)] : somePods(strike, 0.6);
+    const pods = chosen.filter(({ ordinal }) => ordinal < image.volumes.length);
+    if (pods.length === 0) return;
+    if (canFormMajority(strike, image, pods)) {
+      lineage.allowFork(image.cluster);
+      membership.suspend();
+    }
+    strike.record(
+      `${namesOf(pods)}: the volume is back from before episode ${images.indexOf(image) + 1}`,
+    );
+    for (const pod of pods) mount(pod, image.volumes[pod.ordinal]!.clone());
+  },
+};
+
+function mount(pod: Pod, volume: SimVolume): void {
+  pod.kill();
+  pod.volume = volume;
+}
+
+/** Whether the old copies make a majority with the members that may lack a committed entry. */
+function canFormMajority(
+  { platform, lineage }: Strike,
+  image: VolumeImages,
+  old: readonly Pod[],
+): boolean {
+  const { slots, leader } = platform.main;
+  const last = leader?.member?.driver.report().raft.last.index ?? Number.POSITIVE_INFINITY;
+  const isCurrent = (pod: Pod) =>
+    !old.includes(pod) &&
+    lineage.clusterOf(pod) === image.cluster &&
+    pod.member!.driver.appliedIndex >= last;
+  const voters = slots.slice(0, image.volumes.length);
+  return voters.filter(pod => !isCurrent(pod)).length >= majority(voters.length);
+}

@@ -1,0 +1,57 @@
+// The plan of a run of servers: its size, load and fault classes. platform/values.ts draws the servers' settings.
+
+import { Prng } from '../time/prng.ts';
+import {
+  type FaultClass,
+  PLATFORM_FAULT_CLASSES,
+  type Plan,
+  RESIZE_FAULT_CLASSES,
+} from '../types.ts';
+
+/** All fault classes that act on servers. */
+export const SERVER_FAULT_CLASSES: readonly FaultClass[] = [
+  ...(['loss', 'delay', 'partition', 'reset', 'clock', 'transfer'] as const),
+  ...(['crash', 'crashAtOperation', 'pause', 'close', 'founders'] as const),
+  ...(['slowDisk', 'fsyncError', 'fullDisk', 'bitRot', 'lostDisk', 'oldImage'] as const),
+  ...RESIZE_FAULT_CLASSES,
+  ...PLATFORM_FAULT_CLASSES,
+];
+
+export function runsServers(plan: Partial<Plan> | undefined): boolean {
+  const needsServers = (name: FaultClass) =>
+    name === 'resize' || (PLATFORM_FAULT_CLASSES as readonly string[]).includes(name);
+  return plan?.servers === true || plan?.classes?.some(needsServers) === true;
+}
+
+/** Replaces the parts of the general plan that do not fit a server. */
+export function drawServerPlan(seed: number, given: Partial<Plan> = {}): Partial<Plan> {
+  const random = Prng.stream(seed, 'server plan');
+  const share = random.pick([0.1, 0.2, 0.2, 0.4, 0.8]);
+  // Most of the automation acts only when volumes are gone.
+  const drawn = SERVER_FAULT_CLASSES.filter(name =>
+    random.chance(name === 'lostVolumes' ? 0.6 : share),
+  );
+  const classes = given.classes ?? drawn;
+  const [delayMs, lossRate] = [random.logUniform(2, 20), random.logUniform(0.001, 0.02)];
+  return {
+    servers: true,
+    theme: null,
+    classes,
+    beyondAtlas: false,
+    nodes: random.pick([1, 1, 2, 3, 3, 3, 3, 3, 3, 5]),
+    durationMs: random.between(60, 140) * 1000,
+    faultEveryMs: random.pick([3000, 6000, 12_000]),
+    tickMs: random.pick([100, 200, 200]),
+    heartbeatTicks: 1,
+    electionTicks: 10,
+    snapshotCount: random.pick([40, 150, 10_000]),
+    trailingEntries: random.pick([5, 50, 5000]),
+    turnUs: random.pick([20, 200, 2000]),
+    syncMs: random.logUniform(0.5, 4),
+    delayMs: classes.includes('delay') ? delayMs : 0.5,
+    lossRate: classes.includes('loss') ? lossRate : 0,
+    driftPpm: classes.includes('clock') ? 5000 : 0,
+    ...{ duplicateRate: 0, reorderRate: 0, corruptRate: 0, bytesPerMs: 0, queueMessagesMax: 4096 },
+    operationsPerSecond: random.pick([1, 2, 4, 10]),
+  };
+}

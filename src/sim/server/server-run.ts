@@ -1,0 +1,124 @@
+// A run of real servers on a simulated platform. Episodes of faults follow each other, and after each one the cluster has
+// to become healthy. Replicas and whole clusters are replaced here, so the oracles judge what clients and operators see.
+
+import { PeerNetwork } from '../host/network/network.ts';
+import { episodeStats } from '../instances/instances-run.ts';
+import { Judge } from '../oracles/judge.ts';
+import { hashText, Prng } from '../time/prng.ts';
+import { Process } from '../time/process.ts';
+import { World } from '../time/world.ts';
+import type { Plan, SimResult, SimulateOptions } from '../types.ts';
+import { type RunContext, unexpected } from './context.ts';
+import { Episodes } from './faults/episodes.ts';
+import type { FaultTarget } from './faults/fault.ts';
+import { watchBackups } from './oracles/backups.ts';
+import { healthProblem } from './oracles/health.ts';
+import { Ledger } from './oracles/ledger.ts';
+import { LineageOracle } from './oracles/lineage.ts';
+import { MembershipOracle } from './oracles/membership.ts';
+import { Platform } from './platform/platform.ts';
+import { settle } from './settle.ts';
+
+const LOG_LINES_MAX = 60;
+/** The time after the plan's duration within which the last episode has to end. */
+const OVERTIME_MS = 1_800_000;
+
+export class ServerRun {
+  readonly #options: SimulateOptions;
+  readonly #context: RunContext;
+  readonly #target: FaultTarget;
+  readonly #episodes: Episodes;
+  readonly #log: string[] = [];
+
+  constructor(options: SimulateOptions, plan: Plan) {
+    const { seed } = options;
+    const world = new World();
+    const judge = new Judge(world, options.properties ?? null);
+    const control = new Process(world, 0, 0);
+    control.requests = 1;
+    const network = new PeerNetwork(world, Prng.stream(seed, 'network'), plan);
+    this.#options = options;
+    this.#context = {
+      seed,
+      plan,
+      world,
+      judge,
+      control,
+      network,
+      log: (source, text) => this.#addLine(source, text),
+    };
+    const platform = new Platform(this.#context);
+    const lineage = new LineageOracle(platform, () => {});
+    const membership = new MembershipOracle(judge);
+    this.#target = {
+      platform,
+      lineage,
+      membership,
+      ledger: new Ledger(platform, lineage),
+      images: [],
+    };
+    this.#episodes = new Episodes(this.#target, options.only?.faults);
+    platform.onOpened = endpoint => {
+      if (endpoint.deployment === platform.main.namespace) membership.observe(endpoint.member);
+    };
+    watchBackups(platform);
+  }
+
+  async run(): Promise<SimResult> {
+    const { world, plan, judge, control } = this.#context;
+    const failed = unexpected(this.#context);
+    let isDone = false;
+    control.stir();
+    this.#target.ledger.run().catch(failed);
+    this.#runEpisodes().then(() => (isDone = true), failed);
+    await world.runUntil(1000 * (plan.durationMs + OVERTIME_MS), () => isDone).catch(failed);
+    if (!isDone) judge.fail('heals', 0, 'an episode does not end');
+    return this.#result();
+  }
+
+  async #runEpisodes(): Promise<void> {
+    const { world, plan } = this.#context;
+    for (let index = 0; index < 2 || world.nowMs < plan.durationMs; index++) {
+      const episode = await this.#episodes.run(index);
+      this.#addLine('run', 'the faults have ended');
+      await settle(this.#target, episode);
+      if (healthProblem(this.#target.platform.main) !== null) return;
+      this.#addLine('run', 'the cluster is healthy');
+      this.#beginEpisode();
+    }
+  }
+
+  #beginEpisode(): void {
+    const { platform, membership, lineage, images } = this.#target;
+    const { leader, pods } = platform.main;
+    membership.beginEpisode(leader!.member!.membership.committedVersion());
+    if (this.#context.plan.classes.includes('oldImage'))
+      images.push({ cluster: lineage.active!, volumes: pods.map(({ volume }) => volume.clone()) });
+  }
+
+  #addLine(source: string, text: string): void {
+    const { world } = this.#context;
+    if (world.halted) return;
+    const line = `${(world.nowMs / 1000).toFixed(3)} ${source}: ${text}`;
+    world.digest(hashText(source));
+    this.#options.onLog?.(line);
+    if (this.#log.push(line) > LOG_LINES_MAX) this.#log.shift();
+  }
+
+  #result(): SimResult {
+    const { seed, plan, world, judge, network } = this.#context;
+    const { platform, ledger, membership } = this.#target;
+    const { violation } = judge;
+    const restarts = platform.main.slots.reduce((sum, pod) => sum + pod.starts, 0);
+    const counts = { ...ledger.counts, restarts, membershipChanges: membership.changes };
+    return {
+      ...{ ok: violation === null, seed, stack: this.#options.stack ?? 'core', plan, violation },
+      hash: world.hash,
+      stats: episodeStats(world, judge, network, counts),
+      faults: this.#episodes.records,
+      operations: [],
+      trace: [],
+      log: this.#log,
+    };
+  }
+}

@@ -62,8 +62,9 @@ function isSame(host: Host, one: string, other: string): boolean {
 /** Classifies the log's path. A symlink made by an operator counts as 'other', because --wal-dir does not manage it. */
 function statOf(host: Host, link: string): 'link' | 'other' | 'absent' {
   try {
-    return host.files.lstatSync(link)?.kind === 'link' &&
-      basename(host.files.readlinkSync(link)).startsWith(PREFIX)
+    const status = host.files.lstatSync(link);
+    if (status === undefined) return 'absent';
+    return status.kind === 'link' && basename(host.files.readlinkSync(link)).startsWith(PREFIX)
       ? 'link'
       : 'other';
   } catch {

@@ -113,7 +113,7 @@ module.exports = {
     {
       name: 'pure-layers-have-no-node',
       severity: 'error',
-      from: { path: `^src/(${pure})/`, pathNot: '(\\.test\\.ts$|/kv/lmdb/)' },
+      from: { path: `^src/(${pure})/`, pathNot: '(\\.test\\.ts$|/kv/lmdb/native/)' },
       to: { dependencyTypes: ['core', 'npm'] },
     },
     {

@@ -18,6 +18,7 @@ import { MemoryBackend } from '../src/kv/backend/memory.ts';
 import { CommandTag, encodeCommand } from '../src/kv/commands/command.ts';
 import { KvMachine } from '../src/kv/kv-machine.ts';
 import { LmdbBackend } from '../src/kv/lmdb/backend.ts';
+import { systemDatabaseHost } from '../src/kv/lmdb/system-host.ts';
 
 const BATCH = 100;
 const noNames = new Map<string, Uint8Array | null>();
@@ -126,7 +127,7 @@ function reads(machine: KvMachine): void {
 /** Run in a process of its own, so that its memory is that of a fresh server. */
 function reopen(directory: string): void {
   const start = performance.now();
-  const machine = new KvMachine(new LmdbBackend(directory));
+  const machine = new KvMachine(new LmdbBackend(systemDatabaseHost, directory));
   const opened = performance.now() - start;
   const found = machine.range({ ...emptyRangeRequest(), key: keyOf(1) });
   const ready = performance.now() - start;
@@ -142,7 +143,9 @@ async function main(): Promise<void> {
   if (options.reopen !== undefined) return reopen(options.reopen);
   const directory = mkdtempSync(join(tmpdir(), 'kontiki-bench-'));
   try {
-    const backend = options.memory ? new MemoryBackend() : new LmdbBackend(directory);
+    const backend = options.memory
+      ? new MemoryBackend()
+      : new LmdbBackend(systemDatabaseHost, directory);
     const machine = new KvMachine(backend);
     await put(machine, keys, `put ${keys} new keys`);
     await put(machine, Math.min(keys, 200_000), 'put again');

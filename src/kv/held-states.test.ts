@@ -9,6 +9,7 @@ import { emptyRangeRequest } from '../api/kv-codec.ts';
 import { type Snapshot, Table } from './backend/backend.ts';
 import { KvMachine } from './kv-machine.ts';
 import { LmdbBackend } from './lmdb/backend.ts';
+import { systemDatabaseHost } from './lmdb/system-host.ts';
 
 let path: string;
 beforeEach(() => {
@@ -25,7 +26,7 @@ async function change(backend: LmdbBackend, i: number): Promise<void> {
 }
 
 test('more states are held than LMDB has readers by default', async () => {
-  const backend = new LmdbBackend(path);
+  const backend = new LmdbBackend(systemDatabaseHost, path);
   const held: Snapshot[] = [];
   for (let i = 0; i < 200; i++) {
     await change(backend, i);
@@ -38,7 +39,7 @@ test('more states are held than LMDB has readers by default', async () => {
 });
 
 test('past the bound long reads are refused, writes go on, and the end of a read makes room', async () => {
-  const backend = new LmdbBackend(path, { heldStatesMax: 10 });
+  const backend = new LmdbBackend(systemDatabaseHost, path, { heldStatesMax: 10 });
   const machine = new KvMachine(backend);
   const held: Snapshot[] = [];
   for (let i = 0; i < 9; i++) {

@@ -24,6 +24,7 @@ import { CommandTag, encodeCommand } from './commands/command.ts';
 import { encodeClock, encodeExpiry, encodeRenewal } from './commands/lease-commands.ts';
 import { KvMachine } from './kv-machine.ts';
 import { LmdbBackend } from './lmdb/backend.ts';
+import { systemDatabaseHost } from './lmdb/system-host.ts';
 import type { Change } from './mvcc/changes.ts';
 import { keysOfLease, leaseOf, leasesFrom } from './mvcc/lease-table.ts';
 import { leaseKey } from './mvcc/record.ts';
@@ -44,7 +45,7 @@ function inMemory(): KvMachine {
 
 function inLmdb(): KvMachine {
   const path = mkdtempSync(join(tmpdir(), 'kontiki-machine-'));
-  const machine = new KvMachine(new LmdbBackend(path, { flushIntervalMs: 1 }));
+  const machine = new KvMachine(new LmdbBackend(systemDatabaseHost, path, { flushIntervalMs: 1 }));
   cleanups.push(async () => {
     await machine.close();
     rmSync(path, { recursive: true, force: true });
@@ -297,9 +298,12 @@ describe('a restore among other work', () => {
   /** Writes begin with every commit, so that one is always under way when the contents change. */
   function busy(): KvMachine {
     const path = mkdtempSync(join(tmpdir(), 'kontiki-machine-'));
-    const machine = new KvMachine(new LmdbBackend(path, { flushChangesMax: 1 }), {
-      sweepPerBatch: 0,
-    });
+    const machine = new KvMachine(
+      new LmdbBackend(systemDatabaseHost, path, { flushChangesMax: 1 }),
+      {
+        sweepPerBatch: 0,
+      },
+    );
     cleanups.push(async () => {
       await machine.close();
       rmSync(path, { recursive: true, force: true });

@@ -20,6 +20,7 @@ import { MemoryBackend } from './backend/memory.ts';
 import { CommandTag, encodeCommand } from './commands/command.ts';
 import { KvMachine } from './kv-machine.ts';
 import { LmdbBackend } from './lmdb/backend.ts';
+import { systemDatabaseHost } from './lmdb/system-host.ts';
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 const range = (key: string, rangeEnd: string) => ({ key: bytes(key), rangeEnd: bytes(rangeEnd) });
@@ -141,7 +142,10 @@ function directory(): string {
 const options = { longKeysATurn: 3, sweepPerBatch: 0 };
 const inMemory = () => new KvMachine(new MemoryBackend(), options);
 const inLmdb = () => {
-  const machine = new KvMachine(new LmdbBackend(directory(), { flushIntervalMs: 1 }), options);
+  const machine = new KvMachine(
+    new LmdbBackend(systemDatabaseHost, directory(), { flushIntervalMs: 1 }),
+    options,
+  );
   cleanups.push(() => machine.close());
   return machine;
 };
@@ -322,7 +326,10 @@ describe('a long command in LMDB', () => {
     atOnce(reference, batch);
     for (let slices = 0; slices < 6; slices++) {
       const path = directory();
-      const machine = new KvMachine(new LmdbBackend(path, { flushIntervalMs: 1 }), options);
+      const machine = new KvMachine(
+        new LmdbBackend(systemDatabaseHost, path, { flushIntervalMs: 1 }),
+        options,
+      );
       atOnce(machine, keys(12));
       await machine.flush();
       let results = begin(machine, batch);
@@ -332,7 +339,7 @@ describe('a long command in LMDB', () => {
         await settle();
       }
       await machine.close();
-      const again = new KvMachine(new LmdbBackend(path), options);
+      const again = new KvMachine(new LmdbBackend(systemDatabaseHost, path), options);
       expect(again.applied.index).toBe(results === null ? 12 : 16);
       expect(look(again)).toEqual(results === null ? before : look(reference));
       if (results === null) atOnce(again, batch);

@@ -7,6 +7,8 @@
 // - a failed write or sync leaves the file in an unknown state, so the caller stops and never retries. The written
 //   bytes may be readable and later syncs may succeed, although the bytes are not durable.
 
+import type { Volume } from '../base/files.ts';
+
 /** Paths are relative to the disk's root, with `/` between parts and no `..`. */
 export type Path = string;
 
@@ -66,4 +68,13 @@ export function writeAndSync(file: DiskFile, offset: number, bytes: Uint8Array):
   return new Promise((resolve, reject) => {
     file.writeAndSync(offset, bytes, error => (error === null ? resolve() : reject(error)));
   });
+}
+
+/** Space reserved for two full log segments, and as much again for the state machine; less on a small disk. */
+const RESERVE_BYTES_MAX = 64 * 1024 * 1024;
+const RESERVE_SHARE = 16;
+
+/** Disk.spareBytes() on a volume of known size. */
+export function spareBytesOf({ totalBytes, freeBytes }: Volume): number {
+  return freeBytes - Math.min(RESERVE_BYTES_MAX, totalBytes / RESERVE_SHARE);
 }

@@ -167,3 +167,8 @@ export class StorageError extends Error {
 export function isFull(error: unknown): boolean {
   return error instanceof StorageError && error.code === 'FULL';
 }
+
+export function diskFull(path: string, options?: { readonly cause: unknown }): StorageError {
+  const text = `the disk of ${path} is full: free some space on it and start the node again`;
+  return new StorageError('FULL', text, options);
+}

@@ -4,6 +4,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { Table } from '../../src/kv/backend/backend.ts';
 import { Overlay } from '../../src/kv/backend/overlay.ts';
 import * as current from '../../src/kv/lmdb/environment.ts';
+import { systemDatabaseHost } from '../../src/kv/lmdb/system-host.ts';
 import { bytes } from '../support/kv-commands.ts';
 import { removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
 import { buildReleased, hasHistory, RELEASED } from '../support/released.ts';
@@ -21,7 +22,11 @@ test.runIf(hasHistory()).each(RELEASED.slice(1))(
     const path = temporaryDirectory();
     onTestFinished(() => removeDirectory(path));
     for (const [index, release] of [current, older, current, older, current].entries()) {
-      const environment = release.openNewest(path, { mapBytes: 2 ** 24, viewsMax: 4 });
+      const environment = release.openNewest(path, {
+        host: systemDatabaseHost,
+        mapBytes: 2 ** 24,
+        viewsMax: 4,
+      });
       const found = environment.view();
       expect(environment.position().index).toBe(index);
       if (index > 0) expect(found.get(Table.LIVE, bytes('key'))).toEqual(bytes(`${index}`));

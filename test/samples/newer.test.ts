@@ -10,6 +10,7 @@ import { MemoryBackend } from '../../src/kv/backend/memory.ts';
 import { CommandTag } from '../../src/kv/commands/command-tag.ts';
 import { KvMachine } from '../../src/kv/kv-machine.ts';
 import { LmdbBackend } from '../../src/kv/lmdb/backend.ts';
+import { systemDatabaseHost } from '../../src/kv/lmdb/system-host.ts';
 import { TypedMachine } from '../../src/node/machine/typed-machine.ts';
 import { SESSION_PREFIX, SessionTable } from '../../src/replica/driver/apply/sessions.ts';
 import { startError } from '../../src/replica/driver/errors.ts';
@@ -82,7 +83,7 @@ async function receiveSnapshot(): Promise<void> {
 /** Changes a record of a database that a server has closed. */
 async function openDatabase(table: string, key: string, value: Uint8Array): Promise<void> {
   const path = mkdtempSync(join(directory, 'database-'));
-  const machine = new KvMachine(new LmdbBackend(path));
+  const machine = new KvMachine(new LmdbBackend(systemDatabaseHost, path));
   applyBatch(machine, AT, [], new Map());
   await machine.close();
   const root = openLmdb<Uint8Array, Uint8Array>({
@@ -93,17 +94,17 @@ async function openDatabase(table: string, key: string, value: Uint8Array): Prom
   const records = root.openDB<Uint8Array, Uint8Array>({ name: table, ...binary });
   await records.put(new TextEncoder().encode(key), value);
   await root.close();
-  new KvMachine(new LmdbBackend(path));
+  new KvMachine(new LmdbBackend(systemDatabaseHost, path));
 }
 
 async function openFileOfLmdb(): Promise<void> {
   const path = mkdtempSync(join(directory, 'database-'));
-  await new LmdbBackend(path).close();
+  await new LmdbBackend(systemDatabaseHost, path).close();
   const file = join(path, 'state-1', 'data.mdb');
   const bytes = readFileSync(file);
   for (const page of [0, 4096]) bytes[page + 28] = 3;
   writeFileSync(file, bytes);
-  new LmdbBackend(path);
+  new LmdbBackend(systemDatabaseHost, path);
 }
 
 async function* withHead(...head: number[]) {

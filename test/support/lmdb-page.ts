@@ -3,6 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { LmdbBackend } from '../../src/kv/lmdb/backend.ts';
+import { systemDatabaseHost } from '../../src/kv/lmdb/system-host.ts';
 import { removeDirectory, temporaryDirectory } from './process-ports.ts';
 
 const PAGE_SIZE_OFFSET = 48;
@@ -10,7 +11,7 @@ const PAGE_SIZE_OFFSET = 48;
 export async function lmdbPageBytes(): Promise<number> {
   const directory = temporaryDirectory();
   try {
-    await new LmdbBackend(directory).close();
+    await new LmdbBackend(systemDatabaseHost, directory).close();
     return readFileSync(join(directory, 'state-1', 'data.mdb')).readUInt32LE(PAGE_SIZE_OFFSET);
   } finally {
     removeDirectory(directory);

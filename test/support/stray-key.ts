@@ -3,11 +3,12 @@
 import { join } from 'node:path';
 import { KvMachine } from '../../src/kv/kv-machine.ts';
 import { LmdbBackend } from '../../src/kv/lmdb/backend.ts';
+import { systemDatabaseHost } from '../../src/kv/lmdb/system-host.ts';
 import { entry } from './core-cluster.ts';
 import { put } from './kv-commands.ts';
 
 export async function addStrayKey(dataDir: string): Promise<void> {
-  const kv = new KvMachine(new LmdbBackend(join(dataDir, 'member/db')));
+  const kv = new KvMachine(new LmdbBackend(systemDatabaseHost, join(dataDir, 'member/db')));
   const { index, term } = kv.applied;
   kv.apply([{ ...entry(index, term, 'command'), data: put('stray') }], { has: () => false });
   kv.commit({ index, term }, new Map());

@@ -7,6 +7,7 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { apply, compact, put, remove } from '../../../test/support/kv-commands.ts';
 import { KvMachine } from '../../kv/kv-machine.ts';
 import { LmdbBackend } from '../../kv/lmdb/backend.ts';
+import { systemDatabaseHost } from '../../kv/lmdb/system-host.ts';
 import type { Logger } from '../config/logger.ts';
 import { Sweeper } from './sweeper.ts';
 import { systemMemberHost } from './system-host.ts';
@@ -23,7 +24,7 @@ let warnings: number;
 
 beforeEach(() => {
   path = mkdtempSync(join(tmpdir(), 'kontiki-sweeper-'));
-  kv = new KvMachine(new LmdbBackend(path), { sweepPerBatch: 0 });
+  kv = new KvMachine(new LmdbBackend(systemDatabaseHost, path), { sweepPerBatch: 0 });
   [looks, warnings] = [0, 0];
   const sweep = kv.sweep.bind(kv);
   kv.sweep = budget => {

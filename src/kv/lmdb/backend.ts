@@ -3,7 +3,7 @@
 // thread. LMDB thus always holds the state of some commit(), at most a little behind, and the Raft
 // log has what it lacks. Nothing here waits for a disk on the thread that applies commands.
 
-import { rm } from 'node:fs/promises';
+import type { Timer } from '../../base/clock.ts';
 import type { Stopwatch } from '../../base/stopwatch.ts';
 import {
   type Backend,
@@ -25,7 +25,8 @@ import {
   openBuilding,
   openNewest,
 } from './environment.ts';
-import { writeFailure } from './file.ts';
+import { writeFailure } from './failures.ts';
+import type { DatabaseHost } from './host.ts';
 import { LiveCopy } from './live-copy.ts';
 import { LmdbReplacement } from './replacement.ts';
 import type { LmdbView } from './view.ts';
@@ -39,6 +40,10 @@ export interface LmdbOptions {
   readonly mapBytes?: number;
   /** The number of LMDB read transactions that snapshots may hold before the backend refuses further long reads. */
   readonly heldStatesMax?: number;
+  /** A group of more changes than this is written in parts. */
+  readonly partChangesMax?: number;
+  /** The bytes that a defragmentation copies in one step. */
+  readonly copyChunkBytes?: number;
 }
 
 /** Each write costs two syncs and a page for each changed key, on the disk that the log waits for. */
@@ -71,6 +76,8 @@ const RESERVED_STATES = 64;
 const PART_CHANGES_MAX = 16_384;
 const PART_BYTES_MAX = 16 * 1024 * 1024;
 
+const COPY_CHUNK_BYTES = 1024 * 1024;
+
 interface Layer {
   readonly changes: Overlay;
   /** The last commit in it; null when it ends in the middle of a group. */
@@ -85,10 +92,13 @@ interface Waiter {
 }
 
 export class LmdbBackend implements Backend {
+  readonly #host: DatabaseHost;
   readonly #directory: string;
   readonly #flushIntervalMs: number;
   readonly #flushChangesMax: number;
   readonly #heldStatesMax: number;
+  readonly #partChangesMax: number;
+  readonly #copyChunkBytes: number;
   readonly #options: EnvironmentOptions;
   #environment: LmdbEnvironment;
   #base: LmdbView;
@@ -112,7 +122,7 @@ export class LmdbBackend implements Backend {
   #committedChanges = 0;
   #committedBytes = 0;
   #waiters: Waiter[] = [];
-  #timer: NodeJS.Timeout | null = null;
+  #timer: Timer | null = null;
   #failure: BackendError | null = null;
   #isClosed = false;
   #isAborted = false;
@@ -130,16 +140,19 @@ export class LmdbBackend implements Backend {
   /** No layer is written while a defragmentation switches files. Changes wait in memory, as for a slow disk. */
   #isHeld = false;
 
-  constructor(directory: string, options: LmdbOptions = {}) {
+  constructor(host: DatabaseHost, directory: string, options: LmdbOptions = {}) {
+    this.#host = host;
     this.#directory = directory;
     this.#flushIntervalMs = options.flushIntervalMs ?? FLUSH_INTERVAL_MS;
     this.#flushChangesMax = options.flushChangesMax ?? FLUSH_CHANGES_MAX;
     this.#heldStatesMax = options.heldStatesMax ?? HELD_STATES_MAX;
+    this.#partChangesMax = options.partChangesMax ?? PART_CHANGES_MAX;
+    this.#copyChunkBytes = options.copyChunkBytes ?? COPY_CHUNK_BYTES;
     const viewsMax = this.#heldStatesMax + RESERVED_STATES;
     // A snapshot may still read an environment that was replaced, and its damage is of no consequence.
     const onDamage = (error: BackendError) =>
       error === this.#environment.damage && this.#onDamage?.(error);
-    this.#options = { mapBytes: options.mapBytes ?? MAP_BYTES, viewsMax, onDamage };
+    this.#options = { host, mapBytes: options.mapBytes ?? MAP_BYTES, viewsMax, onDamage };
     this.#environment = openNewest(directory, this.#options);
     this.#base = this.#environment.view();
     this.#view = new LayeredView([this.#active], this.#base);
@@ -230,10 +243,11 @@ export class LmdbBackend implements Backend {
     if (this.#defragmenting !== null) await this.#defragmentationEnded();
     const building = openBuilding(this.#directory, this.#options);
     return new LmdbReplacement(building, {
-      finish: async switched => this.#adopt(await adoptBuilding(this.#directory), switched),
+      finish: async switched =>
+        this.#adopt(await adoptBuilding(this.#host, this.#directory), switched),
       abandon: () => {
         this.#isReplacing = false;
-        discardBuilding(this.#directory);
+        discardBuilding(this.#host, this.#directory);
       },
     });
   }
@@ -285,7 +299,7 @@ export class LmdbBackend implements Backend {
     let isCopied = false;
     try {
       while (!copy.isComplete && this.#mayDefragment) {
-        await copy.step(this.#base);
+        await copy.step(this.#base, this.#copyChunkBytes);
         onProgress(copy.copiedBytes);
       }
       if (this.#mayDefragment) await this.#holdWrites();
@@ -325,7 +339,7 @@ export class LmdbBackend implements Backend {
   /** Both files hold the same state, so a crash may leave either. */
   async #switchToCopy(): Promise<void> {
     try {
-      this.#openState(await adoptBuilding(this.#directory));
+      this.#openState(await adoptBuilding(this.#host, this.#directory));
       this.#renewView();
     } catch (cause) {
       // The next start may choose the copy, so the old file must not get ahead of it.
@@ -349,7 +363,7 @@ export class LmdbBackend implements Backend {
   #changed(): void {
     this.#hasUncommitted = true;
     const { changes, bytes } = this.#active;
-    const isLarge = changes - this.#committedChanges >= PART_CHANGES_MAX;
+    const isLarge = changes - this.#committedChanges >= this.#partChangesMax;
     if (!isLarge && bytes - this.#committedBytes < PART_BYTES_MAX) return;
     this.#closeLayer(null);
     if (this.#writing === null) this.#startWriting();
@@ -408,8 +422,8 @@ export class LmdbBackend implements Backend {
   #scheduleWrite(): void {
     if (this.#isUrgent) return this.#startWriting();
     if (this.#timer !== null) return;
-    const delayMs = this.#flushIntervalMs * (1 - FLUSH_JITTER * Math.random());
-    this.#timer = setTimeout(() => this.#startWriting(), delayMs).unref();
+    const delayMs = this.#flushIntervalMs * (1 - FLUSH_JITTER * this.#host.random());
+    this.#timer = this.#host.background.after(delayMs, () => this.#startWriting());
   }
 
   /** The number of changes at which the active layer is closed. */
@@ -451,7 +465,7 @@ export class LmdbBackend implements Backend {
 
   /** A write that failed may or may not be on the disk: nothing after it can be trusted. */
   #fail(cause: unknown): void {
-    this.#failure = writeFailure(this.#directory, cause);
+    this.#failure = writeFailure(this.#host, this.#directory, cause);
     const waiters = this.#waiters;
     this.#waiters = [];
     for (const waiter of waiters) waiter.reject(this.#failure);
@@ -468,7 +482,7 @@ export class LmdbBackend implements Backend {
   }
 
   #stopTimer(): void {
-    if (this.#timer !== null) clearTimeout(this.#timer);
+    this.#timer?.cancel();
     this.#timer = null;
   }
 
@@ -505,7 +519,7 @@ export class LmdbBackend implements Backend {
 async function removeOld(old: LmdbEnvironment): Promise<void> {
   try {
     await old.release();
-    await rm(old.path, { recursive: true, force: true });
+    await old.host.files.rmTree(old.path);
   } catch {
     // This only wastes space until the next start, which removes old state directories.
   }

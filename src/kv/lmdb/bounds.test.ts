@@ -7,6 +7,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Table } from '../backend/backend.ts';
 import type { Cursor } from '../backend/cursor.ts';
 import { LmdbBackend } from './backend.ts';
+import { systemDatabaseHost } from './system-host.ts';
 
 const KEYS = Array.from({ length: 60 }, (_, i) => `key/${100 + 2 * i}`);
 const BOUNDS = ['key/', 'key/121', 'key/160', 'key/218', 'key0'];
@@ -16,7 +17,7 @@ const bytes = (text: string) => new TextEncoder().encode(text);
 let content: Buffer;
 
 beforeAll(async () => {
-  const backend = new LmdbBackend(path);
+  const backend = new LmdbBackend(systemDatabaseHost, path);
   // Four leaves, so that some keys are in a branch page too.
   for (const key of KEYS) backend.put(Table.LIVE, bytes(key), new Uint8Array(200), true);
   backend.commit({ term: 1, index: 1 });
@@ -72,7 +73,7 @@ async function outcomeOf(at: number, flipped: number) {
   };
   let backend: LmdbBackend;
   try {
-    backend = new LmdbBackend(path);
+    backend = new LmdbBackend(systemDatabaseHost, path);
   } catch (error) {
     refused(error);
     return { ...outcome, reported: 1 };

@@ -5,20 +5,20 @@
 
 import { compareBytes, copyOf } from '../bytes.ts';
 import { damaged } from './checksum.ts';
-import type { NativeCursor } from './native-cursor.ts';
+import type { RecordCursor } from './host.ts';
 import { Scratch } from './scratch.ts';
 
 /** Throws unless the record at which the cursor stands matches its checksum. */
-export type RecordCheck = (cursor: NativeCursor, key: Uint8Array) => void;
+export type RecordCheck = (cursor: RecordCursor, key: Uint8Array) => void;
 
 const neighbours = new Scratch();
 
 /** All keys are physical ones. The methods throw if they find damage. */
 export class Bounds {
-  readonly cursor: NativeCursor;
+  readonly cursor: RecordCursor;
   readonly #checkRecord: RecordCheck;
 
-  constructor(cursor: NativeCursor, checkRecord: RecordCheck) {
+  constructor(cursor: RecordCursor, checkRecord: RecordCheck) {
     this.cursor = cursor;
     this.#checkRecord = checkRecord;
   }

@@ -14,6 +14,7 @@ import { MemoryBackend } from '../backend/memory.ts';
 import { CommandTag, encodeCommand } from '../commands/command.ts';
 import { KvMachine } from '../kv-machine.ts';
 import { LmdbBackend } from './backend.ts';
+import { systemDatabaseHost } from './system-host.ts';
 
 interface Tools {
   kvCodec: typeof kvCodec;
@@ -51,12 +52,13 @@ import { toBytes } from ${url('../../api/proto-writer.ts')};
 import { CommandTag, encodeCommand } from ${url('../commands/command.ts')};
 import { KvMachine } from ${url('../kv-machine.ts')};
 import { LmdbBackend } from ${url('./backend.ts')};
+import { systemDatabaseHost } from ${url('./system-host.ts')};
 import { MemoryBackend } from ${url('../backend/memory.ts')};
 import { applyBatch } from ${url('../../../test/support/apply-batch.ts')};
 const tools = { kvCodec, toBytes, CommandTag, encodeCommand };
 const commandAt = ${commandAt.toString()};
 const [directory, stepsText, mode] = process.argv.slice(1);
-const machine = new KvMachine(new LmdbBackend(directory, { flushIntervalMs: 1, flushChangesMax: 40 }));
+const machine = new KvMachine(new LmdbBackend(systemDatabaseHost, directory, { flushIntervalMs: 1, flushChangesMax: 40 }));
 const turn = () => new Promise(resolve => setImmediate(resolve));
 const apply = (target, index) => {
   const names = new Map([['index', new TextEncoder().encode(String(index))]]);
@@ -110,7 +112,7 @@ async function imageOf(machine: KvMachine): Promise<Buffer> {
 
 /** Checks the state on disk and returns its index. */
 async function inspect(path: string): Promise<number> {
-  const found = new KvMachine(new LmdbBackend(path));
+  const found = new KvMachine(new LmdbBackend(systemDatabaseHost, path));
   const { index } = found.applied;
   const expected = new KvMachine(new MemoryBackend());
   applyUpTo(expected, index);
@@ -124,7 +126,8 @@ async function inspect(path: string): Promise<number> {
 /** Fills the disk as far as a limit on the size of files allows. */
 const filler = `
 import { LmdbBackend } from ${url('./backend.ts')};
-const backend = new LmdbBackend(process.argv[1], { flushIntervalMs: 1e6 });
+import { systemDatabaseHost } from ${url('./system-host.ts')};
+const backend = new LmdbBackend(systemDatabaseHost, process.argv[1], { flushIntervalMs: 1e6 });
 const name = error => error.name + ': ' + error.message + ' because of ' + error.cause?.message;
 backend.put(1, Uint8Array.of(1), Uint8Array.of(1), true);
 backend.commit({ term: 1, index: 1 });
@@ -144,7 +147,8 @@ console.log(backend.durable.index);
 
 const replacer = `
 import { LmdbBackend } from ${url('./backend.ts')};
-const backend = new LmdbBackend(process.argv[1], { flushIntervalMs: 1e6 });
+import { systemDatabaseHost } from ${url('./system-host.ts')};
+const backend = new LmdbBackend(systemDatabaseHost, process.argv[1], { flushIntervalMs: 1e6 });
 const replacement = await backend.replace();
 for (let i = 0; i < 100; i++) replacement.put(1, Uint8Array.of(2, i), new Uint8Array(100_000));
 const failure = await replacement.drain().catch(error => error);
@@ -156,9 +160,10 @@ await backend.close();
 /** Fills several databases, each of which ends where the limit is: LMDB reports a write of which nothing was taken. */
 const severalFillers = `
 import { LmdbBackend } from ${url('./backend.ts')};
+import { systemDatabaseHost } from ${url('./system-host.ts')};
 const [directory, databases] = process.argv.slice(1);
 for (let n = 0; n < Number(databases); n++) {
-  const backend = new LmdbBackend(directory + '/' + n, { flushIntervalMs: 1e6 });
+  const backend = new LmdbBackend(systemDatabaseHost, directory + '/' + n, { flushIntervalMs: 1e6 });
   for (let index = 1; index <= 12; index++) {
     backend.put(1, Uint8Array.of(index), new Uint8Array(1_200_000), true);
     backend.commit({ term: 1, index });
@@ -206,7 +211,7 @@ describe('a write that fails', () => {
     const failure = `BackendError: ${what} because of Input/output error`;
     expect(ended.stdout.trim().split('\n'), ended.stderr).toEqual([failure, failure, failure, '1']);
     expect(ended.status).toBe(0);
-    const again = new LmdbBackend(path);
+    const again = new LmdbBackend(systemDatabaseHost, path);
     expect(again.durable.index).toBe(1);
     expect(again.get(Table.LIVE, Uint8Array.of(1))).toEqual(Uint8Array.of(1));
     expect(again.get(Table.LIVE, Uint8Array.of(2, 1))).toBeUndefined();
@@ -217,9 +222,10 @@ describe('a write that fails', () => {
 /** Writes a group that is too large for one transaction, and kills itself after so many of them. */
 const inParts = `
 import { LmdbBackend } from ${url('./backend.ts')};
-import { InstructionList } from ${url('./instructions.ts')};
+import { systemDatabaseHost } from ${url('./system-host.ts')};
+import { InstructionList } from ${url('./native/instructions.ts')};
 const [directory, killText] = process.argv.slice(1);
-const backend = new LmdbBackend(directory, { flushIntervalMs: 1e6 });
+const backend = new LmdbBackend(systemDatabaseHost, directory, { flushIntervalMs: 1e6 });
 const key = i => new TextEncoder().encode('key-' + String(i).padStart(7, '0'));
 const old = new TextEncoder().encode('old');
 for (let i = 0; i < 15_000; i++) backend.put(1, key(i), old, true);
@@ -244,7 +250,7 @@ async function contentAfterParts(path: string, killAt: number) {
   const args = ['--import', 'tsx', '--input-type=module', '-e', inParts, path, String(killAt)];
   const ended = spawnSync(process.execPath, args, { encoding: 'utf8' });
   expect(ended.stderr).toBe('');
-  const found = new LmdbBackend(path);
+  const found = new LmdbBackend(systemDatabaseHost, path);
   const count = (table: 1 | 2) => {
     const cursor = found.scan(table, new Uint8Array(0), null);
     let keys = 0;
@@ -287,7 +293,7 @@ describe('after SIGKILL', () => {
 
   test('a restore that was cut off has happened as a whole or not at all', async () => {
     const path = join(directory, 'restoring');
-    const machine = new KvMachine(new LmdbBackend(path));
+    const machine = new KvMachine(new LmdbBackend(systemDatabaseHost, path));
     applyUpTo(machine, 500);
     await machine.close();
     const indexes: number[] = [];
@@ -303,7 +309,7 @@ describe('after SIGKILL', () => {
 
   test('a crash between the switch to a new state and the removal of the old one is no harm', async () => {
     const path = join(directory, 'switching');
-    const machine = new KvMachine(new LmdbBackend(path));
+    const machine = new KvMachine(new LmdbBackend(systemDatabaseHost, path));
     applyUpTo(machine, 100);
     await machine.flush();
     cpSync(join(path, 'state-1'), join(directory, 'kept'), { recursive: true });

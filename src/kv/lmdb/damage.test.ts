@@ -8,7 +8,8 @@ import { lmdbPageBytes } from '../../../test/support/lmdb-page.ts';
 import { BackendError, Table } from '../backend/backend.ts';
 import { EMPTY } from '../bytes.ts';
 import { LmdbBackend } from './backend.ts';
-import { mapBytesWithin } from './file.ts';
+import { mapBytesWithin } from './native/file.ts';
+import { systemDatabaseHost } from './system-host.ts';
 
 const PAGE = await lmdbPageBytes();
 const KEYS = 3000;
@@ -21,7 +22,7 @@ let file: string;
 beforeEach(async () => {
   path = mkdtempSync(join(tmpdir(), 'kontiki-damage-'));
   file = join(path, 'state-1', 'data.mdb');
-  const backend = new LmdbBackend(path);
+  const backend = new LmdbBackend(systemDatabaseHost, path);
   for (let i = 0; i < KEYS; i++) backend.put(Table.LIVE, keyOf(i), textOf(i), true);
   backend.commit({ term: 1, index: 1 });
   await backend.close();
@@ -63,7 +64,7 @@ describe('a damaged database', () => {
     const at = content.indexOf(textOf(1234)) + 40;
     content[at]! ^= 4;
     writeFileSync(file, content);
-    const backend = new LmdbBackend(path);
+    const backend = new LmdbBackend(systemDatabaseHost, path);
     expect(read(backend)).toEqual({ refused: 3, wrong: 0 });
     backend.put(Table.LIVE, bytes('new'), EMPTY, true);
     expect(() => backend.commit({ term: 1, index: 2 })).toThrow('the database is damaged');
@@ -74,7 +75,7 @@ describe('a damaged database', () => {
     truncateSync(file, Math.floor(readFileSync(file).length / 2));
     let refused = 0;
     try {
-      const backend = new LmdbBackend(path);
+      const backend = new LmdbBackend(systemDatabaseHost, path);
       refused = read(backend).refused;
       await backend.close().catch(() => {});
     } catch (error) {
@@ -93,7 +94,7 @@ describe('a damaged database', () => {
       writeFileSync(file, damaged);
       let backend: LmdbBackend;
       try {
-        backend = new LmdbBackend(path);
+        backend = new LmdbBackend(systemDatabaseHost, path);
       } catch (error) {
         expect(error).toMatchObject({ diskProblem: 'damaged' });
         outcomes.refused++;
@@ -108,7 +109,7 @@ describe('a damaged database', () => {
 
   test('that was copied while it was written to is refused', async () => {
     const before = readFileSync(file);
-    const backend = new LmdbBackend(path);
+    const backend = new LmdbBackend(systemDatabaseHost, path);
     for (let round = 1; round <= 20; round++) {
       for (let i = round; i < KEYS; i += 20) backend.put(Table.LIVE, keyOf(i), textOf(i), true);
       backend.commit({ term: 1, index: round + 1 });
@@ -118,22 +119,26 @@ describe('a damaged database', () => {
     const after = readFileSync(file);
     for (const copied of [2 * PAGE, Math.floor(before.length / PAGE / 2) * PAGE]) {
       writeFileSync(file, Buffer.concat([before.subarray(0, copied), after.subarray(copied)]));
-      expect(() => new LmdbBackend(path)).toThrow('copied while a server wrote to it');
+      expect(() => new LmdbBackend(systemDatabaseHost, path)).toThrow(
+        'copied while a server wrote to it',
+      );
     }
     writeFileSync(file, after);
-    const whole = new LmdbBackend(path);
+    const whole = new LmdbBackend(systemDatabaseHost, path);
     expect(read(whole)).toEqual({ refused: 0, wrong: 0 });
     await whole.close();
   });
 
   test('that is no database is called so at the start', () => {
     writeFileSync(file, 'hello '.repeat(5000));
-    expect(() => new LmdbBackend(path)).toThrow(`${file} has no valid database header`);
+    expect(() => new LmdbBackend(systemDatabaseHost, path)).toThrow(
+      `${file} has no valid database header`,
+    );
   });
 });
 
 test('a database that is read after its end is closed, and the next start does not call it damaged', async () => {
-  const backend = new LmdbBackend(path);
+  const backend = new LmdbBackend(systemDatabaseHost, path);
   const cursor = backend.scan(Table.LIVE, EMPTY, null);
   expect(cursor.next()).toBe(true);
   await backend.close();
@@ -145,13 +150,13 @@ test('a database that is read after its end is closed, and the next start does n
     () => cursor.next(),
   ];
   for (const late of reads) expect(late).toThrow('the database is closed');
-  const again = new LmdbBackend(path);
+  const again = new LmdbBackend(systemDatabaseHost, path);
   expect(read(again)).toEqual({ refused: 0, wrong: 0 });
   await again.close();
 });
 
 test('a map that is too small for the file grows with it, also under those who read', async () => {
-  const backend = new LmdbBackend(path, { mapBytes: 1024 * 1024 });
+  const backend = new LmdbBackend(systemDatabaseHost, path, { mapBytes: 1024 * 1024 });
   const held = backend.snapshot();
   for (let i = 0; i < 40; i++) {
     backend.put(Table.DEAD, keyOf(i), new Uint8Array(200_000).fill(i), true);

@@ -9,6 +9,7 @@ import { volumeOf } from '../../base/system-volume.ts';
 import { Table, type View } from '../backend/backend.ts';
 import { EMPTY } from '../bytes.ts';
 import { LmdbBackend } from './backend.ts';
+import { systemDatabaseHost } from './system-host.ts';
 
 vi.mock('../../base/system-volume.ts', () => ({ volumeOf: vi.fn() }));
 
@@ -49,13 +50,13 @@ function contentOf(view: View): Map<string, string> {
 
 async function reopen(): Promise<void> {
   await backend.close();
-  backend = new LmdbBackend(join(root, 'db'));
+  backend = new LmdbBackend(systemDatabaseHost, join(root, 'db'));
 }
 
 beforeEach(async () => {
   vi.mocked(volumeOf).mockReturnValue(ROOMY);
   root = mkdtempSync(join(tmpdir(), 'kontiki-defragment-'));
-  backend = new LmdbBackend(join(root, 'db'), { flushChangesMax: 4 });
+  backend = new LmdbBackend(systemDatabaseHost, join(root, 'db'), { flushChangesMax: 4 });
   [model, index] = [new Map(), 0];
   for (let i = 0; i < 3 * KEYS; i++) change(i, `${i}`.padEnd(11_000));
   commit();
@@ -109,7 +110,7 @@ test('the switch waits for the end of a group that is partly on disk', async () 
 test('a crash during the copy leaves the old file in use', async () => {
   const crashed = join(root, 'crashed');
   await backend.defragment(() => cpSync(join(root, 'db'), crashed, { recursive: true }));
-  const opened = new LmdbBackend(crashed);
+  const opened = new LmdbBackend(systemDatabaseHost, crashed);
   expect([readdirSync(crashed), contentOf(opened)]).toEqual([['state-1'], model]);
   await opened.close();
 });

@@ -8,26 +8,22 @@
 // A replacement is built in `building`, synced, and renamed to the next number: one rename is the
 // whole switch, so a crash leaves the old state or the new one.
 
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { rename } from 'node:fs/promises';
-import { join } from 'node:path';
-import type { RootDatabase } from 'lmdb';
-import { syncDirectory, syncDirectorySync } from '../../base/system-directory.ts';
+import { textOf } from '../../base/bytes.ts';
+import type { Files } from '../../base/files.ts';
+import { join } from '../../base/path.ts';
 import {
   BackendError,
   type BackendSize,
   type Position,
-  TABLE_COUNT,
   ZERO_POSITION,
 } from '../backend/backend.ts';
 import type { Overlay } from '../backend/overlay.ts';
 import { type Changes, ChangeWalk, type PhysicalChange, readBlob } from './blobs.ts';
-import { TABLE_FORMAT } from './cursor.ts';
-import { openFailure, openRoot } from './file.ts';
+import { openFailure } from './failures.ts';
+import type { DatabaseHost, PlainTable, Root } from './host.ts';
 import { checkBlob, checkPosition, isBlobKey, POSITION_CHECKSUM_KEY } from './journal.ts';
 import { LayerWriter, POSITION_KEY, positionIn, VOID_KEY } from './layer-writer.ts';
-import { BINARY, DATA_TABLES, JOURNAL_TABLE, openHeader } from './layout.ts';
-import { META_PAGES } from './pages.ts';
+import { DATA_TABLES, JOURNAL_TABLE, openHeader } from './layout.ts';
 import { LmdbView, type Tables } from './view.ts';
 
 const BUILDING = 'building';
@@ -36,28 +32,8 @@ const STATE = /^state-(\d{1,15})$/;
 /** The journal blobs undone per transaction: some ten thousand changes. */
 const UNDONE_BLOBS = 16;
 
-interface TreeStats {
-  readonly pageSize: number;
-  readonly treeBranchPageCount: number;
-  readonly treeLeafPageCount: number;
-  readonly overflowPages: number;
-}
-interface EnvironmentStats {
-  readonly root: TreeStats;
-  readonly free: TreeStats;
-  readonly lastPageNumber: number;
-}
-
-function pagesOf(tree: TreeStats): number {
-  return tree.treeBranchPageCount + tree.treeLeafPageCount + tree.overflowPages;
-}
-
-/** A method that lmdb's type declarations omit. */
-interface SyncedDatabase {
-  sync(done: (error?: Error) => void): void;
-}
-
 export interface EnvironmentOptions {
+  readonly host: DatabaseHost;
   /** The address space reserved for the file. A larger file has to be remapped as it grows. */
   readonly mapBytes: number;
   /** Views that can be open at the same time: LMDB has a table of them, of a fixed size. */
@@ -69,12 +45,13 @@ export interface EnvironmentOptions {
 }
 
 export class LmdbEnvironment {
+  readonly host: DatabaseHost;
   readonly path: string;
   /** The first corruption that a reader found. Once it is set, no further commit is allowed. */
   damage: BackendError | null = null;
-  readonly #root: RootDatabase<Uint8Array, Uint8Array>;
-  readonly #header: Tables[number];
-  readonly #journal: Tables[number];
+  readonly #root: Root;
+  readonly #header: PlainTable;
+  readonly #journal: PlainTable;
   readonly #tables: Tables;
   readonly #writer: LayerWriter;
   readonly #onDamage: EnvironmentOptions['onDamage'];
@@ -84,32 +61,16 @@ export class LmdbEnvironment {
 
   /** With `isDurable` false, nothing is durable before sync(). That is for building a replacement. */
   constructor(path: string, options: EnvironmentOptions, isDurable = true) {
-    const { mapBytes, viewsMax, isOurs = false } = options;
+    const { host, mapBytes, viewsMax, isOurs = false } = options;
+    this.host = host;
     this.path = path;
     this.#onDamage = options.onDamage;
-    mkdirSync(path, { recursive: true });
-    // No overlapping sync: a commit that has resolved is on the disk, by LMDB's plain two-step
-    // protocol (pages, sync, meta page), which needs no knowledge of the machine's boots.
-    this.#root = openRoot(
-      {
-        path,
-        mapSize: mapBytes,
-        maxDbs: TABLE_COUNT + 3,
-        // One more: lmdb reads by itself, too.
-        maxReaders: viewsMax + 1,
-        overlappingSync: false,
-        eventTurnBatching: false,
-        noSync: !isDurable,
-        ...BINARY,
-      },
-      isOurs,
-    );
+    host.files.mkdirSync(path);
+    this.#root = host.lmdb.open(path, { mapBytes, viewsMax, isOurs, isDurable });
     try {
       this.#header = openHeader(this.#root, path);
-      this.#journal = this.#root.openDB<Uint8Array, Uint8Array>({ name: JOURNAL_TABLE, ...BINARY });
-      this.#tables = DATA_TABLES.map(name =>
-        this.#root.openDB<Uint8Array, Uint8Array>({ name, ...TABLE_FORMAT }),
-      );
+      this.#journal = this.#root.openPlainTable(JOURNAL_TABLE);
+      this.#tables = DATA_TABLES.map(name => this.#root.openDataTable(name));
       checkPosition(this.#header.get(POSITION_KEY), this.#journal.get(POSITION_CHECKSUM_KEY));
       this.#undoParts();
     } catch (error) {
@@ -117,7 +78,7 @@ export class LmdbEnvironment {
       throw error;
     }
     const parts = { header: this.#header, journal: this.#journal, tables: this.#tables };
-    this.#writer = new LayerWriter(this.#root, parts);
+    this.#writer = new LayerWriter(host.clock, this.#root, parts);
   }
 
   view(): LmdbView {
@@ -125,7 +86,7 @@ export class LmdbEnvironment {
       released: () => this.#views--,
       damaged: error => {
         if (this.damage !== null) return;
-        markDamaged(this.path, error);
+        markDamaged(this.host.files, this.path, error);
         this.damage = error;
         this.#onDamage?.(error);
       },
@@ -179,21 +140,12 @@ export class LmdbEnvironment {
 
   /** Makes the whole content durable, and the names of its files. */
   async sync(): Promise<void> {
-    const root = this.#root as unknown as SyncedDatabase;
-    await new Promise<void>((resolve, reject) => {
-      root.sync(error => (error === undefined ? resolve() : reject(error)));
-    });
-    await syncDirectory(this.path);
+    await this.#root.sync();
+    await this.host.files.syncDirectory(this.path);
   }
 
   sizes(): BackendSize {
-    const { root, free, lastPageNumber } = this.#root.getStats() as unknown as EnvironmentStats;
-    let pages = META_PAGES + pagesOf(root) + pagesOf(free);
-    for (const table of [this.#header, this.#journal, ...this.#tables]) {
-      pages += pagesOf(table.getStats() as unknown as TreeStats);
-    }
-    const totalBytes = (lastPageNumber + 1) * root.pageSize;
-    return { totalBytes, inUseBytes: Math.min(totalBytes, pages * root.pageSize) };
+    return this.#root.sizes();
   }
 
   use(): void {
@@ -234,7 +186,7 @@ export class LmdbEnvironment {
         }
       });
     }
-    if (isVoid) this.#header.removeSync(VOID_KEY);
+    if (isVoid) this.#root.transactionSync(() => this.#header.remove(VOID_KEY));
   }
 
   /** Called inside of a synchronous transaction. */
@@ -247,65 +199,68 @@ export class LmdbEnvironment {
 
 /** Opens the newest environment in `directory`, after removing anything that a crash left behind. */
 export function openNewest(directory: string, options: EnvironmentOptions): LmdbEnvironment {
-  mkdirSync(directory, { recursive: true });
-  const numbers = stateNumbers(directory);
-  rmSync(join(directory, BUILDING), { recursive: true, force: true });
-  for (const old of numbers.slice(0, -1)) removeState(directory, old);
+  const { files } = options.host;
+  files.mkdirSync(directory);
+  const numbers = stateNumbers(files, directory);
+  files.rmSync(join(directory, BUILDING));
+  for (const old of numbers.slice(0, -1)) files.rmSync(stateAt(directory, old));
   const newest = numbers.at(-1) ?? 1;
   const path = stateAt(directory, newest);
-  checkNotDamaged(path);
+  checkNotDamaged(files, path);
   let environment: LmdbEnvironment;
   try {
     environment = new LmdbEnvironment(path, options);
   } catch (error) {
     throw openFailure(path, error);
   }
-  syncDirectorySync(environment.path);
-  syncDirectorySync(directory);
+  files.syncDirectorySync(environment.path);
+  files.syncDirectorySync(directory);
   return environment;
 }
 
 /** Opens an empty environment for a replacement. A restart discards it. */
 export function openBuilding(directory: string, options: EnvironmentOptions): LmdbEnvironment {
   const path = join(directory, BUILDING);
-  rmSync(path, { recursive: true, force: true });
+  options.host.files.rmSync(path);
   return new LmdbEnvironment(path, options, false);
 }
 
 /** Makes the replacement, which must be synced and closed, the newest state. Returns its path. */
-export async function adoptBuilding(directory: string): Promise<string> {
-  const next = (stateNumbers(directory).at(-1) ?? 0) + 1;
+export async function adoptBuilding({ files }: DatabaseHost, directory: string): Promise<string> {
+  const next = (stateNumbers(files, directory).at(-1) ?? 0) + 1;
   const path = stateAt(directory, next);
-  await rename(join(directory, BUILDING), path);
-  await syncDirectory(directory);
+  await files.rename(join(directory, BUILDING), path);
+  await files.syncDirectory(directory);
   return path;
 }
 
-export function discardBuilding(directory: string): void {
-  rmSync(join(directory, BUILDING), { recursive: true, force: true });
+export function discardBuilding({ files }: DatabaseHost, directory: string): void {
+  files.rmSync(join(directory, BUILDING));
 }
 
 /**
  * Writes a marker file for corruption that a read has found. Without it, the next start would not notice a single
  * corrupt record until that record is read again.
  */
-function markDamaged(path: string, error: BackendError): void {
+function markDamaged(files: Files, path: string, error: BackendError): void {
   try {
-    writeFileSync(join(path, DAMAGED), error.message);
+    files.writeFileSync(join(path, DAMAGED), error.message);
   } catch {
     // The disk is unreliable anyway. Without the mark, a read of the record still reports the damage.
   }
 }
 
-function checkNotDamaged(path: string): void {
+function checkNotDamaged(files: Files, path: string): void {
   const mark = join(path, DAMAGED);
-  if (!existsSync(mark)) return;
-  throw new BackendError(`${path}: ${readFileSync(mark, 'utf8')}`, { diskProblem: 'damaged' });
+  if (!files.existsSync(mark)) return;
+  throw new BackendError(`${path}: ${textOf(files.readFileSync(mark))}`, {
+    diskProblem: 'damaged',
+  });
 }
 
-function stateNumbers(directory: string): number[] {
+function stateNumbers(files: Files, directory: string): number[] {
   const numbers: number[] = [];
-  for (const name of readdirSync(directory)) {
+  for (const name of files.readdirSync(directory)) {
     const match = STATE.exec(name);
     if (match !== null) numbers.push(Number(match[1]));
   }
@@ -314,8 +269,4 @@ function stateNumbers(directory: string): number[] {
 
 function stateAt(directory: string, number: number): string {
   return join(directory, `state-${number}`);
-}
-
-function removeState(directory: string, number: number): void {
-  rmSync(stateAt(directory, number), { recursive: true, force: true });
 }

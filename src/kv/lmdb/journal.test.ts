@@ -6,6 +6,7 @@ import { Table } from '../backend/backend.ts';
 import { Overlay } from '../backend/overlay.ts';
 import { LmdbBackend } from './backend.ts';
 import { openNewest } from './environment.ts';
+import { systemDatabaseHost } from './system-host.ts';
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 const KEY = bytes('the key');
@@ -20,7 +21,11 @@ let path: string;
 // Leaves a database as a crash in the middle of a large command does.
 beforeEach(async () => {
   path = mkdtempSync(join(tmpdir(), 'kontiki-journal-'));
-  const environment = openNewest(path, { mapBytes: 2 ** 24, viewsMax: 4 });
+  const environment = openNewest(path, {
+    host: systemDatabaseHost,
+    mapBytes: 2 ** 24,
+    viewsMax: 4,
+  });
   await environment.write(layer('before'), { term: 1, index: 70 });
   const view = environment.view();
   await environment.writePart(layer('unfinished'), view);
@@ -40,12 +45,14 @@ test('a flipped bit in any byte of a journal record is refused at every start', 
     flipped[at]! ^= 1 << (at % 8);
     writeFileSync(file(), flipped);
     for (let start = 0; start < 2; start++)
-      expect(() => new LmdbBackend(path), `byte ${at - valueAt}`).toThrow('its undo journal');
+      expect(() => new LmdbBackend(systemDatabaseHost, path), `byte ${at - valueAt}`).toThrow(
+        'its undo journal',
+      );
   }
 });
 
 test('a rollback restores the old value, and keeps the checksum of the position', async () => {
-  const backend = new LmdbBackend(path);
+  const backend = new LmdbBackend(systemDatabaseHost, path);
   expect(backend.get(Table.LIVE, KEY)).toEqual(bytes('before'));
   await backend.close();
   const content = readFileSync(file());
@@ -53,5 +60,5 @@ test('a rollback restores the old value, and keeps the checksum of the position'
   index.writeDoubleBE(70);
   while (content.includes(index)) content.writeDoubleBE(68, content.indexOf(index));
   writeFileSync(file(), content);
-  expect(() => new LmdbBackend(path)).toThrow('its applied position');
+  expect(() => new LmdbBackend(systemDatabaseHost, path)).toThrow('its applied position');
 });

@@ -11,7 +11,7 @@
 // goes. Point reads and writes cost the same for any number of keys in a bucket, and every key is
 // one LMDB entry, so that LMDB's own counting stays right.
 
-import { createHash } from 'node:crypto';
+import { createHash } from '../../base/hashes.ts';
 
 /** Keys up to this length are stored as they are. */
 export const SHORT_KEY_BYTES_MAX = 1900;

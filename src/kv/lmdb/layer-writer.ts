@@ -1,12 +1,12 @@
 // Writes each layer of changes to LMDB as one transaction. The transaction is encoded in slices, so that no turn of the
 // event loop is long.
 
-import type { Database, RootDatabase } from 'lmdb';
+import type { Clock } from '../../base/clock.ts';
 import type { Position } from '../backend/backend.ts';
 import type { Overlay } from '../backend/overlay.ts';
 import { EMPTY } from '../bytes.ts';
 import { BlobWriter, type Changes, ChangeWalk } from './blobs.ts';
-import { InstructionList } from './instructions.ts';
+import type { Root, WritableTable, WriteList } from './host.ts';
 import { blobKey, POSITION_CHECKSUM_KEY, positionChecksum } from './journal.ts';
 import type { LmdbView } from './view.ts';
 
@@ -22,7 +22,6 @@ const TURN_BYTES_MAX = 256 * 1024;
 const PART_TURN_CHANGES_MAX = 512;
 /** The turns spent on one transaction in a bulk load, which need not be atomic. */
 const TRANSACTION_TURNS_MAX = 16;
-type Table = Database<Uint8Array, Uint8Array>;
 
 /** LMDB's own numbers of the tables. */
 interface TableHandles {
@@ -32,26 +31,33 @@ interface TableHandles {
 }
 interface ReadyLayer {
   readonly changes: Overlay;
-  readonly list: InstructionList;
+  readonly list: WriteList;
   readonly ready: Promise<void>;
 }
 
 export class LayerWriter {
-  readonly #root: RootDatabase<Uint8Array, Uint8Array>;
+  readonly #clock: Clock;
+  readonly #root: Root;
   readonly #handles: TableHandles;
   /** A layer that is being made ready while the one before it is written. */
   #next: ReadyLayer | null = null;
   #isEncoding = false;
-  #spareList: InstructionList | null = null;
+  #spareList: WriteList | null = null;
   /** Whether a group of changes is partly on disk. */
   #hasParts = false;
   /** The keys of the blobs in the journal. */
   #blobs: Uint8Array[] = [];
 
   constructor(
-    root: RootDatabase<Uint8Array, Uint8Array>,
-    parts: { readonly header: Table; readonly journal: Table; readonly tables: readonly Table[] },
+    clock: Clock,
+    root: Root,
+    parts: {
+      readonly header: WritableTable;
+      readonly journal: WritableTable;
+      readonly tables: readonly WritableTable[];
+    },
   ) {
+    this.#clock = clock;
     this.#root = root;
     this.#handles = {
       header: numberOf(parts.header),
@@ -110,7 +116,7 @@ export class LayerWriter {
     const list = this.#takeList();
     const walk = new ChangeWalk(changes);
     this.#isEncoding = true;
-    const ready = overTurns(() => {
+    const ready = overTurns(this.#clock, () => {
       const isEnded = this.#addChanges(list, walk);
       if (isEnded) this.#addPosition(list, at);
       this.#isEncoding = !isEnded;
@@ -121,13 +127,13 @@ export class LayerWriter {
     return { changes, list, ready };
   }
 
-  #addPosition(list: InstructionList, at: Position): void {
+  #addPosition(list: WriteList, at: Position): void {
     const position = encodePosition(at);
     list.put(this.#handles.header, POSITION_KEY, position);
     list.put(this.#handles.journal, POSITION_CHECKSUM_KEY, positionChecksum(position));
   }
 
-  #addBlob(list: InstructionList, blob: Uint8Array): void {
+  #addBlob(list: WriteList, blob: Uint8Array): void {
     const key = blobKey(this.#blobs.length, blob);
     this.#blobs.push(key);
     list.put(this.#handles.journal, key, blob);
@@ -158,7 +164,7 @@ export class LayerWriter {
     }
   }
 
-  #inOneTurn(add: (list: InstructionList) => void): Promise<void> {
+  #inOneTurn(add: (list: WriteList) => void): Promise<void> {
     return this.#transaction(list => {
       add(list);
       return true;
@@ -166,25 +172,25 @@ export class LayerWriter {
   }
 
   /** One transaction, to which `add` adds once a turn until it returns true. */
-  async #transaction(add: (list: InstructionList) => boolean): Promise<void> {
+  async #transaction(add: (list: WriteList) => boolean): Promise<void> {
     const list = this.#takeList();
-    await overTurns(() => add(list));
+    await overTurns(this.#clock, () => add(list));
     await this.#execute(list);
   }
 
-  async #execute(list: InstructionList): Promise<void> {
-    await list.execute(this.#root);
+  async #execute(list: WriteList): Promise<void> {
+    await list.execute();
     this.#spareList = list;
   }
 
-  #takeList(): InstructionList {
-    const list = this.#spareList ?? new InstructionList();
+  #takeList(): WriteList {
+    const list = this.#spareList ?? this.#root.createWriteList();
     this.#spareList = null;
     return list;
   }
 
   /** Adds one turn's worth of changes to the list. Returns true when none are left. */
-  #addChanges(list: InstructionList, walk: Changes): boolean {
+  #addChanges(list: WriteList, walk: Changes): boolean {
     let bytes = 0;
     for (let i = 0; i < TURN_CHANGES_MAX && bytes < TURN_BYTES_MAX; i++) {
       if (!walk.next()) return true;
@@ -199,13 +205,13 @@ export class LayerWriter {
 }
 
 /** LMDB's own number of a table. */
-function numberOf(table: Table): number {
-  return (table as unknown as { db: { dbi: number } }).db.dbi;
+function numberOf(table: WritableTable): number {
+  return table.db.dbi;
 }
 
 /** Calls `work` in each of the next turns, until it returns true. */
-async function overTurns(work: () => boolean): Promise<void> {
-  do await new Promise(resolve => setImmediate(resolve));
+async function overTurns(clock: Clock, work: () => boolean): Promise<void> {
+  do await new Promise<void>(resolve => clock.endOfTurn(resolve));
   while (!work());
 }
 

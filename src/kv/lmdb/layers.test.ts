@@ -9,10 +9,11 @@ import { EMPTY } from '../bytes.ts';
 import { LmdbBackend } from './backend.ts';
 import { ChangeWalk } from './blobs.ts';
 import { LmdbEnvironment } from './environment.ts';
-import { checkPages } from './pages.ts';
+import { checkPages } from './native/pages.ts';
+import { systemDatabaseHost } from './system-host.ts';
 
-vi.mock('./pages.ts', async original => {
-  const pages = await original<typeof import('./pages.ts')>();
+vi.mock('./native/pages.ts', async original => {
+  const pages = await original<typeof import('./native/pages.ts')>();
   return { ...pages, checkPages: vi.fn(pages.checkPages) };
 });
 
@@ -24,7 +25,7 @@ let backend: LmdbBackend;
 
 beforeEach(() => {
   path = mkdtempSync(join(tmpdir(), 'kontiki-layers-'));
-  backend = new LmdbBackend(path, { flushChangesMax: 10 });
+  backend = new LmdbBackend(systemDatabaseHost, path, { flushChangesMax: 10 });
 });
 afterEach(async () => {
   await backend.close();
@@ -86,7 +87,7 @@ describe('while changes wait for the disk', () => {
     expect(contentOf(snapshot)).toEqual(then);
     snapshot.release();
     await backend.close();
-    backend = new LmdbBackend(path);
+    backend = new LmdbBackend(systemDatabaseHost, path);
     expect(backend.durable).toEqual({ term: 1, index: 1500 });
     expect(contentOf(backend)).toEqual(twin.sorted());
   });
@@ -187,7 +188,7 @@ describe('while changes wait for the disk', () => {
     await replacement.finish({ term: 2, index: 9 });
     expect(checkPages).not.toHaveBeenCalled();
     await backend.close();
-    backend = new LmdbBackend(path);
+    backend = new LmdbBackend(systemDatabaseHost, path);
     expect(checkPages).toHaveBeenCalledOnce();
     expect(contentOf(backend)).toEqual(['new=content']);
   });
@@ -225,7 +226,7 @@ describe('a group of very many changes', () => {
     backend.commit({ term: 1, index: 2 });
     await backend.flush();
     await backend.close();
-    backend = new LmdbBackend(path);
+    backend = new LmdbBackend(systemDatabaseHost, path);
     expect(backend.durable.index).toBe(2);
     expect(backend.count(Table.LIVE, EMPTY, null, 1e6).count).toBe(COUNT - 1);
   });
@@ -233,7 +234,7 @@ describe('a group of very many changes', () => {
   test('is undone by the next start when it was given up', async () => {
     await halfDone();
     await backend.close();
-    backend = new LmdbBackend(path);
+    backend = new LmdbBackend(systemDatabaseHost, path);
     expect(backend.durable.index).toBe(1);
     expect(contentOf(backend)).toEqual(['key-0=before']);
   });

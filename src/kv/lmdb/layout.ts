@@ -1,14 +1,14 @@
 // The tables of a database and the records of its header. Their names have no checksum, and LMDB creates a table that
 // it does not find, so a damaged name would look like an empty table.
 
-import type { Database, RootDatabase } from 'lmdb';
 import { BackendError, TABLE_COUNT } from '../backend/backend.ts';
 import { damaged } from './checksum.ts';
-import { newerDatabase } from './file.ts';
+import { newerDatabase } from './failures.ts';
+import type { PlainTable, Root } from './host.ts';
 import { isPosition, POSITION_KEY, VOID_KEY } from './layer-writer.ts';
 
 const FORMAT_VERSION = 2;
-const FORMAT_KEY = new TextEncoder().encode('format');
+export const FORMAT_KEY = new TextEncoder().encode('format');
 const HEADER_KEYS = [FORMAT_KEY, POSITION_KEY, VOID_KEY].map(textOf);
 /** It is created before all others. */
 const HEADER_TABLE = 'header';
@@ -18,7 +18,6 @@ export const DATA_TABLES = Array.from({ length: TABLE_COUNT }, (_, table) => `ta
 const stored = (name: string) => `${name}\0`;
 /** The first release leaves its `journal` in a new file if it is killed before it has written the format. */
 const STORED_TABLES = [HEADER_TABLE, JOURNAL_TABLE, 'journal', ...DATA_TABLES].map(stored);
-export const BINARY = { encoding: 'binary', keyEncoding: 'binary' } as const;
 
 /** Thrown for a database in the first release's format, which has to be converted. */
 export class OlderFormat extends BackendError {
@@ -31,18 +30,15 @@ export class OlderFormat extends BackendError {
 }
 
 /** Opens or creates the header table. Throws for a file that is damaged or of another format. */
-export function openHeader(
-  root: RootDatabase<Uint8Array, Uint8Array>,
-  path: string,
-): Database<Uint8Array, Uint8Array> {
-  const tables = Array.from(root.getKeys(), textOf);
+export function openHeader(root: Root, path: string): PlainTable {
+  const tables = Array.from(root.tableNames(), textOf);
   if (tables.length > 0 && !tables.includes(stored(HEADER_TABLE))) throw invalidHeader();
-  const header = root.openDB<Uint8Array, Uint8Array>({ name: HEADER_TABLE, ...BINARY });
+  const header = root.openPlainTable(HEADER_TABLE);
   const keys = Array.from(header.getKeys(), textOf);
   const areTablesKnown = areAmong(tables, STORED_TABLES);
   if (keys.length === 0 && areTablesKnown) {
     // Before any asynchronous write has begun, a synchronous one is safe.
-    header.putSync(FORMAT_KEY, Uint8Array.of(FORMAT_VERSION));
+    root.transactionSync(() => header.put(FORMAT_KEY, Uint8Array.of(FORMAT_VERSION)));
     return header;
   }
   const [version = 0, ...release] = header.get(FORMAT_KEY) ?? [];

@@ -4,7 +4,6 @@
 // the changes that were written meanwhile are repeated for the keys that are already copied. So no read transaction
 // stays open for long, which would make the old file grow, and only the changes of one step are held in memory.
 
-import { volumeOf } from '../../base/system-volume.ts';
 import {
   BackendError,
   type Position,
@@ -21,11 +20,11 @@ import {
   type LmdbEnvironment,
   openBuilding,
 } from './environment.ts';
-import { writeFailure } from './file.ts';
+import { writeFailure } from './failures.ts';
+import type { DatabaseHost } from './host.ts';
 import type { LmdbView } from './view.ts';
 
 const MIB = 1024 * 1024;
-const CHUNK_BYTES = MIB;
 /** The copy is synced after this many bytes. One large sync at the end would delay the log's writes. */
 const SYNC_BYTES = 16 * MIB;
 /** The copy leaves this share of the volume free for the log and the old file, within these bounds. */
@@ -34,6 +33,7 @@ const MARGIN_BYTES_MIN = 2 * MIB;
 const MARGIN_BYTES_MAX = 64 * MIB;
 
 export class LiveCopy {
+  readonly #host: DatabaseHost;
   readonly #directory: string;
   readonly #building: LmdbEnvironment;
   /** The layers that were written to the old file since the last step, oldest first. */
@@ -48,6 +48,7 @@ export class LiveCopy {
 
   /** Throws a BackendError if the volume lacks room for `inUseBytes`. */
   constructor(directory: string, options: EnvironmentOptions, inUseBytes: number) {
+    this.#host = options.host;
     this.#directory = directory;
     this.#checkRoom(inUseBytes);
     this.#building = openBuilding(directory, options);
@@ -63,12 +64,12 @@ export class LiveCopy {
   }
 
   /** @param newest A view of the old file that includes exactly the layers recorded so far. */
-  async step(newest: LmdbView): Promise<void> {
+  async step(newest: LmdbView, chunkBytes: number): Promise<void> {
     newest.use();
     try {
       // The chunk grows with the changes, so that the copy overtakes any rate of writes.
-      const bytes = CHUNK_BYTES + (await this.#repeatLayers());
-      this.#checkRoom(CHUNK_BYTES);
+      const bytes = chunkBytes + (await this.#repeatLayers());
+      this.#checkRoom(chunkBytes);
       await this.#write(this.#chunk(newest, bytes), ZERO_POSITION);
     } finally {
       newest.release();
@@ -87,7 +88,7 @@ export class LiveCopy {
 
   async abandon(): Promise<void> {
     if (!this.#isReleased) await this.#building.release();
-    discardBuilding(this.#directory);
+    discardBuilding(this.#host, this.#directory);
   }
 
   /** Returns the size of the layers. */
@@ -125,7 +126,9 @@ export class LiveCopy {
     try {
       await this.#building.fill(walkOf(changes), at);
     } catch (error) {
-      throw error instanceof BackendError ? error : writeFailure(this.#directory, error);
+      throw error instanceof BackendError
+        ? error
+        : writeFailure(this.#host, this.#directory, error);
     } finally {
       changes.return?.();
     }
@@ -135,11 +138,11 @@ export class LiveCopy {
     this.#unsyncedBytes = 0;
     await this.#building
       .sync()
-      .catch(cause => Promise.reject(writeFailure(this.#directory, cause)));
+      .catch(cause => Promise.reject(writeFailure(this.#host, this.#directory, cause)));
   }
 
   #checkRoom(bytes: number): void {
-    const { freeBytes, totalBytes } = volumeOf(this.#directory);
+    const { freeBytes, totalBytes } = this.#host.files.volumeOf(this.#directory);
     const margin = Math.min(
       MARGIN_BYTES_MAX,
       Math.max(MARGIN_BYTES_MIN, totalBytes * MARGIN_SHARE),

@@ -1,62 +1,22 @@
-// Opens a server's database. One in an older format is converted into new files, and the old files stay until the new
-// ones are complete and synced. If the process dies before that, the next start converts again.
+// Opens a server's database, after converting one of an older format.
 
-import { BackendError } from '../backend/backend.ts';
-import { LmdbBackend, MAP_BYTES } from './backend.ts';
-import { adoptBuilding, discardBuilding, openBuilding } from './environment.ts';
-import { writeFailure } from './file.ts';
-import { Format1 } from './format-1.ts';
+import { LmdbBackend } from './backend.ts';
+import type { DatabaseHost } from './host.ts';
 import { OlderFormat } from './layout.ts';
 
-const PROGRESS_LOG_MS = 5000;
+export type { DatabaseHost };
 
 export async function openDatabase(
+  host: DatabaseHost,
   directory: string,
   log: (text: string) => void,
 ): Promise<LmdbBackend> {
+  const { lmdb } = host;
   try {
-    return new LmdbBackend(directory);
+    return new LmdbBackend(host, directory, lmdb.options);
   } catch (error) {
-    if (!(error instanceof OlderFormat)) throw error;
-    await convert(directory, error.path, log);
-    return new LmdbBackend(directory);
-  }
-}
-
-async function convert(
-  directory: string,
-  path: string,
-  log: (text: string) => void,
-): Promise<void> {
-  const old = new Format1(path, MAP_BYTES);
-  const logProgress = (what: string) => log(`converting the database of an older release: ${what}`);
-  logProgress(
-    `${old.size} records. The old database stays until this is done, so the disk needs space for both`,
-  );
-  const timer = setInterval(() => {
-    const percent = Math.min(99, Math.floor((100 * old.walked) / old.size));
-    logProgress(`${percent} %`);
-  }, PROGRESS_LOG_MS);
-  try {
-    await copyInto(directory, old);
-  } catch (error) {
-    discardBuilding(directory);
-    throw error instanceof BackendError ? error : writeFailure(directory, error);
-  } finally {
-    clearInterval(timer);
-    await old.close();
-  }
-  // The old state is removed when the newest is opened.
-  await adoptBuilding(directory);
-  logProgress('done');
-}
-
-async function copyInto(directory: string, old: Format1): Promise<void> {
-  const building = openBuilding(directory, { mapBytes: MAP_BYTES, viewsMax: 1 });
-  try {
-    await building.fill(old, old.position);
-    await building.sync();
-  } finally {
-    await building.release();
+    if (!(error instanceof OlderFormat) || lmdb.convert === undefined) throw error;
+    await lmdb.convert(host, directory, error.path, log);
+    return new LmdbBackend(host, directory, lmdb.options);
   }
 }

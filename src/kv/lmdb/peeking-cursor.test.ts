@@ -8,6 +8,7 @@ import type { Cursor } from '../backend/cursor.ts';
 import { EMPTY } from '../bytes.ts';
 import { LmdbBackend } from './backend.ts';
 import { SHORT_KEY_BYTES_MAX } from './keys.ts';
+import { systemDatabaseHost } from './system-host.ts';
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 const text = (data: Uint8Array | undefined) => data && new TextDecoder().decode(data);
@@ -18,7 +19,7 @@ let index = 0;
 
 beforeEach(() => {
   path = mkdtempSync(join(tmpdir(), 'kontiki-peeking-'));
-  backend = new LmdbBackend(join(path, 'ours'));
+  backend = new LmdbBackend(systemDatabaseHost, join(path, 'ours'));
 });
 afterEach(async () => {
   vi.restoreAllMocks();

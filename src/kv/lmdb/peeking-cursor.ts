@@ -4,17 +4,17 @@ import type { BackendError, Table } from '../backend/backend.ts';
 import type { Cursor } from '../backend/cursor.ts';
 import { copyOf } from '../bytes.ts';
 import type { Bounds } from './bounds.ts';
+import type { RecordCursor } from './host.ts';
 import { SHORT_KEY_BYTES_MAX } from './keys.ts';
-import type { NativeCursor } from './native-cursor.ts';
 import { Scratch } from './scratch.ts';
 
 /** What the cursor needs of its view. */
 export interface PeekSource {
   scan(table: Table, from: Uint8Array, to: Uint8Array | null): Cursor;
   /** The verified value at which `cursor` stands, valid until the next read. */
-  valueAt(cursor: NativeCursor, table: Table, key: Uint8Array): Uint8Array;
+  valueAt(cursor: RecordCursor, table: Table, key: Uint8Array): Uint8Array;
   /** Takes the native cursor back. */
-  peekEnded(cursor: NativeCursor, table: Table): void;
+  peekEnded(cursor: RecordCursor, table: Table): void;
   checkOpen(): void;
   checkBounds(table: Table, check: (bounds: Bounds) => void): void;
   failure(error: unknown): BackendError;
@@ -33,7 +33,7 @@ export class PeekingCursor implements Cursor {
   readonly #to: Uint8Array | null;
   readonly #keys = spareScratch.pop() ?? new Scratch();
   readonly #values = spareScratch.pop() ?? new Scratch();
-  #native: NativeCursor | null;
+  #native: RecordCursor | null;
   #hasMoved = false;
   #isAtEnd = false;
   #rest: Cursor | null = null;
@@ -41,7 +41,7 @@ export class PeekingCursor implements Cursor {
   /** The bounds are short keys, and not empty. */
   constructor(
     view: PeekSource,
-    native: NativeCursor,
+    native: RecordCursor,
     table: Table,
     from: Uint8Array,
     to: Uint8Array | null,
@@ -86,7 +86,7 @@ export class PeekingCursor implements Cursor {
     this.#isAtEnd = true;
   }
 
-  #move(native: NativeCursor): boolean {
+  #move(native: RecordCursor): boolean {
     this.#view.checkOpen();
     try {
       return this.#hasMoved ? native.next() : native.seek(this.#from, this.#to);

@@ -3,7 +3,7 @@
 import type { Position, Replacement, Table } from '../backend/backend.ts';
 import { Overlay } from '../backend/overlay.ts';
 import type { LmdbEnvironment } from './environment.ts';
-import { writeFailure } from './file.ts';
+import { writeFailure } from './failures.ts';
 
 interface ReplacementOwner {
   finish(switched: () => void): Promise<void>;
@@ -48,6 +48,7 @@ export class LmdbReplacement implements Replacement {
 
   /** Classifies a write error. A snapshot from another member may not fit in the remaining disk space. */
   #written(write: Promise<void>): Promise<void> {
-    return write.catch(cause => Promise.reject(writeFailure(this.#building.path, cause)));
+    const { host, path } = this.#building;
+    return write.catch(cause => Promise.reject(writeFailure(host, path, cause)));
   }
 }

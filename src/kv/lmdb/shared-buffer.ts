@@ -1,10 +1,9 @@
 // lmdb reads into one shared buffer and overrides its `length` property, which makes access several times slower. These
 // are plain views of the same memory.
 
-import { endianness } from 'node:os';
 import { PrefixViews } from './scratch.ts';
 
-const IS_LITTLE_ENDIAN = endianness() === 'LE';
+const IS_LITTLE_ENDIAN = new Uint8Array(Uint16Array.of(1).buffer)[0] === 1;
 const NONE = new Int32Array();
 
 let source: Uint8Array = new Uint8Array();

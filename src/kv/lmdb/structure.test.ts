@@ -11,6 +11,7 @@ import { EMPTY } from '../bytes.ts';
 import { encodeEntry, IndexEntry } from '../mvcc/record.ts';
 import { currentKv } from '../mvcc/version-reader.ts';
 import { LmdbBackend } from './backend.ts';
+import { systemDatabaseHost } from './system-host.ts';
 
 const PAGE = await lmdbPageBytes();
 /** Enough for three leaves. */
@@ -29,7 +30,7 @@ let intact: Buffer;
 
 // Earlier rounds leave pages that are free but look valid.
 beforeAll(async () => {
-  const backend = new LmdbBackend(path);
+  const backend = new LmdbBackend(systemDatabaseHost, path);
   for (let round = 1; round <= ROUNDS; round++) {
     for (let i = 0; i < KEYS; i++)
       backend.put(Table.LIVE, bytes(keyOf(i)), bytes(textOf(i, round)), round === 1);
@@ -76,7 +77,9 @@ test.each<[string, () => number]>([
     const flipped = Buffer.from(intact);
     flipped[offset()]! ^= 1 << bit;
     writeFileSync(file, flipped);
-    expect(() => new LmdbBackend(path), `bit ${bit}`).toThrow('the database is damaged');
+    expect(() => new LmdbBackend(systemDatabaseHost, path), `bit ${bit}`).toThrow(
+      'the database is damaged',
+    );
   }
 });
 
@@ -89,7 +92,9 @@ test('a free page whose number changes to that of any other page is refused at t
     const changed = Buffer.from(intact);
     changed.writeUInt32LE(page, at);
     writeFileSync(file, changed);
-    expect(() => new LmdbBackend(path), `page ${page}`).toThrow('the database is damaged');
+    expect(() => new LmdbBackend(systemDatabaseHost, path), `page ${page}`).toThrow(
+      'the database is damaged',
+    );
   }
 });
 
@@ -98,7 +103,7 @@ test('a file that has grown and shrunk under readers passes the check after ever
   const below = (n: number) => Math.floor(random() * n);
   const keys = new Set<string>();
   for (let run = 0, index = 0; run < 12; run++) {
-    const backend = new LmdbBackend(join(root, 'used'));
+    const backend = new LmdbBackend(systemDatabaseHost, join(root, 'used'));
     expect(backend.count(Table.LIVE, EMPTY, null, 10_000).count).toBe(keys.size);
     const held: Snapshot[] = [];
     for (let write = 0; write < 6; write++) {
@@ -123,7 +128,7 @@ test('a file that has grown and shrunk under readers passes the check after ever
 });
 
 test('an index entry without its record counts as damage, also at the next start', async () => {
-  const backend = new LmdbBackend(join(root, 'lacking'));
+  const backend = new LmdbBackend(systemDatabaseHost, join(root, 'lacking'));
   const listener = vi.fn();
   backend.onDamage(listener);
   const entry = Object.assign(new IndexEntry(), { main: 5, version: 1 });
@@ -131,7 +136,9 @@ test('an index entry without its record counts as damage, also at the next start
   expect(() => currentKv(backend, bytes('key'))).toThrow('change 5.0 is missing');
   expect(listener).toHaveBeenCalledOnce();
   await backend.close();
-  expect(() => new LmdbBackend(join(root, 'lacking'))).toThrow('change 5.0 is missing');
+  expect(() => new LmdbBackend(systemDatabaseHost, join(root, 'lacking'))).toThrow(
+    'change 5.0 is missing',
+  );
 });
 
 test('a value that looks like a meta page is not taken for one', async () => {
@@ -141,12 +148,12 @@ test('a value that looks like a meta page is not taken for one', async () => {
   newer.writeUInt32LE(1_000_000, 152);
   // A large value begins 24 bytes into a page.
   const value = Buffer.concat([Buffer.alloc(PAGE - 24), ...Array(30).fill(newer)]);
-  const backend = new LmdbBackend(directory);
+  const backend = new LmdbBackend(systemDatabaseHost, directory);
   backend.put(Table.LIVE, bytes('key'), value, true);
   backend.commit({ term: 1, index: 1 });
   await backend.close();
   expect(readFileSync(database).readUInt32LE(16 * PAGE + 152)).toBe(1_000_000);
-  const again = new LmdbBackend(directory);
+  const again = new LmdbBackend(systemDatabaseHost, directory);
   expect(value.equals(again.get(Table.LIVE, bytes('key'))!)).toBe(true);
   await again.close();
 });

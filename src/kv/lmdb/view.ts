@@ -1,14 +1,13 @@
 // Reads the tables through one LMDB read transaction.
 
-import type { Database, RootDatabase } from 'lmdb';
 import { BackendError, type Count, type Table, type View } from '../backend/backend.ts';
 import type { Cursor } from '../backend/cursor.ts';
 import { compareBytes, RecordWriter } from '../bytes.ts';
 import { Bounds, outOfOrder } from './bounds.ts';
 import { checkedLength, damaged, isIntact } from './checksum.ts';
 import { type Entry, type EntryIterator, FIRST_KEY, LmdbCursor } from './cursor.ts';
+import type { DataTable, ReadTransaction, RecordCursor, Root } from './host.ts';
 import { isLong, physicalKey, valueOfLong } from './keys.ts';
-import { NativeCursor, type ReadDatabase } from './native-cursor.ts';
 import { PeekingCursor, type PeekSource } from './peeking-cursor.ts';
 import { forgetSharedBuffer, plainPrefix, plainView, sharedBufferWith } from './shared-buffer.ts';
 
@@ -22,8 +21,7 @@ function startOf(from: Uint8Array): Uint8Array {
   return from.length === 0 ? FIRST_KEY : from;
 }
 
-export type Tables = readonly Database<Uint8Array, Uint8Array>[];
-type ReadTransaction = ReturnType<RootDatabase['useReadTransaction']>;
+export type Tables = readonly DataTable[];
 
 export interface ViewOwner {
   /** Called after the last use of a view. */
@@ -34,25 +32,23 @@ export interface ViewOwner {
 
 export class LmdbView implements View, PeekSource {
   readonly #tables: Tables;
-  /** The tables again, with the calls that lmdb's type declarations leave out. */
-  readonly #reads: readonly ReadDatabase[];
+  readonly #root: Root;
   readonly #transaction: ReadTransaction;
   readonly #options: { transaction: ReadTransaction };
   readonly #owner: ViewOwner;
   /** By table. Opening a cursor costs as much as reading ten records. */
-  readonly #spareCursors: NativeCursor[][];
+  readonly #spareCursors: RecordCursor[][];
   readonly #bounds: (Bounds | undefined)[] = [];
   #peekingScans = 0;
   #uses = 1;
 
   /** Opens a view of the newest committed state. */
-  constructor(root: RootDatabase<Uint8Array, Uint8Array>, tables: Tables, owner: ViewOwner) {
+  constructor(root: Root, tables: Tables, owner: ViewOwner) {
     this.#owner = owner;
     this.#tables = tables;
-    this.#reads = tables as unknown as readonly ReadDatabase[];
+    this.#root = root;
     this.#spareCursors = tables.map(() => []);
-    root.resetReadTxn();
-    this.#transaction = root.useReadTransaction();
+    this.#transaction = root.beginRead();
     this.#options = { transaction: this.#transaction };
   }
 
@@ -77,7 +73,7 @@ export class LmdbView implements View, PeekSource {
     const value = copyOfPart(
       plainView(found),
       0,
-      this.#lengthOf(physical, found, this.#reads[table]!.lastSize),
+      this.#lengthOf(physical, found, this.#tables[table]!.lastSize),
     );
     return isLong(key) ? valueOfLong(value) : value;
   }
@@ -88,13 +84,13 @@ export class LmdbView implements View, PeekSource {
     const found = this.#find(table, key);
     if (found === undefined) return undefined;
     // All reads share this buffer, and it is longer than the value.
-    return plainPrefix(found, this.#lengthOf(key, found, this.#reads[table]!.lastSize));
+    return plainPrefix(found, this.#lengthOf(key, found, this.#tables[table]!.lastSize));
   }
 
   /** Returns the raw record under a physical key, including its checksum. */
   stored(table: number, physical: Uint8Array): Uint8Array | undefined {
     const found = this.#find(table, physical);
-    return found === undefined ? undefined : copyOfPart(found, 0, this.#reads[table]!.lastSize);
+    return found === undefined ? undefined : copyOfPart(found, 0, this.#tables[table]!.lastSize);
   }
 
   scan(table: Table, from: Uint8Array, to: Uint8Array | null): Cursor {
@@ -111,12 +107,12 @@ export class LmdbView implements View, PeekSource {
     return new PeekingCursor(this, native, table, startOf(from), to);
   }
 
-  peekEnded(cursor: NativeCursor, table: Table): void {
+  peekEnded(cursor: RecordCursor, table: Table): void {
     this.#peekingScans--;
     if (this.#uses > 0) this.#spareCursors[table]!.push(cursor);
   }
 
-  valueAt(cursor: NativeCursor, table: Table, key: Uint8Array): Uint8Array {
+  valueAt(cursor: RecordCursor, table: Table, key: Uint8Array): Uint8Array {
     const size = cursor.valueLength;
     const found = sharedBufferWith(size) ?? this.#readAgain(cursor, table, key);
     return plainPrefix(found, this.#lengthOf(key, found, size));
@@ -208,9 +204,9 @@ export class LmdbView implements View, PeekSource {
     return undefined;
   }
 
-  #openCursor(table: number): NativeCursor {
+  #openCursor(table: number): RecordCursor {
     try {
-      return new NativeCursor(this.#reads[table]!, this.#transaction);
+      return this.#root.openCursor(this.#tables[table]!, this.#transaction);
     } catch (error) {
       throw this.failure(error);
     }
@@ -225,16 +221,16 @@ export class LmdbView implements View, PeekSource {
   }
 
   /** A lookup returns lmdb's buffer, and enlarges it. It may find another record, if this one has a damaged key. */
-  #readAgain(cursor: NativeCursor, table: Table, key: Uint8Array): Uint8Array {
+  #readAgain(cursor: RecordCursor, table: Table, key: Uint8Array): Uint8Array {
     const found = this.#lookUp(table, key);
-    const isSameSize = this.#reads[table]!.lastSize === cursor.valueLength;
+    const isSameSize = this.#tables[table]!.lastSize === cursor.valueLength;
     if (found === undefined || !isSameSize) throw this.failure(outOfOrder());
     cursor.copyValueAgain();
     return found;
   }
 
   /** Outside of a scan, lmdb may have replaced its buffer, so only a second mismatch is damage. */
-  #checkRecord(cursor: NativeCursor, table: Table, key: Uint8Array): void {
+  #checkRecord(cursor: RecordCursor, table: Table, key: Uint8Array): void {
     const shared = sharedBufferWith(cursor.valueLength);
     if (shared !== null && isIntact(key, shared, cursor.valueLength)) return;
     forgetSharedBuffer();
@@ -250,7 +246,7 @@ export class LmdbView implements View, PeekSource {
   #lookUp(table: number, physical: Uint8Array): Uint8Array | undefined {
     this.checkOpen();
     try {
-      return this.#reads[table]!.getBinaryFast(physical, this.#options);
+      return this.#tables[table]!.getBinaryFast(physical, this.#options);
     } catch (error) {
       throw this.failure(error);
     }

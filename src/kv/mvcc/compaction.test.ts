@@ -24,6 +24,7 @@ import { MemoryBackend } from '../backend/memory.ts';
 import { EMPTY } from '../bytes.ts';
 import { KvMachine } from '../kv-machine.ts';
 import { LmdbBackend } from '../lmdb/backend.ts';
+import { systemDatabaseHost } from '../lmdb/system-host.ts';
 import { WatchHub } from '../watch/hub.ts';
 
 let directory: string;
@@ -33,7 +34,8 @@ beforeAll(() => {
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
 /** Flushes when told to. */
-const onDisk = (path: string) => new LmdbBackend(path, { flushIntervalMs: 1e6 });
+const onDisk = (path: string) =>
+  new LmdbBackend(systemDatabaseHost, path, { flushIntervalMs: 1e6 });
 /** Sweeps when told to. */
 const machineOn = (backend: Backend) => new KvMachine(backend, { sweepPerBatch: 0 });
 

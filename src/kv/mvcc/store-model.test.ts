@@ -34,6 +34,7 @@ import { CommandTag, encodeCommand } from '../commands/command.ts';
 import { checkTxn } from '../commands/validate.ts';
 import { KvMachine } from '../kv-machine.ts';
 import { LmdbBackend } from '../lmdb/backend.ts';
+import { systemDatabaseHost } from '../lmdb/system-host.ts';
 import type { History } from './changes.ts';
 import type { Revision } from './record.ts';
 
@@ -473,7 +474,7 @@ interface Machines {
 function openMachines(): Machines {
   const directory = mkdtempSync(join(tmpdir(), 'kontiki-model-'));
   const options = { flushChangesMax: 50, flushIntervalMs: 1 };
-  const lmdb = new KvMachine(new LmdbBackend(directory, options));
+  const lmdb = new KvMachine(new LmdbBackend(systemDatabaseHost, directory, options));
   return {
     machines: [new KvMachine(new MemoryBackend(), { sweepPerBatch: 0 }), lmdb],
     close: async () => {

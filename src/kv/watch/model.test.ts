@@ -19,6 +19,7 @@ import {
 import { MemoryBackend } from '../backend/memory.ts';
 import { KvMachine } from '../kv-machine.ts';
 import { LmdbBackend } from '../lmdb/backend.ts';
+import { systemDatabaseHost } from '../lmdb/system-host.ts';
 import { WatchHub } from './hub.ts';
 import type { Watcher, WatchOptions } from './watcher.ts';
 
@@ -134,7 +135,9 @@ function openFollower(seed: number): { machine: KvMachine; close: () => Promise<
   if (seed % 10 !== 0)
     return { machine: new KvMachine(new MemoryBackend()), close: async () => {} };
   const directory = mkdtempSync(join(tmpdir(), 'kontiki-watch-'));
-  const machine = new KvMachine(new LmdbBackend(directory, { flushIntervalMs: 1 }));
+  const machine = new KvMachine(
+    new LmdbBackend(systemDatabaseHost, directory, { flushIntervalMs: 1 }),
+  );
   const close = async () => {
     await machine.close();
     rmSync(directory, { recursive: true, force: true });

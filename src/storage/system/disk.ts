@@ -7,9 +7,16 @@ import path from 'node:path';
 import { getSystemErrorName, promisify } from 'node:util';
 import { hasDurableWrites } from '../../base/platform.ts';
 import { syncDirectory } from '../../base/system-directory.ts';
-import type { Disk, DiskFile, DiskLock, Done, Path } from '../disk.ts';
+import {
+  type Disk,
+  type DiskFile,
+  type DiskLock,
+  type Done,
+  type Path,
+  spareBytesOf,
+} from '../disk.ts';
 import { LOG_DIR } from '../log/segment.ts';
-import { StorageError } from '../log-store.ts';
+import { diskFull, StorageError } from '../log-store.ts';
 import { DirectFile, pageAligned } from './direct-io.ts';
 import { lockFiles } from './lock.ts';
 
@@ -23,9 +30,6 @@ const ZEROS = pageAligned(1024 * 1024);
 /** The number of buffers in one writev() call that every operating system accepts. */
 const BUFFERS_MAX = 64;
 const READ_BYTES_MAX = 1024 * 1024 * 1024;
-/** Space reserved for two full log segments, and as much again for the state machine; less on a small disk. */
-const RESERVE_BYTES_MAX = 64 * 1024 * 1024;
-const RESERVE_SHARE = 16;
 const FILE_MODE = 0o600;
 const DENIED = ['EACCES', 'EPERM', 'EROFS'];
 const DIR_MODE = 0o700;
@@ -108,7 +112,7 @@ export class NodeDisk implements Disk {
     const { bsize, bavail, blocks } = await guard(this.#root, () => fs.promises.statfs(this.#root));
     // ramfs, tmpfs without a limit and some FUSE file systems report no size.
     if (blocks === 0) return Number.POSITIVE_INFINITY;
-    return bsize * bavail - Math.min(RESERVE_BYTES_MAX, (bsize * blocks) / RESERVE_SHARE);
+    return spareBytesOf({ totalBytes: bsize * blocks, freeBytes: bsize * bavail });
   }
 
   describe(name: Path): string {
@@ -194,7 +198,7 @@ class NodeFile implements DiskFile {
       while (at < size) {
         const fd = this.#direct?.accepts(at, size) ? this.#direct.fd : this.#fd;
         const written = await writev(fd, zeros(size - at), at);
-        if (written === 0) throw noProgress(this.#name);
+        if (written === 0) throw diskFull(this.#name);
         at += written;
       }
       // Zeros in the page cache would add up, and a later sync of them all would hold up the log.
@@ -229,7 +233,7 @@ class NodeFile implements DiskFile {
     fs.write(fd, bytes, 0, bytes.length, offset, (error, written) => {
       if (error !== null) return done(storageError(this.#name, error));
       if (written === bytes.length) return done(null);
-      if (written === 0) return done(noProgress(this.#name));
+      if (written === 0) return done(diskFull(this.#name));
       this.#writeFully(fd, offset + written, bytes.subarray(written), done);
     });
   }
@@ -270,7 +274,7 @@ function write(name: string, fd: number, offset: number, bytes: Uint8Array): Pro
       if (at === bytes.length) return resolve();
       fs.write(fd, bytes, at, bytes.length - at, offset + at, (error, written) => {
         if (error !== null) return reject(error);
-        if (written === 0) return reject(noProgress(name));
+        if (written === 0) return reject(diskFull(name));
         step(at + written);
       });
     };
@@ -304,21 +308,13 @@ function storageError(name: string, error: unknown): StorageError {
   if (error instanceof StorageError) return error;
   const code = codeOf(error);
   const reason = error instanceof Error ? error.message : String(error);
-  if (code === 'ENOSPC' || code === 'EDQUOT') {
-    const advice = 'free some space on it and start the node again';
-    return new StorageError('FULL', `the disk of ${name} is full: ${advice}`, { cause: error });
-  }
+  if (code === 'ENOSPC' || code === 'EDQUOT') return diskFull(name, { cause: error });
   if (DENIED.includes(code ?? '')) {
     const user = process.getuid === undefined ? '' : ` (user ${process.getuid()})`;
     const text = `this process${user} may not read and write ${name}: ${reason}`;
     return new StorageError('DENIED', text, { cause: error });
   }
   return new StorageError('IO', `${name}: ${reason}`, { cause: error });
-}
-
-function noProgress(name: string): StorageError {
-  const advice = 'free some space on it and start the node again';
-  return new StorageError('FULL', `the disk of ${name} is full: ${advice}`);
 }
 
 function codeOf(error: unknown): string | undefined {

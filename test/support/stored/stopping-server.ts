@@ -5,7 +5,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { ZERO_POSITION } from '../../../src/kv/backend/backend.ts';
 import type { Changes } from '../../../src/kv/lmdb/blobs.ts';
 import { LmdbEnvironment } from '../../../src/kv/lmdb/environment.ts';
-import { Format1 } from '../../../src/kv/lmdb/format-1.ts';
+import { Format1 } from '../../../src/kv/lmdb/native/format-1.ts';
 
 /** Large databases are written in many transactions, and so are the small ones of samples here. */
 const TRANSACTION_RECORDS = 24;

@@ -13,8 +13,9 @@
 
 import type { RootDatabase } from 'lmdb';
 import * as lmdb from 'lmdb';
-import { withSpareBytes } from '../bytes.ts';
-import { CHECKSUM_BYTES, checksumOf, writeChecksum } from './checksum.ts';
+import { withSpareBytes } from '../../bytes.ts';
+import { CHECKSUM_BYTES, checksumOf, writeChecksum } from '../checksum.ts';
+import type { WriteList } from '../host.ts';
 
 const PUT = 15;
 const REMOVE = 13;
@@ -52,7 +53,8 @@ interface Chunk {
   readonly address: number;
 }
 
-export class InstructionList {
+export class InstructionList implements WriteList {
+  readonly #environment: NativeEnvironment;
   #chunks: Chunk[] = [];
   #spare: Chunk[] = [];
   #chunk!: Chunk;
@@ -61,18 +63,17 @@ export class InstructionList {
   /** References that keep uncopied values alive until LMDB has read them. */
   #large: Uint8Array[] = [];
 
-  constructor() {
+  constructor(root: RootDatabase<Uint8Array, Uint8Array>) {
+    this.#environment = (root as unknown as { env: NativeEnvironment }).env;
     this.#begin();
   }
 
-  /** `table` is LMDB's database handle (dbi). */
   put(table: number, key: Uint8Array, value: Uint8Array): void {
     const isCopied = value.length <= COPIED_BYTES_MAX;
     const at = this.#beginPut(table, key, value.length, isCopied);
     this.#chunk.addresses[at >>> 3] = isCopied ? this.#copy(value) : this.#keep(value);
   }
 
-  /** Puts a value followed by the record's checksum. */
   putWithChecksum(table: number, key: Uint8Array, value: Uint8Array): void {
     const checksum = checksumOf(key, value);
     const size = value.length + CHECKSUM_BYTES;
@@ -95,12 +96,12 @@ export class InstructionList {
     this.#at = this.#writeKey(REMOVE, table, key);
   }
 
-  /** Executes the list as one transaction and resolves when it is durable. The list is then empty and reusable. */
-  async execute(root: RootDatabase<Uint8Array, Uint8Array>): Promise<void> {
-    const { env } = root as unknown as { env: NativeEnvironment };
+  async execute(): Promise<void> {
     this.#chunk.words[this.#at >>> 2] = END;
     const address = this.#chunks[0]!.address + CHUNK_HEAD_BYTES;
-    const status = await new Promise<number>(ended => env.startWriting(address, ended));
+    const status = await new Promise<number>(ended =>
+      this.#environment.startWriting(address, ended),
+    );
     if (status !== 0) nativeAddon.lmdbError(status);
     this.#begin();
   }

@@ -5,7 +5,8 @@
 //     valueLength(4)  -(28)  key
 
 import * as lmdb from 'lmdb';
-import { EMPTY } from '../bytes.ts';
+import { EMPTY } from '../../bytes.ts';
+import type { DataTable, RecordCursor } from '../host.ts';
 
 const INCLUDE_VALUES = 0x100;
 const REVERSE = 0x400;
@@ -32,21 +33,13 @@ interface NativeAddon {
   lmdbError(status: number): void;
 }
 
-/** What lmdb's type declarations leave out of a table. */
-export interface ReadDatabase {
-  readonly db: object;
-  readonly lastSize: number;
-  getBinaryFast(key: Uint8Array, options: object): Uint8Array | undefined;
-}
-
 const { nativeAddon } = lmdb as unknown as { nativeAddon: NativeAddon };
 
 /** Plain views of lmdb's key buffer, which all environments of a thread share. */
 let keyBytes: Uint8Array = new Uint8Array();
 let keyWords: Uint32Array = new Uint32Array();
 
-export class NativeCursor {
-  /** Of the record that the last move has found. */
+export class NativeCursor implements RecordCursor {
   keyLength = 0;
   valueLength = 0;
   readonly #handle: Handle;
@@ -59,8 +52,7 @@ export class NativeCursor {
   /** 0 unless the last search was a successful find(). */
   #foundLength = 0;
 
-  /** It must be closed before the transaction ends. */
-  constructor(table: ReadDatabase, transaction: object) {
+  constructor(table: DataTable, transaction: object) {
     if (keyBytes.length === 0) findKeyBuffer(table, transaction);
     this.#handle = new nativeAddon.Cursor(table.db, (transaction as Handle).address);
     this.#address = this.#handle.address;
@@ -79,7 +71,6 @@ export class NativeCursor {
     return isFound;
   }
 
-  /** Moves to the first key of a range. Neither bound is empty. */
   seek(from: Uint8Array, to: Uint8Array | null): boolean {
     if (to === null) return this.#position(from, INCLUDE_VALUES, 0);
     this.#endLength[0] = to.length;
@@ -87,12 +78,10 @@ export class NativeCursor {
     return this.#position(from, INCLUDE_VALUES, this.#endAddress);
   }
 
-  /** Moves to the last key up to `key`, or with null to the last of all, and then back by `count` keys. */
   seekBack(key: Uint8Array | null, count: number): boolean {
     return this.#position(key ?? EMPTY, INCLUDE_VALUES | REVERSE, 0, count);
   }
 
-  /** Moves to the first key from `from` on, and then by `count` keys. */
   skip(from: Uint8Array, count: number): boolean {
     return this.#position(from, INCLUDE_VALUES, 0, count);
   }
@@ -101,7 +90,6 @@ export class NativeCursor {
     return this.#moved(nativeAddon.iterate(this.#address));
   }
 
-  /** Copies the key that was found. Any other read overwrites it. */
   copyKey(into: Uint8Array): void {
     const from = keyBytes;
     for (let i = 0, { keyLength } = this; i < keyLength; i++) into[i] = from[FOUND_KEY_AT + i]!;
@@ -148,7 +136,7 @@ export class NativeCursor {
 }
 
 /** lmdb does not export its key buffer, but passes it to the encoder of a key. */
-function findKeyBuffer(table: ReadDatabase, transaction: object): void {
+function findKeyBuffer(table: DataTable, transaction: object): void {
   const observed = Object.create(table);
   observed.writeKey = (_: Uint8Array, { buffer, byteOffset }: Uint8Array) => {
     keyBytes = new Uint8Array(buffer, byteOffset);

@@ -9,18 +9,18 @@ import {
   openSync,
   readFileSync,
   readSync,
-  statfsSync,
 } from 'node:fs';
 import { endianness } from 'node:os';
 import { join } from 'node:path';
 import { open, type RootDatabase, type RootDatabaseOptionsWithPath } from 'lmdb';
-import { newerFormat, type Versions } from '../../base/newer-data.ts';
-import { wordBytes } from '../../base/platform.ts';
-import { BackendError, type DiskProblem } from '../backend/backend.ts';
-import { damaged } from './checksum.ts';
+import { wordBytes } from '../../../base/platform.ts';
+import { BackendError } from '../../backend/backend.ts';
+import { damaged } from '../checksum.ts';
+import { newerDatabase, openFailure, PROBLEMS } from '../failures.ts';
+import { DATA_FILE } from '../host.ts';
 import { checkPages, type Tree, treeAt } from './pages.ts';
 
-const DATA_FILE = 'data.mdb';
+export const BINARY = { encoding: 'binary', keyEncoding: 'binary' } as const;
 const MAGIC = 0xbeefc0de;
 /** The version of LMDB's file format. */
 const LMDB_VERSION = 2;
@@ -44,19 +44,6 @@ const UNWRITTEN_BYTES_MAX = 16 * 1024 ** 3;
 const MAP_SHARE = 1 / 4;
 const MAP_BYTES_MIN = 64 * 1024 * 1024;
 const PAGES_BYTES = 4096;
-const PROBLEMS: Readonly<Record<number, DiskProblem>> = {
-  1: 'denied',
-  13: 'denied',
-  30: 'denied',
-  28: 'full',
-  [-30793]: 'damaged',
-  [-30794]: 'version',
-  [-30796]: 'damaged',
-  [-30797]: 'damaged',
-};
-
-/** With less than this free, a failed write is blamed on the space. */
-const FULL_BYTES = 8 * 1024 * 1024;
 
 type Root = RootDatabase<Uint8Array, Uint8Array>;
 
@@ -98,36 +85,6 @@ export function mapBytesWithin(limits: string, usage: string): number {
 function roundedDown(bytes: number): number {
   if (bytes === Infinity) return bytes;
   return bytes - (bytes % MAP_BYTES_MIN);
-}
-
-/** Converts an error from opening LMDB to a BackendError with its DiskProblem. */
-export function openFailure(path: string, error: unknown): BackendError {
-  if (error instanceof BackendError) return error;
-  const { code, message } = error as { code?: number; message: string };
-  const text = `the database in ${path} can not be opened: ${message}`;
-  return new BackendError(text, { cause: error, diskProblem: PROBLEMS[code!] ?? 'failed' });
-}
-
-/** `release`: the bytes that follow the version. */
-export function newerDatabase(
-  path: string,
-  versions: Versions,
-  release: readonly number[] = [],
-): BackendError {
-  const text = newerFormat(`the database in ${path}`, versions, Uint8Array.from(release));
-  return new BackendError(text, { diskProblem: 'version' });
-}
-
-/** LMDB reports a full disk in several ways, so the disk itself is asked. */
-export function writeFailure(directory: string, cause: unknown): BackendError {
-  const { bavail, bsize, blocks } = statfsSync(directory);
-  // A file system that reports no size is not known to be full.
-  if (blocks > 0 && bavail * bsize < FULL_BYTES) {
-    const text = `the database in ${directory} could not be written: no space left on the disk`;
-    return new BackendError(text, { cause, diskProblem: 'full' });
-  }
-  const text = `the database in ${directory} could not be written`;
-  return new BackendError(text, { cause, diskProblem: 'failed' });
 }
 
 interface Head {

@@ -44,7 +44,7 @@ function content(): Map<string, string> {
 }
 
 test('a list has keys and values of any size, over many chunks, in its order', async () => {
-  const list = new InstructionList();
+  const list = new InstructionList(root);
   const expected = new Map<string, string>();
   for (const [key, value] of samples()) {
     list.put(dbi, key, filled(5, 1));
@@ -52,37 +52,37 @@ test('a list has keys and values of any size, over many chunks, in its order', a
     list.put(dbi, key, value);
     expected.set(Buffer.from(key).toString('hex'), Buffer.from(value).toString('hex'));
   }
-  await list.execute(root);
+  await list.execute();
   expect(content()).toEqual(expected);
 }, 60_000);
 
 test('nothing of a list is there before it is carried out, and all of it after', async () => {
-  const list = new InstructionList();
+  const list = new InstructionList(root);
   for (let i = 0; i < 5000; i++) {
     list.put(dbi, Uint8Array.of(1, i >>> 8, i), filled(50, i));
     if (i % 1000 === 999) await new Promise(resolve => setImmediate(resolve));
   }
   expect(content().size).toBe(0);
-  await list.execute(root);
+  await list.execute();
   expect(content().size).toBe(5000);
 });
 
 test('a list is empty after it was carried out, and can be used again', async () => {
-  const list = new InstructionList();
+  const list = new InstructionList(root);
   for (let round = 0; round < 5; round++) {
     for (let i = 0; i < 200; i++) list.put(dbi, Uint8Array.of(round + 1, i), filled(2000, round));
-    await list.execute(root);
+    await list.execute();
     for (let i = 0; i < 200; i++) list.remove(dbi, Uint8Array.of(round + 1, i));
   }
   expect(content().size).toBe(200);
-  await list.execute(root);
+  await list.execute();
   expect(content().size).toBe(0);
 });
 
 test('the removal of a key that is not there is no failure', async () => {
-  const list = new InstructionList();
+  const list = new InstructionList(root);
   list.remove(dbi, Uint8Array.of(1));
   list.put(dbi, Uint8Array.of(2), Uint8Array.of(2));
-  await list.execute(root);
+  await list.execute();
   expect(content()).toEqual(new Map([['02', '02']]));
 });

@@ -2,12 +2,11 @@
 // that release granted no leases. The file itself stays as it is.
 
 import type { Database, RootDatabase } from 'lmdb';
-import { type Position, ZERO_POSITION } from '../backend/backend.ts';
-import { EMPTY } from '../bytes.ts';
-import { type Changes, type PhysicalChange, readBlob } from './blobs.ts';
-import { openRoot } from './file.ts';
-import { positionIn } from './layer-writer.ts';
-import { BINARY } from './layout.ts';
+import { type Position, ZERO_POSITION } from '../../backend/backend.ts';
+import { EMPTY } from '../../bytes.ts';
+import { type Changes, type PhysicalChange, readBlob } from '../blobs.ts';
+import { positionIn } from '../layer-writer.ts';
+import { BINARY, openRoot } from './file.ts';
 
 const TABLES = 6;
 const OTHER_TABLES = ['header', 'journal'];

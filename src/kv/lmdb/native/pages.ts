@@ -2,7 +2,7 @@
 // without an error, or leads out of the file, which ends the process. So each tree must have as many records as its
 // descriptor says, and each page may have only one use. Record contents are verified when read (checksum.ts).
 
-import { damaged } from './checksum.ts';
+import { damaged } from '../checksum.ts';
 import { type File, Kind, PageMap, readNumber } from './page-map.ts';
 
 /** The file starts with two meta pages. */

@@ -1,0 +1,37 @@
+// The errors of the simulated file system, in the form of Node's.
+
+import type { FileError } from '../../../base/files.ts';
+import type { Access } from './access.ts';
+import type { SimVolume } from './volume.ts';
+
+const TEXTS = {
+  EBADF: 'bad file descriptor',
+  EBUSY: 'resource busy or locked',
+  EEXIST: 'file already exists',
+  EINVAL: 'invalid argument',
+  EIO: 'i/o error',
+  EISDIR: 'illegal operation on a directory',
+  ELOOP: 'too many symbolic links encountered',
+  ENOENT: 'no such file or directory',
+  ENOSPC: 'no space left on device',
+  ENOTDIR: 'not a directory',
+  ENOTEMPTY: 'directory not empty',
+  EXDEV: 'cross-device link not permitted',
+};
+
+export type ErrorCode = keyof typeof TEXTS;
+
+export function fileError(code: ErrorCode, syscall: string, path: string): FileError {
+  return Object.assign(new Error(`${code}: ${TEXTS[code]}, ${syscall} '${path}'`), {
+    code,
+    syscall,
+    path,
+  });
+}
+
+/** Whether this sync fails. The fault is then used up. */
+export function takeSyncFault(access: Access, volume: SimVolume): boolean {
+  if (access.isDirect || !volume.failNextSync) return false;
+  volume.failNextSync = false;
+  return true;
+}

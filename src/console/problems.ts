@@ -1,6 +1,7 @@
 // The catalogue of problems. The console, `kontiki status`, the log and the troubleshooting page all take a problem's
 // meaning, advice and command from here.
 
+import { adviceText, type PlainAdvice } from '../base/advice/advice.ts';
 import { shellWord } from '../base/shell-word.ts';
 import type { Problem, ProblemName } from './api.ts';
 
@@ -68,13 +69,29 @@ const compact: Command = context =>
   client(`etcdctl compact ${context.revision ?? 'REVISION'}`, context);
 const none: Command = () => null;
 
+/** The problems of a server that need an operator, and about which no other message gives advice. */
+export const SERVER_ADVICE: Partial<Record<ProblemName, readonly PlainAdvice[]>> = {
+  NO_QUORUM: [{ action: 'startDownMembers' }, { when: 'mostDisksLost', action: 'inspectSurvivor' }],
+  MEMBER_UNREACHABLE: [
+    { action: 'startUnreachableMember' },
+    { when: 'memberGone', action: 'replaceLostMember' },
+  ],
+  DATABASE_FULL: [{ action: 'compactHistory' }],
+  BACKUP_FAILING: [{ action: 'checkBackupSettings' }],
+  SIZE_MISMATCH: [{ action: 'startDeclaredMembers' }, { when: 'resize', action: 'rollOutList' }],
+  ALARM: [{ action: 'findAlarmCause' }, { when: 'causeGone', action: 'disarmAlarm' }],
+};
+
+function serverText(name: ProblemName): string {
+  return `${adviceText(SERVER_ADVICE[name]!)}.`;
+}
+
 const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
   NO_QUORUM: {
     severity: 'critical',
     meaning: 'No majority of the voters can be reached, so writes and linearizable reads fail.',
     advice: {
-      server:
-        'Start the members that are down, or repair the network. If most disks are lost for good, stop a surviving member and run the command on its data directory: it changes nothing, and shows how to recover.',
+      server: serverText('NO_QUORUM'),
       library:
         'Start the nodes that are down, or repair the network. Instances form a new cluster by themselves once discovery no longer lists the lost ones. Nodes with fixed ids need recoverCluster() if most disks are lost for good.',
     },
@@ -101,8 +118,7 @@ const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     severity: 'warning',
     meaning: 'The member does not answer: it is down, or cut off from the network.',
     advice: {
-      server:
-        'Start the member, or repair its network. The command checks its port. Only if it is lost for good, remove it with `kontiki member remove` and add a new one.',
+      server: serverText('MEMBER_UNREACHABLE'),
       library:
         'Start the node, or repair its network. A lost instance is replaced automatically. If a node with a fixed id is lost for good, call node.members.remove().',
     },
@@ -150,8 +166,7 @@ const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     only: 'server',
     severity: 'critical',
     meaning: 'The database has filled its quota or its volume, so writes that add data fail.',
-    advice:
-      'Delete keys that you do not need, then discard the history with the command. Writes resume by themselves. To prevent this, set --auto-compaction-retention or raise --quota-backend-bytes.',
+    advice: serverText('DATABASE_FULL'),
     command: compact,
   },
   DATABASE_NEARLY_FULL: {
@@ -193,8 +208,7 @@ const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
       library: 'Backups or checkpoints fail, so a restore would lose more writes than planned.',
     },
     advice: {
-      server:
-        'Check --backup-dir and --backup-command; the backup is retried automatically. Meanwhile, the command makes a backup by hand.',
+      server: serverText('BACKUP_FAILING'),
       library: 'Check that the store is reachable and has room. Saving is retried automatically.',
     },
     command: { server: plain('kontiki snapshot save backup.db'), library: none },
@@ -220,8 +234,7 @@ const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     severity: 'warning',
     meaning:
       'The members differ from --initial-cluster. That is normal during a rollout; otherwise a member is down, or kubectl scale was used.',
-    advice:
-      'Start the declared members. To resize, run `kontiki member scale-down --keep NAME,...` and give every member the new list, as helm upgrade does.',
+    advice: serverText('SIZE_MISMATCH'),
     command: { server: plain('kontiki member list'), library: none },
   },
   JOB_FAILING: {
@@ -257,8 +270,7 @@ const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
       library: 'The node reports an alarm in health().alarms.',
     },
     advice: {
-      server:
-        'Find out why the alarm was raised. When the cause is gone, disarm it with the command.',
+      server: serverText('ALARM'),
       library: 'Follow the text of the alarm. The log of the node has more.',
     },
     command: { server: plain('etcdctl alarm disarm'), library: none },

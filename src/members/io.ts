@@ -11,7 +11,7 @@ import type { HelloRefusal } from '../wire/handshake.ts';
 import type { Introduction, Origin, PeerAddress } from '../wire/introduction.ts';
 import type { ConfigEntry } from './address-book.ts';
 import type { Lineage, LineageChoices } from './lineage.ts';
-import type { Notice } from './notices.ts';
+import type { LocationProblem, Notice } from './notices.ts';
 import type { ChosenBackup, NoChoice } from './start/choose-backup.ts';
 
 export interface MembersSettings {
@@ -96,7 +96,7 @@ export type BackupLookup =
   | { readonly kind: 'none' }
   | ({ readonly kind: 'found'; readonly checksum: string; readonly name: string } & ChosenBackup)
   | ({ readonly kind: 'undecided' } & NoChoice)
-  | { readonly kind: 'unreadable'; readonly problem: string };
+  | ({ readonly kind: 'unreadable' } & LocationProblem);
 
 /** `records` is null if they could not be read. `problem` is also set if writing this cluster's record failed. */
 export interface RecordsResult {

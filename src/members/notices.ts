@@ -1,5 +1,6 @@
 // Notices for the operator, as codes with their data. replica/members/texts.ts turns them into messages.
 
+import type { Advice } from '../base/advice/advice.ts';
 import type { NodeId } from '../raft/types.ts';
 import type { PeerAddress } from '../wire/introduction.ts';
 import type { Voter } from './lineage.ts';
@@ -52,7 +53,7 @@ export type WaitReason =
 /** The reason why initial members that are all empty start no empty cluster. */
 export type RestoreWait =
   | { readonly code: 'checkingBackup'; readonly node: NodeId }
-  | { readonly code: 'backupUnreadable'; readonly problem: string }
+  | ({ readonly code: 'backupUnreadable' } & LocationProblem)
   | ({ readonly code: 'backupUndecided' } & NoChoice)
   /** These voters of the backup are not declared, and may run with newer data. */
   | { readonly code: 'votersSilent'; readonly voters: readonly Voter[]; readonly backup: string }
@@ -67,6 +68,12 @@ export type RestoreWait =
   /** `restores`: this node has a backup location, which is empty. */
   | { readonly code: 'emptyRefused'; readonly node: NodeId; readonly restores: boolean }
   | { readonly code: 'restoring'; readonly founder: NodeId; readonly backup: string };
+
+export interface LocationProblem {
+  readonly problem: string;
+  /** The advice that `problem` ends with. */
+  readonly advice?: readonly Advice[];
+}
 
 interface MembersElsewhere {
   readonly code: 'membersElsewhere';

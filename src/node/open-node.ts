@@ -1,6 +1,7 @@
 // Opens a node's storage and transport, recovers, and starts the node. The caller supplies the clock and the random
 // source, so that the simulator starts its nodes exactly as createNode() does.
 
+import { LIBRARY_WORDING } from '../base/advice/wording.ts';
 import { checkNumber, invalid, wrongValue } from '../base/check-options.ts';
 import { type Clock, type Random, randomId } from '../base/clock.ts';
 import { KontikiError } from '../base/errors.ts';
@@ -12,7 +13,6 @@ import type { BackupParts } from '../replica/backup-location.ts';
 import type { CreateCore, ReplyCodec } from '../replica/driver/driver-types.ts';
 import { startError } from '../replica/driver/errors.ts';
 import type { StorageKind, StorageRequest, TransportKind } from '../replica/kinds.ts';
-import { LIBRARY_WORDING } from '../replica/members/texts.ts';
 import type { RepairParts } from '../replica/repair.ts';
 import { type NodeReport, Replica, type ReplicaParts } from '../replica/replica.ts';
 import {

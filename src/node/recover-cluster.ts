@@ -1,5 +1,6 @@
 // recoverCluster(): the library's disaster recovery from a single member after quorum is lost.
 
+import { LIBRARY_WORDING } from '../base/advice/wording.ts';
 import { randomId } from '../base/clock.ts';
 import { logTo } from '../base/log.ts';
 import { systemClock } from '../base/system-clock.ts';
@@ -15,7 +16,6 @@ import {
   type RecoveryParts,
 } from '../replica/lost-quorum.ts';
 import { configsIn } from '../replica/members/stored-configs.ts';
-import { LIBRARY_WORDING } from '../replica/members/texts.ts';
 import { damageOf, mayLoseWrites, planSalvage, salvageStore } from '../replica/salvage.ts';
 import { peerList } from '../replica/settings.ts';
 import { checkIdentity } from '../storage/identity.ts';

@@ -1,6 +1,7 @@
 // The backup directory of the server and the library. A backup is written under a temporary name, synced, read back and
 // then renamed, so a crash leaves only complete backups. The volume may hang, so all I/O is asynchronous and sequential.
 
+import { withAdvice } from '../base/advice/advice.ts';
 import { messageOf } from '../base/errors.ts';
 import { hasCode } from '../base/files.ts';
 import type { Host } from '../base/host.ts';
@@ -100,7 +101,9 @@ export async function saveBackup(host: Host, dir: string, backup: NewBackup): Pr
     const removed = await prune(host, dir, backup, true).catch(failure => [
       `none (${messageOf(failure)})`,
     ]);
-    error.message += `. The backup volume is full: enlarge it, keep fewer backups, or remove those of former clusters. Backups removed to make room: ${removed.join(', ') || 'none'}`;
+    error.message += '. The backup volume is full:';
+    withAdvice(error, { action: 'freeBackupVolume' });
+    error.message += `. Backups removed to make room: ${removed.join(', ') || 'none'}`;
     throw error;
   });
   await prune(host, dir, backup, false).catch(backup.onPruneError);
@@ -146,10 +149,9 @@ async function lastGood(
 export function readBackupDirectory(host: Host, dir: string): Promise<string[]> {
   return host.files.readdir(dir).catch(cause => {
     // The volume may not be mounted, so a missing directory does not prove that there is no backup.
-    const text = hasCode(cause, 'ENOENT')
-      ? `${dir} does not exist. Mount it, or create it if this is a new cluster`
-      : `can't read ${dir} (${messageOf(cause)})`;
-    throw new Error(text, { cause });
+    if (hasCode(cause, 'ENOENT'))
+      throw withAdvice(new Error(`${dir} does not exist`, { cause }), { action: 'mountBackups' });
+    throw new Error(`can't read ${dir} (${messageOf(cause)})`, { cause });
   });
 }
 
@@ -172,9 +174,10 @@ export async function describeBackups(
     } catch (error) {
       names = await list();
       if (names.includes(name))
-        throw new Error(
-          `can't read the backup ${name} (${messageOf(error)}). Make it readable, or move it away`,
-        );
+        throw withAdvice(new Error(`can't read the backup ${name} (${messageOf(error)})`), {
+          action: 'moveUnreadableBackup',
+          file: name,
+        });
     }
   }
 }

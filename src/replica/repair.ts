@@ -7,6 +7,13 @@
 //
 // With automatic membership, a removed member joins again in the same way, once it is declared (docs/adr/0033).
 
+import {
+  type AdviceListener,
+  adviceText,
+  type Explanation,
+  explain,
+} from '../base/advice/advice.ts';
+import { NOT_REPAIRED_ADVICE } from '../base/advice/stored-data.ts';
 import { type Clock, pause, type Random, randomId } from '../base/clock.ts';
 import type { KontikiError } from '../base/errors.ts';
 import { Application } from '../members/application.ts';
@@ -18,7 +25,7 @@ import type { GuardedTransport } from '../transport/transport.ts';
 import type { Introduction, PeerAddress } from '../wire/introduction.ts';
 import { WIRE_VERSION, WIRE_VERSION_MIN } from '../wire/message.ts';
 import { NotRepairedError } from './driver/errors.ts';
-import { AWAITING_LEADER, LIST_OUTDATED } from './members/auto-members-texts.ts';
+import { explainUnlisted } from './members/auto-members-texts.ts';
 
 /** The time to wait for the replacement. After it the start fails, and a supervisor's next start tries again. */
 export const REPAIR_WAIT_MS = 30_000;
@@ -29,9 +36,7 @@ const FIRST_LOG_MS = 5000;
 const PROBE_MS = 250;
 const ADDRESSES_MAX = 64;
 /** Replaces the usual advice, which is to turn automatic repair on. */
-const ADVICE_AFTER_FAILURE =
-  'If a majority of the other members has intact data, start them, and then this node. If not, run ' +
-  '`kontiki recover` or recoverCluster() to see what can be salvaged';
+const ADVICE_AFTER_FAILURE = adviceText(NOT_REPAIRED_ADVICE);
 
 /** The node's place in its cluster, from its settings and whatever is left of its identity. */
 export interface RepairLinks {
@@ -48,6 +53,7 @@ export interface RepairParts {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: (level: 'info' | 'warn', message: string) => void;
+  readonly onAdvice?: AdviceListener | undefined;
   /** Ends the wait, for a shutdown. */
   readonly signal?: AbortSignal | undefined;
   /** This process was a working member before its removal, so its list is not a new one. */
@@ -130,7 +136,7 @@ class ReplacementRequest {
   /** Resolves to null once the replacement is confirmed, or to the reason why it was not. */
   async wait(time: 'limited' | 'unlimited'): Promise<string | null> {
     const { transport } = this.#links;
-    const { clock, signal, log } = this.#parts;
+    const { clock, signal, log, onAdvice } = this.#parts;
     const introduce = (): Introduction => {
       const card = encodeEmptyNodeStatus({ repair: true, ...this.#application?.status });
       return { ...this.#introduction, card };
@@ -151,10 +157,12 @@ class ReplacementRequest {
         if (signal?.aborted === true) return 'the node was told to stop';
         const limitMs = this.#addresses.size === 0 ? FIRST_CONTACT_MS : REPAIR_WAIT_MS;
         const waitedMs = clock.now() - startedAt;
-        if (time === 'limited' && waitedMs >= limitMs) return this.#obstacle();
+        if (time === 'limited' && waitedMs >= limitMs) return this.#obstacle().text;
         if (time === 'unlimited' && waitedMs >= logAfterMs) {
           logAfterMs *= 2;
-          log('warn', `waiting to join the cluster again: ${this.#obstacle()}.`);
+          const { text, advice } = this.#obstacle();
+          log('warn', `waiting to join the cluster again: ${text}.`);
+          onAdvice?.(advice);
         }
         for (const [id, address] of this.#addresses) this.#probe(id, address);
         await pause(clock, PROBE_MS);
@@ -194,19 +202,19 @@ class ReplacementRequest {
       this.#addresses.set(id, address);
   }
 
-  #advice(): string {
-    if (this.#application === null) return '';
-    return `: ${this.#application.isOutdated ? LIST_OUTDATED : AWAITING_LEADER}`;
-  }
-
-  #obstacle(): string {
+  #obstacle(): Explanation {
     const member = this.#lastMember;
-    if (member === null) return 'no other member with intact data answers';
-    if (!member.members.some(({ id }) => id === this.#links.identity.nodeId))
-      return `the cluster does not list this node as a member${this.#advice()}`;
-    return member.isLed
+    if (member === null) return explain('no other member with intact data answers', []);
+    if (!member.members.some(({ id }) => id === this.#links.identity.nodeId)) {
+      const problem = 'the cluster does not list this node as a member';
+      return this.#application === null
+        ? explain(problem, [])
+        : explainUnlisted(problem, this.#application.isOutdated);
+    }
+    const problem = member.isLed
       ? 'the leader has not replaced this node. Another process may be running with its id'
       : 'the other members have no leader, because too few of them are running with intact data';
+    return explain(problem, []);
   }
 }
 

@@ -1,6 +1,8 @@
 // The driver's interface to durable storage: one ordered stream of log records, and snapshot files. open.ts implements
 // it over a Disk; the driver and the simulator see only this interface.
 
+import { adviceText } from '../base/advice/advice.ts';
+import { DAMAGED_ADVICE } from '../base/advice/stored-data.ts';
 import type { Stopwatch } from '../base/stopwatch.ts';
 import type {
   Entry,
@@ -142,9 +144,7 @@ export type StorageErrorCode =
   | 'IO';
 
 /** The last sentence of each error about damaged data. */
-export const DAMAGE_ADVICE =
-  'If a majority of the other members is healthy, start this node with automatic repair, or replace it. If not, ' +
-  'run `kontiki recover` or recoverCluster() to see what can be salvaged';
+export const DAMAGE_ADVICE: string = adviceText(DAMAGED_ADVICE);
 
 /** A storage failure. Its message names the file and the offset, and tells the operator what to do. */
 export class StorageError extends Error {

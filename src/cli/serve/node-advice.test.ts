@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest';
 import { KontikiError } from '../../base/errors.ts';
+import { failureAdvice } from '../../etcd/advice/failure-advice.ts';
 import { LostLogError, NotRepairedError } from '../../replica/driver/errors.ts';
+import { haltError } from '../../replica/driver/halt-error.ts';
 import { RemovedError } from '../../storage/data-loss-marker.ts';
 import { formatReport } from '../terminal/report.ts';
 import { nodeFailureReport, stopReport } from './node-advice.ts';
@@ -10,9 +12,10 @@ test('a server that failed says why and what to do', () => {
   const report = stopReport(error);
   expect(formatReport(report)).toBe(`✗ The server has failed.
   why    STORAGE_FULL: no space left on the device
-  next   free space on the disk of --data-dir. If the other members are healthy, delete its folders member/damaged-N
+  next   free space on the disk of --data-dir
+         if the other members are healthy: delete its folders member/damaged-N
          then start the server again: it catches up from the others
-         if its own data fills the disk, start it as it is: it uses its reserve. Then delete keys, compact and defragment
+         if its own data fills the disk: start it as it is, and it uses its reserve. Then delete keys, compact and defragment
 `);
   expect(report.exitCode).toBe(1);
 });
@@ -70,4 +73,25 @@ test('damage that a read has found calls for a restart, and damage at the start 
   const error = new KontikiError('STORAGE_CORRUPT', 'unknown', cause.message, { cause });
   expect(formatReport(stopReport(error))).toContain('start the server again without changing');
   expect(formatReport(nodeFailureReport("can't start", error))).toContain('kontiki recover');
+});
+
+test('advice that was stored as text is offered as data only if the message has it', () => {
+  const actionsOn = (text: string) =>
+    failureAdvice(new KontikiError('STORAGE_LOST', 'unknown', text), 'start').map(
+      one => one.action,
+    );
+  const { message } = haltError({
+    kind: 'lostTerm',
+    leader: 1,
+    term: 3,
+    acknowledged: 9,
+    ownTerm: 2,
+  });
+  expect(actionsOn(`condemned says: ${message}`)).toContain('removeAndAdd');
+  expect(actionsOn('the log is too short')).toEqual([
+    'lookForOldCopy',
+    'replaceDisk',
+    'autoRepair',
+    'salvageLastCopy',
+  ]);
 });

@@ -212,7 +212,7 @@ function refuseForeignData(dataDir: string): void {
   if (isFile(systemHost, dataDir))
     throw usageError(`--data-dir: ${dataDir} is a file, not a directory.`);
   const unfinished = unfinishedRestore(systemHost, dataDir);
-  if (unfinished !== null) throw usageError(`${unfinished}.`);
+  if (unfinished !== null) throw usageError(`${unfinished.message}.`);
   if (!holdsEtcdData(systemHost, dataDir)) return;
   throw usageError(`--data-dir: ${dataDir} holds the data of etcd, which Kontiki can't read.`, [
     '--data-dir DIR                   names another directory, for a new cluster',

@@ -1,8 +1,9 @@
 // --backup-dir as a member's backup location. To become the first snapshot of a new cluster, a backup is imported into a
 // temporary database, whose image is the snapshot.
 
+import { withAdvice } from '../../base/advice/advice.ts';
 import { hasCode } from '../../base/files.ts';
-import { join } from '../../base/path.ts';
+import { basename, join } from '../../base/path.ts';
 import { KvMachine } from '../../kv/kv-machine.ts';
 import { openDatabase } from '../../kv/lmdb/open.ts';
 import { REVISION_MAX } from '../../kv/mvcc/record.ts';
@@ -141,16 +142,17 @@ export function storedBackups(
 
 /** Empty only if the directory exists and holds nothing that looks like a backup. */
 async function backupsIn(host: ServerHost, dir: string): Promise<string[]> {
-  const files = await readBackupDirectory(host, dir).catch(({ message, cause }: Error) => {
-    const isForeign = hasCode(cause, 'ENOENT', 'EACCES', 'EPERM', 'ENOTDIR');
-    throw new (isForeign ? ForeignDirError : Error)(`--backup-dir: ${message}`);
+  const files = await readBackupDirectory(host, dir).catch((cause: Error) => {
+    const isForeign = hasCode(cause.cause, 'ENOENT', 'EACCES', 'EPERM', 'ENOTDIR');
+    throw new (isForeign ? ForeignDirError : Error)(`--backup-dir: ${cause.message}`, { cause });
   });
   if (files.some(isBackup)) return [...sequenceOf(files, isBackup).keys()];
   const misnamed = files.find(name => name.endsWith('.db'));
   if (misnamed === undefined) return [];
   const name = backupFileName({ time: host.clock.wall(), cluster: '0', revision: 0 });
-  throw new ForeignDirError(
-    `${join(dir, misnamed)} is not named like a scheduled backup. Move it away, or to restore it, rename it to ${name}`,
+  throw withAdvice(
+    new ForeignDirError(`${join(dir, misnamed)} is not named like a scheduled backup`),
+    { action: 'renameBackup', file: misnamed, to: name },
   );
 }
 
@@ -160,12 +162,12 @@ function withBackup<T>(
   use: (file: SnapshotFile) => Promise<T>,
 ): Promise<T> {
   return withSnapshot(host, path, use).catch(error => {
-    if (hasCode(error, 'EACCES', 'EPERM'))
-      error.message += '. Make it readable, or choose another backup with --restore-from';
+    if (hasCode(error, 'EACCES', 'EPERM')) withAdvice(error, { action: 'makeBackupReadable' });
     if (!(error instanceof SnapshotError)) throw error;
-    throw new Error(
-      `${path} ${error.message}. Replace it with a good copy, or remove it to restore the backup before it`,
-    );
+    throw withAdvice(new Error(`${path} ${error.message}`), {
+      action: 'removeDamagedBackup',
+      file: basename(path),
+    });
   });
 }
 

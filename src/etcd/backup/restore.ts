@@ -88,7 +88,7 @@ export async function restoreSnapshot(
 
 function checkUnused(host: ServerHost, dataDir: string): void {
   const unfinished = unfinishedRestore(host, dataDir);
-  if (unfinished !== null) throw new ConfigError(unfinished);
+  if (unfinished !== null) throw unfinished;
   if (!host.files.existsSync(memberDir(dataDir))) return;
   throw new ConfigError(
     `--data-dir: ${dataDir} holds the data of a member. Move it aside, or name another directory`,

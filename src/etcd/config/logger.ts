@@ -1,6 +1,7 @@
 // Structured log lines: one JSON object each, on stderr, in the field names that etcd's own logs use,
 // so that existing log pipelines and scripts that wait for a message go on working.
 
+import type { AdviceListener } from '../../base/advice/advice.ts';
 import type { Host } from '../../base/host.ts';
 
 export type Level = 'debug' | 'info' | 'warn' | 'error';
@@ -12,6 +13,8 @@ export interface Logger {
   info(message: string, fields?: Fields): void;
   warn(message: string, fields?: Fields): void;
   error(message: string, fields?: Fields): void;
+  /** Receives the advice of the last line as data, unless advice/member-advice.ts offers it. */
+  readonly advise?: AdviceListener;
 }
 
 const LEVELS: readonly Level[] = ['debug', 'info', 'warn', 'error'];

@@ -1,12 +1,16 @@
 // Keeps an outvoted store from spreading. The member avoids leadership and sends no snapshots, but still votes and stores
 // entries, because its log is intact. With --auto-repair it stops, and its next start has it replaced.
 
+import { adviceText, type PlainAdvice } from '../../base/advice/advice.ts';
 import { KontikiError } from '../../base/errors.ts';
 import type { Driver } from '../../replica/driver/driver.ts';
 import { encodeOutvoted, type Outvoted, type OutvotedFile } from './outvoted-file.ts';
 
-const STOPPED_FOR_REPAIR =
-  "this member's store differs from that of most members, so it has stopped. Start it again with --auto-repair, and its cluster replaces it. If the cluster has lost its quorum, stop all members, run `kontiki recover` on another member, not on this one, and start the rest with empty directories.";
+export const OUTVOTED_ADVICE: readonly PlainAdvice[] = [
+  { action: 'autoRepairOutvoted' },
+  { when: 'quorumLost', action: 'recoverFromOther' },
+];
+const STOPPED_FOR_REPAIR = `this member's store differs from that of most members, so it has stopped. ${adviceText(OUTVOTED_ADVICE)}.`;
 
 /** Its code makes the driver mark the data as unusable, which the next start repairs. */
 export class OutvotedError extends KontikiError {}

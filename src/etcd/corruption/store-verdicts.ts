@@ -1,5 +1,6 @@
 // Compares the members' store hashes and decides which members get a CORRUPT alarm. See store-check.ts.
 
+import { type Explanation, explain } from '../../base/advice/advice.ts';
 import type { Outvoted } from './outvoted-file.ts';
 
 export interface StoreHash {
@@ -16,8 +17,7 @@ export interface VerdictParts {
   raised(text: string): void;
 }
 
-interface Alarm {
-  readonly text: string;
+interface Alarm extends Explanation {
   readonly revision: number;
   readonly isOutvoted: boolean;
 }
@@ -112,10 +112,16 @@ export class StoreVerdicts {
     const known = this.#alarms.get(member);
     if (known !== undefined && (known.isOutvoted || !isOutvoted)) return;
     const what = `alarm CORRUPT: the store of ${this.#parts.nameOf(member)} differs at revision ${revision}`;
-    const text = isOutvoted
-      ? `${what} from that of most members. It avoids leadership and sends no snapshots. Start the other members if they are down. Then stop it, move its --data-dir away, and start it again, or let --auto-repair do so. If the others can't regain a quorum, stop all members, run \`kontiki recover\` on one of the others, and start the rest with empty directories`
-      : `${what} from another member's, and no majority agrees on either. Compare their keys`;
-    this.#alarms.set(member, { text, revision, isOutvoted });
+    const { text, advice } = isOutvoted
+      ? explain(`${what} from that of most members. It avoids leadership and sends no snapshots`, [
+          { action: 'startOtherMembers' },
+          { action: 'moveOutvotedData' },
+          { when: 'othersLackQuorum', action: 'recoverFromOther' },
+        ])
+      : explain(`${what} from another member's, and no majority agrees on either`, [
+          { action: 'compareKeys' },
+        ]);
+    this.#alarms.set(member, { text, advice, revision, isOutvoted });
     this.#parts.raised(text);
   }
 }

@@ -4,11 +4,17 @@
 import { AlarmAction, type AlarmMember, AlarmType } from '../../api/maintenance.ts';
 import { encodeAlarmRequest } from '../../api/maintenance-codec.ts';
 import { toBytes } from '../../api/proto-writer.ts';
+import { type Explanation, explain } from '../../base/advice/advice.ts';
 import { every, type Timer } from '../../base/clock.ts';
 import { ALARM_TAG } from '../access/alarm-table.ts';
 import type { Member } from './member.ts';
 
 const POLL_MS = 500;
+
+export const NOSPACE: Explanation = explain(
+  'alarm NOSPACE: the database fills its quota or its volume',
+  [{ action: 'shrinkStore' }],
+);
 
 export class Alarms {
   readonly #member: Member;
@@ -98,10 +104,7 @@ export class Alarms {
       {
         applied: () => {
           [this.#isPublishing, this.#wasPublished] = [false, isFull];
-          if (isFull)
-            logger.warn(
-              'alarm NOSPACE: the database fills its quota or its volume. Delete keys and compact',
-            );
+          if (isFull) logger.warn(NOSPACE.text);
           else logger.info('the alarm NOSPACE has ended');
         },
         failed: () => {

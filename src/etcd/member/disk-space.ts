@@ -1,6 +1,7 @@
 // Gives disk space back: defragments the database on request or when most of its file is free, and releases the log
 // with it. Also keeps the reserve (disk-reserve.ts), and tells the alarms when the volume is too full for writes.
 
+import { explain } from '../../base/advice/advice.ts';
 import { every, type Timer } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { Volume } from '../../base/files.ts';
@@ -118,10 +119,12 @@ export class DiskSpace {
     const isLow = this.#allowedBytes <= 0;
     if (isLow) void driver.releaseLog();
     if (isLow && !this.#isLow) {
-      logger.warn(
-        'the volume is nearly full, so this member refuses writes that add data. Delete keys, compact and defragment, or enlarge the volume',
-        { 'free-bytes': volume.freeBytes },
+      const { text, advice } = explain(
+        'the volume is nearly full, so this member refuses writes that add data',
+        [{ action: 'shrinkStore' }],
       );
+      logger.warn(text, { 'free-bytes': volume.freeBytes });
+      logger.advise?.(advice);
     }
     this.#isLow = isLow;
     if (!isReserved && wantsReserve(volume)) this.#reserve(volume);

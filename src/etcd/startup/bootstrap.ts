@@ -1,6 +1,7 @@
 // Determines the identity of a member that starts without data. A member added to a running cluster
 // (--initial-cluster-state existing) is not given its id: it queries the running members and finds itself by peer URL.
 
+import { withAdvice } from '../../base/advice/advice.ts';
 import { pause, waitAtMost } from '../../base/clock.ts';
 import type { Answer } from '../../replica/peer-options.ts';
 import {
@@ -148,16 +149,17 @@ function joinError(
 ): ConfigError {
   if (found.length > 0) {
     const urls = peerUrls.join(',');
-    return new ConfigError(
-      `the cluster has no member with the peer URLs ${urls}. Add it first: ` +
-        `etcdctl member add ${name} --peer-urls=${urls}`,
-    );
+    return withAdvice(new ConfigError(`the cluster has no member with the peer URLs ${urls}`), {
+      action: 'addMemberFirst',
+      name,
+      urls: peerUrls,
+    });
   }
   const problems = answers.map(
     ({ problem }, i) => `${others[i]}: ${problem ?? 'it belongs to no cluster yet'}`,
   );
-  return new ConfigError(
-    `no member of the cluster to join answers (${problems.join('; ')}). ` +
-      'Start them first, or correct --initial-cluster',
+  return withAdvice(
+    new ConfigError(`no member of the cluster to join answers (${problems.join('; ')})`),
+    { action: 'startMembersToJoin' },
   );
 }

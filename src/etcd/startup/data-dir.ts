@@ -1,8 +1,10 @@
 // The layout of a data directory, and checks that work without opening it.
 
+import { withAdvice } from '../../base/advice/advice.ts';
 import type { Host } from '../../base/host.ts';
 import { join } from '../../base/path.ts';
 import type { PersistentState } from '../../raft/types.ts';
+import { ConfigError } from '../config/config.ts';
 
 /** A restored log begins after the index of a bootstrap entry, so a member that comes later is sent the state. */
 export const RESTORED_AT = { term: 1, index: 2 };
@@ -46,13 +48,17 @@ export function restoringDir(dataDir: string): string {
 }
 
 /**
- * Returns an error message if a restore is unfinished, or null. A server started there would bootstrap an empty
+ * Returns an error if a restore is unfinished, or null. A server started there would bootstrap an empty
  * cluster.
  */
-export function unfinishedRestore(host: Host, dataDir: string): string | null {
+export function unfinishedRestore(host: Host, dataDir: string): ConfigError | null {
   const directory = restoringDir(dataDir);
   if (hasMember(host, dataDir) || !host.files.existsSync(directory)) return null;
-  return `--data-dir: a restore into ${dataDir} has not finished. If it does not run any more, remove ${directory} and restore again`;
+  return withAdvice(new ConfigError(`--data-dir: a restore into ${dataDir} has not finished`), {
+    when: 'restoreEnded',
+    action: 'repeatRestore',
+    directory,
+  });
 }
 
 /** Whether the log still begins with the restored backup. Other logs have no configuration entry at that index. */

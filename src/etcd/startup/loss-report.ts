@@ -1,9 +1,23 @@
 // Describes the possible data loss of a recovery, for `kontiki recover` and for the log of a server that recovers at
 // startup.
 
+import { adviceText, type PlainAdvice } from '../../base/advice/advice.ts';
 import { escapeControls } from '../../base/escape.ts';
 import type { Salvage } from '../../replica/lost-quorum.ts';
 import type { NamedLoss } from './recover.ts';
+
+const IF_OUTVOTED: readonly PlainAdvice[] = [{ action: 'preferOtherMember' }];
+const IF_BACKUP_IS_NEWER: readonly PlainAdvice[] = [
+  { when: 'restoreInstead', action: 'restoreAtStart' },
+];
+
+/** The advice in describeLoss(). */
+export function adviceOnLoss({ outvotedAt, newerBackup }: NamedLoss): PlainAdvice[] {
+  return [
+    ...(outvotedAt === undefined ? [] : IF_OUTVOTED),
+    ...(newerBackup === undefined ? [] : IF_BACKUP_IS_NEWER),
+  ];
+}
 
 export function describeLoss(loss: NamedLoss): string {
   const { salvage, others, nameOf } = loss;
@@ -23,13 +37,13 @@ function outvotedLines({ outvotedAt }: NamedLoss): string[] {
   if (outvotedAt === undefined) return [];
   return [
     `A majority has outvoted this member's store at revision ${outvotedAt}, so its keys may be wrong.`,
-    'Recover another member instead, even if its last entry is older, or restore a backup.',
+    `${adviceText(IF_OUTVOTED)}.`,
   ];
 }
 
 function backupLine({ newerBackup, hasReadBackups }: NamedLoss): string {
   if (newerBackup !== undefined)
-    return `The backup ${newerBackup} may have writes that this data lacks. To restore it instead, move the data directories of all members away, and start them with --backup-dir.`;
+    return `The backup ${newerBackup} may have writes that this data lacks. ${adviceText(IF_BACKUP_IS_NEWER)}.`;
   return hasReadBackups
     ? 'No backup in --backup-dir is newer than this data.'
     : 'A backup may be newer than this data: give a readable --backup-dir to compare.';

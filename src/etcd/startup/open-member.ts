@@ -1,6 +1,7 @@
 // Builds a running member from the configuration. Once a member has data, the data determines its id, its cluster and
 // its peers' addresses. The --initial-* flags only bootstrap a cluster.
 
+import type { Wording } from '../../base/advice/wording.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { LogLevel } from '../../base/log.ts';
 import { join } from '../../base/path.ts';
@@ -12,7 +13,6 @@ import type { DriverEvents } from '../../replica/driver/driver-types.ts';
 import { machineError, startError } from '../../replica/driver/errors.ts';
 import type { StorageKind } from '../../replica/kinds.ts';
 import type { Membership } from '../../replica/members/membership.ts';
-import type { Wording } from '../../replica/members/texts.ts';
 import { Replica, type ReplicaParts } from '../../replica/replica.ts';
 import { driverSettings } from '../../replica/settings.ts';
 import { CALLER_HEADER_BYTES_MAX } from '../access/caller-header.ts';
@@ -25,8 +25,9 @@ import {
   REQUEST_BYTES_MAX,
   type ServerConfig,
 } from '../config/config.ts';
-import { clusterName, hexId, tokenId } from '../config/identity.ts';
+import { hexId, tokenId } from '../config/identity.ts';
 import type { Logger } from '../config/logger.ts';
+import { wordsFor } from '../config/wording.ts';
 import { outvotedFile } from '../corruption/outvoted-file.ts';
 import { StoreCheck } from '../corruption/store-check.ts';
 import type { PeerCredentials, ServerHost } from '../host.ts';
@@ -112,6 +113,7 @@ export async function openMember(
       store,
       transport,
       log,
+      onAdvice: logger.advise,
       clock,
       ...(await backupPartsOf(host, config, logger)),
       // Each member writes its name to the log after its first start; a restored backup has no names yet.
@@ -132,7 +134,10 @@ export async function openMember(
       members: membership.committedVersion().members,
     };
     const warning = restoredFlagsWarning(config, initial, restored);
-    if (warning !== null) logger.warn(warning);
+    if (warning !== null) {
+      logger.warn(warning.text);
+      logger.advise?.(warning.advice);
+    }
   }
   const replies = new Replies(
     {
@@ -191,7 +196,7 @@ function replicaSettings(
         machineBacklogBytesMax: host.budget.unflushedHard,
       },
       replies: responseCacheCodec,
-      words: { ...words, rejoining: 'start the server again' },
+      words,
     },
     random: host.random,
     join: config.initialClusterState === 'existing',
@@ -237,43 +242,6 @@ async function openCredentials(
     await store.close();
     throw error;
   }
-}
-
-/**
- * The directory has to be emptied again, because it now holds the old id, which the peers associate with the old key.
- */
-const NEW_KEY =
-  '`member remove` it and all other lost members, `member add` it, stop it, empty its --data-dir, and start it ' +
-  'again with --initial-cluster-state existing';
-
-const AUTO_TLS_WORDS = {
-  takeBack: `Its key for --peer-auto-tls is gone too: ${NEW_KEY}. That works`,
-  ifExpected: `If it was a member before, its key for --peer-auto-tls is new, and is refused: ${NEW_KEY}`,
-};
-
-function wordsFor(config: ServerConfig, nameOf: (member: number) => string): Wording {
-  return {
-    ...(config.peerAutoTls !== null && AUTO_TLS_WORDS),
-    nameOf,
-    list: '--initial-cluster',
-    add: id => `Its members have to add ${nameOf(id)} first. If they have, check its flags`,
-    replace: id => `The members have to replace ${nameOf(id)}`,
-    afterRemoval: config.autoMembers
-      ? 'With --auto-members it joins again once it is declared.'
-      : 'If a new replica has taken its place, stop that one first. Then empty --data-dir and start the ' +
-        'server again: it is taken back, or says who has to add it.',
-    recovery: '`kontiki recover`',
-    backups: '--backup-dir',
-    refuseEmpty: '--refuse-empty-cluster',
-    restoreFrom: id => `--restore-from=${id}`,
-    ignoreClusters: clusters => `--backup-ignore-clusters=${clusters.map(clusterName).join()}`,
-    rehearsal: '--rehearsal',
-    clusterName,
-    otherClusterId:
-      'Check --initial-cluster and --initial-cluster-token. If this member has lost its disk and belongs to that ' +
-      'cluster, stop it, and start it with --initial-cluster-state existing while another ' +
-      "member runs: it then learns the cluster's id, also after a restore with another token",
-  };
 }
 
 /** The advertised peer address. Empty if none is configured, in which case the cluster's recorded address is kept. */

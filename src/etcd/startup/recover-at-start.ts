@@ -2,6 +2,7 @@
 // a command. The setting names one member and the old cluster. A recovered cluster has a new id, so the setting acts
 // once, and a manifest can give it to every member and leave it there.
 
+import { explain, withAdvice } from '../../base/advice/advice.ts';
 import { KontikiError } from '../../base/errors.ts';
 import { successorsOf } from '../../members/lineage.ts';
 import { readBriefly } from '../../replica/backup-location.ts';
@@ -19,7 +20,7 @@ import { clusterName, hexId, innerId } from '../config/identity.ts';
 import type { Logger } from '../config/logger.ts';
 import type { ServerHost } from '../host.ts';
 import { hasMemberFiles } from './data-dir.ts';
-import { describeLoss } from './loss-report.ts';
+import { adviceOnLoss, describeLoss } from './loss-report.ts';
 import { type NamedLoss, openRecovery, type Recovery, type RecoverySettings } from './recover.ts';
 
 /** Null unless the setting names this member, and its data can be recovered. */
@@ -126,13 +127,12 @@ async function open(
 /** Without a cluster id the setting only logs the possible loss, like the command without --accept-data-loss. */
 async function report(recovery: Recovery, name: string, logger: Logger): Promise<void> {
   const decline = (loss: NamedLoss) => {
-    logger.warn(
-      '--recover-from has changed nothing. To accept this data loss, set the value shown',
-      {
-        loss: describeLoss(loss),
-        'recover-from': `${name}:${hexId(recovery.cluster)}`,
-      },
-    );
+    const { cluster } = recovery;
+    const { text, advice } = explain('--recover-from has changed nothing', [
+      { when: 'acceptLoss', action: 'setRecoverFrom', member: name, cluster, last: loss.last },
+    ]);
+    logger.warn(text, { loss: describeLoss(loss), 'recover-from': `${name}:${hexId(cluster)}` });
+    logger.advise?.([...advice, ...adviceOnLoss(loss)]);
     return false;
   };
   await recovery.run(decline).catch(error => {
@@ -143,7 +143,7 @@ async function report(recovery: Recovery, name: string, logger: Logger): Promise
 
 function refused(error: unknown): never {
   if (!(error instanceof KontikiError) || error.code !== 'MEMBERSHIP_INVALID') throw error;
-  throw new ConfigError(
-    `--recover-from is refused: ${error.text} Remove the setting to start as a member of the old cluster`,
-  );
+  throw withAdvice(new ConfigError(`--recover-from is refused: ${error.text.replace(/\.$/, '')}`), {
+    action: 'unsetRecoverFrom',
+  });
 }

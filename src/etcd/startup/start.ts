@@ -47,6 +47,7 @@ export async function startServerMember(
   let initial: InitialCluster | null = null;
   return startMember({
     ...{ ...options, clock, log, random: host.random },
+    onAdvice: logger.advise,
     autoRepair: config.autoRepair,
     autoMembers: config.autoMembers,
     inspectForRecovery: () => inspectForRecovery(host, config, logger),

@@ -1,6 +1,7 @@
 // --wal-dir: the log on a disk of its own. `member/log` is then a link to a directory there. Each replica makes
 // a new one, so a member whose data directory was emptied never meets the log of the replica before it.
 
+import { withAdvice } from '../../base/advice/advice.ts';
 import { hexOf, textOf } from '../../base/bytes.ts';
 import type { Host } from '../../base/host.ts';
 import { basename, dirname, join, sep } from '../../base/path.ts';
@@ -75,8 +76,11 @@ function statOf(host: Host, link: string): 'link' | 'other' | 'absent' {
 function checkLink(host: Host, link: string, walDir: string): void {
   const target = host.files.readlinkSync(link);
   if (!host.files.existsSync(link)) {
-    throw new ConfigError(
-      `--wal-dir: the log of this member, ${target}, is missing. Mount its disk. --auto-repair does not act on this, because the disk may only be unmounted. If the disk is lost and a majority of the other members is healthy, start the member with an empty --data-dir. Otherwise keep --data-dir, which may be the last copy, and run \`kontiki recover\` on it or start with --recover-from NAME`,
+    throw withAdvice(
+      new ConfigError(`--wal-dir: the log of this member, ${target}, is missing`),
+      { action: 'mountLogDisk' },
+      { when: 'logDiskLost', action: 'startEmpty' },
+      { when: 'logDiskAndMajorityLost', action: 'salvageWithoutLog' },
     );
   }
   if (

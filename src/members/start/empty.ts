@@ -131,7 +131,10 @@ function waitForBackup(facts: EmptyFacts, peers: EmptyPeers): WaitReason | null 
   const { lookup } = facts;
   const { id: self, restores = false, refusesEmpty = false } = facts.settings;
   if (lookup === null) return { code: 'checkingBackup', node: self };
-  if (lookup.kind === 'unreadable') return { code: 'backupUnreadable', problem: lookup.problem };
+  if (lookup.kind === 'unreadable') {
+    const { kind: _, ...problem } = lookup;
+    return { code: 'backupUnreadable', ...problem };
+  }
   if (lookup.kind === 'undecided')
     return { code: 'backupUndecided', why: lookup.why, candidates: lookup.candidates };
   const own = lookup.kind === 'found' ? lookup.checksum : null;

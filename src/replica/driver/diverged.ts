@@ -1,13 +1,16 @@
 // Handles a node whose history has diverged from its leader's (raft/divergence.ts): the error for its operator, the
 // last message (farewell) that it sends to the other members, and their record of it.
 
+import { adviceText } from '../../base/advice/advice.ts';
+import { DIVERGED_ADVICE } from '../../base/advice/stored-data.ts';
+import { LIBRARY_WORDING, type Wording } from '../../base/advice/wording.ts';
 import { pause } from '../../base/clock.ts';
 import { KontikiError } from '../../base/errors.ts';
 import type { Divergence, Writer } from '../../raft/io.ts';
 import type { AppendRejected, Message } from '../../raft/messages.ts';
 import { isMember } from '../../raft/quorum.ts';
 import { type Configuration, type LogIndex, type NodeId, ORIGIN } from '../../raft/types.ts';
-import type { DriverOptions, DriverWording } from './driver-types.ts';
+import type { DriverOptions } from './driver-types.ts';
 
 /**
  * The farewell is repeated: a node notices the divergence right after its start, while its links may still be
@@ -16,26 +19,17 @@ import type { DriverOptions, DriverWording } from './driver-types.ts';
 const ANNOUNCEMENTS = 10;
 const ANNOUNCEMENT_PAUSE_MS = 100;
 
-const LIBRARY_WORDING: DriverWording = {
-  nameOf: id => `node ${id}`,
-  recovery: 'recoverCluster()',
-  rejoining: 'start it with `rejoin: true`',
-};
-
 export class DivergedError extends KontikiError {
   readonly index: LogIndex;
 
   constructor(divergence: Divergence, words = LIBRARY_WORDING) {
-    const text = `${whatDiffers(divergence, words)} ${whatIsMissing(divergence)} ${recoveryAdvice(words)}`;
+    const text = `${whatDiffers(divergence, words)} ${whatIsMissing(divergence)} This member has stopped and keeps its data. ${adviceText(DIVERGED_ADVICE, words)}.`;
     super('HISTORY_DIVERGED', 'unknown', text);
     this.index = divergence.index;
   }
 }
 
-function whatDiffers(
-  { index, own, theirs, leader }: Divergence,
-  { nameOf }: DriverWording,
-): string {
+function whatDiffers({ index, own, theirs, leader }: Divergence, { nameOf }: Wording): string {
   return (
     `this member and its leader, ${nameOf(leader)}, have different histories: entry ${index} is of ` +
     `${writerText(own)} here, and of ${writerText(theirs)} there. An old copy of a member's data was put ` +
@@ -51,14 +45,6 @@ function whatIsMissing({ index, commitIndex, last }: Divergence): string {
   return index <= commitIndex
     ? `The leader is missing acknowledged writes: entries ${index} to ${commitIndex} are committed here.`
     : `The leader may be missing acknowledged writes: it lacks entries ${index} to ${last.index}.`;
-}
-
-function recoveryAdvice({ recovery, rejoining }: DriverWording): string {
-  return (
-    "This member has stopped and keeps its data. To keep the leader's history, move this data directory " +
-    `away and ${rejoining}. To keep this history, stop all members, run ${recovery} on this one, and ` +
-    'start the others with empty directories.'
-  );
 }
 
 /** Notifies every member, because any of them may lead next or be asked for its status. */

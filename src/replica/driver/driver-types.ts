@@ -1,5 +1,6 @@
 // The options, events and reports of a driver.
 
+import type { Wording } from '../../base/advice/wording.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { KontikiError } from '../../base/errors.ts';
 import type { LogLevel } from '../../base/log.ts';
@@ -126,15 +127,6 @@ export interface DriverEvents {
   log?(level: LogLevel, message: string): void;
 }
 
-/** The wording that differs between the messages of the library and of the server. */
-export interface DriverWording {
-  nameOf(id: NodeId): string;
-  /** The call or command that makes one member's data a new cluster. */
-  readonly recovery: string;
-  /** The instructions for rejoining with an empty directory. */
-  readonly rejoining: string;
-}
-
 export interface DriverOptions {
   readonly raft: RaftConfig;
   readonly tickMs: number;
@@ -153,7 +145,7 @@ export interface DriverOptions {
   readonly events?: DriverEvents;
   readonly createCore?: CreateCore;
   /** The wording of messages. Default: the library's. */
-  readonly words?: DriverWording;
+  readonly words?: Wording;
 }
 
 export type DriverState = 'new' | 'running' | 'stopped' | 'failed';

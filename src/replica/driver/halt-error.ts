@@ -1,21 +1,21 @@
 // The operator's error messages for the reasons why a replica halts (raft/evidence.ts).
 
+import { adviceText } from '../../base/advice/advice.ts';
+import { LOST_WRITES_ADVICE } from '../../base/advice/stored-data.ts';
+import type { Wording } from '../../base/advice/wording.ts';
 import { KontikiError } from '../../base/errors.ts';
 import type { Halt } from '../../raft/io.ts';
 import { DivergedError } from './diverged.ts';
-import type { DriverWording } from './driver-types.ts';
 
 /** The outcome is 'unknown': any pending call may take effect, because the others continue without this node. */
-export function haltError(halt: Halt, words?: DriverWording): KontikiError {
+export function haltError(halt: Halt, words?: Wording): KontikiError {
   if (halt.kind === 'diverged') return new DivergedError(halt, words);
   if (halt.kind === 'twoLeaders')
     return new KontikiError('TWO_LEADERS', 'unknown', twoLeaders(halt));
   const cause =
     'Its disk or controller confirms writes that it does not keep, or an old copy of its data ' +
     'directory was put back.';
-  const next =
-    'It has stopped permanently, because its vote could overwrite committed entries. Remove this member ' +
-    'from the cluster, and add it again with an empty data directory.';
+  const next = `It has stopped permanently, because its vote could overwrite committed entries. ${adviceText(LOST_WRITES_ADVICE)}.`;
   return new KontikiError('STORAGE_LOST', 'unknown', `${whatIsLost(halt)}. ${cause} ${next}`);
 }
 

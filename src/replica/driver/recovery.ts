@@ -1,6 +1,8 @@
 // Startup recovery: takes the log as storage recovered it, and brings the state machine to a state from which the log
 // can be replayed. Refuses to start if the two contradict each other.
 
+import { adviceText } from '../../base/advice/advice.ts';
+import { MIXED_HISTORIES_ADVICE } from '../../base/advice/stored-data.ts';
 import type { Clock } from '../../base/clock.ts';
 import { KontikiError } from '../../base/errors.ts';
 import type {
@@ -25,9 +27,7 @@ const NO_LOG =
   'Bring the log back if you can. If a majority of the other members is healthy, let this node rejoin with an empty ' +
   'directory. Otherwise keep the data: it may be the last copy, which `kontiki recover` can salvage.';
 
-const OTHER_HISTORY =
-  'the state and the log in this directory have different histories: one is an old copy, or comes from another cluster. ' +
-  'Restore both from the same copy, or remove the state if other members run: they will send theirs.';
+const OTHER_HISTORY = `the state and the log in this directory have different histories: one is an old copy, or comes from another cluster. ${adviceText(MIXED_HISTORIES_ADVICE)}.`;
 
 export async function recover(
   store: LogStore,

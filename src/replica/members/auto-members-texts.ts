@@ -1,5 +1,6 @@
 // The operator's messages about automatic membership. Only the server offers it, so they name its flags.
 
+import { type Explanation, explain } from '../../base/advice/advice.ts';
 import type { LogLevel } from '../../base/log.ts';
 import type { DeclaredNotice, DeclaredWait, Mismatch } from '../../members/notices.ts';
 import { unreachable } from '../../raft/assert.ts';
@@ -7,15 +8,20 @@ import type { NodeId } from '../../raft/types.ts';
 
 type NameOf = (id: NodeId) => string;
 
-const KEEP = '`kontiki member scale-down --keep NAME,NAME,...`';
-
-export const LIST_OUTDATED = `the cluster has replaced the --initial-cluster of this node by a list without it. Stop this node if the cluster is being scaled down. If it does not join within a minute although it should, run ${KEEP} with the names of all members, including this one`;
-
-export const AWAITING_LEADER =
+const AWAITING_LEADER =
   'its --initial-cluster declares it, so a leader that runs with --auto-members adds it, provided that the upgrade of the cluster is finished (`kontiki upgrade`). A list that is shorter than that of the members takes effect only when a member restarts with it';
 
 export const UNUSED =
   '--auto-members is not in use until the upgrade is finished. Once all members run this release: kontiki upgrade --finish';
+
+/** @param isOutdated The cluster has replaced the list with which this node was started. */
+export function explainUnlisted(problem: string, isOutdated: boolean): Explanation {
+  if (!isOutdated) return explain(`${problem}: ${AWAITING_LEADER}`, []);
+  return explain(
+    `${problem}: the cluster has replaced the --initial-cluster of this node by a list without it`,
+    [{ action: 'stopIfScalingDown' }, { when: 'shouldJoin', action: 'keepAllMembers' }],
+  );
+}
 
 export function declaredText(notice: DeclaredNotice, nameOf: NameOf): [LogLevel, string] {
   switch (notice.code) {

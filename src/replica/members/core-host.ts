@@ -1,6 +1,9 @@
 // Runs the members' core (members/io.ts): gives it the facts, and performs its effects on clock, transport, driver and
 // disk. Nothing is decided here.
 
+import { type AdviceListener, adviceText } from '../../base/advice/advice.ts';
+import { MIXED_HISTORIES_ADVICE, REMOVED_ADVICE } from '../../base/advice/stored-data.ts';
+import type { Wording } from '../../base/advice/wording.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
 import { KontikiError } from '../../base/errors.ts';
 import type { Log } from '../../base/log.ts';
@@ -14,6 +17,7 @@ import type {
   TimerName,
 } from '../../members/io.ts';
 import { type Lineage, lineageOf } from '../../members/lineage.ts';
+import type { Notice } from '../../members/notices.ts';
 import { unreachable } from '../../raft/assert.ts';
 import type { NodeId } from '../../raft/types.ts';
 import type { LogStore } from '../../storage/log-store.ts';
@@ -22,9 +26,10 @@ import type { HelloRefusal } from '../../wire/handshake.ts';
 import type { Introduction, PeerAddress } from '../../wire/introduction.ts';
 import { type BackupLocation, exchangeRecords } from '../backup-location.ts';
 import type { Driver } from '../driver/driver.ts';
+import { MixedHistoriesError } from '../driver/errors.ts';
 import { recoveredAgainText } from './lineage-texts.ts';
 import { Restorer } from './restorer.ts';
-import { noticeText, type Wording } from './texts.ts';
+import { noticeText } from './texts.ts';
 
 export interface MembershipParts
   extends Omit<MembersSettings, 'confirmsRemoval' | 'hasBackupLocation'> {
@@ -34,6 +39,7 @@ export interface MembershipParts
   readonly clock: Clock;
   readonly words: Wording;
   readonly log: Log;
+  readonly onAdvice?: AdviceListener | undefined;
   readonly backupLocation?: BackupLocation | undefined;
   /** The cluster's name in its lineage: the one that an empty member would have. Default: `clusterId`. */
   readonly token?: number | undefined;
@@ -43,9 +49,7 @@ export interface MembershipParts
   readonly owner?: { wrapValidator(validator: Doorkeeper): Doorkeeper; removed(): void };
 }
 
-const FOREIGN_STATE =
-  'the data of the state machine belongs to another cluster than the log. Restore the matching state, or remove it if other members run: ' +
-  'they will send theirs.';
+const FOREIGN_STATE = `the data of the state machine belongs to another cluster than the log. ${adviceText(MIXED_HISTORIES_ADVICE)}.`;
 
 export class CoreHost implements Doorkeeper {
   readonly core: MembersCore;
@@ -113,7 +117,7 @@ export class CoreHost implements Doorkeeper {
   }
 
   #perform(effect: Effect): void {
-    const { id, driver, transport, log, words, owner } = this.#parts;
+    const { driver, transport, owner } = this.#parts;
     switch (effect.kind) {
       case 'setTimer':
         return this.#setTimer(effect.timer, effect.ms);
@@ -150,17 +154,26 @@ export class CoreHost implements Doorkeeper {
         return this.#persistRecovery(effect.recovery);
       case 'notify':
         if (owner !== undefined) return;
-        return log(...noticeText(effect.notice, id, words));
+        return this.#notify(effect.notice);
       case 'endDelayed':
         return this.#onRemoved();
       case 'removed':
         if (owner !== undefined) return owner.removed();
         return this.#endAsRemoved();
       case 'foreignState':
-        return driver.fail(new KontikiError('STORAGE_MISMATCH', 'not-applied', FOREIGN_STATE));
+        return driver.fail(
+          new MixedHistoriesError('STORAGE_MISMATCH', 'not-applied', FOREIGN_STATE),
+        );
       default:
         return unreachable(effect);
     }
+  }
+
+  #notify(notice: Notice): void {
+    const { id, log, words, onAdvice } = this.#parts;
+    const [level, message, advice] = noticeText(notice, id, words);
+    log(level, message);
+    if (advice !== undefined) onAdvice?.(advice);
   }
 
   #setTimer(timer: TimerName, ms: number): void {
@@ -214,7 +227,7 @@ export class CoreHost implements Doorkeeper {
 
   #endAsRemoved(): void {
     const { id, clock, driver, words } = this.#parts;
-    const text = `${words.nameOf(id)} was removed from its cluster, and has ended. ${words.afterRemoval}`;
+    const text = `${words.nameOf(id)} was removed from its cluster, and has ended. ${adviceText(REMOVED_ADVICE, words)}.`;
     this.#onRemoved();
     clock.after(0, () => driver.fail(new KontikiError('REMOVED', 'unknown', text)));
   }

@@ -1,28 +1,52 @@
 // The operator's messages about replaced data and about members in other clusters (docs/operate/startup.md).
 
+import { type Explanation, explain } from '../../base/advice/advice.ts';
+import { DIVERGED_ADVICE } from '../../base/advice/stored-data.ts';
+import type { Wording } from '../../base/advice/wording.ts';
 import type { Alarm } from '../../members/notices.ts';
 import { unreachable } from '../../raft/assert.ts';
 import type { NodeId } from '../../raft/types.ts';
-import type { Wording } from './texts.ts';
 
-/** Without a full stop, like the other functions here. */
-export function supersededText(successors: readonly number[], words: Wording): string {
-  return `a restored or recovered cluster (${successors.map(words.clusterName).join(', ')}) has replaced this data, says the backup location, and each may have writes that the other lacks. To keep the newer cluster, stop the members with this data, move their data directories away, and start them: they join it, or restore its newest backup. To keep this data, stop the newer cluster, move its data directories away, and start all members with ${words.ignoreClusters(successors)} in addition to any clusters that they ignore already`;
+export function explainSuperseded(
+  prefix: string,
+  successors: readonly number[],
+  words: Wording,
+): Explanation {
+  return explain(
+    `${prefix}a restored or recovered cluster (${successors.map(words.clusterName).join(', ')}) has replaced this data, says the backup location, and each may have writes that the other lacks`,
+    [
+      { when: 'keepNewer', action: 'moveReplacedData' },
+      { when: 'keepThisData', action: 'ignoreSuccessors', clusters: successors },
+    ],
+    words,
+  );
 }
 
-export function alarmText(alarm: Alarm, words: Wording): string {
+export function explainAlarm(alarm: Alarm, words: Wording): Explanation {
   switch (alarm.code) {
     case 'runsSuperseded':
-      return `this cluster serves although ${supersededText(alarm.successors, words)}`;
+      return explainSuperseded('this cluster serves although ', alarm.successors, words);
     case 'lineageUnrecorded':
-      return `the backup location has no record that this cluster replaces an older one, so the old data would serve again if it came back: ${alarm.problem.replace(/\.$/, '')}. Make the location writable; the record is retried. If this is a rehearsal, set ${words.rehearsal}`;
+      return explain(
+        `the backup location has no record that this cluster replaces an older one, so the old data would serve again if it came back: ${alarm.problem.replace(/\.$/, '')}`,
+        [{ action: 'makeBackupsWritable' }, { when: 'rehearsal', action: 'markRehearsal' }],
+        words,
+      );
     case 'membersElsewhere':
-      return `there are two clusters: the members at ${alarm.addresses.join(', ')} belong to another one, and each cluster may have writes that the other lacks. Choose one, stop the members of the other, move their data directories away, and start them with all members in ${words.list}. If the clusters are unrelated, remove each one's addresses from the other`;
+      return explain(
+        `there are two clusters: the members at ${alarm.addresses.join(', ')} belong to another one, and each cluster may have writes that the other lacks`,
+        [{ action: 'mergeClusters' }, { when: 'unrelated', action: 'separateClusters' }],
+        words,
+      );
     default:
       return unreachable(alarm);
   }
 }
 
-export function recoveredAgainText(peer: NodeId, { nameOf, recovery }: Wording): string {
-  return `this member was recovered a second time, from an old copy of its data: ${nameOf(peer)} belongs to the cluster of the first recovery. This member has stopped and keeps its data. To join that cluster, move this data directory away and start the member again. To keep this data, stop all members, run ${recovery} on this one, and start the others with empty directories`;
+export function recoveredAgainText(peer: NodeId, words: Wording): string {
+  return explain(
+    `this member was recovered a second time, from an old copy of its data: ${words.nameOf(peer)} belongs to the cluster of the first recovery. This member has stopped and keeps its data`,
+    DIVERGED_ADVICE,
+    words,
+  ).text;
 }

@@ -1,5 +1,7 @@
 // A replica's membership, as library and server use it. It passes the driver's events on to the members' core.
 
+import type { Advice, Explanation } from '../../base/advice/advice.ts';
+import type { Wording } from '../../base/advice/wording.ts';
 import { type ErrorCode, KontikiError, stoppedError } from '../../base/errors.ts';
 import { listsReplica, type MembershipVersion } from '../../members/address-book.ts';
 import { afterKeep } from '../../members/declarations.ts';
@@ -22,10 +24,10 @@ import type { Machine } from '../driver/machine.ts';
 import { mismatchText, rolloutWaitText, UNUSED } from './auto-members-texts.ts';
 import { Changes, type MemberChange } from './changes.ts';
 import { CoreHost, type MembershipParts } from './core-host.ts';
-import { alarmText } from './lineage-texts.ts';
+import { explainAlarm } from './lineage-texts.ts';
 import { Members } from './members.ts';
 import { configsIn, storedBook } from './stored-configs.ts';
-import { type Wording, waitText } from './texts.ts';
+import { explainWait } from './wait-texts.ts';
 
 export class Membership {
   /** Resolves once this node is a member of a cluster that has a leader, and has its state; rejects if it ends before. */
@@ -67,11 +69,26 @@ export class Membership {
     return this.#host.core.cluster;
   }
 
+  /** The replica id. */
+  get birth(): number {
+    return this.#parts.birth;
+  }
+
   /** Null once this node has joined a cluster; otherwise what it waits for. */
   get waitsFor(): string | null {
+    return this.#wait?.text ?? null;
+  }
+
+  /** The advice in `waitsFor` and `alarms`. */
+  get advice(): Advice[] {
+    const alarms = this.#host.core.alarms.map(alarm => explainAlarm(alarm, this.#parts.words));
+    return [this.#wait, ...alarms].flatMap(one => one?.advice ?? []);
+  }
+
+  get #wait(): Explanation | null {
     const { id, driver, clock, words } = this.#parts;
     const wait = this.#host.core.waitsFor(driver.leader, clock.now());
-    return wait === null ? null : waitText(wait, id, words);
+    return wait === null ? null : explainWait(wait, id, words);
   }
 
   /** The code of `waitsFor`. */
@@ -87,7 +104,7 @@ export class Membership {
   get alarms(): { readonly code: Alarm['code']; readonly text: string }[] {
     return this.#host.core.alarms.map(alarm => ({
       code: alarm.code,
-      text: `${alarmText(alarm, this.#parts.words)}.`,
+      text: `${explainAlarm(alarm, this.#parts.words).text}.`,
     }));
   }
 

@@ -1,31 +1,50 @@
 // The operator's messages for empty initial members that wait because of a backup (members/restore.ts).
 
+import { type Advice, type Explanation, explain } from '../../base/advice/advice.ts';
+import type { Wording } from '../../base/advice/wording.ts';
 import { escapeControls } from '../../base/escape.ts';
 import type { RestoreWait } from '../../members/notices.ts';
 import type { NoChoice } from '../../members/start/choose-backup.ts';
 import { unreachable } from '../../raft/assert.ts';
-import type { Wording } from './texts.ts';
 
-/** What the node waits for and what the operator can do, without a full stop. */
-export function restoreWaitText(wait: RestoreWait, words: Wording): string {
-  const { nameOf, backups, refuseEmpty } = words;
+export function explainRestoreWait(wait: RestoreWait, words: Wording): Explanation {
+  const { nameOf, refuseEmpty } = words;
+  const say = (problem: string, ...advice: Advice[]) => explain(problem, advice, words);
   switch (wait.code) {
     case 'checkingBackup':
-      return `all initial members are empty, and ${nameOf(wait.node)} is reading its backup location`;
+      return say(
+        `all initial members are empty, and ${nameOf(wait.node)} is reading its backup location`,
+      );
     case 'backupUnreadable':
-      return `all initial members are empty, and the backup can't be restored: ${wait.problem.replace(/\.$/, '')}. No cluster starts until that is fixed; this node keeps trying`;
+      return {
+        text: `all initial members are empty, and the backup can't be restored: ${wait.problem.replace(/\.$/, '')}. No cluster starts until that is fixed; this node keeps trying`,
+        advice: wait.advice ?? [],
+      };
     case 'backupUndecided':
-      return undecidedText(wait, words);
+      return explainUndecided(wait, words);
     case 'votersSilent':
-      return `all initial members are empty, but the backup has more voters, which do not answer and may run with newer data: ${wait.voters.map(({ name, address }) => `${name} at ${address}`).join(', ')}. Start them, and list all members in ${words.list}. If they are gone for good, start all members with ${words.restoreFrom(wait.backup)}`;
+      return say(
+        `all initial members are empty, but the backup has more voters, which do not answer and may run with newer data: ${wait.voters.map(({ name, address }) => `${name} at ${address}`).join(', ')}`,
+        { action: 'declareVoters' },
+        { when: 'votersGone', action: 'restoreFrom', backup: wait.backup },
+      );
     case 'peerBackupUnreadable':
-      return `all initial members are empty, and ${nameOf(wait.peer)} can't restore from its backup location. Its log says why`;
+      return say(
+        `all initial members are empty, and ${nameOf(wait.peer)} can't restore from its backup location. Its log says why`,
+      );
     case 'backupsDiffer':
-      return `all initial members are empty, and they disagree on the backup to restore: ${nameOf(wait.peer)} has ${describe(wait.theirs)}, this node has ${describe(wait.own)}. Set ${backups} on all of them, to a shared location or to copies with the same newest backup`;
+      return say(
+        `all initial members are empty, and they disagree on the backup to restore: ${nameOf(wait.peer)} has ${describe(wait.theirs)}, this node has ${describe(wait.own)}`,
+        { action: 'shareBackups' },
+      );
     case 'emptyRefused':
-      return `all initial members are empty, there is no backup, and ${nameOf(wait.node)} has ${refuseEmpty} set. Bring back the members' data, or ${wait.restores ? 'put a backup into the backup location' : `set ${backups} to a location with a backup`}. If this is meant to be a new, empty cluster, start it once without ${refuseEmpty}`;
+      return say(
+        `all initial members are empty, there is no backup, and ${nameOf(wait.node)} has ${refuseEmpty} set`,
+        { action: 'supplyData', restores: wait.restores },
+        { when: 'meantToBeEmpty', action: 'allowEmptyOnce' },
+      );
     case 'restoring':
-      return `${nameOf(wait.founder)} is restoring ${wait.backup}`;
+      return say(`${nameOf(wait.founder)} is restoring ${wait.backup}`);
     default:
       return unreachable(wait);
   }
@@ -38,13 +57,21 @@ const UNDECIDED = {
   missing: 'the chosen backup is not in the backup location',
 };
 
-function undecidedText({ why, candidates }: NoChoice, words: Wording): string {
+function explainUndecided({ why, candidates }: NoChoice, words: Wording): Explanation {
   const listed = candidates.map(({ id, lineage }) => {
     const voters = lineage?.voters.map(({ name, address }) => `${name} at ${address}`).join(', ');
     return `${id} (${voters ?? 'members unknown'})`;
   });
-  const ifNew = `. If this is a new cluster, give it a backup location of its own, or start it with ${words.ignoreClusters(candidates.map(({ cluster }) => cluster))}`;
-  return `all initial members are empty, and ${UNDECIDED[why]}. The newest backup of each cluster: ${escapeControls(listed.join('; ')) || 'none'}. To restore one, start all members with ${words.restoreFrom('NAME')}${why === 'foreign' ? ifNew : ''}`;
+  const advice: Advice[] = [
+    { when: 'restoreOne', action: 'chooseBackup', backups: candidates.map(({ id }) => id) },
+  ];
+  const clusters = candidates.map(({ cluster }) => cluster);
+  if (why === 'foreign') advice.push({ when: 'newCluster', action: 'ignoreForeign', clusters });
+  return explain(
+    `all initial members are empty, and ${UNDECIDED[why]}. The newest backup of each cluster: ${escapeControls(listed.join('; ')) || 'none'}`,
+    advice,
+    words,
+  );
 }
 
 function describe(checksum: string | null): string {

@@ -1,6 +1,7 @@
 // Performs the effects of a restore at an empty start (members/restore.ts): reads the backup location, writes the
 // backup as a snapshot file, and has the driver install that file.
 
+import { adviceIn, explain } from '../../base/advice/advice.ts';
 import { messageOf } from '../../base/errors.ts';
 import { Pace } from '../../base/pace.ts';
 import type { BackupLookup, Effect, Input } from '../../members/io.ts';
@@ -32,7 +33,11 @@ export class Restorer {
   async find(): Promise<void> {
     const { signal } = this.#work;
     const lookup = await this.#lookUp(signal).catch(
-      (error): BackupLookup => ({ kind: 'unreadable', problem: messageOf(error) }),
+      (error): BackupLookup => ({
+        kind: 'unreadable',
+        problem: messageOf(error),
+        advice: adviceIn(error),
+      }),
     );
     if (!signal.aborted) this.#step({ kind: 'backupFound', lookup });
   }
@@ -72,10 +77,13 @@ export class Restorer {
     const choice = chooseBackup({ backups, records }, { ...choices, token, members });
     if (choice.restoredBefore?.length && !this.#hasWarnedOfChoice) {
       this.#hasWarnedOfChoice = true;
-      this.#parts.log(
-        'warn',
-        `${words.restoreFrom(choices!.restoreFrom!)} has no effect, because that backup was restored before. To restore it again, start all members empty, and add ${words.ignoreClusters(choice.restoredBefore)}.`,
+      const { text, advice } = explain(
+        `${words.restoreFrom(choices!.restoreFrom!)} has no effect, because that backup was restored before`,
+        [{ when: 'restoreAgain', action: 'ignoreRestored', clusters: choice.restoredBefore }],
+        words,
       );
+      this.#parts.log('warn', `${text}.`);
+      this.#parts.onAdvice?.(advice);
     }
     if (choice.kind !== 'chosen') return choice;
     return { ...choice, ...(await backupLocation!.verify(choice.id, signal)), kind: 'found' };

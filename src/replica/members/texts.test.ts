@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
+import { LIBRARY_WORDING } from '../../base/advice/wording.ts';
 import type { Goal } from '../../members/notices.ts';
-import { LIBRARY_WORDING, waitText } from './texts.ts';
+import { explainWait } from './wait-texts.ts';
 
 const FOREIGN = 'it belongs to cluster 7/a1, this node to cluster 8';
 
@@ -12,5 +13,5 @@ test.each<[Goal, string, boolean]>([
   const words = { ...LIBRARY_WORDING, otherClusterId: 'Empty it' };
   const peer = { id: 2, address: 'two', problem, isOtherCluster: problem === FOREIGN };
   const wait = { code: 'noAnswer', goal, peers: [peer] } as const;
-  expect(waitText(wait, 1, words).endsWith('Empty it')).toBe(isGiven);
+  expect(explainWait(wait, 1, words).text.endsWith('Empty it')).toBe(isGiven);
 });

@@ -1,11 +1,11 @@
 // Runs nodes as the server does: a Replica around the workload's state machine. They bootstrap their cluster, keep an
 // address book, connect by address and replica id, and let a member that lost its disk rejoin.
 
+import { LIBRARY_WORDING } from '../../base/advice/wording.ts';
 import { randomId } from '../../base/clock.ts';
 import { EMPTY_CONFIG } from '../../members/address-book.ts';
 import type { ConfigChange, NodeId } from '../../raft/types.ts';
 import type { ProposalSink, ReadSink } from '../../replica/driver/driver-types.ts';
-import { LIBRARY_WORDING } from '../../replica/members/texts.ts';
 import type { RepairParts } from '../../replica/repair.ts';
 import { Replica, type ReplicaParts } from '../../replica/replica.ts';
 import { peerList } from '../../replica/settings.ts';

@@ -1,23 +1,46 @@
 // The end of an episode: the cluster has to become healthy, and every pod to serve all acknowledged writes.
 
+import type { FaultClass } from '../types.ts';
 import { sleep } from './context.ts';
 import type { Episode, FaultTarget } from './faults/fault.ts';
+import { Operator } from './operator/operator.ts';
 import { healthProblem } from './oracles/health.ts';
 
 const STEP_MS = 1000;
+/** The time without an action of the operator within which the cluster has to be healthy. */
 const SETTLE_MS = 120_000;
+const INCIDENT_MS_MAX = 900_000;
+/** Faults that destroy or replace data, or that mistake a setting. All others must heal without an operator. */
+const DESTRUCTIVE: readonly FaultClass[] = [
+  'bitRot',
+  'lostDisk',
+  'lostVolumes',
+  'lateVolume',
+  'oldImage',
+  'wrongStore',
+  'staleList',
+];
 
 export async function settle(target: FaultTarget, episode: Episode): Promise<void> {
-  const { context } = target.platform;
+  const { context, main } = target.platform;
   const { world, judge } = context;
-  const endMs = world.nowMs + SETTLE_MS;
+  const endMs = world.nowMs + INCIDENT_MS_MAX;
+  const operator = new Operator(main, () => target.membership.suspend());
   let problem = await problemOf(target, episode);
-  while (problem !== null && world.nowMs < endMs) {
+  while (problem !== null && world.nowMs < endMs && operator.idleMs < SETTLE_MS) {
+    if (mayNeedOperator(episode)) await operator.attend();
     await sleep(context, STEP_MS);
     problem = await problemOf(target, episode);
   }
   judge.check('heals', 0, problem === null, () => `the cluster stays unhealthy:\n${problem}`);
   if (problem === null) for (const check of episode.checks) check();
+}
+
+/** A cluster of a constant size also replaces one lost volume by itself. */
+function mayNeedOperator({ struck }: Episode): boolean {
+  const destructive = struck.filter(name => DESTRUCTIVE.includes(name));
+  if (destructive.length === 1 && destructive[0] === 'lostDisk') return struck.includes('resize');
+  return destructive.length > 0;
 }
 
 async function problemOf(

@@ -1,10 +1,10 @@
 // `kontiki recover` in a transcript: the real procedure, on the disk of a stopped machine.
 
+import { LIBRARY_WORDING } from '../../../src/base/advice/wording.ts';
 import type { KontikiError } from '../../../src/base/errors.ts';
 import { EMPTY_CONFIG } from '../../../src/members/address-book.ts';
 import { type Entry, ORIGIN } from '../../../src/raft/types.ts';
 import { forceNewCluster, newestVersion } from '../../../src/replica/lost-quorum.ts';
-import { LIBRARY_WORDING } from '../../../src/replica/members/texts.ts';
 import type { LogStore } from '../../../src/storage/log-store.ts';
 import type { Disk } from './actor.ts';
 import { describePage } from './describe.ts';

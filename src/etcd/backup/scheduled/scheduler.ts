@@ -2,6 +2,7 @@
 // A member that is cut off can't commit a claim, so it makes no backup. The winner renews its claim while it works, and
 // then records the result. If it fails or dies, another member takes over.
 
+import { adviceIn } from '../../../base/advice/advice.ts';
 import { every, pause, type Timer, waitAtMost } from '../../../base/clock.ts';
 import { messageOf } from '../../../base/errors.ts';
 import type { WallClock } from '../../../base/host.ts';
@@ -180,6 +181,7 @@ export class BackupScheduler {
       dir: this.#job.config.dir,
       error: messageOf(error),
     });
+    logger.advise?.(adviceIn(error));
     return null;
   }
 

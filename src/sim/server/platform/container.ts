@@ -2,6 +2,7 @@
 
 import { pause } from '../../../base/clock.ts';
 import { KontikiError } from '../../../base/errors.ts';
+import type { Phase } from '../../../etcd/advice/failure-advice.ts';
 import { ConfigError, type ServerConfig } from '../../../etcd/config/config.ts';
 import type { Logger } from '../../../etcd/config/logger.ts';
 import type { ServerHost } from '../../../etcd/host.ts';
@@ -26,6 +27,8 @@ export class Container {
   readonly hasBackupVolume: boolean;
   /** Null while the server starts, or waits to be repaired or added again. */
   served: (Served & { readonly endpoint: Endpoint }) | null = null;
+  /** The phase in which serve() has ended. */
+  phase: Phase = 'run';
   /** Resolves when the process has ended. */
   readonly ended: Promise<void>;
   /** Sends SIGTERM. */
@@ -75,6 +78,7 @@ export class Container {
       start: options => startServer({ host, config, logger, frontend }, options),
       onReady() {},
     }).catch(error => {
+      this.phase = 'start';
       if (error instanceof KontikiError || error instanceof ConfigError) return error;
       throw error;
     });

@@ -1,6 +1,8 @@
 // One ordinal of a StatefulSet: its volume, its current process, and the kubelet's probes and restarts.
 
+import type { Advice, AdviceListener } from '../../../base/advice/advice.ts';
 import { KontikiError } from '../../../base/errors.ts';
+import type { Phase } from '../../../etcd/advice/failure-advice.ts';
 import type { ServerConfig } from '../../../etcd/config/config.ts';
 import type { Fields, Level, Logger } from '../../../etcd/config/logger.ts';
 import type { ServerHost } from '../../../etcd/host.ts';
@@ -45,6 +47,9 @@ export class Pod {
   container: Container | null = null;
   /** The error with which the last server exited, until another one is ready. */
   failure: Error | null = null;
+  failurePhase: Phase = 'start';
+  /** The advice in the log of the last server, by action. */
+  readonly loggedAdvice = new Map<Advice['action'], Advice>();
   /** The last lines of the log, across restarts. */
   readonly log: LogLine[] = [];
   /** While this is positive, no server is started. */
@@ -178,6 +183,7 @@ export class Pod {
     const context = this.#context;
     const container = this.#newContainer();
     this.#startAtMs = null;
+    this.loggedAdvice.clear();
     this.#liveAtMs = context.world.nowMs;
     container.process.stir();
     container
@@ -191,6 +197,7 @@ export class Pod {
       throw failure.cause ?? failure;
     this.#context.log(this.name, failure === null ? 'exits' : `exits: ${failure.message}`);
     this.failure = failure;
+    this.failurePhase = this.container!.phase;
     this.kill();
   }
 
@@ -223,6 +230,9 @@ export class Pod {
         if (level === 'warn') this.deployment.warnings.push(line);
         log(this.name, `${level} ${message} ${JSON.stringify(fields)}`);
       };
-    return { debug() {}, info: at('info'), warn: at('warn'), error: at('error') };
+    const advise: AdviceListener = advice => {
+      if (!process.isDead) for (const one of advice) this.loggedAdvice.set(one.action, one);
+    };
+    return { advise, debug() {}, info: at('info'), warn: at('warn'), error: at('error') };
   }
 }

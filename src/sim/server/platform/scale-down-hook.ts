@@ -10,11 +10,14 @@ const RETRY_MS = 500;
 
 export async function runScaleDownHook(deployment: Deployment, replicas: number): Promise<void> {
   const names = ordinals(replicas).map(i => `${deployment.values.release}-${i}`);
-  while (!(await takeStep(deployment, names))) await sleep(deployment.context, RETRY_MS);
+  while (!(await takeScaleDownStep(deployment, names))) await sleep(deployment.context, RETRY_MS);
 }
 
 /** Resolves to whether no step is left. */
-async function takeStep({ leader, pods }: Deployment, names: string[]): Promise<boolean> {
+export async function takeScaleDownStep(
+  { leader, pods }: Deployment,
+  names: string[],
+): Promise<boolean> {
   const client = leader?.root;
   const list = await client?.call(calls.memberList, { linearizable: true });
   if (!client || !list || 'error' in list) return false;

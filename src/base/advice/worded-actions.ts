@@ -1,0 +1,77 @@
+// The actions whose phrase names a setting, a command or a member, and so differs between library and server.
+
+import type { Wording } from './wording.ts';
+
+type Phrase = (words: Wording) => string;
+
+const PHRASES = {
+  useSameList: ({ list }) => `start all initial members with the same ${list}`,
+  leaveOutPeer: ({ list }) => `leave it out of ${list} on all nodes`,
+  declareVoters: ({ list }) => `start them, and list all members in ${list}`,
+  joinExisting: ({ otherClusterId }) => otherClusterId!,
+  replaceKey: ({ ifExpected }) => ifExpected!,
+  returnAfterRemoval: ({ afterRemoval }) => afterRemoval,
+  moveDivergedData: ({ rejoining }) => `move this data directory away and ${rejoining}`,
+  mergeClusters: ({ list }) =>
+    `choose one, stop the members of the other, move their data directories away, and start them with all members in ${list}`,
+  recoverFromSurvivor: ({ recovery }) => `recover from one member that has the data: ${recovery}`,
+  recoverFromThis: ({ recovery }) =>
+    `stop all members, run ${recovery} on this one, and start the others with empty directories`,
+  recoverOldCluster: ({ recovery }) =>
+    `stop all members of both, and use ${recovery} on the old member with the newest data`,
+  recoverFromLogs: ({ recovery }) =>
+    `stop them, and use ${recovery} on each to see what its log can rebuild`,
+  shareBackups: ({ backups }) =>
+    `set ${backups} on all of them, to a shared location or to copies with the same newest backup`,
+  allowEmptyOnce: ({ refuseEmpty }) => `start it once without ${refuseEmpty}`,
+  markRehearsal: ({ rehearsal }) => `set ${rehearsal}`,
+} satisfies Record<string, Phrase>;
+
+export type WordedAction =
+  | { readonly action: keyof typeof PHRASES }
+  | {
+      readonly action:
+        | 'addMember'
+        | 'replaceMember'
+        | 'restartPeer'
+        | 'removeFromThis'
+        | 'removeFromOther';
+      readonly node: number;
+    }
+  | {
+      readonly action: 'ignoreSuccessors' | 'ignoreForeign' | 'ignoreRestored';
+      readonly clusters: readonly number[];
+    }
+  | { readonly action: 'restoreFrom'; readonly backup: string }
+  | { readonly action: 'chooseBackup'; readonly backups: readonly string[] }
+  /** `restores`: the node has a backup location from which it would restore. */
+  | { readonly action: 'supplyData'; readonly restores: boolean };
+
+export function wordedPhrase(one: WordedAction, words: Wording): string {
+  switch (one.action) {
+    case 'addMember':
+      return words.add(one.node);
+    case 'replaceMember':
+      return words.replace(one.node);
+    case 'restartPeer':
+      return `restart ${words.nameOf(one.node)}`;
+    case 'removeFromThis':
+      return `remove ${words.nameOf(one.node)} from this one`;
+    case 'removeFromOther':
+      return `keep the data, and remove ${words.nameOf(one.node)} from that one`;
+    case 'ignoreSuccessors':
+      return `stop the newer cluster, move its data directories away, and start all members with ${words.ignoreClusters(one.clusters)} in addition to any clusters that they ignore already`;
+    case 'ignoreForeign':
+      return `give it a backup location of its own, or start it with ${words.ignoreClusters(one.clusters)}`;
+    case 'ignoreRestored':
+      return `start all members empty, and add ${words.ignoreClusters(one.clusters)}`;
+    case 'restoreFrom':
+      return `start all members with ${words.restoreFrom(one.backup)}`;
+    case 'chooseBackup':
+      return `start all members with ${words.restoreFrom('NAME')}`;
+    case 'supplyData':
+      return `bring back the members' data, or ${one.restores ? 'put a backup into the backup location' : `set ${words.backups} to a location with a backup`}`;
+    default:
+      return PHRASES[one.action](words);
+  }
+}

@@ -1,7 +1,7 @@
 // A store that is wrong but has valid checksums, as after a fault of the memory. Once it is outvoted, it must not spread.
 
 import { Table } from '../../../kv/backend/backend.ts';
-import { compareBytes, copyOf, withSpareBytes } from '../../../kv/bytes.ts';
+import { compareBytes, copyOf } from '../../../kv/bytes.ts';
 import { revisionKey } from '../../../kv/mvcc/record.ts';
 import { until } from '../context.ts';
 import type { Pod } from '../platform/pod.ts';
@@ -22,7 +22,7 @@ export async function wrongStore(strike: Strike): Promise<void> {
   const wrong = right.with(-1, right.at(-1)! ^ 1);
   strike.record(`a value in the store of ${pod.name} changes`);
   const { kv, storeCheck, id } = pod.member!;
-  kv.store.backend.put(Table.LOG, key, withSpareBytes(wrong), false);
+  kv.store.backend.put(Table.LOG, key, wrong, false);
   const isOutvoted = () => storeCheck.alarms.get(id)?.isOutvoted === true;
   const holders = () =>
     main.pods.filter(one => compareBytes(recordAt(one, key) ?? right, wrong) === 0);

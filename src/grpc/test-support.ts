@@ -1,6 +1,6 @@
 // What the socket tests of this folder share: a server on loopback with one method of every kind.
 import { createServer, type Server } from 'node:net';
-import type { Handlers, UnaryCall } from './calls.ts';
+import type { Handlers, StreamCall, UnaryCall } from './calls.ts';
 import { GrpcChannel } from './client/channel.ts';
 import { createGrpcServer, type GrpcServer, type GrpcServerOptions } from './server/server.ts';
 import { Status } from './status.ts';
@@ -11,13 +11,19 @@ export interface TestServer {
   readonly address: string;
   /** Calls of /t.T/Hold, unanswered. */
   readonly held: UnaryCall[];
+  /** Calls of /t.T/Bidi. */
+  readonly streams: StreamCall[];
   /** Cancellations the handlers were told of. */
   readonly cancelled: string[];
   channel(): GrpcChannel;
   stop(): Promise<void>;
 }
 
-function handlers(held: UnaryCall[], cancelled: string[]): Handlers {
+export function testHandlers({
+  held,
+  streams,
+  cancelled,
+}: Pick<TestServer, 'held' | 'streams' | 'cancelled'>): Handlers {
   const watch = (call: { onCancel: unknown; path: string }): void => {
     call.onCancel = () => void cancelled.push(call.path);
   };
@@ -61,6 +67,7 @@ function handlers(held: UnaryCall[], cancelled: string[]): Handlers {
       kind: 'bidi',
       handle: call => {
         watch(call);
+        streams.push(call);
         call.sendHeaders();
         call.onDrain = () => call.resume();
         call.onMessage = message => {
@@ -76,8 +83,12 @@ export async function startServer(
   options: Omit<GrpcServerOptions, 'handlers'> = {},
 ): Promise<TestServer> {
   const held: UnaryCall[] = [];
+  const streams: StreamCall[] = [];
   const cancelled: string[] = [];
-  const grpc = createGrpcServer({ ...options, handlers: handlers(held, cancelled) });
+  const grpc = createGrpcServer({
+    ...options,
+    handlers: testHandlers({ held, streams, cancelled }),
+  });
   const listener = createServer({ noDelay: true }, socket => grpc.accept(socket));
   await new Promise<void>(resolve => listener.listen(0, '127.0.0.1', resolve));
   const address = '127.0.0.1:' + (listener.address() as { port: number }).port;
@@ -87,6 +98,7 @@ export async function startServer(
     listener,
     address,
     held,
+    streams,
     cancelled,
     channel: () => {
       const channel = GrpcChannel.connect(address);

@@ -67,6 +67,9 @@ export const PROPERTIES = {
   corruption: 'changed bytes of a frame are noticed',
   once: 'no command is applied twice',
   answer: 'every call to a node returns a correct answer',
+  access:
+    'no data reaches a caller without the right to it, and no write of such a caller is accepted',
+  released: 'a server holds no memory for a connection whose calls have ended',
   intime: 'every call of a node ends within its time limit',
   changes: 'changes() delivers each command once and in order, or reports a gap',
   stopped: 'a node that says that it has stopped has ended',

@@ -2,6 +2,7 @@
 // node knows.
 
 import { CommandTag } from '../../kv/commands/command.ts';
+import type { Lease } from '../../kv/mvcc/lease-table.ts';
 import type { Judge } from '../oracles/judge.ts';
 
 /** The extra time promised to a client that renews between two steps of the clock. */
@@ -30,6 +31,13 @@ export class LeaseModel {
   constructor(judge: Judge, now: () => number | null) {
     this.#judge = judge;
     this.#now = now;
+  }
+
+  /** Continues from the leases of an existing store. */
+  restore(clock: number, leases: readonly Lease[]): void {
+    this.#clock = clock;
+    for (const { id, ttl, expiresAt } of leases)
+      this.#lives.set(Number(id), { ttlMs: 1000 * ttl, endsAt: expiresAt, renewedAt: -Infinity });
   }
 
   has(lease: number): boolean {

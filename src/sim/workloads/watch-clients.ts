@@ -19,7 +19,7 @@ export interface WatchParts extends Surroundings {
   readonly model: KvModel;
 }
 
-const PROPERTIES: Record<WatchProperty, PropertyId> = {
+export const WATCH_PROPERTIES: Record<WatchProperty, PropertyId> = {
   ordered: 'A-37',
   unique: 'A-38',
   atomic: 'A-39',
@@ -35,7 +35,7 @@ const PROPERTIES: Record<WatchProperty, PropertyId> = {
   protocol: 'A-43',
 };
 
-const JUDGED = new Set(Object.values(PROPERTIES));
+const JUDGED = new Set(Object.values(WATCH_PROPERTIES));
 const TICK_US = 1_000_000;
 const HURRY_US = 50_000;
 const SILENCE_US = 6_000_000;
@@ -258,7 +258,7 @@ class WatchClient {
     const { key, rangeEnd, startRevision } = stream.request;
     const name = `the watch of ${key}${rangeEnd ? ` to ${rangeEnd}` : ''} from ${startRevision}`;
     judge.fail(
-      PROPERTIES[property],
+      WATCH_PROPERTIES[property],
       watch.member.id,
       `${name} on node ${watch.member.id}: ${message}`,
     );

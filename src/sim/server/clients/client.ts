@@ -9,6 +9,7 @@ import type {
   TxnResponse,
 } from '../../../api/kv.ts';
 import { emptyPutRequest, emptyRangeRequest } from '../../../api/kv-codec.ts';
+import type { Method } from '../../../api/methods.ts';
 import { toBytes } from '../../../api/proto-writer.ts';
 import { emptyTxnRequest } from '../../../api/txn-codec.ts';
 import { utf8Of } from '../../../base/utf8.ts';
@@ -34,6 +35,15 @@ const TOKEN_ERRORS: readonly string[] = [
 
 export function needsSignIn({ message }: { readonly message: string }): boolean {
   return TOKEN_ERRORS.some(text => message.endsWith(text));
+}
+
+/** Defines a call that client/rpc/calls.ts lacks. */
+export function defineCall<Q, A>(
+  { path }: Method,
+  encode: Call<Q, A>['encode'],
+  decode: Call<Q, A>['decode'],
+): Call<Q, A> {
+  return { path, writes: true, encode, decode };
 }
 
 export function callOnce<Q, A>(

@@ -1,0 +1,72 @@
+// Keeps one model for each cluster of each deployment, and feeds it the commands that the members apply.
+
+import { BackendError } from '../../../../kv/backend/backend.ts';
+import type { CommandResult } from '../../../../kv/commands/command.ts';
+import type { Entry } from '../../../../raft/types.ts';
+import type { Endpoint } from '../../../host/calls/connection.ts';
+import type { Judge } from '../../../oracles/judge.ts';
+import { ClusterModel } from './cluster-model.ts';
+
+export class Models {
+  readonly #judge: Judge;
+  /** Null for a cluster whose history may have forked. */
+  readonly #models = new Map<string, ClusterModel | null>();
+
+  constructor(judge: Judge) {
+    this.#judge = judge;
+  }
+
+  of(endpoint: Endpoint): ClusterModel | null {
+    return this.#models.get(keyOf(endpoint)) ?? null;
+  }
+
+  excuse(deployment: string, cluster: number): void {
+    this.#models.set(`${deployment} ${cluster}`, null);
+  }
+
+  observe(endpoint: Endpoint): void {
+    const { kv } = endpoint.member;
+    const [apply, resume, commit] = [kv.apply.bind(kv), kv.resume.bind(kv), kv.commit.bind(kv)];
+    let batch: readonly Entry[] = [];
+    let model: ClusterModel | null = null;
+    const checked = (results: CommandResult[] | null): CommandResult[] | null => {
+      if (results === null || model !== this.of(endpoint)) return results;
+      for (const [i, entry] of batch.entries())
+        model?.checkResult(endpoint.process.node, entry, results[i]!);
+      return results;
+    };
+    kv.apply = (commands, awaited) => {
+      batch = commands as readonly Entry[];
+      model = this.#modelToExtend(endpoint);
+      for (const entry of batch) model?.apply(entry);
+      return checked(apply(commands, awaited));
+    };
+    kv.resume = () => checked(resume());
+    kv.commit = (last, names) => {
+      if (model !== null && kv.applied.index <= model.index)
+        model.index = Math.max(model.index, last.index);
+      commit(last, names);
+    };
+  }
+
+  /** A model begins from the store of the first member that applies a command, and again if it has missed entries. */
+  #modelToExtend(endpoint: Endpoint): ClusterModel | null {
+    const { member, process } = endpoint;
+    const known = this.#models.get(keyOf(endpoint));
+    if (known === null || process.isDead || member.membership.cluster === 0) return null;
+    if (known !== undefined && member.kv.applied.index <= known.index) return known;
+    if (known !== undefined) this.#judge.mark('model restarted');
+    this.#models.delete(keyOf(endpoint));
+    try {
+      this.#models.set(keyOf(endpoint), new ClusterModel(process.world, this.#judge, member));
+    } catch (error) {
+      // The store is damaged, which its member has to find by itself.
+      if (!(error instanceof BackendError)) throw error;
+    }
+    return this.of(endpoint);
+  }
+}
+
+function keyOf({ deployment, member }: Endpoint): string {
+  return `${deployment} ${member.membership.cluster}`;
+}

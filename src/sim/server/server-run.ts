@@ -8,6 +8,7 @@ import { hashText, Prng } from '../time/prng.ts';
 import { Process } from '../time/process.ts';
 import { World } from '../time/world.ts';
 import type { Plan, SimResult, SimulateOptions } from '../types.ts';
+import { ServerWorkload } from './clients/workload.ts';
 import { type RunContext, unexpected } from './context.ts';
 import { Episodes } from './faults/episodes.ts';
 import type { FaultTarget } from './faults/fault.ts';
@@ -17,6 +18,7 @@ import { Ledger } from './oracles/ledger.ts';
 import { LineageOracle } from './oracles/lineage.ts';
 import { MembershipOracle } from './oracles/membership.ts';
 import { Platform } from './platform/platform.ts';
+import { ROOT_PASSWORD } from './platform/values.ts';
 import { settle } from './settle.ts';
 
 const LOG_LINES_MAX = 60;
@@ -28,6 +30,7 @@ export class ServerRun {
   readonly #context: RunContext;
   readonly #target: FaultTarget;
   readonly #episodes: Episodes;
+  readonly #clients: ServerWorkload;
   readonly #log: string[] = [];
 
   constructor(options: SimulateOptions, plan: Plan) {
@@ -48,7 +51,14 @@ export class ServerRun {
       log: (source, text) => this.#addLine(source, text),
     };
     const platform = new Platform(this.#context);
-    const lineage = new LineageOracle(platform, () => {});
+    this.#clients = new ServerWorkload({
+      ...this.#context,
+      only: options.only?.operations ? new Set(options.only.operations) : null,
+      rootPassword: ROOT_PASSWORD,
+      endpoints: () =>
+        platform.deployments.flatMap(({ pods }) => pods.flatMap(pod => pod.endpoint ?? [])),
+    });
+    const lineage = new LineageOracle(platform, cluster => this.#clients.excuse(cluster));
     const membership = new MembershipOracle(judge);
     this.#target = {
       platform,
@@ -59,6 +69,7 @@ export class ServerRun {
     };
     this.#episodes = new Episodes(this.#target, options.only?.faults);
     platform.onOpened = endpoint => {
+      this.#clients.observe(endpoint);
       if (endpoint.deployment === platform.main.namespace) membership.observe(endpoint.member);
     };
     watchBackups(platform);
@@ -69,10 +80,12 @@ export class ServerRun {
     const failed = unexpected(this.#context);
     let isDone = false;
     control.stir();
+    this.#clients.start();
     this.#target.ledger.run().catch(failed);
     this.#runEpisodes().then(() => (isDone = true), failed);
     await world.runUntil(1000 * (plan.durationMs + OVERTIME_MS), () => isDone).catch(failed);
     if (!isDone) judge.fail('heals', 0, 'an episode does not end');
+    this.#clients.finish();
     return this.#result();
   }
 
@@ -116,7 +129,7 @@ export class ServerRun {
       hash: world.hash,
       stats: episodeStats(world, judge, network, counts),
       faults: this.#episodes.records,
-      operations: [],
+      operations: this.#clients.called,
       trace: [],
       log: this.#log,
     };

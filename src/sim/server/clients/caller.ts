@@ -9,6 +9,7 @@ import type { Endpoint, SimCallOptions, SimConnection } from '../../host/calls/c
 import type { Judge } from '../../oracles/judge.ts';
 import type { Prng } from '../../time/prng.ts';
 import type { World } from '../../time/world.ts';
+import type { Plan } from '../../types.ts';
 import type { ClientCounts } from '../../workloads/clients.ts';
 import { CallOracle } from './call-oracle.ts';
 import { callOnce, DEADLINE_MS, needsSignIn } from './client.ts';
@@ -20,10 +21,11 @@ import { isAllowed, type Requirement } from './model/permissions.ts';
 /** The parts that all operations of a run share. */
 export interface Context {
   readonly world: World;
+  readonly plan: Plan;
   readonly judge: Judge;
   readonly models: Models;
   readonly counts: ClientCounts;
-  readonly rootPassword: string | null;
+  readonly rootPassword: string;
   readonly passwords: string[];
   /** Checks that run when the run ends. */
   readonly finalChecks: (() => void)[];

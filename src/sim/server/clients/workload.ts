@@ -17,10 +17,10 @@ export interface ServerWorkloadParts {
   readonly world: World;
   readonly judge: Judge;
   readonly seed: number;
-  readonly plan: Pick<Plan, 'operationsPerSecond'>;
+  readonly plan: Plan;
   /** The numbers of the operations to call; null: all. */
   readonly only: ReadonlySet<number> | null;
-  readonly rootPassword: string | null;
+  readonly rootPassword: string;
   endpoints(): Endpoint[];
 }
 
@@ -40,7 +40,6 @@ export class ServerWorkload {
   readonly #keyrings = new Map<string, Keyring>();
   readonly #connections = new WeakMap<Endpoint, SimConnection>();
   #next = 1;
-  #isStopped = false;
 
   constructor(parts: ServerWorkloadParts) {
     const { world, judge, rootPassword } = parts;
@@ -51,7 +50,7 @@ export class ServerWorkload {
       ...parts,
       models: new Models(judge),
       counts: this.counts,
-      passwords: rootPassword === null ? [] : [rootPassword],
+      passwords: [rootPassword],
       finalChecks: [],
       keyringOf: deployment => this.#keyringOf(deployment),
       connect: (endpoint, random) => this.#connect(endpoint, random),
@@ -64,14 +63,14 @@ export class ServerWorkload {
     this.#context.models.observe(endpoint);
   }
 
-  /** Ends the comparison of a cluster with its model. Callers without valid credentials must still be refused. */
-  excuse(deployment: string, cluster: number): void {
-    this.#context.models.excuse(deployment, cluster);
+  /** Ends the comparison of a cluster and its copies with their models. Callers without valid credentials must still be refused. */
+  excuse(cluster: number): void {
+    this.#context.models.excuse(cluster);
   }
 
   start(): void {
     const { world, plan, seed, only } = this.#parts;
-    if (this.#isStopped || plan.operationsPerSecond <= 0) return;
+    if (plan.operationsPerSecond <= 0) return;
     for (let i = 0; i < BURST; i++) {
       const number = this.#next++;
       if (only?.has(number) === false) continue;
@@ -81,11 +80,6 @@ export class ServerWorkload {
       );
     }
     world.after((BURST * 1e6) / plan.operationsPerSecond, 'client', null, () => this.start());
-  }
-
-  /** No new operations; those in progress may end. */
-  stop(): void {
-    this.#isStopped = true;
   }
 
   finish(): void {

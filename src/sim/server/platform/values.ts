@@ -4,6 +4,7 @@
 import {
   type BackupConfig,
   CONFIG_DEFAULTS,
+  type JwtKeys,
   type ServerConfig,
 } from '../../../etcd/config/config.ts';
 import type { Prng } from '../../time/prng.ts';
@@ -35,7 +36,10 @@ export function drawValues(random: Prng, plan: Plan, namespace: string): Values 
     autoRepair: usually(),
     autoMembers: usually() || plan.classes.includes('resize'),
     rootPasswordFile: random.chance(0.7) ? PASSWORD_FILE : null,
-    tokens: { jwt: null, ttlMs: random.pick([20_000, 300_000]) },
+    tokens: { jwt: usually() ? null : jwtKeysOf(namespace), ttlMs: random.pick([20_000, 300_000]) },
+    audit: usually()
+      ? null
+      : { path: `${DATA_MOUNT}/audit`, fileBytesMax: Infinity, olderFilesMax: 0 },
     backup: random.chance(0.9) ? drawBackups(random) : null,
     retention: random.pick([null, { kind: 'time', ms: 30_000 }, { kind: 'revisions', count: 100 }]),
     heartbeatIntervalMs: plan.tickMs * plan.heartbeatTicks,
@@ -46,6 +50,10 @@ export function drawValues(random: Prng, plan: Plan, namespace: string): Values 
   };
   const replicas = Math.min(plan.nodes, REPLICAS_MAX);
   return { release: 'kontiki', replicas, bootstrapOnce: random.chance(0.6), config };
+}
+
+function jwtKeysOf(namespace: string): JwtKeys {
+  return { algorithm: 'HS256', signingKey: { namespace }, verifyingKey: { namespace } };
 }
 
 function drawBackups(random: Prng): BackupConfig {

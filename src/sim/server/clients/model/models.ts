@@ -9,19 +9,21 @@ import { ClusterModel } from './cluster-model.ts';
 
 export class Models {
   readonly #judge: Judge;
-  /** Null for a cluster whose history may have forked. */
-  readonly #models = new Map<string, ClusterModel | null>();
+  readonly #models = new Map<string, ClusterModel>();
+  /** The clusters whose history may have forked. */
+  readonly #excused = new Set<number>();
 
   constructor(judge: Judge) {
     this.#judge = judge;
   }
 
   of(endpoint: Endpoint): ClusterModel | null {
+    if (this.#excused.has(endpoint.member.membership.cluster)) return null;
     return this.#models.get(keyOf(endpoint)) ?? null;
   }
 
-  excuse(deployment: string, cluster: number): void {
-    this.#models.set(`${deployment} ${cluster}`, null);
+  excuse(cluster: number): void {
+    this.#excused.add(cluster);
   }
 
   observe(endpoint: Endpoint): void {
@@ -53,7 +55,8 @@ export class Models {
   #modelToExtend(endpoint: Endpoint): ClusterModel | null {
     const { member, process } = endpoint;
     const known = this.#models.get(keyOf(endpoint));
-    if (known === null || process.isDead || member.membership.cluster === 0) return null;
+    const { cluster } = member.membership;
+    if (cluster === 0 || this.#excused.has(cluster) || process.isDead) return null;
     if (known !== undefined && member.kv.applied.index <= known.index) return known;
     if (known !== undefined) this.#judge.mark('model restarted');
     this.#models.delete(keyOf(endpoint));

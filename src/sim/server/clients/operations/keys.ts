@@ -8,6 +8,8 @@ import type { Caller } from '../caller.ts';
 import type { KeyRange } from '../model/messages.ts';
 
 export const USERS: readonly string[] = ['ann', 'bob', 'eve'];
+/** Leaves out the ledger's keys, whose values a fault may change. */
+export const ALL_USERS: Required<KeyRange> = { key: Uint8Array.of(0), rangeEnd: utf8Of('/f') };
 const HOT_KEYS = 12;
 export const KEYS_PER_USER = 140;
 

@@ -94,6 +94,7 @@ async function compareHashes(caller: Caller): Promise<void> {
   caller.failOver();
   const { response, oracle } = await caller.ask(calls.hashKv, request, ROOT_ONLY);
   if (response === null || oracle.model === null || oracle.model !== first.oracle.model) return;
+  if (caller.context.plan.classes.includes('wrongStore')) return;
   if (first.response?.compactRevision === response.compactRevision)
     oracle.check(
       'A-13',

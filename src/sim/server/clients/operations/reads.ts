@@ -21,7 +21,7 @@ import type { CallOracle } from '../call-oracle.ts';
 import type { Caller } from '../caller.ts';
 import { onKeys, requirementOf } from '../model/permissions.ts';
 import type { State } from '../model/state.ts';
-import { drawOwner, drawRange, drawRevision, prefixRange } from './keys.ts';
+import { ALL_USERS, drawOwner, drawRange, drawRevision, prefixRange } from './keys.ts';
 import { drawCompare, isResponseAt, put } from './writes.ts';
 
 const PAGES_MAX = 5;
@@ -30,9 +30,7 @@ function drawRequest(caller: Caller): RangeRequest {
   const { random } = caller;
   return {
     ...emptyRangeRequest(),
-    ...(random.chance(0.04)
-      ? { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) }
-      : drawRange(caller)),
+    ...(random.chance(0.04) ? ALL_USERS : drawRange(caller)),
     serializable: random.chance(0.3),
     limit: random.chance(0.3) ? random.between(1, 30) : 0,
     keysOnly: random.chance(0.1),

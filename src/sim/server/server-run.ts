@@ -123,7 +123,14 @@ export class ServerRun {
     const { platform, ledger, membership } = this.#target;
     const { violation } = judge;
     const restarts = platform.main.slots.reduce((sum, pod) => sum + pod.starts, 0);
-    const counts = { ...ledger.counts, restarts, membershipChanges: membership.changes };
+    const calls = this.#clients.counts;
+    const counts = {
+      ...calls,
+      operations: calls.operations + ledger.counts.operations,
+      acknowledged: calls.acknowledged + ledger.counts.acknowledged,
+      restarts,
+      membershipChanges: membership.changes,
+    };
     return {
       ...{ ok: violation === null, seed, stack: this.#options.stack ?? 'core', plan, violation },
       hash: world.hash,

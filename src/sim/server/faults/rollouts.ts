@@ -7,7 +7,7 @@ import { unexpected, until } from '../context.ts';
 import type { Deployment } from '../platform/deployment.ts';
 import type { Pod } from '../platform/pod.ts';
 import { runScaleDownHook } from '../platform/scale-down-hook.ts';
-import { REPLICAS_MAX } from '../platform/values.ts';
+import { PASSWORD_FILE, REPLICAS_MAX } from '../platform/values.ts';
 import { type Faults, lasting, onePod, type Strike } from './fault.ts';
 
 export const ROLLOUT_FAULTS: Faults = {
@@ -21,12 +21,13 @@ export const ROLLOUT_FAULTS: Faults = {
     resize(strike, from, to).then(() => episode.pending.delete(name), unexpected(platform.context));
   },
 
-  /** Stops the rollout that is in progress or comes next. It also starts one, which may give the cluster a scope. */
+  /** Stops the rollout that is in progress or comes next. It also starts one, which may give the cluster a scope and a root password. */
   async stalledRollout(strike) {
     const { main } = strike.platform;
     main.partition = strike.random.between(1, main.values.replicas);
     strike.record(`a rollout stops above pod ${main.partition - 1}`);
     main.configure({ memberProof: { ...main.values.config.memberProof, scope: main.namespace } });
+    if (strike.random.chance(0.5)) main.configure({ rootPasswordFile: PASSWORD_FILE });
     await lasting(strike, 10_000, 35_000);
     main.partition = 0;
   },

@@ -3,6 +3,7 @@
 import { majority } from '../../../raft/quorum.ts';
 import type { SimVolume } from '../../host/files/volume.ts';
 import type { Pod } from '../platform/pod.ts';
+import { PASSWORD_FILE } from '../platform/values.ts';
 import {
   type Faults,
   lasting,
@@ -63,6 +64,7 @@ export const VOLUME_FAULTS: Faults = {
   lostVolumes(strike) {
     const pods = somePods(strike, 0.5);
     strike.record(`${namesOf(pods)}: the volume is lost`);
+    if (pods.length === strike.platform.main.pods.length) reinstallWithPassword(strike);
     for (const pod of pods) mount(pod, pod.emptyVolume());
   },
 
@@ -97,6 +99,15 @@ export const VOLUME_FAULTS: Faults = {
     for (const pod of pods) mount(pod, image.volumes[pod.ordinal]!.clone());
   },
 };
+
+/** A deployment without authentication may get it now, and then restores a backup that has none. */
+function reinstallWithPassword({ platform: { main, context }, random }: Strike): void {
+  if (main.values.config.rootPasswordFile !== null || !main.isRolledOut || random.chance(0.3))
+    return;
+  context.log('run', 'the new pods have a root password');
+  main.configure({ rootPasswordFile: PASSWORD_FILE });
+  for (const pod of main.pods) pod.values = main.values;
+}
 
 function mount(pod: Pod, volume: SimVolume): void {
   pod.kill();

@@ -107,8 +107,7 @@ export class Pod {
     const { endpoint } = this;
     if (endpoint === null) return null;
     if (this.#root?.endpoint !== endpoint) {
-      const hasPassword = endpoint.member.config.rootPasswordFile !== null;
-      const credentials = hasPassword ? { user: 'root', password: ROOT_PASSWORD } : null;
+      const credentials = { user: 'root', password: ROOT_PASSWORD };
       this.#root = { endpoint, client: new SimClient(this.#context.world, endpoint, credentials) };
     }
     return this.#root.client;

@@ -12,7 +12,11 @@ interface Paths {
 /** For the simulator in a browser, whose paths are absolute and normalized. */
 export const PLAIN_PATHS: Paths = {
   sep: '/',
-  join: (...parts) => parts.join('/').replace(/\/+(?=\/)|(?<=.)\/$/g, ''),
+  join: (...parts) =>
+    parts
+      .join('/')
+      .replace(/\/+/g, '/')
+      .replace(/(?<=.)\/$/, ''),
   dirname: path => path.slice(0, Math.max(1, path.lastIndexOf('/'))),
   basename: path => path.slice(path.lastIndexOf('/') + 1),
 };

@@ -1,8 +1,5 @@
 // One suite for every Backend: what the store builds on must be the same in memory and in LMDB.
 
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { emptyPutRequest, encodePutRequest } from '../../src/api/kv-codec.ts';
 import { toBytes } from '../../src/api/proto-writer.ts';
@@ -12,9 +9,9 @@ import { compareBytes } from '../../src/kv/bytes.ts';
 import { CommandTag, encodeCommand } from '../../src/kv/commands/command.ts';
 import { KvMachine } from '../../src/kv/kv-machine.ts';
 import { LmdbBackend } from '../../src/kv/lmdb/backend.ts';
-import { systemDatabaseHost } from '../../src/kv/lmdb/system-host.ts';
 import type { Entry } from '../../src/raft/types.ts';
 import type { Machine } from '../../src/replica/driver/machine.ts';
+import { HOSTS } from './hosts.ts';
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
@@ -27,12 +24,6 @@ afterEach(async () => {
   for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
 });
 
-function directory(): string {
-  const path = mkdtempSync(join(tmpdir(), 'kontiki-backend-'));
-  cleanups.push(() => rmSync(path, { recursive: true, force: true }));
-  return path;
-}
-
 function owned<B extends Backend>(backend: B): B {
   cleanups.push(() => backend.close());
   return backend;
@@ -40,12 +31,11 @@ function owned<B extends Backend>(backend: B): B {
 
 const kinds: [string, () => Backend][] = [
   ['memory', () => new MemoryBackend()],
-  [
-    'LMDB, pending',
-    () => new LmdbBackend(systemDatabaseHost, directory(), { flushIntervalMs: 1e6 }),
-  ],
-  // Writes begin after every commit, so that reads meet all three layers.
-  ['LMDB, written', () => new LmdbBackend(systemDatabaseHost, directory(), { flushChangesMax: 1 })],
+  ...HOSTS.flatMap(([name, create]): [string, () => Backend][] => [
+    [`${name} LMDB, pending`, () => new LmdbBackend(...create(), { flushIntervalMs: 1e6 })],
+    // Writes begin after every commit, so that reads meet all three layers.
+    [`${name} LMDB, written`, () => new LmdbBackend(...create(), { flushChangesMax: 1 })],
+  ]),
 ];
 
 function contentOf(
@@ -346,25 +336,23 @@ describe('a backend in memory', () => {
   });
 });
 
-describe('a backend in LMDB', () => {
+describe.each(HOSTS)('a backend in the %s LMDB', (_, create) => {
   test('what is flushed is there after reopening, at its position; what is not is not', async () => {
-    const path = directory();
-    const first = new LmdbBackend(systemDatabaseHost, path, { flushIntervalMs: 1e6 });
+    const [host, path] = create();
+    const first = new LmdbBackend(host, path, { flushIntervalMs: 1e6 });
     first.put(Table.LIVE, bytes('a'), bytes('1'), true);
     first.commit({ term: 3, index: 7 });
     expect(first.durable).toEqual(ZERO_POSITION);
     await first.flush();
     expect(first.durable).toEqual({ term: 3, index: 7 });
     await first.close();
-    const second = owned(new LmdbBackend(systemDatabaseHost, path));
+    const second = owned(new LmdbBackend(host, path));
     expect(second.durable).toEqual({ term: 3, index: 7 });
     expect(contentOf(second)).toEqual(['a=1']);
   });
 
   test('flush() takes in what is committed while a write is under way', async () => {
-    const backend = owned(
-      new LmdbBackend(systemDatabaseHost, directory(), { flushIntervalMs: 1e6 }),
-    );
+    const backend = owned(new LmdbBackend(...create(), { flushIntervalMs: 1e6 }));
     for (let index = 1; index <= 5; index++) {
       backend.put(Table.LIVE, bytes(`k${index}`), bytes('v'), true);
       backend.commit({ term: 1, index });
@@ -375,41 +363,41 @@ describe('a backend in LMDB', () => {
   });
 
   test('a commit becomes durable by itself', async () => {
-    const backend = owned(new LmdbBackend(systemDatabaseHost, directory(), { flushIntervalMs: 1 }));
+    const backend = owned(new LmdbBackend(...create(), { flushIntervalMs: 1 }));
     backend.put(Table.LIVE, bytes('a'), bytes('1'), true);
     backend.commit({ term: 1, index: 1 });
     await expect.poll(() => backend.durable.index).toBe(1);
   });
 
   test('a half-built replacement is forgotten at the next start', async () => {
-    const path = directory();
-    const first = new LmdbBackend(systemDatabaseHost, path);
+    const [host, path] = create();
+    const first = new LmdbBackend(host, path);
     first.put(Table.LIVE, bytes('a'), bytes('1'), true);
     first.commit({ term: 1, index: 1 });
     const replacement = await first.replace();
     replacement.put(Table.LIVE, bytes('b'), bytes('2'));
     await replacement.drain();
     await first.close();
-    const second = owned(new LmdbBackend(systemDatabaseHost, path));
+    const second = owned(new LmdbBackend(host, path));
     expect(contentOf(second)).toEqual(['a=1']);
   });
 
   test('a finished replacement is there after reopening, and takes pending writes away', async () => {
-    const path = directory();
-    const first = new LmdbBackend(systemDatabaseHost, path, { flushIntervalMs: 1e6 });
+    const [host, path] = create();
+    const first = new LmdbBackend(host, path, { flushIntervalMs: 1e6 });
     first.put(Table.LIVE, bytes('a'), bytes('1'), true);
     first.commit({ term: 1, index: 1 });
     const replacement = await first.replace();
     replacement.put(Table.LIVE, bytes('b'), bytes('2'));
     await replacement.finish({ term: 2, index: 5 });
     await first.close();
-    const second = owned(new LmdbBackend(systemDatabaseHost, path));
+    const second = owned(new LmdbBackend(host, path));
     expect(contentOf(second)).toEqual(['b=2']);
     expect(second.durable).toEqual({ term: 2, index: 5 });
   });
 
   test('its size is that of its pages', async () => {
-    const backend = owned(new LmdbBackend(systemDatabaseHost, directory()));
+    const backend = owned(new LmdbBackend(...create()));
     const before = backend.size();
     for (let i = 0; i < 1000; i++) {
       backend.put(Table.LIVE, bytes(`key-${i}`), new Uint8Array(1000), true);

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { MemoryDisk } from '../../src/storage/memory/disk.ts';
 import { NodeDisk } from '../../src/storage/system/disk.ts';
+import { SimulatedMachine } from '../support/simulated-machine.ts';
 import { diskConformance } from './disk.ts';
 
 diskConformance('MemoryDisk', async () => ({
@@ -14,3 +15,8 @@ diskConformance('NodeDisk', async () => {
   const root = await mkdtemp(join(tmpdir(), 'kontiki-disk-'));
   return { disk: new NodeDisk(root), dispose: () => rm(root, { recursive: true, force: true }) };
 });
+
+diskConformance('VolumeDisk', async () => ({
+  disk: new SimulatedMachine().start().files.disk('/'),
+  dispose: async () => {},
+}));

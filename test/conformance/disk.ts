@@ -1,4 +1,4 @@
-// What every Disk must do; run on the real one and on the one in memory.
+// What every Disk must do; run on the real one, the one in memory and the simulated one.
 
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { Disk, DiskFile } from '../../src/storage/disk.ts';

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { MemoryDisk } from '../../src/storage/memory/disk.ts';
 import { openLogStore } from '../../src/storage/open.ts';
 import { NodeDisk } from '../../src/storage/system/disk.ts';
+import { SimulatedMachine } from '../support/simulated-machine.ts';
 import { logStoreConformance } from './log-store.ts';
 import { IDENTITY } from './storage-fixtures.ts';
 
@@ -29,5 +30,14 @@ logStoreConformance('FileLogStore over NodeDisk', async () => {
     open: () => openLogStore({ disk, identity: IDENTITY, options }),
     openOther: () => openLogStore({ disk: other, identity: OTHER, options }),
     dispose: () => rm(root, { recursive: true, force: true }),
+  };
+});
+
+logStoreConformance('FileLogStore over VolumeDisk', async () => {
+  const { files } = new SimulatedMachine().start();
+  return {
+    open: () => openLogStore({ disk: files.disk('/own'), identity: IDENTITY, options: SMALL }),
+    openOther: () => openLogStore({ disk: files.disk('/other'), identity: OTHER, options: SMALL }),
+    dispose: async () => {},
   };
 });

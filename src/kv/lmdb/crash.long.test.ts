@@ -233,8 +233,8 @@ backend.commit({ term: 1, index: 1 });
 await backend.flush();
 let transactions = 0;
 const { execute } = InstructionList.prototype;
-InstructionList.prototype.execute = async function (root) {
-  await execute.call(this, root);
+InstructionList.prototype.execute = async function () {
+  await execute.call(this);
   if (++transactions === Number(killText)) process.kill(process.pid, 'SIGKILL');
 };
 for (let i = 0; i < 15_000; i++) backend.remove(1, key(i));

@@ -203,6 +203,8 @@ export function openNewest(directory: string, options: EnvironmentOptions): Lmdb
   files.mkdirSync(directory);
   const numbers = stateNumbers(files, directory);
   files.rmSync(join(directory, BUILDING));
+  // The previous process may have died before it synced the name of the newest state.
+  if (numbers.length > 1) files.syncDirectorySync(directory);
   for (const old of numbers.slice(0, -1)) files.rmSync(stateAt(directory, old));
   const newest = numbers.at(-1) ?? 1;
   const path = stateAt(directory, newest);

@@ -83,7 +83,10 @@ function applyTo(entries: Map<string, Node>, { name, after }: Edit): void {
   else entries.set(name, after);
 }
 
-/** Changes of one name keep their order, a directory is emptied before its removal, and a move needs its destination. */
+/**
+ * Changes of one name keep their order, and a directory is emptied before its removal. A move follows every new
+ * directory, because that may lead to its destination.
+ */
 function dependsOn(later: Change, earlier: Change): boolean {
   const target = later.at(-1)!;
   const isMove = later[0]!.parent !== target.parent;
@@ -91,13 +94,8 @@ function dependsOn(later: Change, earlier: Change): boolean {
     ({ parent, name, after }) =>
       later.some(edit => edit.parent === parent && edit.name === name) ||
       parent === target.before ||
-      (isMove && after !== undefined && contains(after, target.parent)),
+      (isMove && after?.kind === 'directory'),
   );
-}
-
-function contains(node: Node, inner: Node): boolean {
-  if (node.kind !== 'directory') return false;
-  return node === inner || [...node.entries.values()].some(entry => contains(entry, inner));
 }
 
 function usedBelow(node: Node): number {

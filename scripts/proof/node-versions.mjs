@@ -12,16 +12,17 @@ import { ensureBuilt, ensureInstalled, root } from '../lib.mjs';
 import { fetchNode } from './fetch-tools.mjs';
 
 const RELEASES = ['20.19.0', '22', '24', '26'];
-const SEEDS = { core: 24, kv: 8, node: 8 };
+const SEEDS = { core: 24, kv: 8, node: 8, production: 6 };
 const BASE_PORT = 24790;
 const SERVE_MS = 30_000;
 
 const hashesOf = `
-  const { simulate } = await import(${JSON.stringify(pathToFileURL(join(root, 'dist/sim/index.js')))});
-  for (const [stack, seeds] of Object.entries(${JSON.stringify(SEEDS)})) {
+  const { NAMED_PLANS, simulate } = await import(${JSON.stringify(pathToFileURL(join(root, 'dist/sim/index.js')))});
+  for (const [name, seeds] of Object.entries(${JSON.stringify(SEEDS)})) {
     for (let seed = 1; seed <= seeds; seed++) {
-      const { hash, ok } = await simulate({ seed, stack });
-      console.log(stack, seed, ok ? hash : 'violation');
+      const options = name in NAMED_PLANS ? { plan: NAMED_PLANS[name]('core') } : { stack: name };
+      const { hash, ok } = await simulate({ seed, ...options });
+      console.log(name, seed, ok ? hash : 'violation');
     }
   }
 `;

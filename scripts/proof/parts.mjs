@@ -56,9 +56,12 @@ export function proofParts(isNight) {
     ),
     // Seeds that nobody has run yet.
     seeds: part(
-      10 + 3 * minutes,
+      10 + 4 * minutes,
       ...['core', 'kv', 'node'].map(stack => sim('--stack', stack, '--minutes', `${minutes}`)),
+      sim('--plan', 'all', '--minutes', `${minutes}`),
     ),
+    replays: part(20, proofs('sim/server-replay')),
+    coverage: part(45, tsx('sim-coverage.ts', '--seeds', '1-300')),
     yesterday: part(30, sim('--plan', 'yesterday', '--seeds', '41-5000')),
     repair: part(
       60,

@@ -4,7 +4,8 @@
 
 import { drawPlan } from './faults/swarm.ts';
 import { simulateWorkload } from './run.ts';
-import { SIMPLER } from './simpler.ts';
+import { runsServers } from './server/plan.ts';
+import { SIMPLER, SIMPLER_SERVERS } from './simpler.ts';
 import type { Plan, SimResult, SimulateOptions } from './types.ts';
 import type { CreateWorkload } from './workloads/workload.ts';
 
@@ -45,7 +46,8 @@ export async function shrink(start: SimulateOptions, how: ShrinkOptions): Promis
   // Pin the whole plan, so that changing one setting does not redraw the others.
   shrinker.accept({ ...start, plan: first.plan }, first);
   await shrinker.reduce(REDUCE_RUNS);
-  if (!shrinker.isSmall) {
+  // Servers need longer than a brief run just to start.
+  if (!shrinker.isSmall && !runsServers(first.plan)) {
     const so = shrinker.smallest;
     await shrinker.tryOtherSeeds();
     await shrinker.reduce(RUNS_MAX);
@@ -84,7 +86,8 @@ class Shrinker {
   async reduce(runsMax: number): Promise<void> {
     this.#runsMax = Math.min(this.#how.runsMax ?? RUNS_MAX, runsMax);
     await this.shorten();
-    await this.simplify();
+    // A run of servers is slow and has few faults, so dropping those gains the most.
+    if (!runsServers(this.#result.plan)) await this.simplify();
     for (let before = Number.POSITIVE_INFINITY; this.sizeOf(this.#result) < before; ) {
       before = this.sizeOf(this.#result);
       await this.drop('faults');
@@ -149,7 +152,7 @@ class Shrinker {
 
   /** Tries simpler settings and fewer constant faults, one change at a time. */
   async simplify(): Promise<void> {
-    for (const simpler of SIMPLER) {
+    for (const simpler of runsServers(this.#result.plan) ? SIMPLER_SERVERS : SIMPLER) {
       const change = simpler(this.#result.plan);
       if (change !== null && (await this.#try({ plan: change }))) await this.shorten();
     }

@@ -52,6 +52,13 @@ export const SIMPLER: readonly Simpler[] = [
   plan => smaller(plan, 'keys', 1),
 ];
 
+/** Servers ignore most other settings, and their episodes are drawn from the other classes. */
+export const SIMPLER_SERVERS: readonly Simpler[] = [
+  plan => smaller(plan, 'nodes', 1),
+  plan => smaller(plan, 'nodes', 3),
+  ...(['loss', 'delay', 'clock'] as const).map(name => (plan: Plan) => without(plan, name)),
+];
+
 function smaller(
   plan: Plan,
   name: 'nodes' | 'clients' | 'operationsPerSecond' | 'keys',

@@ -90,6 +90,8 @@ test.each<[string, string[], string]>([
   ['workers for one seed', ['--seed', '1', '--workers', '2'], '--workers is for many seeds'],
   ['shrinking no seed', ['--shrink'], '--shrink needs --seed N'],
   ['a reversed range', ['--seeds', '9-1'], 'the smaller number first'],
+  ['a theme that does not exist', ['--plan', '{"theme":"x"}'], 'theme must be null or one of'],
+  ['all plans for one seed', ['--seed', '1', '--plan', 'all'], '--plan all is for many seeds'],
   ['no time', ['--minutes', '0'], 'above 0'],
 ])('%s is wrong usage', async (_, args, words) => {
   const { code, stdout, stderr } = await runHere(['sim', ...args]);

@@ -20,6 +20,16 @@ describe('determinism', () => {
     expect(together.map(({ hash }) => hash)).toEqual(alone.map(({ hash }) => hash));
   });
 
+  test('servers repeat their hash and their logs', { timeout: 120_000 }, async () => {
+    const options = {
+      seed: 1,
+      plan: { servers: true, nodes: 3, durationMs: 1, faultEveryMs: 1000, operationsPerSecond: 2 },
+    };
+    const first = await simulate(options);
+    expect(first.stats.acknowledged).toBeGreaterThan(0);
+    expect(await simulate(options)).toEqual(first);
+  });
+
   test('another seed gives another hash', async () => {
     const plan = { durationMs: 2000, nodes: 3, classes: [] };
     const results = await Promise.all([simulate({ seed: 1, plan }), simulate({ seed: 2, plan })]);

@@ -1,6 +1,6 @@
 // `kontiki sim` as a command. The simulator itself is loaded when the command runs.
 
-import { buildCommand } from '@stricli/core';
+import { buildChoiceParser, buildCommand } from '@stricli/core';
 import type { CliContext } from '../terminal/context.ts';
 import { flag, option } from '../terminal/flags.ts';
 import { parseCount } from '../terminal/values.ts';
@@ -38,16 +38,16 @@ export const simCommand = buildCommand<SimFlags, [], CliContext>({
         placeholder: 'N',
         brief: 'Number of worker processes',
       },
-      stack: {
-        kind: 'enum',
-        values: STACKS,
-        default: 'core',
-        brief: 'The system under test: small registers, the key-value store, or the embedded node',
-      },
+      // The parser sets no default, because a sweep without this flag also runs servers.
+      stack: option(
+        buildChoiceParser(STACKS),
+        STACKS.join('|'),
+        `The system under test: small registers, the key-value store, or the embedded node [${STACKS.join('|')}, default = core]`,
+      ),
       plan: option(
         parsePlan,
         'JSON',
-        "Settings instead of the seed's own, or a name: usual, yesterday, instances, clients, repair, resize, stored",
+        "Settings instead of the seed's own, or a name: usual, yesterday, instances, clients, repair, resize, stored, production, all",
       ),
       faults: option(parseNumbers, 'N,N', 'With --seed: only these of its faults, or none'),
       operations: option(parseNumbers, 'N,N', 'With --seed: only these of its operations'),
@@ -68,12 +68,14 @@ export const simCommand = buildCommand<SimFlags, [], CliContext>({
     fullDescription: [
       'Runs whole clusters, production code on a virtual clock, network and disk, each decided by a',
       'seed: its size, its settings, its load, its faults. The same seed gives the same run.',
+      'A sweep without --stack and --plan runs one seed in 16 with whole servers (--plan production).',
       '',
       '  kontiki sim                          as many seeds as fit into a minute',
       '  kontiki sim --seed 312               one seed, with a report if it fails',
       '  kontiki sim --seed 312 --shrink      the smallest run that fails the same way',
       '  kontiki sim --seed 312 --open        the run in your browser, at the point of failure',
       '  kontiki sim --hours 2 --workers 2    a soak test',
+      '  kontiki sim --plan all               divide the seeds among all stacks and plans',
       '',
       'Exit codes: 0 passed, 1 an invariant was violated, 64 usage, 130 interrupted.',
     ].join('\n'),

@@ -23,7 +23,7 @@ export interface SimFlags {
   readonly minutes?: number;
   readonly hours?: number;
   readonly workers: number;
-  readonly stack: (typeof STACKS)[number];
+  readonly stack?: (typeof STACKS)[number];
   /** Settings, or the name of a plan. Validated once the simulator is loaded. */
   readonly plan?: GivenPlan;
   readonly faults?: readonly number[];

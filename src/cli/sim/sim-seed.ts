@@ -34,7 +34,7 @@ export async function runSeed(
   const { stdout, env } = context.process;
   const forget = failOnUnhandledRejection(context, given.seed);
   try {
-    const options = flags.shrink ? await shrunk(context, flags, given) : given;
+    const options = flags.shrink ? await shrunk(context, given) : given;
     const result = await traced(options, flags.trace);
     const command = replayCommand(options, env);
     if (flags.json) stdout.write(`${JSON.stringify(jsonResult(result, command))}\n`);
@@ -59,13 +59,9 @@ function playgroundFragment(options: SimulateOptions): string {
 }
 
 /** Returns the options of the smallest failing run, or `given` if it passes. Ctrl-C keeps the best result so far. */
-async function shrunk(
-  context: CliContext,
-  flags: SimFlags,
-  given: SimulateOptions,
-): Promise<SimulateOptions> {
+async function shrunk(context: CliContext, given: SimulateOptions): Promise<SimulateOptions> {
   const { stderr, env } = context.process;
-  const createWorkload = workloadFor(flags.stack);
+  const createWorkload = workloadFor(given.stack ?? 'core');
   const first = await simulateWorkload(given, createWorkload);
   if (first.ok) return given;
   let so = { runs: 0, smallest: first };
@@ -103,7 +99,8 @@ async function traced(options: SimulateOptions, path: string | undefined): Promi
   const file = new LineFile(path);
   try {
     const onTrace = (...step: Parameters<typeof stepLine>) => file.write(stepLine(...step));
-    const result = await simulateWorkload({ ...options, onTrace }, createWorkload);
+    const onLog = (log: string) => file.write(`${JSON.stringify({ log })}\n`);
+    const result = await simulateWorkload({ ...options, onTrace, onLog }, createWorkload);
     file.write(verdictLine(result.violation));
     return result;
   } finally {

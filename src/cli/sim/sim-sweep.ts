@@ -1,13 +1,14 @@
 // Runs many seeds in worker processes until the seeds or the time run out, or until Ctrl-C. Always prints a summary.
 
 import { silentLogger } from '../../etcd/config/logger.ts';
-import { failureReport, neverSeen, type SimResult, type SimulateOptions } from '../../sim/index.ts';
+import { failureReport, neverSeen, type SimResult } from '../../sim/index.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { Progress } from '../terminal/progress.ts';
 import { StopSignals } from '../terminal/signals.ts';
 import { styleFor } from '../terminal/style.ts';
 import type { SeedRange, SimFlags } from './sim-flags.ts';
+import { type Mix, variantOf } from './sim-mix.ts';
 import {
   jsonSummary,
   missesCoverage,
@@ -23,19 +24,19 @@ const TWICE_EVERY = 100;
 export async function sweepSeeds(
   context: CliContext,
   flags: SimFlags,
-  options: Omit<SimulateOptions, 'seed'>,
+  mix: Mix,
 ): Promise<ExitCode> {
   const { stdout, env } = context.process;
   const range = flags.seeds ?? freshSeeds();
   const limitMs = timeLimitMs(flags);
-  const replay = (seed: number) => replayCommand({ ...options, seed }, env);
+  const replay = (seed: number) => replayCommand({ ...variantOf(mix, seed), seed }, env);
   const progress = new Progress(context.process.stderr, env);
   const failed = (result: SimResult) => {
     if (flags.json) return;
     progress.clear();
     stdout.write(`${failureReport(result, { command: replay })}\n\n`);
   };
-  const job = { ...options, ...range, twiceEvery: flags.twice ? 1 : TWICE_EVERY };
+  const job = { mix, ...range, twiceEvery: flags.twice ? 1 : TWICE_EVERY };
   const workers = new SimWorkers(job, flags.workers, failed);
   const stop = new AbortController();
   const signals = new StopSignals(silentLogger);
@@ -48,7 +49,7 @@ export async function sweepSeeds(
   signals.close();
   const { summary, cpuMinutes } = workers;
   // A given plan limits what can happen, so unseen events are expected.
-  const unseen = options.plan === undefined ? neverSeen(summary, flags.stack) : [];
+  const unseen = flags.plan === undefined ? neverSeen(summary, flags.stack ?? 'core') : [];
   const judged = { ...summary, unseen };
   if (flags.json) stdout.write(`${JSON.stringify(jsonSummary(judged, cpuMinutes, replay))}\n`);
   else stdout.write(summaryReport(judged, cpuMinutes, replay, styleFor(stdout, env)));

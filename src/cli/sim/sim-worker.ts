@@ -1,11 +1,19 @@
 // A worker process that runs seeds for `kontiki sim` and reports each result to its parent. If a seed hangs or crashes
 // the worker, the parent survives and knows which seed it was.
 
-import { type SimResult, type SweepSummary, sweep, workloadFor } from '../../sim/index.ts';
-import type { SimulateOptions } from '../../sim/types.ts';
+import {
+  emptySummary,
+  merge,
+  type SimResult,
+  type SweepSummary,
+  sweep,
+  workloadFor,
+} from '../../sim/index.ts';
+import { type Mix, variantOf } from './sim-mix.ts';
 
 /** A job from the parent: the seeds `first`, `first + step`, ... up to `last`. */
-export interface SweepJob extends Omit<SimulateOptions, 'seed' | 'onTrace'> {
+export interface SweepJob {
+  readonly mix: Mix;
   readonly first: number;
   readonly last: number;
   readonly step: number;
@@ -26,10 +34,10 @@ Error.stackTraceLimit = 0;
 
 let stopped = false;
 
-async function work({ first, last, step, twiceEvery, stack, plan }: SweepJob): Promise<void> {
-  const createWorkload = workloadFor(stack ?? 'core');
-  const options = { ...(stack === undefined ? {} : { stack }), ...(plan ? { plan } : {}) };
-  const onSeed = async (result: SimResult, summary: SweepSummary) => {
+async function work({ first, last, step, twiceEvery, mix }: SweepJob): Promise<void> {
+  let summary = emptySummary();
+  const onSeed = async (result: SimResult, ofSeed: SweepSummary) => {
+    summary = merge(summary, ofSeed);
     const { user, system } = process.cpuUsage();
     const failed = result.ok ? {} : { failed: result };
     const cpuMinutes = (user + system) / 60e6;
@@ -37,8 +45,12 @@ async function work({ first, last, step, twiceEvery, stack, plan }: SweepJob): P
     // A run blocks the event loop, so yield between runs to receive the parent's messages.
     await new Promise(resolve => setImmediate(resolve));
   };
-  const isOver = () => stopped;
-  await sweep({ first, last, step, createWorkload, ...options, twiceEvery, isOver, onSeed });
+  for (let seed = first; seed <= last && !stopped; seed += step) {
+    const { stack = 'core', plan } = variantOf(mix, seed);
+    const runsTwice = (summary.seeds + 1) % twiceEvery === 0;
+    const run = { first: seed, last: seed, stack, plan, createWorkload: workloadFor(stack) };
+    await sweep({ ...run, twiceEvery: runsTwice ? 1 : 0, onSeed });
+  }
   process.disconnect();
 }
 

@@ -1,0 +1,39 @@
+// The stacks and plans among which a sweep divides its seeds.
+
+import { NAMED_PLANS, type SimulateOptions, type Stack } from '../../sim/index.ts';
+import { Prng } from '../../sim/time/prng.ts';
+import { STACKS } from './sim-flags.ts';
+
+export type Variant = Pick<SimulateOptions, 'stack' | 'plan'>;
+/** Each entry gets an equal share of the seeds. */
+export type Mix = readonly Variant[];
+
+/** The other named plans run only on the stack `core`, or ignore the stack. */
+const STACKS_OF_PLAN: Readonly<Record<string, readonly Stack[]>> = {
+  usual: STACKS,
+  repair: ['kv', 'node'],
+  stored: ['node'],
+};
+
+function variantsOf(name: string): Mix {
+  return (STACKS_OF_PLAN[name] ?? ['core']).map(stack => ({
+    stack,
+    plan: NAMED_PLANS[name]!(stack),
+  }));
+}
+
+/** A run of servers takes about as long as all the others together. */
+export const DEFAULT_MIX: Mix = [
+  ...variantsOf('production'),
+  ...Array<Variant>(15).fill({ stack: 'core' }),
+];
+
+export const ALL_PLANS: Mix = [
+  ...STACKS.map(stack => ({ stack })),
+  ...Object.keys(NAMED_PLANS).flatMap(variantsOf),
+];
+
+/** Depends only on the seed, and not on the range or the number of workers. */
+export function variantOf(mix: Mix, seed: number): Variant {
+  return Prng.stream(seed, 'variant').pick(mix);
+}

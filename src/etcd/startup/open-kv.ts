@@ -2,6 +2,8 @@
 // from a snapshot sent by the leader (docs/adr/0020). If neither is possible, it is left for the operator.
 
 import { messageOf } from '../../base/errors.ts';
+import { Table, type View } from '../../kv/backend/backend.ts';
+import { EMPTY } from '../../kv/bytes.ts';
 import { KvMachine } from '../../kv/kv-machine.ts';
 import { openDatabase } from '../../kv/lmdb/open.ts';
 import type { NodeId, PersistentState, SnapshotMeta } from '../../raft/types.ts';
@@ -23,8 +25,7 @@ export async function openKv(
   log: RaftState,
   logger: Logger,
 ): Promise<KvMachine> {
-  const open = async () =>
-    new KvMachine(await openDatabase(host, directory, text => logger.info(text)));
+  const open = () => openVerified(host, directory, logger);
   try {
     return await open();
   } catch (error) {
@@ -35,6 +36,33 @@ export async function openKv(
     const fields = { error: messageOf(error), kept };
     logger.warn('the database is damaged: it is moved aside and rebuilt', fields);
     return open();
+  }
+}
+
+/** The start goes on to read members, users and sessions. Damage there has to show while the database can be replaced. */
+async function openVerified(
+  host: DatabaseHost,
+  directory: string,
+  logger: Logger,
+): Promise<KvMachine> {
+  const backend = await openDatabase(host, directory, text => logger.info(text));
+  try {
+    const kv = new KvMachine(backend);
+    verifyTable(backend, Table.META);
+    return kv;
+  } catch (error) {
+    await backend.close().catch(() => {});
+    throw error;
+  }
+}
+
+/** Reads every record, which checks its checksum. */
+export function verifyTable(view: View, table: Table): void {
+  const cursor = view.scan(table, EMPTY, null);
+  try {
+    while (cursor.next());
+  } finally {
+    cursor.close();
   }
 }
 

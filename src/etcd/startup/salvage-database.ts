@@ -24,6 +24,7 @@ import { REVISION_BUMP, restoredRevision } from '../backup/location.ts';
 import { ServerMachine } from '../member/machine.ts';
 import { decodeMember, MEMBER_PREFIX } from '../member/members.ts';
 import { renameDurably } from './durable-files.ts';
+import { verifyTable } from './open-kv.ts';
 
 /** The replay waits for the disk if this much is unflushed, and checks that after each step. */
 const BACKLOG_BYTES_MAX = 16 * 1024 * 1024;
@@ -81,16 +82,8 @@ function hasDataFile(host: DatabaseHost, directory: string): boolean {
     .some(name => name.startsWith('state-') && sizeIn(name) > 0);
 }
 
-/** Reads every record, which checks its checksum. */
 function verify({ store }: KvMachine): void {
-  for (let table = 0; table < TABLE_COUNT; table++) {
-    const cursor = store.backend.scan(table as Table, EMPTY, null);
-    try {
-      while (cursor.next());
-    } finally {
-      cursor.close();
-    }
-  }
+  for (let table = 0; table < TABLE_COUNT; table++) verifyTable(store.backend, table as Table);
 }
 
 function namesIn(kv: KvMachine): Map<number, string> {

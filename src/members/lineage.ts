@@ -52,18 +52,22 @@ export interface LineageOwner extends PeerAddress {
   readonly token: number;
   readonly index: LogIndex;
   readonly isRehearsal: boolean;
+  /** The members in the owner's settings. */
+  readonly peers: readonly PeerAddress[];
   nameOf(id: NodeId): string;
 }
 
-/** The owner's configured address counts, because a copy that runs elsewhere begins with the original's address book. */
+/** The configured addresses count, because a copy that runs elsewhere begins with the original's address book. */
 export function lineageOf(membership: MembershipVersion, owner: LineageOwner): Lineage {
   const { cluster, config, members, predecessors = [] } = membership;
   const { token, index, isRehearsal } = owner;
-  const voters = config.voters.map(id => ({
-    id,
-    name: owner.nameOf(id),
-    address: (id === owner.id && owner.address) || (members.get(id)?.address ?? ''),
-  }));
+  const voters = config.voters.map(id => {
+    const name = owner.nameOf(id);
+    // A server derives the ids in its settings from the addresses, so only the names match.
+    const configured =
+      id === owner.id ? owner : owner.peers.find(peer => owner.nameOf(peer.id) === name);
+    return { id, name, address: configured?.address || (members.get(id)?.address ?? '') };
+  });
   return { version: VERSION, token, cluster, index, voters, predecessors, isRehearsal };
 }
 

@@ -42,6 +42,11 @@ test.each<[string, StoredBackup[], string, LineageChoices?]>([
   ['only ignored clusters', [backup(2, 9, { token: 2 })], 'none', { ignoredClusters: [2] }],
   ['unrelated clusters', [backup(1, 5), backup(2, 9)], 'ambiguous'],
   ['a successor whose clock is behind', [backup(2, 9, after(1, 5), 1), backup(1, 5)], '2@9'],
+  [
+    'a successor whose only voter is not declared',
+    [backup(1, 5), backup(2, 9, { ...after(1, 5), voters: voters('here', 'x') })],
+    'ambiguous',
+  ],
   ['a predecessor that has continued', [backup(1, 6), backup(2, 9, after(1, 5))], 'ambiguous'],
   [
     'an ignored successor',

@@ -67,7 +67,7 @@ export function chooseBackup(content: LocationContent, declared: DeclaredCluster
   const { restoreFrom, ignoredClusters = [] } = declared;
   const backups = content.backups.filter(one => !ignoredClusters.includes(one.cluster));
   const newest = newestOfEachCluster(backups.filter(one => one.lineage?.isRehearsal !== true));
-  const own = newest.filter((one): one is WithLineage => isOwn(one.lineage, declared));
+  const own = ownAmong(newest, declared);
   const restoredBefore = clustersFromChoice(own, declared);
   if (restoreFrom !== undefined && restoredBefore.length === 0) {
     const named = content.backups.find(({ id }) => id === restoreFrom);
@@ -126,6 +126,16 @@ export function newestOfEachCluster(backups: readonly StoredBackup[]): StoredBac
     newest.set(backup.cluster, { ...backup, lineage });
   }
   return [...newest.values()];
+}
+
+/** Includes the successors of own clusters: right after a recovery, the only voter may be one that is no longer declared. */
+function ownAmong(newest: readonly StoredBackup[], declared: DeclaredCluster): WithLineage[] {
+  const named = newest.filter(one => isOwn(one.lineage, declared));
+  return newest.filter(
+    (one): one is WithLineage =>
+      named.includes(one) ||
+      (one.lineage?.token === declared.token && named.some(earlier => follows(one, earlier))),
+  );
 }
 
 function isOwn(lineage: Lineage | null, { token, members }: DeclaredCluster): boolean {

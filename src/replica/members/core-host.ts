@@ -96,6 +96,7 @@ export class CoreHost implements Doorkeeper {
     const owner = { id, address, token, index: driver.appliedIndex, nameOf: words.nameOf };
     return lineageOf(this.core.book.newest, {
       ...owner,
+      peers: this.#parts.peers,
       isRehearsal: choices?.isRehearsal === true,
     });
   }

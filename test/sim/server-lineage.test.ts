@@ -1,0 +1,35 @@
+import { expect, test } from 'vitest';
+import { Prng } from '../../src/sim/time/prng.ts';
+import { serverScenario } from './server-scenario.ts';
+
+test("a copy of which one member is still down leaves the original's backups alone", () =>
+  serverScenario({}, async ({ platform, main, until, pass }) => {
+    const config = { ...main.values.config, memberProof: { secret: 'a secret', scope: 'copy' } };
+    const copy = platform.install('copy', { ...main.values, config });
+    for (const pod of main.pods) copy.slots[pod.ordinal]!.volume = pod.volume.clone();
+    copy.slots[2]!.holds = 1;
+    main.resize(0);
+    await until(() => platform.backups.good().some(({ owner }) => owner === 'copy'));
+    await pass(1000);
+    expect(platform.backups.good().map(({ owner }) => owner)).toEqual(['prod', 'copy']);
+  }));
+
+test('a start rebuilds a database with a flipped bit in any record of members or users', () =>
+  serverScenario({ nodes: 1, backup: null, snapshotCount: 10_000 }, async ({ main, healthy }) => {
+    const pod = main.slots[0]!;
+    await pod.delete();
+    const intact = pod.volume;
+    const tried = new Set<string>();
+    for (let seed = 1; seed < 200; seed++) {
+      const volume = intact.clone();
+      const where = volume.rot(new Prng(seed), '/kontiki/member/db')!;
+      if (!/value.*table-5/.test(where) || tried.has(where)) continue;
+      tried.add(where);
+      pod.kill();
+      pod.volume = volume;
+      const { starts } = pod;
+      await healthy();
+      expect(pod.starts).toBe(starts + 1);
+    }
+    expect(tried.size).toBeGreaterThan(1);
+  }));

@@ -1,5 +1,6 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { apply, put } from '../../../test/support/kv-commands.ts';
+import { type ErrorStatus, etcdErrors } from '../../api/errors.ts';
 import { emptyRangeRequest } from '../../api/kv-codec.ts';
 import { emptyTxnRequest } from '../../api/txn-codec.ts';
 import type { ServerCall } from '../../grpc/calls.ts';
@@ -38,7 +39,7 @@ test('a small read that asks for all there is a hundred times gathers no more th
     later: () => {},
   });
   answerInSteps(
-    { host: systemMemberHost, work },
+    { host: systemMemberHost, work, callers: { reauthorize: () => null } },
     {
       call: call as unknown as ServerCall,
       bytesMax,
@@ -51,4 +52,23 @@ test('a small read that asks for all there is a hundred times gathers no more th
   expect(most).toBeGreaterThan(bytesMax);
   expect(most).toBeLessThan(bytesMax + 2 * VALUE_BYTES);
   expect(held).toBe(0);
+});
+
+test('a read that waits behind unread responses is refused if its permission ends meanwhile', () => {
+  const turns: (() => void)[] = [];
+  const work = new RequestScheduler({ now: () => 1, nextTurn: run => turns.push(run), later() {} });
+  const call = { ended: false, connection: { isHeldUp: true }, fail: vi.fn() };
+  let refusal: ErrorStatus | null = null;
+  answerInSteps(
+    { host: systemMemberHost, work, callers: { reauthorize: () => refusal } },
+    {
+      call: call as unknown as ServerCall,
+      begin: () => expect.unreachable('a read of newer data'),
+      answer: () => null,
+    },
+  );
+  refusal = etcdErrors.permissionDenied;
+  call.connection.isHeldUp = false;
+  turns.shift()!();
+  expect(call.fail.mock.calls).toEqual([[refusal.code, refusal.text]]);
 });

@@ -38,6 +38,10 @@ export class SimClientCall {
       );
   }
 
+  get unreadBytes(): number {
+    return this.#remote?.queuedBytes ?? 0;
+  }
+
   send(message: Uint8Array): void {
     const copy = new Uint8Array(message);
     this.#toRemote(remote => remote.receive(copy));

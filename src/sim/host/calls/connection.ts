@@ -37,7 +37,7 @@ export class SimConnection implements CallerConnection {
   /** The client's process, in which all its callbacks run. */
   readonly client: Process;
   readonly peer: string;
-  /** The flow-control window of each call. */
+  /** The flow-control window of each call, and the limit of the unread bytes of all. */
   readonly windowBytes: number;
   /** The sum of the charges by handlers, which must return to 0. */
   heldBytes = 0;
@@ -56,11 +56,14 @@ export class SimConnection implements CallerConnection {
     this.client.requests = 1;
     this.#random = new Prng(world.now, node);
     this.peer = `client:${this.#random.between(1024, 65_535)}`;
-    this.windowBytes = this.#random.pick([256, 4096, 65_536]);
+    this.windowBytes = this.#random.pick([64, 512, 65_536]);
   }
 
   get isHeldUp(): boolean {
-    return this.#unsentBytes > UNSENT_BYTES_MAX;
+    if (this.#unsentBytes > UNSENT_BYTES_MAX) return true;
+    let bytes = 0;
+    for (const call of this.#calls) bytes += call.unreadBytes;
+    return bytes > this.windowBytes;
   }
 
   holdUnsent(bytes: number): void {

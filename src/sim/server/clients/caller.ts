@@ -76,6 +76,8 @@ export class Caller {
   /** Null for a caller that never signs in. */
   user: string | null = null;
   token: Token | null = null;
+  /** Whether the client is slow to read all its streams. */
+  isSlow = false;
 
   constructor(context: Context, number: number, random: Prng, endpoint: Endpoint) {
     this.context = context;
@@ -93,6 +95,12 @@ export class Caller {
   failOver(): void {
     const all = this.context.endpoints().filter(one => one.deployment === this.endpoint.deployment);
     this.endpoint = this.random.pick(all) ?? this.endpoint;
+  }
+
+  /** A second client of the same operation, with the same credentials. */
+  fork(): Caller {
+    const { context, number, random, endpoint, user, token } = this;
+    return Object.assign(new Caller(context, number, random, endpoint), { user, token });
   }
 
   actAs(user: string): void {
@@ -188,7 +196,7 @@ export class Caller {
     });
     call.send(request);
     if (kind !== 'bidi') call.halfClose();
-    if (random.chance(0.25)) {
+    if (this.isSlow || random.chance(0.25)) {
       call.pause();
       void context.sleep(random.between(10, 4000)).then(() => call.resume());
     }

@@ -1,7 +1,12 @@
 // Faults of processes, clocks and the network.
 
 import { calls } from '../../../client/rpc/calls.ts';
+import { put } from '../../../etcd/services/log-requests.ts';
+import { EMPTY } from '../../../kv/bytes.ts';
+import type { Prng } from '../../time/prng.ts';
+import { keyAt, USERS } from '../clients/operations/keys.ts';
 import { sleep } from '../context.ts';
+import type { Pod } from '../platform/pod.ts';
 import { type Faults, lasting, namesOf, onePod, somePods } from './fault.ts';
 
 const HOUR_MS = 3_600_000;
@@ -26,6 +31,7 @@ export const PROCESS_FAULTS: Faults = {
     strike.record(`${namesOf(pods)} will crash at a disk operation`);
     for (const pod of pods) {
       if (random.chance(0.3)) pod.crashAt(random.between(1, 40));
+      else if (random.chance(0.4)) crashInLargeTxn(pod, random);
       for (let left = random.between(1, 3); left > pod.crashPoints.length; )
         pod.crashPoints.push(random.between(1, random.pick([30, 120])));
     }
@@ -88,3 +94,11 @@ export const PROCESS_FAULTS: Faults = {
     for (const pod of pods) pod.clockOffsetMs = 0;
   },
 };
+
+/** The database writes such a transaction in parts, which the next start has to undo. */
+function crashInLargeTxn(pod: Pod, random: Prng): void {
+  const owner = random.pick(USERS);
+  const success = Array.from({ length: 100 }, (_, i) => put(keyAt(owner, i), EMPTY, 0n));
+  void pod.root?.txn({ success });
+  pod.crashAt(random.between(3, 12));
+}

@@ -1,12 +1,16 @@
 // The administration of users, roles and passwords. The user root is never changed.
 
 import { type Permission, PermissionType } from '../../../../api/auth-roles.ts';
+import { emptyRangeRequest } from '../../../../api/kv-codec.ts';
+import { utf8Of } from '../../../../base/utf8.ts';
 import { type Call, calls } from '../../../../client/rpc/calls.ts';
 import { isHashOf } from '../../../host/member-host.ts';
 import type { Caller } from '../caller.ts';
 import { type AccountsModel, grantOf } from '../model/accounts.ts';
 import { type Requirement, ROOT_ONLY } from '../model/permissions.ts';
-import { drawRange, prefixRange, USERS } from './keys.ts';
+import { drawKey, drawPut, drawRange, prefixRange, USERS } from './keys.ts';
+import { streamedRange } from './reads.ts';
+import { put } from './writes.ts';
 
 /** Makes a call whose response the users and roles must agree with at some time during the call. */
 async function ask<Q, A>(
@@ -117,6 +121,35 @@ export function changeAccounts(caller: Caller): Promise<void> {
         ({ users }) => users.get('certified')?.hash === null,
       ),
   ])();
+}
+
+/** Takes the role of a slow client away for a moment, while its operation is in progress. */
+export async function revokeDuring(
+  caller: Caller,
+  operation: (caller: Caller) => Promise<unknown>,
+): Promise<void> {
+  const { context, random } = caller;
+  const [name, admin] = [caller.user ?? '', caller.fork()];
+  if (!USERS.includes(name)) return;
+  admin.actAs('root');
+  // A stream needs a valid token from the start.
+  await caller.ask(calls.userGet, { name }, null);
+  caller.isSlow = true;
+  const revoke = async (): Promise<void> => {
+    await context.sleep(random.between(20, 600));
+    await admin.ask(calls.userRevokeRole, { name, role: name }, ROOT_ONLY);
+    await put(admin, {
+      ...drawPut(admin, drawKey(admin, name)),
+      value: utf8Of(`secret ${admin.number}`),
+    });
+    await context.sleep(4000);
+    await grantRole(admin, name, name);
+  };
+  await Promise.all([
+    streamedRange(caller, { ...emptyRangeRequest(), ...ownPrefix(name) }),
+    context.sleep(20).then(() => operation(caller)),
+    revoke(),
+  ]);
 }
 
 export function readAccounts(caller: Caller): Promise<void> {

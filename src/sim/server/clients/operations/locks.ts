@@ -11,7 +11,7 @@ import { textOf } from '../../../../base/bytes.ts';
 import { utf8Of } from '../../../../base/utf8.ts';
 import type { KeyValue } from '../../../../check/kv-history.ts';
 import type { CallOracle } from '../call-oracle.ts';
-import { type AskOptions, Caller } from '../caller.ts';
+import type { AskOptions, Caller } from '../caller.ts';
 import { defineCall } from '../client.ts';
 import { find } from '../model/messages.ts';
 import { allOf, onKeys, type Requirement } from '../model/permissions.ts';
@@ -55,14 +55,11 @@ export function election(caller: Caller): Promise<unknown> {
 
 /** Some contenders share a lease, as a client that retries does, and some let the server grant one. */
 async function compete(first: Caller, name: string, contend: Contend): Promise<unknown> {
-  const { context, number, random, endpoint, user } = first;
+  const { context, random } = first;
   const shared = await grant(first, 0n);
   if (shared === null) return;
   const contender = async (_: unknown, i: number): Promise<void> => {
-    const caller = Object.assign(new Caller(context, number, random, endpoint), {
-      user,
-      token: first.token,
-    });
+    const caller = first.fork();
     caller.failOver();
     await context.sleep(random.logUniform(1, 500));
     if (i === 0 || random.chance(0.25)) return contend(caller, name, shared);

@@ -7,6 +7,7 @@ import {
   isProvisioned,
   provision,
   readAccounts,
+  revokeDuring,
   signInWithOldPassword,
 } from './accounts.ts';
 import { USERS } from './keys.ts';
@@ -53,5 +54,5 @@ export function runOperation(caller: Caller): Promise<unknown> {
     caller.actAs(random.chance(OF_ROOT.includes(operation) ? 0.8 : 0.25) ? 'root' : user);
   else if (random.chance(0.5))
     caller.token = random.pick(keyring.issued.slice(-OLD_TOKENS)) ?? null;
-  return operation(caller);
+  return random.chance(0.03) ? revokeDuring(caller, operation) : operation(caller);
 }

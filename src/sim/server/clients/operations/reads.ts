@@ -65,6 +65,7 @@ async function read(caller: Caller, request: RangeRequest): Promise<RangeRespons
 function checkRange(oracle: CallOracle, range: RangeRequest, response: RangeResponse): void {
   const { revision } = response.header!;
   const at = range.revision || revision;
+  oracle.checkPermission(onKeys('read', range), at);
   oracle.checkSomeState(
     'A-33',
     state => at >= state.compactRevision || at === revision,
@@ -148,8 +149,10 @@ export async function pagedRange(caller: Caller): Promise<void> {
   }
 }
 
-export async function streamedRange(caller: Caller): Promise<void> {
-  const request = drawRequest(caller);
+export async function streamedRange(
+  caller: Caller,
+  request: RangeRequest = drawRequest(caller),
+): Promise<void> {
   const { call, oracle, ended } = caller.stream(
     methods.kv.rangeStream,
     toBytes(encodeRangeRequest, request),
@@ -178,6 +181,7 @@ export async function readTxn(caller: Caller): Promise<void> {
   const { response, oracle } = await caller.ask(calls.txn, txn, requirementOf(op), { isLocal });
   if (response === null) return;
   const { revision } = response.header!;
+  oracle.checkPermission(requirementOf(op), revision);
   checkRead(oracle, revision, state =>
     isResponseAt(state, op, { kind: 'txn', txn: response }, revision),
   );

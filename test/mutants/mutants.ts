@@ -9,6 +9,7 @@ import { LOSS_MUTANTS } from './loss-mutants.ts';
 import type { Edit, Mutant } from './mutant.ts';
 import { NODE_MUTANTS } from './node-mutants.ts';
 import { RESIZE_MUTANTS } from './resize-mutants.ts';
+import { SERVICE_MUTANTS } from './service-mutants.ts';
 import { STARTUP_MUTANTS } from './startup-mutants.ts';
 import { STORE_MUTANTS } from './store-mutants.ts';
 import { WATCH_MUTANTS } from './watch-mutants.ts';
@@ -616,6 +617,7 @@ export const MUTANTS: readonly Mutant[] = [
     stack: 'kv',
     plan: 'repair',
   },
+  ...SERVICE_MUTANTS,
   ...RESIZE_MUTANTS,
   ...STARTUP_MUTANTS,
   ...NODE_MUTANTS,

@@ -30,26 +30,31 @@ export interface SlicedResponse<T> {
   readonly call: ServerCall;
   /** A lower size limit, for responses that are encoded in one step. */
   readonly bytesMax?: number;
+  /** Whether the job continues a read at a revision for which the caller was authorized. */
+  readonly isContinuation?: boolean;
   /** Starts the job once the caller is scheduled. The data it collects must fit the given budget. */
   begin(responseBudget: ResponseBudget): SlicedJob<T> | ErrorStatus;
   /** Sends the response, at once or in further steps. `bytes` is the size of the collected data. */
   answer(result: T, bytes: number): Step | null;
 }
 
-export function answerInSteps<T>(
-  { host, work }: Pick<Member, 'host' | 'work'>,
-  answering: SlicedResponse<T>,
-): void {
-  work.runJob(answering.call.connection, new AnswerSteps(host, answering).first);
+interface AnswerParts extends Pick<Member, 'host' | 'work'> {
+  readonly callers: Pick<Member['callers'], 'reauthorize'>;
+}
+
+export function answerInSteps<T>(member: AnswerParts, answering: SlicedResponse<T>): void {
+  member.work.runJob(answering.call.connection, new AnswerSteps(member, answering).first);
 }
 
 class AnswerSteps<T> {
+  readonly #callers: AnswerParts['callers'];
   readonly #answering: SlicedResponse<T>;
   readonly #responseBudget: ResponseBudget;
   #job: SlicedJob<T> | null = null;
   #heldBytes = 0;
 
-  constructor(host: MemberHost, answering: SlicedResponse<T>) {
+  constructor({ host, callers }: AnswerParts, answering: SlicedResponse<T>) {
+    this.#callers = callers;
     this.#answering = answering;
     this.#responseBudget = new ResponseBudget(
       Math.min(responseBytesMax(host), answering.bytesMax ?? Infinity),
@@ -60,9 +65,12 @@ class AnswerSteps<T> {
   readonly #gather: Step = () => this.#guarded(() => this.#collect());
 
   #begin(): Step | null {
-    const job = this.#answering.begin(this.#responseBudget);
+    const { call, isContinuation } = this.#answering;
+    // A client can delay this step at will, by leaving earlier responses unread.
+    const refusal = isContinuation ? null : this.#callers.reauthorize(call);
+    const job = refusal ?? this.#answering.begin(this.#responseBudget);
     if ('text' in job) {
-      this.#answering.call.fail(job.code as StatusCode, job.text);
+      call.fail(job.code as StatusCode, job.text);
       return null;
     }
     this.#job = job;

@@ -58,7 +58,13 @@ test('a hundred lists that nobody reads take one chunk each, and are complete fo
   for (let i = 0; i < KEYS; i++) apply(kv, put(`k${String(i).padStart(5, '0')}`, VALUE));
   const work = new RequestScheduler(systemMemberHost.workClock);
   const replies = new Replies({ cluster: () => 1, memberId: 2 }, () => 3);
-  const member = { host: systemMemberHost, kv, work, replies } as unknown as Member;
+  const member = {
+    host: systemMemberHost,
+    kv,
+    work,
+    replies,
+    callers: { reauthorize: () => null },
+  } as unknown as Member;
   const settled = async () => {
     while (work.waiting > 0) await new Promise(resolve => setImmediate(resolve));
   };

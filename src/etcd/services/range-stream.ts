@@ -68,6 +68,7 @@ export class RangeStream {
     const request = { ...this.#rest, limit };
     answerInSteps(this.#member, {
       call: this.#call,
+      isContinuation: this.#revision !== 0,
       begin: responseBudget =>
         request.countOnly
           ? kv.startRange(request, responseBudget)
@@ -104,6 +105,7 @@ export class RangeStream {
     const { kv } = this.#member;
     answerInSteps(this.#member, {
       call: this.#call,
+      isContinuation: true,
       begin: responseBudget => kv.startRange(request, responseBudget),
       answer: ({ count }) => this.#end({ ...last, count: this.#sent + count }),
     });

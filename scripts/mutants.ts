@@ -96,11 +96,11 @@ async function simulate(mutant: Mutant, seeds: number): Promise<Hunt> {
 
 function runHunt(
   file: string,
-  { stack, plan }: Mutant,
+  { stack, plan, needs = '' }: Mutant,
   first: number,
   last: number,
 ): Promise<Hunt> {
-  const where = plan === undefined ? stack : `${stack}/${plan}`;
+  const where = plan === undefined ? stack : `${stack}/${plan}/${needs}`;
   return new Promise(done => {
     const stdio: ['ignore', 'pipe', 'pipe', 'ipc'] = ['ignore', 'pipe', 'pipe', 'ipc'];
     const args = ['--max-old-space-size=2048', file, where, String(first), String(last)];

@@ -2,7 +2,9 @@
 // a process of its own: a mutant may also hang or run out of memory, which counts as caught too.
 
 import { NAMED_PLANS } from '../../src/sim/faults/named-plans.ts';
+import { drawPlan } from '../../src/sim/faults/swarm.ts';
 import { simulate } from '../../src/sim/run.ts';
+import { drawEpisode } from '../../src/sim/server/faults/episodes.ts';
 import type { SimResult, Stack } from '../../src/sim/types.ts';
 
 export interface Hunt {
@@ -13,13 +15,23 @@ export interface Hunt {
 }
 
 const [where, first, last, property] = process.argv.slice(2) as [string, string, string, string?];
-const [stack, name] = where.split('/') as [Stack, string?];
+const [stack, name, needs] = where.split('/') as [Stack, string?, string?];
 const named = name === undefined ? {} : { plan: NAMED_PLANS[name]!(stack) };
 const options = property === undefined ? { stack } : { stack, properties: [property] };
+
+/** Whether the first episodes of a run of servers have the needed faults: see Mutant. */
+function hasNeededFaults(seed: number): boolean {
+  if (!needs) return true;
+  const plan = drawPlan({ seed, ...named });
+  return new RegExp(needs).test(
+    [0, 1, 2].map(i => drawEpisode(seed, plan, i).drawn.join(' ')).join(';'),
+  );
+}
 
 let found: SimResult | null = null;
 let seed = Number(first);
 for (; seed <= Number(last); seed++) {
+  if (!hasNeededFaults(seed)) continue;
   process.send?.({ running: seed });
   const result = await simulate({ seed, ...options, ...named });
   if (result.violation === null) continue;

@@ -21,6 +21,11 @@ export interface Mutant {
   readonly stack: Stack;
   /** A named plan, where no seed draws the faults that reveal it. */
   readonly plan?: string;
+  /**
+   * Saves time by skipping the seeds that lack the bug's faults, and changes no run. A pattern for the fault classes of
+   * the first episodes of servers, which are written like `crash pause;resize`.
+   */
+  readonly needs?: string;
   /** Played in the place of seeds, where these meet the bug's moment too seldom. */
   readonly scene?: Scene;
 }

@@ -4,20 +4,22 @@ import type { Mutant } from './mutant.ts';
 
 type Change = readonly [file: string, find: string, replace: string];
 
-function mutant(name: string, trap: string, ...changes: Change[]): Mutant {
+function mutant(name: string, trap: string, needs: string, ...changes: Change[]): Mutant {
   const edits = changes.map(([file, find, replace]) => ({ file: `src/${file}`, find, replace }));
-  return { name, trap, edits, stack: 'core', plan: 'production' };
+  return { name, trap, edits, needs, stack: 'core', plan: 'production' };
 }
 
 export const STARTUP_MUTANTS: readonly Mutant[] = [
   mutant(
     'replaced-data-serves',
     'volumes that were mounted late serve again after a restore (B120)',
+    'lateVolume',
     ['members/start/plan.ts', 'return successors.length === 0', 'return true'],
   ),
   mutant(
     'recovers-twice',
     '--recover-from acts again on an old copy of the volume (B120)',
+    '(lostVolumes|bitRot).*;.*oldImage',
     [
       'members/start/plan.ts',
       '(facts.isAccepted && facts.successors.length === 0)',
@@ -28,11 +30,13 @@ export const STARTUP_MUTANTS: readonly Mutant[] = [
   mutant(
     'restores-foreign-backup',
     "another cluster's backup is restored from a shared location (B121)",
+    'backupsShared.*lostVolumes',
     ['etcd/backup/location.ts', 'found?.cluster === cluster ? found : null', 'null'],
   ),
   mutant(
     'bootstraps-after-growing',
     'the first member of a grown cluster starts a second one (B122)',
+    'resize( stalledRollout)? (lostVolumes|lateVolume)',
     [
       'members/start/empty.ts',
       'const LATER_MEMBERS_WAIT_MS = 2000;',
@@ -44,33 +48,42 @@ export const STARTUP_MUTANTS: readonly Mutant[] = [
       'const voters = [];',
     ],
   ),
-  mutant('scope-ignored', "a copy in another namespace takes a member's place (B123)", [
-    'transport/tcp/scope.ts',
-    'if (theirs === null || theirs.scope === self.scope) return null;',
-    'return null;',
-  ]),
-  mutant('rotates-foreign-backups', "a cluster's retention deletes the backups of another (B119)", [
-    'replica/backup-store.ts',
-    'if (await backup.isOwn(name)) own.push(name);',
-    'own.push(name);',
-  ]),
+  mutant(
+    'scope-ignored',
+    "a copy in another namespace takes a member's place (B123)",
+    'clusterCopy',
+    [
+      'transport/tcp/scope.ts',
+      'if (theirs === null || theirs.scope === self.scope) return null;',
+      'return null;',
+    ],
+  ),
+  mutant(
+    'rotates-foreign-backups',
+    "a cluster's retention deletes the backups of another (B119)",
+    'backupsShared|lostVolumes',
+    ['replica/backup-store.ts', 'if (await backup.isOwn(name)) own.push(name);', 'own.push(name);'],
+  ),
   mutant(
     'backups-ordered-by-clock',
     'a backup with a future date outranks all later ones',
+    'clockAhead.*lostVolumes',
     ['replica/backup-order.ts', 'if (keys.has(name)) keys.set(name, key);', ''],
     ['replica/backup-order.ts', 'time > wall + SKEW_MS_MAX', 'false'],
   ),
-  mutant('future-backup-suspends', 'no backup is made after a clock was far ahead once', [
-    'replica/backup-policy.ts',
-    ' || isFromFuture(last, wall, times)',
-    '',
-  ]),
-  mutant('full-volume-not-pruned', 'old backups stay on a full volume, so no new one fits', [
-    'replica/backup-store.ts',
-    'Math.min(backup.keep, own.length - 1)',
-    'Infinity',
-  ]),
-  mutant('full-volume-loses-last', 'the last good backup is deleted to make room', [
+  mutant(
+    'future-backup-suspends',
+    'no backup is made after a clock was far ahead once',
+    'clockAhead',
+    ['replica/backup-policy.ts', ' || isFromFuture(last, wall, times)', ''],
+  ),
+  mutant(
+    'full-volume-not-pruned',
+    'old backups stay on a full volume, so no new one fits',
+    'backupsFull',
+    ['replica/backup-store.ts', 'Math.min(backup.keep, own.length - 1)', 'Infinity'],
+  ),
+  mutant('full-volume-loses-last', 'the last good backup is deleted to make room', 'backupsFull', [
     'replica/backup-store.ts',
     'const expired = isFull',
     'const expired = isFull ? own.slice(0, 1) : isFull',
@@ -78,6 +91,7 @@ export const STARTUP_MUTANTS: readonly Mutant[] = [
   mutant(
     'outvoted-store-spreads',
     'an outvoted member leads, and sends its store (B132)',
+    'wrongStore[^;]*(lostDisk|resize)',
     ['etcd/corruption/quarantine.ts', 'driver.quarantine(outvoted.has(driver.id));', ''],
     [
       'etcd/corruption/quarantine.ts',
@@ -85,37 +99,41 @@ export const STARTUP_MUTANTS: readonly Mutant[] = [
       'return;',
     ],
   ),
-  mutant('position-unchecked', 'a flipped bit in the applied position goes unnoticed (B130)', [
-    'kv/lmdb/journal.ts',
-    'if (checksum !== undefined &&',
-    'if (false &&',
-  ]),
-  mutant('first-identity-stays', 'a member that never joined keeps the ids of its wrong settings', [
-    'members/start/plan.ts',
-    'return facts.hasOtherIdentity ?',
-    'return false ?',
-  ]),
-  mutant('lost-members-stay', 'a recovered cluster keeps expecting members that are not declared', [
-    'members/auto-members.ts',
-    '.filter(isUndeclared)',
-    '.filter(() => false)',
-  ]),
-  mutant('stale-list-removes', 'one member with a stale list has others removed', [
-    'members/auto-members.ts',
-    'if (declared === undefined || isConfirmed(declared)) return gone;',
-    'return gone;',
-  ]),
-  mutant('recovery-hides-backup', 'the loss report does not name a newer backup', [
-    'replica/lost-quorum.ts',
-    'newerBackup(parts.backups ?? [],',
-    'newerBackup([],',
-  ]),
-  mutant('repairs-without-room', 'a repair fetches data although the volume has no room for it', [
-    'members/start/plan.ts',
-    'return facts.hasRoom ?',
-    'return true ?',
-  ]),
-  mutant('empty-cluster-not-refused', 'a release that has had data starts empty', [
+  mutant(
+    'position-unchecked',
+    'a flipped bit in the applied position goes unnoticed (B130)',
+    'bitRot.*bitRot',
+    ['kv/lmdb/journal.ts', 'if (checksum !== undefined &&', 'if (false &&'],
+  ),
+  mutant(
+    'first-identity-stays',
+    'a member that never joined keeps the ids of its wrong settings',
+    'founders',
+    ['members/start/plan.ts', 'return facts.hasOtherIdentity ?', 'return false ?'],
+  ),
+  mutant(
+    'lost-members-stay',
+    'a recovered cluster keeps expecting members that are not declared',
+    'resize (lostVolumes|bitRot)',
+    ['members/auto-members.ts', '.filter(isUndeclared)', '.filter(() => false)'],
+  ),
+  mutant(
+    'stale-list-removes',
+    'one member with a stale list has others removed',
+    'staleList (crash |partition)|(crash|partition) staleList',
+    [
+      'members/auto-members.ts',
+      'if (declared === undefined || isConfirmed(declared)) return gone;',
+      'return gone;',
+    ],
+  ),
+  mutant(
+    'recovery-hides-backup',
+    'the loss report does not name a newer backup',
+    '(oldImage|partition|pause) lostVolumes|bitRot bitRot',
+    ['replica/lost-quorum.ts', 'newerBackup(parts.backups ?? [],', 'newerBackup([],'],
+  ),
+  mutant('empty-cluster-not-refused', 'a release that has had data starts empty', 'lostVolumes', [
     'etcd/startup/open-member.ts',
     'refusesEmpty: config.refuseEmptyCluster',
     'refusesEmpty: false',

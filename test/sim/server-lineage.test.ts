@@ -1,4 +1,6 @@
+import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { EXCEPTIONS } from '../../src/sim/server/oracles/exceptions.ts';
 import { Prng } from '../../src/sim/time/prng.ts';
 import { serverScenario } from './server-scenario.ts';
 
@@ -33,3 +35,7 @@ test('a start rebuilds a database with a flipped bit in any record of members or
     }
     expect(tried.size).toBeGreaterThan(1);
   }));
+
+test.each(Object.values(EXCEPTIONS))('the guarantees list the exception "%s"', row => {
+  expect(readFileSync('docs/reference/guarantees.md', 'utf8')).toContain(`\n| ${row}`);
+});

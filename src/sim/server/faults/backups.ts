@@ -1,6 +1,7 @@
 // Faults of the backup location, and other deployments beside the main one.
 
 import type { ServerConfig } from '../../../etcd/config/config.ts';
+import { watchFullVolume } from '../oracles/backups.ts';
 import type { Deployment } from '../platform/deployment.ts';
 import { type Faults, lasting, type Strike } from './fault.ts';
 
@@ -23,7 +24,9 @@ export const BACKUP_FAULTS: Faults = {
     const freeBytes = strike.random.pick([0, 10_000]);
     strike.record(`the backup volume has ${freeBytes} bytes free`);
     platform.backups.volume.fill(freeBytes);
+    const check = watchFullVolume(platform);
     await platform.outage('backups', lasting(strike, 10_000, 40_000));
+    check();
     platform.backups.volume.fill(null);
   },
 

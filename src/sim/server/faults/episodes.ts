@@ -2,7 +2,7 @@
 // leave one out without changing the others.
 
 import { Prng } from '../../time/prng.ts';
-import type { FaultClass, FaultRecord } from '../../types.ts';
+import type { FaultClass, FaultRecord, Plan } from '../../types.ts';
 import { sleep, unexpected } from '../context.ts';
 import { BACKUP_FAULTS } from './backups.ts';
 import type { Episode, Fault, Faults, FaultTarget } from './fault.ts';
@@ -21,6 +21,20 @@ const FAULTS: Faults = {
 const FAULTS_AT_INSTALL: Faults = { ...PROCESS_FAULTS, founders: wrongFirstStart };
 const FAULTS_MAX = 5;
 
+export function drawEpisode(
+  seed: number,
+  plan: Plan,
+  index: number,
+): { drawn: FaultClass[]; faults: Faults; random: Prng } {
+  const random = Prng.stream(seed, 'episode', index);
+  const faults = index === 0 ? FAULTS_AT_INSTALL : FAULTS;
+  const classes = plan.classes.filter(name => name in faults);
+  const length =
+    classes.length === 0 ? 0 : index === 0 ? random.below(2) : random.between(1, FAULTS_MAX);
+  const drawn = Array.from({ length }, () => random.pick(classes));
+  return { drawn, faults, random };
+}
+
 export class Episodes {
   readonly records: FaultRecord[] = [];
   readonly #target: FaultTarget;
@@ -35,12 +49,7 @@ export class Episodes {
   async run(index: number): Promise<Episode> {
     const { context } = this.#target.platform;
     const { seed, plan } = context;
-    const random = Prng.stream(seed, 'episode', index);
-    const faults = index === 0 ? FAULTS_AT_INSTALL : FAULTS;
-    const classes = plan.classes.filter(name => name in faults);
-    const length =
-      classes.length === 0 ? 0 : index === 0 ? random.below(2) : random.between(1, FAULTS_MAX);
-    const drawn = Array.from({ length }, () => random.pick(classes));
+    const { drawn, faults, random } = drawEpisode(seed, plan, index);
     const episode: Episode = { drawn, struck: [], pending: new Set(), checks: [] };
     const running: (Promise<void> | void)[] = [];
     for (const [i, name] of drawn.entries()) {
@@ -51,7 +60,7 @@ export class Episodes {
     }
     await Promise.all([
       ...running,
-      sleep(context, length === 0 && index > 0 ? plan.faultEveryMs : 0),
+      sleep(context, drawn.length === 0 && index > 0 ? plan.faultEveryMs : 0),
     ]);
     return episode;
   }

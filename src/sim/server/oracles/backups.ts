@@ -1,7 +1,8 @@
-// The invariant that no server deletes a cluster's last good backup.
+// The invariants of retention: no server deletes a cluster's last good backup, and older ones make room on a full volume.
 
 import { basename } from '../../../base/path.ts';
 import type { Platform } from '../platform/platform.ts';
+import type { Pod } from '../platform/pod.ts';
 
 export function watchBackups({ backups, context }: Platform): void {
   backups.volume.onRemove = path => {
@@ -15,5 +16,31 @@ export function watchBackups({ backups, context }: Platform): void {
     context.judge.check('lastBackup', 0, last !== removed, () => {
       return `${removed.name} is deleted, the last good backup of its cluster in ${removed.owner}`;
     });
+  };
+}
+
+/** Call it when the volume becomes full, and its result before the volume has room again. */
+export function watchFullVolume({ backups, main, context }: Platform): () => void {
+  const sinceMs = context.world.nowMs;
+  const cluster = main.leader?.member?.membership.cluster;
+  const own = () =>
+    backups.good().filter(one => one.owner === main.namespace && one.cluster === cluster);
+  const [oldest] = own();
+  const hasFoundItFull = ({ member, container, log }: Pod) =>
+    member?.membership.cluster === cluster &&
+    log.some(
+      ({ timeMs, fields }) =>
+        timeMs > Math.max(sinceMs, container!.startedAtMs) &&
+        fields.dir !== undefined &&
+        /ENOSPC/.test(`${fields.error}`),
+    );
+  return () => {
+    if (own().length < 2 || !main.pods.some(hasFoundItFull)) return;
+    context.judge.check(
+      'heals',
+      0,
+      own()[0] !== oldest,
+      () => `${oldest!.name} keeps the backup volume full`,
+    );
   };
 }

@@ -5,6 +5,7 @@ import { messageOf } from '../../base/errors.ts';
 import { Table, type View } from '../../kv/backend/backend.ts';
 import { EMPTY } from '../../kv/bytes.ts';
 import { KvMachine } from '../../kv/kv-machine.ts';
+import type { DatabaseHost } from '../../kv/lmdb/host.ts';
 import { openDatabase } from '../../kv/lmdb/open.ts';
 import type { NodeId, PersistentState, SnapshotMeta } from '../../raft/types.ts';
 import { diskProblemOf } from '../../replica/driver/errors.ts';

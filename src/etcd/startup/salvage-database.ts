@@ -7,6 +7,7 @@ import { MemoryBackend } from '../../kv/backend/memory.ts';
 import { EMPTY } from '../../kv/bytes.ts';
 import { responseCacheCodec, SESSIONS_MAX } from '../../kv/commands/session-responses.ts';
 import { KvMachine } from '../../kv/kv-machine.ts';
+import type { DatabaseHost } from '../../kv/lmdb/host.ts';
 import { openDatabase } from '../../kv/lmdb/open.ts';
 import { readImage } from '../../kv/mvcc/snapshot-stream.ts';
 import type { Entry, SnapshotMeta } from '../../raft/types.ts';

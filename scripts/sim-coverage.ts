@@ -13,8 +13,8 @@ import { parseSeeds } from '../src/cli/sim/sim-flags.ts';
 import { ALL_PLANS, variantOf } from '../src/cli/sim/sim-mix.ts';
 import { namedPlan } from '../src/cli/sim/sim-plan.ts';
 import type * as Simulator from '../src/sim/index.ts';
-import { linesBySource } from './coverage/lines.ts';
-import { coverageReport } from './coverage/report.ts';
+import { linesBySource } from './sim-coverage/lines.ts';
+import { coverageReport } from './sim-coverage/report.ts';
 
 const SOURCE = join(import.meta.dirname, '../src');
 const MEASURED = /^(etcd|kv|members|replica)\/.*(?<!\.test)\.ts$/;

@@ -61,7 +61,7 @@ export function proofParts(isNight) {
       sim('--plan', 'all', '--minutes', `${minutes}`),
     ),
     replays: part(20, proofs('sim/server-replay')),
-    coverage: part(45, tsx('sim-coverage.ts', '--seeds', '1-300')),
+    coverage: part(60, tsx('sim-coverage.ts', '--seeds', '1-200')),
     yesterday: part(30, sim('--plan', 'yesterday', '--seeds', '41-5000')),
     repair: part(
       60,

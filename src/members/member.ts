@@ -171,7 +171,8 @@ export class Member {
 
   onHandshake(peer: NodeId, theirs: Introduction, refusal: HelloRefusal | null): void {
     const { book, facts } = this.#node;
-    if (theirs.cluster === 0 || theirs.cluster === this.cluster) this.#others.forget(theirs);
+    if (theirs.cluster === 0 || theirs.cluster === this.cluster)
+      this.#others.recordOwn(peer, theirs, (refusal ?? this.refusal(peer, theirs)) === 'removed');
     if (theirs.cluster === 0) this.newcomers.recordProbe(peer, theirs, facts.now);
     else if (theirs.cluster !== this.cluster) this.#onOtherClusterHandshake(peer, theirs);
     else if (refusal === 'removed' && theirs.index > book.committed.index)

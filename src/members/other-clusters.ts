@@ -1,6 +1,7 @@
-// Detects a split brain from handshakes: nodes that ought to be members of this cluster, but belong to another.
+// Detects a split brain from handshakes: nodes that ought to be members of this cluster, but belong to another, or to a
+// fork of this one.
 
-import type { NodeId } from '../raft/types.ts';
+import { NO_NODE, type NodeId } from '../raft/types.ts';
 import type { Introduction } from '../wire/introduction.ts';
 import { knownMembers } from './address-book.ts';
 import type { Context } from './context.ts';
@@ -9,12 +10,16 @@ import type { Alarm, WaitReason } from './notices.ts';
 /** Such nodes are dialed or probed about once a second, so after this much silence one is gone. */
 const EXPIRY_MS = 10_000;
 const PROBE_EVERY_MS = 2000;
+/** A removed node stops, or loses its leader, well within this time. */
+const FORK_MS = 10_000;
 const NODES_MAX = 64;
 
 export class OtherClusters {
   readonly #node: Context;
   /** By address. */
   readonly #seen = new Map<string, { readonly at: number; readonly isLed: boolean }>();
+  /** The first and the last of the consecutive handshakes that suggest a fork, by address. */
+  readonly #forks = new Map<string, { readonly since: number; readonly at: number }>();
   #probeAt = Number.NEGATIVE_INFINITY;
 
   constructor(node: Context) {
@@ -35,9 +40,23 @@ export class OtherClusters {
     return 2 * addresses.length > declares.length ? { code: 'membersElsewhere', addresses } : null;
   }
 
-  /** The node is empty, or in this cluster. */
-  forget({ address }: Introduction): void {
-    this.#seen.delete(address);
+  /**
+   * Handles a node that is empty, or has this cluster's id. Old copies of volumes can be a quorum of an earlier
+   * membership. Each side of such a fork keeps its leader, and the link between them is refused, so Raft sees no conflict.
+   *
+   * @param isRefused One side refuses the other as removed.
+   */
+  recordOwn(peer: NodeId, { address, isLed, cluster }: Introduction, isRefused: boolean): void {
+    const { facts, settings } = this.#node;
+    const { now: at, leader } = facts;
+    if (cluster === 0 || !isLed || leader === NO_NODE || this.#node.isConnected(peer)) {
+      this.#forks.delete(address);
+      this.#seen.delete(address);
+    } else if (isRefused && settings.confirmsRemoval) {
+      const since = this.#forks.get(address)?.since ?? at;
+      if (since < at || this.#forks.size < NODES_MAX) this.#forks.set(address, { since, at });
+      if (at - since >= FORK_MS) this.#seen.set(address, { at, isLed });
+    } else if (!this.#forks.has(address)) this.#seen.delete(address);
   }
 
   record(peer: NodeId, theirs: Introduction, mayReplaceIt: boolean): void {
@@ -63,8 +82,8 @@ export class OtherClusters {
   tick(): void {
     const node = this.#node;
     const { now, links } = node.facts;
-    for (const [address, { at }] of this.#seen)
-      if (now - at >= EXPIRY_MS) this.#seen.delete(address);
+    for (const nodes of [this.#seen, this.#forks])
+      for (const [address, { at }] of nodes) if (now - at >= EXPIRY_MS) nodes.delete(address);
     if (node.settings.declares === undefined || now < this.#probeAt) return;
     this.#probeAt = now + PROBE_EVERY_MS;
     for (const peer of node.settings.peers) {

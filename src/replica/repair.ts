@@ -12,6 +12,7 @@ import {
   adviceText,
   type Explanation,
   explain,
+  type PlainAdvice,
 } from '../base/advice/advice.ts';
 import { NOT_REPAIRED_ADVICE } from '../base/advice/stored-data.ts';
 import { type Clock, pause, type Random, randomId } from '../base/clock.ts';
@@ -157,12 +158,16 @@ class ReplacementRequest {
         if (signal?.aborted === true) return 'the node was told to stop';
         const limitMs = this.#addresses.size === 0 ? FIRST_CONTACT_MS : REPAIR_WAIT_MS;
         const waitedMs = clock.now() - startedAt;
-        if (time === 'limited' && waitedMs >= limitMs) return this.#obstacle().text;
+        if (time === 'limited' && waitedMs >= limitMs) return this.#obstacle([]).text;
         if (time === 'unlimited' && waitedMs >= logAfterMs) {
           logAfterMs *= 2;
-          const { text, advice } = this.#obstacle();
+          const { text, advice } = this.#obstacle([
+            { when: 'noDataLeft', action: 'startAsInitial' },
+          ]);
           log('warn', `waiting to join the cluster again: ${text}.`);
           onAdvice?.(advice);
+          // The next line must not repeat the answer of a member that is gone by then.
+          this.#lastMember = null;
         }
         for (const [id, address] of this.#addresses) this.#probe(id, address);
         await pause(clock, PROBE_MS);
@@ -202,9 +207,9 @@ class ReplacementRequest {
       this.#addresses.set(id, address);
   }
 
-  #obstacle(): Explanation {
+  #obstacle(ifAlone: readonly PlainAdvice[]): Explanation {
     const member = this.#lastMember;
-    if (member === null) return explain('no other member with intact data answers', []);
+    if (member === null) return explain('no other member with intact data answers', ifAlone);
     if (!member.members.some(({ id }) => id === this.#links.identity.nodeId)) {
       const problem = 'the cluster does not list this node as a member';
       return this.#application === null

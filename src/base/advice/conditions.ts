@@ -15,6 +15,9 @@ export const CONDITIONS = {
   votersGone: 'if they are gone for good',
   memberGone: 'only if it is lost for good',
   allDataLost: 'if all of those have lost their data',
+  noDataLeft: 'if all other members have lost their data',
+  /** Follows `startMemberWithState`. */
+  noStateLeft: 'if there is none',
   nothingLeft: 'if nothing is left',
   onlyCopyLacksLog: 'if its log is lost and no other member has the data',
   logDiskLost: 'if the disk is lost and a majority of the other members is healthy',
@@ -26,6 +29,8 @@ export const CONDITIONS = {
   restoreEnded: 'if it does not run any more',
   causeGone: 'when the cause is gone',
   shouldJoin: 'if it does not join within a minute although it should',
+  /** Follows `stopIfUnlisted`. */
+  shouldBeListed: 'if it should be a member all the same',
   otherHasReplacedThis: 'if that one has replaced this one',
   otherIsOld: 'if that is the old cluster',
   unrelated: 'if the two are unrelated',
@@ -42,6 +47,7 @@ export const CONDITIONS = {
   keepLeadersHistory: "to keep the leader's history",
   keepThisHistory: 'to keep this history',
   restoreOne: 'to restore one',
+  restoreNewest: 'to let the members choose',
   restoreAgain: 'to restore it again',
   restoreInstead: 'to restore it instead',
   acceptLoss: 'to accept this data loss',

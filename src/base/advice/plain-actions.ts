@@ -32,6 +32,7 @@ const DATA = {
   mountLogDisk:
     'mount its disk. --auto-repair does not act on this, because the disk may only be unmounted',
   rejoinEmpty: 'stop this node, empty its data directory, and start it again',
+  startAsInitial: 'move this data directory away, and start this node as an initial member',
   startEmpty: 'start the member with an empty --data-dir',
   moveIgnoredData: 'check that the right volume is mounted, or move this data directory away',
   moveOutvotedData:
@@ -57,6 +58,8 @@ const CLUSTERS = {
   stopNewCluster: 'stop all members of the new one first, then start the old ones again',
   inspectSurvivor:
     'stop a surviving member and run the command on its data directory: it changes nothing, and shows how to recover',
+  rebuildFromLogs:
+    'stop all members, and use `kontiki recover` on each to see what its log can rebuild',
   salvage: 'run `kontiki recover` or recoverCluster() to see what can be salvaged',
   salvageLastCopy:
     'this may be the last copy. `kontiki recover --data-dir DIR` says what can be salvaged and what is lost\nwhere no command can be run beside the server, --recover-from NAME logs the same',
@@ -74,6 +77,7 @@ const BACKUPS = {
   restoreAtStart: 'move the data directories of all members away, and start them with --backup-dir',
   restoreTogether:
     'stop all members, move their data directories aside, and run `kontiki snapshot restore` for each with its --name, and the same --initial-cluster and --initial-cluster-token',
+  unsetRestoreFrom: 'remove that setting',
   mountBackups: 'mount it, or create it if this is a new cluster',
   makeBackupsWritable: 'make the location writable; the record is retried',
   makeBackupReadable: 'make it readable, or choose another backup with --restore-from',

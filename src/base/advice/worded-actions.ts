@@ -12,6 +12,8 @@ const PHRASES = {
   replaceKey: ({ ifExpected }) => ifExpected!,
   returnAfterRemoval: ({ afterRemoval }) => afterRemoval,
   moveDivergedData: ({ rejoining }) => `move this data directory away and ${rejoining}`,
+  moveUnlistedData: ({ rejoining }) =>
+    `move this data directory away and ${rejoining}. If the others run on old copies of their data, this directory may have writes that they lack`,
   mergeClusters: ({ list }) =>
     `choose one, stop the members of the other, move their data directories away, and start them with all members in ${list}`,
   recoverFromSurvivor: ({ recovery }) => `recover from one member that has the data: ${recovery}`,
@@ -70,7 +72,7 @@ export function wordedPhrase(one: WordedAction, words: Wording): string {
     case 'chooseBackup':
       return `start all members with ${words.restoreFrom('NAME')}`;
     case 'supplyData':
-      return `bring back the members' data, or ${one.restores ? 'put a backup into the backup location' : `set ${words.backups} to a location with a backup`}`;
+      return `bring back the members' data, or ${one.restores ? 'put a backup into the backup location' : `set ${words.backups} to a location with a backup, without ${words.noRestore}`}`;
     default:
       return PHRASES[one.action](words);
   }

@@ -23,6 +23,8 @@ export interface Wording {
   readonly otherClusterId?: string;
   /** The setting for the backup location. */
   readonly backups: string;
+  /** The setting that turns the restore at an empty start off. */
+  readonly noRestore: string;
   /** The setting that refuses to start an empty cluster. */
   readonly refuseEmpty: string;
   /** The setting that chooses a backup, with this value. */
@@ -44,6 +46,7 @@ export const LIBRARY_WORDING: Wording = {
   rejoining: 'start it with `rejoin: true`',
   recovery: 'recoverCluster()',
   backups: '`backups`',
+  noRestore: '`restore: false`',
   refuseEmpty: '`refuseEmptyCluster`',
   restoreFrom: id => `\`backups.restoreFrom: '${id}'\``,
   ignoreClusters: clusters => `\`backups.ignoreClusters: [${clusters.join(', ')}]\``,

@@ -30,6 +30,7 @@ export function wordsFor(config: ServerConfig, nameOf: (member: number) => strin
     rejoining: 'start the server again',
     recovery: '`kontiki recover`',
     backups: '--backup-dir',
+    noRestore: '--auto-restore=false',
     refuseEmpty: '--refuse-empty-cluster',
     restoreFrom: id => `--restore-from=${id}`,
     ignoreClusters: clusters => `--backup-ignore-clusters=${clusters.map(clusterName).join()}`,

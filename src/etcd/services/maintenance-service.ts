@@ -118,7 +118,8 @@ export class MaintenanceService {
 
   #errors(lacksLeader: boolean, lacksState: boolean): string[] {
     const errors = lacksLeader ? [etcdErrors.noLeader.text] : [];
-    if (lacksState && this.#member.driver.isLeader) errors.push(`kontiki: ${LEADER_LACKS_STATE}`);
+    if (lacksState && this.#member.driver.isLeader)
+      errors.push(`kontiki: ${LEADER_LACKS_STATE.text}`);
     else if (lacksState)
       errors.push('kontiki: this member has lost its state, and gets it from the leader');
     else if (!lacksLeader && !this.#member.barrier.isOpen)

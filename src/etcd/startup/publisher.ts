@@ -1,6 +1,7 @@
 // Publishes this member's name and URLs through the log after startup. The member is not ready until that is applied.
 // While there is no leader, logs what the member is waiting for.
 
+import { type Explanation, explain } from '../../base/advice/advice.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
 import type { KontikiError } from '../../base/errors.ts';
 import { supports } from '../../members/features.ts';
@@ -12,8 +13,14 @@ const WAITING_LOG_MS = 5000;
 const FIRST_CAMPAIGN_SPREAD_MS = 150;
 
 /** Such a leader hands over to any voter that has the state, so it stays the leader only if there is none. */
-export const LEADER_LACKS_STATE =
-  'the leader has lost its state, and no running voter can send it. Start a member that has it. If there is none, stop all members, and use `kontiki recover` on each to see what its log can rebuild. If nothing is left, restore a backup';
+export const LEADER_LACKS_STATE: Explanation = explain(
+  'the leader has lost its state, and no running voter can send it',
+  [
+    { action: 'startMemberWithState' },
+    { when: 'noStateLeft', action: 'rebuildFromLogs' },
+    { when: 'nothingLeft', action: 'restoreBackup' },
+  ],
+);
 
 export class Publisher {
   readonly done: Promise<void>;
@@ -117,7 +124,8 @@ export class Publisher {
     this.#leadsWithoutStateSince = isStuck ? (this.#leadsWithoutStateSince ?? now) : null;
     if (now - (this.#leadsWithoutStateSince ?? now) < WAITING_LOG_MS) return;
     this.#leadsWithoutStateSince = now;
-    logger.error(LEADER_LACKS_STATE);
+    logger.error(LEADER_LACKS_STATE.text);
+    logger.advise?.(LEADER_LACKS_STATE.advice);
   }
 
   #logWaiting(): void {

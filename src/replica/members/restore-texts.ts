@@ -66,6 +66,7 @@ function explainUndecided({ why, candidates }: NoChoice, words: Wording): Explan
     { when: 'restoreOne', action: 'chooseBackup', backups: candidates.map(({ id }) => id) },
   ];
   const clusters = candidates.map(({ cluster }) => cluster);
+  if (why === 'missing') advice.push({ when: 'restoreNewest', action: 'unsetRestoreFrom' });
   if (why === 'foreign') advice.push({ when: 'newCluster', action: 'ignoreForeign', clusters });
   return explain(
     `all initial members are empty, and ${UNDECIDED[why]}. The newest backup of each cluster: ${escapeControls(listed.join('; ')) || 'none'}`,

@@ -26,9 +26,11 @@ export function explainWait(wait: WaitReason, self: NodeId, words: Wording): Exp
     case 'notAdmitted':
       return explainUnlisted(notListed(name, wait.members, words), wait.isOutdated);
     case 'excluded':
-      return say(`${name} is no longer a member, according to its peers`, {
-        action: 'stopIfUnlisted',
-      });
+      return say(
+        `${name} is no longer a member, according to its peers`,
+        { action: 'stopIfUnlisted' },
+        { when: 'shouldBeListed', action: 'moveUnlistedData' },
+      );
     case 'notReplaced':
       return say(dataGone(name, wait.members, words), { action: 'replaceMember', node: self });
     case 'dataGone':
@@ -45,9 +47,11 @@ export function explainWait(wait: WaitReason, self: NodeId, words: Wording): Exp
         { when: 'nothingLeft', action: 'restoreBackup' },
       );
     case 'noCluster':
-      return say('there is no cluster yet that this node could join', {
-        action: 'startInitialMembers',
-      });
+      return say(
+        'there is no cluster yet that this node could join',
+        { action: 'startInitialMembers' },
+        { when: 'noDataLeft', action: 'startAsInitial' },
+      );
     case 'differentInitialMembers':
       return differentInitialMembers(wait, words);
     case 'awaitingBootstrap':

@@ -27,7 +27,7 @@ export function podsOutside({ pods }: Deployment, cluster: number): Pod[] {
 }
 
 export function leaders({ pods }: Deployment): Pod[] {
-  return pods.filter(({ member }) => member?.driver.isLeader);
+  return pods.filter(({ member }) => member?.driver.isLeader && !member.driver.lacksState);
 }
 
 /** The intact backups that list this deployment's addresses, oldest first. */
@@ -61,6 +61,11 @@ function hasIntactMajority(pod: Pod): boolean {
   return isQuorum(config.voters) && (config.outgoing.length === 0 || isQuorum(config.outgoing));
 }
 
+function mayHaveData(pod: Pod): boolean {
+  if (pod.member === null) return !pod.loggedAdvice.has('startAsInitial');
+  return clusterOf(pod) !== 0 || pod.member.driver.lacksState;
+}
+
 const hasOtherLeader = (pod: Pod) => leaders(pod.deployment).some(other => other !== pod);
 const isMajorityLost = ({ deployment }: Pod) =>
   leaders(deployment).length === 0 && !deployment.pods.some(hasIntactMajority);
@@ -83,6 +88,8 @@ export const HOLDS: Readonly<Record<Condition, (pod: Pod) => boolean>> = {
   votersGone: always,
   memberGone: pod => goneMembers(pod).length > 0,
   allDataLost: isMajorityLost,
+  noDataLeft: ({ deployment }) => !deployment.pods.some(mayHaveData),
+  noStateLeft: isMajorityLost,
   // A recovery that finds nothing goes on to the restore by itself.
   nothingLeft: never,
   onlyCopyLacksLog: isMajorityLost,
@@ -94,6 +101,7 @@ export const HOLDS: Readonly<Record<Condition, (pod: Pod) => boolean>> = {
   restoreEnded: always,
   causeGone: always,
   shouldJoin: ({ ordinal, deployment }) => ordinal < deployment.values.replicas,
+  shouldBeListed: hasOtherLeader,
   otherHasReplacedThis: seesOtherCluster,
   otherIsOld: seesOtherCluster,
   unrelated: never,
@@ -109,6 +117,7 @@ export const HOLDS: Readonly<Record<Condition, (pod: Pod) => boolean>> = {
   keepLeadersHistory: hasOtherLeader,
   keepThisHistory: always,
   restoreOne: always,
+  restoreNewest: always,
   restoreAgain: never,
   restoreInstead: always,
   acceptLoss: always,

@@ -37,7 +37,7 @@ const REPAIRS: Procedures = {
   removeAndAdd,
   replaceLostMember: removeGoneMember,
   keepAllMembers: keepDeclared,
-  returnAfterRemoval: task => !task.pod.config.autoMembers && emptyIfLed(task),
+  returnAfterRemoval: task => !task.pod.config.autoMembers && emptyThem(task),
   startEmpty: emptyIfLed,
   moveOutvotedData: emptyIfLed,
   removeState: ({ pod, deployment }) =>
@@ -58,6 +58,7 @@ const CHOICES: Procedures = {
     restartEmpty(deployment.pods.filter(one => clusterOf(one) === clusterOf(pod))),
   moveIgnoredData: emptyThem,
   moveDivergedData: emptyThem,
+  moveUnlistedData: emptyThem,
   mergeClusters: keepOneCluster,
   chooseCluster: keepOneCluster,
   recoverFromThis: task => recoverByCommand(task, [task.pod]),
@@ -71,6 +72,7 @@ const CHOICES: Procedures = {
   ignoreForeign: (task, { clusters }) =>
     restart(task.deployment.pods, () => ignore(task, clusters)),
   restoreFrom: (task, { backup }) => restoreFrom(task, backup),
+  unsetRestoreFrom: task => restoreFrom(task, undefined),
   chooseBackup(task) {
     const backup = ownBackups(task.deployment).at(-1);
     return backup !== undefined && restoreFrom(task, backup.name);
@@ -84,11 +86,16 @@ const LAST_RESORTS: Procedures = {
     deployment.leader !== undefined &&
     restart([pod], () => (pod.overrides = { ...pod.overrides, initialClusterState: 'existing' })),
   recoverFromSurvivor: recoverFromAny,
+  rebuildFromLogs: recoverFromAny,
   recoverFromLogs: recoverFromAny,
   recoverFromOther: recoverFromAny,
   inspectSurvivor: recoverFromAny,
   salvageLastCopy: recoverFromAny,
   salvageWithoutLog: recoverFromAny,
+  startAsInitial({ pods }) {
+    for (const pod of pods) pod.overrides = { ...pod.overrides, initialClusterState: 'new' };
+    return restartEmpty(pods);
+  },
   supplyData: task => ownBackups(task.deployment).length > 0 && restoreBackup(task),
   allowEmptyOnce: ({ deployment }) =>
     restart(deployment.pods, () => (deployment.hasBootstrapped = false)),
@@ -116,8 +123,15 @@ function removeFolders(pod: Pod, pattern: RegExp): Promise<boolean> | false {
 
 /** Prefers a cluster that works. */
 function keepOneCluster({ deployment, random, pod }: Task): Promise<boolean> | false {
-  const kept = clusterOf(random.pick(leaders(deployment)) ?? pod);
-  return kept !== 0 && restartEmpty(podsOutside(deployment, kept));
+  const kept = random.pick(leaders(deployment)) ?? pod;
+  // The sides of a fork have one cluster id, and different leaders.
+  const forked = deployment.pods.filter(
+    ({ member }) => member?.driver.leader && member.driver.leader !== kept.member?.driver.leader,
+  );
+  return (
+    clusterOf(kept) !== 0 &&
+    restartEmpty([...new Set([...podsOutside(deployment, clusterOf(kept)), ...forked])])
+  );
 }
 
 function keepThisCluster({ deployment, pod }: Task, configure: () => void): Promise<boolean> {
@@ -132,6 +146,6 @@ function ignore({ deployment }: Task, clusters: readonly number[]): void {
   choose(deployment, { ignoredClusters: [...ignoredBy(deployment), ...clusters] });
 }
 
-function restoreFrom({ deployment }: Task, backup: string): Promise<boolean> {
+function restoreFrom({ deployment }: Task, backup: string | undefined): Promise<boolean> {
   return restart(deployment.pods, () => choose(deployment, { restoreFrom: backup }));
 }

@@ -1,0 +1,82 @@
+// Situations that do not heal by themselves. In each, the simulated operator has to reach a healthy cluster by the advice.
+
+import { expect, test } from 'vitest';
+import { Operator } from '../../src/sim/server/operator/operator.ts';
+import { healthProblem } from '../../src/sim/server/oracles/health.ts';
+import type { Pod } from '../../src/sim/server/platform/pod.ts';
+import { runScaleDownHook } from '../../src/sim/server/platform/scale-down-hook.ts';
+import { BACKUPS, serverScenario } from './server-scenario.ts';
+
+type Scene = Parameters<Parameters<typeof serverScenario>[1]>[0];
+
+async function expectHealedBy(action: string, { main, pass, context }: Scene): Promise<void> {
+  const operator = new Operator(main, () => {});
+  while (healthProblem(main) !== null && operator.idleMs < 60_000) {
+    await operator.attend();
+    await pass(1000);
+  }
+  expect(healthProblem(main)).toBeNull();
+  expect(Object.keys(context.judge.marks)).toContain(`operator.${action}`);
+}
+
+function mount(pod: Pod, volume = pod.emptyVolume()): void {
+  pod.kill();
+  pod.volume = volume;
+  pod.values = null;
+}
+
+/** Grows a cluster of one, and then puts its first volume back. */
+async function rollBackAfterGrowth(replicas: number, { main, context, healthy, pass }: Scene) {
+  const first = main.slots[0]!;
+  const old = first.volume.clone();
+  main.resize(replicas);
+  await healthy();
+  for (const { node } of main.pods) context.network.cut(first.node, node);
+  mount(first, old);
+  await pass(8000);
+  context.network.healAll();
+}
+
+test('both sides of a fork under one cluster id raise an alarm, and the smaller one is not ready', () =>
+  serverScenario({ nodes: 1, backup: null }, async scene => {
+    const { main, until } = scene;
+    await rollBackAfterGrowth(3, scene);
+    await until(() =>
+      main.pods.every(({ member }) => member?.membership.alarms[0]?.code === 'membersElsewhere'),
+    );
+    await until(() => main.pods.every(pod => pod.isReady === pod.ordinal > 0));
+    await expectHealedBy('mergeClusters', scene);
+  }));
+
+test('a member that its rolled-back cluster does not list joins again', () =>
+  serverScenario({ nodes: 1, backup: null }, async scene => {
+    await rollBackAfterGrowth(2, scene);
+    await expectHealedBy('moveUnlistedData', scene);
+  }));
+
+test('a removed member takes part in the restore after the others have lost their data', () =>
+  serverScenario({ nodes: 2 }, async scene => {
+    const { main, until } = scene;
+    await runScaleDownHook(main, 1);
+    await until(() => main.slots[1]!.member === null);
+    mount(main.slots[0]!);
+    await expectHealedBy('startAsInitial', scene);
+  }));
+
+test('members whose chosen backup is gone start without that choice', () =>
+  serverScenario({ nodes: 1, backup: null }, async scene => {
+    scene.main.configure({ backup: { ...BACKUPS, choices: { restoreFrom: 'gone.db' } } });
+    mount(scene.main.slots[0]!);
+    await expectHealedBy('unsetRestoreFrom', scene);
+  }));
+
+test('members that may neither restore nor start empty name the setting that prevents the restore', () =>
+  serverScenario({ nodes: 1, backup: { ...BACKUPS, restores: false } }, async scene => {
+    const pod = scene.main.slots[0]!;
+    scene.main.configure({ refuseEmptyCluster: true });
+    mount(pod);
+    await scene.until(() =>
+      pod.member?.membership.waitsFor?.includes('without --auto-restore=false'),
+    );
+    await expectHealedBy('supplyData', scene);
+  }));

@@ -1,6 +1,7 @@
 // The server's I/O for the start-up decision (replica/start.ts).
 
 import { type Clock, randomId } from '../../base/clock.ts';
+import { hasCode } from '../../base/files.ts';
 import type { LogLevel } from '../../base/log.ts';
 import { startError } from '../../replica/driver/errors.ts';
 import type { RepairLinks, RepairParts } from '../../replica/repair.ts';
@@ -60,7 +61,16 @@ export async function startServerMember(
     openDamaged: storage.openDamaged!,
     connect: stored => connect(host, config, logger, stored),
     launch: store => openMember(host, config, logger, clock, { store, initial }),
-  });
+  }).catch(error => Promise.reject(withErrorCode(error)));
+}
+
+/** Gives a failure of the disk or the peer port its code, which selects the advice. */
+function withErrorCode(error: unknown): unknown {
+  // The command line has exact advice for a path that is wrong or forbidden.
+  const isAboutPath =
+    error instanceof Error && 'syscall' in error && !hasCode(error, 'EIO', 'ENOSPC');
+  const failure = startError(error);
+  return isAboutPath || failure.code === 'INTERNAL' ? error : failure;
 }
 
 async function configuredIds(host: ServerHost, config: ServerConfig): Promise<MemberIds | null> {

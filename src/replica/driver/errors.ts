@@ -1,6 +1,7 @@
 // Turns refusals of the core and failures of storage, transport and state machine into KontikiErrors.
 
 import { causesOf, type ErrorCode, KontikiError, messageOf } from '../../base/errors.ts';
+import { hasCode } from '../../base/files.ts';
 import type { RefusalReason } from '../../raft/messages.ts';
 import { RemovedError } from '../../storage/data-loss-marker.ts';
 import { StorageError } from '../../storage/log-store.ts';
@@ -98,7 +99,9 @@ export function startError(error: unknown): KontikiError {
 /** The code for a failed system call on a file; null for any other error. */
 function fileCode(error: unknown): ErrorCode | null {
   const { code, syscall, path } = (error ?? {}) as Record<string, unknown>;
-  if (syscall === undefined || path === undefined) return null;
+  // The error of a write or a sync names no path.
+  const isOfDisk = path !== undefined || hasCode(error, 'ENOSPC', 'EDQUOT', 'EIO');
+  if (syscall === undefined || !isOfDisk) return null;
   if (code === 'ENOSPC' || code === 'EDQUOT') return 'STORAGE_FULL';
   const isDenied = code === 'EACCES' || code === 'EPERM' || code === 'EROFS';
   return isDenied ? 'STORAGE_DENIED' : 'STORAGE_FAILED';

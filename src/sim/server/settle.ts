@@ -1,10 +1,12 @@
 // The end of an episode: the cluster has to become healthy, and every pod to serve all acknowledged writes.
 
+import { hasCode } from '../../base/files.ts';
 import type { FaultClass } from '../types.ts';
 import { sleep } from './context.ts';
 import type { Episode, FaultTarget } from './faults/fault.ts';
 import { Operator } from './operator/operator.ts';
 import { healthProblem } from './oracles/health.ts';
+import type { Deployment } from './platform/deployment.ts';
 
 const STEP_MS = 1000;
 /** The time without an action of the operator within which the cluster has to be healthy. */
@@ -27,13 +29,23 @@ export async function settle(target: FaultTarget, episode: Episode): Promise<voi
   const endMs = world.nowMs + INCIDENT_MS_MAX;
   const operator = new Operator(main, () => target.membership.suspend());
   let problem = await problemOf(target, episode);
+  let hasMetRot = false;
   while (problem !== null && world.nowMs < endMs && operator.idleMs < SETTLE_MS) {
-    if (mayNeedOperator(episode)) await operator.attend();
+    hasMetRot ||= showsBitRot(main);
+    if (hasMetRot || mayNeedOperator(episode)) await operator.attend();
     await sleep(context, STEP_MS);
     problem = await problemOf(target, episode);
   }
   judge.check('heals', 0, problem === null, () => `the cluster stays unhealthy:\n${problem}`);
   if (problem === null) for (const check of episode.checks) check();
+}
+
+/** A flipped bit is noticed when it is read, which may be episodes later. */
+function showsBitRot({ pods }: Deployment): boolean {
+  return pods.some(
+    ({ volume, failure, member }) =>
+      volume.hasRotted && (hasCode(failure, 'STORAGE_CORRUPT') || member?.driver.lacksState),
+  );
 }
 
 /** A cluster of a constant size also replaces one lost volume by itself. */

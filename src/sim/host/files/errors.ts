@@ -19,14 +19,15 @@ const TEXTS = {
   EXDEV: 'cross-device link not permitted',
 };
 
+/** The errors of these calls name no path. */
+const ON_DESCRIPTORS = ['fstat', 'fsync', 'read', 'write'];
+
 export type ErrorCode = keyof typeof TEXTS;
 
 export function fileError(code: ErrorCode, syscall: string, path: string): FileError {
-  return Object.assign(new Error(`${code}: ${TEXTS[code]}, ${syscall} '${path}'`), {
-    code,
-    syscall,
-    path,
-  });
+  const text = `${code}: ${TEXTS[code]}, ${syscall}`;
+  if (ON_DESCRIPTORS.includes(syscall)) return Object.assign(new Error(text), { code, syscall });
+  return Object.assign(new Error(`${text} '${path}'`), { code, syscall, path });
 }
 
 /** Whether this sync fails. The fault is then used up. */

@@ -23,6 +23,8 @@ export class SimVolume implements Volume {
   /** Asynchronous operations take this many times longer. */
   slowness = 1;
   failNextSync = false;
+  /** Whether rot() has flipped a bit here, or in the original of this copy. */
+  hasRotted = false;
   /** Called before a process removes or replaces a file, with its path on this volume. */
   onRemove: (path: string) => void = () => {};
   readonly #random: Prng;
@@ -78,7 +80,14 @@ export class SimVolume implements Volume {
 
   /** A copy without faults that includes the page cache. */
   exactCopy(): SimVolume {
-    return new SimVolume(this.name, new Prng(this.#random.u32()), this.#options, this.tree.clone());
+    const copy = new SimVolume(
+      this.name,
+      new Prng(this.#random.u32()),
+      this.#options,
+      this.tree.clone(),
+    );
+    copy.hasRotted = this.hasRotted;
+    return copy;
   }
 
   /** A crash-consistent image, like the snapshot of a block device. */
@@ -93,7 +102,9 @@ export class SimVolume implements Volume {
     const files = [...this.tree.files()].filter(([path]) => path.startsWith(pathPrefix));
     for (const [path, file] of random.shuffle(files)) {
       const where = file.rot(random);
-      if (where !== null) return `${path}, ${where}`;
+      if (where === null) continue;
+      this.hasRotted = true;
+      return `${path}, ${where}`;
     }
     return null;
   }

@@ -116,7 +116,7 @@ export const RESIZE_FAULT_CLASSES = ['resize', 'rollBack'] as const;
  * Fault classes of the platform below servers (server/faults). A plan that names one, or `resize`, runs servers.
  * - volumes: `lostVolumes` (any number), `lateVolume` (missing for one start), `wrongStore` (with valid checksums);
  * - the backup location: `backupsMissing` (unmounted or hanging), `backupsFull`, `backupsShared`, `backupDamaged`;
- * - `clusterCopy` (in another namespace), `clockAhead`, `stalledRollout`, and `staleList` (at one member).
+ * - `clusterCopy` (in another namespace), `clockAhead`, `stalledRollout`, `staleList` (at one member), `lostMachines`.
  */
 export const PLATFORM_FAULT_CLASSES = [
   'lostVolumes',
@@ -130,6 +130,7 @@ export const PLATFORM_FAULT_CLASSES = [
   'clockAhead',
   'stalledRollout',
   'staleList',
+  'lostMachines',
 ] as const;
 /** Adds clients to a run of instances. They start, exit, crash, pause and are cut off (instances/scripts.ts). */
 export const CLIENT_FAULT_CLASSES = ['clientChurn'] as const;

@@ -5,6 +5,8 @@ import { NAMED_PLANS } from '../../src/sim/faults/named-plans.ts';
 import { drawPlan } from '../../src/sim/faults/swarm.ts';
 import { simulate } from '../../src/sim/run.ts';
 import { drawEpisode } from '../../src/sim/server/faults/episodes.ts';
+import { drawValues } from '../../src/sim/server/platform/values.ts';
+import { Prng } from '../../src/sim/time/prng.ts';
 import type { SimResult, Stack } from '../../src/sim/types.ts';
 
 export interface Hunt {
@@ -23,9 +25,15 @@ const options = property === undefined ? { stack } : { stack, properties: [prope
 function hasNeededFaults(seed: number): boolean {
   if (!needs) return true;
   const plan = drawPlan({ seed, ...named });
-  return new RegExp(needs).test(
-    [0, 1, 2].map(i => drawEpisode(seed, plan, i).drawn.join(' ')).join(';'),
-  );
+  const { replicas, bootstrapOnce, config } = drawValues(Prng.stream(seed, 'values'), plan, 'prod');
+  const features = {
+    autoRepair: config.autoRepair,
+    restore: config.backup?.restores,
+    bootstrapOnce,
+  };
+  const settings = Object.entries(features).map(([name, isOn]) => (isOn ? name : `no-${name}`));
+  const episodes = [0, 1, 2].map(i => drawEpisode(seed, plan, i).drawn.join(' '));
+  return new RegExp(needs).test(`${replicas} ${settings.join(' ')}:${episodes.join(';')}`);
 }
 
 let found: SimResult | null = null;

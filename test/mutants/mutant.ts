@@ -22,8 +22,8 @@ export interface Mutant {
   /** A named plan, where no seed draws the faults that reveal it. */
   readonly plan?: string;
   /**
-   * Saves time by skipping the seeds that lack the bug's faults, and changes no run. A pattern for the fault classes of
-   * the first episodes of servers, which are written like `crash pause;resize`.
+   * Saves time by skipping the seeds that lack the bug's faults, and changes no run. A pattern for the size, settings and
+   * first episodes of servers, which are written like `3 autoRepair no-restore bootstrapOnce:;crash pause;resize`.
    */
   readonly needs?: string;
   /** Played in the place of seeds, where these meet the bug's moment too seldom. */

@@ -19,7 +19,7 @@ export const STARTUP_MUTANTS: readonly Mutant[] = [
   mutant(
     'recovers-twice',
     '--recover-from acts again on an old copy of the volume (B120)',
-    '(lostVolumes|bitRot).*;.*oldImage',
+    '^[23].*lostMachines.*;.*oldImage',
     [
       'members/start/plan.ts',
       '(facts.isAccepted && facts.successors.length === 0)',
@@ -36,7 +36,7 @@ export const STARTUP_MUTANTS: readonly Mutant[] = [
   mutant(
     'bootstraps-after-growing',
     'the first member of a grown cluster starts a second one (B122)',
-    'resize( stalledRollout)? (lostVolumes|lateVolume)',
+    '^1.*:\\w*;(stalledRollout resize|resize stalledRollout) lostVolumes',
     [
       'members/start/empty.ts',
       'const LATER_MEMBERS_WAIT_MS = 2000;',
@@ -91,7 +91,7 @@ export const STARTUP_MUTANTS: readonly Mutant[] = [
   mutant(
     'outvoted-store-spreads',
     'an outvoted member leads, and sends its store (B132)',
-    'wrongStore[^;]*(lostDisk|resize)',
+    '^3.*wrongStore \\w+ [^;]*(lostDisk|lostVolumes)',
     ['etcd/corruption/quarantine.ts', 'driver.quarantine(outvoted.has(driver.id));', ''],
     [
       'etcd/corruption/quarantine.ts',
@@ -114,7 +114,7 @@ export const STARTUP_MUTANTS: readonly Mutant[] = [
   mutant(
     'lost-members-stay',
     'a recovered cluster keeps expecting members that are not declared',
-    'resize (lostVolumes|bitRot)',
+    '^[235].*lostMachines',
     ['members/auto-members.ts', '.filter(isUndeclared)', '.filter(() => false)'],
   ),
   mutant(
@@ -130,12 +130,17 @@ export const STARTUP_MUTANTS: readonly Mutant[] = [
   mutant(
     'recovery-hides-backup',
     'the loss report does not name a newer backup',
-    '(oldImage|partition|pause) lostVolumes|bitRot bitRot',
+    '^3.*(oldImage|partition|pause) (lostVolumes|lostMachines)|^1.*bitRot bitRot',
     ['replica/lost-quorum.ts', 'newerBackup(parts.backups ?? [],', 'newerBackup([],'],
   ),
-  mutant('empty-cluster-not-refused', 'a release that has had data starts empty', 'lostVolumes', [
-    'etcd/startup/open-member.ts',
-    'refusesEmpty: config.refuseEmptyCluster',
-    'refusesEmpty: false',
-  ]),
+  mutant(
+    'empty-cluster-not-refused',
+    'a release that has had data starts empty',
+    'no-restore bootstrapOnce.*lostVolumes',
+    [
+      'etcd/startup/open-member.ts',
+      'refusesEmpty: config.refuseEmptyCluster',
+      'refusesEmpty: false',
+    ],
+  ),
 ];

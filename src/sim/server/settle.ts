@@ -17,6 +17,7 @@ const DESTRUCTIVE: readonly FaultClass[] = [
   'bitRot',
   'lostDisk',
   'lostVolumes',
+  'lostMachines',
   'lateVolume',
   'oldImage',
   'wrongStore',

@@ -68,6 +68,18 @@ export const VOLUME_FAULTS: Faults = {
     for (const pod of pods) mount(pod, pod.emptyVolume());
   },
 
+  /** The last machines are gone for good, so the list is shortened without the hook. */
+  lostMachines({ platform: { main }, random, membership, episode, record }) {
+    const { replicas, config } = main.values;
+    if (replicas === 1 || !config.autoMembers || episode.pending.size > 0) return;
+    const left = random.between(1, replicas - 1);
+    const pods = main.slots.slice(left, replicas);
+    record(`${namesOf(pods)}: lost for good, and no longer declared`);
+    for (const pod of pods) mount(pod, pod.emptyVolume());
+    membership.allowSize(left);
+    main.resize(left);
+  },
+
   async lateVolume(strike) {
     if (strike.episode.struck.includes('lateVolume')) return;
     const pods = somePods(strike, 0.6);

@@ -1,6 +1,7 @@
 // The content of a simulated `data.mdb`, and the effects of a volume's faults on it.
 
 import { compareBytes } from '../../../kv/bytes.ts';
+import { encodePosition, POSITION_KEY, positionIn } from '../../../kv/lmdb/layer-writer.ts';
 import { FORMAT_KEY } from '../../../kv/lmdb/layout.ts';
 import type { Prng } from '../../time/prng.ts';
 import { type Structure, withFlippedBit } from '../files/nodes.ts';
@@ -24,6 +25,15 @@ export class DatabaseContent implements Structure {
   rot(random: Prng): string | null {
     const tables = this.newest.filter(({ records }) => records.some(mayRot));
     if (tables.length === 0) return null;
+    const position = tables
+      .flatMap(({ records }) => records)
+      .find(({ key }) => compareBytes(key, POSITION_KEY) === 0);
+    if (position !== undefined && random.chance(0.25)) {
+      // Few bits of this record change it to a value that looks valid.
+      const { term, index } = positionIn(position.value);
+      position.value = encodePosition({ term, index: index ^ (1 << random.below(5)) });
+      return 'the applied index';
+    }
     const { name, records } = random.pick(tables);
     const record = random.pick(records.filter(mayRot));
     const part = record.value.length === 0 || random.chance(0.3) ? 'key' : 'value';

@@ -2,13 +2,21 @@
 
 import type { Mutant } from './mutant.ts';
 
-function mutant(name: string, trap: string, file: string, find: string, replace: string): Mutant {
+function mutant(
+  name: string,
+  trap: string,
+  file: string,
+  find: string,
+  replace: string,
+  needs?: string,
+): Mutant {
   return {
     name,
     trap,
     edits: [{ file: `src/${file}`, find, replace }],
     stack: 'core',
     plan: 'production',
+    ...(needs && { needs }),
   };
 }
 
@@ -19,6 +27,7 @@ export const SERVICE_MUTANTS: readonly Mutant[] = [
     'etcd/access/tokens.ts',
     'if (this.#mayBeOfPredecessor(payload.kontiki_epoch)) return;',
     '',
+    'lostVolumes',
   ),
   mutant(
     'token-outlives-recovery',
@@ -26,6 +35,7 @@ export const SERVICE_MUTANTS: readonly Mutant[] = [
     'etcd/access/tokens.ts',
     '(isRecovering || isRecovered)',
     'false',
+    'lostVolumes',
   ),
   mutant(
     'token-outlives-password',
@@ -75,5 +85,6 @@ export const SERVICE_MUTANTS: readonly Mutant[] = [
     'kv/lmdb/environment.ts',
     'this.#undoParts();',
     '',
+    'crashAtOperation',
   ),
 ];

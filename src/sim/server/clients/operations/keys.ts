@@ -10,6 +10,8 @@ import type { KeyRange } from '../model/messages.ts';
 export const USERS: readonly string[] = ['ann', 'bob', 'eve'];
 /** Leaves out the ledger's keys, whose values a fault may change. */
 export const ALL_USERS: Required<KeyRange> = { key: Uint8Array.of(0), rangeEnd: utf8Of('/f') };
+/** Longer than a key of LMDB. The keys that share it keep their order. */
+const LONG_PREFIX = '010'.padEnd(2000, '.');
 const HOT_KEYS = 12;
 export const KEYS_PER_USER = 140;
 
@@ -19,7 +21,9 @@ export function drawOwner({ token, random }: Caller): string {
 }
 
 export function keyAt(owner: string, position: number): Uint8Array {
-  return utf8Of(`/${owner}/k${String(position).padStart(3, '0')}`);
+  const digits = String(position).padStart(3, '0');
+  const isLong = owner === 'eve' && position >= 10 && position < 13;
+  return utf8Of(`/${owner}/k${isLong ? LONG_PREFIX : ''}${digits}`);
 }
 
 export function drawKey(caller: Caller, owner: string = drawOwner(caller)): Uint8Array {

@@ -33,7 +33,7 @@ const OPTIONS: Readonly<Record<string, readonly string[]>> = {
   'createNode() and devCluster()': ['replica/settings Timing', 'replica/settings Settings'],
   'tcpTransport()': [
     'replica/system-transport TcpTransportOptions',
-    'replica/system-transport MemberProof',
+    'replica/peer-options MemberProof',
   ],
   'propose(), read() and calls of maps': ['base/call CallOptions'],
   'propose()': ['node/node ProposeOptions'],

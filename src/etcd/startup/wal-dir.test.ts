@@ -30,7 +30,7 @@ test('the error for a lost log does not advise emptying the last copy', () => {
   place('lost');
   rmSync(realpathSync(join(root, 'lost/member/log')), { recursive: true });
   expect(() => place('lost')).toThrow(
-    /--auto-repair does not.*majority.*Otherwise.*kontiki recover/,
+    /--auto-repair does not.*majority.*no such majority.*keep --data-dir.*kontiki recover/,
   );
 });
 

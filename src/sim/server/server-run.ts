@@ -70,7 +70,8 @@ export class ServerRun {
     this.#episodes = new Episodes(this.#target, options.only?.faults);
     platform.onOpened = endpoint => {
       this.#clients.observe(endpoint);
-      if (endpoint.deployment === platform.main.namespace) membership.observe(endpoint.member);
+      if (endpoint.deployment === platform.main.namespace)
+        membership.observe(endpoint.member, platform.main.values.replicas);
     };
     watchBackups(platform);
   }

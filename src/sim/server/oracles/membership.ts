@@ -1,5 +1,6 @@
 // The invariants of automatic membership. They compare the committed configurations with the sizes that were asked for.
 
+import { splitList } from '../../../etcd/config/config.ts';
 import type { Member } from '../../../etcd/member/member.ts';
 import { knownMembers, type MembershipVersion } from '../../../members/address-book.ts';
 import type { Judge } from '../../oracles/judge.ts';
@@ -17,6 +18,8 @@ export class MembershipOracle {
   /** The number of times that each other pod may be added or removed in this episode. */
   #changesMax = 0;
   readonly #changes = new Map<number, number>();
+  /** The length of the list with which each member was last started. */
+  readonly #listSizes = new Map<string, number>();
 
   constructor(judge: Judge) {
     this.#judge = judge;
@@ -42,7 +45,12 @@ export class MembershipOracle {
     this.#changesMax += 1;
   }
 
-  observe({ membership }: Member): void {
+  /** @param replicas The size of the StatefulSet when this member starts. */
+  observe({ membership, config }: Member, replicas: number): void {
+    const size = splitList(config.initialCluster).length;
+    // A pod that was created before a rollback, and starts after it, asks for the larger size once more.
+    if (size > replicas && size > (this.#listSizes.get(config.name) ?? size)) this.#changesMax += 2;
+    this.#listSizes.set(config.name, size);
     const apply = membership.configApplied.bind(membership);
     membership.configApplied = entry => {
       apply(entry);

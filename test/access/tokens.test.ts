@@ -26,7 +26,7 @@ function fileOf({ privateKey }: { privateKey: KeyObject }): string {
 
 function tokensOf(flag: string, secret = 'of the cluster'): Tokens {
   const accounts = new Accounts(new MemoryBackend());
-  accounts.set({ secret });
+  accounts.set({ isOn: true, secret });
   const membership = { cluster: 1, committedVersion: () => ({ cluster: 1, origin: null }) };
   return new Tokens(
     systemMemberHost,
@@ -76,6 +76,31 @@ test('a member with a public key alone issues nothing, and takes no other method
     await userOf(checking, await by('HS256')),
   ]).toEqual(['app', undefined]);
 });
+
+test.each([false, true])(
+  'a JWT that a member saw before its restore is refused afterwards (users loaded: %s)',
+  async isOn => {
+    const flag = `--auth-token=jwt,sign-method=HS256,priv-key=${rsa}`;
+    const token = await tokensOf(flag).issue(CLAIMS);
+    const accounts = new Accounts(new MemoryBackend());
+    const version = { cluster: 0, origin: null };
+    const membership = { cluster: 0, committedVersion: () => version };
+    const tokens = new Tokens(
+      systemMemberHost,
+      serveSettings([flag], {}).config.tokens,
+      accounts,
+      membership,
+    );
+    accounts.set({ isOn });
+    await tokens.check(token);
+    membership.cluster = 2;
+    Object.assign(version, { cluster: 2, predecessors: [{ cluster: 1 }] });
+    accounts.set({ isOn: true });
+    await tokens.check(token);
+    const pass = tokens.lookUp(token);
+    expect(pass !== undefined && tokens.refusalOf(pass) === null).toBe(false);
+  },
+);
 
 test('a simple token lasts while it is used, and only in its cluster', async () => {
   vi.useFakeTimers({ toFake: ['Date'] });

@@ -22,6 +22,8 @@ export interface VerifiedToken extends Claims {
   endsAtMs: number;
   /** The cluster's secret at the time the token was verified. */
   readonly secret: string;
+  /** The member's cluster at that time; 0 if it had none. */
+  readonly cluster: number;
 }
 
 /** The cluster that tokens are bound to. */
@@ -81,7 +83,8 @@ export class Tokens {
   refusalOf(pass: VerifiedToken, namesKeys = true): ErrorStatus | null {
     const { secret } = this.#accounts.settings;
     const now = this.#now();
-    if (now >= pass.endsAtMs) return etcdErrors.invalidAuthToken;
+    if (now >= pass.endsAtMs || pass.cluster !== this.#membership.cluster)
+      return etcdErrors.invalidAuthToken;
     if (this.#config.jwt !== null)
       return this.#isOutdated(pass, namesKeys) ? etcdErrors.authOldRevision : null;
     pass.endsAtMs = now + this.#config.ttlMs;
@@ -142,10 +145,18 @@ export class Tokens {
         ? readSimpleToken(bare, this.#simpleKey)
         : await readJwt(this.#host.jwt, bare, jwt);
     if (payload === null || payload.exp * 1000 <= this.#host.clock.wall()) return;
+    // An empty member does not know yet whether its cluster has a predecessor.
+    if (!this.#accounts.settings.isOn) return;
     if (this.#mayBeOfPredecessor(payload.kontiki_epoch)) return;
     if (this.#known.size === CACHED_TOKENS_MAX)
       this.#known.delete(this.#known.keys().next().value!);
     const { username: user, revision: signedAt, exp } = payload;
-    this.#known.set(token, { user, signedAt, endsAtMs: exp * 1000, secret });
+    this.#known.set(token, {
+      user,
+      signedAt,
+      endsAtMs: exp * 1000,
+      secret,
+      cluster: this.#membership.cluster,
+    });
   }
 }

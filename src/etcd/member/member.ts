@@ -2,10 +2,12 @@
 
 import { every } from '../../base/clock.ts';
 import { HeldBytes } from '../../grpc/http2/held-bytes.ts';
+import { BackendError } from '../../kv/backend/backend.ts';
 import type { KvMachine } from '../../kv/kv-machine.ts';
 import { WatchHub } from '../../kv/watch/hub.ts';
 import { type Feature, supports } from '../../members/features.ts';
 import type { Driver } from '../../replica/driver/driver.ts';
+import { machineError } from '../../replica/driver/errors.ts';
 import type { Membership } from '../../replica/members/membership.ts';
 import type { ReadBarrier } from '../../replica/read-barrier.ts';
 import type { PeerStatuses } from '../../replica/status/peer-statuses.ts';
@@ -120,6 +122,7 @@ export class Member {
     this.alarms = new Alarms(this);
     this.held = new HeldBytes(host.budget.clients);
     this.work = new RequestScheduler(host.workClock);
+    this.work.onError = error => this.#workFailed(error);
     this.size = new StoreSize(host.clock, parts.kv);
     this.keyCount = new KeyCount(parts.kv, this.work);
     this.sweeper = new Sweeper(host, parts.kv, parts.logger, () => this.size.invalidate());
@@ -155,6 +158,12 @@ export class Member {
 
   readonly #readHistory: Step = () =>
     !this.kv.isClosed && this.watches.step() ? this.#readHistory : null;
+
+  /** Queued work may find the store closed or damaged. The member then stops, which ends the work's call. */
+  #workFailed(error: unknown): void {
+    if (!(error instanceof BackendError)) throw error;
+    if (!this.kv.isClosed) this.host.clock.after(0, () => this.driver.fail(machineError(error)));
+  }
 
   /** Whether the committed cluster format version allows the feature. */
   supports(feature: Feature): boolean {

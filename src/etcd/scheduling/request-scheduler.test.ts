@@ -202,3 +202,20 @@ test('nothing in the services takes turns of its own', () => {
     join('scheduling', 'request-scheduler.ts'),
   ]);
 });
+
+test('work that throws is reported and dropped, and the work after it runs', () => {
+  const turns: (() => void)[] = [];
+  const work = new RequestScheduler({ now: () => 1, nextTurn: run => turns.push(run), later() {} });
+  const seen: string[] = [];
+  const caller = { isHeldUp: false };
+  const failing = (name: string) => () => {
+    throw new Error(name);
+  };
+  work.onError = error => seen.push((error as Error).message);
+  work.runJob(caller, failing('first step'));
+  work.runJob(caller, () => failing('later step'));
+  work.enqueue(caller, failing('request'));
+  work.enqueue(caller, () => seen.push('next'));
+  turns.shift()!();
+  expect([seen, work.waiting]).toEqual([['first step', 'request', 'next', 'later step'], 0]);
+});

@@ -51,6 +51,10 @@ export interface SchedulerClock {
 export class RequestScheduler {
   /** Whether a caller waits for a write, or did a moment ago. */
   isWriting: () => boolean = () => false;
+  /** Receives the error of a queued request or of a step, whose job then ends. */
+  onError: (error: unknown) => void = error => {
+    throw error;
+  };
   #jobsEndedAt = 0;
   /** How long the round-robin runs before ALL_CALLERS has its next step. */
   #owedMs = 0;
@@ -97,7 +101,7 @@ export class RequestScheduler {
   /** Runs a job in steps, starting now if there is time. The jobs of one caller run one after another. */
   runJob(caller: Caller, first: Step): void {
     const mayBegin = !this.#jobs.has(caller) && !caller.isHeldUp && !this.#isBudgetSpent();
-    const next = mayBegin ? first() : first;
+    const next = mayBegin ? this.#run(first) : first;
     if (next === null) return;
     this.#deferred += 1;
     const queue = this.#jobs.get(caller);
@@ -114,6 +118,15 @@ export class RequestScheduler {
       this.#schedule();
     }
     return now >= this.#endsAt;
+  }
+
+  #run<T>(work: () => T): T | null {
+    try {
+      return work();
+    } catch (error) {
+      this.onError(error);
+      return null;
+    }
   }
 
   #schedule(): void {
@@ -151,7 +164,7 @@ export class RequestScheduler {
       // Move the caller to the back before running the request, which may queue more work.
       this.#requests.delete(caller);
       if (queue.length > 0) this.#requests.set(caller, queue);
-      run();
+      this.#run(run);
     }
   }
 
@@ -174,7 +187,7 @@ export class RequestScheduler {
         continue;
       }
       heldUp = 0;
-      const next = queue.steps[0]!();
+      const next = this.#run(queue.steps[0]!);
       const tookMs = this.#clock.now() - startedAt;
       const countedMs = next === null ? tookMs : Math.max(tookMs, stepMsMin);
       endsAt -= countedMs - tookMs;

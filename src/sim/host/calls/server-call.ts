@@ -4,6 +4,7 @@ import { concatBytes } from '../../../base/bytes.ts';
 import type { EncodeInto, ServerCall, StreamCall, UnaryCall } from '../../../grpc/calls.ts';
 import type { Metadata } from '../../../grpc/metadata.ts';
 import { CallError, Status, type StatusCode, StatusError } from '../../../grpc/status.ts';
+import { BackendError } from '../../../kv/backend/backend.ts';
 import type { SimConnection } from './connection.ts';
 
 export type CallHead = Pick<ServerCall, 'path' | 'metadata' | 'deadlineMs'>;
@@ -135,6 +136,7 @@ export class SimServerCall implements UnaryCall, StreamCall {
     try {
       run();
     } catch (error) {
+      if (error instanceof BackendError) return this.fail(Status.INTERNAL, 'internal error');
       if (!(error instanceof StatusError)) throw error;
       this.fail(error.code, error.message);
     }

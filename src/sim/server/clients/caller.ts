@@ -172,7 +172,9 @@ export class Caller {
     const { error } = outcome;
     world.digest(error.code);
     counts[isDefinite(error) ? 'failed' : 'unknown'] += 1;
-    oracle.check('A-53', error.message !== 'internal error', 'the handler has thrown');
+    // A handler throws when it finds its store damaged.
+    if (!this.context.plan.classes.includes('bitRot'))
+      oracle.check('A-53', error.message !== 'internal error', 'the handler has thrown');
     if (
       requirement !== null &&
       !options.mayBeDenied &&

@@ -53,7 +53,7 @@ export function election(caller: Caller): Promise<unknown> {
   return Promise.all([observe(caller, name), compete(caller, name, campaign)]);
 }
 
-/** Some contenders share a lease, as a client that retries does, and some let the server grant one. */
+/** Some contenders share a lease, as a client that retries does, let the server grant one, or lose theirs. */
 async function compete(first: Caller, name: string, contend: Contend): Promise<unknown> {
   const { context, random } = first;
   const shared = await grant(first, 0n);
@@ -64,7 +64,12 @@ async function compete(first: Caller, name: string, contend: Contend): Promise<u
     await context.sleep(random.logUniform(1, 500));
     if (i === 0 || random.chance(0.25)) return contend(caller, name, shared);
     const lease = random.chance(0.05) ? 0n : await grant(caller, 0n);
-    if (lease !== null) await contend(caller, name, lease);
+    if (lease === null) return;
+    const endsEarly = lease !== 0n && random.chance(0.25);
+    await Promise.all([
+      contend(caller, name, lease),
+      endsEarly && context.sleep(30).then(() => revoke(caller, lease)),
+    ]);
   };
   return Promise.all(Array.from({ length: random.between(2, 3) }, contender));
 }

@@ -65,7 +65,7 @@ async function profile(code: string): Promise<Profiler.FunctionCoverage[]> {
   const session = new Session();
   session.connect();
   await session.post('Profiler.enable');
-  await session.post('Profiler.startPreciseCoverage', { callCount: true, detailed: true });
+  await session.post('Profiler.startPreciseCoverage', { callCount: false, detailed: true });
   await runSeeds(runInThisContext(`${code}\nsimulator`, BUNDLE));
   const { result } = await session.post('Profiler.takePreciseCoverage');
   session.disconnect();

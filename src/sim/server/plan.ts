@@ -15,6 +15,7 @@ export const SERVER_FAULT_CLASSES: readonly FaultClass[] = [
   ...(['slowDisk', 'fsyncError', 'fullDisk', 'bitRot', 'lostDisk', 'oldImage'] as const),
   ...RESIZE_FAULT_CLASSES,
   ...PLATFORM_FAULT_CLASSES,
+  ...(['lostState', 'settings', 'membership'] as const),
 ];
 
 export function runsServers(plan: Partial<Plan> | undefined): boolean {

@@ -22,6 +22,8 @@ const DESTRUCTIVE: readonly FaultClass[] = [
   'oldImage',
   'wrongStore',
   'staleList',
+  'lostState',
+  'membership',
 ];
 
 export async function settle(target: FaultTarget, episode: Episode): Promise<void> {

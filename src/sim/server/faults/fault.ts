@@ -32,6 +32,8 @@ export interface Episode {
   readonly struck: FaultClass[];
   /** Work that waits for a working cluster, such as the chart's hook, by its description. */
   readonly pending: Set<string>;
+  /** A fault has changed one member's flags, and will change them back. */
+  hasWrongFlags?: boolean;
   /** Checks to run once the cluster is healthy. */
   readonly checks: (() => void)[];
 }

@@ -1,5 +1,6 @@
-// Resizes, rollbacks, and rollouts that stop halfway.
+// Changes of a deployment: resizes, rollbacks, rollouts that stop halfway, wrong settings and replaced members.
 
+import { calls } from '../../../client/rpc/calls.ts';
 import type { ServerConfig } from '../../../etcd/config/config.ts';
 import type { MembershipVersion } from '../../../members/address-book.ts';
 import { majority } from '../../../raft/quorum.ts';
@@ -32,13 +33,48 @@ export const ROLLOUT_FAULTS: Faults = {
     main.partition = 0;
   },
 
+  /** One member is restarted with a setting that it has to refuse or ignore. */
+  async settings(strike) {
+    const pod = onePod(strike);
+    const { initialCluster, name } = pod.config;
+    const flags = strike.random.pick<Partial<ServerConfig>>([
+      { initialCluster: initialCluster.replace(`${name}=`, 'other=') },
+      { initialClusterState: 'existing' },
+      { recoverFrom: { member: name, cluster: null } },
+      { recoverFrom: { member: name, cluster: 1n } },
+      { memberProof: {}, autoMembers: true },
+    ]);
+    if (strike.episode.hasWrongFlags) return;
+    strike.record(`${pod.name} starts with a wrong ${Object.keys(flags)[0]}`);
+    await withFlags(strike, pod, flags);
+  },
+
+  /** Replaces a member as with etcd: `member remove`, an empty start with the state `existing`, and `member add`. */
+  async membership(strike) {
+    const { main } = strike.platform;
+    const pod = onePod(strike);
+    const { member, config } = pod;
+    if (config.autoMembers || member === null || main.values.replicas === 1) return;
+    strike.record(`${pod.name} is replaced by hand`);
+    strike.membership.suspend();
+    const removal = await pod.root!.call(calls.memberRemove, {
+      id: member.members.shownId(member.id),
+    });
+    if ('error' in removal || strike.episode.hasWrongFlags) return;
+    pod.volume = pod.emptyVolume();
+    const request = { peerUrls: [...config.initialAdvertisePeerUrls], isLearner: false };
+    await Promise.all([
+      withFlags(strike, pod, { initialClusterState: 'existing' }),
+      lasting(strike, 0, 18_000).then(() => main.leader?.root?.call(calls.memberAdd, request)),
+    ]);
+  },
+
   /** One member is restarted with the list of a smaller cluster. */
   async staleList(strike) {
     const pod = onePod(strike);
     const listed = pod.config.initialCluster.split(',');
     const size = strike.random.between(pod.ordinal + 1, listed.length - 1);
-    if (size >= listed.length || listed.length < 3 || strike.episode.struck.includes('staleList'))
-      return;
+    if (size >= listed.length || listed.length < 3 || strike.episode.hasWrongFlags) return;
     strike.record(`${pod.name} lists ${size} of ${listed.length} members`);
     await withFlags(strike, pod, { initialCluster: listed.slice(0, size).join() });
   },
@@ -63,9 +99,11 @@ export async function wrongFirstStart(strike: Strike): Promise<void> {
 
 async function withFlags(strike: Strike, pod: Pod, flags: Partial<ServerConfig>): Promise<void> {
   const { overrides } = pod;
+  strike.episode.hasWrongFlags = true;
   pod.overrides = { ...overrides, ...flags };
   pod.kill();
   await lasting(strike, 5000, 30_000);
+  strike.episode.hasWrongFlags = false;
   pod.overrides = overrides;
   pod.kill();
 }

@@ -52,6 +52,16 @@ export const VOLUME_FAULTS: Faults = {
     }
   },
 
+  /** A part of a member's files is gone. */
+  lostState(strike) {
+    const pod = onePod(strike);
+    const log = pod.config.walDir === '' ? '/kontiki/member/log' : '/wal';
+    const path = strike.random.pick([log, '/kontiki/member/db', '/kontiki/member/identity']);
+    strike.record(`${pod.name} loses ${path}`);
+    pod.kill();
+    pod.volume.files.rmSync(path);
+  },
+
   /** One volume of a cluster that can spare it. */
   lostDisk(strike) {
     const { main } = strike.platform;

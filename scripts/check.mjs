@@ -32,6 +32,7 @@ const SEEDS = [
   ['seeds with old disks', ...seeds('1-40', '--plan', 'yesterday')],
   ['seeds with automatic repair', ...seeds('1-10', '--plan', 'repair', '--stack', 'kv')],
   ['seeds with resizing', ...seeds('1-3', '--plan', 'resize')],
+  ['seeds with whole servers', ...seeds('1-12', '--plan', 'production')],
   ['seeds with instances', ...seeds('1-10', '--plan', 'instances')],
 ];
 

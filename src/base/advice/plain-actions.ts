@@ -74,7 +74,8 @@ const CLUSTERS = {
 
 const BACKUPS = {
   restoreBackup: 'restore a backup',
-  restoreAtStart: 'move the data directories of all members away, and start them with --backup-dir',
+  restoreAtStart:
+    'move the data directories of all members away, and start them with --backup-dir and without --auto-restore=false',
   restoreTogether:
     'stop all members, move their data directories aside, and run `kontiki snapshot restore` for each with its --name, and the same --initial-cluster and --initial-cluster-token',
   unsetRestoreFrom: 'remove that setting',

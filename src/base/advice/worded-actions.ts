@@ -25,6 +25,7 @@ const PHRASES = {
     `stop them, and use ${recovery} on each to see what its log can rebuild`,
   shareBackups: ({ backups }) =>
     `set ${backups} on all of them, to a shared location or to copies with the same newest backup`,
+  chooseBackup: words => `start all members with ${words.restoreFrom('NAME')}`,
   allowEmptyOnce: ({ refuseEmpty }) => `start it once without ${refuseEmpty}`,
   markRehearsal: ({ rehearsal }) => `set ${rehearsal}`,
 } satisfies Record<string, Phrase>;
@@ -45,7 +46,6 @@ export type WordedAction =
       readonly clusters: readonly number[];
     }
   | { readonly action: 'restoreFrom'; readonly backup: string }
-  | { readonly action: 'chooseBackup'; readonly backups: readonly string[] }
   /** `restores`: the node has a backup location from which it would restore. */
   | { readonly action: 'supplyData'; readonly restores: boolean };
 
@@ -69,8 +69,6 @@ export function wordedPhrase(one: WordedAction, words: Wording): string {
       return `start all members empty, and add ${words.ignoreClusters(one.clusters)}`;
     case 'restoreFrom':
       return `start all members with ${words.restoreFrom(one.backup)}`;
-    case 'chooseBackup':
-      return `start all members with ${words.restoreFrom('NAME')}`;
     case 'supplyData':
       return `bring back the members' data, or ${one.restores ? 'put a backup into the backup location' : `set ${words.backups} to a location with a backup, without ${words.noRestore}`}`;
     default:

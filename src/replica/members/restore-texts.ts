@@ -62,9 +62,7 @@ function explainUndecided({ why, candidates }: NoChoice, words: Wording): Explan
     const voters = lineage?.voters.map(({ name, address }) => `${name} at ${address}`).join(', ');
     return `${id} (${voters ?? 'members unknown'})`;
   });
-  const advice: Advice[] = [
-    { when: 'restoreOne', action: 'chooseBackup', backups: candidates.map(({ id }) => id) },
-  ];
+  const advice: Advice[] = [{ when: 'restoreOne', action: 'chooseBackup' }];
   const clusters = candidates.map(({ cluster }) => cluster);
   if (why === 'missing') advice.push({ when: 'restoreNewest', action: 'unsetRestoreFrom' });
   if (why === 'foreign') advice.push({ when: 'newCluster', action: 'ignoreForeign', clusters });

@@ -36,7 +36,7 @@ export const STARTUP_MUTANTS: readonly Mutant[] = [
   mutant(
     'bootstraps-after-growing',
     'the first member of a grown cluster starts a second one (B122)',
-    '^1.*:\\w*;(stalledRollout resize|resize stalledRollout) lostVolumes',
+    '^1.*(stalledRollout resize|resize stalledRollout|resize) (lostVolumes|lateVolume)',
     [
       'members/start/empty.ts',
       'const LATER_MEMBERS_WAIT_MS = 2000;',

@@ -37,6 +37,7 @@ export async function settle(target: FaultTarget, episode: Episode): Promise<voi
     hasMetRot ||= showsBitRot(main);
     if (hasMetRot || mayNeedOperator(episode)) await operator.attend();
     await sleep(context, STEP_MS);
+    if (main.isRolledOut && main.leader) target.membership.checkRolledOut(main.leader.member!);
     problem = await problemOf(target, episode);
   }
   judge.check('heals', 0, problem === null, () => `the cluster stays unhealthy:\n${problem}`);

@@ -54,9 +54,11 @@ export function onePod({ platform: { main }, random }: Strike): Pod {
   return (random.chance(0.3) && main.leader) || random.pick(main.pods);
 }
 
-/** All pods, or a random number of them. */
+/** All pods, a random number of them, or those that a rollout has not reached. */
 export function somePods({ platform: { main }, random }: Strike, allRate: number): Pod[] {
   const { pods } = main;
+  const outdated = pods.filter(pod => pod.values !== null && pod.values !== main.values);
+  if (outdated.length > 0 && random.chance(0.5)) return outdated;
   return random.chance(allRate) ? pods : random.shuffle(pods).slice(random.below(pods.length));
 }
 

@@ -58,6 +58,20 @@ export class MembershipOracle {
     };
   }
 
+  /** Once a rollout is complete, the cluster must not go on expecting a member that nobody declares. */
+  checkRolledOut({ membership }: Member): void {
+    const { mismatch, lastingMismatch } = membership;
+    if (lastingMismatch === null || !mismatch?.isOwnListInForce) return;
+    const { members, origin } = membership.committedVersion();
+    const lost = origin === null ? [] : mismatch.undeclared.filter(id => !members.has(id));
+    this.#judge.check(
+      'resized',
+      0,
+      lost.length === 0,
+      () => `after a recovery: ${lastingMismatch}`,
+    );
+  }
+
   /** Every member reports each configuration that it applies. The first report of an index counts. */
   #committed(next: MembershipVersion): void {
     const before = this.#newest;

@@ -105,6 +105,7 @@ export class ServerRun {
   #beginEpisode(): void {
     const { platform, membership, lineage, images } = this.#target;
     const { leader, pods } = platform.main;
+    lineage.beginEpisode();
     membership.beginEpisode(leader!.member!.membership.committedVersion());
     if (this.#context.plan.classes.includes('oldImage'))
       images.push({ cluster: lineage.active!, volumes: pods.map(({ volume }) => volume.clone()) });

@@ -18,6 +18,8 @@ export interface ClusterRecord {
   readonly backups: readonly KnownBackup[];
   /** The ordinals that were running with another cluster's data when the cluster began. */
   readonly rivals: readonly number[];
+  /** The rivals were a majority of their cluster's voters. */
+  readonly hasRivalQuorum: boolean;
   /** The revisions of the writes that it has acknowledged or shown, by key. */
   readonly writes: Map<string, number>;
   /** The cluster whose writes it has taken over, until a read has shown which of them it has. */
@@ -40,13 +42,17 @@ export function recordCluster(pod: Pod): ClusterRecord {
     other.container!.startedAtMs < container!.startedAtMs;
   const isKnown = ({ owner, madeAtMs }: KnownBackup) =>
     owner === deployment.namespace && madeAtMs < container!.startedAtMs;
+  const rivals = deployment.pods.filter(isRival);
   const restored = source === undefined ? 'byHand' : 'restore';
   return {
     ...{ id, name: clusterName(id), config, source },
     origin: predecessor === undefined ? 'bootstrap' : restored,
     bornAtMs: deployment.context.world.nowMs,
     backups: deployment.backups.good().filter(isKnown),
-    rivals: deployment.pods.filter(isRival).map(({ ordinal }) => ordinal),
+    rivals: rivals.map(({ ordinal }) => ordinal),
+    hasRivalQuorum: rivals.some(
+      ({ member }) => 2 * rivals.length > member!.membership.newestVersion().config.voters.length,
+    ),
     ...{ writes: new Map(), previous: null, activeSinceMs: 0, mayHaveForked: false },
   };
 }

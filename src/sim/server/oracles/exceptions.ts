@@ -39,7 +39,7 @@ export function twoClustersException(
 ): Exception | null {
   if (config.backup?.choices.ignoredClusters?.includes(newer.id)) return 'oldDataChosen';
   if (newer.origin === 'bootstrap') return emptyStartException(platform, newer);
-  if (newer.rivals.length > 0 && wasCutOff(platform, newer)) {
+  if (newer.hasRivalQuorum && wasCutOff(platform, newer)) {
     if (newer.origin === 'byHand' || newer.config.backup?.choices.restoreFrom)
       return 'majorityOutOfReach';
     if (hasOnlyUndeclaredRivals(newer)) return 'undeclaredQuorum';
@@ -47,7 +47,7 @@ export function twoClustersException(
   const hasNoRecord =
     config.backup === null ||
     platform.hadOutage('backups', newer.bornAtMs - START_MS, newer.bornAtMs + START_MS) ||
-    platform.hadOutage('backups', startedAtMs - START_MS);
+    platform.hadOutage('backups', startedAtMs - START_MS, startedAtMs + START_MS);
   return hasNoRecord ? 'noRecord' : null;
 }
 

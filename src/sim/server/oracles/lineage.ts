@@ -31,6 +31,8 @@ export class LineageOracle {
   readonly #onFork: (cluster: number) => void;
   /** Pairs of clusters that an exception allows to run side by side. */
   readonly #excused = new Set<string>();
+  /** The clusters in which old copies may form a majority during this episode. */
+  readonly #forking = new Set<ClusterRecord>();
 
   constructor(platform: Platform, onFork: (cluster: number) => void) {
     this.#platform = platform;
@@ -58,7 +60,14 @@ export class LineageOracle {
   /** Old copies of volumes can form a majority of this cluster. */
   allowFork(cluster: ClusterRecord): void {
     cluster.mayHaveForked = true;
+    this.#forking.add(cluster);
     this.#onFork(cluster.id);
+  }
+
+  /** The deployment is one healthy cluster, whose writes have all been read. Earlier exceptions no longer apply. */
+  beginEpisode(): void {
+    this.#excused.clear();
+    this.#forking.clear();
   }
 
   acknowledged(cluster: ClusterRecord, write: AcknowledgedWrite): void {
@@ -81,7 +90,8 @@ export class LineageOracle {
     const expected = [...cluster.writes.keys()];
     return found => {
       const lost = expected.filter(key => !found.has(key));
-      const holds = lost.length === 0 || this.#applies(cluster.mayHaveForked ? 'oldCopies' : null);
+      const holds =
+        lost.length === 0 || this.#applies(this.#forking.has(cluster) ? 'oldCopies' : null);
       this.#platform.context.judge.check('announcedLoss', node, holds, () => {
         return `cluster ${cluster.name} has lost ${lost.length} of its writes, such as ${lost[0]}`;
       });
@@ -139,7 +149,9 @@ export class LineageOracle {
     const better = cluster.backups.findLast(
       one => one.cluster === previous.id && one.revision >= revision && !previous.mayHaveForked,
     );
-    const warnings = platform.main.warnings.filter(({ timeMs }) => timeMs <= bornAtMs);
+    const warnings = platform.main.warnings.filter(
+      ({ timeMs }) => timeMs <= bornAtMs && timeMs >= previous.bornAtMs,
+    );
     if (origin === 'restore') {
       const isAnnounced = warnings.some(
         ({ message }) => message.includes(source!) && message.includes('lost'),
@@ -151,9 +163,11 @@ export class LineageOracle {
         ? null
         : `it has restored ${source}, although ${better.name} has more`;
     }
-    const report = warnings.findLast(({ fields }) => fields.loss !== undefined);
-    if (report === undefined || report.timeMs < previous.bornAtMs)
-      return 'no report has announced that';
+    // A report that names the setting has changed nothing.
+    const report = warnings.findLast(
+      ({ fields }) => fields.loss !== undefined && !('recover-from' in fields),
+    );
+    if (report === undefined) return 'no report has announced that';
     const couldRead = !platform.hadOutage('backups', report.timeMs - START_MS, report.timeMs);
     const namesBackup = String(report.fields.loss).includes('.db');
     return better && couldRead && !namesBackup

@@ -44,7 +44,8 @@ const DATA = {
   repairOrReplace: 'start this node with automatic repair, or replace it',
   autoRepair: 'start this server again with --auto-repair, and it copies their data',
   autoRepairOutvoted: 'start it again with --auto-repair, and its cluster replaces it',
-  compareKeys: 'compare their keys',
+  compareKeys:
+    'compare their keys, then remove the member whose keys are wrong, and add it again with an empty --data-dir',
   copyBothSides:
     'copy the --data-dir of this member and of the leader: each may have writes that the other lacks\nchoose one of the two ways above; docs/operate/divergence.md has the steps',
   copyAgain: 'copy it again from a server that is stopped',

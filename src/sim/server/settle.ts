@@ -44,8 +44,10 @@ export async function settle(target: FaultTarget, episode: Episode): Promise<voi
   if (problem === null) for (const check of episode.checks) check();
 }
 
-/** A flipped bit is noticed when it is read, which may be episodes later. */
-function showsBitRot({ pods }: Deployment): boolean {
+/** A flipped bit is noticed when it is read or compared, which may be episodes later. */
+function showsBitRot({ pods, context }: Deployment): boolean {
+  if (context.judge.faults.wrongStore && pods.some(({ member }) => member?.storeCheck.alarms.size))
+    return true;
   return pods.some(
     ({ volume, failure, member }) =>
       volume.hasRotted && (hasCode(failure, 'STORAGE_CORRUPT') || member?.driver.lacksState),

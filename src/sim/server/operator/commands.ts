@@ -1,8 +1,10 @@
 // The operator's commands against a running cluster. One that fails is repeated if its advice persists.
 
 import { AlarmAction } from '../../../api/maintenance.ts';
+import { textOf } from '../../../base/bytes.ts';
 import { calls } from '../../../client/rpc/calls.ts';
 import { sleep } from '../context.ts';
+import { LEDGER_PREFIX, LEDGER_VALUE } from '../oracles/ledger.ts';
 import type { Pod } from '../platform/pod.ts';
 import { takeScaleDownStep } from '../platform/scale-down-hook.ts';
 import { ordinalAt } from '../platform/values.ts';
@@ -33,6 +35,17 @@ export async function removeAndAdd(task: Task): Promise<boolean> {
   if (leader === undefined || id === undefined || !(await removeMember(leader, id))) return false;
   await addMember(task);
   return restartEmpty([pod]);
+}
+
+/** The operator knows the values that the ledger has written. */
+export async function replaceWrongStore(task: Task): Promise<boolean> {
+  for (const pod of task.deployment.pods) {
+    const outcome = await pod.root?.range(LEDGER_PREFIX, { serializable: true });
+    const kvs = outcome && 'response' in outcome ? outcome.response.kvs : [];
+    if (kvs.some(({ value }) => textOf(value) !== LEDGER_VALUE))
+      return removeAndAdd({ ...task, pod });
+  }
+  return false;
 }
 
 async function removeMember({ root, member }: Pod, id: number): Promise<boolean> {

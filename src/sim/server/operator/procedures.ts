@@ -10,6 +10,7 @@ import {
   keepDeclared,
   removeAndAdd,
   removeGoneMember,
+  replaceWrongStore,
   shrinkStore,
 } from './commands.ts';
 import { choose, ignoredBy, moveDataAway, onVolume, restart, restartEmpty } from './maintenance.ts';
@@ -35,6 +36,7 @@ const REPAIRS: Procedures = {
   addMember,
   addMemberFirst: addMember,
   removeAndAdd,
+  compareKeys: replaceWrongStore,
   replaceLostMember: removeGoneMember,
   keepAllMembers: keepDeclared,
   returnAfterRemoval: task => !task.pod.config.autoMembers && emptyThem(task),

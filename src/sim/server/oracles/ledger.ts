@@ -9,8 +9,8 @@ import type { Platform } from '../platform/platform.ts';
 import type { Pod } from '../platform/pod.ts';
 import type { LineageOracle } from './lineage.ts';
 
-const PREFIX = '/oracle/';
-const LEDGER_VALUE = 'intact';
+export const LEDGER_PREFIX = '/oracle/';
+export const LEDGER_VALUE = 'intact';
 const WRITE_EVERY_MS = 500;
 const READ_RATE = 0.05;
 
@@ -52,7 +52,7 @@ export class Ledger {
   /** Resolves to whether the write was acknowledged. */
   async write(pod: Pod): Promise<boolean> {
     const { root, member, container, deployment, node } = pod;
-    const key = `${PREFIX}${deployment.namespace}/${++this.counts.operations}`;
+    const key = `${LEDGER_PREFIX}${deployment.namespace}/${++this.counts.operations}`;
     const sentAtMs = deployment.context.world.nowMs;
     const outcome = await root?.put(key, LEDGER_VALUE);
     if (outcome === undefined || 'error' in outcome) return false;
@@ -76,7 +76,7 @@ export class Ledger {
   async read(pod: Pod): Promise<boolean> {
     const cluster = pod.deployment === this.#platform.main ? this.#oracle.clusterOf(pod) : null;
     const check = cluster && this.#oracle.beginRead(cluster, pod.node);
-    const outcome = await pod.root?.range(PREFIX, { keysOnly: true });
+    const outcome = await pod.root?.range(LEDGER_PREFIX, { keysOnly: true });
     if (outcome === undefined || 'error' in outcome) return false;
     const { response } = outcome;
     const found = new Map(response.kvs.map(kv => [textOf(kv.key), kv.modRevision]));
@@ -89,7 +89,7 @@ export class Ledger {
   }
 
   #belongsTo(deployment: Deployment, key: string): boolean {
-    const [namespace, number] = key.slice(PREFIX.length).split('/');
+    const [namespace, number] = key.slice(LEDGER_PREFIX.length).split('/');
     if (namespace === deployment.namespace) return true;
     const copiedUpTo = this.#copies.get(deployment) ?? 0;
     // A restore at other addresses may take the backup of an earlier test.

@@ -76,7 +76,17 @@ async function hunt(mutant: Mutant, seeds: number): Promise<Outcome> {
     : simulate(mutant, seeds));
   // A mistake in the mutant's own text is no bug that was caught.
   if (/ is not defined/.test(found.message)) throw new Error(`${mutant.name}: ${found.message}`);
+  if (mutant.plan === 'production' && found.property !== null)
+    await checkPassesUnchanged(mutant, found.seed);
   return { mutant, hunt: found, seconds: (performance.now() - started) / 1000 };
+}
+
+/** These hunts reach seeds that no other check runs, and one that fails without the planted bug shows nothing. */
+async function checkPassesUnchanged(mutant: Mutant, seed: number): Promise<void> {
+  const file = join(dir, `${mutant.name}-unchanged.mjs`);
+  await plant([], 'test/mutants/hunt.ts', file);
+  const { property, message } = await runHunt(file, mutant, seed, seed);
+  if (property !== null) throw new Error(`seed ${seed} fails without ${mutant.name}: ${message}`);
 }
 
 async function playScene(name: string, scene: Scene): Promise<Hunt> {

@@ -35,7 +35,7 @@ export const SERVICE_MUTANTS: readonly Mutant[] = [
     'etcd/access/tokens.ts',
     '(isRecovering || isRecovered)',
     'false',
-    'lostVolumes',
+    '^[235].*lostMachines',
   ),
   mutant(
     'token-outlives-password',

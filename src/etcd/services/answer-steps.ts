@@ -9,12 +9,13 @@ import type { MemberHost } from '../member/host.ts';
 import type { Member } from '../member/member.ts';
 import type { Step } from '../scheduling/request-scheduler.ts';
 
+const READ_BYTES_MAX = 256 * 1024 * 1024;
 /** The keys read per step: about half a millisecond on an idle machine. */
 const STEP_KEYS = 200;
 
 /** The maximum response size. While a response is encoded, it is in memory twice. */
 export function responseBytesMax({ heapBytes }: MemberHost): number {
-  return Math.min(256 * 1024 * 1024, heapBytes / 8);
+  return Math.min(READ_BYTES_MAX, heapBytes / 8);
 }
 
 const TOO_LARGE = 'the answer is too large to be sent; read fewer keys at a time, with a limit';

@@ -40,7 +40,13 @@ export async function settle(target: FaultTarget, episode: Episode): Promise<voi
     if (main.isRolledOut && main.leader) target.membership.checkRolledOut(main.leader.member!);
     problem = await problemOf(target, episode);
   }
-  judge.check('heals', 0, problem === null, () => `the cluster stays unhealthy:\n${problem}`);
+  const isPlainResize = episode.struck.includes('resize') && !mayNeedOperator(episode);
+  judge.check(
+    isPlainResize ? 'resized' : 'heals',
+    0,
+    problem === null,
+    () => `the cluster stays unhealthy:\n${problem}`,
+  );
   if (problem === null) for (const check of episode.checks) check();
 }
 

@@ -14,7 +14,7 @@ import {
   explain,
   type PlainAdvice,
 } from '../base/advice/advice.ts';
-import { NOT_REPAIRED_ADVICE } from '../base/advice/stored-data.ts';
+import { NOT_REPAIRED_ADVICE, OTHER_CLUSTER_ADVICE } from '../base/advice/stored-data.ts';
 import { type Clock, pause, type Random, randomId } from '../base/clock.ts';
 import type { KontikiError } from '../base/errors.ts';
 import { Application } from '../members/application.ts';
@@ -111,6 +111,7 @@ class ReplacementRequest {
   readonly #addresses = new Map<NodeId, string>();
   readonly #probing = new Set<string>();
   #lastMember: Introduction | null = null;
+  #hasMetOtherCluster = false;
   #isConfirmed = false;
 
   constructor(links: RepairLinks, birth: number, parts: RepairParts, hasServed = false) {
@@ -168,6 +169,7 @@ class ReplacementRequest {
           onAdvice?.(advice);
           // The next line must not repeat the answer of a member that is gone by then.
           this.#lastMember = null;
+          this.#hasMetOtherCluster = false;
         }
         for (const [id, address] of this.#addresses) this.#probe(id, address);
         await pause(clock, PROBE_MS);
@@ -183,6 +185,7 @@ class ReplacementRequest {
     this.#probing.add(address);
     this.#links.transport.ask(address, answer => {
       this.#probing.delete(address);
+      if (answer.problem !== null && answer.isOtherCluster) this.#hasMetOtherCluster = true;
       if (answer.problem === null && (answer.node === id || !answer.doubt)) {
         this.#onHandshake(answer.node, answer.introduction);
       }
@@ -209,6 +212,11 @@ class ReplacementRequest {
 
   #obstacle(ifAlone: readonly PlainAdvice[]): Explanation {
     const member = this.#lastMember;
+    if (member === null && this.#hasMetOtherCluster)
+      return explain(
+        'only members of another cluster answer, as after a restore with a new token',
+        OTHER_CLUSTER_ADVICE,
+      );
     if (member === null) return explain('no other member with intact data answers', ifAlone);
     if (!member.members.some(({ id }) => id === this.#links.identity.nodeId)) {
       const problem = 'the cluster does not list this node as a member';

@@ -80,3 +80,17 @@ test('members that may neither restore nor start empty name the setting that pre
     );
     await expectHealedBy('supplyData', scene);
   }));
+
+test('the kept volume of a removed member joins a later cluster with another token', () =>
+  serverScenario({ nodes: 2, backup: null }, async scene => {
+    const { main, until, healthy } = scene;
+    await runScaleDownHook(main, 1);
+    await until(() => main.slots[1]!.member === null);
+    main.resize(1);
+    main.values = { ...main.values, bootstrapOnce: false };
+    main.configure({ initialClusterToken: 'another' });
+    mount(main.slots[0]!);
+    await healthy();
+    main.resize(2);
+    await expectHealedBy('rejoinEmpty', scene);
+  }));

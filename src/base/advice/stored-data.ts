@@ -23,3 +23,7 @@ export const LOST_WRITES_ADVICE: readonly PlainAdvice[] = [{ action: 'removeAndA
 export const MIXED_HISTORIES_ADVICE: readonly PlainAdvice[] = [{ action: 'removeState' }];
 
 export const REMOVED_ADVICE: readonly Advice[] = [{ action: 'returnAfterRemoval' }];
+
+export const OTHER_CLUSTER_ADVICE: readonly PlainAdvice[] = [
+  { when: 'otherHasReplacedThis', action: 'rejoinEmpty' },
+];

@@ -6,6 +6,7 @@ import {
   DIVERGED_ADVICE,
   LOST_WRITES_ADVICE,
   MIXED_HISTORIES_ADVICE,
+  OTHER_CLUSTER_ADVICE,
   REMOVED_ADVICE,
 } from '../../base/advice/stored-data.ts';
 import { causesOf, type ErrorCode, KontikiError } from '../../base/errors.ts';
@@ -91,10 +92,9 @@ function adviceInMessage(error: KontikiError): readonly Advice[] {
   if (isRemoval(error)) return REMOVED_ADVICE;
   if (hasMixedHistories(error)) return MIXED_HISTORIES_ADVICE;
   if (error.code === 'HISTORY_DIVERGED') return DIVERGED_ADVICE;
-  // After a restart these errors come from the data-loss marker, which holds only their text.
-  return (
-    [LOST_WRITES_ADVICE, OUTVOTED_ADVICE].find(one => error.text.includes(adviceText(one))) ?? []
-  );
+  // The data-loss marker and the error of a failed repair pass on only the text of this advice.
+  const quoted = [LOST_WRITES_ADVICE, OUTVOTED_ADVICE, OTHER_CLUSTER_ADVICE];
+  return quoted.filter(one => error.text.includes(adviceText(one))).flat();
 }
 
 function hasMixedHistories(error: KontikiError): boolean {

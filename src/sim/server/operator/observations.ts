@@ -102,7 +102,7 @@ export const HOLDS: Readonly<Record<Condition, (pod: Pod) => boolean>> = {
   causeGone: always,
   shouldJoin: ({ ordinal, deployment }) => ordinal < deployment.values.replicas,
   shouldBeListed: hasOtherLeader,
-  otherHasReplacedThis: seesOtherCluster,
+  otherHasReplacedThis: pod => pod.member === null || seesOtherCluster(pod),
   otherIsOld: seesOtherCluster,
   unrelated: never,
   rehearsal: never,

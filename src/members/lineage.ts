@@ -23,6 +23,8 @@ export interface Predecessor {
 
 export interface Voter extends PeerAddress {
   readonly name: string;
+  /** Its address in the address book, if the settings of the lineage's writer have another. Either may be outdated. */
+  readonly bookAddress?: string;
 }
 
 export interface Lineage {
@@ -66,7 +68,14 @@ export function lineageOf(membership: MembershipVersion, owner: LineageOwner): L
     // A server derives the ids in its settings from the addresses, so only the names match.
     const configured =
       id === owner.id ? owner : owner.peers.find(peer => owner.nameOf(peer.id) === name);
-    return { id, name, address: configured?.address || (members.get(id)?.address ?? '') };
+    const bookAddress = members.get(id)?.address ?? '';
+    const address = configured?.address || bookAddress;
+    return {
+      id,
+      name,
+      address,
+      ...(id !== owner.id && address !== bookAddress && { bookAddress }),
+    };
   });
   return { version: VERSION, token, cluster, index, voters, predecessors, isRehearsal };
 }
@@ -108,6 +117,12 @@ export function runsAtAnyOf(
   members: readonly { readonly address: string }[],
 ): boolean {
   return voters.some(voter => members.some(({ address }) => address === voter.address));
+}
+
+/** Also true if a member has moved there, and the settings of the others still have its old address. */
+export function mayRunAtAnyOf(lineage: Lineage, members: readonly PeerAddress[]): boolean {
+  const hasMoved = (voter: Voter) => members.some(({ address }) => address === voter.bookAddress);
+  return runsAtAnyOf(lineage, members) || lineage.voters.some(hasMoved);
 }
 
 /** The clusters that have replaced this one. One that runs at other addresses is taken for a rehearsal. */

@@ -422,3 +422,28 @@ test.each(seedsIn(process.env['KONTIKI_SEED'] ?? '1-3'))(
     }
   },
 );
+
+test('a member that has moved restores no second cluster, although the others list its old address', async () => {
+  const site = new Site(new MemoryDirectory());
+  await site.up();
+  await site.add();
+  const { options } = site;
+  site.options = { ...options, peers: { 1: 'former:1', 2: 'host-2:1', 3: 'host-3:1' } };
+  for (const id of [2, 3]) {
+    await site.stop(id);
+    await site.up([id]);
+  }
+  site.options = options;
+  await site.stop(1);
+  site.wipe(1);
+  const total = await site.add(1);
+  await site.save();
+  await site.add(100);
+  await site.stop(2, 3);
+  await site.up([1], {}, [1]);
+  const health = () => site.node(1).health();
+  await site.clock.until(() => health().isReady || /more voters/.test(`${health().problem}`));
+  expect(health().isReady).toBe(false);
+  await site.up([2, 3]);
+  expect(await site.add()).toBe(total + 100);
+});

@@ -7,6 +7,7 @@ import {
   boundedPredecessors,
   type Lineage,
   type LineageChoices,
+  mayRunAtAnyOf,
   type Predecessor,
   runsAtAnyOf,
   type Voter,
@@ -212,7 +213,7 @@ function chosen(
   }));
   // A rehearsal asks nobody: the running cluster would take its probes for requests to join.
   const replaces =
-    lineage !== null && declared.isRehearsal !== true && runsAtAnyOf(lineage, declared.members);
+    lineage !== null && declared.isRehearsal !== true && mayRunAtAnyOf(lineage, declared.members);
   const voters = replaces ? lineage.voters : [];
   const undeclared = voters.filter(voter =>
     declared.members.every(({ name, address }) => name !== voter.name && address !== voter.address),

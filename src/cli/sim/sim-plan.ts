@@ -27,7 +27,7 @@ const LESS_THAN_ONE: Readonly<Record<string, number>> = { operationsPerSecond: 0
 export function namedPlan(name: string, stack: Stack): Partial<Plan> {
   const plan = Object.hasOwn(NAMED_PLANS, name) ? NAMED_PLANS[name] : undefined;
   if (plan !== undefined) return plan(stack);
-  const names = Object.keys(NAMED_PLANS).join(', ');
+  const names = [...Object.keys(NAMED_PLANS), 'all'].join(', ');
   throw usageError(`--plan: there is no plan ${name}. Give settings as JSON, or a name: ${names}.`);
 }
 

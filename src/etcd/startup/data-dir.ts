@@ -18,7 +18,7 @@ export function hasMember(host: Host, dataDir: string): boolean {
   return host.files.existsSync(join(memberDir(dataDir), 'identity'));
 }
 
-/** Like hasMember(host, ), but also true for a damaged member that has lost its identity file. */
+/** Like hasMember(), but also true for a damaged member that has lost its identity file. */
 export function hasMemberFiles(host: Host, dataDir: string): boolean {
   return ['identity', 'log', 'db'].some(name =>
     host.files.existsSync(join(memberDir(dataDir), name)),

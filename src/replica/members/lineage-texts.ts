@@ -45,7 +45,7 @@ export function explainAlarm(alarm: Alarm, words: Wording): Explanation {
 
 export function recoveredAgainText(peer: NodeId, words: Wording): string {
   return explain(
-    `this member was recovered a second time, from an old copy of its data: ${words.nameOf(peer)} belongs to the cluster of the first recovery. This member has stopped and keeps its data`,
+    `this member was recovered a second time, from an old copy of its data: ${words.nameOf(peer)} belongs to the cluster of the first recovery, whose leader has another history. This member has stopped and keeps its data`,
     DIVERGED_ADVICE,
     words,
   ).text;

@@ -4,7 +4,7 @@
 import { DEFAULTS } from '../../raft/config.ts';
 import { LIMITS } from '../../replica/driver/driver-types.ts';
 import { BATCH_BYTES_TARGET } from '../../storage/open.ts';
-import { drawServerPlan, runsServers } from '../server/plan.ts';
+import { drawServerPlan, runsServers, withinServerLimits } from '../server/plan.ts';
 import { Prng } from '../time/prng.ts';
 import {
   FAULT_CLASSES,
@@ -71,7 +71,11 @@ export function drawPlan(options: SimulateOptions): Plan {
     liveness: true,
   };
   if (runsServers(options.plan))
-    return { ...plan, ...drawServerPlan(options.seed, options.plan), ...options.plan };
+    return withinServerLimits({
+      ...plan,
+      ...drawServerPlan(options.seed, options.plan),
+      ...options.plan,
+    });
   const { stack } = options;
   const store = stack === 'kv' ? storePlan(plan, Prng.stream(options.seed, 'store plan')) : {};
   const node = stack === 'node' ? nodePlan(Prng.stream(options.seed, 'node plan'), has) : {};

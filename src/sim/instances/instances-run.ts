@@ -160,10 +160,11 @@ export function episodeStats(
   counts: Pick<SimStats, 'operations' | 'acknowledged' | 'restarts'> & Partial<SimStats>,
 ): SimStats {
   const { operations, acknowledged, restarts, membershipChanges = 0 } = counts;
+  const { elections = 0, failed = 0 } = counts;
   return {
     steps: 0,
-    elections: 0,
-    failed: 0,
+    elections,
+    failed,
     snapshotsTaken: 0,
     snapshotsInstalled: 0,
     membershipChanges,
@@ -174,7 +175,7 @@ export function episodeStats(
     operations,
     acknowledged,
     committed: acknowledged,
-    unknown: operations - acknowledged,
+    unknown: operations - acknowledged - failed,
     messages: network.delivered,
     simulatedMs: world.nowMs,
     events: world.events,

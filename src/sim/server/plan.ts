@@ -8,6 +8,10 @@ import {
   RESIZE_FAULT_CLASSES,
 } from '../types.ts';
 
+export const REPLICAS_MAX = 5;
+/** A server refuses a shorter election timeout. */
+const ELECTION_HEARTBEATS_MIN = 5;
+
 /** All fault classes that act on servers. */
 export const SERVER_FAULT_CLASSES: readonly FaultClass[] = [
   ...(['loss', 'delay', 'partition', 'reset', 'clock', 'transfer'] as const),
@@ -22,6 +26,16 @@ export function runsServers(plan: Partial<Plan> | undefined): boolean {
   const needsServers = (name: FaultClass) =>
     name === 'resize' || (PLATFORM_FAULT_CLASSES as readonly string[]).includes(name);
   return plan?.servers === true || plan?.classes?.some(needsServers) === true;
+}
+
+/** Reports show the plan, so it must name only what the run does. */
+export function withinServerLimits(plan: Plan): Plan {
+  return {
+    ...plan,
+    nodes: Math.min(plan.nodes, REPLICAS_MAX),
+    electionTicks: Math.max(plan.electionTicks, ELECTION_HEARTBEATS_MIN * plan.heartbeatTicks),
+    classes: plan.classes.filter(name => SERVER_FAULT_CLASSES.includes(name)),
+  };
 }
 
 /** Replaces the parts of the general plan that do not fit a server. */

@@ -22,6 +22,8 @@ import { ROOT_PASSWORD } from './platform/values.ts';
 import { settle } from './settle.ts';
 
 const LOG_LINES_MAX = 60;
+/** The log line of a server that has won an election. */
+const ELECTED = /leader changed.*"role":"leader"/;
 /** The time after the plan's duration within which the last episode has to end. */
 const OVERTIME_MS = 1_800_000;
 
@@ -32,6 +34,7 @@ export class ServerRun {
   readonly #episodes: Episodes;
   readonly #clients: ServerWorkload;
   readonly #log: string[] = [];
+  #elections = 0;
 
   constructor(options: SimulateOptions, plan: Plan) {
     const { seed } = options;
@@ -115,6 +118,7 @@ export class ServerRun {
     const { world } = this.#context;
     if (world.halted) return;
     const line = `${(world.nowMs / 1000).toFixed(3)} ${source}: ${text}`;
+    if (ELECTED.test(text)) this.#elections += 1;
     world.digest(hashText(source));
     this.#options.onLog?.(line);
     if (this.#log.push(line) > LOG_LINES_MAX) this.#log.shift();
@@ -131,6 +135,7 @@ export class ServerRun {
       operations: calls.operations + ledger.counts.operations,
       acknowledged: calls.acknowledged + ledger.counts.acknowledged,
       restarts,
+      elections: this.#elections,
       membershipChanges: membership.changes,
     };
     return {

@@ -5,10 +5,11 @@ import type { ServerConfig } from '../../../etcd/config/config.ts';
 import type { MembershipVersion } from '../../../members/address-book.ts';
 import { majority } from '../../../raft/quorum.ts';
 import { unexpected, until } from '../context.ts';
+import { REPLICAS_MAX } from '../plan.ts';
 import type { Deployment } from '../platform/deployment.ts';
 import type { Pod } from '../platform/pod.ts';
 import { runScaleDownHook } from '../platform/scale-down-hook.ts';
-import { PASSWORD_FILE, REPLICAS_MAX } from '../platform/values.ts';
+import { PASSWORD_FILE } from '../platform/values.ts';
 import { type Faults, lasting, onePod, type Strike } from './fault.ts';
 
 export const ROLLOUT_FAULTS: Faults = {

@@ -3,9 +3,10 @@
 import type { ServerConfig } from '../../../etcd/config/config.ts';
 import type { Endpoint } from '../../host/calls/connection.ts';
 import type { RunContext } from '../context.ts';
+import { REPLICAS_MAX } from '../plan.ts';
 import type { BackupVolume } from './backup-volume.ts';
 import { type LogLine, Pod } from './pod.ts';
-import { ordinals, REPLICAS_MAX, type Values } from './values.ts';
+import { ordinals, type Values } from './values.ts';
 
 const SYNC_MS = 250;
 

@@ -3,9 +3,10 @@
 import type { Endpoint } from '../../host/calls/connection.ts';
 import { Prng } from '../../time/prng.ts';
 import type { RunContext } from '../context.ts';
+import { REPLICAS_MAX } from '../plan.ts';
 import { BackupVolume } from './backup-volume.ts';
 import { Deployment } from './deployment.ts';
-import { drawValues, REPLICAS_MAX, type Values } from './values.ts';
+import { drawValues, type Values } from './values.ts';
 
 /** `network`: running members may be out of reach. `backups`: the location may be unreadable or unwritable. */
 type Outage = 'network' | 'backups';

@@ -14,7 +14,6 @@ export const DATA_MOUNT = '/data';
 export const BACKUP_MOUNT = '/backups';
 export const PASSWORD_FILE = '/root-password';
 export const ROOT_PASSWORD = 'the root password';
-export const REPLICAS_MAX = 5;
 
 export interface Values {
   /** The pods are named after it. */
@@ -48,7 +47,7 @@ export function drawValues(random: Prng, plan: Plan, namespace: string): Values 
     snapshotCatchupEntries: plan.trailingEntries,
     watchProgressNotifyIntervalMs: random.pick([5000, 600_000]),
   };
-  const replicas = Math.min(plan.nodes, REPLICAS_MAX);
+  const replicas = plan.nodes;
   return { release: 'kontiki', replicas, bootstrapOnce: random.chance(0.6), config };
 }
 

@@ -20,8 +20,8 @@ export interface TlsFiles extends AllowedNames {
 type TlsVersion = 'TLSv1.3' | 'TLSv1.2' | 'TLSv1.1' | 'TLSv1';
 
 /** The TLS settings that do not name files, as in tls.createSecureContext(). */
-export interface TlsLimits {
+export type TlsLimits = {
   ciphers?: string | undefined;
   minVersion?: TlsVersion | undefined;
   maxVersion?: TlsVersion | undefined;
-}
+};

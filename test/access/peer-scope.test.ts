@@ -1,8 +1,7 @@
 // Peer scopes over real sockets. test/released/scope.long.test.ts has the rolling update.
 
-import { type Answer } from '../../src/replica/peer-options.ts';
 import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest';
-import type { MemberProof } from '../../src/replica/peer-options.ts';
+import type { Answer, MemberProof } from '../../src/replica/peer-options.ts';
 import { tcpTransport } from '../../src/replica/system-transport.ts';
 import { WIRE_VERSION } from '../../src/wire/message.ts';
 import { Authority } from '../support/certificates.ts';

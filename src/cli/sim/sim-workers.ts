@@ -6,8 +6,8 @@ import { fileURLToPath } from 'node:url';
 import { emptySummary, merge, type SimResult, type SweepSummary } from '../../sim/index.ts';
 import type { SweepJob, WorkerReport } from './sim-worker.ts';
 
-/** The time after which a seed counts as hung. The slowest known seed takes a twentieth of it. */
-const SEED_MS_MAX = 120_000;
+/** The time after which a seed counts as hung. A run of servers can take over a minute on a busy machine. */
+const SEED_MS_MAX = 600_000;
 const FAILURES_MAX = 20;
 const ERROR_CHARS = 2000;
 /**

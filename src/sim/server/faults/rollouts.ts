@@ -77,6 +77,7 @@ export const ROLLOUT_FAULTS: Faults = {
     const size = strike.random.between(pod.ordinal + 1, listed.length - 1);
     if (size >= listed.length || listed.length < 3 || strike.episode.hasWrongFlags) return;
     strike.record(`${pod.name} lists ${size} of ${listed.length} members`);
+    strike.membership.allowStrayList();
     await withFlags(strike, pod, { initialCluster: listed.slice(0, size).join() });
   },
 };

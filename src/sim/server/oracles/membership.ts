@@ -45,11 +45,16 @@ export class MembershipOracle {
     this.#changesMax += 1;
   }
 
+  /** One pod starts with another list. That can't be told from a scale-up, so a pod may be added and removed again. */
+  allowStrayList(): void {
+    this.#changesMax += 2;
+  }
+
   /** @param replicas The size of the StatefulSet when this member starts. */
   observe({ membership, config }: Member, replicas: number): void {
     const size = splitList(config.initialCluster).length;
     // A pod that was created before a rollback, and starts after it, asks for the larger size once more.
-    if (size > replicas && size > (this.#listSizes.get(config.name) ?? size)) this.#changesMax += 2;
+    if (size > replicas && size > (this.#listSizes.get(config.name) ?? size)) this.allowStrayList();
     this.#listSizes.set(config.name, size);
     const apply = membership.configApplied.bind(membership);
     membership.configApplied = entry => {

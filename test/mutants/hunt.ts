@@ -30,6 +30,7 @@ function hasNeededFaults(seed: number): boolean {
     autoRepair: config.autoRepair,
     restore: config.backup?.restores,
     bootstrapOnce,
+    stalls: plan.classes.includes('stalledRollout'),
   };
   const settings = Object.entries(features).map(([name, isOn]) => (isOn ? name : `no-${name}`));
   const episodes = [0, 1, 2].map(i => drawEpisode(seed, plan, i).drawn.join(' '));

@@ -23,7 +23,7 @@ export interface Mutant {
   readonly plan?: string;
   /**
    * Saves time by skipping the seeds that lack the bug's faults, and changes no run. A pattern for the size, settings and
-   * first episodes of servers, which are written like `3 autoRepair no-restore bootstrapOnce:;crash pause;resize`.
+   * first episodes of servers, which are written like `3 autoRepair no-restore bootstrapOnce stalls:;crash pause;resize`.
    */
   readonly needs?: string;
   /** Played in the place of seeds, where these meet the bug's moment too seldom. */

@@ -19,7 +19,7 @@ export const STARTUP_MUTANTS: readonly Mutant[] = [
   mutant(
     'recovers-twice',
     '--recover-from acts again on an old copy of the volume (B120)',
-    '^[23].*lostMachines.*;.*oldImage',
+    '^2.*:;lostMachines;oldImage',
     [
       'members/start/plan.ts',
       '(facts.isAccepted && facts.successors.length === 0)',
@@ -36,7 +36,7 @@ export const STARTUP_MUTANTS: readonly Mutant[] = [
   mutant(
     'bootstraps-after-growing',
     'the first member of a grown cluster starts a second one (B122)',
-    '^1.*(stalledRollout resize|resize stalledRollout|resize) (lostVolumes|lateVolume)',
+    '^1.* stalls:;resize lostVolumes',
     [
       'members/start/empty.ts',
       'const LATER_MEMBERS_WAIT_MS = 2000;',
@@ -91,7 +91,7 @@ export const STARTUP_MUTANTS: readonly Mutant[] = [
   mutant(
     'outvoted-store-spreads',
     'an outvoted member leads, and sends its store (B132)',
-    '^3.*wrongStore \\w+ [^;]*(lostDisk|lostVolumes)',
+    '^3.*:;wrongStore [^;]*lostDisk',
     ['etcd/corruption/quarantine.ts', 'driver.quarantine(outvoted.has(driver.id));', ''],
     [
       'etcd/corruption/quarantine.ts',

@@ -9,11 +9,10 @@ import { REPLICAS_MAX } from '../plan.ts';
 import type { Deployment } from '../platform/deployment.ts';
 import type { Pod } from '../platform/pod.ts';
 import { runScaleDownHook } from '../platform/scale-down-hook.ts';
-import { PASSWORD_FILE } from '../platform/values.ts';
 import { type Faults, lasting, onePod, type Strike } from './fault.ts';
 
 export const ROLLOUT_FAULTS: Faults = {
-  resize(strike) {
+  async resize(strike) {
     const { platform, random, episode } = strike;
     const from = platform.main.values.replicas;
     const to = random.pick([1, 2, 3, 3, 4, REPLICAS_MAX].filter(size => size !== from));
@@ -21,17 +20,15 @@ export const ROLLOUT_FAULTS: Faults = {
     const name = `the resize from ${from} to ${to}`;
     episode.pending.add(name);
     resize(strike, from, to).then(() => episode.pending.delete(name), unexpected(platform.context));
+    if (platform.context.plan.classes.includes('stalledRollout') && random.chance(0.5))
+      await stall(strike);
   },
 
   /** Stops the rollout that is in progress or comes next. It also starts one, which may give the cluster a scope and a root password. */
   async stalledRollout(strike) {
     const { main } = strike.platform;
-    main.partition = strike.random.between(1, main.values.replicas);
-    strike.record(`a rollout stops above pod ${main.partition - 1}`);
     main.configure({ memberProof: { ...main.values.config.memberProof, scope: main.namespace } });
-    if (strike.random.chance(0.5)) main.configure({ rootPasswordFile: PASSWORD_FILE });
-    await lasting(strike, 10_000, 35_000);
-    main.partition = 0;
+    await stall(strike);
   },
 
   /** One member is restarted with a setting that it has to refuse or ignore. */
@@ -97,6 +94,14 @@ export async function wrongFirstStart(strike: Strike): Promise<void> {
   ]);
   strike.record(`${pod.name} first starts with a wrong ${Object.keys(flags)[0]}`);
   await withFlags(strike, pod, flags);
+}
+
+async function stall(strike: Strike): Promise<void> {
+  const { main } = strike.platform;
+  main.partition = strike.random.between(1, main.values.replicas);
+  strike.record(`a rollout stops above pod ${main.partition - 1}`, 'stalledRollout');
+  await lasting(strike, 10_000, 35_000);
+  main.partition = 0;
 }
 
 async function withFlags(strike: Strike, pod: Pod, flags: Partial<ServerConfig>): Promise<void> {

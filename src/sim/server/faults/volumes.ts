@@ -65,7 +65,10 @@ export const VOLUME_FAULTS: Faults = {
   /** One volume of a cluster that can spare it. */
   lostDisk(strike) {
     const { main } = strike.platform;
-    if (main.values.replicas < 3 || !main.isRolledOut || strike.episode.pending.size > 0) return;
+    const isStable = main.pods.every(
+      pod => pod.values === main.values && pod.member?.membership.isComing === false,
+    );
+    if (main.values.replicas < 3 || !isStable || strike.episode.pending.size > 0) return;
     const pod = onePod(strike);
     strike.record(`${pod.name} loses its volume`);
     mount(pod, pod.emptyVolume());

@@ -25,7 +25,7 @@ export function watchFullVolume({ backups, main, context }: Platform): () => voi
   const cluster = main.leader?.member?.membership.cluster;
   const own = () =>
     backups.good().filter(one => one.owner === main.namespace && one.cluster === cluster);
-  const [oldest] = own();
+  const [oldest, second] = own();
   const hasFoundItFull = ({ member, container, log }: Pod) =>
     member?.membership.cluster === cluster &&
     log.some(
@@ -35,7 +35,7 @@ export function watchFullVolume({ backups, main, context }: Platform): () => voi
         /ENOSPC/.test(`${fields.error}`),
     );
   return () => {
-    if (own().length < 2 || !main.pods.some(hasFoundItFull)) return;
+    if (!own().includes(second!) || !main.pods.some(hasFoundItFull)) return;
     context.judge.check(
       'heals',
       0,

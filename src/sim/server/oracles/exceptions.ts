@@ -13,6 +13,7 @@ export const EXCEPTIONS = {
   listsOnlyItself: 'An empty member lists only itself, and has no backup',
   undeclaredQuorum: 'Members that are neither declared nor voters in the backup have a quorum',
   majorityOutOfReach: 'A member is recovered, or `--restore-from` is used, while a majority runs',
+  recoveredTwice: 'A member is recovered twice from copies of its volume, and finds no record',
   noRecord: 'Replaced data starts, but finds no record',
 } as const;
 export type Exception = keyof typeof EXCEPTIONS;
@@ -49,6 +50,16 @@ export function twoClustersException(
     platform.hadOutage('backups', newer.bornAtMs - START_MS, newer.bornAtMs + START_MS) ||
     platform.hadOutage('backups', startedAtMs - START_MS, startedAtMs + START_MS);
   return hasNoRecord ? 'noRecord' : null;
+}
+
+/** The exception under which the --recover-from that has made `first` may act again. */
+export function repeatedRecoveryException(
+  platform: Platform,
+  first: ClusterRecord,
+  { config, bornAtMs }: ClusterRecord,
+): Exception | null {
+  const exception = twoClustersException(platform, first, { config, startedAtMs: bornAtMs });
+  return exception === 'noRecord' ? 'recoveredTwice' : exception;
 }
 
 function wasCutOff(platform: Platform, { bornAtMs }: ClusterRecord): boolean {

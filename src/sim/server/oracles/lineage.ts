@@ -9,6 +9,7 @@ import { type ClusterRecord, recordCluster } from './cluster-record.ts';
 import {
   type Exception,
   emptyStartException,
+  repeatedRecoveryException,
   START_MS,
   twoClustersException,
 } from './exceptions.ts';
@@ -168,6 +169,15 @@ export class LineageOracle {
       ({ fields }) => fields.loss !== undefined && !('recover-from' in fields),
     );
     if (report === undefined) return 'no report has announced that';
+    const first = [...this.#clusters.values()].find(
+      one =>
+        one.origin === 'byHand' &&
+        one.activeSinceMs > 0 &&
+        one.config.recoverFrom === config.recoverFrom,
+    );
+    const isRepeated = report.message.startsWith('--recover-from') && first !== cluster;
+    if (isRepeated && !this.#applies(repeatedRecoveryException(platform, first!, cluster)))
+      return '--recover-from has acted a second time';
     const couldRead = !platform.hadOutage('backups', report.timeMs - START_MS, report.timeMs);
     const namesBackup = String(report.fields.loss).includes('.db');
     return better && couldRead && !namesBackup

@@ -18,6 +18,8 @@ import { failsWith } from '../test/mutants/scene.ts';
 
 /** A mutant that makes no progress for this long in one seed is caught: it has hung. */
 const SEED_TIMEOUT_MS = 60_000;
+/** A hunt with `needs` skips most seeds, so it looks at this many times more. */
+const SKIPPING_FACTOR = 100;
 const README = 'test/mutants/README.md';
 const [HEAD, TABLE] = readFileSync(README, 'utf8').split('<!-- table -->') as [string, string];
 
@@ -73,7 +75,7 @@ async function hunt(mutant: Mutant, seeds: number): Promise<Outcome> {
   const { name, scene } = mutant;
   const found = await (scene && !values.property
     ? playScene(name, scene)
-    : simulate(mutant, seeds));
+    : simulate(mutant, mutant.needs ? SKIPPING_FACTOR * seeds : seeds));
   // A mistake in the mutant's own text is no bug that was caught.
   if (/ is not defined/.test(found.message)) throw new Error(`${mutant.name}: ${found.message}`);
   if (mutant.plan === 'production' && found.property !== null)

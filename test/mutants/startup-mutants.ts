@@ -19,7 +19,7 @@ export const STARTUP_MUTANTS: readonly Mutant[] = [
   mutant(
     'recovers-twice',
     '--recover-from acts again on an old copy of the volume (B120)',
-    '^2.*:;[^;]*lostMachines[^;]*;oldImage',
+    '^[23].*:;[^;]*lostMachines[^;]*;oldImage',
     [
       'members/start/plan.ts',
       '(facts.isAccepted && facts.successors.length === 0)',

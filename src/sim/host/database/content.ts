@@ -32,7 +32,7 @@ export class DatabaseContent implements Structure {
       // Few bits of this record change it to a value that looks valid.
       const { term, index } = positionIn(position.value);
       position.value = encodePosition({ term, index: index ^ (1 << random.below(5)) });
-      return 'the applied index';
+      return 'the applied index in header';
     }
     const { name, records } = random.pick(tables);
     const record = random.pick(records.filter(mayRot));

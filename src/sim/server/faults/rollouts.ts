@@ -38,6 +38,10 @@ export const ROLLOUT_FAULTS: Faults = {
     const flags = strike.random.pick<Partial<ServerConfig>>([
       { initialCluster: initialCluster.replace(`${name}=`, 'other=') },
       { initialClusterState: 'existing' },
+      { initialCluster: '', autoMembers: true },
+      { peerAutoTls: {}, autoMembers: true },
+      { initialAdvertisePeerUrls: [] },
+      { recoverFrom: { member: 'other', cluster: null } },
       { recoverFrom: { member: name, cluster: null } },
       { recoverFrom: { member: name, cluster: 1n } },
       { memberProof: {}, autoMembers: true },

@@ -40,6 +40,10 @@ export class LineageOracle {
     this.#onFork = onFork;
   }
 
+  get hasFormerClusters(): boolean {
+    return this.#clusters.size > 1;
+  }
+
   /** Null while the pod's server is in no cluster. Call it often, so that each cluster is seen as it begins. */
   clusterOf(pod: Pod): ClusterRecord | null {
     const { membership } = pod.member ?? {};

@@ -1,5 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { calls } from '../../src/client/rpc/calls.ts';
+import { Table } from '../../src/kv/backend/backend.ts';
 import { EXCEPTIONS } from '../../src/sim/server/oracles/exceptions.ts';
 import { Prng } from '../../src/sim/time/prng.ts';
 import { serverScenario } from './server-scenario.ts';
@@ -39,3 +41,21 @@ test('a start rebuilds a database with a flipped bit in any record of members or
 test.each(Object.values(EXCEPTIONS))('the guarantees list the exception "%s"', row => {
   expect(readFileSync('docs/reference/guarantees.md', 'utf8')).toContain(`\n| ${row}`);
 });
+
+test('a timer that reads a damaged lease stops the member with an error, and the next start rebuilds it', () =>
+  serverScenario(
+    { nodes: 1, backup: null, snapshotCount: 10_000 },
+    async ({ main, until, healthy }) => {
+      const pod = main.slots[0]!;
+      await pod.root!.call(calls.grant, { id: 7n, ttl: 600 });
+      await pod.delete();
+      const intact = pod.volume;
+      const inLease = new RegExp(`value.*table-${Table.LEASE}`);
+      let seed = 0;
+      do pod.volume = intact.clone();
+      while (!inLease.test(pod.volume.rot(new Prng(++seed), '/kontiki/member/db')!) && seed < 1000);
+      await until(() => pod.failure);
+      expect(pod.failure).toMatchObject({ code: 'STORAGE_CORRUPT' });
+      await healthy();
+    },
+  ));

@@ -1,6 +1,7 @@
 // The running member as the services see it: its Raft driver, store, response encoder and configuration.
 
 import { every } from '../../base/clock.ts';
+import type { WallClock } from '../../base/host.ts';
 import { HeldBytes } from '../../grpc/http2/held-bytes.ts';
 import { BackendError } from '../../kv/backend/backend.ts';
 import type { KvMachine } from '../../kv/kv-machine.ts';
@@ -97,7 +98,7 @@ export class Member {
   readonly diskSpace: DiskSpace;
 
   constructor(parts: MemberParts) {
-    const { host } = parts;
+    const host = { ...parts.host, background: this.#catchingStoreErrors(parts.host.background) };
     this.host = host;
     this.id = parts.id;
     this.key = parts.key;
@@ -159,7 +160,18 @@ export class Member {
   readonly #readHistory: Step = () =>
     !this.kv.isClosed && this.watches.step() ? this.#readHistory : null;
 
-  /** Queued work may find the store closed or damaged. The member then stops, which ends the work's call. */
+  #catchingStoreErrors(clock: WallClock): WallClock {
+    const run = (fire: () => void): void => {
+      try {
+        fire();
+      } catch (error) {
+        this.#workFailed(error);
+      }
+    };
+    return { ...clock, after: (delayMs, fire) => clock.after(delayMs, () => run(fire)) };
+  }
+
+  /** Queued work or a timer may find the store closed or damaged. The member then stops, which ends the work's call. */
   #workFailed(error: unknown): void {
     if (!(error instanceof BackendError)) throw error;
     if (!this.kv.isClosed) this.host.clock.after(0, () => this.driver.fail(machineError(error)));

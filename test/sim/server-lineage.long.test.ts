@@ -42,20 +42,19 @@ test.each(Object.values(EXCEPTIONS))('the guarantees list the exception "%s"', r
   expect(readFileSync('docs/reference/guarantees.md', 'utf8')).toContain(`\n| ${row}`);
 });
 
-test('a timer that reads a damaged lease stops the member with an error, and the next start rebuilds it', () =>
-  serverScenario(
-    { nodes: 1, backup: null, snapshotCount: 10_000 },
-    async ({ main, until, healthy }) => {
-      const pod = main.slots[0]!;
-      await pod.root!.call(calls.grant, { id: 7n, ttl: 600 });
-      await pod.delete();
-      const intact = pod.volume;
-      const inLease = new RegExp(`value.*table-${Table.LEASE}`);
-      let seed = 0;
-      do pod.volume = intact.clone();
-      while (!inLease.test(pod.volume.rot(new Prng(++seed), '/kontiki/member/db')!) && seed < 1000);
-      await until(() => pod.failure);
-      expect(pod.failure).toMatchObject({ code: 'STORAGE_CORRUPT' });
-      await healthy();
-    },
-  ));
+test('a new leader whose timer reads a damaged lease stops with an error, and is rebuilt', () =>
+  serverScenario({ backup: null }, async ({ main, pass, until, healthy }) => {
+    const pod = main.pods.find(one => one !== main.leader)!;
+    await pod.root!.call(calls.grant, { id: 7n, ttl: 600 });
+    await pass(1500);
+    const rot = (seed: number, volume = pod.volume) =>
+      volume.rot(new Prng(seed), '/kontiki/member/db')!;
+    const inLease = new RegExp(`value.*table-${Table.EXPIRY}`);
+    rot([...Array(200).keys()].find(seed => inLease.test(rot(seed, pod.volume.exactCopy())))!);
+    await main.leader!.root!.call(calls.moveLeader, {
+      targetId: pod.member!.members.shownId(pod.member!.id),
+    });
+    await until(() => pod.failure);
+    expect(pod.failure).toMatchObject({ code: 'STORAGE_CORRUPT' });
+    await healthy();
+  }));

@@ -141,8 +141,10 @@ test(
   TEST_MS,
 );
 
-test.each(commandsOf('docs/internals/simulator.md'))(
-  'docs/internals/simulator.md: %s',
+test.each(
+  ['simulator', 'server-simulation'].flatMap(page => commandsOf(`docs/internals/${page}.md`)),
+)(
+  'the pages of the simulator: %s',
   async line => {
     if (line.endsWith('--open')) await start(line).says('http://127.0.0.1');
     else expect(await start(line).ended()).toMatch(/\d/);

@@ -11,6 +11,15 @@ import {
 /** What speaks only when something is broken, and what other stacks look at. */
 const ELSEWHERE =
   /^(A-24 undecided|history|caughtUp|repair|A-30|A-3[2-37-9]|A-4[0-5]|A-51|A-53|corruption|own|once|answer|intime|changes|stopped|holder|due|map|founding|handOver|settles|declared|flapping|resized)$/;
+const OF_SERVERS = [
+  'access',
+  'released',
+  'oneCluster',
+  'announcedLoss',
+  'lastBackup',
+  'ownData',
+  'heals',
+];
 const NEED_CRASH: readonly string[] = ['held', 'tornWrites'];
 const SHORT = { durationMs: 5000 } as const;
 
@@ -24,8 +33,22 @@ describe('a sweep', () => {
     expect(summary.acknowledged).toBeGreaterThan(1500);
     expect(summary.elections).toBeGreaterThan(100);
     for (const id of Object.keys(PROPERTIES)) {
-      if (!ELSEWHERE.test(id)) expect(summary.checks[id] ?? 0, id).toBeGreaterThan(0);
+      if (!ELSEWHERE.test(id) && !OF_SERVERS.includes(id))
+        expect(summary.checks[id] ?? 0, id).toBeGreaterThan(0);
     }
+  });
+
+  test('seeds of servers check their own properties', { timeout: 120_000 }, async () => {
+    const plan = {
+      servers: true,
+      nodes: 1,
+      durationMs: 100_000,
+      operationsPerSecond: 4,
+      classes: [],
+    };
+    const summary = await sweep({ first: 1, last: 2, createWorkload: workloadFor('core'), plan });
+    expect(summary.failures).toEqual([]);
+    for (const id of OF_SERVERS) expect(summary.checks[id] ?? 0, id).toBeGreaterThan(0);
   });
 
   test('30 seeds with the key-value store break nothing', { timeout: 120_000 }, async () => {

@@ -383,6 +383,9 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
       claimedBy: 0,
       last: { member: 1, time: 2, revision: 3, cluster: 4 },
     }),
+    JSON.stringify([
+      { id: 1, name: 'a', address: 'a:1', bookAddress: 'b:1' },
+    ] satisfies Lineage['voters']),
   ],
   clients: [
     JSON.stringify({

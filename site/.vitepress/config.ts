@@ -47,7 +47,7 @@ export default defineConfig({
     nav: [
       page('Start', '/guide/join'),
       page('Embed', '/guide/locks'),
-      page('Operate', '/operate/running'),
+      page('Operate', '/operate/production'),
       page('API', '/api/'),
       page('How it works', '/architecture'),
     ],

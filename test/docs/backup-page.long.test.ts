@@ -1,10 +1,10 @@
-// The programs in the library's part of the page on backups.
+// The programs on the page about backups of embedded nodes.
 
 import { expect, test } from 'vitest';
 import { Sandbox } from '../programs/sandbox.ts';
 import { samplesOf } from './pages.ts';
 
-const [program, ownStore] = samplesOf('docs/operate/backup.md', 'js');
+const [program, ownStore] = samplesOf('docs/operate/library-backup.md', 'js');
 
 /** Answers the three statements of the sample. */
 const DATABASE = `

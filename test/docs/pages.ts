@@ -12,6 +12,7 @@ export const PAGES = ['.', 'docs', ...SECTIONS].flatMap(folder => {
 /** Their samples need an etcd, a database, damaged data or a platform, and belong to the tests and proofs of their subject. */
 export const WITH_OWN_TESTS = [
   'operate/backup',
+  'operate/library-backup',
   'guide/client',
   'guide/stores',
   'operate/divergence',

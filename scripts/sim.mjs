@@ -32,5 +32,7 @@ const child = spawn(process.execPath, [join(outdir, 'main.js'), 'sim', ...proces
 });
 // Ctrl-C reaches both of us: the sweep ends with its summary.
 process.on('SIGINT', () => {});
-process.on('SIGTERM', () => child.kill('SIGTERM'));
+// A SIGTERM to the process group has reached the sweep too, and a second one would end it before its summary.
+const SUMMARY_MS = 2000;
+process.on('SIGTERM', () => setTimeout(() => child.kill('SIGTERM'), SUMMARY_MS));
 child.on('close', (code, signal) => process.exit(code ?? (signal === 'SIGINT' ? 130 : 1)));

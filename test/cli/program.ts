@@ -33,11 +33,16 @@ export class Program {
   readonly #finished: Promise<Finished>;
   #isRunning = true;
 
-  constructor(args: readonly string[], env: Record<string, string> = {}) {
+  constructor(
+    args: readonly string[],
+    env: Record<string, string> = {},
+    { detached = false } = {},
+  ) {
     // Settings of whoever runs the tests must not reach the program.
     const { PATH = '', TMPDIR = '/tmp', HOME = '/' } = process.env;
     this.#child = spawn(process.execPath, [...command(), ...args], {
       cwd: root,
+      detached,
       env: { PATH, TMPDIR, HOME, ...env },
       stdio: ['pipe', 'pipe', 'pipe'],
     });
@@ -72,6 +77,11 @@ export class Program {
 
   signal(signal: 'SIGTERM' | 'SIGINT' | 'SIGKILL'): void {
     this.#child.kill(signal);
+  }
+
+  /** Signals the program and its children, as a terminal or `timeout` does. Needs `detached`. */
+  signalGroup(signal: 'SIGTERM' | 'SIGINT'): void {
+    process.kill(-this.#child.pid!, signal);
   }
 
   /** Waits until stdout or stderr matches, and gives the match. */

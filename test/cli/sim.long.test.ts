@@ -114,24 +114,20 @@ test('workers share the seeds and report what each seed broke', async () => {
   expect(code).toBe(1);
 }, 60_000);
 
-test('SIGINT ends a sweep with its summary', async () => {
-  const program = new Program([
-    'sim',
-    '--hours',
-    '1',
-    '--seeds',
-    '1-1000000',
-    '--json',
-    '--plan',
-    QUICK,
-  ]);
-  try {
-    await program.said(/\d+ seeds · /); // the first line of progress, so some seeds are over
-    program.signal('SIGINT');
-    const { code, stdout } = await program.finished();
-    expect(JSON.parse(stdout)).toMatchObject({ schema: 'kontiki.sim/1', ok: true, failures: [] });
-    expect(code).toBe(130);
-  } finally {
-    await program.end();
-  }
-}, 60_000);
+test.each(['SIGINT', 'SIGTERM'] as const)(
+  '%s to its process group ends a sweep with its summary',
+  async signal => {
+    const args = ['sim', '--hours', '1', '--seeds', '1-1000000', '--json', '--plan', QUICK];
+    const program = new Program(args, {}, { detached: true });
+    try {
+      await program.said(/\d+ seeds · /); // the first line of progress, so some seeds are over
+      program.signalGroup(signal);
+      const { code, stdout } = await program.finished();
+      expect(JSON.parse(stdout)).toMatchObject({ schema: 'kontiki.sim/1', ok: true, failures: [] });
+      expect(code).toBe(130);
+    } finally {
+      await program.end();
+    }
+  },
+  60_000,
+);

@@ -87,9 +87,11 @@ class SimWorker {
 
   async run(): Promise<void> {
     while (!this.#stopped && this.#seed <= this.#job.last) {
-      const code = await this.#runProcess();
-      if (code === 0) return;
-      this.#onExit(code);
+      const exit = await this.#runProcess();
+      // A signal to the process group stops the sweep and also ends this process. Its seed then has no result.
+      const isInterrupted = this.#stopped && (exit === 'SIGTERM' || exit === 'SIGINT');
+      if (exit === 0 || isInterrupted) return;
+      this.#onExit(exit);
     }
   }
 
@@ -103,8 +105,8 @@ class SimWorker {
     this.#child?.kill('SIGKILL');
   }
 
-  /** Resolves to the exit code, null if a signal ended it. */
-  #runProcess(): Promise<number | null> {
+  /** Resolves to the exit code, or to the signal that ended the process. */
+  #runProcess(): Promise<number | NodeJS.Signals> {
     const child = fork(workerFile(), [], {
       execArgv: [...process.execArgv, ...HEAP, ...CODE],
       serialization: 'advanced',
@@ -119,10 +121,10 @@ class SimWorker {
     child.send({ ...this.#job, first: this.#seed });
     this.#resetHangTimer();
     return new Promise(resolve => {
-      child.once('close', code => {
+      child.once('close', (code, signal) => {
         clearTimeout(this.#timer);
         this.#child = null;
-        resolve(code);
+        resolve(code ?? signal!);
       });
     });
   }
@@ -142,11 +144,11 @@ class SimWorker {
     }, SEED_MS_MAX);
   }
 
-  #onExit(code: number | null): void {
+  #onExit(exit: number | NodeJS.Signals): void {
     const summary = this.summary;
     const why = this.#hangs
       ? `the seed did not finish within ${SEED_MS_MAX / 1000} s`
-      : `the process ended with ${code ?? 'a signal'}: ${this.#errors.trim()}`;
+      : `the process ended with ${exit}: ${this.#errors.trim()}`;
     summary.failures.push({ seed: this.#seed, property: 'A-53', message: why });
     this.#before = { summary, cpuMinutes: this.cpuMinutes };
     this.#now = { summary: emptySummary(), cpuMinutes: 0 };

@@ -10,6 +10,7 @@ import {
   ExitCode as StricliCode,
   text_en,
 } from '@stricli/core';
+import { VERSION } from '../base/version.ts';
 import { API_VERSION } from '../etcd/config/version.ts';
 import { locksCommand } from './console/locks.ts';
 import { scheduleRoutes } from './console/schedules.ts';
@@ -37,7 +38,7 @@ import { ExitCode } from './terminal/exit-codes.ts';
 import { flag } from './terminal/flags.ts';
 import { fileFlag } from './terminal/tls-flags.ts';
 import { parseCount } from './terminal/values.ts';
-import { kontikiVersion, runtimeLines } from './terminal/version.ts';
+import { runtimeLines } from './terminal/version.ts';
 
 const { InvalidArgument: BAD_ARGUMENT, UnknownCommand: BAD_COMMAND } = StricliCode;
 const DEMO_NODES_MAX = 5;
@@ -196,11 +197,7 @@ const root = buildRouteMap({
 });
 
 function application(): Application<CliContext> {
-  const version = [
-    `kontiki ${kontikiVersion()}`,
-    `etcd API Version: ${API_VERSION}`,
-    ...runtimeLines(),
-  ];
+  const version = [`kontiki ${VERSION}`, `etcd API Version: ${API_VERSION}`, ...runtimeLines()];
   return buildApplication<CliContext>(root, {
     name: 'kontiki',
     versionInfo: { currentVersion: version.join('\n') },

@@ -1,5 +1,4 @@
-// Scenarios X01 to X07 and X09: a quorum that can talk must get on with it, whatever the rest does.
-// X08 stands in test/paper: test/scenarios/README.md.
+// A connected quorum makes progress, whatever the other nodes do.
 
 import { describe, expect, test } from 'vitest';
 import { Lab, RAFT_ELECTION_TIMEOUT_MS } from '../lab/harness.ts';

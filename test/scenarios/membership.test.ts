@@ -1,5 +1,4 @@
-// Scenarios M05, M08, M09 and M13: membership changes that meet other trouble. M01 to M03 have a file
-// of their own; the others stand in test/paper: test/scenarios/README.md.
+// Membership changes that coincide with faults.
 
 import assert from 'node:assert/strict';
 import { describe, expect, test } from 'vitest';

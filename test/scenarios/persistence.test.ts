@@ -1,4 +1,4 @@
-// Scenarios P03, P05 and P07: power cuts. The others stand elsewhere: test/scenarios/README.md.
+// Persistence across power cuts.
 
 import { describe, expect, test } from 'vitest';
 import { Lab } from '../lab/harness.ts';

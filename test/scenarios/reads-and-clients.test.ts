@@ -1,5 +1,4 @@
-// Scenarios L02, L04, L06, L07, S02 and C01, C03: what clients see. The others stand in test/paper and
-// beside the driver: test/scenarios/README.md.
+// Reads and retried writes, as clients see them during faults.
 
 import assert from 'node:assert/strict';
 import { describe, expect, test } from 'vitest';

@@ -1,5 +1,4 @@
-// Scenarios R03, R08 and R10: how a leader finds its followers again. R01, R02, R04 to R07 and R09
-// stand elsewhere: test/scenarios/README.md.
+// A leader brings its followers up to date after faults.
 
 import assert from 'node:assert/strict';
 import { describe, test } from 'vitest';

@@ -1,5 +1,4 @@
-// Scenarios S03 and S10: snapshots on their way, and what may happen to either end. The others stand
-// elsewhere: test/scenarios/README.md.
+// Snapshot transfers, with faults at the sender or the receiver.
 
 import { describe, expect, test } from 'vitest';
 import { Lab, type LabOptions } from '../lab/harness.ts';

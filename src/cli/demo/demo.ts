@@ -3,6 +3,7 @@
 
 import { KontikiError } from '../../base/errors.ts';
 import { systemHost } from '../../base/system-host.ts';
+import { VERSION } from '../../base/version.ts';
 import { jsonLogger, silentLogger } from '../../etcd/config/logger.ts';
 import { nodeFailureReport } from '../serve/node-advice.ts';
 import type { CliContext } from '../terminal/context.ts';
@@ -12,7 +13,6 @@ import { ownCommand } from '../terminal/own-command.ts';
 import { CliError, reporting } from '../terminal/report.ts';
 import { StopSignals } from '../terminal/signals.ts';
 import { styleFor } from '../terminal/style.ts';
-import { kontikiVersion } from '../terminal/version.ts';
 import { DemoCluster, type DemoNode } from './demo-cluster.ts';
 import { type DemoPorts, demoPorts } from './demo-ports.ts';
 import { banner, eventLine, HELP_LINES } from './demo-text.ts';
@@ -129,7 +129,7 @@ class Demo {
     const { stdout, env } = this.#context.process;
     const playground = this.#playground;
     const facts = {
-      version: kontikiVersion(),
+      version: VERSION,
       command: ownCommand(env),
       dir,
       nodes,

@@ -1,7 +1,8 @@
 // The texts of `kontiki serve --help` and `--version`.
 
+import { VERSION } from '../../base/version.ts';
 import { API_VERSION } from '../../etcd/config/version.ts';
-import { kontikiVersion, runtimeLines } from '../terminal/version.ts';
+import { runtimeLines } from '../terminal/version.ts';
 import { IGNORED_FLAGS, REFUSED_FLAGS } from './other-flags.ts';
 import { USED_FLAGS } from './serve-flags.ts';
 
@@ -10,7 +11,7 @@ const LINE_CHARS = 96;
 
 /** etcd's first line comes first: tools that start servers parse it. */
 export function serveVersion(): string {
-  return [`etcd Version: ${API_VERSION}`, `Kontiki Version: ${kontikiVersion()}`, ...runtimeLines()]
+  return [`etcd Version: ${API_VERSION}`, `Kontiki Version: ${VERSION}`, ...runtimeLines()]
     .map(line => `${line}\n`)
     .join('');
 }

@@ -1,17 +1,12 @@
-// The versions of Kontiki and of its runtime.
+// The folder of the installed package, and the versions of its runtime.
 
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 
 /** The nearest folder above this file with a package.json: the same from the source as from a bundle. */
 export function packageRoot(): URL {
   let folder = new URL('.', import.meta.url);
   while (!existsSync(new URL('package.json', folder))) folder = new URL('..', folder);
   return folder;
-}
-
-export function kontikiVersion(): string {
-  const file = new URL('package.json', packageRoot());
-  return (JSON.parse(readFileSync(file, 'utf8')) as { version: string }).version;
 }
 
 export function runtimeLines(): string[] {

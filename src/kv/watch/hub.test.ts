@@ -1,4 +1,4 @@
-// Watches as etcd's clients know them. The names W01 to W07 are those of test/scenarios/README.md.
+// Watches as etcd's clients know them.
 
 import { describe, expect, test } from 'vitest';
 import {

@@ -212,6 +212,8 @@ export function decodeStatusResponse(source: Uint8Array | ProtoReader): StatusRe
 }
 
 export function encodeStatusProblem(m: StatusProblem, w: ProtoWriter): void {
+  w.string(7, m.dataDir);
+  w.string(6, m.impact);
   w.string(5, m.detail);
   w.string(4, m.peerAddress);
   w.string(3, m.peer);
@@ -221,7 +223,15 @@ export function encodeStatusProblem(m: StatusProblem, w: ProtoWriter): void {
 
 export function decodeStatusProblem(source: Uint8Array | ProtoReader): StatusProblem {
   const r = readerOf(source);
-  const m: StatusProblem = { name: '', subject: '', peer: '', peerAddress: '', detail: '' };
+  const m: StatusProblem = {
+    name: '',
+    subject: '',
+    peer: '',
+    peerAddress: '',
+    detail: '',
+    impact: '',
+    dataDir: '',
+  };
   let field: number;
   while ((field = r.next()) !== 0) {
     switch (field) {
@@ -239,6 +249,12 @@ export function decodeStatusProblem(source: Uint8Array | ProtoReader): StatusPro
         break;
       case 5:
         m.detail = r.string();
+        break;
+      case 6:
+        m.impact = r.string();
+        break;
+      case 7:
+        m.dataDir = r.string();
         break;
       default:
         r.skip();

@@ -65,6 +65,10 @@ export interface StatusProblem {
   /** The host:port of `peer`, or else of the subject. */
   peerAddress: string;
   detail: string;
+  /** `none`, `degraded`, `impaired` or `unavailable`. Empty before 0.5. */
+  impact: string;
+  /** The data directory of the member that answers, if the problem's command needs it. */
+  dataDir: string;
 }
 
 export type DefragmentRequest = EmptyRequest;

@@ -1,4 +1,4 @@
-// The status that a member reports about itself to its peers, for the console. It is sent as JSON, so the property names
+// The status that a member reports about itself to its peers. It is sent as JSON, so the property names
 // are a wire format: add optional ones, and rename none.
 
 export type MemberRole = 'leader' | 'follower' | 'candidate' | 'learner' | 'guest';
@@ -15,11 +15,23 @@ export interface LinkStatus {
   readonly ageMs: number;
 }
 
+/** The gap between commit and apply at which etcd refuses proposals. */
+export const LAGGING_ENTRIES = 5000;
+
+/**
+ * The effects of a problem, in rising order. `none`: a warning about a healthy cluster. `degraded`: a member, link or
+ * store has failed. `impaired`: writes fail although there is a leader, or answers may be wrong.
+ */
+export const IMPACTS = ['none', 'degraded', 'impaired', 'unavailable'] as const;
+export type Impact = (typeof IMPACTS)[number];
+
 /** A condition that a member has detected itself, such as a full database. `name` is the name of a problem. */
 export interface LocalProblem {
   readonly name: string;
   /** A sentence with the particulars, such as sizes or an error message. */
   readonly detail: string;
+  /** Set if it differs from the usual impact of the problem. */
+  readonly impact?: Impact;
 }
 
 /** The part that the server or the library supplies. */
@@ -51,8 +63,14 @@ export interface MemberStatus extends ProcessStatus {
   readonly links: readonly LinkStatus[];
 }
 
-/** The members whose status is wanted. */
-export type StatusScope = 'cluster' | 'leader';
+/**
+ * The statuses to ask for. `cluster`: all, now. `periodic`: those that keep every member's verdict current at the least
+ * cost, if each member asks for them every five seconds.
+ */
+export type StatusScope = 'cluster' | 'periodic' | 'none';
+
+/** The part of a status that arises outside the replica, and perhaps in another thread. */
+export type ServiceStatus = Pick<ProcessStatus, 'problems' | 'lastBackupAt'>;
 
 /** A status as another member has received it. */
 export interface ReceivedStatus {

@@ -4,7 +4,9 @@
 // Actions are POST requests with a JSON body and the header `X-Kontiki-Console: 1`. A signed-in user of the server sends
 // `Authorization: Bearer <token>`. Times are milliseconds since 1970, and member ids are strings.
 
-import type { LinkStatus, MemberRole } from '../base/member-status.ts';
+import type { ClusterReport, Problem } from '../health/report.ts';
+
+export type * from '../health/report.ts';
 
 /** Standard base64 of a key or value, which need not be text. */
 export type Base64 = string;
@@ -88,109 +90,6 @@ export interface Listing<Row> {
   readonly isStale: boolean;
   /** The time on the member that answers. */
   readonly now: number;
-}
-
-// ---------------------------------------------------------------------------- cluster
-
-export type ProblemName =
-  | 'NO_QUORUM'
-  | 'NO_LEADER'
-  | 'NOT_JOINED'
-  | 'MEMBER_STOPPED'
-  | 'MEMBER_UNREACHABLE'
-  | 'LINK_DOWN'
-  | 'LINK_ONE_WAY'
-  | 'MEMBER_LAGGING'
-  | 'LEADER_FLAPPING'
-  | 'DISK_STALLED'
-  | 'DATABASE_FULL'
-  | 'DATABASE_NEARLY_FULL'
-  | 'DISK_NEARLY_FULL'
-  | 'DATA_DIVERGED'
-  | 'TWO_CLUSTERS'
-  | 'BACKUP_FAILING'
-  | 'CERTIFICATE_EXPIRING'
-  | 'VERSIONS_MIXED'
-  | 'SIZE_MISMATCH'
-  | 'JOB_FAILING'
-  | 'JOB_HUNG'
-  | 'JOB_NOT_RUNNING'
-  | 'ALARM';
-
-export interface Problem {
-  readonly name: ProblemName;
-  readonly severity: 'critical' | 'warning';
-  /** The member or job that has the problem; for a link, the member that cannot connect. Empty for the cluster. */
-  readonly subject: string;
-  /** The other end of a link. */
-  readonly peer?: string;
-  /** What is wrong and what follows from it, in English. */
-  readonly meaning: string;
-  /** The particulars, such as an error message; may be empty. */
-  readonly detail: string;
-  /** What to do, in English. */
-  readonly advice: string;
-  /** The shell command that fixes or explains the problem, with names quoted; null if there is none. */
-  readonly command: string | null;
-}
-
-/** `fragile`: works, but cannot lose another voter. `impaired`: has a quorum, but takes no writes or has diverged. */
-export type ClusterState = 'healthy' | 'fragile' | 'impaired' | 'unavailable';
-
-export interface ClusterReport {
-  readonly state: ClusterState;
-  /** The summary in English. */
-  readonly sentence: string;
-  readonly voters: number;
-  /** The voters that this member knows to be running and connected. */
-  readonly votersUp: number;
-  /** The number of voters that may still fail. */
-  readonly canLose: number;
-  /** The id of the member that answers. */
-  readonly self: string;
-  readonly leader: string | null;
-  readonly term: number;
-  readonly members: readonly MemberRow[];
-  /** Critical ones first. */
-  readonly problems: readonly Problem[];
-  readonly lastBackupAt: number | null;
-  /** The last ten minutes, oldest first. */
-  readonly samples: readonly Sample[];
-  readonly now: number;
-}
-
-export interface MemberRow {
-  readonly id: string;
-  readonly name: string;
-  readonly address: string;
-  readonly role: MemberRole;
-  readonly isReachable: boolean;
-  /** The age of the following values, which are the last known ones. Null, like them, if no status has arrived. */
-  readonly statusAgeMs: number | null;
-  /** The number of committed entries that the member has not applied. */
-  readonly lag: number | null;
-  readonly version: string | null;
-  readonly uptimeMs: number | null;
-  readonly memoryBytes: number | null;
-  readonly memoryLimitBytes: number | null;
-  readonly diskBytes: number | null;
-  readonly diskLimitBytes: number | null;
-  /** Empty unless the status is recent. Guests and learners may have no link to each other. */
-  readonly links: readonly LinkRow[];
-}
-
-export interface LinkRow extends Pick<LinkStatus, 'state' | 'problem' | 'roundTripMs'> {
-  readonly to: string;
-}
-
-/** The measurements of the five seconds before `at`. */
-export interface Sample {
-  readonly at: number;
-  /** In the whole cluster. */
-  readonly writesPerSecond: number;
-  /** The mean duration of the writes that this member has served; null if there were none. */
-  readonly latencyMs: number | null;
-  readonly leaderChanges: number;
 }
 
 // ---------------------------------------------------------------------------- jobs and locks

@@ -3,7 +3,7 @@
 
 import type { Clock } from '../base/clock.ts';
 import type { KontikiError } from '../base/errors.ts';
-import type { ClusterMonitor } from '../console/monitor.ts';
+import type { ClusterMonitor } from '../health/monitor.ts';
 import { isRemoval } from '../replica/driver/errors.ts';
 import { handOver } from '../replica/hand-over.ts';
 import { checkRootPasswordFile } from './access/root-password.ts';

@@ -13,7 +13,12 @@ import { ConnectionLimiter, clientSocketsMax } from './descriptors.ts';
 import { Gateway } from './gateway/gateway.ts';
 import { clientHttpHandler, httpHandler } from './http.ts';
 import { httpSockets, type Listener, listenAtUrls } from './listen.ts';
-import { grpcMetricsText, socketMetricsText, watchMetricsText } from './metrics/metrics.ts';
+import {
+  grpcMetricsText,
+  healthMetricsText,
+  socketMetricsText,
+  watchMetricsText,
+} from './metrics/metrics.ts';
 import {
   type ClientPorts,
   type Frontend,
@@ -58,6 +63,7 @@ async function listen(
   const limiter = new ConnectionLimiter(clientSocketsMax());
   const clientMetrics = () =>
     backupMetrics() +
+    healthMetricsText(monitor.report('none')) +
     grpcMetricsText(grpc.stats()) +
     socketMetricsText(limiter) +
     watchMetricsText(member.watches, services.watch.streams);

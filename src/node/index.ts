@@ -33,6 +33,7 @@ export type {
   StoredScheduleCalls,
   UpsertOptions,
 } from '../coordination/schedules/stored/options.ts';
+export type { ClusterHealth, Problem, ProblemName } from '../health/report.ts';
 export type { LogIndex, NodeId, Term } from '../raft/types.ts';
 export type { DriverReport } from '../replica/driver/driver-types.ts';
 export type { StorageKind, TransportKind } from '../replica/kinds.ts';
@@ -89,12 +90,13 @@ export {
   type StateMachineInParts,
   type StateOf,
 } from './machine/state-machine.ts';
-export { KontikiNode, type LeaderChange, type ProposeOptions } from './node.ts';
-export type { Health } from './observed/health.ts';
+export { KontikiNode, type ProposeOptions } from './node.ts';
+export type { Health, HealthWithVerdict } from './observed/health.ts';
 export type { LeaderEvent, ProposeEvent } from './observed/meter.ts';
 export { type Metrics, OPEN_METRICS_TYPE, openMetrics } from './observed/metrics.ts';
 export type { RunEndEvent, RunStartEvent, ScheduleMetrics } from './observed/schedule-meter.ts';
 export { type RecoverOptions, recoverCluster } from './recover-cluster.ts';
+export type { LeaderChange } from './runtime.ts';
 export {
   type BackupDirectory,
   backupDirectory,

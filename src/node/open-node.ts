@@ -32,9 +32,10 @@ import type { BackupSettings } from './backups/options.ts';
 import { checkNodeOptions } from './check-node-options.ts';
 import type { DevChecksParts } from './machine/dev-checks.ts';
 import type { AnyStateMachine, Codecs } from './machine/state-machine.ts';
-import { KontikiNode, type NodeParts } from './node.ts';
+import { KontikiNode } from './node.ts';
 import { type Channel, NO_CHANNEL } from './observed/meter.ts';
 import { processStatusOf } from './observed/process-status.ts';
+import type { NodeParts } from './parts.ts';
 import { adaptToTransport } from './plain-transport.ts';
 
 export interface OpenOptions<M extends AnyStateMachine> extends Settings {

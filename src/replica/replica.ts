@@ -3,7 +3,7 @@
 
 import type { KontikiError } from '../base/errors.ts';
 import type { LockDelay } from '../base/lock-delay.ts';
-import type { ProcessStatus } from '../base/member-status.ts';
+import type { LocalProblem, ProcessStatus } from '../base/member-status.ts';
 import { listsReplica, type MembershipVersion } from '../members/address-book.ts';
 import { supports } from '../members/features.ts';
 import type { Lineage } from '../members/lineage.ts';
@@ -36,6 +36,8 @@ export interface NodeReport extends DriverReport {
   readonly isBehind: boolean;
   /** The replica's own thread does not answer; the other fields are from its last report. */
   readonly isSilent: boolean;
+  /** The `alarms`, each with the name of its problem. */
+  readonly problems?: readonly LocalProblem[];
   /** Set only on an instance with the `checkpoint` option. */
   readonly checkpoints?: CheckpointCounts;
 }
@@ -230,8 +232,11 @@ export class Replica implements NodeReplica {
     const { waitsFor, isComing } = this.membership;
     const { isBehind } = this.#catchUp;
     const report = this.driver.report();
-    const own = this.membership.alarms.map(({ text }) => text);
-    const alarms = own.length > 0 && { alarms: [...(report.alarms ?? []), ...own] };
+    const problems = [
+      ...(report.alarms ?? []).map(detail => ({ name: 'DATA_DIVERGED', detail })),
+      ...this.membership.problems,
+    ];
+    const alarms = problems.length > 0 && { problems, alarms: problems.map(one => one.detail) };
     return { ...report, ...alarms, waitsFor, isComing, isBehind, isSilent: false };
   }
 
@@ -289,6 +294,7 @@ export class Replica implements NodeReplica {
 
   #stopped(error: KontikiError | null): void {
     this.#catchUp.end();
+    this.statuses.stop();
     this.#events.stopped?.(error);
     this.#hasEnded = true;
     this.membership.stopped(error);

@@ -5,8 +5,7 @@ import { Module } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import express from 'express';
 import fastify, { type FastifyRequest } from 'fastify';
-import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { SAMPLE_MS } from '../../src/console/monitor.ts';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { type ConsoleOptions, createConsole } from '../../src/frameworks/console.ts';
 import { type DevCluster, devCluster, type KontikiNode } from '../../src/node/index.ts';
 import { ConsoleClient } from '../support/console-client.ts';
@@ -218,23 +217,4 @@ test('nodes with one name are told apart, and a closed node says that it has sto
   expect(sentence).toBe('Unavailable: this member has stopped.');
   expect(problems.map(({ name }) => name)).toEqual(['MEMBER_STOPPED']);
   expect(await ui.read('locks')).toMatchObject({ isStale: true });
-});
-
-test('a handover of the leadership counts as one leader change', async () => {
-  await using three = await devCluster(3);
-  const leader = await three.leader();
-  const next = three.nodes.find(one => one !== leader)!;
-  await leader.read(() => null);
-  const timers = vi.spyOn(globalThis, 'setTimeout');
-  const handler = createConsole(leader, OPEN);
-  const [takeSample] = timers.mock.calls.find(([, delayMs]) => delayMs === SAMPLE_MS)!;
-  timers.mockRestore();
-  const leaders: number[] = [];
-  leader.onLeaderChange(change => void leaders.push(change.leader));
-  await leader.transferLeadership(next.id);
-  takeSample();
-  const changes = leaders.filter(id => id !== 0).length;
-  const { samples } = await new ConsoleClient(await serve(handler)).read('cluster');
-  expect(leaders).toContain(0);
-  expect(samples[0]!.leaderChanges).toBe(changes);
 });

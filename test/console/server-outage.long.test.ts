@@ -1,7 +1,7 @@
 // The server's console and its status while members are down.
 
 import { expect, test } from 'vitest';
-import { problemTitle } from '../../src/console/problems.ts';
+import { problemTitle } from '../../src/health/problems.ts';
 import { ConsoleClient } from '../support/console-client.ts';
 import { addUser, b64, type Door, must, signedIn } from '../support/json-calls.ts';
 import { ProcessCluster } from '../support/processes.ts';

@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import { expect, test, vi } from 'vitest';
 import { shellWord } from '../../src/base/shell-word.ts';
 import type { Problem } from '../../src/console/api.ts';
-import { problemTitle } from '../../src/console/problems.ts';
+import { problemTitle } from '../../src/health/problems.ts';
 import { ConsoleClient } from '../support/console-client.ts';
 import { ask, b64, type Door, must } from '../support/json-calls.ts';
 import { hasEtcdctl } from '../support/process-etcdctl.ts';

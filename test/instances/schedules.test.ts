@@ -109,7 +109,7 @@ test('an upsert is in a checkpoint soon, and a missing handler is reported once 
   expect(node.scheduleMetrics()).toMatchObject([{ schedule: 'handler:mail', lacksFunction: 1 }]);
   const rows = new ScheduleRows(node);
   expect(await rows.fresh()).toMatchObject([{ handler: 'mail' }, { handler: 'mail' }]);
-  expect(rows.problems).toMatchObject([{ name: 'JOB_NOT_RUNNING' }]);
+  expect(node.health().problems).toMatchObject(Array(2).fill({ name: 'JOB_NOT_RUNNING' }));
   node.schedules.handle('mail', () => {});
   await service.clock.advance(1000);
   expect([node.health().alarms, await rows.fresh()]).toEqual([undefined, []]);

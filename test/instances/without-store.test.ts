@@ -16,8 +16,11 @@ test('a listed address that is left out for long is an alarm until it is unliste
   await service.clock.advance(20_000);
   expect(errors).toEqual([]);
   await service.clock.advance(60_000);
-  expect(errors).toEqual([expect.stringContaining('refuse connections: rejected:1')]);
-  expect(node.health().alarms).toEqual(errors);
+  expect(errors).toEqual([
+    expect.stringContaining('refuse connections: rejected:1'),
+    expect.stringMatching(/^problem INSTANCES_LEFT_OUT/),
+  ]);
+  expect(node.health().alarms).toEqual([errors[0]]);
   service.listed.delete('rejected:1');
   await service.clock.advance(2000);
   expect(node.health().alarms).toBeUndefined();

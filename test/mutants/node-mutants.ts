@@ -21,7 +21,7 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     stack: 'node',
     edits: [
       {
-        file: 'src/node/node.ts',
+        file: 'src/node/runtime.ts',
         find: '          sink.failed(error);',
         replace: '          throw error;',
       },
@@ -33,8 +33,8 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     stack: 'node',
     edits: [
       {
-        file: 'src/node/node.ts',
-        find: 'this.#changes.restored(meta.last.index);',
+        file: 'src/node/runtime.ts',
+        find: 'this.changes.restored(meta.last.index);',
         replace: 'void meta;',
       },
     ],

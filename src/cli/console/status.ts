@@ -1,10 +1,17 @@
 // `kontiki status --url`: shows the cluster as the member behind a console sees it.
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ClusterReport, MemberRow, Problem, Session } from '../../console/api.ts';
-import { reportedProblem } from '../../console/problems.ts';
+import type {
+  ClusterHealth,
+  ClusterReport,
+  MemberRow,
+  Problem,
+  Session,
+} from '../../console/api.ts';
+import { reportedProblem } from '../../health/problems.ts';
+import { verdictOf } from '../../health/verdict.ts';
 import { formatProblems } from '../store/status-problems.ts';
-import { HEALTH_EXIT, type Health, healthLabel } from '../store/status-report.ts';
+import { HEALTH_EXIT, healthLabel } from '../store/status-report.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import type { Style } from '../terminal/style.ts';
@@ -16,15 +23,16 @@ import { formatAge } from './listing.ts';
 /** A console answers with the statuses that it has, and asks its peers for new ones. */
 const FRESH_MS = 1000;
 const PEERS_ANSWER_MS = 200;
+const RUN_SUFFIX = /@[\d-]+T[\d:.]+Z/;
 
 export function consoleStatus(context: CliContext, flags: ConsoleFlags): Promise<void> {
   const show = async (connection: ConsoleConnection, { kind }: Session) => {
     const { samples: _, ...seen } = await freshReport(connection);
     const problems = seen.problems.map(problem => withUrl(problem, kind, connection.url));
-    const report = { ...seen, problems };
-    const health = healthOf(report);
+    const health = seen.health ?? olderHealthOf(seen, kind);
+    const report = { ...seen, health, problems };
     if (connection.format === 'json')
-      connection.printJson({ schema: 'kontiki.console-status/1', health, ...report });
+      connection.printJson({ schema: 'kontiki.console-status/1', ...report });
     else if (connection.format === 'plain') connection.print(plainStatus(report, health));
     else connection.print(formatStatus(report, health, connection.style));
     return HEALTH_EXIT[health];
@@ -45,24 +53,28 @@ async function freshReport(connection: ConsoleConnection): Promise<ClusterReport
 /** A service does not know the address under which its console is reached. */
 function withUrl(problem: Problem, kind: Session['kind'], target: string): Problem {
   if (kind !== 'library' || !problem.command?.startsWith('kontiki ')) return problem;
-  const { command } = reportedProblem({ kind, target }, problem.name, problem);
+  // Release 0.4 has the run only in its command, where the key ends with the due time.
+  const due = problem.name === 'JOB_HUNG' && problem.command.match(RUN_SUFFIX);
+  const older = due && { run: problem.subject + due[0] };
+  const { command } = reportedProblem({ kind, target }, problem.name, { ...older, ...problem });
   return { ...problem, command: command ?? problem.command };
 }
 
-/** As for a server, a warning does not degrade a cluster whose members all work. */
-function healthOf({ state, members, problems }: Report): Health {
-  if (state === 'unavailable') return 'unavailable';
-  const isCritical = problems.some(({ severity }) => severity === 'critical');
-  const isMissing = members.some(({ isReachable, role }) => !isReachable && role !== 'guest');
-  const isCut = problems.some(({ name }) => name === 'LINK_DOWN');
-  return isCritical || isMissing || isCut ? 'degraded' : 'healthy';
+/** The console of release 0.4 sends its problems without their impact, and no verdict. */
+function olderHealthOf({ state, members, problems }: Report, kind: Session['kind']): ClusterHealth {
+  if (state === 'unavailable') return state;
+  const guests = members.filter(({ role }) => role === 'guest').map(({ name }) => name);
+  const known = problems
+    .filter(({ name, subject }) => !(name === 'MEMBER_UNREACHABLE' && guests.includes(subject)))
+    .map(problem => reportedProblem({ kind }, problem.name, problem));
+  return verdictOf([], known).health;
 }
 
 function stateOf({ isReachable }: MemberRow): string {
   return isReachable ? 'ok' : 'no answer';
 }
 
-function plainStatus({ canLose, term, members, problems }: Report, health: Health): string {
+function plainStatus({ canLose, term, members, problems }: Report, health: ClusterHealth): string {
   const names = [...new Set(problems.map(({ name }) => `problem=${name}`))];
   const lines = [
     [health, `can-lose=${canLose}`, `term=${term}`, ...names],
@@ -71,7 +83,7 @@ function plainStatus({ canLose, term, members, problems }: Report, health: Healt
   return lines.map(cells => `${cells.map(printable).join('\t')}\n`).join('');
 }
 
-function formatStatus(report: Report, health: Health, style: Style): string {
+function formatStatus(report: Report, health: ClusterHealth, style: Style): string {
   const { sentence, term, self, members, problems } = report;
   const seenBy = members.find(({ id }) => id === self)?.name ?? self;
   const where = style.dim(printable(`term ${formatCount(term)} · seen by ${seenBy}`));

@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import type { StatusResponse } from '../../api/maintenance.ts';
-import { problemTitle } from '../../console/problems.ts';
+import { problemTitle } from '../../health/problems.ts';
 import { formatReport } from '../terminal/report.ts';
 import { NO_STYLE } from '../terminal/style.ts';
 import type { ClusterView, MemberView } from './cluster-view.ts';
-import { formatProblems, problemsOf } from './status-problems.ts';
+import { formatProblems } from './status-problems.ts';
 import {
   assess,
   formatStatus,
@@ -58,9 +58,17 @@ const DEGRADED = view(member(1, {}), member(2, {}), member(3, DOWN));
 const NO_QUORUM = view(member(1, { leader: 0n }), member(2, DOWN), member(3, DOWN));
 
 describe('the problems', () => {
-  const problemsIn = (cluster: ClusterView) => problemsOf(cluster, assess(cluster), {});
+  const problemsIn = (cluster: ClusterView) => assess(cluster).problems;
   const said = (name: string, subject = '', peer = '') => {
-    return { name, subject, peer, peerAddress: peer && `${peer}:2380`, detail: '' };
+    return {
+      name,
+      subject,
+      peer,
+      peerAddress: peer && `${peer}:2380`,
+      detail: '',
+      impact: '',
+      dataDir: '',
+    };
   };
 
   test('are derived from the status if no member reports any', () => {
@@ -94,15 +102,34 @@ describe('the problems', () => {
     expect([canLose('LINK_DOWN'), canLose('LINK_ONE_WAY')]).toEqual([0, 1]);
   });
 
+  test('of stalled disks degrade the cluster, and stop its writes if they are a majority', () => {
+    const stalled = (id: number, name: string) =>
+      member(id, { problems: [said('DISK_STALLED', name)] });
+    const one = view(member(1, {}), stalled(2, 'b'), member(3, {}));
+    expect(formatStatus(one, assess(one), NO_STYLE)).toMatch(/DEGRADED {2}writes ok .* can lose 0/);
+    const two = view(member(1, {}), stalled(2, 'b'), stalled(3, 'c'));
+    expect(formatStatus(two, assess(two), NO_STYLE)).toMatch(/DEGRADED {2}Writes wait/);
+  });
+
+  test.each<[Partial<StatusResponse>, string]>([
+    [{ errors: ['it is catching up'] }, 'MEMBER_ERROR (b)'],
+    [{ errors: ['etcdserver: mvcc: database space exceeded'] }, 'DATABASE_FULL (b)'],
+    [{ errors: ['etcdserver: no leader'], leader: 0n }, 'NO_LEADER (b)'],
+    [{ problems: [{ ...said('OF_A_LATER_RELEASE', 'b'), impact: 'degraded' }] }, 'ALARM (b)'],
+  ])('of etcd and other releases degrade the cluster: %o', (fields, title) => {
+    const { health, problems } = assess(view(member(1, {}), member(2, fields), member(3, {})));
+    expect([health, ...problems.map(problemTitle)]).toEqual(['degraded', title]);
+  });
+
   test('are printed with meaning, advice and command, and without control characters', () => {
     const cluster = view(member(1, {}), member(2, {}), { ...member(3, DOWN), name: 'c\x1b[2J' });
-    const problems = problemsOf(cluster, assess(cluster), { flags: ' --endpoints a:1' });
+    const problems = assess(cluster, { flags: ' --endpoints a:1' }).problems;
     const text = formatProblems(problems, NO_STYLE);
     expect(text).not.toContain('\x1b');
     expect(text).toMatch(
       /^\nMEMBER_UNREACHABLE \(c.*\) {2}connection refused\n {2}The member does not/,
     );
-    expect(text).toMatch(/\n {2}\$ nc -vz \S+ \d+\n$/);
+    expect(text).toMatch(/\n {2}\$ timeout .*tcp\/10.0.0.3\/2379.*\n$/);
   });
 });
 
@@ -165,7 +192,7 @@ c       -         no answer  -        -    -     -        -        10.0.0.3:2379
     const alarmed = view(member(1, { errors: ['memberID:1 alarm:NOSPACE '] }));
     expect(assess(alarmed).reasons[0]).toBe('a reports: memberID:1 alarm:NOSPACE .');
     expect(assess(alarmed).health).toBe('degraded');
-    expect(formatStatus(alarmed, assess(alarmed), NO_STYLE)).toContain('writes may fail (NOSPACE)');
+    expect(formatStatus(alarmed, assess(alarmed), NO_STYLE)).toContain('Writes are refused');
     expect(plainStatus(alarmed, assess(alarmed))).toContain('\tterm=14\talarm=NOSPACE\n');
   });
 

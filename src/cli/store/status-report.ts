@@ -1,6 +1,10 @@
-// Assesses a cluster's health and formats it as a summary line, reasons and a member table. Pure, so that the output
+// Formats a cluster's verdict as a summary line, reasons and a member table. Pure, so that the output
 // can be tested.
 
+import type { StatusResponse } from '../../api/maintenance.ts';
+import { type ProblemContext, problemTitle } from '../../health/problems.ts';
+import type { ClusterHealth, Problem, Verdict } from '../../health/report.ts';
+import { failureSentence, quorumOf } from '../../health/verdict.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { isAuthProblem } from '../terminal/failure.ts';
 import type { Report } from '../terminal/report.ts';
@@ -8,12 +12,12 @@ import type { Style } from '../terminal/style.ts';
 import { formatTable, printable } from '../terminal/table.ts';
 import { formatBytes, formatCount, formatDuration } from '../terminal/values.ts';
 import type { ClusterView, MemberView, UnreachableCluster } from './cluster-view.ts';
-
-export type Health = 'healthy' | 'degraded' | 'unavailable';
+import { alarmNamesIn, errorsOf } from './status-errors.ts';
+import { mergedVerdict } from './status-verdict.ts';
 
 export interface Assessment {
-  readonly health: Health;
-  /** How many more voters may fail before writes stop; -1: writes have stopped. */
+  readonly health: ClusterHealth;
+  /** How many more voters may fail before writes stop; -1: there is no leader. */
   readonly canLose: number;
   readonly voters: number;
   /** Whole sentences, most important first. */
@@ -22,39 +26,36 @@ export interface Assessment {
   readonly notices: readonly string[];
   readonly term: number;
   readonly revision: number;
+  readonly problems: readonly Problem[];
 }
 
-export function assess(view: ClusterView): Assessment {
+export function assess(
+  view: ClusterView,
+  connection: Pick<ProblemContext, 'target' | 'flags'> = {},
+): Assessment {
   const { members } = view;
-  const voters = members.filter(member => !member.isLearner);
-  const quorum = Math.floor(voters.length / 2) + 1;
   const answering = members.flatMap(({ status }) => status ?? []);
   const term = Math.max(0, ...answering.map(status => status.raftTerm));
   const revision = Math.max(0, ...answering.map(status => status.header?.revision ?? 0));
-  const healthy = voters.filter(({ status }) => status !== null && status.leader !== 0n).length;
-  const hasLeader = answering.some(({ leader, raftTerm }) => leader !== 0n && raftTerm === term);
-  const canLose = hasLeader ? Math.max(0, healthy - cutPairs(voters) - quorum) : -1;
-  const troubles = [...otherClustersOf(view), ...members.flatMap(problemsOf).filter(isFirstReport)];
-  const numbers = { voters: voters.length, term, revision, notices: noticesOf(members) };
-  if (!hasLeader) {
-    const reason = noLeaderReason(voters.length, answeringVoters(voters), quorum);
-    return { health: 'unavailable', canLose, reasons: [reason, ...troubles], ...numbers };
-  }
-  if (troubles.length === 0) return { health: 'healthy', canLose, reasons: [], ...numbers };
-  const warning = canLose === 0 ? ['One more failure stops writes.'] : [];
-  return { health: 'degraded', canLose, reasons: [...troubles, ...warning], ...numbers };
+  const verdict = mergedVerdict(view, term, { kind: 'server', revision, ...connection });
+  const { health, voters, problems } = verdict;
+  const canLose = health === 'unavailable' ? -1 : verdict.canLose;
+  const texts = { reasons: reasonsOf(view, verdict), notices: noticesOf(members) };
+  return { health, canLose, voters, term, revision, ...texts, problems };
 }
 
-/** Counts the pairs of working voters that can't reach each other. Only one voter of each pair can be in a quorum. */
-function cutPairs(voters: readonly MemberView[]): number {
-  const working = voters.filter(({ status }) => status !== null && status.leader !== 0n);
-  const unpaired = new Set(working.map(({ name }) => name));
-  for (const { name, subject, peer } of working.flatMap(({ status }) => status!.problems)) {
-    if (name !== 'LINK_DOWN' || !unpaired.has(subject) || !unpaired.has(peer)) continue;
-    unpaired.delete(subject);
-    unpaired.delete(peer);
-  }
-  return Math.floor((working.length - unpaired.size) / 2);
+function reasonsOf(view: ClusterView, { health, state, canLose, problems }: Verdict): string[] {
+  if (health === 'healthy') return [];
+  const seen = [...otherClustersOf(view), ...view.members.flatMap(silenceOf), ...reportsOf(view)];
+  if (health === 'unavailable') return [noLeaderReason(view), ...seen];
+  const named = problems
+    .filter(({ impact }) => impact !== 'none')
+    .map(one => `${printable(problemTitle(one))}: ${one.meaning}`);
+  const isLast = canLose === 0 && state !== 'impaired';
+  return [
+    ...(seen.length > 0 ? seen : named),
+    ...(isLast ? ['One more failure stops writes.'] : []),
+  ];
 }
 
 function otherClustersOf({ clusterId, seenBy, otherClusters = [] }: ClusterView): string[] {
@@ -68,56 +69,60 @@ function otherClustersOf({ clusterId, seenBy, otherClusters = [] }: ClusterView)
   ];
 }
 
-/** Filters out duplicates: every member reports a member that has stopped because its history diverged. */
-function isFirstReport(trouble: string, at: number, all: readonly string[]): boolean {
-  const news = /reports: .* has stopped: .*/.exec(trouble)?.[0];
-  return news === undefined || all.findIndex(other => other.endsWith(news)) === at;
-}
-
-function answeringVoters(voters: readonly MemberView[]): number {
-  return voters.filter(({ status }) => status !== null).length;
-}
-
-function noLeaderReason(voters: number, answering: number, quorum: number): string {
+function noLeaderReason({ members }: ClusterView): string {
+  const all = members.filter(({ isLearner }) => !isLearner);
+  const answering = all.filter(({ status }) => status !== null).length;
+  const [voters, quorum] = [all.length, quorumOf(all)];
   if (answering >= quorum) {
     return `${answering} of ${voters} voters answer, but none of them leads: an election is in progress, or they can't reach each other.`;
   }
   return `Only ${answering} of ${voters} voters answer, a leader needs ${quorum}.`;
 }
 
-function problemsOf({ name, status, problem }: MemberView): string[] {
+function silenceOf({ name, status, problem }: MemberView): string[] {
   const who = printable(name);
   if (status === null)
     return [`${who} does not answer (${printable(problem ?? 'no reason known')}).`];
-  const errors = status.errors.filter(text => !text.endsWith('no leader'));
-  const alarms = errors.map(text => `${who} reports: ${printable(text)}.`);
-  return status.leader === 0n ? [`${who} knows no leader.`, ...alarms] : alarms;
+  return status.leader === 0n ? [`${who} knows no leader.`] : [];
 }
 
-/** Lists each notice once, prefixed with the names of the members that report it. */
+function reportsOf({ members }: ClusterView): string[] {
+  return bySpeakers(members, errorsOf).map(
+    ([text, names]) => `${names.join(', ')} ${names.length > 1 ? 'report' : 'reports'}: ${text}.`,
+  );
+}
+
 function noticesOf(members: readonly MemberView[]): string[] {
+  const notices = bySpeakers(members, status => status.notices);
+  return notices.map(([text, names]) => `${names.join(', ')}: ${text}.`);
+}
+
+/** Lists each text once, with the names of the members that report it. */
+function bySpeakers(
+  members: readonly MemberView[],
+  textsOf: (status: StatusResponse) => readonly string[],
+): [text: string, names: string[]][] {
   const saidBy = new Map<string, string[]>();
   for (const { name, status } of members) {
-    for (const text of status?.notices ?? []) {
+    for (const text of status === null ? [] : textsOf(status).map(printable))
       saidBy.set(text, [...(saidBy.get(text) ?? []), printable(name)]);
-    }
   }
-  return [...saidBy].map(([text, names]) => `${names.join(', ')}: ${printable(text)}.`);
+  return [...saidBy];
 }
 
-export const HEALTH_EXIT: Readonly<Record<Health, ExitCode>> = {
+export const HEALTH_EXIT: Readonly<Record<ClusterHealth, ExitCode>> = {
   healthy: ExitCode.OK,
   degraded: ExitCode.FAILED,
   unavailable: ExitCode.UNAVAILABLE,
 };
 
-const HEALTH_LABELS: Readonly<Record<Health, string>> = {
+const HEALTH_LABELS: Readonly<Record<ClusterHealth, string>> = {
   healthy: '● HEALTHY',
   degraded: '◐ DEGRADED',
   unavailable: '○ UNAVAILABLE',
 };
 
-export function healthLabel(health: Health, style: Style): string {
+export function healthLabel(health: ClusterHealth, style: Style): string {
   const paint = { healthy: style.green, degraded: style.yellow, unavailable: style.red }[health];
   return paint(HEALTH_LABELS[health]);
 }
@@ -126,29 +131,23 @@ export function healthLabel(health: Health, style: Style): string {
 export function formatStatus(view: ClusterView, assessment: Assessment, style: Style): string {
   const { health, term, revision, reasons, notices } = assessment;
   const where = `term ${formatCount(term)} · revision ${formatCount(revision)} · seen by ${view.seenBy}`;
-  const lines = [
-    `${healthLabel(health, style)}  ${abilities(assessment, alarmsOf(view, REFUSING_ALARM))}     ${style.dim(where)}`,
-  ];
+  const lines = [`${healthLabel(health, style)}  ${abilities(assessment)}     ${style.dim(where)}`];
   for (const reason of reasons) lines.push(`  ${reason}`);
   for (const notice of notices) lines.push(`  ${style.yellow('Warning')}  ${notice}`);
   return `${lines.join('\n')}\n\n${memberTable(view.members)}`;
 }
 
-const ANY_ALARM = /\balarm[: ]([A-Z]+)/;
-/** Matches alarms that block writes. The store divergence alarm is written without a colon and blocks none. */
-const REFUSING_ALARM = /\balarm:([A-Z]+)/;
-
 /** The names of the alarms that any member reports. */
-function alarmsOf({ members }: ClusterView, kind: RegExp): string[] {
-  const errors = members.flatMap(({ status }) => status?.errors ?? []);
-  return [...new Set(errors.flatMap(text => kind.exec(text)?.[1] ?? []))].sort();
+function alarmsOf({ members }: ClusterView): string[] {
+  return [...new Set(members.flatMap(({ status }) => (status ? alarmNamesIn(status) : [])))].sort();
 }
 
-function abilities({ canLose, voters }: Assessment, alarms: readonly string[]): string {
+function abilities({ canLose, voters, problems }: Assessment): string {
   if (canLose < 0) return 'no leader · writes fail · only --serializable reads work';
   const lose = canLose === 0 ? 'can lose 0 more' : `can lose ${canLose} of ${voters}`;
-  const writes = alarms.length === 0 ? 'writes ok' : `writes may fail (${alarms.join(', ')})`;
-  return `${writes} · reads ok · ${lose}`;
+  const [worst] = problems;
+  if (worst?.impact !== 'impaired') return `writes ok · reads ok · ${lose}`;
+  return failureSentence(worst);
 }
 
 export function memberTable(members: readonly MemberView[]): string {
@@ -183,7 +182,7 @@ export function roleOf({ id, isLearner, status }: MemberView): string {
 
 /** Formats the status for scripts: one tab-separated line per member. */
 export function plainStatus(view: ClusterView, { health, canLose, term }: Assessment): string {
-  const alarms = alarmsOf(view, ANY_ALARM).map(name => `alarm=${name}`);
+  const alarms = alarmsOf(view).map(name => `alarm=${name}`);
   const lines = [
     [health, `can-lose=${Math.max(0, canLose)}`, `term=${term}`, ...alarms].join('\t'),
   ];

@@ -14,7 +14,7 @@ import {
   runClientCommand,
 } from '../terminal/session.ts';
 import { viewCluster } from './cluster-view.ts';
-import { formatProblems, problemsOf } from './status-problems.ts';
+import { formatProblems } from './status-problems.ts';
 import {
   assess,
   formatStatus,
@@ -36,23 +36,23 @@ async function status(this: CliContext, flags: StatusFlags): Promise<void> {
       const problems = view.asked.map(({ problem }) => problem);
       throw new CliError(unknownStateReport(view, connectionAdvice(session, problems)));
     }
-    const assessment = assess(view);
-    // etcdctl does not read KONTIKI_ENDPOINTS, so a suggested command names the endpoints.
+    // A suggested command names the endpoints, so that it means the same cluster in another shell.
     const isFromEnvironment = session.endpointsGiven && flags.endpoints === undefined;
-    const problems = problemsOf(view, assessment, {
+    const assessment = assess(view, {
       flags: session.endpointsFlag,
       ...(isFromEnvironment && { target: session.client.endpoints.join(',') }),
     });
     switch (session.format) {
       case 'json':
-        session.printJson({ ...jsonStatus(view, assessment), problems });
+        session.printJson(jsonStatus(view, assessment));
         break;
       case 'plain':
         session.print(plainStatus(view, assessment));
         break;
       case 'table':
         session.print(
-          formatStatus(view, assessment, session.style) + formatProblems(problems, session.style),
+          formatStatus(view, assessment, session.style) +
+            formatProblems(assessment.problems, session.style),
         );
     }
     return HEALTH_EXIT[assessment.health];

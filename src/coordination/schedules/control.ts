@@ -19,6 +19,7 @@ import {
   unknownScheduleMessage,
   withNext,
 } from './info.ts';
+import type { JobProblem, JobProblems } from './job-problems.ts';
 import type { ScheduleTable } from './schedule-table.ts';
 import type { Schedule } from './state.ts';
 import { versionAt } from './versions.ts';
@@ -47,8 +48,7 @@ export interface ScheduleControl {
 
 export interface ScheduleDetail extends ScheduleInfo {
   readonly history: readonly RunRecord[];
-  /** The first due time after the start of the run in progress, from which on that run holds up others. */
-  readonly blocksFrom: number | null;
+  readonly problem: JobProblem | null;
 }
 
 export interface ControlParts {
@@ -100,12 +100,15 @@ export function scheduleControl(parts: ControlParts): ScheduleControl {
 }
 
 /** The schedules with their histories, from the local table, which may be stale. */
-export function scheduleDetails(parts: ControlParts): Promise<ScheduleDetail[]> {
+export function scheduleDetails(
+  parts: ControlParts,
+  problems: JobProblems,
+): Promise<ScheduleDetail[]> {
   const details = localInfos(parts, [...parts.table.registered(), ...storedSample(parts)]).map(
     info => ({
       ...info,
       history: historyOf(info.name, parts.table.get(info.name)!),
-      blocksFrom: blocksFrom(parts, info),
+      problem: problems.of(info.name, parts.table.get(info.name)!),
     }),
   );
   return withNextTimes(parts, details);
@@ -129,11 +132,6 @@ function storedSample({ table }: ControlParts): Entry[] {
 /** The console does not show data, which is costly to decode. */
 function withoutData(schedule: Readonly<Schedule>): Schedule {
   return { ...schedule, stored: { handler: schedule.stored!.handler } };
-}
-
-function blocksFrom(parts: ControlParts, { running, cron, timeZone }: ScheduleInfo): number | null {
-  if (running === null) return null;
-  return parts.createCalendar(cron, timeZone).next((running.startedAt ?? running.due).getTime());
 }
 
 async function list(parts: ControlParts): Promise<ScheduleInfo[]> {

@@ -25,6 +25,7 @@ import {
 } from './definition.ts';
 import { DueTimeAnnouncer } from './due-times.ts';
 import { Job, type JobHost } from './job.ts';
+import { JobProblems } from './job-problems.ts';
 import type { RunObserver } from './observer.ts';
 import { type OrphanParts, Orphans } from './orphans.ts';
 import { Registrar, type RegistrarParts } from './registrar.ts';
@@ -58,6 +59,7 @@ const STEPS_PER_TURN = 32;
 export class Schedules {
   readonly control: ScheduleControl & StoredScheduleCalls;
   readonly details: () => Promise<ScheduleDetail[]>;
+  readonly problems: JobProblems;
   /** If set, a second registration of a name replaces the first and is reported here. Otherwise it is an error. */
   onReplaced: ((what: string) => void) | null = null;
   readonly #parts: SchedulesParts;
@@ -77,12 +79,13 @@ export class Schedules {
     const propose = (command: ScheduleCommand) =>
       this.#propose<boolean | number>(command, PROPOSE_TIMEOUT_MS);
     this.#parts = parts;
+    this.problems = new JobProblems(parts);
     this.control = {
       ...scheduleControl({ ...parts, propose }),
       handle: (name: string, ...rest: unknown[]) => this.#handle(name, rest),
       upsert: (id, options) => this.#upsert(id, options),
     };
-    this.details = () => scheduleDetails({ ...parts, propose });
+    this.details = () => scheduleDetails({ ...parts, propose }, this.problems);
     this.#dueTimes = new DueTimeAnnouncer(parts);
     this.#registrar = new Registrar(parts, propose);
     this.#registrar.onDefined = name => this.#jobs.get(name)?.serve();
@@ -97,7 +100,10 @@ export class Schedules {
     };
     parts.table.moved = (name, schedule) => this.#tableChanged(name, schedule);
     parts.table.onWorkerAsked = () => this.#registrar.answerRollCall();
-    parts.table.onHandlersChanged = () => this.#registrar.reconcileHandlers();
+    parts.table.onHandlersChanged = () => {
+      this.problems.tableChanged();
+      this.#registrar.reconcileHandlers();
+    };
     parts.table.onLeaderTime = wall => this.#compareClocks(wall);
   }
 
@@ -276,6 +282,7 @@ export class Schedules {
     }
     this.#dueTimes.scanSoon(name);
     this.#orphans.watch();
+    this.problems.tableChanged();
   }
 
   #propose<T>(order: ScheduleCommand, timeoutMs: number): Promise<T> {

@@ -1,7 +1,8 @@
 // Reports the schedules that no running node has a function for, as happens when a release drops or renames a job.
 
-import { type Timer, wallOf } from '../../base/clock.ts';
+import type { Timer } from '../../base/clock.ts';
 import type { DueParts } from './due-times.ts';
+import { hasWorkLeft } from './job-problems.ts';
 import type { Schedule } from './state.ts';
 
 export interface OrphanParts extends DueParts {
@@ -71,7 +72,7 @@ export class Orphans {
     for (const [name, schedule] of this.#calmRevision === table.revision
       ? []
       : table.registered()) {
-      if (lacksFunction(schedule) && this.#hasWorkLeft(schedule))
+      if (lacksFunction(schedule) && hasWorkLeft(schedule, this.#parts))
         found.set(messageFor(name), () => lacksFunction(table.get(name)));
     }
     if (found.size === 0) this.#calmRevision = table.revision;
@@ -80,17 +81,6 @@ export class Orphans {
         table.stored.lacksHandler(handler),
       );
     return found;
-  }
-
-  /** False for a one-off schedule that is done. */
-  #hasWorkLeft({ runs, definition: { cron, timeZone } }: Readonly<Schedule>): boolean {
-    const { clock, createCalendar } = this.#parts;
-    try {
-      return runs.length > 0 || createCalendar(cron, timeZone).next(wallOf(clock)) !== null;
-    } catch {
-      // A newer release has stored an expression that this one can't parse.
-      return true;
-    }
   }
 }
 

@@ -8,6 +8,7 @@ import type { EndCommand, ScheduleCommand } from './commands.ts';
 import { type RunPolicy, retryDelayMs, type ScheduledRun } from './definition.ts';
 import { type ClaimedRun, Execution, type RunResult, STOP_MS } from './execution.ts';
 import { errorText, failureMessage } from './failure.ts';
+import { HUNG_MS_MIN, hungFrom } from './hung-run.ts';
 import type { HeldLock, RunParts } from './run-parts.ts';
 import { keyOf, type LastRun, type Run, type RunEnd, type Schedule } from './state.ts';
 
@@ -18,8 +19,6 @@ import { keyOf, type LastRun, type Run, type RunEnd, type Schedule } from './sta
 export type NextStep = 'continue' | 'release' | 'none';
 
 const RETRY_MS = 50;
-/** A run without a timeout is reported once it has taken this long and a later due time has passed. */
-const BLOCKING_MS = 30_000;
 const ENDS: Readonly<Record<RunResult['outcome'], RunEnd>> = {
   done: 'done',
   failed: 'failed',
@@ -216,7 +215,7 @@ export class Runner {
   }
 
   async #observe(execution: Execution): Promise<RunResult & { readonly durationMs: number }> {
-    const { name, clock, observer, policy, handler } = this.#parts;
+    const { name, clock, observer, handler } = this.#parts;
     const { key, due, attempt } = execution.run;
     const started = {
       name,
@@ -229,8 +228,7 @@ export class Runner {
     const from = clock.now();
     this.#execution = execution;
     this.#runningKey = key;
-    if (policy.timeoutMs === null)
-      execution.after(BLOCKING_MS, () => this.#checkBlocking(execution, started.startedAt));
+    execution.after(HUNG_MS_MIN, () => this.#checkBlocking(execution, started.startedAt));
     observer?.started(started);
     const result = { ...(await execution.result()), durationMs: Math.round(clock.now() - from) };
     this.#execution = null;
@@ -240,15 +238,15 @@ export class Runner {
     return result;
   }
 
-  /** Reports the run once a later due time has passed. */
+  /** Reports the run once it counts as hung. */
   #checkBlocking(execution: Execution, startedAt: Date): void {
-    const { name, table, clock, createCalendar, policy, warn } = this.#parts;
-    const { cron, timeZone } = policy.definition;
-    const next = createCalendar(cron, timeZone).next(startedAt.getTime());
-    if (next === null) return;
-    const inMs = table.get(name)?.isPaused === true ? BLOCKING_MS : next - wallOf(clock);
+    const { name, table, clock, createCalendar, warn } = this.#parts;
+    const schedule = table.get(name);
+    const at = schedule && hungFrom(schedule, startedAt.getTime(), createCalendar);
+    if (!at) return;
+    const inMs = schedule.isPaused ? HUNG_MS_MIN : at - wallOf(clock);
     if (inMs > 0) return execution.after(inMs, () => this.#checkBlocking(execution, startedAt));
-    this.alarm = `the run ${execution.run.key} has been running since ${startedAt.toISOString()}, and blocks later due times of its schedule. Cancel it if it hangs, and set the schedule's option timeoutMs.`;
+    this.alarm = `the run ${execution.run.key} has been running since ${startedAt.toISOString()}, and blocks later due times of its schedule. Cancel it if it hangs, and limit the schedule's runs with timeoutMs.`;
     warn(this.alarm);
   }
 

@@ -1,7 +1,7 @@
 // The advice that currently applies to a running member, as its log and `kontiki status` give it.
 
 import type { Advice } from '../../base/advice/advice.ts';
-import { SERVER_ADVICE } from '../../console/problems.ts';
+import { SERVER_ADVICE } from '../../health/catalogue.ts';
 import { NOSPACE } from '../member/alarms.ts';
 import type { Served } from '../running-server.ts';
 

@@ -2,12 +2,13 @@
 
 import { AlarmType } from '../../api/maintenance.ts';
 import type { LocalProblem } from '../../base/member-status.ts';
-import type { ProblemName } from '../../console/api.ts';
+import { localProblem } from '../../health/problems.ts';
 import type { NodeReport } from '../../replica/replica.ts';
 import { alarmName } from '../access/alarm-table.ts';
 import type { ServerConfig } from '../config/config.ts';
 import type { MemberHost } from '../member/host.ts';
 import type { Member } from '../member/member.ts';
+import { LEADER_LACKS_STATE } from '../startup/publisher.ts';
 
 const MIB = 1024 * 1024;
 const DAY_MS = 86_400_000;
@@ -31,18 +32,18 @@ export class LocalProblems {
 
   list(report: NodeReport): LocalProblem[] {
     const { kv, barrier, storeCheck, id } = this.#member;
-    if (kv.isClosed) return problem('MEMBER_STOPPED', report.error?.message ?? '');
-    const isCatchingUp = report.waitsFor === null && !barrier.isOpen;
+    if (kv.isClosed) return localProblem('MEMBER_STOPPED', report.error?.message ?? '');
+    const { lacksState, role } = report.raft;
+    const isCatchingUp = report.waitsFor === null && (lacksState || !barrier.isOpen);
     return [
-      ...problem('NOT_JOINED', report.waitsFor),
-      ...problem('MEMBER_LAGGING', isCatchingUp ? 'It serves no requests yet.' : null),
-      ...problem('DISK_STALLED', report.stalled ? '' : null),
+      ...localProblem('NOT_JOINED', report.waitsFor),
+      ...localProblem('MEMBER_LAGGING', isCatchingUp && 'It serves no requests yet.', 'degraded'),
+      ...localProblem('WRITES_STALLED', lacksState && role === 'leader' && LEADER_LACKS_STATE.text),
+      ...localProblem('DISK_STALLED', report.stalled ? '' : null),
       ...this.#spaceProblems(),
-      ...problem('DATA_DIVERGED', storeCheck.alarms.get(id)?.text ?? null),
-      ...problem('BACKUP_FAILING', this.#backupFailure()),
-      ...this.#member.membership.alarms.flatMap(({ code, text }) =>
-        problem(code === 'lineageUnrecorded' ? 'BACKUP_FAILING' : 'TWO_CLUSTERS', text),
-      ),
+      ...localProblem('DATA_DIVERGED', storeCheck.alarms.get(id)?.text ?? null),
+      ...localProblem('BACKUP_FAILING', this.#backupFailure()),
+      ...this.#member.membership.problems,
       ...this.#certificateProblems(),
     ];
   }
@@ -56,9 +57,9 @@ export class LocalProblems {
       freeBytes < Math.min(VOLUME_WARNING.bytes, VOLUME_WARNING.share * totalBytes);
     const isNearlyFull = !alarms.isFull && used > QUOTA_WARNING_SHARE * quota;
     return [
-      ...problem('DATABASE_FULL', alarms.isFull ? usage : null),
-      ...problem('DATABASE_NEARLY_FULL', isNearlyFull ? usage : null),
-      ...problem('DISK_NEARLY_FULL', isVolumeLow ? `${mebibytes(freeBytes)} are free.` : null),
+      ...localProblem('DATABASE_FULL', alarms.isFull ? usage : null),
+      ...localProblem('DATABASE_NEARLY_FULL', isNearlyFull ? usage : null),
+      ...localProblem('DISK_NEARLY_FULL', isVolumeLow ? `${mebibytes(freeBytes)} are free.` : null),
     ];
   }
 
@@ -69,7 +70,7 @@ export class LocalProblems {
       const details = certificateFilesOf(this.#member.config).flatMap(file =>
         expiryOf(host, file, host.clock.wall()),
       );
-      this.#certificates = problem('CERTIFICATE_EXPIRING', details.join(' ') || null);
+      this.#certificates = localProblem('CERTIFICATE_EXPIRING', details.join(' ') || null);
     }
     return this.#certificates;
   }
@@ -80,11 +81,6 @@ export function manualAlarms({ gate, kv }: Member): string[] {
   if (kv.isClosed) return [];
   const raised = gate.alarms.all.filter(({ isOwn, alarm }) => !isOwn && alarm !== AlarmType.NONE);
   return [...new Set(raised.map(({ alarm }) => alarmName(alarm)))];
-}
-
-/** @param detail Null if the member does not have the problem. */
-function problem(name: ProblemName, detail: string | null): LocalProblem[] {
-  return detail === null ? [] : [{ name, detail }];
 }
 
 function mebibytes(bytes: number): string {

@@ -2,10 +2,11 @@
 // for its status, logs problems, and supplies them to `kontiki status`.
 
 import { methods } from '../../api/methods.ts';
-import type { Problem } from '../../console/api.ts';
-import type { ClusterFacts, KnownMember } from '../../console/cluster-report.ts';
-import { ClusterMonitor, type Counters } from '../../console/monitor.ts';
-import { makeProblem, type ProblemContext } from '../../console/problems.ts';
+import type { StatusScope } from '../../base/member-status.ts';
+import type { ClusterFacts, KnownMember } from '../../health/cluster-report.ts';
+import { ClusterMonitor, type Counters } from '../../health/monitor.ts';
+import { makeProblem, type ProblemContext } from '../../health/problems.ts';
+import type { Problem } from '../../health/report.ts';
 
 import { hexId } from '../config/identity.ts';
 import type { Member } from '../member/member.ts';
@@ -34,25 +35,27 @@ export function startMonitor(member: Member, backupFailure: () => string | null)
   }));
   return new ClusterMonitor({
     clock: host.background,
-    facts: () => factsOf(member),
+    // The few members of a server's cluster ask each other directly.
+    facts: scope => factsOf(member, scope === 'none' ? scope : 'cluster'),
     counters: () => countersOf(member),
     log: (level, message, problem) =>
       logger[level](message, problem ? { problem: problem.name, subject: problem.subject } : {}),
-  });
+  }).start();
 }
 
-function factsOf(member: Member): ClusterFacts {
+function factsOf(member: Member, scope: StatusScope): ClusterFacts {
   const { config, kv, statuses, members } = member;
   const target = config.advertiseClientUrls[0];
   const context: ProblemContext = {
     kind: 'server',
     revision: kv.store.revision,
+    dataDir: member.host.files.resolve(config.dataDir),
     ...(target !== undefined && { target }),
   };
   return {
     context,
     members: knownMembers(member),
-    statuses: statuses.all(),
+    statuses: statuses.all(scope),
     problems: clusterProblems(member, context),
     formatId: id => hexId(members.shownId(id)),
   };
@@ -82,7 +85,7 @@ function clusterProblems(member: Member, context: ProblemContext): Problem[] {
   const mismatch = member.membership.lastingMismatch;
   return [
     ...(mismatch === null ? [] : [makeProblem(context, 'SIZE_MISMATCH', { detail: mismatch })]),
-    ...(alarms.length === 0 ? [] : [makeProblem(context, 'ALARM', { detail })]),
+    ...(alarms.length === 0 ? [] : [makeProblem(context, 'ALARM', { detail, impact: 'impaired' })]),
     ...stopped.map(text => makeProblem(context, 'DATA_DIVERGED', { detail: `${text}.` })),
   ];
 }

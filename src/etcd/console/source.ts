@@ -1,11 +1,11 @@
 // The console's calls on a server. Each call identifies its caller, because the page itself needs no sign-in.
 
 import type { KeyPage, LeaseRow, Listing, LockRow, Reads, Session } from '../../console/api.ts';
-import type { ClusterMonitor } from '../../console/monitor.ts';
 import { ApiError, type ConsoleSource } from '../../console/source.ts';
 import { isMetadataValue } from '../../grpc/metadata.ts';
 import type { HttpExchange } from '../../grpc/server/http-call.ts';
 import type { GrpcServer } from '../../grpc/server/server.ts';
+import type { ClusterMonitor } from '../../health/monitor.ts';
 import { EMPTY } from '../../kv/bytes.ts';
 import { type Rights, ROOT, rightsFrom } from '../access/rights.ts';
 import type { Member } from '../member/member.ts';

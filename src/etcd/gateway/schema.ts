@@ -64,7 +64,7 @@ export const MESSAGES: Readonly<Record<string, string>> = {
   StatusResponse:
     '1 ResponseHeader header, 2 string version, 3 int64 dbSize, 4 uint64 leader, 5 uint64 raftIndex, 6 uint64 raftTerm, 7 uint64 raftAppliedIndex, 8 string errors repeated, 9 int64 dbSizeInUse, 10 bool isLearner, 11 string storageVersion, 12 int64 dbSizeQuota, 13 DowngradeInfo downgradeInfo, 1000 string notices repeated, 1001 StatusProblem problems repeated',
   StatusProblem:
-    '1 string name, 2 string subject, 3 string peer, 4 string peerAddress, 5 string detail',
+    '1 string name, 2 string subject, 3 string peer, 4 string peerAddress, 5 string detail, 6 string impact, 7 string dataDir',
   DowngradeInfo: '1 bool enabled, 2 string targetVersion',
   DefragmentRequest: '',
   DefragmentResponse: '1 ResponseHeader header',

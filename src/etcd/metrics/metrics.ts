@@ -2,6 +2,8 @@
 
 import type { MethodStats, ServerStats } from '../../grpc/calls.ts';
 import { statusName } from '../../grpc/status.ts';
+import { HEALTH_METRIC, levelsOf } from '../../health/metric.ts';
+import type { Verdict } from '../../health/report.ts';
 import type { WatchHub } from '../../kv/watch/hub.ts';
 import { differs } from '../../members/auto-members.ts';
 import type { DriverReport } from '../../replica/driver/driver-types.ts';
@@ -273,4 +275,16 @@ const GRPC_TYPES = {
 function methodLabels({ path, kind }: Pick<MethodStats, 'path' | 'kind'>): Labels {
   const [, service = '', method = ''] = path.split('/');
   return { grpc_method: method, grpc_service: service, grpc_type: GRPC_TYPES[kind] };
+}
+
+export function healthMetricsText(verdict: Verdict): string {
+  const text = new MetricsText();
+  const levels = levelsOf('server', verdict.problems);
+  text.metric(
+    HEALTH_METRIC.name,
+    'gauge',
+    HEALTH_METRIC.help,
+    levels.map(([problem, level]) => [{ problem }, level]),
+  );
+  return text.toString();
 }

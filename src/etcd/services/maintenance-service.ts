@@ -16,8 +16,8 @@ import {
   encodeStatusResponse,
 } from '../../api/maintenance-codec.ts';
 import { messageOf } from '../../base/errors.ts';
-import type { ClusterMonitor } from '../../console/monitor.ts';
 import type { UnaryCall } from '../../grpc/calls.ts';
+import type { ClusterMonitor } from '../../health/monitor.ts';
 import type { HashResult } from '../../kv/mvcc/hash.ts';
 import { diskProblemOf } from '../../replica/driver/errors.ts';
 import { alarmName } from '../access/alarm-table.ts';
@@ -137,9 +137,11 @@ export class MaintenanceService {
 
   #problems(): StatusProblem[] {
     const { problems, members } = this.#monitor.report();
-    return problems.map(({ name, subject, peer = '', detail }) => {
+    const { host, config } = this.#member;
+    return problems.map(({ name, subject, peer = '', detail, impact }) => {
       const peerAddress = members.find(one => one.name === (peer || subject))?.address ?? '';
-      return { name, subject, peer, peerAddress, detail };
+      const dataDir = name === 'NO_QUORUM' ? host.files.resolve(config.dataDir) : '';
+      return { name, subject, peer, peerAddress, detail, impact, dataDir };
     });
   }
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import type { ClusterMonitor } from '../../console/monitor.ts';
 import type { StreamCall, UnaryCall } from '../../grpc/calls.ts';
 import { Status } from '../../grpc/status.ts';
+import type { ClusterMonitor } from '../../health/monitor.ts';
 import type { Member } from '../member/member.ts';
 import { systemMemberHost } from '../member/system-host.ts';
 import { createServices } from './services.ts';

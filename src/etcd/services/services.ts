@@ -1,7 +1,6 @@
 // Routes each gRPC method to its service, with the permission it requires when authentication is enabled.
 
 import { type Method, methods } from '../../api/methods.ts';
-import type { ClusterMonitor } from '../../console/monitor.ts';
 import type {
   Handlers,
   MethodHandler,
@@ -9,6 +8,7 @@ import type {
   StreamCall,
   UnaryCall,
 } from '../../grpc/calls.ts';
+import type { ClusterMonitor } from '../../health/monitor.ts';
 import { txnMessagesMax } from '../../kv/commands/validate.ts';
 import { ACCOUNT_CHANGES, type AccountChange } from '../access/account-changes.ts';
 import { type PermissionCheck, requires, txnPermissionCheck } from '../access/permission-checks.ts';

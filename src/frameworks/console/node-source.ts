@@ -24,7 +24,7 @@ export class NodeSource {
     this.#node = node;
     this.#schedules = new ScheduleRows(node);
     this.#maps = new MapView(node);
-    this.#cluster = new ClusterView(node, this.#schedules);
+    this.#cluster = new ClusterView(node);
   }
 
   calls(canAct: boolean): ConsoleSource {

@@ -4,7 +4,9 @@
 import { type Clock, type Timer, wallOf } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { Log } from '../../base/log.ts';
+import type { ServiceStatus } from '../../base/member-status.ts';
 import type { MapTable } from '../../coordination/maps/map-table.ts';
+import { localProblem } from '../../health/problems.ts';
 import type { Lineage } from '../../members/lineage.ts';
 import {
   type BackupTimes,
@@ -54,6 +56,8 @@ export class TimedBackups {
   #saved = 0;
   #failed = 0;
   #retries = 0;
+  /** The last failure, with the time of the last good backup before it. */
+  #failure: { readonly detail: string; readonly after: number } | null = null;
   /** The time of this node's last good backup, which counts even if the map could not be written. */
   #ownLast = 0;
   #lineage: Lineage | undefined;
@@ -66,6 +70,13 @@ export class TimedBackups {
 
   get counts(): BackupCounts {
     return { backups: this.#saved, backupsFailed: this.#failed, lastBackupTime: this.#last / 1000 };
+  }
+
+  /** A failure stays a problem until any node has made a backup. */
+  get status(): ServiceStatus {
+    const last = this.#last;
+    const detail = this.#failure?.after === last && this.#failure.detail;
+    return { lastBackupAt: last || null, problems: localProblem('BACKUP_FAILING', detail) };
   }
 
   begin(): void {
@@ -142,6 +153,7 @@ export class TimedBackups {
     if (this.#stopped.signal.aborted) return;
     const ms = retryDelayMs(this.#retries++, wallOf(this.#host.clock), this.#dueAfter);
     this.#failed += 1;
+    this.#failure = { detail: `a timed backup failed: ${messageOf(error)}`, after: this.#last };
     this.#host.failed(
       `a timed backup failed, and is retried in ${Math.ceil(ms / 1000)} s: ${messageOf(error)}`,
     );

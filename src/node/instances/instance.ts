@@ -3,6 +3,7 @@
 import type { Clock, Timer } from '../../base/clock.ts';
 import { KontikiError, stoppedError } from '../../base/errors.ts';
 import type { LockDelay } from '../../base/lock-delay.ts';
+import { localProblem } from '../../health/problems.ts';
 import { EMPTY_CONFIG, membersAndGuests } from '../../members/address-book.ts';
 import { InstanceCore } from '../../members/instances/core.ts';
 import type {
@@ -76,7 +77,7 @@ export class Instance implements NodeReplica {
   readonly guest: GuestAccess;
   readonly membership: NodeMembership;
   readonly statuses: NodeReplica['statuses'] = {
-    all: scope => this.#incarnation.replica.statuses.all(scope),
+    all: (...args) => this.#incarnation.replica.statuses.all(...args),
   };
   readonly keptAnswers = '';
   readonly #parts: InstanceParts;
@@ -139,14 +140,19 @@ export class Instance implements NodeReplica {
 
   report(): NodeReport {
     const report = this.#incarnation.report();
-    const alarms = [...(report.alarms ?? []), ...this.#core.rivals.slice(0, 1).map(splitBrainText)];
-    if (this.#core.leftOut.length > 0) alarms.push(leftOutText(this.#core.leftOut));
-    alarms.push(...(this.#witness?.alarms ?? []));
+    const { rivals, leftOut } = this.#core;
+    const problems = [
+      ...(report.problems ?? []),
+      ...localProblem('TWO_CLUSTERS', rivals[0] && splitBrainText(rivals[0])),
+      ...localProblem('INSTANCES_LEFT_OUT', leftOut.length > 0 && leftOutText(leftOut)),
+      ...(this.#witness?.problems ?? []),
+    ];
+    const alarms = problems.map(({ detail }) => detail);
     const error = this.#end?.error ?? null;
     const ended = error === null ? 'stopped' : 'failed';
     const state = this.#end === null ? 'running' : ended;
     const checkpoints = this.#witness && { checkpoints: this.#witness.checkpoints.counts };
-    return { ...report, ...checkpoints, state, error, alarms, waitsFor: this.#waitsFor };
+    return { ...report, ...checkpoints, state, error, alarms, problems, waitsFor: this.#waitsFor };
   }
 
   versions(): ReadonlyMap<NodeId, number> | null {

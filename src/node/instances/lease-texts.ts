@@ -3,6 +3,9 @@
 import { KontikiError, type Outcome } from '../../base/errors.ts';
 import type { LeaseEffect, LeaseWait } from '../../members/instances/lease/io.ts';
 
+export const LEASE_EXPIRED =
+  'the lease in the checkpoint store was not renewed in time, so no write is acknowledged';
+
 export const LEASE_UNUSED =
   'the lease in the checkpoint store is not in use until the upgrade is finished, so it prevents no split brain yet. Update all instances, and remove `finishUpgrade: false`';
 

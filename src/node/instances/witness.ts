@@ -3,6 +3,8 @@
 import type { Clock } from '../../base/clock.ts';
 import type { LockDelay } from '../../base/lock-delay.ts';
 import type { Log } from '../../base/log.ts';
+import type { LocalProblem } from '../../base/member-status.ts';
+import { localProblem } from '../../health/problems.ts';
 import { supports } from '../../members/features.ts';
 import type { InstanceCore } from '../../members/instances/core.ts';
 import type { InstanceSettings } from '../../members/instances/io.ts';
@@ -13,7 +15,7 @@ import type { Incarnation } from './incarnation.ts';
 import type { KeptState } from './kept-state.ts';
 import { LeaseGate } from './lease-gate.ts';
 import { LeaseHost } from './lease-host.ts';
-import { LEASE_UNUSED, leaseWaitText, lockWaitText } from './lease-texts.ts';
+import { LEASE_EXPIRED, LEASE_UNUSED, leaseWaitText, lockWaitText } from './lease-texts.ts';
 
 export interface WitnessHost {
   readonly clock: Clock;
@@ -84,17 +86,18 @@ export class Witness {
     return wait?.code === 'lease' && wait.lease.reason === 'standby';
   }
 
-  get alarms(): string[] {
+  get problems(): LocalProblem[] {
     const { settings, core } = this.#host;
     const lockWaitMs = this.#usesLease ? this.lease!.view.lockWaitMs : 0;
     const isUnused = settings.lease?.isRequired && core().status.founded !== 0 && !this.#usesLease;
-    const texts = [
-      this.checkpoints.problem,
-      this.lease?.alarm,
-      lockWaitMs > 0 && lockWaitText(lockWaitMs),
-      isUnused && this.#host.isRunning() && LEASE_UNUSED,
+    const isExpired = !this.mayAcknowledge && this.#host.incarnation().replica.driver.isLeader;
+    return [
+      ...localProblem('CHECKPOINT_FAILING', this.checkpoints.problem),
+      ...localProblem('LEASE_FAILING', this.lease?.alarm),
+      ...localProblem('LEASE_EXPIRED', isExpired && LEASE_EXPIRED),
+      ...localProblem('LOCKS_DELAYED', lockWaitMs > 0 && lockWaitText(lockWaitMs)),
+      ...localProblem('LEASE_UNUSED', isUnused && this.#host.isRunning() && LEASE_UNUSED),
     ];
-    return texts.filter(text => typeof text === 'string');
   }
 
   /** The facts from which a client computes its own lockDelay(). */

@@ -1,6 +1,7 @@
-// A node's health, in terms of liveness and readiness probes.
+// A node's health, for liveness and readiness probes, and the verdict on its cluster.
 
 import { nodeLabel } from '../../base/node-label.ts';
+import type { ClusterHealth, Problem, Verdict } from '../../health/report.ts';
 import { leaderProblem } from '../../replica/driver/leader-link.ts';
 import type { InstanceInfo, NodeReport } from '../../replica/replica.ts';
 
@@ -15,10 +16,30 @@ export interface Health {
   /** The reason why the node is not ready; null if it is ready. */
   readonly problem: string | null;
   /**
-   * Problems that need an operator although the node works: diverged state (docs/operate/divergence.md), or a schedule
-   * that does not run (docs/guide/schedules.md). Omitted if there are none.
+   * Problems that need an operator although the node works: diverged state, failing backups or checkpoints, or a
+   * schedule that does not run. Omitted if there are none. `problems` has these and those of the other nodes.
    */
   readonly alarms?: readonly string[];
+}
+
+/**
+ * These two properties are computed when they are read, and are not enumerable: a probe does not pay for them, and a
+ * route that publishes health() does not reveal the errors of jobs.
+ */
+export interface HealthWithVerdict extends Health {
+  /** The health of the whole cluster, as the console and `kontiki status` show it. */
+  readonly verdict: ClusterHealth;
+  /** The problems of the whole cluster and its jobs, the worst first. A healthy cluster may have warnings. */
+  readonly problems: readonly Problem[];
+}
+
+export function withVerdict(health: Health, compute: () => Verdict): HealthWithVerdict {
+  let known: Verdict | undefined;
+  const verdict = (): Verdict => (known ??= compute());
+  return Object.defineProperties(health as HealthWithVerdict, {
+    verdict: { get: () => verdict().health },
+    problems: { get: () => verdict().problems },
+  });
 }
 
 export function healthOf(

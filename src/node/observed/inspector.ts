@@ -2,10 +2,11 @@
 
 import type { Clock } from '../../base/clock.ts';
 import type { Log } from '../../base/log.ts';
-import type { ReceivedStatus, StatusScope } from '../../base/member-status.ts';
+import type { ReceivedStatus } from '../../base/member-status.ts';
 import type { LockInfo } from '../../coordination/locks/lock-list.ts';
 import type { MapTable } from '../../coordination/maps/map-table.ts';
 import type { ScheduleDetail } from '../../coordination/schedules/control.ts';
+import type { ClusterReport } from '../../health/report.ts';
 
 /** Not a stable interface: only `kontiki/console` of the same release uses it. */
 export interface Inspector {
@@ -13,12 +14,11 @@ export interface Inspector {
   readonly log: Log;
   /** Logs an error even if the node has no logger. */
   logError(text: string): void;
-  /** The number and total duration of this node's writes to locks, schedules and maps. */
-  readonly internalProposals: { readonly count: number; readonly ms: number };
   readonly maps: Pick<MapTable, 'get' | 'keys' | 'sizes' | 'listen'>;
   /** The maps hold all changes up to this log index. */
   appliedIndex(): number;
-  statuses(scope?: StatusScope): ReceivedStatus[];
+  statuses(): ReceivedStatus[];
+  clusterReport(): ClusterReport;
   /** Resolves once the local locks and schedules are up to date. Rejects without a quorum. */
   syncTables(timeoutMs: number): Promise<void>;
   locks(): LockInfo[];

@@ -1,6 +1,7 @@
 // A node's metrics, as plain numbers and in the OpenMetrics text format that Prometheus scrapes.
 
 import type { LockCounts } from '../../coordination/locks/log-locks.ts';
+import { HEALTH_METRIC, levelsOf } from '../../health/metric.ts';
 import type { NodeReport } from '../../replica/replica.ts';
 import type { BackupCounts } from '../backups/timed-backups.ts';
 import type { AnyStateMachine } from '../machine/state-machine.ts';
@@ -140,8 +141,15 @@ export function openMetrics<M extends AnyStateMachine>(
       return { labels: `node="${node.id}",schedule="${label}"`, values };
     }),
   );
+  const { name, help } = HEALTH_METRIC;
+  const levels = nodes.flatMap(node =>
+    levelsOf('library', node.health().problems).map(
+      ([problem, level]) => `${name}{node="${node.id}",problem="${problem}"} ${level}`,
+    ),
+  );
   const lines = [
     ...families('kontiki_node', METRICS, own),
+    ...[`# TYPE ${name} gauge`, `# HELP ${name} ${help}`, ...levels],
     ...(schedules.length > 0 ? families('kontiki_schedule', SCHEDULE_METRICS, schedules) : []),
   ];
   return `${[...lines, '# EOF'].join('\n')}\n`;

@@ -12,12 +12,18 @@ export function processStatusOf(report: NodeReport, hasDisk: boolean): Partial<P
   };
 }
 
-function problemsOf({ state, error, waitsFor, stalled, alarms = [] }: NodeReport): LocalProblem[] {
+function problemsOf({
+  state,
+  error,
+  waitsFor,
+  stalled,
+  problems = [],
+}: NodeReport): LocalProblem[] {
   if (state === 'stopped' || state === 'failed')
     return [{ name: 'MEMBER_STOPPED', detail: error?.message ?? 'The node was closed.' }];
   return [
     ...(waitsFor === null ? [] : [{ name: 'NOT_JOINED', detail: waitsFor }]),
     ...(stalled ? [{ name: 'DISK_STALLED', detail: '' }] : []),
-    ...alarms.map(detail => ({ name: 'ALARM', detail })),
+    ...problems,
   ];
 }

@@ -3,7 +3,7 @@
 
 import type { KontikiError } from '../../base/errors.ts';
 import type { LogLevel } from '../../base/log.ts';
-import type { ReceivedStatus, StatusScope } from '../../base/member-status.ts';
+import type { ReceivedStatus, ServiceStatus, StatusScope } from '../../base/member-status.ts';
 import type { Lineage } from '../../members/lineage.ts';
 import type { StoredBackup } from '../../members/start/choose-backup.ts';
 import type { Entry, LogId, LogIndex, NodeId, SnapshotMeta, Term } from '../../raft/types.ts';
@@ -65,6 +65,6 @@ export interface SyncQueries {
   cluster(): number;
   lineage(): Lineage;
   members(): MemberInfo[];
-  statuses(scope?: StatusScope): ReceivedStatus[];
+  statuses(scope?: StatusScope, service?: ServiceStatus): ReceivedStatus[];
   entryAt(index: LogIndex): Entry | undefined;
 }

@@ -53,7 +53,8 @@ export class ReplicaProxy implements NodeReplica, NodeMembership, ReplicaNotific
   readonly members: MemberCalls;
   /** Empty once the thread has ended, or while it does not answer. */
   readonly statuses: NodeReplica['statuses'] = {
-    all: scope => (this.#mayAnswer ? this.#thread.querySync('statuses', scope) : undefined) ?? [],
+    all: (...args) =>
+      (this.#mayAnswer ? this.#thread.querySync('statuses', ...args) : undefined) ?? [],
   };
   keptAnswers = '';
   #hasClosed = false;

@@ -67,7 +67,7 @@ export class ReplicaServer extends SnapshotStreams implements LifecycleCalls {
       cluster: () => membership.cluster,
       lineage: () => membership.lineage,
       members: () => membership.members.list(),
-      statuses: scope => this.#replica.statuses.all(scope),
+      statuses: (...args) => this.#replica.statuses.all(...args),
       entryAt: index => this.#replica.driver.entryAt(index),
     };
   }

@@ -3,6 +3,7 @@
 import type { Advice, Explanation } from '../../base/advice/advice.ts';
 import type { Wording } from '../../base/advice/wording.ts';
 import { type ErrorCode, KontikiError, stoppedError } from '../../base/errors.ts';
+import type { LocalProblem } from '../../base/member-status.ts';
 import { listsReplica, type MembershipVersion } from '../../members/address-book.ts';
 import { afterKeep } from '../../members/declarations.ts';
 import { supports } from '../../members/features.ts';
@@ -106,6 +107,15 @@ export class Membership {
       code: alarm.code,
       text: `${explainAlarm(alarm, this.#parts.words).text}.`,
     }));
+  }
+
+  /** The alarms as the problems of a status. */
+  get problems(): LocalProblem[] {
+    return this.alarms.map(({ code, text: detail }) =>
+      code === 'lineageUnrecorded'
+        ? { name: 'BACKUP_FAILING', detail, impact: 'degraded' }
+        : { name: 'TWO_CLUSTERS', detail },
+    );
   }
 
   get lineage(): Lineage {

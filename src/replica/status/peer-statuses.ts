@@ -1,13 +1,14 @@
-// The status of every member, for the console. It goes over the peer links and not through the log, so it needs no
+// The status of every member, from which each computes the cluster's health. It goes over the peer links and not through the log, so it needs no
 // quorum. Nothing is sent unless somebody calls all().
 
-import type { Clock } from '../../base/clock.ts';
+import type { Clock, Timer } from '../../base/clock.ts';
 import type {
   LinkStatus,
   MemberRole,
   MemberStatus,
   ProcessStatus,
   ReceivedStatus,
+  ServiceStatus,
   StatusScope,
 } from '../../base/member-status.ts';
 import { VERSION } from '../../base/version.ts';
@@ -15,12 +16,14 @@ import type { Message } from '../../raft/messages.ts';
 import { NO_NODE, type NodeId } from '../../raft/types.ts';
 import type { PeerLink, Transport } from '../../transport/transport.ts';
 import type { NodeReport } from '../replica.ts';
+import { ProgressCheck } from './progress-check.ts';
 import {
   decodeStatusMessage,
   encodeStatusMessage,
   isStatusMessage,
   type StatusMessage,
 } from './status-message.ts';
+import { summaryOf } from './summary.ts';
 
 export interface StatusParts {
   readonly id: NodeId;
@@ -37,12 +40,23 @@ const DIRECT_PEERS_MAX = 9;
 /** The last status of a member that has gone is shown for this long. */
 const KEEP_MS = 3_600_000;
 const STATUSES_MAX = 1024;
+/** The leader waits this long for the answers to a periodic request, and then sends them on. */
+const SHARE_AFTER_MS = 500;
+/** A member asks for itself if the leader's status is older, which means that the leader has missed a round. */
+const SHARED_MS = 5800;
+/** A member that shows the console asks the leader more often than this, and needs no summary. */
+const WATCHING_MS = 2000;
 
 export class PeerStatuses {
   readonly #parts: StatusParts;
   readonly #received = new Map<NodeId, { readonly status: MemberStatus; readonly at: number }>();
   #describe: (report: NodeReport) => Partial<ProcessStatus> = () => ({});
-  readonly #askedAt = { cluster: Number.NEGATIVE_INFINITY, leader: Number.NEGATIVE_INFINITY };
+  #service: ServiceStatus = { problems: [], lastBackupAt: null };
+  readonly #progress = new ProgressCheck();
+  #askedAt = Number.NEGATIVE_INFINITY;
+  /** The peers that have asked for all statuses since the last periodic round, with the time. */
+  readonly #watchers = new Map<NodeId, number>();
+  #shareTimer: Timer | null = null;
 
   constructor(parts: StatusParts) {
     this.#parts = parts;
@@ -78,6 +92,9 @@ export class PeerStatuses {
     const report = this.#parts.report();
     const { leader, currentTerm, commitIndex, appliedIndex } = report.raft;
     const isRunning = report.state === 'running';
+    const { problems: own = [], lastBackupAt = null, ...process } = this.#describe(report);
+    const stalls = this.#progress.problems(report, clock.now());
+    const problems = [...own, ...stalls.filter(({ name }) => own.every(one => one.name !== name))];
     return {
       name: `node ${id}`,
       version: VERSION,
@@ -86,9 +103,9 @@ export class PeerStatuses {
       memoryLimitBytes: null,
       diskBytes: null,
       diskLimitBytes: null,
-      lastBackupAt: null,
-      problems: [],
-      ...this.#describe(report),
+      ...process,
+      lastBackupAt: this.#service.lastBackupAt ?? lastBackupAt,
+      problems: [...problems, ...this.#service.problems],
       id,
       role: roleOf(report),
       leader: isRunning ? leader : NO_NODE,
@@ -99,11 +116,19 @@ export class PeerStatuses {
     };
   }
 
-  /** Returns the local status first, then the last one of each other member, and asks for newer ones in the scope. */
-  all(scope: StatusScope = 'cluster'): ReceivedStatus[] {
+  /**
+   * Returns the local status first, then the last one of each other member, and asks for newer ones in the scope.
+   *
+   * @param service Is part of the local status from now on.
+   */
+  all(scope: StatusScope = 'cluster', service = this.#service): ReceivedStatus[] {
+    this.#service = service;
     const status = this.local();
     const now = this.#parts.clock.now();
-    if (now - this.#askedAt[scope] >= ASK_INTERVAL_MS) this.#ask(status, scope);
+    for (const [peer, { at }] of this.#received)
+      if (now - at > KEEP_MS) this.#received.delete(peer);
+    if (scope === 'cluster') this.#ask(status);
+    else if (scope === 'periodic') this.#keepCurrent(status);
     const others = [...this.#received.values()].map(one => ({
       status: one.status,
       ageMs: Math.round(now - one.at),
@@ -114,19 +139,54 @@ export class PeerStatuses {
     return [{ status, ageMs: 0, olderPeers }, ...others];
   }
 
-  #ask({ id, leader, links }: MemberStatus, scope: StatusScope): void {
-    const { clock, transport, canAnswer } = this.#parts;
-    this.#askedAt[scope] = clock.now();
-    for (const [peer, { at }] of this.#received)
-      if (clock.now() - at > KEEP_MS) this.#received.delete(peer);
-    const peers = links.filter(({ to, state }) => state !== 'down' && canAnswer(to));
-    const isRelayed = peers.length > DIRECT_PEERS_MAX && peers.some(({ to }) => to === leader);
-    const isAsked = (peer: NodeId) => peer === leader || (scope === 'cluster' && !isRelayed);
-    const asked = peers.map(({ to }) => to).filter(isAsked);
-    const ofLeader = scope === 'cluster' ? 'all' : 'own';
+  stop(): void {
+    this.#shareTimer?.cancel();
+  }
+
+  /** The leader asks every member and shares the answers, so the number of messages is linear in that of the members. */
+  #keepCurrent(local: MemberStatus): void {
+    const { clock } = this.#parts;
+    const leader = this.#received.get(local.leader);
+    // A leader of another release may share nothing.
+    if (leader?.status.version === VERSION && clock.now() - leader.at < SHARED_MS) return;
+    this.#ask(local);
+    if (local.leader !== local.id || local.links.length === 0) return;
+    this.#shareTimer?.cancel();
+    this.#shareTimer = clock.after(SHARE_AFTER_MS, () => this.#share());
+  }
+
+  #share(): void {
+    const { id, clock, transport } = this.#parts;
+    const known = this.#toSend('none').filter(({ ageMs }) => ageMs < SHARED_MS);
+    const peers = this.#answeringPeers(known[0]!.status);
+    const statuses = peers.length > DIRECT_PEERS_MAX ? summaryOf(known) : known;
+    const message = encodeStatusMessage(id, id, { statuses });
+    const isIdle = (peer: NodeId) =>
+      clock.now() - (this.#watchers.get(peer) ?? -Infinity) > WATCHING_MS;
+    const receivers = peers.length > DIRECT_PEERS_MAX ? peers.filter(isIdle) : peers;
+    if (receivers.length > 0) transport.send(receivers.map(to => ({ ...message, to })));
+    this.#watchers.clear();
+  }
+
+  #toSend(scope: StatusScope): ReceivedStatus[] {
+    return this.all(scope).map(({ status, ageMs }) => ({ status, ageMs }));
+  }
+
+  #answeringPeers({ links }: MemberStatus): NodeId[] {
+    const { canAnswer } = this.#parts;
+    return links.filter(({ to, state }) => state !== 'down' && canAnswer(to)).map(({ to }) => to);
+  }
+
+  #ask(local: MemberStatus): void {
+    const { id, leader } = local;
+    const { clock, transport } = this.#parts;
+    if (clock.now() - this.#askedAt < ASK_INTERVAL_MS) return;
+    this.#askedAt = clock.now();
+    const peers = this.#answeringPeers(local);
+    const asked = peers.length > DIRECT_PEERS_MAX && peers.includes(leader) ? [leader] : peers;
     if (asked.length === 0) return;
     transport.send(
-      asked.map(to => encodeStatusMessage(id, to, { ask: to === leader ? ofLeader : 'own' })),
+      asked.map(to => encodeStatusMessage(id, to, { ask: to === leader ? 'all' : 'own' })),
     );
   }
 
@@ -145,8 +205,9 @@ export class PeerStatuses {
       for (const received of content.statuses) this.#keep(received);
       return;
     }
-    const known = content.ask === 'all' ? this.all() : [{ status: this.local(), ageMs: 0 }];
-    const statuses = known.map(({ status, ageMs }) => ({ status, ageMs }));
+    const isAll = content.ask === 'all';
+    if (isAll) this.#watchers.set(from, this.#parts.clock.now());
+    const statuses = isAll ? this.#toSend('cluster') : [{ status: this.local(), ageMs: 0 }];
     transport.send([encodeStatusMessage(id, from, { statuses })]);
   }
 

@@ -6,10 +6,10 @@ import { methods } from '../../../src/api/methods.ts';
 import { MISSING_FLAGS, OLD_NAMES, REFUSED_FLAGS } from '../../../src/cli/serve/other-flags.ts';
 import { serveSettings } from '../../../src/cli/serve/serve-config.ts';
 import { SERVE_FLAGS, USED_FLAGS } from '../../../src/cli/serve/serve-flags.ts';
-import type { ClusterMonitor } from '../../../src/console/monitor.ts';
 import type { Member } from '../../../src/etcd/member/member.ts';
 import { systemMemberHost } from '../../../src/etcd/member/system-host.ts';
 import { createServices } from '../../../src/etcd/services/services.ts';
+import type { ClusterMonitor } from '../../../src/health/monitor.ts';
 
 const linesOf = (path: string) =>
   readFileSync(new URL(path, import.meta.url), 'utf8')

@@ -1,4 +1,4 @@
-// The meanings and advice of src/console/problems.ts in Chinese.
+// The meanings and advice of src/health/catalogue.ts in Chinese.
 
 import type { Problem, ProblemName, Session } from '../../../src/console/api.ts';
 
@@ -89,6 +89,36 @@ const PROBLEMS: Record<ProblemName, Entry> = {
   JOB_FAILING: [
     '该任务的上次运行失败了。',
     '命令会显示最近几次运行的错误。排除原因后请再次运行任务。',
+  ],
+  MEMBER_ERROR: ['运行 etcd 或旧版本的成员报告了一个没有名称的错误。', '请查看该成员的日志。'],
+  WRITES_STALLED: [
+    '领导者已有五秒没有完成任何待处理的写入。',
+    '请检查各成员的磁盘和连接，以及领导者的日志。',
+    '请检查各节点的磁盘和连接，并确认 apply()、snapshot() 或被阻塞的事件循环没有拖住领导者。',
+  ],
+  INSTANCES_LEFT_OUT: [
+    '列出的实例拒绝连接。如果它们正在运行，可能已组成另一个集群。',
+    '请开放它们的对等端口，或将它们从服务发现中移除。',
+  ],
+  CHECKPOINT_FAILING: [
+    '检查点保存失败；如果所有实例都停止，上一个检查点之后的写入会丢失。',
+    '请确认存储可以访问且有剩余空间，在此之前保持实例运行。保存会自动重试。',
+  ],
+  LEASE_FAILING: [
+    '该实例无法在检查点存储中续期集群的租约。',
+    '请确认该实例可以访问存储。续期会自动重试。',
+  ],
+  LEASE_EXPIRED: [
+    '领导者无法确定集群仍持有租约，因此不确认任何写入。',
+    '请恢复对检查点存储的访问，集群随后会自动继续。',
+  ],
+  LEASE_UNUSED: [
+    '在升级完成之前，租约无法防止脑裂。',
+    '请更新所有实例，并删除 finishUpgrade 选项。',
+  ],
+  LOCKS_DELAYED: [
+    '该集群接替了另一个集群，后者的锁可能仍被持有，因此锁和任务需要等待。',
+    '等待会自行结束。较短的 ttlMs 可以缩短等待。',
   ],
   JOB_HUNG: [
     '该任务的一次运行已超过下一个触发时间，阻塞了之后的所有运行。',

@@ -14,6 +14,7 @@ import type {
   NodeReport,
 } from '../../../replica/replica.ts';
 import { PeerStatuses } from '../../../replica/status/peer-statuses.ts';
+import { processStatusOf } from '../../observed/process-status.ts';
 import { callerOf } from '../guests/requests.ts';
 import { membershipFacade } from '../membership-facade.ts';
 import { type ClientParts, Connection } from './connection.ts';
@@ -85,6 +86,7 @@ export class Client implements NodeReplica {
     this.driver = this.#createDriver();
     this.guest = { read: this.#caller.read, fetchState: () => false, pastIndex: () => 0 };
     const own = new PeerStatuses({ ...parts, report: () => this.report(), canAnswer: () => false });
+    own.describe(report => processStatusOf(report, false));
     this.statuses = { all: () => [{ status: own.local(), ageMs: 0 }] };
   }
 

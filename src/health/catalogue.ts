@@ -2,18 +2,21 @@
 // meaning, advice and command from here.
 
 import { adviceText, type PlainAdvice } from '../base/advice/advice.ts';
+import type { Impact } from '../base/member-status.ts';
 import { shellWord } from '../base/shell-word.ts';
-import type { Problem, ProblemName } from './api.ts';
+import type { Problem, ProblemName } from './report.ts';
 
 /** The cluster for which advice and commands are written. */
 export interface ProblemContext {
   readonly kind: 'server' | 'library';
   /** The console's URL, or a server's comma-separated endpoints. Without it, a library's commands say `--url URL`. */
   readonly target?: string;
-  /** Further options for a server's `kontiki` and `etcdctl` commands, quoted and with a leading space. */
+  /** Further options for a server's commands, quoted and with a leading space. */
   readonly flags?: string;
   /** A server's current revision. */
   readonly revision?: number;
+  /** The absolute path of a server's data directory. */
+  readonly dataDir?: string | undefined;
 }
 
 export interface ProblemFacts {
@@ -24,6 +27,10 @@ export interface ProblemFacts {
   readonly address?: string;
   /** The key of the run that hangs. */
   readonly run?: string;
+  /** The number of jobs in a group. */
+  readonly count?: number;
+  /** Overrides the problem's usual impact. A value that this release does not know is ignored. */
+  readonly impact?: string | undefined;
 }
 
 type Command = (context: ProblemContext, facts: ProblemFacts) => string | null;
@@ -33,12 +40,14 @@ interface Entry {
   /** Set if the other kind of cluster cannot have the problem. */
   readonly only?: ProblemContext['kind'];
   readonly severity: Problem['severity'];
+  /** Default `none`. */
+  readonly impact?: Impact;
   readonly meaning: ByKind<string>;
   readonly advice: ByKind<string>;
   readonly command?: ByKind<Command>;
 }
 
-/** A command of `kontiki` or `etcdctl` that connects to the cluster. */
+/** A command of `kontiki` that connects to the cluster. */
 function client(
   words: string,
   { kind, target, flags = '' }: ProblemContext,
@@ -60,13 +69,16 @@ function onSubject(words: string): Command {
   return (context, { subject = '' }) => client(words, context, subject);
 }
 
+/** Needs no program that the server's image lacks. */
 const connectToPeer: Command = (_, { address = '' }) => {
   const [, host, port] = /^\[?([\w:][\w.:%-]*)\]?:(\w+)$/.exec(address) ?? [];
-  return host === undefined ? null : `nc -vz ${host} ${port}`;
+  return host === undefined
+    ? null
+    : `timeout 5 bash -c '</dev/tcp/${host}/${port}' && echo open || echo unreachable`;
 };
 
 const compact: Command = context =>
-  client(`etcdctl compact ${context.revision ?? 'REVISION'}`, context);
+  client(`kontiki compact ${context.revision ?? 'REVISION'}`, context);
 const none: Command = () => null;
 
 /** The problems of a server that need an operator, and about which no other message gives advice. */
@@ -86,19 +98,24 @@ function serverText(name: ProblemName): string {
   return `${adviceText(SERVER_ADVICE[name]!)}.`;
 }
 
-const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
+export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
   NO_QUORUM: {
     severity: 'critical',
+    impact: 'unavailable',
     meaning: 'No majority of the voters can be reached, so writes and linearizable reads fail.',
     advice: {
       server: serverText('NO_QUORUM'),
       library:
         'Start the nodes that are down, or repair the network. Instances form a new cluster by themselves once discovery no longer lists the lost ones. Nodes with fixed ids need recoverCluster() if most disks are lost for good.',
     },
-    command: { server: () => 'kontiki recover --data-dir DIR', library: none },
+    command: {
+      server: ({ dataDir }) => `kontiki recover --data-dir ${shellWord(dataDir || 'DIR')}`,
+      library: none,
+    },
   },
   NO_LEADER: {
     severity: 'critical',
+    impact: 'unavailable',
     meaning: 'A majority of the voters is running, but no leader is known, so writes fail.',
     advice:
       'An election takes a second or two. If this lasts longer, check the links between the members and their logs.',
@@ -106,16 +123,19 @@ const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
   },
   NOT_JOINED: {
     severity: 'critical',
+    impact: 'degraded',
     meaning: 'The member has not joined a cluster yet, and serves no requests.',
     advice: 'The log of the member says what it waits for, and what to do.',
   },
   MEMBER_STOPPED: {
     severity: 'critical',
+    impact: 'degraded',
     meaning: 'The member has stopped after an error, and no longer takes part in the cluster.',
     advice: 'Fix the cause that its log names, and restart the process.',
   },
   MEMBER_UNREACHABLE: {
     severity: 'warning',
+    impact: 'degraded',
     meaning: 'The member does not answer: it is down, or cut off from the network.',
     advice: {
       server: serverText('MEMBER_UNREACHABLE'),
@@ -126,6 +146,7 @@ const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
   },
   LINK_DOWN: {
     severity: 'warning',
+    impact: 'degraded',
     meaning: 'The member cannot send to a peer that is running, so neither can lead the other.',
     advice:
       "Check firewalls, network policies, the peer's address, and both members' secrets or certificates. Run the command on the member's machine.",
@@ -146,6 +167,13 @@ const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
       'A member that has just started catches up by itself. Otherwise check its disk, CPU and network.',
     command: plain('kontiki status'),
   },
+  MEMBER_ERROR: {
+    only: 'server',
+    severity: 'warning',
+    impact: 'degraded',
+    meaning: 'A member that runs etcd or an older release reports an error without a name.',
+    advice: 'Read the log of the member.',
+  },
   LEADER_FLAPPING: {
     severity: 'warning',
     meaning: 'The leader changes often, and writes pause at each change.',
@@ -158,13 +186,25 @@ const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
   },
   DISK_STALLED: {
     severity: 'critical',
+    impact: 'degraded',
     meaning: "A write to the member's disk does not finish, so it acknowledges no new entries.",
-    advice: "Check the volume. Run the command on the member's machine to see the disk's latency.",
-    command: () => 'iostat -x 1 5',
+    advice: 'Check the volume and its latency. The member continues when the write finishes.',
+  },
+  WRITES_STALLED: {
+    severity: 'critical',
+    impact: 'impaired',
+    meaning: 'The leader has completed none of its pending writes for five seconds.',
+    advice: {
+      server: "Check the members' disks and links, and the leader's log.",
+      library:
+        "Check the nodes' disks and links, and whether apply(), snapshot() or a blocked event loop holds up the leader.",
+    },
+    command: plain('kontiki status'),
   },
   DATABASE_FULL: {
     only: 'server',
     severity: 'critical',
+    impact: 'impaired',
     meaning: 'The database has filled its quota or its volume, so writes that add data fail.',
     advice: serverText('DATABASE_FULL'),
     command: compact,
@@ -186,7 +226,8 @@ const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
   },
   DATA_DIVERGED: {
     severity: 'critical',
-    meaning: "The member's data differs from that of the others, so its answers may be wrong.",
+    impact: 'impaired',
+    meaning: "A member's data differs from that of the others, so its answers may be wrong.",
     advice: {
       server:
         'Copy a data directory from each side first. To keep the data of the others, stop the member, move its directory away, and start it again.',
@@ -196,22 +237,70 @@ const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
   },
   TWO_CLUSTERS: {
     severity: 'critical',
+    impact: 'impaired',
     meaning:
       'Another cluster has some of the members, or has replaced this cluster. Each may have writes that the other lacks.',
-    advice:
-      'Choose one cluster. Stop the members of the other, move their data directories away, and start them again.',
+    advice: {
+      server:
+        'Choose one cluster. Stop the members of the other, move their data directories away, and start them again.',
+      library:
+        'Instances move to one of the clusters by themselves, if they can. With fixed ids, choose one cluster: stop the nodes of the other, move their data directories away, and start them again.',
+    },
+  },
+  INSTANCES_LEFT_OUT: {
+    only: 'library',
+    severity: 'critical',
+    impact: 'degraded',
+    meaning:
+      'Listed instances refuse connections. If they are running, they may have a cluster of their own.',
+    advice: 'Open their peer port, or remove them from service discovery.',
   },
   BACKUP_FAILING: {
     severity: 'warning',
-    meaning: {
-      server: 'Scheduled backups fail, so a restore would lose more writes than planned.',
-      library: 'Backups or checkpoints fail, so a restore would lose more writes than planned.',
-    },
+    meaning: 'Scheduled backups fail, so a restore would lose more writes than planned.',
     advice: {
       server: serverText('BACKUP_FAILING'),
       library: 'Check that the store is reachable and has room. Saving is retried automatically.',
     },
     command: { server: plain('kontiki snapshot save backup.db'), library: none },
+  },
+  CHECKPOINT_FAILING: {
+    only: 'library',
+    severity: 'critical',
+    impact: 'degraded',
+    meaning: 'Checkpoints fail, so the writes since the last one are lost if all instances stop.',
+    advice:
+      'Check that the store is reachable and has room, and keep the instances running until then. Saving is retried automatically.',
+  },
+  LEASE_FAILING: {
+    only: 'library',
+    severity: 'critical',
+    impact: 'degraded',
+    meaning: "The instance cannot renew the cluster's lease in the checkpoint store.",
+    advice: 'Check that the instance reaches the store. Renewing is retried automatically.',
+  },
+  LEASE_EXPIRED: {
+    only: 'library',
+    severity: 'critical',
+    impact: 'impaired',
+    meaning:
+      'The leader is not sure that its cluster still holds the lease, so it acknowledges no writes.',
+    advice: 'Make the checkpoint store reachable again. The cluster then continues by itself.',
+  },
+  LEASE_UNUSED: {
+    only: 'library',
+    severity: 'critical',
+    impact: 'degraded',
+    meaning: 'The lease prevents no split brain until the upgrade is finished.',
+    advice: 'Update all instances, and remove the option finishUpgrade.',
+  },
+  LOCKS_DELAYED: {
+    only: 'library',
+    severity: 'warning',
+    impact: 'degraded',
+    meaning:
+      'The cluster has taken over from one whose locks may still be held, so locks and jobs wait.',
+    advice: 'The wait ends by itself. A shorter ttlMs shortens it.',
   },
   CERTIFICATE_EXPIRING: {
     severity: 'warning',
@@ -247,7 +336,7 @@ const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
   JOB_HUNG: {
     only: 'library',
     severity: 'warning',
-    meaning: 'A run of the job has outlasted its next due time, and holds up all later runs.',
+    meaning: 'A run of the job takes far longer than usual, and holds up all later runs.',
     advice: 'Cancel the run with the command. To prevent this, give the schedule a timeoutMs.',
     // With its key, a command that is pasted late does not cancel a later run.
     command(context, { subject = '', run = '' }) {
@@ -265,72 +354,22 @@ const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
   },
   ALARM: {
     severity: 'critical',
+    impact: 'degraded',
     meaning: {
       server: 'An alarm is active, and writes may be refused until it is disarmed.',
-      library: 'The node reports an alarm in health().alarms.',
+      library: 'A node of release 0.4 reports an alarm in health().alarms.',
     },
     advice: {
       server: serverText('ALARM'),
       library: 'Follow the text of the alarm. The log of the node has more.',
     },
-    command: { server: plain('etcdctl alarm disarm'), library: none },
+    command: { server: plain('kontiki alarm disarm'), library: none },
   },
 };
 
-export const PROBLEM_NAMES = Object.keys(CATALOGUE) as readonly ProblemName[];
-
-export function kindsWith(name: ProblemName): ProblemContext['kind'][] {
-  const { only } = CATALOGUE[name];
-  return only === undefined ? ['server', 'library'] : [only];
-}
-
-function isProblemName(name: string): name is ProblemName {
-  return Object.hasOwn(CATALOGUE, name);
-}
-
-export function makeProblem(
-  context: ProblemContext,
-  name: ProblemName,
-  facts: ProblemFacts = {},
-): Problem {
-  const { severity, meaning, advice, command = none } = CATALOGUE[name];
-  const { kind } = context;
-  return {
-    name,
-    severity,
-    subject: facts.subject ?? '',
-    ...(facts.peer !== undefined && { peer: facts.peer }),
-    meaning: typeof meaning === 'string' ? meaning : meaning[kind],
-    detail: facts.detail ?? '',
-    advice: typeof advice === 'string' ? advice : advice[kind],
-    command: (typeof command === 'function' ? command : command[kind])(context, facts),
-  };
-}
-
-/** Like makeProblem(), for a name from another process. One that only a newer release knows becomes a warning. */
-export function reportedProblem(
-  context: ProblemContext,
-  name: string,
-  facts: ProblemFacts,
-): Problem {
-  if (isProblemName(name)) return makeProblem(context, name, facts);
-  return {
-    name: 'ALARM',
-    severity: 'warning',
-    subject: facts.subject ?? '',
-    meaning: 'The member runs a newer release, and reports a problem that this one does not know.',
-    detail: `${name}: ${facts.detail ?? ''}`,
-    advice: "Open that member's console, or read its log.",
-    command: null,
-  };
-}
-
-/** The name of a problem with its subject, such as `LINK_DOWN (a -> b)`. Not escaped. */
-export function problemTitle({ name, subject, peer }: Problem): string {
-  if (subject === '') return name;
-  return `${name} (${peer === undefined ? subject : `${subject} -> ${peer}`})`;
-}
-
-export function criticalFirst(problems: readonly Problem[]): Problem[] {
-  return problems.toSorted((a, b) => +(a.severity === 'warning') - +(b.severity === 'warning'));
-}
+/** Replaces these parts of an entry for a group of jobs. */
+export const JOB_GROUP: Pick<Entry, 'advice' | 'command'> = {
+  advice:
+    'Look for a cause that the jobs share. The command lists the jobs, those with a problem first.',
+  command: plain('kontiki schedules list'),
+};

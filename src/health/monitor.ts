@@ -1,11 +1,12 @@
-// Watches the cluster from one member: samples its counters for the charts, and logs problems when they begin and end.
+// Watches the cluster from one member: samples its counters for the charts, and logs each change of its problems and verdict.
 
 import { type Clock, type Timer, wallOf } from '../base/clock.ts';
 import { messageOf } from '../base/errors.ts';
 import { escapeControls } from '../base/escape.ts';
-import type { ClusterReport, Problem, Sample } from './api.ts';
+import type { StatusScope } from '../base/member-status.ts';
 import { type ClusterFacts, clusterReport } from './cluster-report.ts';
 import { problemTitle } from './problems.ts';
+import type { ClusterHealth, ClusterReport, Problem, Sample } from './report.ts';
 
 export const SAMPLE_MS = 5000;
 const SAMPLES_MAX = 120;
@@ -26,13 +27,11 @@ export interface Counters {
 type MonitorClock = Pick<Clock, 'now' | 'wall' | 'after'>;
 
 export interface MonitorOptions {
-  facts(): ClusterFacts;
+  /** @param scope The statuses to ask the peers for. Their answers show in later facts. */
+  facts(scope: StatusScope): ClusterFacts;
   counters(): Counters;
   /** @param message One escaped line with the problem's name, meaning, advice and command. */
   log(level: 'info' | 'warn' | 'error', message: string, problem: Problem | null): void;
-  /** Whether this member logs new problems; by default it does. The end of a logged problem is always logged. */
-  logsProblems?(): boolean;
-  /** Its timers should keep no process alive. */
   readonly clock: MonitorClock;
 }
 
@@ -45,24 +44,28 @@ export class ClusterMonitor {
   readonly #options: MonitorOptions;
   readonly #clock: MonitorClock;
   #samples: readonly Sample[] = [];
-  #previous: { readonly atMs: number; readonly counters: Counters };
+  #previous!: { readonly atMs: number; readonly counters: Counters };
   #commits: readonly CommitReading[] = [];
   /** The titles of the problems that the last sample found. */
   #seen: ReadonlySet<string> = new Set();
   readonly #logged = new Map<string, Problem>();
-  #timer: Timer;
+  #loggedHealth: ClusterHealth = 'healthy';
+  #timer: Timer | null = null;
 
-  /** Starts sampling. */
   constructor(options: MonitorOptions) {
     this.#options = options;
     this.#clock = options.clock;
-    this.#previous = { atMs: this.#clock.now(), counters: options.counters() };
-    this.#timer = this.#clock.after(SAMPLE_MS, this.#tick);
   }
 
-  /** Answers the read `cluster`. */
-  report(): ClusterReport {
-    const facts = this.#options.facts();
+  /** Starts sampling. */
+  start(): this {
+    this.#previous = { atMs: this.#clock.now(), counters: this.#options.counters() };
+    this.#timer = this.#clock.after(SAMPLE_MS, this.#tick);
+    return this;
+  }
+
+  report(scope: StatusScope = 'cluster'): ClusterReport {
+    const facts = this.#options.facts(scope);
     const nowMs = this.#clock.now();
     const reading = { atMs: nowMs, index: facts.statuses[0]!.status.commitIndex };
     if (nowMs - (this.#commits.at(-1)?.atMs ?? -Infinity) >= COMMIT_READING_MS)
@@ -74,20 +77,17 @@ export class ClusterMonitor {
     });
   }
 
-  /** Whether a problem is logged, and its end is not yet. */
-  get hasOpenProblems(): boolean {
-    return this.#logged.size > 0;
-  }
-
   stop(): void {
-    this.#timer.cancel();
+    this.#timer?.cancel();
   }
 
   readonly #tick = (): void => {
     this.#timer = this.#clock.after(SAMPLE_MS, this.#tick);
     try {
       this.#sample();
-      this.#logChanges(this.report().problems);
+      const report = this.report('periodic');
+      this.#logChanges(report.problems);
+      this.#logVerdict(report);
     } catch (error) {
       // Monitoring is no reason to end the process.
       const reason = escapeControls(messageOf(error));
@@ -120,13 +120,22 @@ export class ClusterMonitor {
       this.#logged.delete(title);
       log('info', escapeControls(`problem ${title} is over`), problem);
     }
-    const isSilent = this.#options.logsProblems?.() === false;
     for (const [title, problem] of current) {
-      if (isSilent || !this.#seen.has(title) || this.#logged.has(title)) continue;
+      if (!this.#seen.has(title) || this.#logged.has(title)) continue;
       this.#logged.set(title, problem);
       log(problem.severity === 'critical' ? 'error' : 'warn', logLineOf(problem), problem);
     }
     this.#seen = new Set(current.keys());
+  }
+
+  /** Logs a new verdict after the problem that causes it. */
+  #logVerdict({ health, sentence, problems }: ClusterReport): void {
+    const causes = problems.filter(({ impact }) => impact === problems[0]!.impact);
+    const isExplained = health === 'healthy' || causes.some(p => this.#logged.has(problemTitle(p)));
+    if (health === this.#loggedHealth || !isExplained) return;
+    this.#loggedHealth = health;
+    const level = health === 'healthy' ? 'info' : 'warn';
+    this.#options.log(level, escapeControls(`verdict ${health}: ${sentence}`), null);
   }
 }
 

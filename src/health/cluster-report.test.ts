@@ -62,7 +62,7 @@ describe('the cluster report', () => {
     const report = reportOf([local, status(2), status(3)]);
     expect(report).toMatchObject({ state: 'fragile', titles: ['MEMBER_UNREACHABLE (c)'] });
     expect(report.members[2]).toMatchObject({ isReachable: false, links: [], version: '0.4.0' });
-    expect(report.problems[0]!.command).toBe('nc -vz 10.0.0.3 2380');
+    expect(report.problems[0]!.command).toContain('/10.0.0.3/2380');
   });
 
   test('a killed leader is not shown as the leader', () => {
@@ -94,7 +94,7 @@ describe('the cluster report', () => {
     ]) {
       const report = reportOf(statuses);
       expect(report).toMatchObject({ state: 'healthy', titles: ['LINK_ONE_WAY (b -> c)'] });
-      expect(report.problems[0]!.command).toBe('nc -vz 10.0.0.3 2380');
+      expect(report.problems[0]!.command).toContain('/10.0.0.3/2380');
     }
   });
 
@@ -211,7 +211,6 @@ describe('the cluster report', () => {
 
 describe('the monitor', () => {
   function start(uptimeMs = 600_000) {
-    const role = { isLeader: true };
     const state = { nowMs: 0, fire: null as (() => void) | null, isDown: false, leaderChanges: 0 };
     const lines: string[] = [];
     const after = (_: number, fire: () => void): Timer => {
@@ -226,7 +225,6 @@ describe('the monitor', () => {
         const third = status(3, { uptimeMs, name: 'c\nd' }, 60_000);
         return factsOf([status(1, { uptimeMs, links }), peer, third]);
       },
-      logsProblems: () => role.isLeader,
       counters: () => ({
         writes: state.nowMs / 10,
         timedWrites: state.nowMs / 100,
@@ -234,14 +232,14 @@ describe('the monitor', () => {
         leaderChanges: state.leaderChanges,
       }),
       log: (level, message) => lines.push(`${level} ${message}`),
-    });
+    }).start();
     const tick = (count: number) => {
       for (let i = 0; i < count; i++) {
         state.nowMs += SAMPLE_MS;
         state.fire?.();
       }
     };
-    return { state, role, lines, monitor, tick };
+    return { state, lines, monitor, tick };
   }
 
   test('keeps ten minutes of samples, until it is stopped', () => {
@@ -265,23 +263,12 @@ describe('the monitor', () => {
     }
     expect(lines).toEqual([
       expect.stringMatching(
-        /^warn problem MEMBER_UNREACHABLE \(c\\nd\): The .* nc -vz 10.0.0.3 2380$/,
+        /^warn problem MEMBER_UNREACHABLE \(c\\nd\): The .* Command: timeout .*$/,
       ),
+      'warn verdict degraded: Degraded, and cannot lose another member: 2 of 3 voters are up.',
       'info problem MEMBER_UNREACHABLE (c\\nd) is over',
+      'info verdict healthy: Healthy: 3 of 3 voters are up, and 1 may fail.',
     ]);
-  });
-
-  test('a new leader logs a problem that began earlier, and logs its end even as a follower', () => {
-    const { state, role, lines, tick } = start();
-    state.isDown = true;
-    for (const isLeader of [false, true, false]) {
-      role.isLeader = isLeader;
-      tick(3);
-      expect(lines).toHaveLength(state.nowMs > 3 * SAMPLE_MS ? 1 : 0);
-    }
-    state.isDown = false;
-    tick(1);
-    expect(lines[1]).toMatch(/is over$/);
   });
 
   test('the leader changes of a rolling restart are no problem', () => {

@@ -20,6 +20,6 @@ test.runIf(hasProgram('bash'))('a name stays one argument of its command', () =>
 test('an address that is no host and port yields no command', () => {
   const commandFor = (address: string) =>
     makeProblem({ kind: 'server' }, 'LINK_DOWN', { address }).command;
-  expect(commandFor('[::1]:2380')).toBe('nc -vz ::1 2380');
+  expect(commandFor('[::1]:2380')).toContain('/dev/tcp/::1/2380');
   expect(['a;b:1', '-e:1', ''].map(commandFor)).toEqual([null, null, null]);
 });

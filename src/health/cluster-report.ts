@@ -1,12 +1,11 @@
-// Turns the members' statuses into the report of the cluster page: its state, summary, members and problems. Pure.
+// Turns the members' statuses into the cluster's report: its members, their problems and the verdict. Pure.
 
-import type { MemberRole, ReceivedStatus } from '../base/member-status.ts';
-import type { ClusterReport, ClusterState, MemberRow, Problem, Sample } from './api.ts';
-import { criticalFirst, makeProblem, type ProblemContext, reportedProblem } from './problems.ts';
+import { LAGGING_ENTRIES, type MemberRole, type ReceivedStatus } from '../base/member-status.ts';
+import { makeProblem, type ProblemContext, reportedProblem } from './problems.ts';
 import { linkTo, Reachability } from './reachability.ts';
+import type { ClusterReport, MemberRow, Problem, Sample } from './report.ts';
+import { quorumOf, verdictOf } from './verdict.ts';
 
-/** The gap between commit and apply at which etcd refuses proposals. */
-export const LAGGING_ENTRIES = 5000;
 /** Not counting one change for each member that has started in the window, as in a rolling restart. */
 const FLAPPING = { changes: 5, windowMs: 5 * 60_000 };
 /** Enough time to connect to a new peer, and for the peer to announce its release. */
@@ -69,22 +68,18 @@ export function clusterReport(facts: ClusterFacts, history: History): ClusterRep
   ];
   const self = members.find(({ id }) => id === local.id)!;
   const outage = outageOf(context, { self, leader, members, voters, up }, found);
-  const problems = criticalFirst(outage ? [outage, ...found.filter(one => one !== outage)] : found);
-  const writing = up.filter(one => !reports(one, 'DISK_STALLED'));
-  const isStalled = writing.length < quorumOf(voters);
-  const spare = writing.length - quorumOf(voters) - cutOffCount(writing, reach);
-  const numbers = { voters: voters.length, votersUp: up.length };
-  const canLose = outage ? 0 : Math.max(0, spare);
+  const others = found.filter(one => one !== outage);
+  const verdict = verdictOf(
+    voters.map(one => ({ name: one.name, isUp: up.includes(one) })),
+    outage ? [{ ...outage, impact: 'unavailable' }, ...others] : others,
+  );
   const backups = statuses.flatMap(({ status }) => status.lastBackupAt ?? []);
   return {
-    ...summaryOf(context, { outage, isStalled, canLose, ...numbers }, problems),
-    ...numbers,
-    canLose,
+    ...verdict,
     self: formatId(local.id),
     leader: leader ? formatId(leader.id) : null,
     term: local.term,
     members: members.map(member => rowOf(member, leader, members, formatId)),
-    problems,
     lastBackupAt: backups.length === 0 ? null : Math.max(...backups),
     samples: history.samples,
     now: history.now,
@@ -131,13 +126,9 @@ function reports({ recent }: Assessed, ...names: readonly string[]): boolean {
   return recent?.status.problems.some(({ name }) => names.includes(name)) ?? false;
 }
 
-function quorumOf(voters: readonly Assessed[]): number {
-  return Math.floor(voters.length / 2) + 1;
-}
-
 function memberProblems(
   context: ProblemContext,
-  { id, name: subject, address, votes, isReachable, last, recent, lag }: Assessed,
+  { id, name: subject, address, votes, isGuest, isReachable, last, recent, lag }: Assessed,
   local: ReceivedStatus,
 ): Problem[] {
   const link = linkTo(local, id);
@@ -147,14 +138,15 @@ function memberProblems(
     const isBlind = local.status.problems.some(({ name }) => name === 'MEMBER_STOPPED');
     if (isConnecting || isBlind) return [];
     const detail = link?.problem ?? '';
-    return [makeProblem(context, 'MEMBER_UNREACHABLE', { subject, detail, address })];
+    const impact = isGuest ? 'none' : 'degraded';
+    return [makeProblem(context, 'MEMBER_UNREACHABLE', { subject, detail, address, impact })];
   }
   if (recent === undefined) return [];
   const knownForMs = link?.ageMs ?? recent.status.uptimeMs;
   const isJoining = !votes && id !== local.status.id && knownForMs < JOIN_MS;
   const own = recent.status.problems
     .filter(({ name }) => !(isJoining && name === 'NOT_JOINED'))
-    .map(({ name, detail }) => reportedProblem(context, name, { subject, detail }));
+    .map(({ name, detail, impact }) => reportedProblem(context, name, { subject, detail, impact }));
   if ((lag ?? 0) < LAGGING_ENTRIES || own.some(({ name }) => name === 'MEMBER_LAGGING')) return own;
   const detail = `It has not applied ${lag} committed entries.`;
   return [...own, makeProblem(context, 'MEMBER_LAGGING', { subject, detail })];
@@ -180,24 +172,6 @@ function linkProblems(
       address: to.address,
     });
   });
-}
-
-/** Counts the voters that must be left out so that all remaining ones can send to each other. */
-function cutOffCount(up: readonly Assessed[], reach: Reachability): number {
-  let cuts = up.flatMap(({ id, recent }) =>
-    (recent?.status.links ?? [])
-      .filter(link => link.state === 'down' && reach.isBroken(recent!, link))
-      .filter(link => up.some(other => other.id === link.to))
-      .map(link => [id, link.to]),
-  );
-  let count = 0;
-  for (; cuts.length > 0; count++) {
-    const ends = cuts.flat();
-    const cutsOf = (id: number) => ends.filter(end => end === id).length;
-    const worst = ends.reduce((a, b) => (cutsOf(b) > cutsOf(a) ? b : a));
-    cuts = cuts.filter(cut => !cut.includes(worst));
-  }
-  return count;
 }
 
 function versionProblems(context: ProblemContext, members: readonly Assessed[]): Problem[] {
@@ -261,42 +235,6 @@ function outageOf(
     ? `Other members follow ${followed.name}, but ${self.name} does not hear from it.`
     : '';
   return makeProblem(context, 'NO_LEADER', { detail });
-}
-
-interface Capacity extends Pick<ClusterReport, 'voters' | 'votersUp' | 'canLose'> {
-  readonly outage: Problem | null;
-  /** The voters whose disks respond are no majority. */
-  readonly isStalled: boolean;
-}
-
-function summaryOf(
-  context: ProblemContext,
-  { outage, isStalled, voters, votersUp, canLose }: Capacity,
-  problems: readonly Problem[],
-): { state: ClusterState; sentence: string } {
-  if (outage !== null) return { state: 'unavailable', sentence: outageSentence(outage) };
-  if (problems.some(({ name }) => name === 'DATABASE_FULL'))
-    return { state: 'impaired', sentence: 'Writes are refused: the database is full.' };
-  if (problems.some(({ name }) => name === 'DATA_DIVERGED'))
-    return { state: 'impaired', sentence: "Answers may be wrong: the members' data differs." };
-  const isAlarm = ({ name, severity }: Problem) => name === 'ALARM' && severity === 'critical';
-  if (context.kind === 'server' && problems.some(isAlarm))
-    return { state: 'impaired', sentence: 'Writes are refused: an alarm is active.' };
-  if (isStalled)
-    return { state: 'impaired', sentence: 'Writes wait: too many disks do not respond.' };
-  const count = `${votersUp} of ${voters} voters are up`;
-  if (canLose > 0)
-    return { state: 'healthy', sentence: `Healthy: ${count}, and ${canLose} may fail.` };
-  if (voters === 1)
-    return { state: 'fragile', sentence: 'Healthy, but the cluster cannot lose its only voter.' };
-  return { state: 'fragile', sentence: `Healthy, but cannot lose another member: ${count}.` };
-}
-
-function outageSentence({ name, detail }: Problem): string {
-  if (name === 'NO_QUORUM') return `Unavailable: ${detail}`;
-  if (name === 'NO_LEADER') return 'Unavailable: this member knows no leader.';
-  if (name === 'NOT_JOINED') return 'Unavailable: this member has not joined a cluster yet.';
-  return 'Unavailable: this member has stopped.';
 }
 
 function rowOf(

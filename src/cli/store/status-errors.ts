@@ -1,0 +1,28 @@
+// Reads the field `errors` of a status. Its texts are part of etcd's API, and the only report that etcd and releases
+// before 0.4 give of their problems.
+
+import { etcdErrors } from '../../api/errors.ts';
+import type { StatusResponse } from '../../api/maintenance.ts';
+import type { LocalProblem } from '../../base/member-status.ts';
+
+/** An alarm that blocks writes has a colon. That of diverged stores has a space, and blocks none. */
+const ALARM = /\balarm([: ])([A-Z]+)/;
+
+/** Without the error that repeats the field `leader`. */
+export function errorsOf({ errors }: StatusResponse): string[] {
+  return errors.filter(text => text !== etcdErrors.noLeader.text);
+}
+
+export function alarmNamesIn({ errors }: StatusResponse): string[] {
+  return errors.flatMap(text => ALARM.exec(text)?.[2] ?? []);
+}
+
+export function problemsInErrors(status: StatusResponse): LocalProblem[] {
+  return errorsOf(status).map(detail => {
+    if (detail === etcdErrors.noSpace.text) return { name: 'DATABASE_FULL', detail: '' };
+    const separator = ALARM.exec(detail)?.[1];
+    if (separator === ':') return { name: 'ALARM', detail, impact: 'impaired' };
+    if (separator === ' ') return { name: 'DATA_DIVERGED', detail };
+    return { name: 'MEMBER_ERROR', detail };
+  });
+}

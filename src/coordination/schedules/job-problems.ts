@@ -1,0 +1,132 @@
+// Decides which problem a job has. It reads only replicated state, so every node comes to the same result.
+
+import { type Clock, wallOf } from '../../base/clock.ts';
+import type { CreateCalendar } from './calendar.ts';
+import { hungFrom, longRunMs } from './hung-run.ts';
+import type { ScheduleTable } from './schedule-table.ts';
+import { type Definition, keyOf, type Run, type Schedule } from './state.ts';
+import { isOneOff, oneOffEnd } from './stored/one-off.ts';
+
+export interface JobProblem {
+  readonly name: 'JOB_FAILING' | 'JOB_HUNG' | 'JOB_NOT_RUNNING';
+  /** The schedule's name. */
+  readonly subject: string;
+  readonly detail: string;
+  /** The key of the run that hangs. */
+  readonly run?: string;
+}
+
+export interface JobProblemParts {
+  readonly clock: Clock;
+  readonly createCalendar: CreateCalendar;
+  readonly table: Pick<ScheduleTable, 'all' | 'workers'>;
+  isUpgraded(): boolean;
+}
+
+const SCAN_MS = 1000;
+/** Only an expression with a year can have a last due time. The others need no calendar, which is slow. */
+const YEAR = /\b(19|[2-9]\d)\d\d\b/;
+
+export class JobProblems {
+  readonly #parts: JobProblemParts;
+  /** For the attempts that take long, by their start. */
+  readonly #hungFrom = new WeakMap<object, { definition: Definition; at: number | null }>();
+  #found: readonly JobProblem[] = [];
+  #scannedAt = Number.NEGATIVE_INFINITY;
+  /** False while the table is at rest and no run is in progress. */
+  #mayChange = true;
+
+  constructor(parts: JobProblemParts) {
+    this.#parts = parts;
+  }
+
+  tableChanged(): void {
+    this.#mayChange = true;
+  }
+
+  /** At most a second old. */
+  all(): readonly JobProblem[] {
+    const { clock, table } = this.#parts;
+    if (!this.#mayChange || clock.now() - this.#scannedAt < SCAN_MS) return this.#found;
+    const found: JobProblem[] = [];
+    this.#mayChange = false;
+    for (const [name, schedule] of table.all()) {
+      const problem = this.of(name, schedule);
+      if (problem !== null) found.push(problem);
+      this.#mayChange ||= schedule.runs.length > 0;
+    }
+    this.#scannedAt = clock.now();
+    this.#found = found;
+    return found;
+  }
+
+  of(subject: string, schedule: Readonly<Schedule>): JobProblem | null {
+    if (schedule.isPaused) return null;
+    const running = schedule.runs[0]?.token ? schedule.runs[0] : null;
+    if (this.#lacksFunction(schedule)) {
+      const { stored } = schedule;
+      const detail = stored ? `Its handler is ${JSON.stringify(stored.handler)}.` : '';
+      return { name: 'JOB_NOT_RUNNING', subject, detail };
+    }
+    if (running !== null && this.#isHung(schedule, running)) {
+      const detail = `It has been running since ${new Date(startOf(running)).toISOString()}.`;
+      return { name: 'JOB_HUNG', subject, detail, run: keyOf(subject, running.due) };
+    }
+    const detail = this.#failure(schedule, running !== null);
+    return detail === null ? null : { name: 'JOB_FAILING', subject, detail };
+  }
+
+  #lacksFunction(schedule: Readonly<Schedule>): boolean {
+    const parts = this.#parts;
+    const hasNodes = schedule.versions?.length || parts.table.workers.nodesFor(schedule).length;
+    return !hasNodes && parts.isUpgraded() && hasWorkLeft(schedule, parts);
+  }
+
+  #isHung(schedule: Readonly<Schedule>, run: Readonly<Run>): boolean {
+    const { clock, createCalendar } = this.#parts;
+    const now = wallOf(clock);
+    if (now - startOf(run) < longRunMs(schedule)) return false;
+    const { definition } = schedule;
+    let known = this.#hungFrom.get(run.start ?? run);
+    if (known?.definition !== definition) {
+      known = { definition, at: hungFrom(schedule, startOf(run), createCalendar) };
+      this.#hungFrom.set(run.start ?? run, known);
+    }
+    return known.at !== null && now >= known.at;
+  }
+
+  #failure(schedule: Readonly<Schedule>, isRunning: boolean): string | null {
+    const { history, last } = schedule;
+    const attempt = history?.at(-1);
+    const outcome = attempt?.outcome ?? last?.end;
+    // The attempt after a crash is recorded only when it ends; `last` says whether there is one.
+    if (outcome === 'crashed' && last?.end === 'crashed' && !isRunning)
+      return 'Its node was lost during the run, which is not run again.';
+    if (outcome === 'interrupted' && !hasWorkLeft(schedule, this.#parts))
+      return 'Its last run was interrupted, and is not run again.';
+    return outcome === 'failed' || outcome === 'timed-out'
+      ? ((attempt ?? last)?.error ?? '')
+      : null;
+  }
+}
+
+/** False for a one-off schedule that is done. */
+export function hasWorkLeft(
+  schedule: Readonly<Schedule>,
+  { clock, createCalendar }: Pick<JobProblemParts, 'clock' | 'createCalendar'>,
+): boolean {
+  const { cron, timeZone } = schedule.definition;
+  if (schedule.runs.length > 0 || !YEAR.test(cron)) return true;
+  if (isOneOff(cron)) return oneOffEnd(schedule) === null;
+  try {
+    return createCalendar(cron, timeZone).next(wallOf(clock)) !== null;
+  } catch {
+    // A newer release has stored an expression that this one can't parse.
+    return true;
+  }
+}
+
+/** Before cluster format 5, only the due time is known. */
+function startOf({ start, due }: Readonly<Run>): number {
+  return start?.at ?? due;
+}

@@ -1,0 +1,135 @@
+// Feeds the cluster monitor from an embedded node.
+
+import type { Clock } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
+import type {
+  MemberStatus,
+  ReceivedStatus,
+  ServiceStatus,
+  StatusScope,
+} from '../../base/member-status.ts';
+import { VERSION } from '../../base/version.ts';
+import type { JobProblem } from '../../coordination/schedules/job-problems.ts';
+import type { ClusterFacts, KnownMember } from '../../health/cluster-report.ts';
+import { ClusterMonitor, type Counters } from '../../health/monitor.ts';
+import type { NodeId } from '../../raft/types.ts';
+import type { NodeReplica } from '../../replica/replica.ts';
+import { groupedProblems } from './job-groups.ts';
+import type { Meter } from './meter.ts';
+
+export interface MonitorParts {
+  readonly id: NodeId;
+  readonly name: string;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly replica: NodeReplica;
+  readonly meter: Meter;
+  jobProblems(): readonly JobProblem[];
+  backupStatus(): ServiceStatus | undefined;
+}
+
+export class NodeMonitor {
+  readonly cluster: ClusterMonitor;
+  readonly #parts: MonitorParts;
+  #commitIndex = 0;
+  #writes = 0;
+  #leaderChanges = 0;
+
+  constructor(parts: MonitorParts) {
+    this.#parts = parts;
+    this.cluster = new ClusterMonitor({
+      clock: parts.clock,
+      facts: scope => this.#facts(scope),
+      counters: () => this.#counters(),
+      log: (level, message) => parts.log(level, message),
+    });
+  }
+
+  /** The node's metric also counts each loss of the leader, so an election would count twice. */
+  leaderChanged(leader: NodeId): void {
+    if (leader !== 0) this.#leaderChanges += 1;
+  }
+
+  #facts(scope: StatusScope): ClusterFacts {
+    const { replica, backupStatus, jobProblems } = this.#parts;
+    const received = replica.statuses.all(scope, backupStatus());
+    const isSilent = received.length === 0;
+    const statuses = isSilent ? [{ status: this.#silentStatus(), ageMs: 0 }] : received;
+    return {
+      context: { kind: 'library' },
+      // Asking a silent thread for the members would block this one.
+      ...withDistinctNames(isSilent ? [] : this.#members(), statuses),
+      problems: groupedProblems(jobProblems()),
+      formatId: String,
+    };
+  }
+
+  #members(): readonly KnownMember[] {
+    const { instances, members } = this.#parts.replica.membership;
+    return (
+      instances ??
+      members.list().map(({ id, address, votes }) => ({
+        id,
+        name: `node ${id}`,
+        address,
+        votes,
+        isGuest: false,
+      }))
+    );
+  }
+
+  #counters(): Counters {
+    const { replica, meter } = this.#parts;
+    // A guest has no log, and learns the commit index from the leader.
+    const statuses = replica.statuses.all('none');
+    const index = Math.max(0, ...statuses.map(({ status }) => status.commitIndex));
+    if (this.#commitIndex > 0) this.#writes += Math.max(0, index - this.#commitIndex);
+    this.#commitIndex = index;
+    const { count, ms } = meter.internalProposals;
+    return {
+      writes: this.#writes,
+      timedWrites: meter.proposals + count,
+      timedWritesMs: 1000 * meter.proposalSeconds + ms,
+      leaderChanges: this.#leaderChanges,
+    };
+  }
+
+  /** The status of a node whose thread has ended, or does not answer. */
+  #silentStatus(): MemberStatus {
+    const { id, name, replica } = this.#parts;
+    const { state, error } = replica.report();
+    const reason =
+      state === 'running' ? "The node's thread is not responding." : 'The node was closed.';
+    const raft = { role: 'follower', leader: 0, term: 0, commitIndex: 0, appliedIndex: 0 } as const;
+    const process = { uptimeMs: 0, memoryBytes: 0, memoryLimitBytes: null };
+    const disk = { diskBytes: null, diskLimitBytes: null, lastBackupAt: null };
+    const problems = [{ name: 'MEMBER_STOPPED', detail: error?.message ?? reason }];
+    return { id, name, version: VERSION, ...process, ...raft, ...disk, links: [], problems };
+  }
+}
+
+/** Processes on one machine have the same default name. Each of them gets its port, or else its id, as a suffix. */
+function withDistinctNames(
+  known: readonly KnownMember[],
+  received: readonly ReceivedStatus[],
+): Pick<ClusterFacts, 'members' | 'statuses'> {
+  const reported = new Map(received.map(({ status }) => [status.id, status.name]));
+  const named = known.map(member => ({ ...member, name: reported.get(member.id) ?? member.name }));
+  const members = named.map(member => {
+    const others = named.filter(({ id, name }) => name === member.name && id !== member.id);
+    if (others.length === 0) return member;
+    const port = portOf(member);
+    const isDistinct = others.every(other => portOf(other) !== port);
+    return { ...member, name: `${member.name}${isDistinct ? port : ` #${member.id}`}` };
+  });
+  const names = new Map(members.map(({ id, name }) => [id, name]));
+  const statuses = received.map(({ status, ...rest }) => ({
+    ...rest,
+    status: { ...status, name: names.get(status.id) ?? status.name },
+  }));
+  return { members, statuses };
+}
+
+function portOf({ address }: KnownMember): string {
+  return /:\d+$/.exec(address)?.[0] ?? '';
+}

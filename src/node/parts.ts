@@ -1,0 +1,39 @@
+import type { Clock, Random } from '../base/clock.ts';
+import type { CreateCalendar } from '../coordination/schedules/calendar.ts';
+import type { LogIndex, NodeId } from '../raft/types.ts';
+import type { DriverEvents } from '../replica/driver/driver-types.ts';
+import type { NodeReplica, ReplicaEvents } from '../replica/replica.ts';
+import type { BackupSettings } from './backups/options.ts';
+import type { DevChecksParts } from './machine/dev-checks.ts';
+import type { AnyStateMachine, Codecs } from './machine/state-machine.ts';
+import type { TypedMachine } from './machine/typed-machine.ts';
+import type { Channel } from './observed/meter.ts';
+
+export interface NodeParts<M extends AnyStateMachine> {
+  readonly id: NodeId;
+  readonly machine: M;
+  readonly codecs: Codecs<M>;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly createReplica: (machine: TypedMachine<M>, events: ReplicaEvents) => NodeReplica;
+  /** False if the replica itself, while it leads, proposes the commands that advance the replicated clock. */
+  readonly advancesClock: boolean;
+  readonly skipCommands: readonly LogIndex[];
+  /** The interval of the divergence check, in which the nodes compare checksums of their results. */
+  readonly compareMs: number;
+  readonly electionMs: number;
+  readonly devChecks?: DevChecksParts | undefined;
+  readonly log: NonNullable<DriverEvents['log']>;
+  readonly createCalendar: CreateCalendar;
+  /** Returns the diagnostics channel with this name. */
+  readonly channel: (name: string) => Channel;
+  readonly backups?: BackupSettings | undefined;
+  /** Logs errors of the user's functions that no caller receives. */
+  readonly failed: (text: string) => void;
+  /** Logs warnings that must not go unnoticed when there is no logger. */
+  readonly warn: (text: string) => void;
+  readonly name: string;
+  readonly scheduledRunsMax: number | null;
+  readonly runJobs?: boolean;
+  readonly drainMs?: number | undefined;
+}

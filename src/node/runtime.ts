@@ -1,0 +1,350 @@
+// The running parts of a node around its replica: the state machine, locks, schedules, backups and monitoring. This
+// class connects, starts and stops them; KontikiNode is the application's interface to it.
+
+import { type CallOptions, call } from '../base/call.ts';
+import type { Clock, InContext } from '../base/clock.ts';
+import { contextOf, wallOf } from '../base/clock.ts';
+import { type KontikiError, messageOf } from '../base/errors.ts';
+import type { Codec } from '../base/json-codec.ts';
+import type { Propose } from '../coordination/host.ts';
+import { listLocks } from '../coordination/locks/lock-list.ts';
+import { Locks } from '../coordination/locks/log-locks.ts';
+import { logMap } from '../coordination/maps/log-map.ts';
+import { SharedMap } from '../coordination/maps/shared-map.ts';
+import { CronWarnings } from '../coordination/schedules/cron-warnings.ts';
+import { Schedules } from '../coordination/schedules/log-schedules.ts';
+import { supports } from '../members/features.ts';
+import type { NodeId } from '../raft/types.ts';
+import type { DriverEvents } from '../replica/driver/driver-types.ts';
+import { handOver } from '../replica/hand-over.ts';
+import { withWaitReason } from '../replica/members/membership.ts';
+import type { NodeDriver, NodeReplica, ReplicaEvents } from '../replica/replica.ts';
+import { type Backup, type BackupCallOptions, dueTimes } from './backups/options.ts';
+import { takeBackup } from './backups/take-backup.ts';
+import { LAST_BACKUP, TimedBackups } from './backups/timed-backups.ts';
+import { ChangeFeed } from './calls/change-feed.ts';
+import { encodeCommand, leaderProposer, proposerFor, TypedDriver } from './calls/typed-driver.ts';
+import { Announcer } from './consistency/announcer.ts';
+import { withRemoteReads } from './instances/clients/remote-map.ts';
+import { StaggeredSnapshots, type StaggerHost } from './machine/staggered-snapshots.ts';
+import {
+  type AnyStateMachine,
+  type CommandOf,
+  jsonCodec,
+  type ResultOf,
+} from './machine/state-machine.ts';
+import { TypedMachine } from './machine/typed-machine.ts';
+import { type HealthWithVerdict, healthOf, withVerdict } from './observed/health.ts';
+import type { Inspector } from './observed/inspector.ts';
+import { Meter } from './observed/meter.ts';
+import { NodeMonitor } from './observed/node-monitor.ts';
+import { ScheduleMeter } from './observed/schedule-meter.ts';
+import type { NodeParts } from './parts.ts';
+
+export interface LeaderChange {
+  /** The leader's id, or 0 if no leader is known. */
+  readonly leader: NodeId;
+  readonly term: number;
+}
+
+/** Keeps locks and schedules from advancing the replicated clock when the replica does that itself. */
+const FOLLOWER = { isLeader: false, term: 0, propose() {} };
+
+export class NodeRuntime<M extends AnyStateMachine> {
+  readonly machine: TypedMachine<M>;
+  readonly driver: NodeDriver;
+  readonly commands: TypedDriver;
+  readonly inspector: Inspector;
+  readonly #monitor: NodeMonitor;
+  readonly clock: Clock;
+  readonly replica: NodeReplica;
+  readonly #advancesClock: boolean;
+  readonly announcer: Announcer;
+  readonly locks: Locks;
+  readonly schedules: Schedules;
+  readonly #staggeredSnapshots: StaggeredSnapshots;
+  readonly timedBackups: TimedBackups | null;
+  readonly meter: Meter;
+  readonly scheduleMeter: ScheduleMeter;
+  readonly #warn: (text: string) => void;
+  readonly command: Codec<unknown>;
+  readonly changes: ChangeFeed<CommandOf<M>, ResultOf<M>>;
+  #closing: Promise<void> | null = null;
+  #hasEnded = false;
+  readonly #leaderListeners = new Map<(change: LeaderChange) => void, InContext>();
+
+  constructor(parts: NodeParts<M>) {
+    const { machine, codecs, clock } = parts;
+    this.clock = clock;
+    this.meter = new Meter(parts);
+    this.#warn = parts.failed;
+    this.#advancesClock = parts.advancesClock;
+    this.command = (codecs.command as Codec<unknown> | undefined) ?? jsonCodec;
+    const result = (codecs.result as Codec<unknown> | undefined) ?? jsonCodec;
+    this.changes = new ChangeFeed(this.command, result);
+    const { log, skipCommands, devChecks } = parts;
+    const now = () => clock.now();
+    const version = machine.commandVersion ?? 1;
+    this.announcer = new Announcer({ ...parts, version });
+    const { divergenceCheck } = this.announcer;
+    const settings = {
+      now,
+      endOfTurn: (run: () => void) => clock.endOfTurn(run),
+      log,
+      skipCommands,
+      devChecks,
+      divergenceCheck,
+    };
+    this.machine = new TypedMachine(machine, codecs, settings);
+    this.timedBackups = this.#createTimedBackups(parts);
+    this.replica = parts.createReplica(this.machine, this.#replicaEvents(log));
+    this.driver = this.replica.driver;
+    this.commands = new TypedDriver(this.driver, result, clock);
+    const propose = this.meter.timed(proposerFor(this.commands));
+    const canBatch = () => supports(this.replica.membership.formats, 'batchedRenewals');
+    const host = () =>
+      supports(this.replica.membership.formats, 'nodeNames') ? parts.name : undefined;
+    const delay = this.replica.lockDelay?.bind(this.replica);
+    const { locks, schedules: table } = this.machine;
+    this.locks = new Locks({ ...parts, propose, canBatch, host, delay, table: locks });
+    this.scheduleMeter = new ScheduleMeter(parts, table);
+    const read = <R>(query: () => R) => this.readOn(this.replica.guest ?? this.driver, query, {});
+    this.schedules = new Schedules({
+      ...parts,
+      propose,
+      table,
+      read,
+      locks: this.locks,
+      lockTable: locks,
+      observer: this.scheduleMeter,
+      saveStart: this.replica.saveRunStart?.bind(this.replica),
+      isLeader: () => this.driver.isLeader,
+      isUpgraded: () => supports(this.replica.membership.formats, 'jobRuns'),
+      hasFormat6: () => supports(this.replica.membership.formats, 'extendedSchedules'),
+    });
+    this.#monitor = new NodeMonitor({
+      ...parts,
+      replica: this.replica,
+      meter: this.meter,
+      jobProblems: () => this.schedules.problems.all(),
+      backupStatus: () => this.timedBackups?.status,
+    });
+    this.inspector = this.#createInspector(log);
+    this.#staggeredSnapshots = new StaggeredSnapshots(this.#staggerHost(parts.electionMs));
+    this.machine.isReadyForSnapshot = () => this.#staggeredSnapshots.maySnapshotNow();
+  }
+
+  async start(): Promise<void> {
+    await this.replica.start();
+    if (!this.#hasEnded) this.#beginTimers();
+    await this.#recovered();
+  }
+
+  /** Must not run on a node that failed during startup: nothing would stop the timers, so the process would hang. */
+  #beginTimers(): void {
+    this.announcer.begin(this.driver, this.machine, this.replica);
+    const leader = this.#advancesClock ? leaderProposer(this.driver) : FOLLOWER;
+    this.locks.begin(leader);
+    this.schedules.begin(leader);
+    this.timedBackups?.begin();
+    this.#monitor.cluster.start();
+  }
+
+  map<T>(name: string): SharedMap<T> {
+    const write = this.meter.timed(proposerFor(this.commands));
+    const propose: Propose = (command, options) =>
+      withWaitReason(this.replica.membership, write(command, options));
+    const host = { table: this.machine.maps, propose, clock: this.clock };
+    const encode = (value: unknown) => encodeCommand(value, jsonCodec);
+    const read = <R>(query: () => R, options: CallOptions) => this.read(query, options);
+    const isFetching = () => !this.#hasEnded && this.replica.guest?.fetchState() === true;
+    const store = logMap({ ...host, encode, read, isFetching, warn: this.#warn }, name);
+    const { client } = this.replica;
+    return new SharedMap<T>(
+      client ? withRemoteReads(store, { ...host, ...client }, name) : store,
+      name,
+    );
+  }
+
+  read<T>(query: (machine: M) => T, options: CallOptions = {}): Promise<T> {
+    this.replica.guest?.fetchState();
+    return this.readOn(this.driver, query, options);
+  }
+
+  async readOn<T>(
+    reader: Pick<NodeDriver, 'read'>,
+    query: (machine: M) => T,
+    options: CallOptions,
+  ): Promise<T> {
+    const inContext = contextOf(this.clock);
+    const answer = call<T>(options, 'not-applied', sink => {
+      const ready = () => {
+        try {
+          sink.applied(
+            inContext(() => query(this.machine.user)),
+            0,
+            0,
+          );
+        } catch (error) {
+          sink.failed(error);
+        }
+      };
+      reader.read({ ready, failed: error => sink.failed(error) }, options.timeoutMs);
+    });
+    return withWaitReason(this.replica.membership, answer);
+  }
+
+  backup(options: BackupCallOptions = {}): Promise<Backup> {
+    const read = <R>(query: () => R, options: CallOptions) => this.read(query, options);
+    const parts = { machine: this.machine, replica: this.replica, clock: this.clock };
+    return takeBackup({ ...parts, read, warn: this.#warn }, options);
+  }
+
+  health(): HealthWithVerdict {
+    const backups = this.timedBackups?.status.problems.map(({ detail }) => detail) ?? [];
+    const instances = () => this.replica.membership.instances ?? [];
+    const own = healthOf(this.replica.report(), [...this.schedules.alarms, ...backups], instances);
+    return withVerdict(own, () => this.#monitor.cluster.report('none'));
+  }
+
+  onLeaderChange(listener: (change: LeaderChange) => void): () => void {
+    this.#leaderListeners.set(listener, contextOf(this.clock));
+    return () => this.#leaderListeners.delete(listener);
+  }
+
+  get isClosing(): boolean {
+    return this.#closing !== null || this.#hasEnded;
+  }
+
+  async close(): Promise<void> {
+    const closeLocks = () => this.locks.close();
+    this.#closing ??= this.schedules.close(closeLocks).then(() => {
+      // Save now: a replica's thread closes its files before the service's thread learns that it has stopped.
+      this.announcer.saveChecksums();
+      return this.replica.close();
+    });
+    await this.#closing;
+  }
+
+  async kill(): Promise<void> {
+    this.announcer.stop();
+    this.timedBackups?.stop();
+    this.#monitor.cluster.stop();
+    await this.replica.kill();
+  }
+
+  /**
+   * Waits for the log replay. Otherwise the first localRead() would see the last snapshot, and changes() old commands.
+   */
+  async #recovered(): Promise<void> {
+    const { commitIndex, lacksState } = this.replica.report().raft;
+    // The state must come from a leader, and electing one may need this node, so do not wait.
+    if (lacksState) return;
+    try {
+      await call<void>({}, 'unknown', sink => this.driver.whenApplied(commitIndex, sink));
+    } catch (error) {
+      throw this.replica.report().error ?? error;
+    }
+  }
+
+  #createTimedBackups({
+    backups,
+    clock,
+    createCalendar,
+    log,
+    failed,
+    warn,
+  }: Omit<
+    NodeParts<AnyStateMachine>,
+    'machine' | 'codecs' | 'createReplica'
+  >): TimedBackups | null {
+    const due = backups && dueTimes(backups, createCalendar, wallOf(clock));
+    if (!due) return null;
+    new CronWarnings({ clock, createCalendar, warn }).check(backups);
+    const host = {
+      ...{ clock, log, failed, maps: this.machine.maps },
+      isLeader: () => this.driver.isLeader,
+      catchUp: () => this.read(() => null),
+      backup: () => this.backup(),
+      lineage: () => this.replica.membership.lineage,
+      record: (key: string, value: number) => this.map(LAST_BACKUP.map).set(key, value),
+    };
+    return new TimedBackups(host, backups, due);
+  }
+
+  #createInspector(log: Inspector['log']): Inspector {
+    const reader = this.replica.guest ?? this.driver;
+    return {
+      clock: this.clock,
+      log,
+      logError: this.#warn,
+      maps: this.machine.maps,
+      appliedIndex: () => this.machine.applied.index,
+      statuses: () => this.replica.statuses.all(),
+      clusterReport: () => this.#monitor.cluster.report(),
+      syncTables: timeoutMs => this.readOn(reader, () => {}, { timeoutMs }),
+      locks: () => listLocks(this.machine.locks),
+      schedules: () => this.schedules.details(),
+      scheduleCount: () => this.machine.schedules.size,
+    };
+  }
+
+  #staggerHost(electionMs: number): StaggerHost {
+    return {
+      clock: this.clock,
+      electionMs,
+      expectedMs: knownFromMs => this.machine.state.expectedMs(knownFromMs),
+      canTakeTurns: () =>
+        supports(this.replica.membership.formats, 'staggeredSnapshots') &&
+        this.replica.report().raft.config.voters.length > 2,
+      isLeader: () => this.driver.isLeader,
+      handOver: () => handOver(this.driver),
+      catchUp: () => this.read(() => null),
+      lock: (name, options) => this.locks.lock(name, options),
+    };
+  }
+
+  #replicaEvents(log: NonNullable<DriverEvents['log']>): ReplicaEvents {
+    return {
+      joined: index => this.announcer.divergenceCheck.joined(index),
+      leaderChanged: (leader, term) => {
+        this.announcer.leaderChanged();
+        this.meter.leaderChanged(leader, term);
+        this.#monitor.leaderChanged(leader);
+        for (const [listener, inContext] of [...this.#leaderListeners]) {
+          try {
+            inContext(() => listener({ leader, term }));
+          } catch (error) {
+            log('error', `a listener of onLeaderChange() threw: ${messageOf(error)}`);
+          }
+        }
+      },
+      applied: (commands, results) => {
+        this.announcer.applied();
+        this.changes.publish(commands, results, this.replica.guest?.pastIndex() ?? 0);
+      },
+      restored: meta => {
+        this.#staggeredSnapshots.endTurn();
+        this.changes.restored(meta.last.index);
+      },
+      displaced: why => {
+        this.locks.forfeit(why);
+        this.schedules.redefineAll();
+      },
+      stopped: error => this.#stopped(error),
+    };
+  }
+
+  #stopped(error: KontikiError | null): void {
+    if (error === null) this.announcer.saveChecksums();
+    this.announcer.stop();
+    this.schedules.stop();
+    this.timedBackups?.stop();
+    this.#monitor.cluster.stop();
+    this.machine.stopped();
+    this.locks.stop(error);
+    this.#hasEnded = true;
+    this.machine.maps.end(error);
+    this.changes.end(error);
+  }
+}

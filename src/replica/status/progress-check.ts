@@ -1,0 +1,27 @@
+// Notices that a replica has entries to apply and applies none, whatever the cause is.
+
+import type { LocalProblem } from '../../base/member-status.ts';
+import type { NodeReport } from '../replica.ts';
+
+/** Just below the interval of the periodic statuses, so that two of them in a row decide. */
+const STALLED_MS = 4500;
+
+export class ProgressCheck {
+  /** The first observation of the present wait. */
+  #wait: { readonly term: number; readonly index: number; readonly since: number } | null = null;
+
+  problems({ state, raft }: NodeReport, now: number): LocalProblem[] {
+    const { role, currentTerm: term, appliedIndex: index, commitIndex, last } = raft;
+    const isWaiting = state === 'running' && index < (role === 'leader' ? last.index : commitIndex);
+    if (!isWaiting) this.#wait = null;
+    else if (this.#wait?.term !== term || this.#wait.index !== index)
+      this.#wait = { term, index, since: now };
+    if (this.#wait === null || now - this.#wait.since < STALLED_MS) return [];
+    const detail =
+      index < commitIndex
+        ? 'It does not apply the committed entries.'
+        : 'No majority of the voters stores its entries.';
+    if (role === 'leader') return [{ name: 'WRITES_STALLED', detail }];
+    return [{ name: 'MEMBER_LAGGING', detail, impact: 'degraded' }];
+  }
+}

@@ -12,6 +12,9 @@ import {
 } from '@stricli/core';
 import { VERSION } from '../base/version.ts';
 import { API_VERSION } from '../etcd/config/version.ts';
+import { authRoutes } from './access/auth.ts';
+import { roleRoutes } from './access/role.ts';
+import { userRoutes } from './access/user.ts';
 import { locksCommand } from './console/locks.ts';
 import { scheduleRoutes } from './console/schedules.ts';
 import type { DemoFlags } from './demo/demo.ts';
@@ -19,11 +22,13 @@ import type { PlaygroundFlags } from './demo/playground.ts';
 import { electCommand } from './locks/elect.ts';
 import { leaseRoutes } from './locks/lease.ts';
 import { lockCommand } from './locks/lock.ts';
+import { alarmRoutes } from './maintenance/alarm.ts';
+import { compactCommand } from './maintenance/compact.ts';
+import { defragCommand } from './maintenance/defrag.ts';
 import type { RecoverFlags } from './serve/recover.ts';
 import { simCommand } from './sim/sim-command.ts';
 import { snapshotRoutes } from './snapshot/snapshot-commands.ts';
 import { appendCommand } from './store/append.ts';
-import { authRoutes } from './store/auth.ts';
 import { delCommand } from './store/del.ts';
 import { getCommand } from './store/get.ts';
 import { transferCommand } from './store/member-changes.ts';
@@ -176,11 +181,17 @@ const root = buildRouteMap({
     'transfer-leader': transferCommand,
     upgrade: upgradeCommand,
     auth: authRoutes,
+    user: userRoutes,
+    role: roleRoutes,
+    alarm: alarmRoutes,
+    compact: compactCommand,
+    defrag: defragCommand,
     snapshot: snapshotRoutes,
     recover: recoverCommand,
     sim: simCommand,
     playground: playgroundCommand,
   },
+  aliases: { compaction: 'compact' },
   docs: {
     brief: 'A replicated key-value store with the etcd v3 API',
     fullDescription: [
@@ -220,8 +231,8 @@ function crashText(error: unknown): string {
   return `✗ This is a bug in kontiki, please report it:\n${text}`;
 }
 
-const GLOBAL_VALUES = /^(--endpoints|--timeout|--output|-o|--cacert|--cert|--key)$/;
-const GLOBAL_JOINED = /^(--endpoints|--timeout|--output|-o|--cacert|--cert|--key)=/;
+const GLOBAL_VALUES = /^(--endpoints|--timeout|--output|-o|--cacert|--cert|--key|--user)$/;
+const GLOBAL_JOINED = /^(--endpoints|--timeout|--output|-o|--cacert|--cert|--key|--user)=/;
 
 /** Moves global options written before the command (as etcdctl allows) to the end of the command's flags. */
 export function hoistGlobals(args: readonly string[]): string[] {

@@ -4,6 +4,7 @@
 import { Code, etcdErrors, kontikiErrors } from '../../api/errors.ts';
 import { ClientError } from '../../client/client-error.ts';
 import { LockError } from '../../client/coordination/lock-error.ts';
+import { CERTIFICATE_REQUIRED, HANDSHAKE_FAILURE } from '../../grpc/client/channel.ts';
 import { type Credentials, connect } from './connect.ts';
 import { ExitCode } from './exit-codes.ts';
 import type { Detail, Report } from './report.ts';
@@ -13,18 +14,25 @@ import { formatDuration } from './values.ts';
 export type Action =
   | { readonly kind: 'read' }
   /** `check`: a command that shows whether the write took effect. `isIdempotent`: the whole command may be repeated. */
-  | { readonly kind: 'write'; readonly check: string; readonly isIdempotent?: true };
+  | {
+      readonly kind: 'write';
+      readonly check: string;
+      readonly isIdempotent?: true;
+      readonly isSlow?: boolean;
+    };
 
 /** The part of a session that explanations need. */
 export interface FailureContext extends Credentials {
   readonly client: { readonly endpoints: readonly string[] };
   readonly timeoutMs: number;
-  /** The --endpoints and TLS flags to repeat in suggested commands. */
+  /** The connection flags to repeat in suggested commands. */
   readonly endpointsFlag: string;
   readonly endpointsGiven: boolean;
 }
 
 const PROBE_MS = 1000;
+/** A sign-in is retried until its deadline, so its error is a timeout that contains the connection error. */
+const NEVER_CONNECTED = /\(cannot connect to \S+: (.+)\)$/;
 
 function hasNoAnswer({ state }: Probe): boolean {
   return state === 'silent' || state === 'unreachable';
@@ -87,6 +95,8 @@ async function probeEndpoint(endpoint: string, credentials: Credentials): Promis
     return { endpoint, state: 'leader known', words };
   } catch (error) {
     if (!(error instanceof ClientError)) throw error;
+    const words = NEVER_CONNECTED.exec(error.text)?.[1];
+    if (words !== undefined) return { endpoint, state: 'unreachable', words };
     const state = error.code === Code.UNAVAILABLE ? 'unreachable' : 'silent';
     return { endpoint, state, words: describeConnectionError(error, PROBE_MS) };
   }
@@ -137,6 +147,8 @@ export function unreachableReport(
 function causeOf(error: ClientError, probes: readonly Probe[], timeoutMs: number): string {
   const silent = probes.every(hasNoAnswer);
   const sent = error.outcome === 'unknown' && !isNoLeader(error);
+  const refusal = probes.find(({ words }) => needsCertificate(words));
+  if (silent && refusal !== undefined) return sentence(refusal.words);
   if (silent && !sent)
     return probes.length === 1 ? 'The server does not answer.' : 'No server answers.';
   if (probes.every(({ state }) => state !== 'leader known') && !silent) return 'No leader.';
@@ -161,6 +173,10 @@ function nextSteps(
   ];
 }
 
+function needsCertificate(problem: string): boolean {
+  return problem === CERTIFICATE_REQUIRED || problem === HANDSHAKE_FAILURE;
+}
+
 export function isAuthProblem(problem: string): boolean {
   return problem === etcdErrors.userEmpty.text || problem === etcdErrors.authFailed.text;
 }
@@ -171,6 +187,7 @@ export function connectionAdvice(
   problems: readonly string[],
 ): string[] {
   if (problems.some(isAuthProblem)) return USER_STEPS;
+  if (problems.some(needsCertificate)) return CERTIFICATE_STEPS;
   // A TLS server closes the connection of a plaintext client.
   if (problems.some(words => /certificate|TLS|closed by the server/i.test(words))) return TLS_STEPS;
   if (endpointsGiven) return ['check that the servers run and that host and port are right'];
@@ -181,6 +198,9 @@ export function connectionAdvice(
 }
 
 const USER_STEPS = ['--user NAME:PASSWORD     this cluster requires authentication'];
+const CERTIFICATE_STEPS = [
+  '--cert FILE --key FILE     send a client certificate; --user does not replace it',
+];
 const TLS_STEPS = [
   'https://HOST:PORT            for a server that speaks TLS, http:// for one that does not',
   '--cacert FILE                names the CA to trust',
@@ -191,13 +211,24 @@ const TLS_STEPS = [
 const ADVICE: Readonly<Record<string, readonly string[]>> = {
   [etcdErrors.userEmpty.text]: USER_STEPS,
   [etcdErrors.permissionDenied.text]: [
-    'etcdctl user get NAME --detail     shows what a user may read and write',
+    'kontiki user get NAME --detail     shows what a user may read and write',
+    '--user root                        may also manage users, members, alarms and the database',
+  ],
+  [etcdErrors.userNotFound.text]: ['kontiki user list     lists the users'],
+  [etcdErrors.roleNotFound.text]: ['kontiki role list     lists the roles'],
+  [etcdErrors.userExists.text]: ['kontiki user passwd NAME     changes its password'],
+  [etcdErrors.roleNotGranted.text]: ["kontiki user get NAME     lists the user's roles"],
+  [etcdErrors.permissionNotGranted.text]: [
+    'kontiki role get NAME     lists its permissions: name the keys exactly as they were granted',
+  ],
+  [etcdErrors.invalidAuthManagement.text]: [
+    'while authentication is on, the user root must exist and keep the role root',
   ],
   [etcdErrors.corrupt.text]: [
-    'etcdctl alarm disarm     clears the CORRUPT alarm, once its cause is fixed',
+    'kontiki alarm disarm     clears the CORRUPT alarm, once its cause is fixed',
   ],
   [etcdErrors.noSpace.text]: [
-    'delete what is not needed and compact the history: writes resume automatically soon after',
+    'delete what is not needed and run kontiki compact REVISION: writes resume automatically soon after',
     'or raise --quota-backend-bytes on every server',
   ],
   [etcdErrors.compacted.text]: ['leave out --rev to read the latest revision'],
@@ -223,6 +254,15 @@ const ADVICE: Readonly<Record<string, readonly string[]>> = {
   [etcdErrors.memberBadUrls.text]: ['a peer URL looks like http://10.0.0.4:2380'],
   [kontikiErrors.notAllUpdated.text]: ['kontiki status     shows the versions of the members'],
   [etcdErrors.emptyKey.text]: ['give a key of at least one byte'],
+};
+
+const EXIT_CODES: Readonly<Record<string, ExitCode>> = {
+  [etcdErrors.userNotFound.text]: ExitCode.NOT_FOUND,
+  [etcdErrors.roleNotFound.text]: ExitCode.NOT_FOUND,
+  [etcdErrors.roleNotGranted.text]: ExitCode.NOT_FOUND,
+  [etcdErrors.permissionNotGranted.text]: ExitCode.NOT_FOUND,
+  [etcdErrors.userExists.text]: ExitCode.CONFLICT,
+  [etcdErrors.roleExists.text]: ExitCode.CONFLICT,
 };
 
 function refusalDetails(error: ClientError): Detail[] {
@@ -251,7 +291,7 @@ function refusalReport(error: ClientError, action: Action): Report {
   return {
     headline: `The server refused: ${why} ${effect}`,
     details,
-    exitCode: ExitCode.FAILED,
+    exitCode: EXIT_CODES[error.text] ?? ExitCode.FAILED,
   };
 }
 

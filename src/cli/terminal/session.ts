@@ -1,5 +1,6 @@
 // Code shared by all client commands: endpoints, timeouts and output format.
 
+import { shellWord } from '../../base/shell-word.ts';
 import type { EtcdClient } from '../../client/client.ts';
 import { ClientError } from '../../client/client-error.ts';
 import type { ClientAuth } from '../../client/rpc/auth-token.ts';
@@ -18,7 +19,7 @@ import { option } from './flags.ts';
 import { CliError, reporting, usageError } from './report.ts';
 import { type Style, styleFor } from './style.ts';
 import { formatTlsFlags, type TlsFlags, tlsFlags, tlsOf } from './tls-flags.ts';
-import { authOf, type UserFlags, userFlags } from './user-flags.ts';
+import { authOf, formatUserFlag, type UserFlags, userFlags } from './user-flags.ts';
 import { parseDuration } from './values.ts';
 
 export const OUTPUTS = ['table', 'plain', 'json'] as const;
@@ -83,8 +84,8 @@ export class Session {
     this.format = flags.output ?? (stdout.isTTY === true ? 'table' : 'plain');
     this.style = styleFor(stdout, env);
     this.endpointsGiven = flags.endpoints !== undefined || Boolean(fromEnvironment);
-    const endpointsFlag = flags.endpoints && ` --endpoints ${flags.endpoints.join(',')}`;
-    this.endpointsFlag = (endpointsFlag ?? '') + formatTlsFlags(flags);
+    const endpointsFlag = flags.endpoints && ` --endpoints ${shellWord(flags.endpoints.join(','))}`;
+    this.endpointsFlag = (endpointsFlag ?? '') + formatTlsFlags(flags) + formatUserFlag(flags);
     this.tls = tlsOf(flags, env);
     this.auth = authOf(flags, env);
     this.client = connect(endpoints, this.timeoutMs, this);
@@ -134,6 +135,8 @@ export function runClientCommand(
 const RETRY_MS = 100;
 /** Without --timeout, a request fails after this time if no server is reachable. */
 const UNREACHABLE_MS = 1000;
+/** Without --timeout, the time for a request that works through the whole database. */
+const SLOW_TIMEOUT_MS = 600_000;
 
 /**
  * Sends one request. A "no leader" error means that it had no effect, so it is retried until the timeout to ride out an
@@ -144,7 +147,10 @@ export async function request<T>(
   action: Action,
   call: (settings: { readonly deadlineMs: number }) => Promise<T>,
 ): Promise<T> {
-  const endAt = performance.now() + session.timeoutMs;
+  const isSlow = action.kind === 'write' && action.isSlow === true && !session.timeoutGiven;
+  const timeoutMs = isSlow ? SLOW_TIMEOUT_MS : session.timeoutMs;
+  const endAt = performance.now() + timeoutMs;
+  const retryUntil = performance.now() + session.timeoutMs;
   const reachability = session.timeoutGiven ? null : new ReachabilityCheck(session);
   try {
     for (;;) {
@@ -152,9 +158,10 @@ export async function request<T>(
         return await call({ deadlineMs: Math.max(1, endAt - performance.now()) });
       } catch (error) {
         if (!(error instanceof ClientError)) throw error;
-        const again = isNoLeader(error) && performance.now() + RETRY_MS < endAt;
+        const again = isNoLeader(error) && performance.now() + RETRY_MS < retryUntil;
         if (!again) {
-          throw new CliError(await explainFailure(error, action, session, reachability?.probes));
+          const asked = { ...session, timeoutMs };
+          throw new CliError(await explainFailure(error, action, asked, reachability?.probes));
         }
         await new Promise(resolve => setTimeout(resolve, RETRY_MS));
       }

@@ -2,6 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import { createSecureContext } from 'node:tls';
+import { shellWord } from '../../base/shell-word.ts';
 import type { ClientTls } from '../../client/rpc/tls.ts';
 import { normalizePem } from '../../tls/pem.ts';
 import type { Environment } from './context.ts';
@@ -59,7 +60,7 @@ function checkUse(tls: ClientTls, paths: string): void {
 
 /** Formats the TLS flags for use in suggested commands. */
 export function formatTlsFlags(flags: TlsFlags): string {
-  return NAMES.map(name => (flags[name] ? ` --${name} ${flags[name]}` : '')).join('');
+  return NAMES.map(name => (flags[name] ? ` --${name} ${shellWord(flags[name])}` : '')).join('');
 }
 
 function read(source: string, path: string): Buffer {

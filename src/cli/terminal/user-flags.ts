@@ -1,5 +1,6 @@
 // The authentication flags and environment variables of client commands, as in etcdctl.
 
+import { shellWord } from '../../base/shell-word.ts';
 import type { ClientAuth } from '../../client/rpc/auth-token.ts';
 import type { Environment } from './context.ts';
 import { option } from './flags.ts';
@@ -25,4 +26,9 @@ export function authOf(flags: UserFlags, env: Environment): ClientAuth | undefin
   throw usageError(`The user ${username} needs a password.`, [
     'KONTIKI_PASSWORD=...     keeps the password out of the process list',
   ]);
+}
+
+/** Formats --user for suggested commands, without the password. */
+export function formatUserFlag({ user }: UserFlags): string {
+  return user ? ` --user ${shellWord(user.split(':')[0]!)}` : '';
 }

@@ -192,6 +192,11 @@ export class GrpcChannel implements ClientHost {
 const UNTRUSTED_SERVER =
   "the server's certificate is not from a trusted CA, or an intermediate CA of its chain is missing";
 
+export const CERTIFICATE_REQUIRED = 'the server requires a client certificate';
+/** TLS 1.2 has one alert for both causes. Its code depends on the version of OpenSSL. */
+export const HANDSHAKE_FAILURE =
+  CERTIFICATE_REQUIRED + ', or shares no TLS cipher with this client';
+
 const CONNECTION_ERROR_TEXTS: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'connection refused',
   ECONNRESET: 'connection reset by the server',
@@ -203,7 +208,9 @@ const CONNECTION_ERROR_TEXTS: Readonly<Record<string, string>> = {
   ERR_TLS_CERT_ALTNAME_INVALID: "the server's certificate does not name this host",
   UNABLE_TO_GET_ISSUER_CERT_LOCALLY: UNTRUSTED_SERVER,
   UNABLE_TO_VERIFY_LEAF_SIGNATURE: UNTRUSTED_SERVER,
-  ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED: 'the server requires a client certificate',
+  ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED: CERTIFICATE_REQUIRED,
+  ERR_SSL_SSLV3_ALERT_HANDSHAKE_FAILURE: HANDSHAKE_FAILURE,
+  'ERR_SSL_SSL/TLS_ALERT_HANDSHAKE_FAILURE': HANDSHAKE_FAILURE,
   ERR_SSL_WRONG_VERSION_NUMBER: 'the server does not speak TLS here',
   ERR_SSL_PACKET_LENGTH_TOO_LONG: 'the server does not speak TLS here',
 };

@@ -1,0 +1,63 @@
+// The commands on a server that requires client certificates.
+
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { Authority, hasOpenssl } from '../support/certificates.ts';
+import { LocalServer } from '../support/local-server.ts';
+import { removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
+import { Operator } from './operator.ts';
+
+describe.runIf(hasOpenssl()).each(['TLS1.3', 'TLS1.2'])('with %s', version => {
+  let dir: string;
+  let server: LocalServer;
+  let certificate: string[];
+  let operator: (...flags: string[]) => Operator;
+
+  beforeAll(async () => {
+    dir = temporaryDirectory();
+    server = await LocalServer.create();
+    const url = server.url.replace('http', 'https');
+    const ca = new Authority(dir);
+    const { certFile, keyFile } = ca.issue('root', ['127.0.0.1']);
+    await server.start([
+      ...[`--listen-client-urls=${url}`, `--cert-file=${certFile}`, `--key-file=${keyFile}`],
+      ...[`--trusted-ca-file=${ca.certFile}`, '--client-cert-auth', `--tls-max-version=${version}`],
+    ]);
+    certificate = ['--cert', certFile, '--key', keyFile];
+    operator = (...flags) => new Operator(url, '--cacert', ca.certFile, ...flags);
+  });
+
+  afterAll(async () => {
+    await server[Symbol.asyncDispose]();
+    removeDirectory(dir);
+  });
+
+  test('a root without a password operates the cluster with its certificate', async () => {
+    const root = operator(...certificate);
+    for (const line of [
+      'user add root --no-password',
+      'auth enable',
+      'user add app:secret',
+      'compact 1',
+      'alarm disarm',
+    ])
+      await root.ok(line);
+    expect(await root.ok('defrag --cluster')).toMatch(/^OK {2}https:.* defragmented/);
+    await operator(...certificate, '--user=app:secret').fails('user list', 1, 'Permission denied');
+  });
+
+  test.concurrent.each(['put k v', 'put k v --user=app:secret', 'defrag --user=app:secret'])(
+    'kontiki %s names the missing certificate as the cause',
+    async line => {
+      const { stderr } = await operator('--timeout=1s').run(line);
+      expect(stderr).toMatch(/^✗ .*The server requires a client certificate/);
+      expect(stderr).toContain('--cert FILE --key FILE');
+    },
+  );
+
+  test.concurrent('kontiki status --user names it too', () =>
+    operator('--timeout=1s', '--user=app:secret').fails(
+      'status',
+      3,
+      'requires a client certificate',
+    ));
+});

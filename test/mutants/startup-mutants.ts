@@ -1,4 +1,4 @@
-// Planted bugs in start-up, restore, repair and backups, which random seeds of the plan `production` find.
+// Planted bugs in start-up, restore, repair, backups and the verdict, which random seeds of the plan `production` find.
 
 import type { Mutant } from './mutant.ts';
 
@@ -143,4 +143,15 @@ export const STARTUP_MUTANTS: readonly Mutant[] = [
       'refusesEmpty: false',
     ],
   ),
+  mutant(
+    'healthy-with-stalled-disks',
+    'a cluster that commits nothing is called healthy',
+    'slowDisk',
+    ['health/verdict.ts', "  impaired: 'degraded',", "  impaired: 'healthy',"],
+  ),
+  mutant('stall-never-ends', 'a healed member keeps its problem', 'slowDisk', [
+    'replica/status/progress-check.ts',
+    'if (!isWaiting) this.#wait = null;',
+    'if (this.#wait !== null || !isWaiting) void now;',
+  ]),
 ];

@@ -19,6 +19,7 @@ const OF_SERVERS = [
   'lastBackup',
   'ownData',
   'heals',
+  'verdict',
 ];
 const NEED_CRASH: readonly string[] = ['held', 'tornWrites'];
 const SHORT = { durationMs: 5000 } as const;

@@ -83,6 +83,7 @@ export class InstancesRun {
       await this.#episode(number, Prng.stream(seed, 'episode', number));
     }
     if (scripts !== null && !world.halted) await scripts.audit();
+    if (!world.halted) await this.#platform.checkHealed();
     const { violation } = judge;
     const record = { stats: this.#stats(), faults: this.#faults, operations: [], trace: [] };
     return {

@@ -1,10 +1,12 @@
 // The simulated platform: starts, stops and lists the instances of a service, and waits for them to settle.
 
 import type { SimNetwork } from '../environment/sim-network.ts';
+import { CLEAR_MS, keptProblems, VerdictOracle, type Verdicts } from '../oracles/verdict.ts';
 import { Prng } from '../time/prng.ts';
 import { Pod, type PodParts } from './pod.ts';
 
 const POLL_MS = 250;
+const POLLS_PER_VERDICT = 4;
 const SETTLE_MS_MAX = 90_000;
 /** Few, so that a new instance often gets the address of a dead one. */
 const ADDRESSES = Array.from({ length: 40 }, (_, i) => `10.0.0.${i}:7000`);
@@ -16,6 +18,8 @@ export class Platform {
   readonly network: SimNetwork;
   started = 0;
   readonly #chance: Prng;
+  readonly #verdictOracle: VerdictOracle;
+  #polls = 0;
   #listed: Pod[] = [];
   /** The addresses of listed pods whose container is not running. */
   #idle: string[] = [];
@@ -24,6 +28,7 @@ export class Platform {
     this.parts = parts;
     this.network = network;
     this.#chance = Prng.stream(parts.seed, 'platform');
+    this.#verdictOracle = new VerdictOracle(parts.judge);
   }
 
   /** The pods that have not been told to stop. */
@@ -84,6 +89,8 @@ export class Platform {
     const { world, watch } = this.parts;
     for (let left = ms; left > 0; left -= POLL_MS) {
       await world.runUntil(world.now + Math.min(left, POLL_MS) * 1000);
+      if (++this.#polls % POLLS_PER_VERDICT === 0)
+        this.#verdictOracle.observe(world.nowMs, watch.counts, () => this.#verdicts());
       watch.led(
         new Set(this.#listed.flatMap(({ node }) => (node?.isLeader ? [node.cluster] : []))),
       );
@@ -129,6 +136,26 @@ export class Platform {
     if (state !== null) watch.settled(node!.cluster, expected, state);
     if (checkpoints !== null && state !== null)
       await this.until('a checkpoint', () => checkpoints.newest?.cluster === node!.cluster);
+  }
+
+  /** Call it after settle(). */
+  async checkHealed(): Promise<void> {
+    const { world } = this.parts;
+    const end = world.nowMs + CLEAR_MS;
+    this.deleteIdle();
+    while (!world.halted && world.nowMs < end && keptProblems(this.#verdicts()).length > 0)
+      await this.pass(1000);
+    this.#verdictOracle.checkHealed(this.#verdicts());
+  }
+
+  #verdicts(): Verdicts {
+    const running = this.pods.filter(({ node, process }) => node !== null && process.admits());
+    return new Map(
+      running.map(({ id, node }) => {
+        const { verdict: health, problems } = node!.health();
+        return [id, { health, problems }];
+      }),
+    );
   }
 
   #isInPlace({ node, isReady, isStopping, process }: Pod): boolean {

@@ -89,6 +89,8 @@ export const PROPERTIES = {
   lastBackup: "a cluster's last good backup is never deleted",
   ownData: 'no data reaches another lineage',
   heals: 'once the faults stop, the cluster becomes healthy, by itself or by following the advice',
+  verdict:
+    'a cluster that commits nothing does not stay "healthy", and a healed one keeps no problem',
   resized: 'after a rollout the voters are the declared members',
   own: "the user's state machine is deterministic",
 } as const;

@@ -4,16 +4,17 @@
 import { PeerNetwork } from '../host/network/network.ts';
 import { episodeStats } from '../instances/instances-run.ts';
 import { Judge } from '../oracles/judge.ts';
+import { CLEAR_MS, keptProblems, VerdictOracle } from '../oracles/verdict.ts';
 import { hashText, Prng } from '../time/prng.ts';
 import { Process } from '../time/process.ts';
 import { World } from '../time/world.ts';
 import type { Plan, SimResult, SimulateOptions } from '../types.ts';
 import { ServerWorkload } from './clients/workload.ts';
-import { type RunContext, unexpected } from './context.ts';
+import { type RunContext, sleep, unexpected, until } from './context.ts';
 import { Episodes } from './faults/episodes.ts';
 import type { FaultTarget } from './faults/fault.ts';
 import { watchBackups } from './oracles/backups.ts';
-import { healthProblem } from './oracles/health.ts';
+import { healthProblem, verdictsOf } from './oracles/health.ts';
 import { Ledger } from './oracles/ledger.ts';
 import { LineageOracle } from './oracles/lineage.ts';
 import { MembershipOracle } from './oracles/membership.ts';
@@ -33,6 +34,7 @@ export class ServerRun {
   readonly #target: FaultTarget;
   readonly #episodes: Episodes;
   readonly #clients: ServerWorkload;
+  readonly #verdicts: VerdictOracle;
   readonly #log: string[] = [];
   #elections = 0;
 
@@ -77,6 +79,7 @@ export class ServerRun {
         membership.observe(endpoint.member, platform.main.values.replicas);
     };
     watchBackups(platform);
+    this.#verdicts = new VerdictOracle(judge);
   }
 
   async run(): Promise<SimResult> {
@@ -86,6 +89,7 @@ export class ServerRun {
     control.stir();
     this.#clients.start();
     this.#target.ledger.run().catch(failed);
+    this.#watchVerdicts().catch(failed);
     this.#runEpisodes().then(() => (isDone = true), failed);
     await world.runUntil(1000 * (plan.durationMs + OVERTIME_MS), () => isDone).catch(failed);
     if (!isDone) judge.fail('heals', 0, 'an episode does not end');
@@ -102,6 +106,19 @@ export class ServerRun {
       if (healthProblem(this.#target.platform.main) !== null) return;
       this.#addLine('run', 'the cluster is healthy');
       this.#beginEpisode();
+    }
+    const verdicts = () => verdictsOf(this.#target.platform.main);
+    await until(this.#context, () => keptProblems(verdicts()).length === 0, CLEAR_MS);
+    this.#verdicts.checkHealed(verdicts());
+  }
+
+  async #watchVerdicts(): Promise<never> {
+    const { platform, ledger } = this.#target;
+    for (;;) {
+      await sleep(this.#context, 1000);
+      this.#verdicts.observe(this.#context.world.nowMs, ledger.counts, () =>
+        verdictsOf(platform.main),
+      );
     }
   }
 

@@ -16,6 +16,7 @@ import {
 
 export const VOLUME_FAULTS: Faults = {
   async slowDisk(strike) {
+    if (strike.random.chance(0.3)) return hangingDisks(strike);
     const { volume, name } = onePod(strike);
     volume.slowness = strike.random.pick([20, 200, 2000]);
     strike.record(`the disk of ${name} is ${volume.slowness} times slower`);
@@ -153,4 +154,17 @@ function canFormMajority(
     pod.member!.driver.appliedIndex >= last;
   const voters = slots.slice(0, image.volumes.length);
   return voters.filter(pod => !isCurrent(pod)).length >= majority(voters.length);
+}
+
+/** If only the followers' disks hang, the leader stays in office and commits nothing. */
+async function hangingDisks(strike: Strike): Promise<void> {
+  const { pods: all, leader } = strike.platform.main;
+  const followers = all.filter(pod => pod !== leader);
+  const pods =
+    followers.length > 0 && strike.random.chance(0.5) ? followers : somePods(strike, 0.2);
+  const volumes = pods.map(({ volume }) => volume);
+  strike.record(`the disks of ${namesOf(pods)} hang`);
+  for (const volume of volumes) volume.isHanging = true;
+  await lasting(strike, 10_000, 40_000);
+  for (const volume of volumes) volume.isHanging = false;
 }

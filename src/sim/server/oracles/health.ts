@@ -1,6 +1,7 @@
 // The definition of a healthy deployment, from the servers' state and the backup volume.
 
 import { backupTimes } from '../../../etcd/backup/scheduled/times.ts';
+import type { Verdicts } from '../../oracles/verdict.ts';
 import { plainCalendar } from '../../workloads/plain-calendar.ts';
 import type { Deployment } from '../platform/deployment.ts';
 import type { Pod } from '../platform/pod.ts';
@@ -15,6 +16,12 @@ export function healthProblem(deployment: Deployment): string | null {
     return problem === null ? [] : `${pod.name}: ${problem}`;
   });
   return problems.length > 0 ? problems.join('\n') : backupProblem(deployment);
+}
+
+/** The servers' own opinion. Reading it sends no message. */
+export function verdictsOf({ pods }: Deployment): Verdicts {
+  const running = pods.filter(({ container }) => container?.served && container.process.admits());
+  return new Map(running.map(pod => [pod.node, pod.container!.served!.monitor.report('none')]));
 }
 
 function podProblem(pod: Pod): string | null {

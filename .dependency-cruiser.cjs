@@ -77,6 +77,7 @@ const table = {
     'client',
     'console',
     'health',
+    'node',
     'sim',
     'check',
     'tls',

@@ -15,6 +15,7 @@ const MOCKING = [
 const INTEGRATION = [
   'test/{access,console,instances}/**/*.test.ts',
   'test/cli/{serve,status,console,auth,scale-down}.test.ts',
+  'test/cli/{users,maintenance,client-certificate,backup-list}.test.ts',
   'test/etcd/{client-*,cost,memory-cost,member-id,history,watch}.test.ts',
   'test/conformance/{members-secure,log-store,backend}.test.ts',
   'test/{samples/opens,proof-runner}.test.ts',

@@ -15,6 +15,7 @@ import { API_VERSION } from '../etcd/config/version.ts';
 import { authRoutes } from './access/auth.ts';
 import { roleRoutes } from './access/role.ts';
 import { userRoutes } from './access/user.ts';
+import { backupRoutes } from './backup/commands.ts';
 import { locksCommand } from './console/locks.ts';
 import { scheduleRoutes } from './console/schedules.ts';
 import type { DemoFlags } from './demo/demo.ts';
@@ -187,6 +188,7 @@ const root = buildRouteMap({
     compact: compactCommand,
     defrag: defragCommand,
     snapshot: snapshotRoutes,
+    backup: backupRoutes,
     recover: recoverCommand,
     sim: simCommand,
     playground: playgroundCommand,

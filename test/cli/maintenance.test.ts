@@ -20,6 +20,15 @@ test('alarm list shows the alarms, and alarm disarm lets writes through again', 
   await cli.ok('put k v');
 });
 
+test('a suggested command keeps the user, and not the password', async () => {
+  await using server = await LocalServer.start();
+  await new Operator(server.url, '--user=the admin:secret').fails(
+    'lease show 1',
+    4,
+    `${server.url} --user 'the admin'  `,
+  );
+});
+
 test('compact discards the history, can be repeated, and refuses a bad revision', async () => {
   await using server = await LocalServer.start();
   const cli = new Operator(server.url);

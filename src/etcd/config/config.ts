@@ -387,7 +387,8 @@ export function listedUrls(cluster: string, name: string): string[] {
     .map(part => part.slice(name.length + 1));
 }
 
-function parseInitialCluster(config: ServerConfig): Map<string, string[]> {
+/** The peer URLs of each initial member, by its name. Throws a ConfigError. */
+export function parseInitialCluster(config: ServerConfig): Map<string, string[]> {
   const text =
     config.initialCluster === ''
       ? config.initialAdvertisePeerUrls.map(url => `${config.name}=${url}`).join(',')

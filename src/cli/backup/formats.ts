@@ -1,0 +1,113 @@
+// The differences between the backups of the server and of the library: their files, ids and settings.
+
+import { createReadStream } from 'node:fs';
+import { setImmediate } from 'node:timers/promises';
+import { LIBRARY_WORDING, type Wording } from '../../base/advice/wording.ts';
+import { systemClock } from '../../base/system-clock.ts';
+import { backupDirLocation } from '../../etcd/backup/location.ts';
+import { readLineage } from '../../etcd/backup/scheduled/verify.ts';
+import { withSnapshot } from '../../etcd/backup/snapshot-file.ts';
+import {
+  CONFIG_DEFAULTS,
+  parseInitialCluster,
+  peerAddress,
+  splitList,
+} from '../../etcd/config/config.ts';
+import { clusterName, hexId, innerId, memberId, tokenId } from '../../etcd/config/identity.ts';
+import { silentLogger } from '../../etcd/config/logger.ts';
+import { wordsFor } from '../../etcd/config/wording.ts';
+import { systemServerHost } from '../../etcd/system-host.ts';
+import type { Voter } from '../../members/lineage.ts';
+import type { DeclaredCluster, StoredBackup } from '../../members/start/choose-backup.ts';
+import { describeBackup } from '../../node/backups/catalog.ts';
+import { verifyBackup } from '../../node/backups/format.ts';
+import { backupPartsOf } from '../../node/backups/location.ts';
+import { backupDirectory } from '../../node/system-backup-directory.ts';
+import type { BackupLocation } from '../../replica/backup-location.ts';
+import { parseCount, parseId } from '../terminal/values.ts';
+
+export interface MemberFlags {
+  readonly initialCluster?: string;
+  readonly initialClusterToken?: string;
+  readonly peers?: string;
+  readonly clusterId?: number;
+}
+
+export interface BackupFormat {
+  readonly kind: 'server' | 'library';
+  readonly extension: string;
+  readonly positionTitle: string;
+  readonly memberFlags: string;
+  readonly words: Wording;
+  /** The directory as a starting member reads it. */
+  locationOf(dir: string): BackupLocation;
+  /** Reads the facts that a file itself records. */
+  describe(path: string): Promise<Partial<StoredBackup>>;
+  /** Reads the whole file, and resolves to its position. */
+  verify(path: string): Promise<number>;
+  clusterName(cluster: number): string;
+  parseCluster(text: string): number;
+  /** The token and members that the flags give. Throws for a malformed flag. */
+  declared(flags: MemberFlags): Partial<DeclaredCluster>;
+}
+
+const server: BackupFormat = {
+  kind: 'server',
+  extension: '.db',
+  positionTitle: 'REVISION',
+  memberFlags: '--initial-cluster and --initial-cluster-token',
+  words: wordsFor(CONFIG_DEFAULTS, hexId),
+  locationOf: backupDir =>
+    backupDirLocation(systemServerHost, {
+      backupDir,
+      isDirOptional: false,
+      dataDir: '',
+      logger: silentLogger,
+    }),
+  async describe(path) {
+    const { lineage } = await readLineage(systemServerHost, path);
+    return lineage === null ? {} : { lineage, cluster: lineage.cluster };
+  },
+  async verify(path) {
+    const summary = await withSnapshot(systemServerHost, path, file =>
+      file.check({ skipHashCheck: false }, () => setImmediate()),
+    );
+    return summary.revision;
+  },
+  clusterName,
+  parseCluster: text => innerId(parseId(text)),
+  declared({ initialCluster, initialClusterToken: given }) {
+    if (!initialCluster) return given === undefined ? {} : { token: tokenId(given) };
+    const token = given ?? CONFIG_DEFAULTS.initialClusterToken;
+    const members = [...parseInitialCluster({ ...CONFIG_DEFAULTS, initialCluster })].map(
+      ([name, urls]) => ({ id: memberId(urls, token), name, address: peerAddress(urls[0]!) }),
+    );
+    return { token: tokenId(token), members };
+  },
+};
+
+const library: BackupFormat = {
+  kind: 'library',
+  extension: '.kbackup',
+  positionTitle: 'INDEX',
+  memberFlags: '--peers and --cluster-id',
+  words: LIBRARY_WORDING,
+  locationOf: dir => backupPartsOf({ store: backupDirectory(dir) }, systemClock).backupLocation!,
+  describe: path => describeBackup(createReadStream(path)),
+  verify: async path => (await verifyBackup(createReadStream(path))).index,
+  clusterName: String,
+  parseCluster: parseCount,
+  declared({ peers, clusterId }) {
+    if (!peers) return clusterId === undefined ? {} : { token: clusterId };
+    return { token: clusterId ?? 1, members: splitList(peers).map(parsePeer) };
+  },
+};
+
+function parsePeer(text: string): Voter {
+  const [, id, address] = /^(\d+)=(.+)$/.exec(text) ?? [];
+  if (address === undefined)
+    throw new Error(`--peers: ${JSON.stringify(text)} is not of the form 1=host:port`);
+  return { id: Number(id), name: LIBRARY_WORDING.nameOf(Number(id)), address };
+}
+
+export const FORMATS: readonly BackupFormat[] = [server, library];

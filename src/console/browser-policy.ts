@@ -53,10 +53,16 @@ export function refuseCrossSite(request: ConsoleRequest): void {
 function checkOrigin(request: ConsoleRequest): void {
   const origin = request.header('origin');
   if (origin === undefined) return;
-  const hosts = ['host', ':authority'].map(name => request.header(name)?.toLowerCase());
-  if (URL.canParse(origin) && hosts.includes(new URL(origin).host)) return;
+  const hosts = ['host', ':authority'].flatMap(name => request.header(name)?.toLowerCase() ?? []);
+  if (URL.canParse(origin) && hosts.some(host => isHostOf(new URL(origin), host))) return;
   throw new ApiError(
     'FORBIDDEN',
-    'The console refuses requests from other sites. A proxy that serves it without TLS must pass on the Host header.',
+    `The console refuses requests from other sites: the page is at ${origin}, but the Host header is ${hosts[0] ?? 'missing'}. A proxy without TLS must pass on the browser's Host header with its port. In nginx, use "proxy_set_header Host $http_host;", because $host drops the port.`,
   );
+}
+
+/** The port counts, because another port of the same host may serve another application. */
+function isHostOf(origin: URL, host: string): boolean {
+  const port = origin.port || (origin.protocol === 'https:' ? 443 : 80);
+  return host === origin.host || host === `${origin.hostname}:${port}`;
 }

@@ -66,6 +66,19 @@ test.each<[Record<string, string>, number]>([
   expect(await setUp().ask('POST', '/_api/run', headers, '{"name":"a"}')).toMatchObject({ status });
 });
 
+test('behind a proxy that drops the port, the refusal names a setting that works', async () => {
+  const act = (host: string, origin = 'http://outer:8080') =>
+    setUp().ask('POST', '/_api/run', { ...ACTION, host, origin }, '{"name":"a"}');
+  const { status, body } = await act('outer');
+  expect(status).toBe(403);
+  expect(body).toMatch(/outer:8080.* Host header is outer\. .*proxy_set_header Host \$http_host/);
+  expect((await act('outer:8080')).status).toBe(200);
+  expect((await act('outer:8080', 'http://outer:8081')).status).toBe(403);
+  // `Host $host:$server_port` also names the default port.
+  expect((await act('outer:80', 'http://outer')).status).toBe(200);
+  expect((await act('outer:443', 'http://outer')).status).toBe(403);
+});
+
 test('arguments are converted, and those of a wrong type or size are refused', async () => {
   const { ask } = setUp();
   const { body } = await ask('GET', '/_api/keys?prefix=&after=%2Bw%3D%3D&flat=true&new=1');

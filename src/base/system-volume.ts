@@ -1,6 +1,6 @@
 // The size and the free space of the file system that holds a path.
 
-import { existsSync, statfsSync } from 'node:fs';
+import { existsSync, type StatsFs, statfsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import type { Volume } from './files.ts';
 
@@ -11,10 +11,21 @@ export function volumeOf(path: string): Volume {
   const parent = dirname(resolve(path));
   if (!existsSync(path) && parent !== path) return volumeOf(parent);
   try {
-    const { bsize, bavail, blocks } = statfsSync(path);
-    return blocks === 0 ? UNKNOWN : { totalBytes: bsize * blocks, freeBytes: bsize * bavail };
+    return volumeFrom(statfsSync(path));
   } catch {
     // The next read or write reports the problem.
     return UNKNOWN;
   }
+}
+
+/** Blocks are counted in `frsize`, which Node 20 lacks. `bsize` is the preferred size of a transfer, and may be far larger. */
+export function volumeFrom({
+  bsize,
+  frsize,
+  blocks,
+  bavail,
+}: StatsFs & { readonly frsize?: number }): Volume {
+  const unit = frsize || bsize;
+  // ramfs, tmpfs without a limit and some FUSE file systems report no size.
+  return blocks === 0 ? UNKNOWN : { totalBytes: unit * blocks, freeBytes: unit * bavail };
 }

@@ -1,10 +1,12 @@
 // Starts one of the server's worker threads, from the sources or from a build.
 
 import { type ResourceLimits, Worker } from 'node:worker_threads';
+import { hasPermissionModel } from '../base/system-permissions.ts';
 
 /**
  * `name` is a TypeScript file beside the module `caller`, without its extension. A build has it in dist/shared.
- * A built worker does not inherit the process's preloads, which would only run a second time.
+ * A built worker does not inherit the process's preloads, which would only run a second time,
+ * unless it has to inherit the flags of the permission model.
  */
 export function startWorker(
   caller: string,
@@ -16,5 +18,6 @@ export function startWorker(
     const argv = [new URL(`./${name}.ts`, caller).href];
     return new Worker(loader, { argv, workerData: options.workerData });
   }
-  return new Worker(new URL(`../shared/${name}.js`, caller), { ...options, execArgv: [], env: {} });
+  const withoutPreloads = hasPermissionModel() ? {} : { execArgv: [], env: {} };
+  return new Worker(new URL(`../shared/${name}.js`, caller), { ...options, ...withoutPreloads });
 }

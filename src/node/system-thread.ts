@@ -12,6 +12,7 @@ import { invalid } from '../base/check-options.ts';
 import { KontikiError, messageOf } from '../base/errors.ts';
 import { type Log, logTo } from '../base/log.ts';
 import { systemClock } from '../base/system-clock.ts';
+import { hasPermissionModel } from '../base/system-permissions.ts';
 import type { BackupLocation } from '../replica/backup-location.ts';
 import { startError } from '../replica/driver/errors.ts';
 import { ELECTION_MS, REQUEST_TIMEOUT_MS } from '../replica/settings.ts';
@@ -64,6 +65,10 @@ export async function openNodeInThread<M extends AnyStateMachine>(
   const log = logTo(logger);
   const { electionMs = ELECTION_MS, requestTimeoutMs = REQUEST_TIMEOUT_MS } = options;
   const limits = { electionMs, requestTimeoutMs };
+  if (hasPermissionModel() && !process.permission.has('worker'))
+    throw invalid(
+      "Node's permission model forbids `thread` without --allow-worker, and disables the fsync that its fileStorage() needs. Start Node without --permission or --experimental-permission.",
+    );
   if (!existsSync(file)) throw missingScriptError(file);
   const thread = new ReplicaWorker(file, threadOptions);
   try {
@@ -164,6 +169,7 @@ class ReplicaWorker implements ReplicaThread {
  * ports a second time. TypeScript sources and Yarn PnP need their preloads, so they keep the flags.
  */
 function workerOptions(file: URL): WorkerOptions {
+  if (hasPermissionModel()) return {};
   if (file.pathname.endsWith('ts') || process.versions['pnp'] !== undefined) return {};
   const { NODE_OPTIONS: _, ...env } = process.env;
   return { execArgv: [], env };

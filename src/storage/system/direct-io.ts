@@ -4,6 +4,7 @@
 import fs from 'node:fs';
 import { promisify } from 'node:util';
 import { hasDurableWrites } from '../../base/platform.ts';
+import { volumeFrom } from '../../base/system-volume.ts';
 
 const open = promisify(fs.open);
 const close = promisify(fs.close);
@@ -33,8 +34,8 @@ export class DirectFile {
   readonly hasPlentyOfRoom: boolean;
   #stage: Uint8Array | null = null;
 
-  private constructor(fd: number, { bsize, bavail }: fs.StatsFs) {
-    this.hasPlentyOfRoom = bsize * bavail > PLENTY_BYTES;
+  private constructor(fd: number, system: fs.StatsFs) {
+    this.hasPlentyOfRoom = volumeFrom(system).freeBytes > PLENTY_BYTES;
     this.fd = fd;
   }
 

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { IDENTITY } from '../../../test/conformance/storage-fixtures.ts';
+import { spareBytesOf } from '../disk.ts';
 import { openLogStore } from '../open.ts';
 import { directoriesAbove, NodeDisk } from './disk.ts';
 
@@ -215,4 +216,20 @@ test('a file system that reports no size has room for a snapshot', async () => {
     bavail: 0,
   });
   expect(await new NodeDisk(root).spareBytes()).toBe(Number.POSITIVE_INFINITY);
+});
+
+test('free space is counted in fragments where Node reports their size', async () => {
+  const spareBytes = (sizes: object) => {
+    vi.spyOn(fs.promises, 'statfs').mockResolvedValue({
+      ...fs.statfsSync(root),
+      blocks: 1e6,
+      bavail: 5e5,
+      ...sizes,
+    });
+    return new NodeDisk(root).spareBytes();
+  };
+  const expected = spareBytesOf({ totalBytes: 4096e6, freeBytes: 2048e6 });
+  expect(await spareBytes({ bsize: 1024 * 1024, frsize: 4096 })).toBe(expected);
+  for (const frsize of [undefined, 0])
+    expect(await spareBytes({ bsize: 4096, frsize })).toBe(expected);
 });

@@ -7,6 +7,8 @@ import path from 'node:path';
 import { getSystemErrorName, promisify } from 'node:util';
 import { hasDurableWrites } from '../../base/platform.ts';
 import { syncDirectory } from '../../base/system-directory.ts';
+import { ACCESS_DENIED } from '../../base/system-permissions.ts';
+import { volumeFrom } from '../../base/system-volume.ts';
 import {
   type Disk,
   type DiskFile,
@@ -109,10 +111,8 @@ export class NodeDisk implements Disk {
   }
 
   async spareBytes(): Promise<number> {
-    const { bsize, bavail, blocks } = await guard(this.#root, () => fs.promises.statfs(this.#root));
-    // ramfs, tmpfs without a limit and some FUSE file systems report no size.
-    if (blocks === 0) return Number.POSITIVE_INFINITY;
-    return spareBytesOf({ totalBytes: bsize * blocks, freeBytes: bsize * bavail });
+    const volume = volumeFrom(await guard(this.#root, () => fs.promises.statfs(this.#root)));
+    return Number.isFinite(volume.freeBytes) ? spareBytesOf(volume) : Number.POSITIVE_INFINITY;
   }
 
   describe(name: Path): string {
@@ -309,6 +309,10 @@ function storageError(name: string, error: unknown): StorageError {
   const code = codeOf(error);
   const reason = error instanceof Error ? error.message : String(error);
   if (code === 'ENOSPC' || code === 'EDQUOT') return diskFull(name, { cause: error });
+  if (code === ACCESS_DENIED) {
+    const text = `Node's permission model denies the use of ${name} (${reason.trim()}). Storage in files needs fsync, which the model disables whatever paths it allows. Start Node without --permission or --experimental-permission`;
+    return new StorageError('DENIED', text, { cause: error });
+  }
   if (DENIED.includes(code ?? '')) {
     const user = process.getuid === undefined ? '' : ` (user ${process.getuid()})`;
     const text = `this process${user} may not read and write ${name}: ${reason}`;

@@ -1,5 +1,7 @@
 // The actions whose phrase is the same for library and server, or that only the server advises.
 
+import { shellWord } from '../shell-word.ts';
+
 const MEMBERS = {
   startDownMembers: 'start the members that are down, or repair the network',
   startUnreachableMember: 'start the member, or repair its network. The command checks its port',
@@ -148,7 +150,7 @@ export function plainPhrase(one: PlainAction): string | undefined {
     case 'repeatRestore':
       return `remove ${one.directory} and restore again`;
     case 'addMemberFirst':
-      return `add it first: etcdctl member add ${one.name} --peer-urls=${one.urls.join()}`;
+      return `add it first: kontiki member add ${[one.name, ...one.urls].map(shellWord).join(' ')}`;
     case 'setRecoverFrom':
       return 'set the value shown';
     default:

@@ -330,7 +330,7 @@ describe('a data directory', () => {
     mkdirSync(join(dataDir, 'member', 'wal'), { recursive: true });
     const { headline, details } = refusal([`--data-dir=${dataDir}`]);
     expect(headline).toContain(`${dataDir} holds the data of etcd`);
-    expect(JSON.stringify(details)).toContain('etcdctl make-mirror');
+    expect(JSON.stringify(details)).toContain('kontiki snapshot save');
     writeFileSync(join(dataDir, 'member', 'identity'), '');
     expect(settings([`--data-dir=${dataDir}`]).config.dataDir).toBe(dataDir);
   });

@@ -216,8 +216,8 @@ function refuseForeignData(dataDir: string): void {
   if (!holdsEtcdData(systemHost, dataDir)) return;
   throw usageError(`--data-dir: ${dataDir} holds the data of etcd, which Kontiki can't read.`, [
     '--data-dir DIR                   names another directory, for a new cluster',
-    'kontiki snapshot restore FILE    fills it from a snapshot of etcd, with revisions and leases',
-    'etcdctl make-mirror HOST:PORT    copies the keys to it, from etcd while that runs',
+    'kontiki snapshot save FILE       saves a snapshot of etcd, while that runs',
+    'kontiki snapshot restore FILE    fills the new directory from it, with revisions and leases',
   ]);
 }
 

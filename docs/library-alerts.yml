@@ -2,6 +2,24 @@
 groups:
   - name: kontiki-library
     rules:
+      - alert: KontikiWarning
+        expr: max by (job, problem) (kontiki_health{node!=""}) == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: The cluster works, but has {{ $labels.problem }}. The log and the console name the remedy.
+      - alert: KontikiDegraded
+        expr: max by (job, problem) (kontiki_health{node!=""}) == 2
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The cluster is degraded by {{ $labels.problem }}. The log and the console name the remedy.
+      - alert: KontikiOutage
+        expr: max by (job, problem) (kontiki_health{node!=""}) >= 3
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: Calls fail or may be wrong on at least one member, because of {{ $labels.problem }}. The log and the console name the remedy.
       - alert: KontikiNoLeader
         expr: max by (job) (kontiki_node_has_leader) == 0
         for: 2m
@@ -27,7 +45,7 @@ groups:
         annotations:
           summary: The last run of {{ $labels.schedule }} has failed. schedules.history() has the error.
       - alert: KontikiScheduleOverdue
-        # Raise the limit above the duration of your longest job with its retries.
+        # A deadline for every run, hung or not. Raise it above the duration of your longest job with its retries.
         expr: min by (job, schedule) (kontiki_schedule_overdue_seconds) > 3600
         for: 1m
         labels: { severity: warning }

@@ -21,7 +21,7 @@ export function problemRows(): string[][] {
       return texts.flatMap((text, i) => (text ? `${LABELS[kinds[i]!]} ${text}` : [])).join(' ');
     };
     return [
-      `\`${name}\``,
+      `\`${name}\`${kinds.length === 1 ? ` (${kinds[0]})` : ''}`,
       cell(({ meaning }) => markCode(meaning)),
       cell(({ advice }) => markCode(advice)),
       cell(({ command }) => (command === null ? '' : `\`${command}\``)),

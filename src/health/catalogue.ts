@@ -218,6 +218,7 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     command: compact,
   },
   DISK_NEARLY_FULL: {
+    only: 'server',
     severity: 'warning',
     meaning: "The member's volume is nearly full. Without free space, the member cannot write.",
     advice:
@@ -303,6 +304,7 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     advice: 'The wait ends by itself. A shorter ttlMs shortens it.',
   },
   CERTIFICATE_EXPIRING: {
+    only: 'server',
     severity: 'warning',
     meaning:
       "The member's certificate expires soon or has expired. New connections fail from then on.",
@@ -340,7 +342,7 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     advice: 'Cancel the run with the command. To prevent this, give the schedule a timeoutMs.',
     // With its key, a command that is pasted late does not cancel a later run.
     command(context, { subject = '', run = '' }) {
-      const only = /^[^-]/.test(run) ? ` --run ${shellWord(run)}` : '';
+      const only = run && ` --run${run.startsWith('-') ? '=' : ' '}${shellWord(run)}`;
       return client(`kontiki schedules cancel${only}`, context, subject);
     },
   },

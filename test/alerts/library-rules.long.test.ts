@@ -32,7 +32,7 @@ const STORIES: [name: string, firing: string[], story: Story][] = [
   ],
   [
     'a job that fails, one without a function, and a broken store',
-    ['ScheduleFails', 'ScheduleLacksFunction', 'SavesFail'],
+    ['ScheduleFails', 'ScheduleLacksFunction', 'SavesFail', 'Warning', 'Degraded'],
     async (service, nodes) => {
       const store = { load: async () => null, save: () => Promise.reject(new Error('full')) };
       const checkpoint = { store, everyMs: 1000 };
@@ -45,7 +45,7 @@ const STORIES: [name: string, firing: string[], story: Story][] = [
   ],
   [
     'a run that hangs for an hour',
-    ['ScheduleOverdue'],
+    ['ScheduleOverdue', 'Warning'],
     async (service, nodes) => {
       const [node] = await service.start(1, { ...SILENT, foundersMin: 1 });
       nodes.push(node);
@@ -57,7 +57,7 @@ const STORIES: [name: string, firing: string[], story: Story][] = [
   ],
   [
     'a partition of all, while a lock is held',
-    ['NoLeader', 'LocksLost'],
+    ['NoLeader', 'LocksLost', 'Degraded', 'Outage'],
     async (service, nodes) => {
       nodes.push(...(await service.start(3, SILENT)));
       await service.done(nodes[0]!.lock('x', { ttlMs: 3000 }));
@@ -74,7 +74,7 @@ const STORIES: [name: string, firing: string[], story: Story][] = [
   ],
   [
     'a leader that changes twice a minute',
-    ['LeaderChangesOften'],
+    ['LeaderChangesOften', 'Warning'],
     async (service, nodes) => {
       nodes.push(...(await service.start(3)));
       const transfer = () => {
@@ -87,7 +87,7 @@ const STORIES: [name: string, firing: string[], story: Story][] = [
 ];
 
 test('every rule has a story', () => {
-  expect(STORIES.flatMap(([, firing]) => firing).sort()).toEqual(ALL.toSorted());
+  expect(new Set(STORIES.flatMap(([, firing]) => firing))).toEqual(new Set(ALL));
 });
 
 test.skipIf(!hasPromtool).each(STORIES)('%s', { timeout: 60_000 }, async (_, firing, story) => {
@@ -104,7 +104,7 @@ test.skipIf(!hasPromtool).each(STORIES)('%s', { timeout: 60_000 }, async (_, fir
     await service.clock.advance(1000);
   }
   const fires = (name: string) => ({
-    expr: `count(count_over_time(ALERTS{alertname="Kontiki${name}",alertstate="firing"}[1h]))`,
+    expr: `group(count_over_time(ALERTS{alertname="Kontiki${name}",alertstate="firing"}[1h]))`,
     eval_time: `${MINUTES}m`,
     exp_samples: firing.includes(name) ? [{ labels: '{}', value: 1 }] : [],
   });

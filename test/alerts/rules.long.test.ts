@@ -46,17 +46,21 @@ const HOURS: [hour: string, fired: string[], lasting: string[]][] = [
   ['broken-backup-dir', ['kontikiBackupFails', 'kontikiBackupOverdue'], []],
   ['rollout', [], []],
   ['kubectl-scale', ['kontikiMembersMismatch'], []],
+  ['election', [], []],
+  ['worsening', ['kontikiWarning', 'kontikiDegraded', 'kontikiOutage'], []],
 ];
 
-/** Hours that are not recorded: the values of kontiki_members_mismatch on one member. */
-const MISMATCHES: Readonly<Record<string, string>> = {
-  rollout: '0x10 1x5 0x45',
-  'kubectl-scale': '0x10 1x30 0x20',
+/** Hours that are not recorded: the values of one metric on one member. */
+const WRITTEN: Readonly<Record<string, readonly [metric: string, values: string]>> = {
+  rollout: ['kontiki_members_mismatch', '0x10 1x5 0x45'],
+  'kubectl-scale': ['kontiki_members_mismatch', '0x10 1x30 0x20'],
+  election: ['kontiki_health', '0x10 4 2 2 0x47'],
+  worsening: ['kontiki_health', '1x15 2x10 3x5 0x30'],
 };
 
 function seriesOf(hour: string): object[] {
-  const values = MISMATCHES[hour];
-  if (values) return [{ series: 'kontiki_members_mismatch{job="etcd",instance="a"}', values }];
+  const [metric, values] = WRITTEN[hour] ?? [];
+  if (values) return [{ series: `${metric}{job="etcd",instance="a"}`, values }];
   const text = gunzipSync(
     readFileSync(new URL(`hours/${hour}.tsv.gz`, import.meta.url)),
   ).toString();

@@ -21,6 +21,7 @@ import { encodeOutvoted } from '../../src/etcd/corruption/outvoted-file.ts';
 import type { CheckCommand } from '../../src/etcd/corruption/store-check.ts';
 import { encodeHistory } from '../../src/etcd/member/compaction-history.ts';
 import { encodeMember } from '../../src/etcd/member/members.ts';
+import { localProblem } from '../../src/health/problems.ts';
 import { MemoryBackend } from '../../src/kv/backend/memory.ts';
 import { encodeAddressBook, type MembershipVersion } from '../../src/members/address-book.ts';
 import { Application, memberCard } from '../../src/members/application.ts';
@@ -338,6 +339,9 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
   ].map(status => JSON.stringify(status)),
   'status of an empty node': [encodeEmptyNodeStatus({ repair: true })],
   'status message': STATUS_MESSAGES.map(message => jsonCodec.encode(message)),
+  'problem in a status': localProblem('MEMBER_LAGGING', 'd', 'degraded').map(one =>
+    jsonCodec.encode(one),
+  ),
   'server member': [
     encodeMember({
       id: 1,

@@ -10,7 +10,7 @@ export class ProgressCheck {
   /** The first observation of the present wait. */
   #wait: { readonly term: number; readonly index: number; readonly since: number } | null = null;
 
-  problems({ state, raft }: NodeReport, now: number): LocalProblem[] {
+  problems({ state, raft, stalled }: NodeReport, now: number): LocalProblem[] {
     const { role, currentTerm: term, appliedIndex: index, commitIndex, last } = raft;
     const isWaiting = state === 'running' && index < (role === 'leader' ? last.index : commitIndex);
     if (!isWaiting) this.#wait = null;
@@ -22,6 +22,7 @@ export class ProgressCheck {
         ? 'It does not apply the committed entries.'
         : 'No majority of the voters stores its entries.';
     if (role === 'leader') return [{ name: 'WRITES_STALLED', detail }];
-    return [{ name: 'MEMBER_LAGGING', detail, impact: 'degraded' }];
+    // A stalled disk is reported under its own name.
+    return stalled ? [] : [{ name: 'MEMBER_LAGGING', detail, impact: 'degraded' }];
   }
 }

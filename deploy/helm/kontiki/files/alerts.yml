@@ -113,6 +113,24 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: Free pages use up the quota of {{ $labels.instance }}. Only an etcd reports this.
+      - alert: kontikiWarning
+        expr: max without (instance, pod) (kontiki_health{job=~".*etcd.*"}) == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: The cluster works, but has {{ $labels.problem }}. kontiki status names the remedy.
+      - alert: kontikiDegraded
+        expr: max without (instance, pod) (kontiki_health{job=~".*etcd.*"}) == 2
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The cluster is degraded by {{ $labels.problem }}. kontiki status names the remedy.
+      - alert: kontikiOutage
+        expr: max without (instance, pod) (kontiki_health{job=~".*etcd.*"}) >= 3
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: Calls fail or may be wrong on at least one member, because of {{ $labels.problem }}. kontiki status names the remedy.
       - alert: kontikiAlarm
         expr: >-
           max without (instance) (etcd_debugging_server_alarms{job=~".*etcd.*"}) > 0

@@ -1,0 +1,334 @@
+// Takes a service through each problem, in virtual time, and finds the same verdict in every place on every node.
+
+import { readFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { createConsole } from '../../src/frameworks/console.ts';
+import { type KontikiNode, openMetrics, type ProblemName } from '../../src/node/index.ts';
+import { isStatusMessage } from '../../src/replica/status/status-message.ts';
+import { MemoryTransport } from '../../src/transport/memory-transport.ts';
+import { listen } from '../console/service.ts';
+import { LeasedService } from '../instances/leased-service.ts';
+import { Service } from '../instances/virtual-service.ts';
+import { MemoryBackups } from '../support/memory-backups.ts';
+import { type Counter, NodeCluster, type Start } from '../support/node-cluster.ts';
+import type { VirtualClock } from '../support/virtual-clock.ts';
+import {
+  inConsole,
+  inLog,
+  inMetrics,
+  inStatus,
+  runCommand,
+  statusOf,
+  summary,
+  untested,
+} from './places.ts';
+
+vi.setConfig({ testTimeout: 120_000 });
+
+type Node = KontikiNode<Counter>;
+const ALL = [1, 2, 3];
+const EVERY_SECOND = { cron: '* * * * * *', onError() {} };
+
+class Observer {
+  readonly #clock: VirtualClock;
+  readonly #logs = new Map<string, string>();
+
+  constructor({ clock }: { clock: VirtualClock }) {
+    this.#clock = clock;
+  }
+
+  /** The options of a node whose log is kept. */
+  named(name: string) {
+    const write = (text: string) => void this.#logs.set(name, `${this.#logs.get(name)}\n${text}`);
+    this.#logs.set(name, '');
+    return { name, logger: { info: write, warn: write, error: write } };
+  }
+
+  /** No console is open until health(), the metric and the log agree, and keep agreeing for two rounds. */
+  async finds(nodes: readonly Node[], expected: string, forMs = 10_000): Promise<void> {
+    const others = () =>
+      nodes.flatMap(node => {
+        const { verdict, problems } = node.health();
+        const places = {
+          health: summary(verdict, problems),
+          metric: inMetrics(openMetrics(node)),
+          log: node.isClosing ? expected : inLog(this.#logs.get(node.name)!),
+        };
+        return Object.values(places).every(one => one === expected)
+          ? []
+          : [{ node: node.name, ...places }];
+      });
+    for (let i = 0; i < 90 && others().length > 0; i++) await this.#clock.advance(1000);
+    for (let ms = 0; ms <= forMs; ms += 1000) {
+      expect(others()).toEqual([]);
+      await this.#clock.advance(1000);
+    }
+    const urls = await Promise.all(nodes.map(consoleOf));
+    const shown = urls.flatMap(url => [inConsole(url), inStatus('--url', url)]);
+    expect(new Set(await this.during(Promise.all(shown)))).toEqual(new Set([expected]));
+  }
+
+  async runs(node: Node, name: ProblemName): Promise<string> {
+    const { problems } = await this.during(statusOf('--url', await consoleOf(node)));
+    return this.during(runCommand(problems, name));
+  }
+
+  /** Delivers messages while real sockets and processes work. */
+  async during<T>(work: Promise<T>): Promise<T> {
+    const done = Promise.allSettled([work]);
+    while (!(await Promise.race([done, sleep(10)]))) await this.#clock.advance(1);
+    return work;
+  }
+}
+
+function consoleOf(node: Node): Promise<string> {
+  const server = createServer(createConsole(node, { authorize: () => true, actions: true }));
+  onTestFinished(() => server.close().closeAllConnections());
+  return listen(server);
+}
+
+function fixedNodes(more: Start['options'] = {}) {
+  const cluster = new NodeCluster();
+  const observer = new Observer(cluster);
+  const start = async (...ids: number[]) => {
+    for (const id of ids) {
+      const options = { heartbeatMs: 250, electionMs: 1000, ...observer.named(`n${id}`), ...more };
+      await cluster.start(id, { with: ALL, address: `127.0.0.1:${id}`, options });
+    }
+  };
+  for (const id of ALL) cluster.move(id, `127.0.0.1:${id}`);
+  /** The leader first. */
+  const nodes = async () => {
+    const leader = await cluster.leader();
+    return [leader, ...[...cluster.nodes.values()].filter(one => one !== leader)] as [
+      Node,
+      Node,
+      Node,
+    ];
+  };
+  return { cluster, observer, start, nodes };
+}
+
+/** Three voters, a spare and guests. */
+async function instances(count: number) {
+  const service = new Service();
+  const observer = new Observer(service);
+  const nodes: Node[] = [];
+  for (let i = 0; i < count; i++)
+    nodes.push(
+      ...(await service.start(1, { voters: 3, foundersMin: 1, ...observer.named(`i${i}`) })),
+    );
+  return { service, observer, nodes };
+}
+
+test('every problem is raised here, but for those that need TCP or another release', () => {
+  const source = readFileSync(import.meta.filename, 'utf8');
+  expect(untested('library', source)).toEqual(['LINK_ONE_WAY', 'VERSIONS_MIXED', 'ALARM']);
+});
+
+test('nodes that have not started, are cut off, or stop', async () => {
+  const { cluster, observer, start, nodes } = fixedNodes();
+  await start(1);
+  await observer.finds([cluster.node(1)], 'unavailable NOT_JOINED');
+  await start(2, 3);
+  const [a, b, c] = await nodes();
+  await observer.finds([a, b, c], 'healthy');
+  cluster.network.cut(b.id, c.id);
+  cluster.network.cut(c.id, b.id);
+  await observer.finds([a, b, c], 'degraded LINK_DOWN');
+  cluster.network.isolate(c.id);
+  await observer.finds([a, b], 'degraded MEMBER_UNREACHABLE');
+  await observer.finds([c], 'unavailable MEMBER_UNREACHABLE NO_QUORUM');
+  cluster.network.healAll();
+  await observer.finds([a, b, c], 'healthy');
+  await cluster.stop(c.id);
+  await observer.finds([c], 'unavailable MEMBER_STOPPED');
+});
+
+test('disks that stall, one after the other', async () => {
+  const { cluster, observer, start, nodes } = fixedNodes();
+  await start(...ALL);
+  const all = await nodes();
+  const [leader, b, c] = all;
+  await cluster.run(leader.propose(1));
+  const waiting: (() => void)[] = [];
+  const { schedule } = cluster.disk(1);
+  const stall = ({ id }: Node) => {
+    cluster.disk(id).schedule = complete => void waiting.push(complete);
+    leader.propose(1).catch(() => {});
+  };
+  stall(c);
+  await observer.finds(all, 'degraded DISK_STALLED');
+  for (let i = 0; i < 6; i++)
+    await cluster.run(Promise.all(Array.from({ length: 1000 }, () => leader.propose(1))));
+  await observer.finds(all, 'degraded DISK_STALLED MEMBER_LAGGING');
+  expect(await observer.runs(b, 'MEMBER_LAGGING')).toMatch(/^degraded.*exit 1/s);
+  stall(b);
+  await observer.finds(all, 'degraded DISK_STALLED MEMBER_LAGGING WRITES_STALLED');
+  expect(await observer.runs(b, 'WRITES_STALLED')).toMatch(/^degraded.*exit 1/s);
+  stall(leader);
+  await observer.finds(all, 'unavailable DISK_STALLED MEMBER_LAGGING NO_LEADER');
+  expect(await observer.runs(b, 'NO_LEADER')).toMatch(/^unavailable.*exit 2/s);
+  for (const id of ALL) cluster.disk(id).schedule = schedule;
+  for (const complete of waiting) complete();
+  await observer.finds(all, 'healthy');
+});
+
+test('a leader that changes often', async () => {
+  const { cluster, observer, start, nodes } = fixedNodes();
+  await start(...ALL);
+  const all = await nodes();
+  for (let i = 0; i < 8; i++) {
+    const [from, to] = await nodes();
+    await cluster.run(from.transferLeadership(to.id));
+    await cluster.clock.advance(1000);
+  }
+  await observer.finds(all, 'healthy LEADER_FLAPPING');
+  const { samples } = all[0].inspector.clusterReport();
+  expect(samples.reduce((sum, one) => sum + one.leaderChanges, 0)).toBe(1 + 8);
+});
+
+test('a node that returns with writes which the others have lost', async () => {
+  const { cluster, observer, start } = fixedNodes();
+  const write = async (...ids: number[]) => {
+    await start(...ids);
+    await cluster.run((await cluster.leader()).propose(1));
+    await cluster.clock.advance(1000);
+  };
+  await write(...ALL);
+  await cluster.close();
+  const old = cluster.backup(3);
+  await write(1, 3);
+  await cluster.close();
+  cluster.putBack(3, old);
+  await write(2, 3);
+  await start(1);
+  await observer.finds(
+    [cluster.node(2), cluster.node(3)],
+    'degraded DATA_DIVERGED MEMBER_UNREACHABLE',
+  );
+});
+
+test('backups that fail, until any leader has made one', async () => {
+  const store = new MemoryBackups();
+  const save = vi.spyOn(store, 'save').mockRejectedValue(new Error('the bucket is full'));
+  const { cluster, observer, start, nodes } = fixedNodes({ backups: { store, everyMs: 10_000 } });
+  await start(...ALL);
+  const all = await nodes();
+  await observer.finds(all, 'healthy BACKUP_FAILING');
+  expect(all[0].health().alarms).toEqual([expect.stringContaining('the bucket is full')]);
+  await cluster.run(all[0].transferLeadership(all[1].id));
+  save.mockRestore();
+  await observer.finds(all, 'healthy');
+});
+
+test('jobs that fail, hang or have no function, seen from voters and guests', async () => {
+  const { service, observer, nodes } = await instances(5);
+  const [worker, guest] = [nodes[1]!, nodes[4]!];
+  const fail = () => Promise.reject(new Error('no database'));
+  const failing = worker.schedule("it's late", EVERY_SECOND, fail);
+  await observer.finds(nodes, 'healthy JOB_FAILING');
+  expect(await observer.runs(guest, 'JOB_FAILING')).toMatch(/no database.*exit 0/s);
+  expect(JSON.stringify(guest.health())).not.toContain('no database');
+  await service.done(failing.stop());
+  await observer.finds(nodes, 'healthy JOB_NOT_RUNNING');
+  expect(await observer.runs(guest, 'JOB_NOT_RUNNING')).toMatch(/i1.*exit 0/s);
+  await service.done(guest.schedules.remove("it's late"));
+
+  const signals: AbortSignal[] = [];
+  const hung = worker.schedule('-hangs', EVERY_SECOND, ({ signal }) => {
+    signals.push(signal);
+    return new Promise<void>(end => signal.addEventListener('abort', end));
+  });
+  await observer.finds(nodes, 'healthy JOB_HUNG');
+  expect(worker.health().alarms).toHaveLength(1);
+  const { problems } = await observer.during(statusOf('--url', await consoleOf(guest)));
+  for (const _ of ['in time', 'late']) {
+    await observer.during(runCommand(problems, 'JOB_HUNG'));
+    await service.clock.advance(2000);
+    expect(signals.map(({ aborted }) => aborted)).toEqual([true, false]);
+  }
+  await service.done(hung.stop());
+  await service.done(guest.schedules.remove('-hangs'));
+
+  for (let i = 0; i < 11; i++) worker.schedule(`job ${i}`, { everyMs: 20_000, onError() {} }, fail);
+  await observer.finds(nodes, 'healthy JOB_FAILING');
+  expect(guest.health().problems).toMatchObject([{ subject: '', count: 11 }]);
+  expect(await observer.runs(guest, 'JOB_FAILING')).toMatch(/job 10.*exit 0/s);
+});
+
+test('in a large service every guest learns of a problem, with three small messages a round', async () => {
+  const { service, observer, nodes } = await instances(14);
+  await service.clock.advance(10_000);
+  const send = vi.spyOn(MemoryTransport.prototype, 'send');
+  await service.clock.advance(10_000);
+  const sent = send.mock.calls.flatMap(([messages]) => messages.filter(isStatusMessage));
+  send.mockRestore();
+  expect(sent).toHaveLength(2 * 3 * 13);
+  const sizes = sent.flatMap(one => (one.kind === 'forward' ? one.proposals[0]!.data.length : []));
+  expect(sizes.reduce((a, b) => a + b) / sent.length).toBeLessThan(500);
+  const [a, b] = nodes[0]!.instances.filter(({ id, votes }) => votes && id !== nodes[0]!.leader);
+  service.network.cut(a!.id, b!.id);
+  service.network.cut(b!.id, a!.id);
+  await observer.finds(nodes, 'degraded LINK_DOWN');
+  service.network.healAll();
+  await observer.finds(nodes, 'healthy');
+});
+
+test('a client knows whether it reaches the cluster', async () => {
+  const { service, observer } = await instances(3);
+  const client = await service.client(observer.named('script'));
+  await service.done(client.ready);
+  await observer.finds([client], 'healthy');
+  service.network.isolate(client.id);
+  await service.clock.advance(5000);
+  expect(client.health().verdict).toBe('unavailable');
+});
+
+test('instances that are left out, or have a cluster of their own', async () => {
+  const service = new Service();
+  const observer = new Observer(service);
+  let list = ['host1:1', 'rejects:1'];
+  const options = (name: string) => ({ anyReplicaCount: true, ...observer.named(name) });
+  const [node] = await service.start(1, { ...options('a'), instances: () => list });
+  await observer.finds([node], 'degraded INSTANCES_LEFT_OUT');
+  await service.start(1, { ...options('b'), instances: () => ['host2:1'] });
+  list = ['host1:1', 'host2:1'];
+  await observer.finds([node], 'degraded TWO_CLUSTERS');
+});
+
+test('a store that fails for a quorum', async () => {
+  const service = new LeasedService({ requireLease: true, everyMs: 2000 });
+  const observer = new Observer(service);
+  const [nodes, list] = [[] as Node[], [] as string[]];
+  for (const name of 'abcde')
+    nodes.push(...(await service.cluster(1, { voters: 3, ...observer.named(name) }, list)));
+  await observer.finds(nodes, 'healthy');
+  service.store.fault = 'down';
+  await service.done(nodes[0]!.propose(1));
+  await observer.finds(nodes, 'degraded CHECKPOINT_FAILING LEASE_FAILING');
+  service.store.fault = null;
+  await observer.finds(nodes, 'healthy');
+});
+
+test('a single instance that loses its lease, and its successor', async () => {
+  const service = new LeasedService({ requireLease: true, everyMs: 600_000 });
+  const observer = new Observer(service);
+  const [old] = await service.cluster(1, observer.named('old'));
+  await service.done(old.lock('a', { ttlMs: 90_000 }));
+  old.store.fault = 'down';
+  await observer.finds([old], 'degraded LEASE_EXPIRED LEASE_FAILING');
+  const [next] = await service.cluster(1, observer.named('next'));
+  await observer.finds([next], 'degraded LOCKS_DELAYED');
+  await observer.finds([next], 'healthy');
+});
+
+test('a lease that an unfinished upgrade keeps out of use', async () => {
+  const service = new LeasedService();
+  const observer = new Observer(service);
+  const [old] = await service.cluster(1, { finishUpgrade: false, ...observer.named('old') });
+  const [next] = await service.cluster(1, observer.named('next'), old.list);
+  await observer.finds([old, next], 'degraded LEASE_UNUSED');
+});

@@ -87,6 +87,7 @@ export function proofParts(isNight) {
     frameworks: part(45, tsx('proof/frameworks.ts')),
     chart: part(120, tsx('proof/server.ts', 'kubernetes', 'kubernetes-dns-cache')),
     compose: part(30, tsx('proof/server.ts', 'compose')),
+    systemd: part(60, tsx('proof/systemd.ts')),
     client: part(20, tsx('proof/typescript-client.ts')),
     snapshots: part(30, tsx('proof/snapshot-round-trip.ts', '--etcd', 'newest')),
     backups: part(30, proofs('etcd/backups', 'etcd/restore-at-start'), [

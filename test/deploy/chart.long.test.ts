@@ -4,11 +4,11 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { parseAllDocuments } from 'yaml';
 import { serveSettings } from '../../src/cli/serve/serve-config.ts';
 import { samplesOf, textOf } from '../docs/pages.ts';
 import { removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
 import { hasProgram } from '../support/requirements.ts';
+import { template } from './charts.ts';
 import { run } from './tools.ts';
 
 const CHART = 'deploy/helm/kontiki';
@@ -16,14 +16,7 @@ const PAGE = 'docs/operate/kubernetes.md';
 const EXAMPLES = readdirSync(`${CHART}/examples`);
 const example = (name: string) => `--values=${CHART}/examples/${name}`;
 
-/** Returns the rendered objects by `Kind/name`. The parser refuses duplicate keys. */
-function render(...args: string[]) {
-  const text = run('helm', 'template', 'kontiki', CHART, '--namespace=shop', ...args);
-  const documents = parseAllDocuments(text, { version: '1.1' });
-  expect(documents.flatMap(document => document.errors)).toEqual([]);
-  const objects = documents.map(document => document.toJS()).filter(object => object !== null);
-  return Object.fromEntries(objects.map(one => [`${one.kind}/${one.metadata.name}`, one]));
-}
+const render = (...args: string[]) => template('kontiki', CHART, '--namespace=shop', ...args);
 
 /** The arguments after `serve`, as the kubelet expands them for the first pod. */
 function serverArgs(objects: ReturnType<typeof render>): string[] {

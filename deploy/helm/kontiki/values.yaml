@@ -15,6 +15,7 @@ image:
   pullSecrets: []
 
 # The name of the StatefulSet and the client Service. Empty means RELEASE-kontiki, or RELEASE if it contains "kontiki".
+# Each alias of the chart in one release needs a name of its own. Never change it: the volumes carry it.
 fullnameOverride: ""
 clusterDomain: cluster.local
 # Listen on IPv6 as well as IPv4. Needed if pods have only IPv6 addresses.
@@ -93,7 +94,9 @@ backup:
   command: ""
   # Empty means that the chart creates a claim, which `helm uninstall` keeps.
   existingClaim: ""
-  size: 10Gi
+  # Empty means 1.2 * (keep + 1) * quotaBytes for a new claim, 60Gi by default, and no change for an existing one.
+  # Under `helm template` it means 10Gi, so set it there.
+  size: ""
   storageClass: ""
   accessModes: [ReadWriteMany]
 
@@ -157,9 +160,14 @@ probes:
   # /readyz waits up to seven seconds for a leader.
   readiness: { periodSeconds: 2, timeoutSeconds: 8, failureThreshold: 2 }
 
-# The Jobs for bootstrapOnce, scale-down, authentication, restore and recovery, and the pod of `helm test`.
+# The Jobs that run before or after an install, upgrade or rollback, and the pod of `helm test`.
 hooks:
   timeoutSeconds: 240
+  # For example to turn off the sidecar of a service mesh, which would keep a Job from ending.
+  podLabels: {}
+  podAnnotations: {}
+  # Under `helm template`, a Job generates the Secrets once. With false, each rendering contains new random values.
+  createSecrets: true
   resources:
     requests:
       cpu: 50m
@@ -167,6 +175,9 @@ hooks:
     limits:
       memory: 512Mi
 
+# always omits runAsUser, runAsGroup and fsGroup, so that the platform assigns them; never keeps them.
+# auto omits them on OpenShift, unless you have changed them or the running StatefulSet has them.
+platformAssignsIds: auto
 # These two meet the "restricted" Pod Security Standard.
 podSecurityContext:
   runAsNonRoot: true

@@ -88,7 +88,7 @@ END
       mkdir -p "volumes/shared-$v"
       cat <<END
 { "apiVersion": "v1", "kind": "PersistentVolume", "metadata": { "name": "shared-$v" },
-  "spec": { "storageClassName": "local", "capacity": { "storage": "10Gi" }, "accessModes": ["ReadWriteMany"],
+  "spec": { "storageClassName": "local", "capacity": { "storage": "100Gi" }, "accessModes": ["ReadWriteMany"],
     "local": { "path": "$dir/volumes/shared-$v" },
     "nodeAffinity": { "required": { "nodeSelectorTerms": [{ "matchExpressions":
       [{ "key": "kubernetes.io/hostname", "operator": "Exists" }] }] } } } }

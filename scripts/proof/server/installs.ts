@@ -9,6 +9,7 @@ import { Authority } from '../../../test/support/certificates.ts';
 import { packageJson, root } from '../../lib.mjs';
 import { eventually, step, TIMEOUT_SECONDS } from '../deployment/steps.ts';
 import type { Lab } from '../lab/lab.ts';
+import { aliases, syncs } from './indirect-installs.ts';
 import { CHART, Release } from './release.ts';
 
 const example = (name: string) => `--values=${join(CHART, 'examples', name)}`;
@@ -22,6 +23,8 @@ export const INSTALLS: Record<string, (lab: Lab) => Promise<unknown>> = {
   password: lab => step('authentication after a restore', () => password(lab)),
   once: lab => step('a release bootstraps only once', () => bootstrapOnce(lab)),
   upgrade,
+  aliases: lab => step('upgrade two aliases of the chart 0.4', () => aliases(lab)),
+  syncs: lab => step('two syncs of `helm template`', () => syncs(lab)),
   reinstall: lab => step('reinstall, and install from a snapshot', () => reinstall(lab)),
   simulator: lab => step("the simulator's Job", () => simulator(lab)),
 };

@@ -1,4 +1,4 @@
-# For tools that run `helm template`, such as Argo CD. They can't read a generated secret back, so you create both.
+# For tools that run `helm template`, such as Argo CD, with Secrets that you manage yourself.
 peerSecret:
   existingSecret: kontiki-peer
 auth:

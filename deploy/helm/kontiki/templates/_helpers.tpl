@@ -1,3 +1,4 @@
+{{/* The volumes carry this name. It ignores a subchart's alias, or existing releases would lose theirs. */}}
 {{- define "kontiki.name" -}}
 {{- $name := ternary .Release.Name (printf "%s-kontiki" .Release.Name) (contains "kontiki" .Release.Name) -}}
 {{- .Values.fullnameOverride | default $name | trunc 48 | trimSuffix "-" -}}
@@ -34,9 +35,45 @@ app.kubernetes.io/name: kontiki
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end -}}
 
+{{/*
+The StatefulSet's selector, which is immutable. All clusters of a release share it. That does not confuse their
+StatefulSets, which also go by the pods' names and owners. Other objects use one of the two selectors below.
+*/}}
 {{- define "kontiki.selector" -}}
 {{ include "kontiki.releaseLabels" . }}
 app.kubernetes.io/component: server
+{{- end -}}
+
+{{/* Not empty in a subchart, whose release may have other clusters. */}}
+{{- define "kontiki.isSubchart" -}}
+{{- if contains "/charts/" .Template.BasePath }}true{{ end -}}
+{{- end -}}
+
+{{/* The names of the pods at the largest size, as JSON. */}}
+{{- define "kontiki.possiblePods" -}}
+{{- $pods := list -}}
+{{- range until 9 }}{{ $pods = append $pods (printf "%s-%d" (include "kontiki.name" $) .) }}{{ end -}}
+{{- toJson $pods -}}
+{{- end -}}
+
+{{/* A label selector for this cluster's members, including pods that the chart 0.4 has created. */}}
+{{- define "kontiki.memberSelector" -}}
+matchLabels:
+  {{- include "kontiki.selector" . | nindent 2 }}
+{{- if include "kontiki.isSubchart" . }}
+matchExpressions:
+  - key: statefulset.kubernetes.io/pod-name
+    operator: In
+    values: {{ include "kontiki.possiblePods" . }}
+{{- end }}
+{{- end -}}
+
+{{/* The members' labels, and the selector of Services, which take no expressions. See hooks/label.yaml. */}}
+{{- define "kontiki.memberLabels" -}}
+{{ include "kontiki.selector" . }}
+{{- if include "kontiki.isSubchart" . }}
+kontiki/cluster: {{ include "kontiki.name" . | quote }}
+{{- end }}
 {{- end -}}
 
 {{- define "kontiki.labels" -}}
@@ -80,13 +117,39 @@ labels:
 /backups{{ with .Values.restore.id }}/restore-{{ . }}{{ end }}
 {{- end -}}
 
+{{/* An object of the namespace as JSON, or {}. Takes (list $ API_VERSION KIND NAME). */}}
+{{- define "kontiki.lookup" -}}
+{{- lookup (index . 1) (index . 2) (index . 0).Release.Namespace (index . 3) | toJson -}}
+{{- end -}}
+
+{{/* Empty under `helm template`. Kubernetes answers with a list even if it has no items, and Helm itself lists Secrets. */}}
+{{- define "kontiki.canLookUp" -}}
+{{- if ne (include "kontiki.lookup" (list . "v1" "Secret" "")) "{}" }}true{{ end -}}
+{{- end -}}
+
+{{/* The space for the kept backups of a full database and the one being written, plus a fifth. */}}
+{{- define "kontiki.backupSpace" -}}
+{{- divf (mul (add1 .Values.backup.keep) .Values.quotaBytes 6) 5 1073741824 | ceil | int64 }}Gi
+{{- end -}}
+
+{{/* A claim can't always grow, so it keeps its size. Under `helm template` one may exist with the default of 0.4. */}}
+{{- define "kontiki.backupSize" -}}
+{{- $claim := include "kontiki.lookup" (list . "v1" "PersistentVolumeClaim" (include "kontiki.backupClaim" .)) | fromJson -}}
+{{- if .Values.backup.size }}{{ .Values.backup.size }}
+{{- else if $claim }}{{ $claim.spec.resources.requests.storage }}
+{{- else if include "kontiki.canLookUp" . }}{{ include "kontiki.backupSpace" . }}
+{{- else }}10Gi
+{{- end -}}
+{{- end -}}
+
 {{/* The running StatefulSet's settings as JSON. It is {} at an install, and under `helm template`. */}}
 {{- define "kontiki.live" -}}
-{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (include "kontiki.name" .) -}}
+{{- with include "kontiki.lookup" (list . "apps/v1" "StatefulSet" (include "kontiki.name" .)) | fromJson -}}
 {{- $annotations := .metadata.annotations | default dict -}}
 {{- dict
   "replicas" .spec.replicas
   "autoMembers" (has "--auto-members" (first .spec.template.spec.containers).args)
+  "runAsUser" (dig "securityContext" "runAsUser" nil .spec.template.spec)
   "volumes" (get $annotations "kontiki/volumes")
   "restoreId" (get $annotations "kontiki/restore-id")
   "recoveryFrom" (get $annotations "kontiki/recovery-from")
@@ -98,7 +161,7 @@ labels:
 
 {{/* The id and file of the last restore as JSON, also after an uninstall. It is {} under `helm template`. */}}
 {{- define "kontiki.restored" -}}
-{{- (lookup "v1" "ConfigMap" .Release.Namespace (print (include "kontiki.name" .) "-restored")).data | default dict | toJson -}}
+{{- (include "kontiki.lookup" (list . "v1" "ConfigMap" (print (include "kontiki.name" .) "-restored")) | fromJson).data | default dict | toJson -}}
 {{- end -}}
 
 {{/* The values that Kubernetes can't change in a StatefulSet. */}}
@@ -112,12 +175,23 @@ helm.sh/resource-policy: keep
 argocd.argoproj.io/sync-options: Prune=false,Delete=false
 {{- end -}}
 
+{{/* Ids that the user has chosen stay, and so do those that own the files of a running release. */}}
+{{- define "kontiki.podSecurityContext" -}}
+{{- $context := .Values.podSecurityContext | default dict -}}
+{{- $mode := .Values.platformAssignsIds | default "auto" -}}
+{{- $hasDefaultIds := eq (list $context.runAsUser $context.runAsGroup $context.fsGroup | toJson) "[1000,1000,1000]" -}}
+{{- if and (eq $mode "auto") $hasDefaultIds (.Capabilities.APIVersions.Has "security.openshift.io/v1") -}}
+{{- $mode = empty (include "kontiki.live" . | fromJson).runAsUser | ternary "always" "never" -}}
+{{- end -}}
+{{- eq $mode "always" | ternary (omit $context "runAsUser" "runAsGroup" "fsGroup") $context | toYaml -}}
+{{- end -}}
+
 {{/* The fields that all pods share. */}}
 {{- define "kontiki.pod" -}}
 # Kubernetes would otherwise set variables such as KONTIKI_PORT, which the server reads as flags.
 enableServiceLinks: false
 securityContext:
-  {{- toYaml .Values.podSecurityContext | nindent 2 }}
+  {{- include "kontiki.podSecurityContext" . | nindent 2 }}
 {{- with .Values.image.pullSecrets }}
 imagePullSecrets:
   {{- range . }}

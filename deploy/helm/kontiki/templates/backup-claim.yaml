@@ -12,5 +12,5 @@ spec:
   {{- end }}
   resources:
     requests:
-      storage: {{ .Values.backup.size | quote }}
+      storage: {{ include "kontiki.backupSize" . | quote }}
 {{- end }}

@@ -5,6 +5,12 @@
 {{- if not (regexMatch "^[a-z]([-a-z0-9]*[a-z0-9])?$" $name) }}
 {{- fail (printf "%s can't be the name of a Service, which begins with a letter and has no dot. Set fullnameOverride" $name) }}
 {{- end }}
+{{- /* .Release is the only object that the subcharts of a release share. */}}
+{{- $owner := print "kontiki/" $name }}
+{{- if ne (get .Release $owner | default .Template.BasePath) .Template.BasePath }}
+{{- fail (printf "%s and %s both name their cluster %s. Give each its own fullnameOverride. If one of them is installed already, it must keep the name %s, which its volumes have" (dir .Template.BasePath) (get .Release $owner | dir) $name $name) }}
+{{- end }}
+{{- $_ := set .Release $owner .Template.BasePath }}
 {{- with .Values }}
 {{- if and .tls.enabled (eq (empty .tls.existingSecret) (empty .tls.certManager.issuerRef)) }}
 {{- fail "tls.enabled needs either tls.existingSecret or tls.certManager.issuerRef" }}

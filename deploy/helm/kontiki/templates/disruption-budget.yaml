@@ -6,6 +6,5 @@ metadata:
 spec:
   maxUnavailable: 1
   selector:
-    matchLabels:
-      {{- include "kontiki.selector" . | nindent 6 }}
+    {{- include "kontiki.memberSelector" . | nindent 4 }}
 {{- end }}

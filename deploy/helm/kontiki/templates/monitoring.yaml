@@ -10,8 +10,7 @@ metadata:
     {{- merge (dict) .labels (include "kontiki.labels" $ | fromYaml) | toYaml | nindent 4 }}
 spec:
   selector:
-    matchLabels:
-      {{- include "kontiki.selector" $ | nindent 6 }}
+    {{- include "kontiki.memberSelector" $ | nindent 4 }}
   podMetricsEndpoints:
     - port: metrics
       interval: {{ .interval }}

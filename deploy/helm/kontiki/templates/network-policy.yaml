@@ -5,16 +5,14 @@ metadata:
   {{- include "kontiki.metadata" (list . "") | nindent 2 }}
 spec:
   podSelector:
-    matchLabels:
-      {{- include "kontiki.selector" . | nindent 6 }}
+    {{- include "kontiki.memberSelector" . | nindent 4 }}
   policyTypes: [Ingress]
   ingress:
     - ports:
         - port: 2380
       from:
         - podSelector:
-            matchLabels:
-              {{- include "kontiki.selector" . | nindent 14 }}
+            {{- include "kontiki.memberSelector" . | nindent 12 }}
     - ports:
         - port: 2379
       from:

@@ -9,7 +9,7 @@ metadata:
 spec:
   type: {{ .Values.service.type }}
   selector:
-    {{- include "kontiki.selector" . | nindent 4 }}
+    {{- include "kontiki.memberLabels" . | nindent 4 }}
   ports:
     - name: client
       port: {{ int .Values.service.port }}
@@ -24,7 +24,7 @@ spec:
   # Members must connect to each other before they can become ready.
   publishNotReadyAddresses: true
   selector:
-    {{- include "kontiki.selector" . | nindent 4 }}
+    {{- include "kontiki.memberLabels" . | nindent 4 }}
   ports:
     - name: client
       port: 2379

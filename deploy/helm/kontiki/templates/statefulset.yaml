@@ -29,7 +29,7 @@ spec:
   template:
     metadata:
       labels:
-        {{- merge (include "kontiki.selector" . | fromYaml) .Values.podLabels | toYaml | nindent 8 }}
+        {{- merge (include "kontiki.memberLabels" . | fromYaml) .Values.podLabels | toYaml | nindent 8 }}
       {{- with .Values.podAnnotations }}
       annotations:
         {{- toYaml . | nindent 8 }}
@@ -51,8 +51,7 @@ spec:
           maxSkew: 1
           whenUnsatisfiable: {{ $rule }}
           labelSelector:
-            matchLabels:
-              {{- include "kontiki.selector" $ | nindent 14 }}
+            {{- include "kontiki.memberSelector" $ | nindent 12 }}
         {{- end }}
       containers:
         - name: kontiki

@@ -12,15 +12,19 @@ const namespace = readFileSync(`${ACCOUNT}/namespace`, 'utf8');
 export const pod = name => `/api/v1/namespaces/${namespace}/pods/${name}`;
 export const configMaps = `/api/v1/namespaces/${namespace}/configmaps`;
 export const configMap = name => `${configMaps}/${name}`;
+export const secrets = `/api/v1/namespaces/${namespace}/secrets`;
 export const statefulSet = name => `/apis/apps/v1/namespaces/${namespace}/statefulsets/${name}`;
 
-/** Resolves to the object, or to null if it does not exist. Retries, because a new Role takes a moment to apply. */
+/**
+ * Resolves to the object, or to null if it does not exist or a POST finds that it does. Retries, because a new Role
+ * takes a moment to apply.
+ */
 export async function call(method, path, object) {
   for (let attempt = 1; ; attempt++) {
     try {
       const headers = {
         authorization: `Bearer ${readFileSync(`${ACCOUNT}/token`, 'utf8')}`,
-        'content-type': 'application/json',
+        'content-type': method === 'PATCH' ? 'application/merge-patch+json' : 'application/json',
       };
       const signal = AbortSignal.timeout(10_000);
       const response = await fetch(origin + path, {
@@ -31,7 +35,7 @@ export async function call(method, path, object) {
       });
       const body = await response.json();
       if (response.ok) return body;
-      if (response.status === 404) return null;
+      if (response.status === 404 || body.reason === 'AlreadyExists') return null;
       throw new Error(`${method} ${path}: ${body.message}`);
     } catch (error) {
       if (attempt === ATTEMPTS) throw error;

@@ -7,6 +7,18 @@ annotations:
   helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 {{- end -}}
 
+{{/* The labels and annotations of a hook's pod. Takes (list $ COMPONENT). */}}
+{{- define "kontiki.hookPodMetadata" -}}
+{{- $ := index . 0 -}}
+{{- $labels := set (include "kontiki.releaseLabels" $ | fromYaml) "app.kubernetes.io/component" (index . 1) -}}
+labels:
+  {{- merge $labels ($.Values.hooks.podLabels | default dict) | toYaml | nindent 2 }}
+{{- with $.Values.hooks.podAnnotations }}
+annotations:
+  {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end -}}
+
 {{/*
 A Job that runs a script of files/hooks, with a service account that has only the given rules.
 Takes a dict: root, task, events, weight, args, rules; and optionally env, mounts and volumes, each as YAML.
@@ -61,9 +73,7 @@ spec:
   activeDeadlineSeconds: {{ int $.Values.hooks.timeoutSeconds }}
   template:
     metadata:
-      labels:
-        {{- include "kontiki.releaseLabels" $ | nindent 8 }}
-        app.kubernetes.io/component: {{ .task }}
+      {{- include "kontiki.hookPodMetadata" (list $ .task) | nindent 6 }}
     spec:
       {{- include "kontiki.pod" $ | nindent 6 }}
       serviceAccountName: {{ $name }}

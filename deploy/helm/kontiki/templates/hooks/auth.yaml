@@ -11,9 +11,7 @@ spec:
   activeDeadlineSeconds: {{ int .Values.hooks.timeoutSeconds }}
   template:
     metadata:
-      labels:
-        {{- include "kontiki.releaseLabels" . | nindent 8 }}
-        app.kubernetes.io/component: auth
+      {{- include "kontiki.hookPodMetadata" (list . "auth") | nindent 6 }}
     spec:
       {{- include "kontiki.pod" . | nindent 6 }}
       automountServiceAccountToken: false

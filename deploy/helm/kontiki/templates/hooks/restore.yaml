@@ -2,10 +2,7 @@
 {{- $name := include "kontiki.name" . }}
 {{- $live := include "kontiki.live" . | fromJson }}
 {{- if and .Values.restore.id (ne .Values.restore.id ($live.restoreId | default "")) }}
-{{- $pods := list }}
-{{- range until 9 }}
-{{- $pods = append $pods (printf "%s-%d" $name .) }}
-{{- end }}
+{{- $pods := include "kontiki.possiblePods" . | fromJsonArray }}
 {{- $verbs := list "get" "delete" }}
 {{- include "kontiki.scriptHook" (dict
   "root" .

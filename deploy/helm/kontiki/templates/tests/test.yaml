@@ -3,11 +3,8 @@
 apiVersion: v1
 kind: Pod
 metadata:
-  {{- include "kontiki.metadata" (list . "-test") | nindent 2 }}
-    app.kubernetes.io/component: test
-  annotations:
-    helm.sh/hook: test
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+  {{- $hook := include "kontiki.hookMetadata" (list . "-test" "test" 0) | fromYaml }}
+  {{- merge $hook (include "kontiki.hookPodMetadata" (list . "test") | fromYaml) | toYaml | nindent 2 }}
 spec:
   {{- include "kontiki.pod" . | nindent 2 }}
   automountServiceAccountToken: false

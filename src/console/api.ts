@@ -16,7 +16,13 @@ export interface Reads {
   session: { args: object; answer: Session };
   /** Needs no quorum, and answers at once with what this member knows. */
   cluster: { args: object; answer: ClusterReport };
-  schedules: { args: object; answer: Listing<ScheduleRow> };
+  /** Lists a page of the schedules by name. `search` is a part of the name or handler, and `filter` a key of `counts`. */
+  jobs: { args: { search?: string; filter?: string; after?: string }; answer: JobPage };
+  /**
+   * Lists the schedule `name` with its history. Without a name, and in 0.4, lists up to 1,000 schedules, those with a
+   * problem first. That can take megabytes, so poll `jobs` instead.
+   */
+  schedules: { args: { name?: string }; answer: Listing<ScheduleRow> };
   locks: { args: object; answer: Listing<LockRow> };
   maps: { args: object; answer: Listing<MapRow> };
   /** Lists the keys and folders directly below `prefix`, or with `flat` all keys that start with it. */
@@ -110,6 +116,22 @@ export interface ScheduleRow {
   readonly history: readonly RunRow[];
   readonly problem: Problem | null;
 }
+
+export interface JobPage extends Omit<Listing<JobRow>, 'total'> {
+  /** The schedules that match the search: `all`, `paused`, `running` and each problem's name. Zeros are left out. */
+  readonly counts: Readonly<Record<string, number>>;
+  /** The number of rows on earlier pages. */
+  readonly offset: number;
+  /** The `after` of the next page; null on the last one. */
+  readonly next: string | null;
+}
+
+/** A schedule without the errors of its history. The detail of its problem is shortened. */
+export interface JobRow extends Omit<ScheduleRow, 'history'> {
+  readonly history: readonly RunSummary[];
+}
+
+export type RunSummary = Pick<RunRow, 'dueAt' | 'startedAt' | 'durationMs' | 'outcome'>;
 
 export interface RunningRow {
   readonly key: string;

@@ -73,7 +73,8 @@ const map = optional(TEXT);
 export const READ_PARAMETERS: ParameterTable<Reads> = {
   session: {},
   cluster: {},
-  schedules: {},
+  jobs: { search: optional(TEXT), filter: optional(TEXT), after: optional(TEXT) },
+  schedules: { name: optional(TEXT) },
   locks: {},
   maps: {},
   keys: { map, prefix: KEY, after: optional(KEY), flat: optional(BOOLEAN) },

@@ -284,7 +284,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
       clusterReport: () => this.#monitor.cluster.report(),
       syncTables: timeoutMs => this.readOn(reader, () => {}, { timeoutMs }),
       locks: () => listLocks(this.machine.locks),
-      schedules: () => this.schedules.details(),
+      schedules: () => this.schedules.search,
       scheduleCount: () => this.machine.schedules.size,
     };
   }

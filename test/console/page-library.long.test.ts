@@ -2,7 +2,9 @@
 
 import { once } from 'node:events';
 import { createServer } from 'node:http';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { HUNG_MS_MIN } from '../../src/coordination/schedules/hung-run.ts';
+import { JobProblems } from '../../src/coordination/schedules/job-problems.ts';
 import type { ScheduledRun } from '../../src/node/index.ts';
 import { until } from '../support/process-wait.ts';
 import {
@@ -22,6 +24,18 @@ import { listen, Service } from './service.ts';
 
 const open = useBrowser();
 const YEARLY = '0 0 1 1 *';
+
+/** Advances the clock only while problems are decided, because a real jump would end the run. */
+function judgeJobsLater(ms: number): void {
+  const { of } = JobProblems.prototype;
+  const spy = vi.spyOn(JobProblems.prototype, 'of');
+  spy.mockImplementation(function (this: JobProblems, ...args) {
+    const later = Date.now() + ms;
+    using _ = vi.spyOn(Date, 'now').mockReturnValue(later);
+    return of.apply(this, args);
+  });
+  onTestFinished(() => spy.mockRestore());
+}
 
 test.runIf(hasBrowser)(
   'a guest shows and steers failing and hung jobs, and all text stays text',
@@ -61,6 +75,7 @@ test.runIf(hasBrowser)(
       return once(run.signal as AbortSignal, 'abort');
     });
     await until('the job runs', () => runs.length > 0, 60_000);
+    judgeJobsLater(HUNG_MS_MIN);
     await allShow('a hung job', [page], ['JOB_HUNG', `cancel --run ${runs[0]!.key} hangs`], 5000);
     await press(page, 'Cancel run', '.job:has-text("hangs")');
     await shows(page, 'dialog', 'Cancel the run hangs@');
@@ -113,13 +128,13 @@ test.runIf(hasBrowser)(
     await allShow(
       'a link cut in one direction',
       pages,
-      ['LINK_ONE_WAY a → c', 'LINK_ONE_WAY b → c', 'nc -vz'],
+      ['LINK_ONE_WAY a → c', 'LINK_ONE_WAY b → c', '/dev/tcp/'],
       6000,
     );
 
     await service.kill(c);
     await allShow('a killed instance', pages.slice(0, 2), [
-      'cannot lose another member',
+      'Degraded, and cannot lose another member',
       'MEMBER_UNREACHABLE c',
       'Start the node',
     ]);

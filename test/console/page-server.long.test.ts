@@ -113,7 +113,7 @@ test.runIf(hasBrowser)(
     await allShow(
       'a link cut in one direction',
       pages,
-      ['LINK_ONE_WAY m0 → m2', 'LINK_ONE_WAY m1 → m2', 'nc -vz'],
+      ['LINK_ONE_WAY m0 → m2', 'LINK_ONE_WAY m1 → m2', '/dev/tcp/'],
       6000,
     );
 
@@ -133,7 +133,7 @@ test.runIf(hasBrowser)(
     await expect(fill()).rejects.toThrow('database space exceeded');
     await allShow('a full database', survivors, [
       'Writes are refused: the database is full.',
-      'etcdctl compact',
+      'kontiki compact',
     ]);
 
     await members[1]!.kill();

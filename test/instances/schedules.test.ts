@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest';
 import { pause } from '../../src/base/clock.ts';
-import { ScheduleRows } from '../../src/frameworks/console/jobs.ts';
+import { jobPage } from '../../src/frameworks/console/jobs.ts';
 import { Store } from './memory-store.ts';
 import { type Node, Service } from './virtual-service.ts';
 
@@ -107,12 +107,13 @@ test('an upsert is in a checkpoint soon, and a missing handler is reported once 
   expect(errors.join()).toContain('upsert() has stored a schedule with that id');
   expect(node.health().alarms).toEqual([expect.stringContaining('has the handler "mail"')]);
   expect(node.scheduleMetrics()).toMatchObject([{ schedule: 'handler:mail', lacksFunction: 1 }]);
-  const rows = new ScheduleRows(node);
-  expect(await rows.fresh()).toMatchObject([{ handler: 'mail' }, { handler: 'mail' }]);
+  const { rows } = await jobPage(node.inspector, {});
+  expect(rows).toMatchObject([{ handler: 'mail' }, { handler: 'mail' }]);
   expect(node.health().problems).toMatchObject(Array(2).fill({ name: 'JOB_NOT_RUNNING' }));
   node.schedules.handle('mail', () => {});
   await service.clock.advance(1000);
-  expect([node.health().alarms, await rows.fresh()]).toEqual([undefined, []]);
+  const after = await jobPage(node.inspector, {});
+  expect([node.health().alarms, after.rows]).toEqual([undefined, []]);
   expect(node.scheduleMetrics()).toMatchObject([{ schedule: 'handler:mail', runs: 2 }]);
 });
 

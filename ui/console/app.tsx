@@ -18,7 +18,7 @@ import type { Words } from './words/en.ts';
 type Tab = keyof Words['tabs'];
 
 const SESSION_MS = 10_000;
-const MARKS = { healthy: '✓', fragile: '!', impaired: '!', unavailable: '✕', unknown: '?' };
+const MARKS = { healthy: '✓', degraded: '!', impaired: '!', unavailable: '✕', unknown: '?' };
 
 function tabsOf({ kind, reads }: Session): Tab[] {
   if (kind === 'library') return ['jobs', 'cluster', 'data'];
@@ -121,10 +121,17 @@ function Tools({ session }: { readonly session: Session | null }): JSX.Element {
   );
 }
 
+/** The health, except that a cluster which takes no writes stands out from other degraded ones. */
+function levelOf({ health, state }: ClusterReport): keyof typeof MARKS {
+  if (state === 'impaired' || state === 'unavailable') return state;
+  // A member of 0.4 behind the same address reports no health.
+  return health ?? (state === 'healthy' ? state : 'degraded');
+}
+
 function Summary(props: { cluster: Polled<ClusterReport>; isLarge: boolean }): JSX.Element {
   const { data: report, error, at } = props.cluster;
   const w = words.value;
-  const state = error === null && report !== null ? report.state : 'unknown';
+  const state = error === null && report !== null ? levelOf(report) : 'unknown';
   const sentence = error ? errorText(error) : report ? visible(w.sentence(report)) : w.loading;
   useEffect(() => {
     document.title = `${MARKS[state]} ${sentence} · Kontiki`;
@@ -132,6 +139,8 @@ function Summary(props: { cluster: Polled<ClusterReport>; isLarge: boolean }): J
   const self = report?.members.find(({ id }) => id === report.self);
   const backup = report?.lastBackupAt ? relative(report.lastBackupAt, report.now) : null;
   const problems = report?.problems ?? [];
+  // The sentence of a degraded cluster only counts its voters, which may all be up.
+  const cause = state === 'degraded' ? problems[0] : undefined;
   return (
     <div class={`summary ${error ? 'unavailable' : state} ${props.isLarge ? 'large' : ''}`}>
       <span class="mark" aria-hidden="true">
@@ -139,6 +148,11 @@ function Summary(props: { cluster: Polled<ClusterReport>; isLarge: boolean }): J
       </span>
       <div>
         <h1 aria-live="polite">{sentence}</h1>
+        {cause !== undefined && (
+          <p>
+            {w.cause} <code>{cause.name}</code>
+          </p>
+        )}
         {report !== null && (props.isLarge || error !== null) && (
           <p class="soft">
             {error
@@ -149,7 +163,7 @@ function Summary(props: { cluster: Polled<ClusterReport>; isLarge: boolean }): J
       </div>
       {!props.isLarge && problems.length > 0 && (
         <a class={`tag ${problems[0]!.severity}`} href={href({ tab: 'cluster' })}>
-          {w.problemCount(problems.length)}
+          {w.problemCount(problems.reduce((sum, { count = 1 }) => sum + count, 0))}
         </a>
       )}
     </div>

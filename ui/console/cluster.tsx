@@ -32,7 +32,7 @@ export function ClusterPage({
           <h2 id="problems">{w.problems}</h2>
           <div class="problems">
             {problems.slice(0, PROBLEMS_MAX).map((problem, i) => (
-              <ProblemCard key={i} problem={problem} kind={kind} />
+              <ProblemCard key={i} problem={problem} kind={kind} hasLink />
             ))}
           </div>
           {problems.length > PROBLEMS_MAX && (

@@ -1,236 +1,134 @@
-// The schedules, each with its next and last run, a timeline of its recent runs, and its actions.
+// The list of schedules. The service searches, filters and pages it.
 
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
-import type { RunRow, ScheduleRow, Session } from '../../src/console/api.ts';
-import { act, usePoll } from './api.ts';
+import { useRef, useState } from 'preact/hooks';
+import type { JobPage, Session } from '../../src/console/api.ts';
+import { usePoll } from './api.ts';
 import { visible } from './bytes.ts';
-import { clockTime, duration, relative, roughDuration, words } from './language.ts';
-import { Answer, confirmed, Table, useAction } from './parts.tsx';
-import { ProblemCard } from './problem.tsx';
+import { Job } from './job.tsx';
+import { count, words } from './language.ts';
+import { Answer } from './parts.tsx';
+import { href, replaceRoute, route } from './route.ts';
 
+/** A shorter list has no search and no filters. */
 const FILTER_FROM = 8;
-const SHOWN_MAX = 100;
-const RUNS_MAX = 10;
+/** With more problems on a page, their advice would repeat too often. */
+const EXPLAINED_MAX = 3;
+const STATES = ['all', 'paused', 'running'];
 
 export function Schedules({ session }: { readonly session: Session }): JSX.Element {
-  const schedules = usePoll('schedules', {});
-  const [filter, setFilter] = useState('');
+  const { search, filter, after } = route.value;
+  const jobs = usePoll('jobs', {
+    ...(search && { search }),
+    ...(filter && { filter }),
+    ...(after && { after }),
+  });
+  // The last answer stays while another page loads, so that the controls keep the focus.
+  const last = useRef(jobs);
+  if (jobs.data !== null || jobs.error !== null) last.current = jobs;
+  const counts = last.current.data?.counts ?? {};
+  const isNarrowed = (search ?? filter ?? after) !== undefined;
+  const hasControls = isNarrowed || (counts['all'] ?? 0) >= FILTER_FROM;
   const w = words.value;
   return (
     <section aria-labelledby="schedules">
       <div class="heading">
         <h2 id="schedules">{w.schedules}</h2>
-        {((schedules.data?.rows.length ?? 0) >= FILTER_FROM || filter !== '') && (
+        {hasControls && (
           <input
             type="search"
-            aria-label={w.filter}
-            placeholder={w.filter}
-            onInput={event => setFilter(event.currentTarget.value.toLowerCase())}
+            aria-label={w.searchJobs}
+            placeholder={w.searchJobs}
+            value={search ?? ''}
+            onInput={event =>
+              replaceRoute({ tab: 'jobs', filter, search: event.currentTarget.value })
+            }
           />
         )}
       </div>
-      <Answer of={schedules}>
-        {({ rows, now }) => {
-          const found = rows.filter(({ name }) => name.toLowerCase().includes(filter));
-          if (found.length === 0) return <p class="empty">{filter ? w.noMatch : w.noSchedules}</p>;
-          // The API lists jobs with a problem first. A short list keeps its order, so that no button moves.
-          const shown = found.slice(0, SHOWN_MAX).sort((a, b) => a.name.localeCompare(b.name));
-          return (
-            <>
-              <ul class="jobs">
-                {shown.map(job => (
-                  <Job key={job.name} job={job} now={now} canAct={session.canAct} />
-                ))}
-              </ul>
-              {found.length > SHOWN_MAX && <p class="soft">{w.cutOff(SHOWN_MAX, found.length)}</p>}
-            </>
-          );
-        }}
+      {hasControls && (
+        <div class="job-controls">
+          <Filters counts={counts} />
+          {last.current.data && <Paging page={last.current.data} />}
+        </div>
+      )}
+      <Answer of={last.current}>
+        {page => (
+          <>
+            {page.rows.length === 0 && (
+              <p class="empty">{isNarrowed ? w.noMatch : w.noSchedules}</p>
+            )}
+            <Jobs page={page} canAct={session.canAct} />
+            <Paging page={page} />
+          </>
+        )}
       </Answer>
     </section>
   );
 }
 
-function toneOf({ outcome }: RunRow): string {
-  if (outcome === 'done') return 'good';
-  return outcome === 'cancelled' || outcome === 'interrupted' ? 'soft' : 'bad';
-}
-
-function outcomeText({ outcome }: RunRow): string {
-  return words.value.outcomes[outcome] ?? outcome;
-}
-
-function Job({
-  job,
-  now,
-  canAct,
-}: {
-  job: ScheduleRow;
-  now: number;
-  canAct: boolean;
-}): JSX.Element {
-  const { name, cron, timeZone, isPaused, nextAt, running, waiting, retryAt, history, problem } =
-    job;
-  const [isOpen, setOpen] = useState(false);
+function Filters({ counts }: Pick<JobPage, 'counts'>): JSX.Element {
+  const { search, filter = 'all' } = route.value;
   const w = words.value;
-  const [last] = history;
-  const runningFor = running?.startedAt ? roughDuration(now - running.startedAt) : null;
+  const problems = Object.keys({ ...counts, [filter]: 0 }).filter(one => !STATES.includes(one));
   return (
-    <li class="job card">
-      <div class="job-name">
-        <h3>{visible(name)}</h3>
-        <p class="soft">
-          <code>{visible(cron)}</code> {visible(timeZone)}
-        </p>
-        {job.handler !== undefined && (
-          <p class="soft">
-            {w.handler} <code>{visible(job.handler)}</code>
-          </p>
-        )}
-      </div>
-      <div class="job-fact">
-        <p class="label">{w.nextRun}</p>
-        <p>
-          {isPaused ? (
-            <span class="tag">{w.paused}</span>
-          ) : nextAt === null ? (
-            w.never
-          ) : (
-            relative(nextAt, now)
-          )}
-        </p>
-        <p class="soft">
-          {retryAt !== null
-            ? w.retry(relative(retryAt, now))
-            : waiting > 0
-              ? w.waiting(waiting)
-              : nextAt !== null && clockTime(nextAt)}
-        </p>
-      </div>
-      <div class="job-fact">
-        <p class="label">{w.lastRun}</p>
-        {running !== null ? (
-          <>
-            <p class="busy">{w.running}</p>
-            <p class="soft">{w.runningOn(visible(running.host), runningFor)}</p>
-          </>
-        ) : (
-          <>
-            <p class={last && toneOf(last)}>{last ? outcomeText(last) : w.never}</p>
-            {last && (
-              <p class="soft">
-                {relative(last.startedAt ?? last.dueAt, now)}
-                {last.durationMs !== null && ` · ${duration(last.durationMs)}`}
-              </p>
-            )}
-          </>
-        )}
-      </div>
-      <button
-        type="button"
-        class="timeline"
-        aria-expanded={isOpen}
-        aria-label={`${w.recentRuns}: ${visible(name)}`}
-        onClick={() => setOpen(!isOpen)}
-      >
-        <span class="label">
-          {w.recentRuns} {isOpen ? '▴' : '▾'}
+    <nav class="buttons" aria-label={w.filter}>
+      {STATES.toSpliced(1, 0, ...problems.sort()).map(one => (
+        <a
+          key={one}
+          class={problems.includes(one) ? 'tag warning' : 'tag'}
+          href={href({ tab: 'jobs', search, filter: one })}
+          aria-current={one === filter}
+        >
+          {Object.hasOwn(w.filters, one) ? w.filters[one] : visible(one)}{' '}
+          <b>{count(Number(counts[one]) || 0)}</b>
+        </a>
+      ))}
+    </nav>
+  );
+}
+
+function Jobs({ page, canAct }: { page: JobPage; canAct: boolean }): JSX.Element {
+  // Only one history is open, because each is polled.
+  const [opened, setOpened] = useState<string | null>(null);
+  const isBrief = page.rows.filter(job => job.problem !== null).length > EXPLAINED_MAX;
+  return (
+    <ul class="jobs">
+      {page.rows.map(job => (
+        <Job
+          key={job.name}
+          job={job}
+          now={page.now}
+          canAct={canAct}
+          isBrief={isBrief}
+          isOpen={job.name === opened}
+          onToggle={() => setOpened(job.name === opened ? null : job.name)}
+        />
+      ))}
+    </ul>
+  );
+}
+
+function Paging({ page }: { readonly page: JobPage }): JSX.Element | null {
+  const { rows, counts, offset, next } = page;
+  const here = route.value;
+  if (here.after === undefined && next === null) return null;
+  const w = words.value;
+  const total = counts[here.filter ?? 'all'] ?? 0;
+  const link = (after: string | undefined, text: string) => (
+    <a href={href({ ...here, after })} onClick={() => scrollTo(0, 0)}>
+      {text}
+    </a>
+  );
+  return (
+    <p class="buttons paging">
+      {rows.length > 0 && (
+        <span class="soft">
+          {w.range(count(offset + 1), count(offset + rows.length), count(total))}
         </span>
-        <Timeline history={history} />
-      </button>
-      {canAct && <JobActions job={job} />}
-      {problem !== null && <ProblemCard problem={problem} kind="library" />}
-      {isOpen && <History history={history} />}
-    </li>
-  );
-}
-
-/** One bar for each attempt, oldest first. Its height is the duration. */
-function Timeline({ history }: { readonly history: readonly RunRow[] }): JSX.Element {
-  const longest = Math.max(1, ...history.map(run => run.durationMs ?? 0));
-  const slots = Array.from({ length: RUNS_MAX }, (_, i) => history[RUNS_MAX - 1 - i]);
-  return (
-    <svg viewBox={`0 0 ${14 * RUNS_MAX} 40`} aria-hidden="true">
-      {slots.map((run, i) => {
-        const height = run ? 4 + (24 * (run.durationMs ?? 0)) / longest : 1;
-        return (
-          <g key={i} class={run ? toneOf(run) : 'unused'}>
-            {run && (
-              <title>
-                {clockTime(run.startedAt ?? run.dueAt)} · {outcomeText(run)} ·{' '}
-                {duration(run.durationMs ?? 0)}
-              </title>
-            )}
-            <rect x={14 * i + 1} y={39 - height} width={10} height={height} rx={1.5} />
-            {run && toneOf(run) === 'bad' && (
-              <path d={`M${14 * i + 3} ${30 - height}l6 6m0-6l-6 6`} />
-            )}
-          </g>
-        );
-      })}
-    </svg>
-  );
-}
-
-function History({ history }: { readonly history: readonly RunRow[] }): JSX.Element {
-  const w = words.value;
-  if (history.length === 0) return <p class="job-history soft">{w.never}</p>;
-  const notes = (run: RunRow) => [
-    run.attempt > 1 && w.attempt(run.attempt),
-    run.isManual && w.manual,
-  ];
-  return (
-    <div class="job-history">
-      <Table
-        label={w.history}
-        columns={[w.started, w.duration, w.node, w.outcome]}
-        rows={history.map(run => [
-          `${run.key} ${run.attempt}`,
-          clockTime(run.startedAt ?? run.dueAt),
-          run.durationMs === null ? null : duration(run.durationMs),
-          run.host && visible(run.host),
-          <>
-            <span class={toneOf(run)}>{outcomeText(run)}</span>{' '}
-            <span class="soft">{notes(run).filter(Boolean).join(', ')}</span>
-            {run.error && <p class="detail">{visible(run.error, true)}</p>}
-          </>,
-        ])}
-      />
-    </div>
-  );
-}
-
-function JobActions({ job }: { readonly job: ScheduleRow }): JSX.Element {
-  const { name, isPaused, running, waiting } = job;
-  const perform = useAction();
-  const w = words.value;
-  const shown = visible(name);
-  const run = () => act('run', { name }).then(() => w.queued(shown));
-  const toggle = () =>
-    act(isPaused ? 'resume' : 'pause', { name }).then(() =>
-      (isPaused ? w.wasResumed : w.wasPaused)(shown),
-    );
-  const canCancel = running !== null || waiting > 0;
-  const cancel = async () => {
-    if (!canCancel) return null;
-    if (!(await confirmed(w.confirmCancel(visible(running?.key ?? name)), w.cancelRun)))
-      return null;
-    // With its key, a later run that has started meanwhile is left alone.
-    const { key } = await act('cancel', { name, ...(running && { key: running.key }) });
-    return key === null ? w.hadEnded(shown) : w.wasCancelled(shown);
-  };
-  return (
-    <div class="job-actions buttons" role="group" aria-label={shown}>
-      <button type="button" onClick={() => perform(run)}>
-        {w.run}
-      </button>
-      <button type="button" onClick={() => perform(toggle)}>
-        {isPaused ? w.resume : w.pause}
-      </button>
-      <button type="button" aria-disabled={!canCancel} onClick={() => perform(cancel)}>
-        {w.cancelRun}
-      </button>
-    </div>
+      )}
+      {here.after !== undefined && link(undefined, w.firstPage)}
+      {next !== null && link(next, w.nextPage)}
+    </p>
   );
 }

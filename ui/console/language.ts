@@ -51,12 +51,20 @@ export function relative(at: number, now: number): string {
   return at > now ? inFuture(roughDuration(at - now)) : ago(roughDuration(now - at));
 }
 
-/** In the browser's time zone, with the date unless that is today. */
+/** In the browser's time zone, which it names, and with the date unless that is today. */
 export function clockTime(at: number): string {
   const date = new Date(at);
   const today = new Date();
-  const time = date.toLocaleTimeString('en-GB');
+  const time = `${date.toLocaleTimeString('en-GB')} ${zoneOf(date)}`;
   if (date.toDateString() === today.toDateString()) return time;
   const year = date.getFullYear() === today.getFullYear() ? undefined : 'numeric';
   return `${date.toLocaleDateString(language.value, { year, month: 'short', day: 'numeric' })} ${time}`;
+}
+
+/** The offset at that date, such as `UTC+5:30`. Abbreviations such as CST are ambiguous. */
+function zoneOf(date: Date): string {
+  const offset = date.getTimezoneOffset();
+  if (offset === 0) return 'UTC';
+  const [hours, minutes] = [Math.floor(Math.abs(offset) / 60), Math.abs(offset) % 60];
+  return `UTC${offset < 0 ? '+' : '-'}${hours}${minutes === 0 ? '' : `:${minutes}`}`;
 }

@@ -2,7 +2,7 @@
 
 import { signal } from '@preact/signals';
 
-const FIELDS = ['tab', 'map', 'prefix', 'flat', 'after', 'key'] as const;
+const FIELDS = ['tab', 'map', 'prefix', 'flat', 'search', 'filter', 'after', 'key'] as const;
 
 export type Route = { readonly [Field in (typeof FIELDS)[number]]?: string | undefined };
 
@@ -23,4 +23,10 @@ export function href(to: Route): string {
 
 export function go(to: Route): void {
   location.hash = href(to);
+}
+
+/** Like go(), without an entry in the browser's history. */
+export function replaceRoute(to: Route): void {
+  history.replaceState(null, '', href(to));
+  route.value = parse();
 }

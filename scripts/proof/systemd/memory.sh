@@ -8,9 +8,10 @@ eventually systemctl --quiet is-failed greedy
 say start
 # The emulator is too slow for the default timeouts.
 printf 'KONTIKI_ELECTION_TIMEOUT=50000\nKONTIKI_HEARTBEAT_INTERVAL=5000\n' >>/etc/kontiki/kontiki.env
+echo KONTIKI_UI=true >>/etc/kontiki/kontiki.env
 . manual/start
 . manual/limit
-kontiki status -o json | grep -oE '"memoryLimitBytes": ?536870912'
+kontiki status --url http://127.0.0.1:2379/ui -o json | grep -oE '"memoryLimitBytes": ?536870912'
 
 say large writes
 (cd /usr/local/lib/node_modules/kontiki && node --input-type=module </opt/bursts.mjs)

@@ -121,8 +121,11 @@ export class ConsoleConnection {
     return session;
   }
 
-  read<Name extends keyof Reads>(name: Name): Promise<Reads[Name]['answer']> {
-    return this.#call(name, undefined);
+  read<Name extends keyof Reads>(
+    name: Name,
+    args?: Reads[Name]['args'] & Record<string, string>,
+  ): Promise<Reads[Name]['answer']> {
+    return this.#call(args ? `${name}?${new URLSearchParams(args)}` : name, undefined);
   }
 
   act<Name extends keyof Actions>(

@@ -86,7 +86,8 @@ function list(this: CliContext, flags: ConsoleFlags): Promise<void> {
 
 function history(this: CliContext, flags: ConsoleFlags, name: string): Promise<void> {
   return withSchedules(this, flags, async connection => {
-    const listing = await connection.read('schedules');
+    // A service of 0.4 ignores the name, and lists its first schedules.
+    const listing = await connection.read('schedules', { name });
     const rows = listing.rows.find(row => row.name === name)?.history;
     if (rows !== undefined)
       return printListing(connection, { ...listing, rows, total: rows.length }, RUNS);

@@ -19,7 +19,6 @@ import {
   unknownScheduleMessage,
   withNext,
 } from './info.ts';
-import type { JobProblem, JobProblems } from './job-problems.ts';
 import type { ScheduleTable } from './schedule-table.ts';
 import type { Schedule } from './state.ts';
 import { versionAt } from './versions.ts';
@@ -46,24 +45,16 @@ export interface ScheduleControl {
   remove(name: string): Promise<void>;
 }
 
-export interface ScheduleDetail extends ScheduleInfo {
-  readonly history: readonly RunRecord[];
-  readonly problem: JobProblem | null;
-}
-
 export interface ControlParts {
   readonly clock: Clock;
   readonly createCalendar: CreateCalendar;
-  readonly table: Pick<ScheduleTable, 'all' | 'registered' | 'stored' | 'get' | 'workers'>;
+  readonly table: Pick<ScheduleTable, 'all' | 'get' | 'workers'>;
   isUpgraded(): boolean;
   read<R>(query: () => R): Promise<R>;
   propose(command: ScheduleCommand): Promise<boolean | number>;
 }
 
-type Entry = readonly [name: string, schedule: Readonly<Schedule>];
-
-/** The console computes its rows every second, so it gets only this many stored schedules. */
-const STORED_DETAILS_MAX = 1000;
+export type Entry = readonly [name: string, schedule: Readonly<Schedule>];
 
 export function scheduleControl(parts: ControlParts): ScheduleControl {
   const change = async (command: ScheduleCommand & { readonly name: string }) => {
@@ -99,53 +90,18 @@ export function scheduleControl(parts: ControlParts): ScheduleControl {
   };
 }
 
-/** The schedules with their histories, from the local table, which may be stale. */
-export function scheduleDetails(
-  parts: ControlParts,
-  problems: JobProblems,
-): Promise<ScheduleDetail[]> {
-  const details = localInfos(parts, [...parts.table.registered(), ...storedSample(parts)]).map(
-    info => ({
-      ...info,
-      history: historyOf(info.name, parts.table.get(info.name)!),
-      problem: problems.of(info.name, parts.table.get(info.name)!),
-    }),
-  );
-  return withNextTimes(parts, details);
-}
-
-/** Prefers the stored schedules that run or have failed, and then those that lack their handler. */
-function storedSample({ table }: ControlParts): Entry[] {
-  const [active, lacking, others]: [Entry[], Entry[], Entry[]] = [[], [], []];
-  table.stored.all.forEach((schedule, name) => {
-    const isActive = schedule.assigned || (schedule.history?.at(-1)?.outcome ?? 'done') !== 'done';
-    const group = isActive
-      ? active
-      : table.workers.nodesFor(schedule).length === 0
-        ? lacking
-        : others;
-    if (group.length < STORED_DETAILS_MAX) group.push([name, withoutData(schedule)]);
-  });
-  return [...active, ...lacking, ...others].slice(0, STORED_DETAILS_MAX);
-}
-
-/** The console does not show data, which is costly to decode. */
-function withoutData(schedule: Readonly<Schedule>): Schedule {
-  return { ...schedule, stored: { handler: schedule.stored!.handler } };
-}
-
 async function list(parts: ControlParts): Promise<ScheduleInfo[]> {
   return withNextTimes(parts, await parts.read(() => localInfos(parts, [...parts.table.all()])));
 }
 
-function localInfos(parts: ControlParts, entries: readonly Entry[]): ScheduleInfo[] {
+export function localInfos(parts: ControlParts, entries: readonly Entry[]): ScheduleInfo[] {
   const now = wallOf(parts.clock);
   return entries.map(([name, schedule]) =>
     infoOf(name, schedule, parts.isUpgraded() ? nodesOf(parts, schedule) : null, now),
   );
 }
 
-function withNextTimes<Info extends ScheduleInfo>(
+export function withNextTimes<Info extends ScheduleInfo>(
   { clock, createCalendar }: ControlParts,
   all: readonly Info[],
 ): Promise<Info[]> {

@@ -7,12 +7,7 @@ import { Turnstile } from '../../base/pace.ts';
 import type { LeaderProposer, Propose } from '../host.ts';
 import type { Locks } from '../locks/log-locks.ts';
 import type { ScheduleCommand } from './commands.ts';
-import {
-  type ScheduleControl,
-  type ScheduleDetail,
-  scheduleControl,
-  scheduleDetails,
-} from './control.ts';
+import { type ScheduleControl, scheduleControl } from './control.ts';
 import { CronWarnings } from './cron-warnings.ts';
 import {
   handleOf,
@@ -30,6 +25,7 @@ import type { RunObserver } from './observer.ts';
 import { type OrphanParts, Orphans } from './orphans.ts';
 import { Registrar, type RegistrarParts } from './registrar.ts';
 import type { RunHost, RunParts } from './run-parts.ts';
+import { ScheduleSearch } from './search.ts';
 import { Slots } from './slots.ts';
 import type { Schedule } from './state.ts';
 import { HandlerJobs } from './stored/handler-jobs.ts';
@@ -58,7 +54,7 @@ const STEPS_PER_TURN = 32;
 
 export class Schedules {
   readonly control: ScheduleControl & StoredScheduleCalls;
-  readonly details: () => Promise<ScheduleDetail[]>;
+  readonly search: ScheduleSearch;
   readonly problems: JobProblems;
   /** If set, a second registration of a name replaces the first and is reported here. Otherwise it is an error. */
   onReplaced: ((what: string) => void) | null = null;
@@ -85,7 +81,7 @@ export class Schedules {
       handle: (name: string, ...rest: unknown[]) => this.#handle(name, rest),
       upsert: (id, options) => this.#upsert(id, options),
     };
-    this.details = () => scheduleDetails({ ...parts, propose }, this.problems);
+    this.search = new ScheduleSearch({ ...parts, propose }, this.problems);
     this.#dueTimes = new DueTimeAnnouncer(parts);
     this.#registrar = new Registrar(parts, propose);
     this.#registrar.onDefined = name => this.#jobs.get(name)?.serve();

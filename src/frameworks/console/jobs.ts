@@ -1,30 +1,59 @@
 // The console's rows for schedules and locks.
 
-import type { LockRequestRow, LockRow, RunRow, ScheduleRow } from '../../console/api.ts';
+import type {
+  JobPage,
+  JobRow,
+  LockRequestRow,
+  LockRow,
+  RunRow,
+  ScheduleRow,
+} from '../../console/api.ts';
 import type { LockInfo, LockRequestInfo } from '../../coordination/locks/lock-list.ts';
-import type { ScheduleDetail } from '../../coordination/schedules/control.ts';
 import type { RunRecord } from '../../coordination/schedules/info.ts';
+import type { ScheduleDetail, ScheduleQuery } from '../../coordination/schedules/search.ts';
 import { makeProblem } from '../../health/problems.ts';
 import type { Inspector } from '../../node/observed/inspector.ts';
 
 const WAITERS_MAX = 20;
+const PAGE_ROWS_MAX = 50;
+/** A page with long names has fewer rows. */
+const PAGE_BYTES_MAX = 100_000;
+const DETAIL_LENGTH_MAX = 200;
 
-export class ScheduleRows {
-  readonly #inspector: Inspector;
-
-  constructor({ inspector }: { readonly inspector: Inspector }) {
-    this.#inspector = inspector;
+export async function jobPage(
+  inspector: Inspector,
+  query: ScheduleQuery,
+): Promise<Omit<JobPage, 'isStale' | 'now'>> {
+  // One more schedule shows whether there is a next page.
+  const { details, counts, offset } = await inspector.schedules().page(query, PAGE_ROWS_MAX + 1);
+  const rows: JobRow[] = [];
+  let bytes = 0;
+  for (const detail of details) {
+    if (rows.length === PAGE_ROWS_MAX || bytes >= PAGE_BYTES_MAX) break;
+    const row = jobRow(scheduleRow(detail));
+    rows.push(row);
+    bytes += Buffer.byteLength(JSON.stringify(row));
   }
-
-  /** Schedules with a problem come first, so that a list that is cut off has them. */
-  async fresh(): Promise<ScheduleRow[]> {
-    const rows = (await this.#inspector.schedules()).map(scheduleRow);
-    rows.sort((a, b) => +!a.problem - +!b.problem || (a.name < b.name ? -1 : 1));
-    return rows;
-  }
+  return { rows, counts, offset, next: rows.length < details.length ? rows.at(-1)!.name : null };
 }
 
-function scheduleRow(detail: ScheduleDetail): ScheduleRow {
+function jobRow({ history, problem, ...rest }: ScheduleRow): JobRow {
+  const isLong = problem !== null && problem.detail.length > DETAIL_LENGTH_MAX;
+  return {
+    ...rest,
+    history: history.map(({ dueAt, startedAt, durationMs, outcome }) => ({
+      dueAt,
+      startedAt,
+      durationMs,
+      outcome,
+    })),
+    problem: isLong
+      ? { ...problem, detail: `${problem.detail.slice(0, DETAIL_LENGTH_MAX)}…` }
+      : problem,
+  };
+}
+
+export function scheduleRow(detail: ScheduleDetail): ScheduleRow {
   const { name, cron, timeZone, isPaused, next, running, waiting, retry, history } = detail;
   return {
     name,

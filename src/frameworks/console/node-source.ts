@@ -2,12 +2,12 @@
 
 import { wallOf } from '../../base/clock.ts';
 import { KontikiError } from '../../base/errors.ts';
-import type { Listing, Reads } from '../../console/api.ts';
+import type { Listing, Reads, ScheduleRow } from '../../console/api.ts';
 import { ApiError, type ConsoleSource } from '../../console/source.ts';
 import type { AnyStateMachine } from '../../node/machine/state-machine.ts';
 import type { KontikiNode } from '../../node/node.ts';
 import { ClusterView } from './cluster-view.ts';
-import { lockRow, ScheduleRows } from './jobs.ts';
+import { jobPage, lockRow, scheduleRow } from './jobs.ts';
 import { MapView } from './map-view.ts';
 
 /** A read waits this long for a quorum, and then shows the local state. */
@@ -16,13 +16,11 @@ const ROWS_MAX = 1000;
 
 export class NodeSource {
   readonly #node: KontikiNode<AnyStateMachine>;
-  readonly #schedules: ScheduleRows;
   readonly #maps: MapView;
   readonly #cluster: ClusterView;
 
   constructor(node: KontikiNode<AnyStateMachine>) {
     this.#node = node;
-    this.#schedules = new ScheduleRows(node);
     this.#maps = new MapView(node);
     this.#cluster = new ClusterView(node);
   }
@@ -44,10 +42,12 @@ export class NodeSource {
         user: null,
       }),
       cluster: () => this.#cluster.report(),
-      schedules: async () => ({
-        ...this.#listing(await this.#syncTables(), await this.#schedules.fresh()),
-        total: this.#node.inspector.scheduleCount(),
+      jobs: async args => ({
+        isStale: await this.#syncTables(),
+        ...(await jobPage(node.inspector, args)),
+        now: this.#now(),
       }),
+      schedules: ({ name }) => this.#schedules(name),
       locks: async () => {
         const isStale = await this.#syncTables();
         return this.#listing(isStale, node.inspector.locks().map(lockRow));
@@ -61,6 +61,17 @@ export class NodeSource {
       },
     };
     return reads;
+  }
+
+  async #schedules(name: string | undefined): Promise<Listing<ScheduleRow>> {
+    const isStale = await this.#syncTables();
+    const { inspector } = this.#node;
+    const search = inspector.schedules();
+    const details = await (name === undefined
+      ? search.problemsFirst(ROWS_MAX)
+      : search.named([name]));
+    const listing = this.#listing(isStale, details.map(scheduleRow));
+    return name === undefined ? { ...listing, total: inspector.scheduleCount() } : listing;
   }
 
   #actions(): ConsoleSource['actions'] {
@@ -98,8 +109,11 @@ export class NodeSource {
   }
 
   #listing<Row>(isStale: boolean, rows: readonly Row[]): Listing<Row> {
-    const now = Math.round(wallOf(this.#node.inspector.clock));
-    return { rows: rows.slice(0, ROWS_MAX), total: rows.length, isStale, now };
+    return { rows: rows.slice(0, ROWS_MAX), total: rows.length, isStale, now: this.#now() };
+  }
+
+  #now(): number {
+    return Math.round(wallOf(this.#node.inspector.clock));
   }
 
   /** Brings the locks and schedules up to date, which a guest can do without the state. Resolves to whether they are stale. */

@@ -5,7 +5,7 @@ import type { Log } from '../../base/log.ts';
 import type { ReceivedStatus } from '../../base/member-status.ts';
 import type { LockInfo } from '../../coordination/locks/lock-list.ts';
 import type { MapTable } from '../../coordination/maps/map-table.ts';
-import type { ScheduleDetail } from '../../coordination/schedules/control.ts';
+import type { ScheduleSearch } from '../../coordination/schedules/search.ts';
 import type { ClusterReport } from '../../health/report.ts';
 
 /** Not a stable interface: only `kontiki/console` of the same release uses it. */
@@ -22,7 +22,6 @@ export interface Inspector {
   /** Resolves once the local locks and schedules are up to date. Rejects without a quorum. */
   syncTables(timeoutMs: number): Promise<void>;
   locks(): LockInfo[];
-  /** Includes at most 1,000 of the stored schedules. */
-  schedules(): Promise<ScheduleDetail[]>;
+  schedules(): Pick<ScheduleSearch, 'page' | 'problemsFirst' | 'named'>;
   scheduleCount(): number;
 }

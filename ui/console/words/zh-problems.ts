@@ -6,6 +6,7 @@ import type { Problem, ProblemName, Session } from '../../../src/console/api.ts'
 type Entry = readonly [meaning: string, advice: string, libraryAdvice?: string];
 
 const COMPACT = '为避免再次发生，请设置 --auto-compaction-retention 或调大 --quota-backend-bytes。';
+const FOR_GROUP = '请查找这些任务的共同原因。命令会列出任务，有问题的排在前面。';
 const ON_MACHINE = '请在该成员所在的机器上运行命令。';
 
 const PROBLEMS: Record<ProblemName, Entry> = {
@@ -20,8 +21,7 @@ const PROBLEMS: Record<ProblemName, Entry> = {
   ],
   NOT_JOINED: [
     '该成员尚未加入集群，不处理任何请求。',
-    '请用相同的 --initial-cluster 启动所有初始成员。该成员的日志会说明它在等待什么。',
-    '请启动所有初始节点，并确认服务发现或 peers 选项列出了它们。该节点的日志会说明它在等待什么。',
+    '该成员的日志会说明它在等待什么，以及该怎么做。',
   ],
   MEMBER_STOPPED: ['该成员因错误而停止，不再参与集群。', '请排除日志中指出的原因，然后重启进程。'],
   MEMBER_UNREACHABLE: [
@@ -48,7 +48,7 @@ const PROBLEMS: Record<ProblemName, Entry> = {
   ],
   DISK_STALLED: [
     '该成员的一次磁盘写入迟迟没有完成，因此它不再确认新条目。',
-    `请检查存储卷。${ON_MACHINE}它会显示磁盘延迟。`,
+    '请检查存储卷及其延迟。写入完成后该成员会继续工作。',
   ],
   DATABASE_FULL: [
     '数据库已占满配额或存储卷，增加数据的写入会失败。',
@@ -67,9 +67,10 @@ const PROBLEMS: Record<ProblemName, Entry> = {
   TWO_CLUSTERS: [
     '部分成员属于另一个集群，或者本集群已被另一个集群取代。两边都可能有对方缺少的写入。',
     '请选定一个集群。停止另一个集群的成员，移走它们的数据目录，然后重新启动。',
+    '实例会尽可能自行并入其中一个集群。使用固定 id 时请选定一个集群：停止另一个集群的节点，移走它们的数据目录，然后重新启动。',
   ],
   BACKUP_FAILING: [
-    '备份持续失败，恢复时丢失的写入会比计划的更多。',
+    '定时备份失败，恢复时丢失的写入会比计划的更多。',
     '请检查 --backup-dir 和 --backup-command；备份会自动重试。在此期间可以用命令手动备份。',
     '请确认存储可以访问且有剩余空间。保存会自动重试。',
   ],
@@ -121,7 +122,7 @@ const PROBLEMS: Record<ProblemName, Entry> = {
     '等待会自行结束。较短的 ttlMs 可以缩短等待。',
   ],
   JOB_HUNG: [
-    '该任务的一次运行已超过下一个触发时间，阻塞了之后的所有运行。',
+    '该任务的一次运行耗时远超平常，阻塞了之后的所有运行。',
     '请用命令取消这次运行。为避免再次发生，请为任务设置 timeoutMs。',
   ],
   JOB_NOT_RUNNING: [
@@ -143,5 +144,6 @@ export function explain(
   const entry = PROBLEMS[problem.name] as Entry | undefined;
   if (entry === undefined) return problem;
   const [meaning, advice, libraryAdvice = advice] = entry;
+  if (problem.count !== undefined) return { meaning, advice: FOR_GROUP };
   return { meaning, advice: kind === 'library' ? libraryAdvice : advice };
 }

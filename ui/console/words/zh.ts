@@ -2,35 +2,33 @@ import type { ClusterReport } from '../../../src/console/api.ts';
 import type { Words } from './en.ts';
 import { explain } from './zh-problems.ts';
 
-const OUTAGES: Record<string, string> = {
+/** The sentences of src/health/verdict.ts, by the worst problem. */
+const FAILURES: Record<string, string> = {
   NO_LEADER: '不可用：本成员不知道谁是领导者。',
   NOT_JOINED: '不可用：本成员尚未加入集群。',
   MEMBER_STOPPED: '不可用：本成员已停止。',
+  DATABASE_FULL: '写入被拒绝：数据库已满。',
+  DATA_DIVERGED: '结果可能有误：各成员的数据不一致。',
+  TWO_CLUSTERS: '结果可能有误：存在两个集群。',
+  ALARM: '写入被拒绝：有告警未解除。',
+  DISK_STALLED: '写入在等待：没有响应的磁盘过多。',
+  WRITES_STALLED: '写入在等待：领导者没有完成任何写入。',
+  LEASE_EXPIRED: '写入在等待：检查点存储中的租约已过期。',
 };
 
-/** In the order in which the English summary chooses. */
-const IMPAIRMENTS = [
-  ['DATABASE_FULL', '写入被拒绝：数据库已满。'],
-  ['DATA_DIVERGED', '结果可能有误：各成员的数据不一致。'],
-  ['ALARM', '写入被拒绝：有告警未解除。'],
-] as const;
-
-function sentence({ state, voters, votersUp, canLose, problems }: ClusterReport): string {
+function sentence(report: ClusterReport): string {
+  const { health, state, voters, votersUp, canLose, problems } = report;
+  const [word, link] = health === 'degraded' ? ['降级', '且'] : ['健康', '但'];
   const up = `${voters} 个投票成员中有 ${votersUp} 个在线`;
-  if (state === 'healthy') return `健康：${up}，还可容忍 ${canLose} 个故障。`;
+  if (state === 'healthy') return `${word}：${up}，还可容忍 ${canLose} 个故障。`;
   if (state === 'fragile')
     return voters === 1
-      ? '健康，但唯一的投票成员不能故障。'
-      : `健康，但不能再失去任何成员：${up}。`;
-  if (state === 'impaired') {
-    const cause = IMPAIRMENTS.find(([cause]) => problems.some(({ name }) => name === cause));
-    return cause?.[1] ?? '写入在等待：没有响应的磁盘过多。';
-  }
+      ? `${word}，${link}唯一的投票成员不能故障。`
+      : `${word}，${link}不能再失去任何成员：${up}。`;
+  const cause = problems[0]?.name ?? '';
+  if (cause !== 'NO_QUORUM') return FAILURES[cause] ?? report.sentence;
   const quorum = Math.floor(voters / 2) + 1;
-  return (
-    OUTAGES[problems[0]?.name ?? ''] ??
-    `不可用：本成员只能连通 ${voters} 个投票成员中的 ${votersUp} 个，选出领导者需要 ${quorum} 个。`
-  );
+  return `不可用：本成员只能连通 ${voters} 个投票成员中的 ${votersUp} 个，选出领导者需要 ${quorum} 个。`;
 }
 
 export const zh: Words = {
@@ -64,8 +62,17 @@ export const zh: Words = {
 
   sentence,
   explain,
+  cause: '原因：',
   problems: '问题',
-  problemCount: n => `${n} 个问题`,
+  problemCount: n => `${n.toLocaleString('en')} 个问题`,
+  jobCount: n => `${n.toLocaleString('en')} 个任务`,
+  groups: {
+    JOB_FAILING: '这些任务的上次运行失败了。',
+    JOB_HUNG: '这些任务的运行时间远超平常，阻塞了之后的所有运行。',
+    JOB_NOT_RUNNING: '没有任何运行中的节点注册了这些任务的函数，因此它们不会运行。',
+  },
+  showJob: '查看该任务',
+  showJobs: '查看这些任务',
   severity: { critical: '严重', warning: '警告' },
   seenBy: (name, term) => `来自 ${name} 的视角 · 任期 ${term}`,
   lastBackup: when => (when === null ? '没有已知的备份' : `上次备份：${when}`),
@@ -101,7 +108,17 @@ export const zh: Words = {
   schedules: '定时任务',
   handler: '处理器',
   noSchedules: '没有定时任务。用 node.schedule() 注册的任务会显示在这里。',
-  filter: '按名称筛选',
+  searchJobs: '搜索名称或处理器',
+  filter: '筛选',
+  filters: {
+    all: '全部',
+    JOB_FAILING: '失败',
+    JOB_HUNG: '卡住',
+    JOB_NOT_RUNNING: '无节点可运行',
+    paused: '已暂停',
+    running: '运行中',
+  },
+  range: (first, last, total) => `第 ${first}–${last} 项，共 ${total} 项`,
   noMatch: '没有匹配项。',
   nextRun: '下次运行',
   lastRun: '上次运行',
@@ -126,6 +143,7 @@ export const zh: Words = {
   duration: '耗时',
   node: '节点',
   attempt: n => `第 ${n} 次尝试`,
+  sameError: '错误同上。',
   manual: '手动触发',
   run: '立即运行',
   pause: '暂停',

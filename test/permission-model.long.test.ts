@@ -58,6 +58,17 @@ test.each([
   expect(existsSync(join(dir, name))).toBe(false);
 });
 
+test('a thread works in a directory that the process may write, and warns that it is outside the model', () => {
+  mkdirSync(join(dir, 'granted'));
+  const flags = [...WITH_WORKERS, `--allow-fs-write=${join(dir, 'granted')}`];
+  const program = service("thread: true, storage: fileStorage('granted')");
+  const said = run(
+    `process.on('warning', ({ message }) => console.log(message)); ${program}`,
+    flags,
+  );
+  expect(said).toMatch(/outside Node's permission model.*\nwritten\n$/s);
+});
+
 test("the server's workers keep the limits", () => {
   mkdirSync(join(dir, 'shared'));
   const outfile = join(dir, 'start.mjs');

@@ -1,6 +1,7 @@
 // Starts the worker thread that runs a node's replica, and creates the node on top of it.
 
 import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import {
   MessageChannel,
@@ -33,6 +34,8 @@ import { SharedStatus } from './thread/shared-status.ts';
 const FIRST_MESSAGE_MS = 30_000;
 /** The timeout of a synchronous query. The worker answers between two turns of its event loop. */
 const ANSWER_MS = 500;
+const OUTSIDE_MODEL =
+  "the node's thread runs outside Node's permission model, which would disable its fsync. It runs none of the service's code.";
 
 /** @param file The worker's script, if it is not at its default location. */
 export async function openNodeInThread<M extends AnyStateMachine>(
@@ -66,9 +69,8 @@ export async function openNodeInThread<M extends AnyStateMachine>(
   const { electionMs = ELECTION_MS, requestTimeoutMs = REQUEST_TIMEOUT_MS } = options;
   const limits = { electionMs, requestTimeoutMs };
   if (hasPermissionModel() && !process.permission.has('worker'))
-    throw invalid(
-      "Node's permission model forbids `thread` without --allow-worker, and disables the fsync that its fileStorage() needs. Start Node without --permission or --experimental-permission.",
-    );
+    throw invalid("Node's permission model forbids `thread` without --allow-worker.");
+  if (hasPermissionModel() && isPermitted(threadOptions)) surroundings.warn?.(OUTSIDE_MODEL);
   if (!existsSync(file)) throw missingScriptError(file);
   const thread = new ReplicaWorker(file, threadOptions);
   try {
@@ -107,7 +109,11 @@ class ReplicaWorker implements ReplicaThread {
   constructor(file: URL, options: ThreadOptions) {
     const { port1, port2 } = this.#queries;
     const workerData: ThreadData = { options, memory: this.status.memory, queries: port2 };
-    this.#worker = new Worker(file, { workerData, transferList: [port2], ...workerOptions(file) });
+    this.#worker = new Worker(file, {
+      workerData,
+      transferList: [port2],
+      ...workerOptions(file, options),
+    });
     // The port is read only after a question, and must not keep the process alive.
     port1.unref();
     this.rpc = new RpcChannel(
@@ -168,11 +174,21 @@ class ReplicaWorker implements ReplicaThread {
  * Keeps the service's preloads (`--import ./tracing.js`) out of the worker, where they would run again and open their
  * ports a second time. TypeScript sources and Yarn PnP need their preloads, so they keep the flags.
  */
-function workerOptions(file: URL): WorkerOptions {
-  if (hasPermissionModel()) return {};
+function workerOptions(file: URL, options: ThreadOptions): WorkerOptions {
+  if (hasPermissionModel() && !isPermitted(options)) return {};
   if (file.pathname.endsWith('ts') || process.versions['pnp'] !== undefined) return {};
   const { NODE_OPTIONS: _, ...env } = process.env;
   return { execArgv: [], env };
+}
+
+/** Whether the permission model grants the node's files and the network. Otherwise the thread inherits its limits, and fails. */
+function isPermitted({ directory, links: { tls } }: ThreadOptions): boolean {
+  const { permission, allowedNodeEnvironmentFlags } = process;
+  const mayConnect = !allowedNodeEnvironmentFlags.has('--allow-net') || permission.has('net');
+  const file = resolve(directory, 'any');
+  const read = [file, tls?.caFile, tls?.certFile, tls?.keyFile, tls?.crlFile];
+  const mayRead = read.every(path => !path || permission.has('fs.read', resolve(path)));
+  return mayConnect && mayRead && permission.has('fs.write', file);
 }
 
 /** The worker's script: next to this file in src/, and in a sibling folder of every module in dist/. */

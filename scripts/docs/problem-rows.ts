@@ -21,8 +21,9 @@ export function problemRows(): string[][] {
       return texts.flatMap((text, i) => (text ? `${LABELS[kinds[i]!]} ${text}` : [])).join(' ');
     };
     return [
-      `\`${name}\`${kinds.length === 1 ? ` (${kinds[0]})` : ''}`,
-      cell(({ meaning }) => markCode(meaning)),
+      `\`${name}\``,
+      (kinds.length === 1 ? `${LABELS[kinds[0]!]} ` : '') +
+        cell(({ meaning }) => markCode(meaning)),
       cell(({ advice }) => markCode(advice)),
       cell(({ command }) => (command === null ? '' : `\`${command}\``)),
     ];

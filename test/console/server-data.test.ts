@@ -175,7 +175,7 @@ test('a full database is named with a command that frees it, and refuses edits b
   await expect(fill()).rejects.toThrow('UNAVAILABLE: etcdserver: mvcc: database space exceeded');
   const { state, problems } = await page.read('cluster');
   expect(state).toBe('impaired');
-  const command = `etcdctl compact ${written + 1} --endpoints ${full.url}`;
+  const command = `kontiki compact ${written + 1} --endpoints ${full.url}`;
   expect(problems[0]).toMatchObject({ name: 'DATABASE_FULL', command });
   await page.act('delete', { key: b64('k0'), tag: '2' });
 });

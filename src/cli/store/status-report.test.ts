@@ -108,7 +108,9 @@ describe('the problems', () => {
     const one = view(member(1, {}), stalled(2, 'b'), member(3, {}));
     expect(formatStatus(one, assess(one), NO_STYLE)).toMatch(/DEGRADED {2}writes ok .* can lose 0/);
     const two = view(member(1, {}), stalled(2, 'b'), stalled(3, 'c'));
-    expect(formatStatus(two, assess(two), NO_STYLE)).toMatch(/DEGRADED {2}Writes wait/);
+    expect(formatStatus(two, assess(two), NO_STYLE)).toMatch(
+      /DEGRADED {2}Writes wait.*\nb +follower +DISK_STALLED/s,
+    );
   });
 
   test.each<[Partial<StatusResponse>, string]>([

@@ -162,7 +162,7 @@ export function memberTable(members: readonly MemberView[]): string {
     }
     return [
       ...first,
-      status.leader === 0n ? 'no leader' : 'ok',
+      status.leader === 0n ? 'no leader' : ownProblemOf(name, status),
       formatCount(status.raftAppliedIndex),
       formatCount(newest - status.raftAppliedIndex),
       formatDuration(roundTripMs),
@@ -172,6 +172,11 @@ export function memberTable(members: readonly MemberView[]): string {
     ];
   });
   return formatTable(titles, rows);
+}
+
+function ownProblemOf(name: string, { problems }: StatusResponse): string {
+  const own = problems.find(({ subject, impact }) => subject === name && impact !== 'none');
+  return printable(own?.name ?? 'ok');
 }
 
 export function roleOf({ id, isLearner, status }: MemberView): string {

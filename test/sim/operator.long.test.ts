@@ -94,3 +94,23 @@ test('the kept volume of a removed member joins a later cluster with another tok
     main.resize(2);
     await expectHealedBy('rejoinEmpty', scene);
   }));
+
+test('a damaged member is repaired although the others hold an election every few seconds', () =>
+  serverScenario({ autoRepair: false, backup: null }, async scene => {
+    const { main, context, pass, until } = scene;
+    const [damaged, one, other] = main.pods as [Pod, Pod, Pod];
+    const operator = new Operator(main, () => {});
+    damaged.kill();
+    damaged.volume.files.rmSync('/kontiki/member/log');
+    for (let election = 0; election < 6 && !damaged.config.autoRepair; election++) {
+      context.network.cut(one.node, other.node);
+      await until(() => main.leader === undefined);
+      await operator.attend();
+      context.network.healAll();
+      await until(() => main.leader);
+      await pass(2000);
+      await operator.attend();
+    }
+    expect(Object.keys(context.judge.marks)).toContain('operator.autoRepair');
+    await scene.healthy();
+  }));

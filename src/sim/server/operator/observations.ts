@@ -75,7 +75,7 @@ const always = () => true;
 const never = () => false;
 
 /** The faults are over when the operator looks, so whatever is missing then is lost for good. A free choice always holds. */
-export const HOLDS: Readonly<Record<Condition, (pod: Pod) => boolean>> = {
+const HOLDS: Readonly<Record<Condition, (pod: Pod) => boolean>> = {
   majorityHealthy: hasOtherLeader,
   majorityIntact: pod => !isMajorityLost(pod),
   noIntactMajority: isMajorityLost,
@@ -124,3 +124,13 @@ export const HOLDS: Readonly<Record<Condition, (pod: Pod) => boolean>> = {
   makeOneCluster: seesOtherCluster,
   resize: always,
 };
+
+export function holdsAt(pod: Pod, { when }: Advice): boolean {
+  return when === undefined || HOLDS[when](pod);
+}
+
+/** Whether the advice needs a leader among the other members, who are able to elect one. */
+export function awaitsElection(pod: Pod, { when }: Advice): boolean {
+  const needsLeader = when !== undefined && HOLDS[when] === hasOtherLeader;
+  return needsLeader && leaders(pod.deployment).length === 0 && !isMajorityLost(pod);
+}

@@ -5,7 +5,7 @@ import type { Advice } from '../../../base/advice/advice.ts';
 import { Prng } from '../../time/prng.ts';
 import type { Deployment } from '../platform/deployment.ts';
 import type { Pod } from '../platform/pod.ts';
-import { adviceAt, HOLDS } from './observations.ts';
+import { adviceAt, awaitsElection, holdsAt } from './observations.ts';
 import { finishRollout, PROCEDURES } from './procedures.ts';
 import type { Procedure } from './task.ts';
 
@@ -57,21 +57,19 @@ export class Operator {
     const { pods, context } = this.#deployment;
     const { nowMs } = context.world;
     this.#seen = pods.flatMap(pod =>
-      adviceAt(pod)
-        .filter(({ when }) => when === undefined || HOLDS[when](pod))
-        .map(advice => {
-          const key = `${advice.action} of ${pod.name}`;
-          return {
-            key,
-            pod,
-            advice,
-            sinceMs: this.#seen.find(one => one.key === key)?.sinceMs ?? nowMs,
-          };
-        }),
+      adviceAt(pod).flatMap(advice => {
+        const key = `${advice.action} of ${pod.name}`;
+        const earlier = this.#seen.find(one => one.key === key);
+        // An election does not restart the wait, because a slow network may cause one every few seconds.
+        const applies = holdsAt(pod, advice) || (earlier && awaitsElection(pod, advice));
+        return applies ? { key, pod, advice, sinceMs: earlier?.sinceMs ?? nowMs } : [];
+      }),
     );
     return this.#seen.filter(
-      ({ key, sinceMs }) =>
-        nowMs - sinceMs >= PATIENCE_MS && (this.#attempts.get(key) ?? 0) < ATTEMPTS_MAX,
+      ({ key, pod, advice, sinceMs }) =>
+        holdsAt(pod, advice) &&
+        nowMs - sinceMs >= PATIENCE_MS &&
+        (this.#attempts.get(key) ?? 0) < ATTEMPTS_MAX,
     );
   }
 

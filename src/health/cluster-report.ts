@@ -4,7 +4,7 @@ import { LAGGING_ENTRIES, type MemberRole, type ReceivedStatus } from '../base/m
 import { makeProblem, type ProblemContext, reportedProblem } from './problems.ts';
 import { linkTo, Reachability } from './reachability.ts';
 import type { ClusterReport, MemberRow, Problem, Sample } from './report.ts';
-import { quorumOf, verdictOf } from './verdict.ts';
+import { quorumOf, standbyVerdict, verdictOf } from './verdict.ts';
 
 /** Not counting one change for each member that has started in the window, as in a rolling restart. */
 const FLAPPING = { changes: 5, windowMs: 5 * 60_000 };
@@ -69,10 +69,13 @@ export function clusterReport(facts: ClusterFacts, history: History): ClusterRep
   const self = members.find(({ id }) => id === local.id)!;
   const outage = outageOf(context, { self, leader, members, voters, up }, found);
   const others = found.filter(one => one !== outage);
-  const verdict = verdictOf(
-    voters.map(one => ({ name: one.name, isUp: up.includes(one) })),
-    outage ? [{ ...outage, impact: 'unavailable' }, ...others] : others,
-  );
+  const isStandby = outage?.name === 'NOT_JOINED' && outage.impact === 'none';
+  const verdict = isStandby
+    ? standbyVerdict(outage)
+    : verdictOf(
+        voters.map(one => ({ name: one.name, isUp: up.includes(one) })),
+        outage ? [{ ...outage, impact: 'unavailable' }, ...others] : others,
+      );
   const backups = statuses.flatMap(({ status }) => status.lastBackupAt ?? []);
   return {
     ...verdict,

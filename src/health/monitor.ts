@@ -13,6 +13,8 @@ const SAMPLES_MAX = 120;
 /** The local commit index is remembered for at least eight seconds, longer than a status counts as recent. */
 const COMMIT_READING_MS = 250;
 const COMMIT_READINGS_MAX = 32;
+/** A job that fails again within this time is logged as failing until it has not failed for as long. */
+const RECURRING_MS = 600_000;
 
 /** Totals since any fixed moment. A total that falls, as when a replica is replaced, counts as no change. */
 export interface Counters {
@@ -49,6 +51,8 @@ export class ClusterMonitor {
   /** The titles of the problems that the last sample found. */
   #seen: ReadonlySet<string> = new Set();
   readonly #logged = new Map<string, Problem>();
+  /** The failures of jobs that were logged as over, by title, with the time when each was last found. */
+  readonly #recurring = new Map<string, number>();
   #loggedHealth: ClusterHealth = 'healthy';
   #timer: Timer | null = null;
 
@@ -115,8 +119,14 @@ export class ClusterMonitor {
   #logChanges(problems: readonly Problem[]): void {
     const { log } = this.#options;
     const current = new Map(problems.map(problem => [problemTitle(problem), problem]));
+    const now = this.#clock.now();
+    for (const title of current.keys())
+      if (this.#recurring.has(title)) this.#recurring.set(title, now);
+    for (const [title, at] of this.#recurring)
+      if (now - at >= RECURRING_MS) this.#recurring.delete(title);
     for (const [title, problem] of this.#logged) {
-      if (current.has(title)) continue;
+      if (current.has(title) || this.#recurring.has(title)) continue;
+      if (problem.name === 'JOB_FAILING') this.#recurring.set(title, now);
       this.#logged.delete(title);
       log('info', escapeControls(`problem ${title} is over`), problem);
     }

@@ -48,6 +48,14 @@ export function verdictOf(voters: readonly Voter[], found: readonly Problem[]): 
   return { ...verdict, state, sentence: workingSentence(verdict) };
 }
 
+/** A standby may be one by design. It knows only that the cluster which holds the lease is running. */
+export function standbyVerdict(notJoined: Problem): Verdict {
+  return {
+    ...verdictOf([], [{ ...notJoined, severity: 'warning' }]),
+    sentence: 'This instance is a standby: the cluster that holds the lease is running.',
+  };
+}
+
 export function quorumOf(voters: readonly unknown[]): number {
   return Math.floor(voters.length / 2) + 1;
 }

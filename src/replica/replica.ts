@@ -30,6 +30,8 @@ import { STATUS_VERSION_MIN } from './status/status-message.ts';
 export interface NodeReport extends DriverReport {
   /** What a node that has not joined a cluster is waiting for; null once it has joined. */
   readonly waitsFor: string | null;
+  /** Set if it waits because a running cluster holds the lease. */
+  readonly isStandby?: true;
   /** The node was added or re-added and is catching up; it does not vote yet. */
   readonly isComing: boolean;
   /** The node lacks entries that were committed while it had no leader. */

@@ -152,7 +152,11 @@ export class Instance implements NodeReplica {
     const ended = error === null ? 'stopped' : 'failed';
     const state = this.#end === null ? 'running' : ended;
     const checkpoints = this.#witness && { checkpoints: this.#witness.checkpoints.counts };
-    return { ...report, ...checkpoints, state, error, alarms, problems, waitsFor: this.#waitsFor };
+    const wait = {
+      waitsFor: this.#waitsFor,
+      ...(this.#witness?.isStandby && { isStandby: true as const }),
+    };
+    return { ...report, ...checkpoints, ...wait, state, error, alarms, problems };
   }
 
   versions(): ReadonlyMap<NodeId, number> | null {

@@ -51,10 +51,12 @@ export class NodeMonitor {
   }
 
   #facts(scope: StatusScope): ClusterFacts {
-    const { replica, backupStatus, jobProblems } = this.#parts;
-    const received = replica.statuses.all(scope, backupStatus());
-    const isSilent = received.length === 0;
-    const statuses = isSilent ? [{ status: this.#silentStatus(), ageMs: 0 }] : received;
+    const { name, replica, backupStatus, jobProblems } = this.#parts;
+    const [own, ...others] = replica.statuses.all(scope, backupStatus());
+    const isSilent = own === undefined;
+    // A client's replica does not know the node's name.
+    const status = isSilent ? this.#silentStatus() : { ...own.status, name };
+    const statuses = [{ ...own, status, ageMs: 0 }, ...others];
     return {
       context: { kind: 'library' },
       // Asking a silent thread for the members would block this one.

@@ -1,6 +1,7 @@
 // The facts about a node's process in the status that it reports to its peers.
 
 import type { LocalProblem, ProcessStatus } from '../../base/member-status.ts';
+import { localProblem } from '../../health/problems.ts';
 import type { NodeReport } from '../../replica/replica.ts';
 
 export function processStatusOf(report: NodeReport, hasDisk: boolean): Partial<ProcessStatus> {
@@ -16,13 +17,14 @@ function problemsOf({
   state,
   error,
   waitsFor,
+  isStandby,
   stalled,
   problems = [],
 }: NodeReport): LocalProblem[] {
   if (state === 'stopped' || state === 'failed')
     return [{ name: 'MEMBER_STOPPED', detail: error?.message ?? 'The node was closed.' }];
   return [
-    ...(waitsFor === null ? [] : [{ name: 'NOT_JOINED', detail: waitsFor }]),
+    ...localProblem('NOT_JOINED', waitsFor, isStandby && 'none'),
     ...(stalled ? [{ name: 'DISK_STALLED', detail: '' }] : []),
     ...problems,
   ];

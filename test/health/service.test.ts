@@ -1,0 +1,63 @@
+// The verdict and the log of a service in states that may last for days.
+
+import { expect, test, vi } from 'vitest';
+import { openMetrics } from '../../src/node/index.ts';
+import { LeasedService } from '../instances/leased-service.ts';
+import { Service } from '../instances/virtual-service.ts';
+
+vi.setConfig({ testTimeout: 60_000 });
+
+function problemLog() {
+  const lines: string[] = [];
+  const at = (level: string) => (text: string) => {
+    const title = /(problem [A-Z]|verdict )[^:]*/.exec(text);
+    if (title) lines.push(`${level} ${title[0]}`);
+  };
+  return { lines, logger: { info: at('info'), warn: at('warn'), error: at('error') } };
+}
+
+test('a standby reports no outage while it knows that the holder of the lease runs', async () => {
+  const service = new LeasedService();
+  const { lines, logger } = problemLog();
+  await service.cluster(1);
+  const [standby] = await service.group(1, { name: 'b', logger });
+  await service.clock.advance(30_000);
+  expect(standby.health().problem).toContain('standby');
+  for (let i = 0; i < 120; i++) {
+    expect(standby.health().verdict).toBe('healthy');
+    await service.clock.advance(500);
+  }
+  expect(openMetrics(standby)).toContain('problem="NOT_JOINED"} 1');
+  expect(lines).toEqual(['warn problem NOT_JOINED (b)']);
+  service.store.fault = 'down';
+  await service.clock.advance(30_000);
+  expect(standby.health().verdict).toBe('unavailable');
+});
+
+test('a job that fails every other run does not fill the log', async () => {
+  const service = new Service();
+  const { lines, logger } = problemLog();
+  const [node] = await service.start(1, { foundersMin: 1, logger });
+  let runs = 0;
+  node.schedule('a', { everyMs: 20_000, onError() {} }, () => {
+    if (++runs < 10 && runs % 2 === 1) throw new Error('no database');
+  });
+  const [begins, ends] = ['warn problem JOB_FAILING (a)', 'info problem JOB_FAILING (a) is over'];
+  await service.clock.advance(240_000);
+  expect(lines).toEqual([begins, ends, begins]);
+  expect(node.health().problems).toEqual([]);
+  await service.clock.advance(600_000);
+  expect(lines).toEqual([begins, ends, begins, ends]);
+});
+
+test('a client sees the problems of jobs, and has its name in its own', async () => {
+  const service = new Service();
+  const [node] = await service.start(1, { foundersMin: 1 });
+  node.schedule('a', { everyMs: 5000, onError() {} }, () => Promise.reject(new Error('no')));
+  const client = await service.client({ name: 'script' });
+  await service.clock.advance(10_000);
+  expect(client.health().problems).toMatchObject([{ name: 'JOB_FAILING' }]);
+  service.network.isolate(client.id);
+  await service.clock.advance(15_000);
+  expect(client.health().problems[0]).toMatchObject({ name: 'NOT_JOINED', subject: 'script' });
+});

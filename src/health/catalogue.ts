@@ -206,7 +206,7 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     severity: 'critical',
     impact: 'impaired',
     meaning: 'The database has filled its quota or its volume, so writes that add data fail.',
-    advice: serverText('DATABASE_FULL'),
+    advice: `${serverText('DATABASE_FULL')} After a deletion, take the new revision from \`kontiki status -o table\`: an earlier one does not free the deleted keys.`,
     command: compact,
   },
   DATABASE_NEARLY_FULL: {

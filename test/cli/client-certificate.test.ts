@@ -45,12 +45,30 @@ describe.runIf(hasOpenssl()).each(['TLS1.3', 'TLS1.2'])('with %s', version => {
       await root.ok(line);
     expect(await root.ok('defrag --cluster')).toMatch(/^OK {2}https:.* defragmented/);
     await operator(...certificate, '--user=app:secret').fails('user list', 1, 'Permission denied');
+    await operator(...certificate, '--user=app:wrong').ok('status');
+    await operator(...certificate, '--user=app:wrong').fails('user get app', 1, 'password');
   });
+
+  test.concurrent.for(['status', 'compact 1'])(
+    'kontiki %s without --cacert names the rejected certificate',
+    async (line, { expect }) => {
+      const untrusting = new Operator(
+        server.url.replace('http', 'https'),
+        '--timeout=1s',
+        ...certificate,
+      );
+      const report = async () => (await untrusting.run(line)).stderr;
+      await expect
+        .poll(report, { timeout: 20_000 })
+        .toMatch(/^✗ A TLS certificate was rejected.*--cacert FILE/s);
+    },
+  );
 
   test.concurrent.for([
     ['put k v', HEADLINE],
     ['put k v --user=app:secret', HEADLINE],
     ['defrag --user=app:secret', HEADLINE],
+    ['status', HEADLINE],
     ['status --user=app:secret', /requires a client certificate.*--cert FILE --key FILE/s],
   ] as const)('kontiki %s names the missing certificate', async ([line, cause], { expect }) => {
     // On a busy machine, the handshake may outlast the timeout.

@@ -42,6 +42,8 @@ test('compact discards the history, can be repeated, and refuses a bad revision'
   expect(await cli.ok('get k --rev 3')).toContain('b');
   expect((await cli.json('compaction 3')).wasCompacted).toBe(true);
   await cli.fails('compact 99', 1, 'future revision');
+  await cli.fails('compact 99', 1, 'kontiki status -o table');
+  expect(await cli.ok('status -o table')).toContain('revision 4');
   for (const bad of ['REVISION', '1.5', '', '9'.repeat(20)])
     await cli.fails(['compact', bad], 64, 'whole number');
 });
@@ -55,6 +57,10 @@ test('root frees a full database with compact and defrag, which other users may 
   for (const line of ['auth enable', 'user add app:secret']) await root.ok(line);
   const put = async () => (await root.run(['put', 'k', 'v'.repeat(300_000)])).stderr;
   await expect.poll(put, { timeout: 20_000 }).toContain('kontiki compact REVISION');
+  const status = async () => (await root.run('status -o table')).stdout.replace(/\s+/g, ' ');
+  await expect
+    .poll(status, { timeout: 20_000 })
+    .toContain('After a deletion, take the new revision');
   const { revision } = await root.json('get k --keys-only');
   for (const line of [`compact ${revision}`, 'defrag'])
     await new Operator(server.url, '--user=app:secret').fails(line, 1, 'Permission denied');
@@ -86,4 +92,13 @@ test('defrag continues after a member that is down, and needs no leader', async 
   ]);
   expect(stderr).toContain('connection refused');
   expect(code).toBe(1);
+});
+
+test('member add says that the new member needs the security flags of the others', async () => {
+  await using server = await LocalServer.start([]);
+  await using added = await LocalServer.create();
+  const output = await new Operator(server.url).ok(
+    `member add d ${added.peerUrl} --learner -o table`,
+  );
+  expect(output).toContain('flags for the peer secret, TLS');
 });

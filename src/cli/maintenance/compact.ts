@@ -59,6 +59,6 @@ export const compactCommand = buildCommand<CompactFlags, [number], CliContext>({
   docs: {
     brief: 'Discard the history before a revision',
     fullDescription:
-      'Discards the old versions of keys on all members. Current values stay. Reads and watches of earlier\nrevisions fail afterwards. `kontiki status` shows the current revision. It is safe to repeat this command.',
+      'Discards the old versions of keys on all members. Current values stay. Reads and watches of earlier\nrevisions fail afterwards. `kontiki status -o table` shows the current revision. It is safe to repeat this command.',
   },
 });

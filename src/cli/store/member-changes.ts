@@ -75,7 +75,8 @@ function startLine(name: string, urls: readonly string[], cluster: string): stri
     `  kontiki serve --name ${shellWord(name)} --initial-cluster-state existing \\`,
     `    --initial-cluster ${shellWord(cluster)} \\`,
     `    --listen-peer-urls ${peers} --initial-advertise-peer-urls ${peers} \\`,
-    '    --data-dir DIR --listen-client-urls URL --advertise-client-urls URL\n',
+    '    --data-dir DIR --listen-client-urls URL --advertise-client-urls URL',
+    "Add the other members' flags for the peer secret, TLS, backups and quota.\n",
   ].join('\n');
 }
 

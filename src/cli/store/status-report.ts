@@ -6,7 +6,7 @@ import { type ProblemContext, problemTitle } from '../../health/problems.ts';
 import type { ClusterHealth, Problem, Verdict } from '../../health/report.ts';
 import { failureSentence, quorumOf } from '../../health/verdict.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
-import { isAuthProblem } from '../terminal/failure.ts';
+import { certificateCause, isAuthProblem } from '../terminal/failure.ts';
 import type { Report } from '../terminal/report.ts';
 import type { Style } from '../terminal/style.ts';
 import { formatTable, printable } from '../terminal/table.ts';
@@ -243,7 +243,8 @@ export function unknownStateReport(
   const silence = asked.length === 1 ? 'The server does not answer' : 'No server answers';
   const lacksUser = asked.some(({ problem }) => isAuthProblem(problem));
   const isBehind = !lacksUser && asked.some(one => one.isBehind);
-  const otherwise = isBehind ? 'No server that answers has caught up' : silence;
+  const cause = certificateCause(asked.map(({ problem }) => problem)) ?? silence;
+  const otherwise = isBehind ? 'No server that answers has caught up' : cause;
   const who = lacksUser ? 'You are not signed in' : otherwise;
   const next = isBehind ? BEHIND_STEPS : connectionAdvice;
   return {

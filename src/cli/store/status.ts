@@ -75,7 +75,7 @@ export const statusCommand = buildCommand<StatusFlags, [], CliContext>({
       'Fetches the member list, then the status of every member, waiting at most a second for each.',
       'With --user each has the whole --timeout, since a sign-in takes time.',
       'Endpoints that belong to different clusters count as degraded.',
-      'Each problem is listed with its name, meaning and remedy.',
+      'On a terminal or with -o table, each problem is listed with its name, meaning and remedy.',
       'Exit codes: 0 healthy, 1 degraded, 2 unavailable (no leader), 3 no server reachable.',
     ].join('\n'),
   },

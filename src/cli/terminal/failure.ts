@@ -147,8 +147,8 @@ export function unreachableReport(
 function causeOf(error: ClientError, probes: readonly Probe[], timeoutMs: number): string {
   const silent = probes.every(hasNoAnswer);
   const sent = error.outcome === 'unknown' && !isNoLeader(error);
-  const refusal = probes.find(({ words }) => needsCertificate(words));
-  if (silent && refusal !== undefined) return sentence(refusal.words);
+  const refusal = certificateCause(probes.map(({ words }) => words));
+  if (silent && refusal !== undefined) return `${refusal}.`;
   if (silent && !sent)
     return probes.length === 1 ? 'The server does not answer.' : 'No server answers.';
   if (probes.every(({ state }) => state !== 'leader known') && !silent) return 'No leader.';
@@ -171,6 +171,14 @@ function nextSteps(
     `kontiki status${asked.endpointsFlag}     shows which members are down`,
     'then try again',
   ];
+}
+
+/** The headline, without a period, if one of the connection errors is about either side's certificate. */
+export function certificateCause(problems: readonly string[]): string | undefined {
+  const missing = problems.find(needsCertificate);
+  if (missing !== undefined) return sentence(missing).slice(0, -1);
+  const isRejected = problems.some(problem => /\bcertificate\b/i.test(problem));
+  return isRejected ? 'A TLS certificate was rejected' : undefined;
 }
 
 function needsCertificate(problem: string): boolean {
@@ -232,7 +240,7 @@ const ADVICE: Readonly<Record<string, readonly string[]>> = {
     'or raise --quota-backend-bytes on every server',
   ],
   [etcdErrors.compacted.text]: ['leave out --rev to read the latest revision'],
-  [etcdErrors.futureRevision.text]: ['the newest revision is shown by: kontiki status'],
+  [etcdErrors.futureRevision.text]: ['the newest revision is shown by: kontiki status -o table'],
   [etcdErrors.requestTooLarge.text]: [
     'split the value, or raise --max-request-bytes on every server',
   ],

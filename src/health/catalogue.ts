@@ -130,8 +130,8 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
   MEMBER_STOPPED: {
     severity: 'critical',
     impact: 'degraded',
-    meaning: 'The member has stopped after an error, and no longer takes part in the cluster.',
-    advice: 'Fix the cause that its log names, and restart the process.',
+    meaning: 'The member was closed or has failed, and no longer takes part in the cluster.',
+    advice: 'If it has failed, fix the cause that its log names, and restart the process.',
   },
   MEMBER_UNREACHABLE: {
     severity: 'warning',

@@ -48,10 +48,10 @@ export function verdictOf(voters: readonly Voter[], found: readonly Problem[]): 
   return { ...verdict, state, sentence: workingSentence(verdict) };
 }
 
-/** A standby may be one by design. It knows only that the cluster which holds the lease is running. */
+/** A standby's own calls fail. That is no outage, because the cluster which holds the lease is running. */
 export function standbyVerdict(notJoined: Problem): Verdict {
   return {
-    ...verdictOf([], [{ ...notJoined, severity: 'warning' }]),
+    ...verdictOf([], [{ ...notJoined, severity: 'warning', impact: 'degraded' }]),
     sentence: 'This instance is a standby: the cluster that holds the lease is running.',
   };
 }

@@ -24,11 +24,11 @@ test('a standby reports no outage while it knows that the holder of the lease ru
   await service.clock.advance(30_000);
   expect(standby.health().problem).toContain('standby');
   for (let i = 0; i < 120; i++) {
-    expect(standby.health().verdict).toBe('healthy');
+    expect(standby.health().verdict).toBe('degraded');
     await service.clock.advance(500);
   }
-  expect(openMetrics(standby)).toContain('problem="NOT_JOINED"} 1');
-  expect(lines).toEqual(['warn problem NOT_JOINED (b)']);
+  expect(openMetrics(standby)).toContain('problem="NOT_JOINED"} 2');
+  expect(lines).toEqual(['warn problem NOT_JOINED (b)', 'warn verdict degraded']);
   service.store.fault = 'down';
   await service.clock.advance(30_000);
   expect(standby.health().verdict).toBe('unavailable');

@@ -96,7 +96,7 @@ export function proofParts(isNight) {
     ]),
     damage: part(30, proofs('chaos/damage-matrix', 'chaos/salvage', 'chaos/auto-repair')),
     advice: part(15, proofs('cli/advice')),
-    problems: part(15, proofs('health/server')),
+    problems: part(15, proofs('health/server', 'health/mixed-service')),
     audit: part(10 + minutes, tsx('proof/audit-log.ts', '--minutes', `${minutes}`)),
     storms: part(40, storms(3, '1-1000'), storms(5, '1001-2000'), [
       ...vitest('test/scenarios/membership-storm.long.test.ts'),

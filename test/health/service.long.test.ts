@@ -123,7 +123,7 @@ async function instances(count: number) {
   return { service, observer, nodes };
 }
 
-test('every problem is raised here, but for those that need TCP or another release', () => {
+test('every problem is raised here, but for those of mixed-service.proof.test.ts', () => {
   const source = readFileSync(import.meta.filename, 'utf8');
   expect(untested('library', source)).toEqual(['LINK_ONE_WAY', 'VERSIONS_MIXED', 'ALARM']);
 });

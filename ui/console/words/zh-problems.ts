@@ -23,7 +23,10 @@ const PROBLEMS: Record<ProblemName, Entry> = {
     '该成员尚未加入集群，不处理任何请求。',
     '该成员的日志会说明它在等待什么，以及该怎么做。',
   ],
-  MEMBER_STOPPED: ['该成员已被关闭或发生故障，不再参与集群。', '如果是故障，请排除日志中指出的原因，然后重启进程。'],
+  MEMBER_STOPPED: [
+    '该成员已被关闭或发生故障，不再参与集群。',
+    '如果是故障，请排除日志中指出的原因，然后重启进程。',
+  ],
   MEMBER_UNREACHABLE: [
     '该成员没有响应：它已停止，或与网络断开。',
     '请启动该成员，或修复它的网络。命令可检查它的端口。只有在它永久丢失时，才用 kontiki member remove 移除它并添加新成员。',
@@ -52,7 +55,7 @@ const PROBLEMS: Record<ProblemName, Entry> = {
   ],
   DATABASE_FULL: [
     '数据库已占满配额或存储卷，增加数据的写入会失败。',
-    `请删除不需要的键，再用命令丢弃历史。写入会自动恢复。${COMPACT}`,
+    `请删除不需要的键，再用命令丢弃历史。写入会自动恢复。删除之后请从 kontiki status -o table 获取新的修订号：较早的修订号不会释放已删除的键。${COMPACT}`,
   ],
   DATABASE_NEARLY_FULL: ['数据库接近配额，达到配额后写入会失败。', `请用命令丢弃历史。${COMPACT}`],
   DISK_NEARLY_FULL: [

@@ -18,14 +18,14 @@ function tableOf(changes: object, count = 1) {
     Array.from({ length: count }, (_, i) => [`${i}`, { ...IDLE, ...changes }]),
   );
   const createCalendar = vi.fn(systemCalendar);
-  const table = { all, workers: { nodesFor: () => [] } };
+  const table = { registered: all, stored: { all: [] }, workers: { nodesFor: () => [] } };
   const parts = { clock: { now: () => time.ms }, table, createCalendar, isUpgraded: () => true };
   const problems = new JobProblems(parts as never);
   const at = (ms: number) => {
     time.ms = ms;
     return problems.all();
   };
-  return { at, all, createCalendar };
+  return { problems, at, all, createCalendar };
 }
 
 const problemOf = (changes: object, now = 0) => tableOf(changes).at(now)[0]?.name;
@@ -53,8 +53,11 @@ test.each<[string, object, number]>([
   expect([problemOf(job, ms - 1), problemOf(job, ms)]).toEqual([undefined, 'JOB_HUNG']);
 });
 
-test('a table at rest is read once, and its problems need no calendar', () => {
-  const { at, all, createCalendar } = tableOf({ versions: [] }, 100);
+test('the table is read once, however it changes, and its problems need no calendar', () => {
+  const { problems, at, all, createCalendar } = tableOf({ versions: [] }, 100);
   for (const ms of [0, 5000, 10_000]) expect(at(ms)).toHaveLength(100);
+  problems.tableChanged('0');
+  problems.tableChanged('1', IDLE as never);
+  expect(at(15_000)).toHaveLength(98);
   expect([all.mock.calls.length, createCalendar.mock.calls.length]).toEqual([1, 0]);
 });

@@ -19,11 +19,11 @@ export interface JobProblem {
 export interface JobProblemParts {
   readonly clock: Clock;
   readonly createCalendar: CreateCalendar;
-  readonly table: Pick<ScheduleTable, 'all' | 'workers'>;
+  readonly table: Pick<ScheduleTable, 'registered' | 'stored' | 'workers'>;
   isUpgraded(): boolean;
 }
 
-const SCAN_MS = 1000;
+const CHECK_MS = 1000;
 /** Only an expression with a year can have a last due time. The others need no calendar, which is slow. */
 const YEAR = /\b(19|[2-9]\d)\d\d\b/;
 
@@ -31,33 +31,59 @@ export class JobProblems {
   readonly #parts: JobProblemParts;
   /** For the attempts that take long, by their start. */
   readonly #hungFrom = new WeakMap<object, { definition: Definition; at: number | null }>();
-  #found: readonly JobProblem[] = [];
-  #scannedAt = Number.NEGATIVE_INFINITY;
-  /** False while the table is at rest and no run is in progress. */
-  #mayChange = true;
+  readonly #found = new Map<string, JobProblem>();
+  /** The schedules that have changed since the last check, and those with a run in progress. */
+  readonly #toCheck = new Map<string, Readonly<Schedule>>();
+  /** The kinds of schedules that all have to be checked. */
+  #stale = { registered: true, stored: true };
+  #wasUpgraded = false;
+  #checkedAt = Number.NEGATIVE_INFINITY;
 
   constructor(parts: JobProblemParts) {
     this.#parts = parts;
   }
 
-  tableChanged(): void {
-    this.#mayChange = true;
+  /** Takes the arguments of ScheduleTable.moved. */
+  tableChanged(name: string | null, schedule?: Readonly<Schedule>): void {
+    if (name === null) {
+      this.#found.clear();
+      this.#toCheck.clear();
+      this.#stale = { registered: true, stored: true };
+      this.#checkedAt = Number.NEGATIVE_INFINITY;
+    } else if (schedule === undefined) {
+      this.#found.delete(name);
+      this.#toCheck.delete(name);
+    } else this.#toCheck.set(name, schedule);
+  }
+
+  handlersChanged(): void {
+    this.#stale.stored = true;
   }
 
   /** At most a second old. */
   all(): readonly JobProblem[] {
     const { clock, table } = this.#parts;
-    if (!this.#mayChange || clock.now() - this.#scannedAt < SCAN_MS) return this.#found;
-    const found: JobProblem[] = [];
-    this.#mayChange = false;
-    for (const [name, schedule] of table.all()) {
-      const problem = this.of(name, schedule);
-      if (problem !== null) found.push(problem);
-      this.#mayChange ||= schedule.runs.length > 0;
+    if (clock.now() - this.#checkedAt >= CHECK_MS) {
+      const isUpgraded = this.#parts.isUpgraded();
+      const hasNewFormat = isUpgraded !== this.#wasUpgraded;
+      if (this.#stale.registered || hasNewFormat) this.#check(table.registered());
+      if (this.#stale.stored || hasNewFormat) this.#check(table.stored.all);
+      this.#check(this.#toCheck);
+      this.#stale = { registered: false, stored: false };
+      this.#wasUpgraded = isUpgraded;
+      this.#checkedAt = clock.now();
     }
-    this.#scannedAt = clock.now();
-    this.#found = found;
-    return found;
+    return [...this.#found.values()];
+  }
+
+  #check(schedules: Iterable<readonly [string, Readonly<Schedule>]>): void {
+    for (const [name, schedule] of schedules) {
+      const problem = this.of(name, schedule);
+      if (problem === null) this.#found.delete(name);
+      else this.#found.set(name, problem);
+      if (schedule.runs[0]?.token) this.#toCheck.set(name, schedule);
+      else this.#toCheck.delete(name);
+    }
   }
 
   of(subject: string, schedule: Readonly<Schedule>): JobProblem | null {

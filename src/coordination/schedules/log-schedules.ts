@@ -97,7 +97,7 @@ export class Schedules {
     parts.table.moved = (name, schedule) => this.#tableChanged(name, schedule);
     parts.table.onWorkerAsked = () => this.#registrar.answerRollCall();
     parts.table.onHandlersChanged = () => {
-      this.problems.tableChanged();
+      this.problems.handlersChanged();
       this.#registrar.reconcileHandlers();
     };
     parts.table.onLeaderTime = wall => this.#compareClocks(wall);
@@ -278,7 +278,7 @@ export class Schedules {
     }
     this.#dueTimes.scanSoon(name);
     this.#orphans.watch();
-    this.problems.tableChanged();
+    this.problems.tableChanged(name, schedule);
   }
 
   #propose<T>(order: ScheduleCommand, timeoutMs: number): Promise<T> {

@@ -4,6 +4,7 @@ import { expect, test, vi } from 'vitest';
 import { openMetrics } from '../../src/node/index.ts';
 import { LeasedService } from '../instances/leased-service.ts';
 import { Service } from '../instances/virtual-service.ts';
+import { MemoryBackups } from '../support/memory-backups.ts';
 
 vi.setConfig({ testTimeout: 60_000 });
 
@@ -60,4 +61,18 @@ test('a client sees the problems of jobs, and has its name in its own', async ()
   service.network.isolate(client.id);
   await service.clock.advance(15_000);
   expect(client.health().problems[0]).toMatchObject({ name: 'NOT_JOINED', subject: 'script' });
+});
+
+test('a backup that failed while the clock was ahead is no problem once none is due', async () => {
+  const [service, store] = [new Service(), new MemoryBackups()];
+  const backups = { store, everyMs: 3_600_000, restore: false };
+  const [node] = await service.start(1, { foundersMin: 1, backups });
+  await service.clock.until(() => node.metrics().backups === 1);
+  vi.spyOn(store, 'save').mockRejectedValue(new Error('the bucket is full'));
+  const ahead = service.clock.wall() + 48 * 3_600_000;
+  const wall = vi.spyOn(service.clock, 'wall').mockReturnValue(ahead);
+  await service.clock.advance(2000);
+  expect(node.health().problems).toMatchObject([{ name: 'BACKUP_FAILING' }]);
+  wall.mockRestore();
+  expect(node.health().problems).toEqual([]);
 });

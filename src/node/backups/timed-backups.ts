@@ -72,10 +72,10 @@ export class TimedBackups {
     return { backups: this.#saved, backupsFailed: this.#failed, lastBackupTime: this.#last / 1000 };
   }
 
-  /** A failure stays a problem until any node has made a backup. */
+  /** A failure stays a problem until any node has made a backup, or a corrected clock says that none is due. */
   get status(): ServiceStatus {
     const last = this.#last;
-    const detail = this.#failure?.after === last && this.#failure.detail;
+    const detail = this.#failure?.after === last && this.#isWanted && this.#failure.detail;
     return { lastBackupAt: last || null, problems: localProblem('BACKUP_FAILING', detail) };
   }
 
@@ -96,7 +96,10 @@ export class TimedBackups {
   }
 
   get #isDue(): boolean {
-    if (!this.#host.isLeader()) return false;
+    return this.#host.isLeader() && this.#isWanted;
+  }
+
+  get #isWanted(): boolean {
     if (this.#ownLast === 0 && this.#lacksFirstBackup) return true;
     const last = this.#last;
     return last === 0 || isBackupDue(last, wallOf(this.#host.clock), this.#dueAfter);

@@ -6,6 +6,7 @@ import { adviceIn } from '../../../base/advice/advice.ts';
 import { every, pause, type Timer, waitAtMost } from '../../../base/clock.ts';
 import { messageOf } from '../../../base/errors.ts';
 import type { WallClock } from '../../../base/host.ts';
+import { isBackupDue } from '../../../replica/backup-policy.ts';
 import type { BackupConfig } from '../../config/config.ts';
 import type { ServerHost } from '../../host.ts';
 import type { Member } from '../../member/member.ts';
@@ -68,11 +69,21 @@ export class BackupScheduler {
     await waitAtMost(this.#clock, STOP_MS_MAX, this.#attempt.done);
   }
 
-  /** The error of this member's last attempt, until any member has made a backup. */
+  /** The error of this member's last attempt, until any member has made a backup, or a corrected clock says that none is due. */
   get failure(): string | null {
     const failure = this.#lastFailure;
     const isCurrent = failure?.after === this.#member.backupRecord().last?.time;
-    return failure !== null && isCurrent ? failure.text : null;
+    if (failure === null || !isCurrent) return null;
+    const last = this.#lastBackup;
+    const isDue = last === null || isBackupDue(last.time, this.#clock.wall(), this.#job.times);
+    return isDue ? failure.text : null;
+  }
+
+  /** A recovered cluster inherits the record, but not the backup. */
+  get #lastBackup(): BackupRecord['last'] {
+    const { last } = this.#member.backupRecord();
+    const { cluster } = this.#member.membership;
+    return (last?.cluster ?? cluster) === cluster ? last : null;
   }
 
   metricsText(): string {
@@ -98,12 +109,9 @@ export class BackupScheduler {
   #poll(): void {
     // An attempt that hangs on its volume blocks one thread of libuv's pool. More attempts would block the log's writes.
     if (this.#attempt !== null) return;
-    const { backupRecord, storeCheck, id, membership } = this.#member;
-    const record = backupRecord();
-    // A recovered cluster inherits the record, but not the backup.
-    const last =
-      (record.last?.cluster ?? membership.cluster) === membership.cluster ? record.last : null;
-    if (!this.#policy.shouldClaim({ ...record, last }, this.#role(), clocks(this.#clock))) return;
+    const { backupRecord, storeCheck, id } = this.#member;
+    const record = { ...backupRecord(), last: this.#lastBackup };
+    if (!this.#policy.shouldClaim(record, this.#role(), clocks(this.#clock))) return;
     if (storeCheck.alarms.get(id)?.isOutvoted) return;
     const abort = new AbortController();
     const done = this.#run(abort).finally(() => {

@@ -88,6 +88,8 @@ export const BLANK: MembershipVersion = {
 export class AddressBook {
   readonly #clusterId: number;
   #versions: MembershipVersion[] = [BLANK];
+  /** The entry from which each appended version was made. */
+  readonly #entries = new WeakMap<MembershipVersion, ConfigEntry>();
   #committedIndex: LogIndex = 0;
 
   /** @param clusterId from the settings, or 0. A cluster of the first release derives its identity from it. */
@@ -118,6 +120,7 @@ export class AddressBook {
     if (config === null || index <= this.#versions[0]!.index) return;
     while (this.#versions.length > 1 && this.newest.index >= index) this.#versions.pop();
     this.#versions.push(nextVersion(this.newest, { index, config, data }, this.#clusterId));
+    this.#entries.set(this.newest, { index, config, data });
   }
 
   commitTo(index: LogIndex): void {
@@ -132,11 +135,17 @@ export class AddressBook {
 
   /**
    * Replaces all versions up to this one, which comes from a snapshot or from disk. Later versions are kept: entries
-   * after a snapshot may have arrived while the state was still being read.
+   * after a snapshot may have arrived while the state was still being read. One without data has inherited the wrong
+   * book, so they are made again.
    */
   restore(membership: ConfigEntry): void {
     const later = this.#versions.filter(({ index }) => index > membership.index);
-    this.#versions = [nextVersion(BLANK, membership, this.#clusterId), ...later];
+    this.#versions = [nextVersion(BLANK, membership, this.#clusterId)];
+    for (const version of later) {
+      const entry = this.#entries.get(version);
+      if (entry === undefined) this.#versions.push(version);
+      else this.append(entry);
+    }
     this.#committedIndex = membership.index;
   }
 }

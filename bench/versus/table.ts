@@ -5,6 +5,8 @@ import { cpus, loadavg } from 'node:os';
 export interface Figure {
   readonly value: number;
   readonly isLessBetter?: boolean;
+  /** The measurement was given up at `value`. */
+  readonly isLowerBound?: boolean;
   readonly cpuUs?: number;
   readonly clientShare?: number;
 }
@@ -67,6 +69,7 @@ export function positive(flag: string, text: string): number {
 }
 
 function cellsOf(pairs: readonly Pair<Figure>[]): string[] {
+  if (pairs.flat().some(figure => figure.isLowerBound)) return boundedCellsOf(pairs);
   const ratioOf = ([a, b]: Pair<Figure>) => a.value / b.value;
   const sorted = pairs.toSorted((a, b) => ratioOf(a) - ratioOf(b));
   const ratios = sorted.map(ratioOf);
@@ -76,12 +79,26 @@ function cellsOf(pairs: readonly Pair<Figure>[]): string[] {
   const [ours, theirs] = [figureOf(0), figureOf(1)];
   const cpu = median(pairs.map(([a, b]) => a.cpuUs! / b.cpuUs!));
   return [
-    ...[ours, theirs].map(figure => Number(figure.toPrecision(3)).toLocaleString('en')),
+    ...[ours, theirs].map(rounded),
     (ours / theirs).toFixed(2),
     `${Math.min(...ratios).toFixed(2)} to ${Math.max(...ratios).toFixed(2)}`,
     Number.isNaN(cpu) ? '' : cpu.toFixed(2),
     remarkOn(pairs.map(([ours]) => ours)),
   ];
+}
+
+/** A lower bound gives no ratio, so each side shows its own median. */
+function boundedCellsOf(pairs: readonly Pair<Figure>[]): string[] {
+  const sides = [pairs.map(([ours]) => ours), pairs.map(([, theirs]) => theirs)];
+  const medians = sides.map(figures => {
+    const isBound = 2 * figures.filter(figure => figure.isLowerBound).length >= figures.length;
+    return `${isBound ? 'more than ' : ''}${rounded(median(figures.map(({ value }) => value)))}`;
+  });
+  return [...medians, '', '', '', remarkOn(sides[0]!)];
+}
+
+function rounded(value: number): string {
+  return Number(value.toPrecision(3)).toLocaleString('en');
 }
 
 function remarkOn(ours: readonly Figure[]): string {

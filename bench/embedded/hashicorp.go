@@ -1,21 +1,12 @@
 package main
 
 import (
-	"fmt"
 	"io"
 	"time"
 
 	"github.com/hashicorp/raft"
 	wal "github.com/hashicorp/raft-wal"
 )
-
-type counter int
-
-func (c *counter) Apply(*raft.Log) any                 { *c++; return int(*c) }
-func (c *counter) Snapshot() (raft.FSMSnapshot, error) { return *c, nil }
-func (c *counter) Restore(from io.ReadCloser) error    { must(fmt.Fscan(from, c)); return nil }
-func (c counter) Persist(to raft.SnapshotSink) error   { must(fmt.Fprint(to, c)); return to.Close() }
-func (c counter) Release()                             {}
 
 // The library runs with its write-ahead log, a cache before it, and its largest batches.
 func leadHashicorp() func([]byte) {
@@ -26,7 +17,7 @@ func leadHashicorp() func([]byte) {
 	log := must(wal.Open(plan.Directory))
 	snapshots := must(raft.NewFileSnapshotStore(plan.Directory, 1, io.Discard))
 	transport := must(raft.NewTCPTransport(address, nil, 3, 10*time.Second, io.Discard))
-	node := must(raft.NewRaft(config, new(counter), must(raft.NewLogCache(4096, log)), log, snapshots, transport))
+	node := must(raft.NewRaft(config, newMachine(), must(raft.NewLogCache(4096, log)), log, snapshots, transport))
 	must(0, node.BootstrapCluster(founders()).Error())
 	<-node.LeaderCh()
 	return func(command []byte) { must(0, node.Apply(command, 0).Error()) }

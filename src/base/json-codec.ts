@@ -47,17 +47,19 @@ export const jsonCodec: Codec<unknown> = {
 /** What jsonCodec.encode() returns, as text. */
 export function jsonTextOf(value: unknown): string {
   if (value === undefined) return '';
-  if (Number.isInteger(value) && value !== 0) return `${value}`;
+  if (typeof value === 'boolean' || (Number.isInteger(value) && value !== 0)) return `${value}`;
   return JSON.stringify(toJson(value, new EncodeState(Number.POSITIVE_INFINITY)));
 }
 
 /**
  * As jsonCodec.encode(), in a buffer that is shared with other results. Throws a TooLargeError, before any JSON is
  * built, for a value that is certain to exceed `bytesMax`. The result itself may still exceed it.
+ *
+ * @param prefix Text that precedes the JSON.
  */
-export function packedJsonOf(value: unknown, bytesMax: number): Uint8Array {
+export function packedJsonOf(value: unknown, bytesMax: number, prefix = ''): Uint8Array {
   if (value === undefined) return NO_BYTES;
-  return packedUtf8Of(JSON.stringify(toJson(value, new EncodeState(bytesMax))));
+  return packedUtf8Of(prefix + JSON.stringify(toJson(value, new EncodeState(bytesMax))));
 }
 
 export class TooLargeError extends RangeError {}
@@ -291,6 +293,7 @@ function isTagged(keys: readonly string[]): boolean {
 /** Also accepts plain objects of another realm, such as those of Jest's sandbox. */
 function isPlain(value: object): boolean {
   const prototype: unknown = Object.getPrototypeOf(value);
+  if (prototype === Object.prototype) return true;
   return prototype !== null && Object.getPrototypeOf(prototype) === null;
 }
 

@@ -4,7 +4,7 @@ export class SessionNumbers {
   readonly #max: number;
   #last = 0;
   /** The numbers of unanswered commands, in order. The window is `max` wide and begins at the first. */
-  readonly #open = new Set<number>();
+  readonly #open: number[] = [];
 
   constructor(id: number, max: number) {
     this.id = id;
@@ -14,19 +14,20 @@ export class SessionNumbers {
   /** The number of commands that may start now without leaving the window. */
   get room(): number {
     const next = this.#last + 1;
-    const [lowest = next] = this.#open;
-    return lowest + this.#max - next;
+    return (this.#open[0] ?? next) + this.#max - next;
   }
 
   /** The number of the next command; null while there is no room. */
   take(): number | null {
     if (this.room === 0) return null;
     this.#last += 1;
-    this.#open.add(this.#last);
+    this.#open.push(this.#last);
     return this.#last;
   }
 
   release(number: number): void {
-    this.#open.delete(number);
+    const at = this.#open.indexOf(number);
+    if (at === 0) this.#open.shift();
+    else if (at > 0) this.#open.splice(at, 1);
   }
 }

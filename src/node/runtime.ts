@@ -100,7 +100,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
     this.replica = parts.createReplica(this.machine, this.#replicaEvents(log));
     this.driver = this.replica.driver;
     this.commands = new TypedDriver(this.driver, result, clock);
-    const propose = this.meter.timed(proposerFor(this.commands));
+    const propose = proposerFor(this.commands, sink => this.meter.timed(sink));
     const canBatch = () => supports(this.replica.membership.formats, 'batchedRenewals');
     const host = () =>
       supports(this.replica.membership.formats, 'nodeNames') ? parts.name : undefined;
@@ -151,7 +151,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
   }
 
   map<T>(name: string): SharedMap<T> {
-    const write = this.meter.timed(proposerFor(this.commands));
+    const write = proposerFor(this.commands, sink => this.meter.timed(sink));
     const propose: Propose = (command, options) =>
       withWaitReason(this.replica.membership, write(command, options));
     const host = { table: this.machine.maps, propose, clock: this.clock };

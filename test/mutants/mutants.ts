@@ -518,9 +518,8 @@ export const MUTANTS: readonly Mutant[] = [
   }),
   mutant('sessions-not-stored', 'guide 19, trap 23: the session table is not part of the state', {
     file: 'src/replica/driver/apply/sessions.ts',
-    find: 'puts.set(sessionName(id), session === undefined ? null : encodeSession(session));',
-    replace:
-      'puts.set(sessionName(id), session === undefined ? null : encodeSession({ ...session, slots: [] }));',
+    find: 'puts.set(session.name, encodeSession(session));',
+    replace: 'puts.set(session.name, encodeSession({ ...session, slots: [] }));',
   }),
   mutant(
     'read-not-waited',

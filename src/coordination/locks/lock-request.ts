@@ -12,6 +12,8 @@ export interface LockRequestHost {
   readonly delay?: ((ttlMs: number) => LockDelay | null) | undefined;
   readonly clock: Clock;
   readonly table: LockTable;
+  /** Undefined while the cluster's format can't store the name. */
+  nodeName?(): string | undefined;
   /** Proposes a lock command, and resolves to the request's fencing token. */
   propose(command: LockCommand, timeoutMs: number): Promise<number>;
   /** Resolves to whether the lock request is still queued or granted. */
@@ -87,10 +89,9 @@ export class LockRequest {
   }
 
   async #enqueue(mayWait: () => boolean): Promise<void> {
-    const { name, id, ttlMs } = this;
     const asked = this.grant.timestamp;
     try {
-      this.token = await this.#propose({ do: 'claim', name, id, ttlMs });
+      this.token = await this.#propose(this.#claim());
       this.#lastError = null;
       this.grant.granted(asked);
     } catch (error) {
@@ -98,6 +99,14 @@ export class LockRequest {
       this.#lastError = error;
       await pause(this.#host.clock, RETRY_MS);
     }
+  }
+
+  #claim(): LockCommand {
+    const { name, id, ttlMs } = this;
+    const host = this.#host.nodeName?.();
+    return host === undefined
+      ? { do: 'claim', name, id, ttlMs }
+      : { do: 'claim', name, id, ttlMs, host };
   }
 
   async #renew(): Promise<number> {

@@ -183,8 +183,11 @@ export class LockTable {
 
   #enqueue(token: LogIndex, command: LockCommand & { readonly do: 'claim' }): number {
     const { name, id, ttlMs, host } = command;
-    const owner = host === undefined ? {} : { host, since: this.#clock };
-    const request = this.#extend({ id, token, ttlMs, endsAt: 0, ...owner });
+    const request = this.#extend(
+      host === undefined
+        ? { id, token, ttlMs, endsAt: 0 }
+        : { id, token, ttlMs, endsAt: 0, host, since: this.#clock },
+    );
     const queue = this.#queues.get(name);
     if (queue === undefined) this.#queues.set(name, [request]);
     else queue.push(request);

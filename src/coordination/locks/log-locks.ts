@@ -147,14 +147,13 @@ export class Locks {
   }
 
   #acquired(request: LockRequest, askedAt: number): Lock {
-    const lock = handleOf(request);
-    if (publicLock(request.name) === null) return lock;
+    if (publicLock(request.name) === null) return handleOf(request);
     this.#counts.locksAcquired += 1;
     this.#counts.lockWaitSeconds += (this.#parts.clock.now() - askedAt) / 1000;
-    onAbort(lock.signal, () => {
+    request.grant.whenFailed(() => {
       if (this.#end === null) this.#counts.locksLost += 1;
     });
-    return lock;
+    return handleOf(request);
   }
 
   #endWith(error: KontikiError): void {
@@ -169,11 +168,8 @@ export class Locks {
       delay,
       clock,
       table,
-      propose: (command, timeoutMs) => {
-        const host = command.do === 'claim' ? this.#parts.host() : undefined;
-        const order = host === undefined ? command : { ...command, host };
-        return propose({ kind: 'lock', order }, { timeoutMs });
-      },
+      nodeName: () => this.#parts.host(),
+      propose: (order, timeoutMs) => propose({ kind: 'lock', order }, { timeoutMs }),
       renew: request => this.#renewals.renew(request),
       ended: id => this.#requests.ended(id),
     };
@@ -198,11 +194,11 @@ export class Locks {
     const mayWait = () => clock.now() < until && !isAborted(signal);
     const taking = request.acquire(mayWait);
     let isTaken = false;
-    const stopWaiting = waitLimit(clock, waitMs, signal);
+    const wait = limitWait(taking, clock, waitMs, signal);
     try {
-      isTaken = await Promise.race([taking, stopWaiting.over]);
+      isTaken = await wait.result;
     } finally {
-      stopWaiting.cancel();
+      wait.cancel();
       request.wake();
       if (!isTaken) void taking.catch(() => {}).then(() => request.grant.release());
     }
@@ -229,10 +225,16 @@ function lockHeldError(name: string, table: LockTable): KontikiError {
   return new KontikiError('LOCK_HELD', 'not-applied', lockHeldMessage(name, holder));
 }
 
-/** Returns a promise, `over`, that resolves to false after `waitMs` or when the signal is aborted. */
-function waitLimit(clock: Clock, waitMs: number, signal: Signal | undefined) {
+/** Returns a promise, `result`, that settles as `taking` does, or resolves to false after `waitMs` or when the signal is aborted. */
+function limitWait(
+  taking: Promise<boolean>,
+  clock: Clock,
+  waitMs: number,
+  signal: Signal | undefined,
+) {
   let end: () => void = () => {};
-  const over = new Promise<false>(resolve => {
+  const result = new Promise<boolean>((resolve, reject) => {
+    taking.then(resolve, reject);
     end = () => resolve(false);
   });
   const timer =
@@ -242,7 +244,7 @@ function waitLimit(clock: Clock, waitMs: number, signal: Signal | undefined) {
     timer?.cancel();
     forget();
   };
-  return { over, cancel };
+  return { result, cancel };
 }
 
 function isAborted(signal: Signal | undefined): signal is Signal {

@@ -31,6 +31,7 @@ export class RenewedGrant {
   #error: Error | null = null;
   #released: Promise<void> | null = null;
   #renewal: Timer | null = null;
+  #onFailure: (() => void) | null = null;
 
   constructor(grantor: Grantor, ttlMs: number) {
     this.#grantor = grantor;
@@ -77,11 +78,18 @@ export class RenewedGrant {
     if (this.#released !== null) throw this.#grantor.lostError('was released');
   }
 
+  /** Calls one listener when the grant fails, or at once if it has failed. Much cheaper than a listener of `signal`. */
+  whenFailed(listener: () => void): void {
+    if (this.#error === null) this.#onFailure = listener;
+    else listener();
+  }
+
   /** Aborts the holder's signal. The cluster keeps the grant until it is released or expires. */
   fail(error: Error): void {
     if (this.#hasEnded) return;
     this.#error = error;
     this.#stopTimers();
+    this.#onFailure?.();
     this.#inContext(() => this.#lost.abort(error));
     this.#grantor.changed?.();
   }

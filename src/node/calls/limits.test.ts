@@ -59,7 +59,7 @@ test("an oversized result of a user's codec is not decoded", () => {
 test('an oversized internal command is refused before it is proposed', async () => {
   const { commands, sinks } = silentNode();
   const order = { kind: 'map', order: { key: 'x'.repeat(17 * MIB) } } as never;
-  await expect(proposerFor(commands)(order, {})).rejects.toMatchObject(TOO_LARGE);
+  await expect(proposerFor(commands, sink => sink)(order, {})).rejects.toMatchObject(TOO_LARGE);
   expect(sinks).toEqual([]);
 });
 

@@ -82,15 +82,15 @@ export class SessionClient<Command, Result> {
    * commands are in flight at a time, and they may take effect out of order. Rejects with a KontikiError whose
    * `outcome` covers all attempts together.
    */
-  async propose(command: Command, options: SessionCallOptions = {}): Promise<Result> {
-    checkNames(options, SESSION_CALL_OPTIONS);
-    if (this.#isClosed) throw closedError();
-    if (this.#waiting.length >= WAITING_MAX) throw waitingError();
-    const data = tracedData(this.#encode(command), options.trace);
-    if (!this.#pending.hasRoomInSessions(data.length)) throw pendingLimitError();
-    this.#pending.inSessions += data.length;
-    const deadline = this.#clock.now() + this.#timeoutMs;
+  propose(command: Command, options: SessionCallOptions = {}): Promise<Result> {
     return new Promise((resolve, reject) => {
+      checkNames(options, SESSION_CALL_OPTIONS);
+      if (this.#isClosed) throw closedError();
+      if (this.#waiting.length >= WAITING_MAX) throw waitingError();
+      const data = tracedData(this.#encode(command), options.trace);
+      if (!this.#pending.hasRoomInSessions(data.length)) throw pendingLimitError();
+      this.#pending.inSessions += data.length;
+      const deadline = this.#clock.now() + this.#timeoutMs;
       const call = new SessionCall(data, deadline, { resolve, reject });
       this.#calls.add(call);
       this.#waiting.push(call);
@@ -201,8 +201,9 @@ export class SessionClient<Command, Result> {
   // -------------------------------------------------------------------------- timeouts
 
   #scheduleTimeout(): void {
+    if (this.#timer !== null) return;
     const [first] = this.#calls;
-    if (this.#timer !== null || first === undefined) return;
+    if (first === undefined) return;
     const leftMs = Math.max(0, first.deadline - this.#clock.now());
     this.#timer = this.#clock.after(leftMs, () => {
       this.#timer = null;

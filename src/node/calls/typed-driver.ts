@@ -5,13 +5,13 @@ import { call } from '../../base/call.ts';
 import type { Clock } from '../../base/clock.ts';
 import { KontikiError, messageOf } from '../../base/errors.ts';
 import { type Codec, packedJsonOf, TooLargeError } from '../../base/json-codec.ts';
-import type { LeaderProposer, Propose } from '../../coordination/host.ts';
+import type { CoordinationCommand, LeaderProposer, Propose } from '../../coordination/host.ts';
 import { DEFAULTS } from '../../raft/config.ts';
 import type { LogIndex, SessionId, Term } from '../../raft/types.ts';
 import type { Driver } from '../../replica/driver/driver.ts';
 import type { ProposalSink } from '../../replica/driver/driver-types.ts';
 import { IGNORING_SINK } from '../../replica/driver/driver-types.ts';
-import { internalCommandData, wrapInternalCommand } from '../machine/envelope.ts';
+import { INTERNAL_PREFIX, internalCommandData } from '../machine/envelope.ts';
 import { readReply } from '../machine/reply.ts';
 import { jsonCodec } from '../machine/state-machine.ts';
 import { PendingBytes, pendingLimitError } from './pending-bytes.ts';
@@ -63,12 +63,14 @@ export class TypedDriver implements SessionTarget {
   }
 }
 
-export function proposerFor(driver: TypedDriver): Propose {
-  return (order, options) =>
-    call(options, 'unknown', sink => {
-      const data = wrapInternalCommand(encodeCommand(order, jsonCodec));
-      driver.propose(data, sink, options.timeoutMs);
-    });
+export function proposerFor(
+  driver: TypedDriver,
+  timed: (sink: ProposalSink) => ProposalSink,
+): Propose {
+  return (command, options) =>
+    call(options, 'unknown', sink =>
+      driver.propose(encodeInternalCommand(command), timed(sink), options.timeoutMs),
+    );
 }
 
 export type LeaderDriver = Pick<Driver, 'isLeader' | 'term' | 'propose'>;
@@ -145,11 +147,23 @@ export function encodeCommand(command: unknown, codec: Codec<unknown>): Uint8Arr
     codec.decode(data);
     return data;
   } catch (error) {
-    if (error instanceof TooLargeError) {
-      const text = `the command is larger than the limit of ${entryBytesMax} bytes. Split it.`;
-      throw new KontikiError('TOO_LARGE', 'not-applied', text);
-    }
-    const text = `the command can't be encoded: ${messageOf(error)}.`;
-    throw new KontikiError('INVALID_COMMAND', 'not-applied', text, { cause: error });
+    throw encodingError(error);
   }
+}
+
+function encodeInternalCommand(command: CoordinationCommand): Uint8Array {
+  try {
+    return packedJsonOf(command, DEFAULTS.entryBytesMax, INTERNAL_PREFIX);
+  } catch (error) {
+    throw encodingError(error);
+  }
+}
+
+function encodingError(error: unknown): KontikiError {
+  if (error instanceof TooLargeError) {
+    const text = `the command is larger than the limit of ${DEFAULTS.entryBytesMax} bytes. Split it.`;
+    return new KontikiError('TOO_LARGE', 'not-applied', text);
+  }
+  const text = `the command can't be encoded: ${messageOf(error)}.`;
+  return new KontikiError('INVALID_COMMAND', 'not-applied', text, { cause: error });
 }

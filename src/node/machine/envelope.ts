@@ -10,6 +10,7 @@
 import { KontikiError } from '../../base/errors.ts';
 import { jsonCodec } from '../../base/json-codec.ts';
 import { newerData } from '../../base/newer-data.ts';
+import { Slab } from '../../base/slab.ts';
 import type { CoordinationCommand } from '../../coordination/host.ts';
 import type { Fence } from '../../coordination/locks/lock-table.ts';
 import type { LogIndex, NodeId } from '../../raft/types.ts';
@@ -22,9 +23,15 @@ const VERSIONED = 1;
 const INTERNAL = 2;
 const FENCED = 3;
 const TRACED = 4;
+/** The header of an internal command as text, to be encoded together with its JSON. */
+export const INTERNAL_PREFIX = String.fromCharCode(ENVELOPE, INTERNAL);
 
 const TRACEPARENT = /^[0-9a-f]{2}-[0-9a-f]{32}-[0-9a-f]{16}-[0-9a-f]{2}$/;
 const TRACESTATE_LENGTH_MAX = 512;
+
+/** A scratch buffer for the header of an envelope. */
+const header = new ByteWriter();
+const slab = new Slab();
 
 export type InternalCommand = Announcement | CoordinationCommand;
 
@@ -80,11 +87,7 @@ export interface UserCommand {
 export type Content = UserCommand | { readonly note: InternalCommand };
 
 export function internalCommandData(note: InternalCommand): Uint8Array {
-  return wrapInternalCommand(jsonCodec.encode(note));
-}
-
-export function wrapInternalCommand(json: Uint8Array): Uint8Array {
-  return framed(json, writer => writer.u8(INTERNAL));
+  return framed(jsonCodec.encode(note), writer => writer.u8(INTERNAL));
 }
 
 /** Wraps an encoded command if necessary. Every state machine supports version 1, so that version is not stored. */
@@ -111,7 +114,8 @@ export function fencedData(data: Uint8Array, { name, token }: Fence): Uint8Array
 
 /** An invalid trace is left out: tracing must not make a command fail. */
 export function tracedData(data: Uint8Array, trace: TraceContext | undefined): Uint8Array {
-  const { traceparent = '', tracestate = '' } = trace ?? {};
+  if (!trace) return data;
+  const { traceparent = '', tracestate = '' } = trace;
   if (!TRACEPARENT.test(traceparent)) return data;
   const isState = typeof tracestate === 'string' && tracestate.length <= TRACESTATE_LENGTH_MAX;
   const kept = isState && tracestate !== '' ? { traceparent, tracestate } : { traceparent };
@@ -173,9 +177,8 @@ function tracedContent(data: Uint8Array, reader: ByteReader): UserCommand {
 }
 
 function framed(content: Uint8Array, head: (writer: ByteWriter) => void): Uint8Array {
-  const writer = new ByteWriter(content.length + 8);
-  writer.u8(ENVELOPE);
-  head(writer);
-  writer.raw(content);
-  return writer.copy();
+  header.reset();
+  header.u8(ENVELOPE);
+  head(header);
+  return slab.copyOf(header.view(), content);
 }

@@ -20,6 +20,7 @@ const SKIPPED = 3;
 const ANNOUNCEMENT = 4;
 const LOCK_LOST = 5;
 const COORDINATION_RESULT = 6;
+const COORDINATION_PREFIX = String.fromCharCode(COORDINATION_RESULT);
 
 /** Built-in error classes, which indicate a bug. A user's subclass of one of them counts as a refusal. */
 const BUILT_IN_ERRORS: ReadonlySet<string> = new Set([
@@ -96,7 +97,7 @@ export function lockLostReply({ name }: Fence): Uint8Array {
 
 /** The reply to a lock, map or schedule command. */
 export function coordinationReply(answer: number | boolean | number[]): Uint8Array {
-  return tagged(COORDINATION_RESULT, jsonCodec.encode(answer));
+  return utf8Of(jsonTextOf(answer), COORDINATION_PREFIX);
 }
 
 /** Decodes the result, or throws a KontikiError if the command has none. */

@@ -2,7 +2,6 @@
 
 import type { Clock } from '../../base/clock.ts';
 import type { KontikiError } from '../../base/errors.ts';
-import type { Propose } from '../../coordination/host.ts';
 import type { LogIndex, NodeId, Term } from '../../raft/types.ts';
 import type { ProposalSink } from '../../replica/driver/driver-types.ts';
 import type { TraceContext } from '../machine/envelope.ts';
@@ -56,12 +55,21 @@ export class Meter {
   leaderChanges = 0;
   /** The proposals of locks, schedules and maps, which the metrics leave out. */
   readonly internalProposals = { count: 0, ms: 0 };
+  readonly #internal: Recorder;
 
   constructor({ id, clock, channel }: MeterParts) {
     this.id = id;
     this.#clock = clock;
     this.#proposals = channel('kontiki.propose');
     this.#leaders = channel('kontiki.leader');
+    this.#internal = {
+      id,
+      now: () => clock.now(),
+      answered: ({ durationMs }) => {
+        this.internalProposals.count += 1;
+        this.internalProposals.ms += durationMs;
+      },
+    };
   }
 
   now(): number {
@@ -72,17 +80,9 @@ export class Meter {
     return new WatchedSink(this, sink, trace);
   }
 
-  timed(propose: Propose): Propose {
-    return <Result>(...args: Parameters<Propose>) => {
-      const from = this.now();
-      const answer = propose<Result>(...args);
-      const count = () => {
-        this.internalProposals.count += 1;
-        this.internalProposals.ms += this.now() - from;
-      };
-      answer.then(count, count);
-      return answer;
-    };
+  /** Counts the proposal that `sink` waits for in `internalProposals`. */
+  timed(sink: ProposalSink): ProposalSink {
+    return new WatchedSink(this.#internal, sink, undefined);
   }
 
   leaderChanged(leader: NodeId, term: Term): void {
@@ -99,13 +99,15 @@ export class Meter {
   }
 }
 
+type Recorder = Pick<Meter, 'id' | 'now' | 'answered'>;
+
 class WatchedSink implements ProposalSink {
-  readonly #meter: Meter;
+  readonly #meter: Recorder;
   readonly #sink: ProposalSink;
   readonly #trace: TraceContext | undefined;
   readonly #from: number;
 
-  constructor(meter: Meter, sink: ProposalSink, trace: TraceContext | undefined) {
+  constructor(meter: Recorder, sink: ProposalSink, trace: TraceContext | undefined) {
     this.#meter = meter;
     this.#sink = sink;
     this.#trace = trace;

@@ -1,9 +1,9 @@
 // The simulated network and its faults. By default a link behaves like TCP: ordered, without duplicates, and sometimes
 // losing everything in flight. Duplicates, reordering and corruption go beyond TCP, and must be survived too.
 
+import { Slab } from '../../base/slab.ts';
 import type { Message } from '../../raft/messages.ts';
 import type { NodeId } from '../../raft/types.ts';
-import { PayloadSlab } from '../../storage/log/payload-slab.ts';
 import { messageBytes } from '../../transport/message-size.ts';
 import type { Transport } from '../../transport/transport.ts';
 import { ByteWriter, WireError } from '../../wire/bytes.ts';
@@ -79,7 +79,7 @@ export class SimNetwork {
   readonly #links = new Map<number, Link>();
   readonly #writer = new ByteWriter();
   /** Buffers for encoded frames. Taking a view of a small array would make V8 move that array off its heap first. */
-  readonly #slab = new PayloadSlab();
+  readonly #slab = new Slab();
 
   constructor(world: World, chance: Prng, behaviour: NetworkBehaviour, watch: NetworkObserver) {
     this.#world = world;

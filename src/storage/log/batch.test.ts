@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { Slab } from '../../base/slab.ts';
 import { ByteWriter } from '../../wire/bytes.ts';
 import { crc32c } from '../../wire/crc32c.ts';
 import {
@@ -12,9 +13,8 @@ import {
   readPayload,
   sealBatch,
 } from './batch.ts';
-import { PayloadSlab } from './payload-slab.ts';
 
-const slab = new PayloadSlab();
+const slab = new Slab();
 const LINK = { sequence: 2 ** 40 + 3, segmentCrc: 0xdead_beef, previousCrc: 77 };
 
 function sealed(payload: Uint8Array, alignBytes: number): Uint8Array {

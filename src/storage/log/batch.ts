@@ -13,9 +13,9 @@
 // completely, so a checksum failure means later damage. This distinguishes a torn write from damage even in the last
 // batch.
 
+import type { Slab } from '../../base/slab.ts';
 import type { ByteWriter } from '../../wire/bytes.ts';
 import { crc32c, crc32cZeros } from '../../wire/crc32c.ts';
-import type { PayloadSlab } from './payload-slab.ts';
 
 export const SECTOR_BYTES = 512;
 export const BATCH_HEADER_BYTES = 40;
@@ -126,7 +126,7 @@ export function readPayload(
   at: number,
   total: number,
   header: BatchHeader,
-  slab: PayloadSlab,
+  slab: Slab,
 ): Uint8Array | null {
   const { bytes } = read;
   const contentBytes = BATCH_HEADER_BYTES + header.payloadBytes;

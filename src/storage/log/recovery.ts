@@ -18,6 +18,7 @@
 // cache, and the node must not act on data that the next power loss could remove. A sync alone is not enough, because
 // Linux marks the pages as clean after a failed sync.
 
+import { Slab } from '../../base/slab.ts';
 import type { LogIndex, PersistentState } from '../../raft/types.ts';
 import { WireError } from '../../wire/bytes.ts';
 import { type Disk, type DiskFile, type Path, writeAndSync } from '../disk.ts';
@@ -31,7 +32,6 @@ import {
   SECTOR_BYTES,
 } from './batch.ts';
 import type { LogShape } from './log-shape.ts';
-import { PayloadSlab } from './payload-slab.ts';
 import { Replay } from './replay.ts';
 import {
   decodeSegmentHeader,
@@ -90,7 +90,7 @@ class Recovery {
   readonly #segments: SegmentSummary[] = [];
   readonly #warnings: string[] = [];
   readonly #files = new Set<DiskFile>();
-  readonly #slab = new PayloadSlab();
+  readonly #slab = new Slab();
   /** The number of the batch that is expected next. */
   #sequence = FIRST_SEQUENCE;
   #previousCrc = 0;

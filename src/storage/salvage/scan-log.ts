@@ -1,10 +1,10 @@
 // Reads every intact batch of a damaged log, and marks the places where batches are missing. Unlike log/recovery.ts it
 // continues after damage and changes nothing.
 
+import { Slab } from '../../base/slab.ts';
 import { ByteReader, WireError } from '../../wire/bytes.ts';
 import type { Disk } from '../disk.ts';
 import { batchBytes, readBatchHeader, readPayload, SECTOR_BYTES } from '../log/batch.ts';
-import { PayloadSlab } from '../log/payload-slab.ts';
 import { type LogRecord, readRecord } from '../log/record.ts';
 import { decodeSegmentHeader, LOG_DIR, segmentNumber, segmentPath } from '../log/segment.ts';
 import { WindowReader } from '../log/window-reader.ts';
@@ -44,7 +44,7 @@ export async function scanLog(disk: Disk, owner: Identity | null): Promise<Scann
 
 class Scan {
   readonly #records: ScannedRecord[] = [];
-  readonly #slab = new PayloadSlab();
+  readonly #slab = new Slab();
   #owner: Identity | null;
   /** The sequence number and the header CRC of the last intact batch. */
   #sequence = 0;

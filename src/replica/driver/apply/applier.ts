@@ -416,7 +416,7 @@ export class Applier {
         this.#tracker.applied(entry.index, entry.term, applied ? result : resultOf(entry));
         continue;
       }
-      const verdict = slice.verdicts!.get(entry.index)!;
+      const verdict = slice.verdictOn(entry);
       if (typeof verdict === 'string') {
         this.#tracker.rejected(entry.index, entry.term, sessionError(entry, verdict));
       } else {

@@ -15,8 +15,9 @@ export const CONFIG_DATA = 'config';
 export class ApplyBatch {
   readonly #sessions: SessionTable;
   readonly #replies: ReplyCodec | null;
-  /** The session table's decision on each session command. Null if the batch has none, which is the hot path. */
-  verdicts: Map<LogIndex, Slot | Refusal> | null = null;
+  /** The session table's decision on each session command, by its position in the batch. */
+  readonly #verdicts: (Slot | Refusal | undefined)[] = [];
+  #firstIndex: LogIndex = 0;
   commands: readonly Entry[] = [];
   #bookkeeping: Map<string, Uint8Array | null> | null = null;
   #sessionsTouched = false;
@@ -31,6 +32,7 @@ export class ApplyBatch {
       this.commands = entries;
       return;
     }
+    this.#firstIndex = entries[0]!.index;
     const commands: Entry[] = [];
     for (const entry of entries) {
       if (entry.kind === 'command') {
@@ -49,18 +51,23 @@ export class ApplyBatch {
     this.commands = commands;
   }
 
+  /** The session table's decision on a session command of this batch. */
+  verdictOn({ index }: Entry): Slot | Refusal {
+    return this.#verdicts[index - this.#firstIndex]!;
+  }
+
   /** Whether the entry is a command that the state machine applies in this batch. */
   isApplied(entry: Entry): boolean {
     if (entry.kind !== 'command') return false;
     if (entry.session === 0) return true;
-    const verdict = this.verdicts?.get(entry.index);
+    const verdict = this.verdictOn(entry);
     return typeof verdict === 'object' && verdict.index === entry.index;
   }
 
   /** Stores the replies of session commands, and returns the bookkeeping changes to commit with the batch. */
   settle(results: readonly unknown[]): BookkeepingChanges {
     if (this.#sessionsTouched) {
-      if (this.verdicts !== null) this.#keepReplies(results, this.verdicts);
+      this.#keepReplies(results);
       this.#bookkeeping ??= new Map();
       this.#sessions.takeChanges(this.#bookkeeping);
     }
@@ -80,17 +87,16 @@ export class ApplyBatch {
       throw new KontikiError('MACHINE_FAILED', 'unknown', text);
     }
     const verdict = this.#sessions.admit(entry);
-    this.verdicts ??= new Map();
-    this.verdicts.set(entry.index, verdict);
+    this.#verdicts[entry.index - this.#firstIndex] = verdict;
     this.#sessionsTouched = true;
     return typeof verdict === 'object' && verdict.index === entry.index;
   }
 
-  #keepReplies(results: readonly unknown[], verdicts: Map<LogIndex, Slot | Refusal>): void {
+  #keepReplies(results: readonly unknown[]): void {
     for (let i = 0; i < this.commands.length; i++) {
       const entry = this.commands[i]!;
       if (entry.session === 0) continue;
-      const slot = verdicts.get(entry.index) as Slot;
+      const slot = this.verdictOn(entry) as Slot;
       slot.reply = this.#replies!.encode(results[i]);
     }
   }

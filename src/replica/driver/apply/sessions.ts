@@ -8,6 +8,7 @@
 
 import { KontikiError } from '../../../base/errors.ts';
 import { newerFormat } from '../../../base/newer-data.ts';
+import { Slab } from '../../../base/slab.ts';
 import { type Entry, type LogIndex, NO_DATA, type SessionId } from '../../../raft/types.ts';
 import { ByteReader, ByteWriter, WireError } from '../../../wire/bytes.ts';
 
@@ -22,6 +23,8 @@ const FORMAT = 2;
 const SLOT_BYTES_MIN = 3;
 /** A scratch buffer, reused to encode each session record. */
 const writer = new ByteWriter(256);
+/** Small, because the record of each idle session may keep one slab alive. */
+const slab = new Slab(4096);
 
 /** One command of a session. */
 export interface Slot {
@@ -34,10 +37,12 @@ export interface Slot {
 
 interface Session {
   readonly id: SessionId;
+  /** The name of its record. */
+  readonly name: string;
   lastUse: LogIndex;
   highest: number;
   /** At most SESSION_WINDOW, all above highest - SESSION_WINDOW. */
-  slots: Slot[];
+  readonly slots: Slot[];
 }
 
 /**
@@ -72,7 +77,7 @@ export class SessionTable {
   }
 
   open(index: LogIndex, id: SessionId = index): void {
-    this.#use({ id, lastUse: index, highest: 0, slots: [] }, index);
+    this.#use({ id, name: sessionName(id), lastUse: index, highest: 0, slots: [] }, index);
     while (this.#sessions.size > this.#max) {
       const [leastRecent] = this.#sessions.keys();
       this.#remove(leastRecent!);
@@ -97,9 +102,7 @@ export class SessionTable {
     if (entry.sequence <= session.highest - SESSION_WINDOW || entry.sequence < 1) return 'tooOld';
     const slot: Slot = { sequence: entry.sequence, index: entry.index, reply: null };
     session.highest = Math.max(session.highest, entry.sequence);
-    const floor = session.highest - SESSION_WINDOW;
-    session.slots = session.slots.filter(({ sequence }) => sequence > floor);
-    session.slots.push(slot);
+    addSlot(session, slot);
     return slot;
   }
 
@@ -107,7 +110,8 @@ export class SessionTable {
   takeChanges(puts: Map<string, Uint8Array | null>): void {
     for (const id of this.#changed) {
       const session = this.#sessions.get(id);
-      puts.set(sessionName(id), session === undefined ? null : encodeSession(session));
+      if (session === undefined) puts.set(sessionName(id), null);
+      else puts.set(session.name, encodeSession(session));
     }
     this.#changed.clear();
   }
@@ -125,6 +129,14 @@ export class SessionTable {
   }
 }
 
+/** Appends a slot, and drops those that have left the window. */
+function addSlot({ slots, highest }: Session, slot: Slot): void {
+  let count = 0;
+  for (const known of slots) if (known.sequence > highest - SESSION_WINDOW) slots[count++] = known;
+  slots[count++] = slot;
+  if (count < slots.length) slots.length = count;
+}
+
 /** The id of the session that an `openSession` entry opens. */
 export function openedSession({ index, session: offset }: Entry): SessionId {
   return index + offset;
@@ -135,9 +147,7 @@ function sessionName(id: SessionId): string {
   return SESSION_PREFIX + String(id).padStart(16, '0');
 }
 
-/**
- * Numbers are stored as distances from the newest, which keeps most records small enough for V8's on-heap byte arrays.
- */
+/** Numbers are stored as distances from the newest, which keeps them short. */
 function encodeSession(session: Session): Uint8Array {
   const { lastUse, highest, slots } = session;
   writer.reset();
@@ -151,7 +161,7 @@ function encodeSession(session: Session): Uint8Array {
     writer.varint(lastUse - index);
     writer.bytes(reply ?? NO_DATA);
   }
-  return writer.copy();
+  return slab.copyOf(writer.view());
 }
 
 /** Throws a WireError for bytes that encodeSession() did not make. */
@@ -173,5 +183,5 @@ function decodeSession(name: string, bytes: Uint8Array): Session {
     slots.push({ sequence, index, reply: reader.bytes().slice() });
   }
   reader.finish();
-  return { id: Number(name.slice(SESSION_PREFIX.length)), lastUse, highest, slots };
+  return { id: Number(name.slice(SESSION_PREFIX.length)), name, lastUse, highest, slots };
 }

@@ -1,7 +1,7 @@
 // Carries packets between pods, with faults as an application sees them through TCP: a packet that is lost, reordered
 // or sent into a partition arrives late and delays those after it, and a duplicate has no effect.
 
-import { PayloadSlab } from '../../../storage/log/payload-slab.ts';
+import { Slab } from '../../../base/slab.ts';
 import type { Prng } from '../../time/prng.ts';
 import type { World } from '../../time/world.ts';
 import type { Plan } from '../../types.ts';
@@ -35,7 +35,7 @@ export class Routes {
   #plan: NetworkPlan;
   /** The routes that are cut, each with the stream of every packet that waits for it. */
   readonly #cuts = new Map<string, Stream[]>();
-  readonly #slab = new PayloadSlab();
+  readonly #slab = new Slab();
 
   constructor(world: World, random: Prng, plan: NetworkPlan) {
     this.#world = world;

@@ -47,9 +47,10 @@ export class InstanceCore {
   /** The last cluster in which this instance has seen a leader. */
   #ledCluster = 0;
   #needsState = false;
-  /** The number of discovery results still to come, up to and including the first lookup after `leave`. */
+  /** The number of discovery results still to come, up to and including that of the lookup which #lookUpAgain() asked for. */
   #lookupsAwaited = 0;
-  #sinceFinalLookupMs = 0;
+  /** The time since the first lookup after `leave` returned. */
+  #lingeredMs = 0;
   /** The ids of the outdated instances that have been reported. */
   #outdated: number[] = [];
   #leftOut: readonly string[] = [];
@@ -153,7 +154,7 @@ export class InstanceCore {
       case 'listed':
         this.#lookupsAwaited = Math.max(0, this.#lookupsAwaited - 1);
         this.#sinceLookupMs = this.#lookupsAwaited > 0 ? Number.POSITIVE_INFINITY : 0;
-        return self.peers.setList(input.addresses, input.mayBeCapped === true);
+        return self.peers.setList(input.addresses, input.mayBeCapped === true) || self.isLeaving;
       case 'status':
         return self.peers.recordStatus(input.status);
       case 'answered':
@@ -183,9 +184,7 @@ export class InstanceCore {
         return true;
       case 'leave':
         self.isLeaving = true;
-        // A successor may have been listed since the last discovery lookup.
-        this.#lookupsAwaited = this.#sinceLookupMs === null ? 2 : 1;
-        if (this.#sinceLookupMs !== null) this.#sinceLookupMs = Number.POSITIVE_INFINITY;
+        this.#lookUpAgain();
         return true;
       default:
         return unreachable(input);
@@ -221,12 +220,24 @@ export class InstanceCore {
     self.leaderlessMs = facts.hasLeader ? 0 : self.leaderlessMs + ms;
     this.#aloneMs = facts.followers?.length === 0 ? this.#aloneMs + ms : 0;
     if (this.#sinceLookupMs !== null) this.#sinceLookupMs += ms;
-    if (self.isLeaving && this.#lookupsAwaited === 0)
-      this.#sinceFinalLookupMs += Math.min(ms, TICK_MS.busy);
+    if (self.isLeaving && this.#lookupsAwaited === 0) this.#linger(ms);
     const members = addressesOf([...membersAndGuests(facts.membership).values()]);
     const needed = new Set([...addressesOf(self.knownVoters), ...members]);
     self.peers.advanceTime(ms, needed, facts.hasLeader ? members : []);
     return ms;
+  }
+
+  /** Discovery lags, so a leaving instance looks for a successor both before and after it lingers. */
+  #linger(ms: number): void {
+    if (this.#lingeredMs >= LINGER_MS) return;
+    this.#lingeredMs += Math.min(ms, TICK_MS.busy);
+    if (this.#lingeredMs >= LINGER_MS) this.#lookUpAgain();
+  }
+
+  /** Asks for a lookup that starts after now. One that is in flight may miss a successor. */
+  #lookUpAgain(): void {
+    this.#lookupsAwaited = this.#sinceLookupMs === null ? 2 : 1;
+    if (this.#sinceLookupMs !== null) this.#sinceLookupMs = Number.POSITIVE_INFINITY;
   }
 
   #tickAsMember(facts: Facts): void {
@@ -327,7 +338,7 @@ export class InstanceCore {
   get #mayHaveLastCopy(): boolean {
     if (this.#self.peers.statuses.some(({ isLeaving, state }) => !isLeaving && state === 'held'))
       return false;
-    return this.#sinceFinalLookupMs < LINGER_MS || this.#expectsSuccessor;
+    return this.#lingeredMs < LINGER_MS || this.#lookupsAwaited > 0 || this.#expectsSuccessor;
   }
 
   /**

@@ -172,12 +172,21 @@ export class Member {
   onHandshake(peer: NodeId, theirs: Introduction, refusal: HelloRefusal | null): void {
     const { book, facts } = this.#node;
     if (theirs.cluster === 0 || theirs.cluster === this.cluster)
-      this.#others.recordOwn(peer, theirs, (refusal ?? this.refusal(peer, theirs)) === 'removed');
+      this.#others.recordOwn(peer, theirs, this.#removedSide(peer, theirs, refusal));
     if (theirs.cluster === 0) this.newcomers.recordProbe(peer, theirs, facts.now);
     else if (theirs.cluster !== this.cluster) this.#onOtherClusterHandshake(peer, theirs);
     else if (refusal === 'removed' && theirs.index > book.committed.index)
       this.removal.reportedByPeer(theirs.index);
     else this.#onMemberHandshake(peer, theirs);
+  }
+
+  #removedSide(
+    peer: NodeId,
+    theirs: Introduction,
+    refusal: HelloRefusal | null,
+  ): 'self' | 'peer' | null {
+    if (this.refusal(peer, theirs) === 'removed') return 'peer';
+    return refusal === 'removed' ? 'self' : null;
   }
 
   onProbeAnswer(theirs: Introduction): void {

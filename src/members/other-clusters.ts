@@ -42,17 +42,22 @@ export class OtherClusters {
 
   /**
    * Handles a node that is empty, or has this cluster's id. Old copies of volumes can be a quorum of an earlier
-   * membership. Each side of such a fork keeps its leader, and the link between them is refused, so Raft sees no conflict.
+   * membership. A node that the other side refuses as removed then keeps a leader, and Raft sees no conflict without a link.
    *
-   * @param isRefused One side refuses the other as removed.
+   * @param removed The side that the other one refuses as removed, if any.
    */
-  recordOwn(peer: NodeId, { address, isLed, cluster }: Introduction, isRefused: boolean): void {
+  recordOwn(
+    peer: NodeId,
+    { address, isLed, cluster }: Introduction,
+    removed: 'self' | 'peer' | null,
+  ): void {
     const { facts, settings } = this.#node;
     const { now: at, leader } = facts;
-    if (cluster === 0 || !isLed || leader === NO_NODE || this.#node.isConnected(peer)) {
+    const keepsLeader = removed === 'peer' ? isLed : leader !== NO_NODE;
+    if (cluster === 0 || !keepsLeader || this.#node.isConnected(peer)) {
       this.#forks.delete(address);
       this.#seen.delete(address);
-    } else if (isRefused && settings.confirmsRemoval) {
+    } else if (removed !== null && settings.confirmsRemoval) {
       const since = this.#forks.get(address)?.since ?? at;
       if (since < at || this.#forks.size < NODES_MAX) this.#forks.set(address, { since, at });
       if (at - since >= FORK_MS) this.#seen.set(address, { at, isLed });

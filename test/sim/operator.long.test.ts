@@ -48,6 +48,23 @@ test('both sides of a fork under one cluster id raise an alarm, and the smaller 
     await expectHealedBy('mergeClusters', scene);
   }));
 
+test('a fork raises the alarm when only the side with the old volumes has a leader', () =>
+  serverScenario({ backup: null }, async scene => {
+    const { main, until, healthy } = scene;
+    const old = main.pods.map(({ volume }) => volume.clone());
+    await runScaleDownHook(main, 1);
+    main.resize(1);
+    await healthy();
+    main.resize(3);
+    await healthy();
+    main.slots[0]!.kill();
+    for (const ordinal of [1, 2]) mount(main.slots[ordinal]!, old[ordinal]);
+    await until(() =>
+      main.pods.every(({ member }) => member?.membership.alarms[0]?.code === 'membersElsewhere'),
+    );
+    await expectHealedBy('mergeClusters', scene);
+  }));
+
 test('a member that its rolled-back cluster does not list joins again', () =>
   serverScenario({ nodes: 1, backup: null }, async scene => {
     await rollBackAfterGrowth(2, scene);

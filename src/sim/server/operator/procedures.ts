@@ -124,11 +124,14 @@ function removeFolders(pod: Pod, pattern: RegExp): Promise<boolean> | false {
 }
 
 /** Prefers a cluster that works. */
-function keepOneCluster({ deployment, random, pod }: Task): Promise<boolean> | false {
+function keepOneCluster({ deployment, random, pod, pods }: Task): Promise<boolean> | false {
   const kept = random.pick(leaders(deployment)) ?? pod;
-  // The sides of a fork have one cluster id, and different leaders.
+  // The sides of a fork have one cluster id, and different leaders. One that raises the alarm may have none.
   const forked = deployment.pods.filter(
-    ({ member }) => member?.driver.leader && member.driver.leader !== kept.member?.driver.leader,
+    one =>
+      one.member !== null &&
+      (one.member.driver.leader !== 0 || pods.includes(one)) &&
+      one.member.driver.leader !== kept.member?.driver.leader,
   );
   return (
     clusterOf(kept) !== 0 &&

@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest';
 import { VirtualClock } from '../../../test/support/virtual-clock.ts';
+import { pause } from '../../base/clock.ts';
+import { KontikiError } from '../../base/errors.ts';
 import { LockRequest } from './lock-request.ts';
 import { type LockCommand, LockTable } from './lock-table.ts';
 
@@ -36,4 +38,21 @@ test('the time of a lock counts from the question, for the log counts from befor
   await clock.until(() => request.grant.signal.aborted, 2 * TTL_MS);
   expect(clock.now()).toBeLessThan(TTL_MS);
   expect(() => request.grant.check()).toThrow('LOCK_LOST');
+});
+
+test.each([
+  ['TIMEOUT', [1, 2, 4, 8, 16, 16]],
+  ['NO_LEADER', [1, 1, 1, 1, 1, 1]],
+] as const)('claims that fail with %s wait %j seconds', async (code, expected) => {
+  const clock = new VirtualClock();
+  const seconds: number[] = [];
+  const propose = async (_: LockCommand, timeoutMs: number) => {
+    seconds.push(timeoutMs / 1000);
+    await pause(clock, 1);
+    throw new KontikiError(code, 'unknown', 'no answer.');
+  };
+  const host = { clock, table: new LockTable(), propose, renew: async () => true, ended() {} };
+  const taking = new LockRequest(host, 'till', 'me', 3000).acquire(() => seconds.length < 6);
+  await Promise.all([expect(taking).rejects.toMatchObject({ code }), clock.advance(1000)]);
+  expect(seconds).toEqual(expected);
 });

@@ -21,6 +21,12 @@ export interface LockRequestHost {
   ended(id: string): void;
 }
 
+/**
+ * A claim that has timed out is probably in the log of an overloaded cluster. Retries at a fixed rate would keep the
+ * cluster overloaded, so each timeout doubles the next one, up to this factor.
+ */
+const BACKOFF_MAX = 16;
+
 export class LockRequest {
   readonly name: string;
   readonly id: string;
@@ -30,6 +36,7 @@ export class LockRequest {
   token = 0;
   readonly #host: LockRequestHost;
   #lastError: unknown = null;
+  #backoff = 1;
   #delay: LockDelay | null = null;
   #wake: () => void = () => {};
 
@@ -91,12 +98,14 @@ export class LockRequest {
   async #enqueue(mayWait: () => boolean): Promise<void> {
     const asked = this.grant.timestamp;
     try {
-      this.token = await this.#propose(this.#claim());
+      this.token = await this.#propose(this.#claim(), this.#backoff);
+      this.#backoff = 1;
       this.#lastError = null;
       this.grant.granted(asked);
     } catch (error) {
       if (!isTransient(error) || !mayWait()) throw error;
       this.#lastError = error;
+      if (error.code === 'TIMEOUT') this.#backoff = Math.min(2 * this.#backoff, BACKOFF_MAX);
       await pause(this.#host.clock, RETRY_MS);
     }
   }
@@ -134,8 +143,8 @@ export class LockRequest {
     }
   }
 
-  #propose(command: LockCommand): Promise<number> {
-    return this.#host.propose(command, this.ttlMs / RENEWALS_PER_TTL);
+  #propose(command: LockCommand, backoff = 1): Promise<number> {
+    return this.#host.propose(command, (backoff * this.ttlMs) / RENEWALS_PER_TTL);
   }
 
   #nextChange(): Promise<void> {
@@ -145,7 +154,7 @@ export class LockRequest {
   }
 }
 
-function isTransient(error: unknown): boolean {
+function isTransient(error: unknown): error is KontikiError {
   return error instanceof KontikiError && TRANSIENT_CODES.has(error.code);
 }
 

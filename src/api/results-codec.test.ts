@@ -114,8 +114,8 @@ describe('results with stored KeyValues read back as responses', () => {
         cancelReason: 'why',
         fragment: true,
       };
-      const result = { ...response, eventRecords: [first, record] };
-      expect(decodeWatchResponse(respond(encodeWatchResult, result))).toEqual({
+      const message = Uint8Array.of(...respond(encodeWatchResult, response), ...first, ...record);
+      expect(decodeWatchResponse(message)).toEqual({
         header,
         ...response,
         events: [

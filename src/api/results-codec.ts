@@ -114,7 +114,6 @@ function writeEventRecord(m: EncodedEvent, w: ProtoWriter): void {
 }
 
 export function encodeWatchResult(m: WatchResult, w: ProtoWriter): void {
-  for (let i = m.eventRecords.length - 1; i >= 0; i--) w.raw(m.eventRecords[i]!);
   w.bool(7, m.fragment);
   w.string(6, m.cancelReason);
   w.int(5, m.compactRevision);

@@ -42,10 +42,7 @@ export interface EncodedEvent {
   encodedPrevKv: Uint8Array | null;
 }
 
-/**
- * A watch response whose events were encoded before, once for all watchers that get them. Each of
- * `eventRecords` comes from encodeEventRecord().
- */
+/** The fields of a watch response between its header and its events, which come from encodeEventRecord(). */
 export interface WatchResult {
   watchId: number;
   created: boolean;
@@ -53,5 +50,4 @@ export interface WatchResult {
   compactRevision: number;
   cancelReason: string;
   fragment: boolean;
-  eventRecords: readonly Uint8Array[];
 }

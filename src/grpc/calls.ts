@@ -75,6 +75,8 @@ export interface StreamCall extends ServerCall {
   sendHeaders(): void;
   /** Queues a message; false when the output is over its bound and the sender should wait for onDrain. */
   send(message: Uint8Array): boolean;
+  /** Like `send`, for the concatenation of `pieces`. */
+  sendJoined(pieces: readonly Uint8Array[]): boolean;
   /** Stops delivery; the client is slowed down once its flow-control window is used up. */
   pause(): void;
   resume(): void;

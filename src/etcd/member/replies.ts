@@ -49,12 +49,20 @@ export interface HeaderIds {
   readonly areWide?: () => boolean;
 }
 
+interface EncodedHeader {
+  readonly encoder: HeaderEncoder;
+  readonly revision: number;
+  readonly term: number;
+  readonly bytes: Uint8Array;
+}
+
 export class Replies {
   readonly #ids: HeaderIds;
   readonly #term: () => number;
   #cluster = 0;
   #areWide = false;
   #encoder: HeaderEncoder;
+  #lastHeader: EncodedHeader | null = null;
 
   constructor(ids: HeaderIds, term: () => number) {
     this.#ids = ids;
@@ -92,7 +100,7 @@ export class Replies {
     encode: Encode<T>,
     body: T,
   ): void {
-    const header = this.message(revision, encodeNothing, null);
+    const header = this.header(revision);
     call.respondInPieces([header, ...list.pieces(), toBytes(encode, body)], () => list.release());
   }
 
@@ -141,6 +149,18 @@ export class Replies {
         return null;
       },
     );
+  }
+
+  /** The encoded header field. The last one is kept, because all watchers of a change get the same. */
+  header(revision: number): Uint8Array {
+    const encoder = this.#headers;
+    const term = this.#term();
+    const last = this.#lastHeader;
+    if (last?.revision === revision && last.term === term && last.encoder === encoder)
+      return last.bytes;
+    const bytes = this.message(revision, encodeNothing, null);
+    this.#lastHeader = { encoder, revision, term, bytes };
+    return bytes;
   }
 
   /** Encodes one stream message into a new buffer. */

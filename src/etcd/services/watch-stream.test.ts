@@ -1,6 +1,6 @@
 // What one stream says, with a real store behind it, where the work of its long answers is done by hand.
 
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { apply, bytes, EVERYTHING, put, text, txn } from '../../../test/support/kv-commands.ts';
 import { toBytes } from '../../api/proto-writer.ts';
 import type { WatchCreateRequest, WatchResponse } from '../../api/watch.ts';
@@ -33,6 +33,7 @@ function streamOf(options: WatchHubOptions = {}) {
     config: { maxRequestBytes: 0 },
   };
   const told: WatchResponse[] = [];
+  const encoded = new Set<Uint8Array>();
   let unsent = 0;
   const call = {
     connection: {
@@ -45,13 +46,19 @@ function streamOf(options: WatchHubOptions = {}) {
     },
     sendHeaders() {},
     send: (message: Uint8Array) => told.push(decodeWatchResponse(message)) > 0,
+    sendJoined(pieces: readonly Uint8Array[]) {
+      for (const piece of pieces) encoded.add(piece);
+      return told.push(decodeWatchResponse(Buffer.concat(pieces))) > 0;
+    },
   } as unknown as StreamCall;
   const how = { asksForLeader: false, ended() {} };
   const stream = new WatchStream(member as unknown as Member, call, how);
   return {
     stream,
     machine,
+    watches,
     told,
+    encoded,
     create(request: Partial<WatchCreateRequest>) {
       const create = { ...emptyWatchCreateRequest(), ...request };
       call.onMessage!(toBytes(encodeWatchRequest, { kind: 'create', create }));
@@ -107,4 +114,49 @@ test('a short change is told in one step, also to clients that can put parts tog
   apply(machine, put('a'));
   await step();
   expect(told.map(keysOf)).toEqual(['', 'a']);
+});
+
+test('the watches of a key share one batch, one header and one encoded event for each change', async () => {
+  const { machine, watches, told, encoded, create, step } = streamOf();
+  const ids = [...Array(200).keys()];
+  for (const _ of ids) create(EVERYTHING);
+  const take = vi.spyOn(watches, 'take');
+  for (const key of ['a', 'b']) {
+    told.length = 0;
+    apply(machine, put(key));
+    while (await step());
+    expect(told.map(one => [one.watchId, one.header!.revision, keysOf(one)])).toEqual(
+      ids.map(id => [id, watches.revision, key]),
+    );
+  }
+  expect(new Set(take.mock.results.map(({ value }) => value)).size).toBe(2);
+  expect(encoded.size).toBe(ids.length + 2 * 2);
+  expect(watches.queuedBytes).toBe(0);
+});
+
+test.each([
+  { valueBytes: 256, prevKv: false, messages: 128 },
+  { valueBytes: 256, prevKv: true, messages: 32 },
+  { valueBytes: 5000, prevKv: false, messages: 32 },
+])(
+  'a step sends $messages events of $valueBytes bytes, prevKv $prevKv',
+  async ({ valueBytes, prevKv, messages }) => {
+    const { machine, told, create, step } = streamOf();
+    for (let i = 0; i < 200; i++) create({ ...EVERYTHING, prevKv });
+    told.length = 0;
+    apply(machine, put('a', 'x'.repeat(valueBytes)));
+    await step();
+    expect(told).toHaveLength(messages);
+  },
+);
+
+test('the shared header follows the term and the cluster id', () => {
+  let [cluster, term] = [1, 1];
+  const replies = new Replies({ memberId: 1, cluster: () => cluster }, () => term);
+  const header = () => decodeWatchResponse(replies.header(7)).header;
+  expect(header()).toMatchObject({ clusterId: 1n, raftTerm: 1 });
+  term = 2;
+  expect(header()).toMatchObject({ clusterId: 1n, raftTerm: 2 });
+  cluster = 3;
+  expect(header()).toMatchObject({ clusterId: 3n, raftTerm: 2 });
 });

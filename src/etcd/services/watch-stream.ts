@@ -5,6 +5,7 @@
 // Events for a slow reader wait in the watch's bounded queue. Beyond that, they are read from the store's history.
 
 import { type ErrorStatus, etcdErrors, watchCancelReasons } from '../../api/errors.ts';
+import { toBytes } from '../../api/proto-writer.ts';
 import type { WatchResult } from '../../api/results.ts';
 import { encodeWatchResult } from '../../api/results-codec.ts';
 import { type WatchCreateRequest, WatchFilter } from '../../api/watch.ts';
@@ -28,6 +29,9 @@ const MESSAGE_BYTES_MAX = 256 * 1024;
 const MESSAGE_PREVIOUS_MAX = 16;
 /** The messages sent per scheduler step. */
 const STEP_MESSAGES = 32;
+/** A batch up to this size without previous values is only copied, and counts as a fraction of a message. */
+const SMALL_BATCH_BYTES = 4096;
+const SMALL_BATCH_WEIGHT = 0.25;
 /** The watch id of a progress notification for the whole stream. No watch has this id. */
 const WHOLE_STREAM = -1;
 /** The memory of an idle watch. All watches together may use a quarter of the heap. */
@@ -35,6 +39,8 @@ const WATCH_BYTES = 2048;
 
 interface Watch {
   readonly id: number;
+  /** The id as an encoded field of a response. */
+  readonly idField: Uint8Array;
   readonly request: WatchCreateRequest;
   readonly watcher: Watcher;
   /** Whether events were sent since the last progress notification. */
@@ -145,7 +151,9 @@ export class WatchStream implements Caller {
       return this.#refuse(watchCancelReasons.duplicateId);
     }
     const id = request.watchId === 0 ? this.#freeId() : request.watchId;
-    watch = { id, request, watcher, hasSentEvents: false, isOver: false };
+    // Without the copy, each watch could keep a whole slab of the encoder in memory.
+    const idField = toBytes(encodeWatchResult, resultOf(id)).slice();
+    watch = { id, idField, request, watcher, hasSentEvents: false, isOver: false };
     this.#watches.set(id, watch);
     this.#send(watcher.createdAt, { watchId: id, created: true });
     if (watcher.state === 'ended') this.#onEvents(watch);
@@ -219,10 +227,10 @@ export class WatchStream implements Caller {
 
   readonly #sendSome: Step = () => {
     this.checkRights();
-    for (let i = 0; i < STEP_MESSAGES && !this.#isBlocked; i++) {
-      const [watch] = this.#waiting;
-      if (watch === undefined) break;
-      if (this.#largeBatch === null) this.#sendNext(watch);
+    let messages = 0;
+    for (const watch of this.#waiting) {
+      if (messages >= STEP_MESSAGES || this.#isBlocked) break;
+      messages += this.#largeBatch === null ? this.#sendNext(watch) : 1;
       if (this.#largeBatch === null) continue;
       if (!this.#largeBatch.step()) break;
       this.#endLargeBatch();
@@ -234,20 +242,33 @@ export class WatchStream implements Caller {
     return null;
   };
 
-  #sendNext(watch: Watch): void {
-    const { watcher, id, request } = watch;
+  /** Returns how much of STEP_MESSAGES it has used. */
+  #sendNext(watch: Watch): number {
+    const { watcher, request } = watch;
     const eventsMax = request.prevKv ? MESSAGE_PREVIOUS_MAX : MESSAGE_EVENTS_MAX;
     const batch = this.#member.watches.take(watcher, eventsMax, MESSAGE_BYTES_MAX);
-    if (batch !== null) {
-      watch.hasSentEvents = true;
-      if (batch.events.length > eventsMax || this.#mayNeedFragments(request, batch)) {
-        this.#largeBatch = this.#largeBatchSender(watch, batch);
-        return;
-      }
-      this.#requeue(watch);
-      const records = batch.events.map(event => event.record);
-      return this.#sendResult(batch.revision, resultOf(id, records));
+    if (batch === null) {
+      this.#stopWaiting(watch);
+      return 1;
     }
+    watch.hasSentEvents = true;
+    if (batch.events.length > eventsMax || this.#mayNeedFragments(request, batch))
+      this.#largeBatch = this.#largeBatchSender(watch, batch);
+    else this.#sendBatch(watch, batch);
+    return request.prevKv || batch.bytes > SMALL_BATCH_BYTES ? 1 : SMALL_BATCH_WEIGHT;
+  }
+
+  /** The header and the events are encoded once for all watches, so a message only joins encoded fields. */
+  #sendBatch(watch: Watch, { revision, events }: WatchBatch): void {
+    this.#requeue(watch);
+    const fields = [this.#member.replies.header(revision), watch.idField];
+    for (let i = 0; i < events.length; i++) fields.push(events[i]!.record);
+    if (!this.#call.sendJoined(fields)) this.#block();
+  }
+
+  /** Removes a watch without events from the queue, and reports if compaction has ended it. */
+  #stopWaiting(watch: Watch): void {
+    const { watcher, id } = watch;
     this.#waiting.delete(watch);
     if (watcher.state !== 'ended' || watch.isOver) return;
     watch.isOver = true;
@@ -305,17 +326,18 @@ export class WatchStream implements Caller {
   }
 
   #send(revision: number, what: Partial<WatchResult> & { readonly watchId: number }): void {
-    this.#sendResult(revision, { ...resultOf(what.watchId), ...what });
-  }
-
-  #sendResult(revision: number, result: WatchResult): void {
+    const result = { ...resultOf(what.watchId), ...what };
     const message = this.#member.replies.message(revision, encodeWatchResult, result);
     if (this.#largeBatch?.isFragmenting) this.#afterFragments.push(message);
     else this.#sendMessage(message);
   }
 
   #sendMessage(message: Uint8Array): void {
-    if (this.#call.send(message) || this.#isBlocked) return;
+    if (!this.#call.send(message)) this.#block();
+  }
+
+  #block(): void {
+    if (this.#isBlocked) return;
     this.#isBlocked = true;
     // Every request produces a response, so stop reading requests from a client that reads no responses.
     this.#call.pause();
@@ -342,8 +364,7 @@ function reasonOf({ code, text }: ErrorStatus): string {
   return `rpc error: code = ${statusName(code)} desc = ${text}`;
 }
 
-/** A literal, because spreading an object for each watcher would cost as much as encoding its message. */
-function resultOf(watchId: number, eventRecords: Uint8Array[] = []): WatchResult {
+function resultOf(watchId: number): WatchResult {
   return {
     watchId,
     created: false,
@@ -351,6 +372,5 @@ function resultOf(watchId: number, eventRecords: Uint8Array[] = []): WatchResult
     compactRevision: 0,
     cancelReason: '',
     fragment: false,
-    eventRecords,
   };
 }

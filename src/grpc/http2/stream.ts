@@ -232,14 +232,9 @@ export abstract class Stream implements Timed {
   /** Sends or queues one message; false when the queue is over its bound. */
   protected sendMessage(message: Uint8Array): boolean {
     const connection = this.connection;
-    const size = message.length + MESSAGE_PREFIX_BYTES;
-    if (this.queuedBytes === 0 && size <= this.#frameRoom()) {
-      const at = connection.out.reserve(FRAME_HEADER_BYTES + size);
-      const out = connection.out.bytes;
-      const body = writeFrameHeader(out, at, size, FrameType.DATA, 0, this.id);
-      connection.out.commit(writeMessage(out, body, message));
-      connection.sendWindow -= size;
-      this.sendWindow -= size;
+    const at = this.beginFrame(message.length);
+    if (at !== null) {
+      connection.out.commit(writeMessage(connection.out.bytes, at, message));
       connection.scheduleFlush();
       return true;
     }
@@ -249,6 +244,20 @@ export abstract class Stream implements Timed {
     }
     this.#enqueue(message);
     return this.#pumpAll();
+  }
+
+  /**
+   * Begins a DATA frame for one message, and returns the offset in the output at which the caller must write and commit
+   * the prefix and the message. Returns null if the message has to be queued.
+   */
+  protected beginFrame(messageBytes: number): number | null {
+    const connection = this.connection;
+    const size = messageBytes + MESSAGE_PREFIX_BYTES;
+    if (this.queuedBytes > 0 || size > this.#frameRoom()) return null;
+    connection.sendWindow -= size;
+    this.sendWindow -= size;
+    const at = connection.out.reserve(FRAME_HEADER_BYTES + size);
+    return writeFrameHeader(connection.out.bytes, at, size, FrameType.DATA, 0, this.id);
   }
 
   #pumpAll(): boolean {

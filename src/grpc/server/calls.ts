@@ -2,7 +2,7 @@
 // a small call allocates one object.
 import type { CallTimes, EncodeInto, ServerCall, StreamCall, UnaryCall } from '../calls.ts';
 import { ErrorCode } from '../http2/frames.ts';
-import { Stream } from '../http2/stream.ts';
+import { Stream, writeMessagePrefix } from '../http2/stream.ts';
 import type { Metadata } from '../metadata.ts';
 import { Status, type StatusCode, StatusError } from '../status.ts';
 import type { ServerConnection } from './connection.ts';
@@ -149,10 +149,13 @@ export abstract class ServerStream extends Stream implements ServerCall {
 
 /** Up to this size a response fits one frame. It is joined, so that it keeps no larger buffer while it waits. */
 const JOINED_BYTES_MAX = 16_000;
+/** A burst of stream messages is flushed at this size, so that one client reads while the next one's are produced. */
+const BURST_FLUSH_BYTES = 32 * 1024;
 
 function join(pieces: readonly Uint8Array[], into: Uint8Array, from: number): number {
   let at = from;
-  for (const piece of pieces) {
+  for (let i = 0; i < pieces.length; i++) {
+    const piece = pieces[i]!;
     into.set(piece, at);
     at += piece.length;
   }
@@ -277,6 +280,22 @@ export class StreamServerCall extends ServerStream implements StreamCall {
     this.sendHeaders();
     this.method.messagesSent += 1;
     return this.sendMessage(message);
+  }
+
+  sendJoined(pieces: readonly Uint8Array[]): boolean {
+    if (this.ended) return false;
+    const { connection } = this;
+    let bytes = 0;
+    for (let i = 0; i < pieces.length; i++) bytes += pieces[i]!.length;
+    this.sendHeaders();
+    const at = this.beginFrame(bytes);
+    if (at === null) return this.send(Buffer.concat(pieces, bytes));
+    this.method.messagesSent += 1;
+    const { out } = connection;
+    out.commit(join(pieces, out.bytes, writeMessagePrefix(out.bytes, at, bytes)));
+    if (out.length > BURST_FLUSH_BYTES) connection.flush();
+    else connection.scheduleFlush();
+    return true;
   }
 
   end(code: StatusCode = Status.OK, message = ''): void {

@@ -177,11 +177,9 @@ export class WatchHub {
   take(watcher: Watcher, eventsMax: number, bytesMax: number): WatchBatch | null {
     const taken = watcher.dequeue(eventsMax, bytesMax);
     if (watcher.state === 'full' && watcher.hasRoom) this.#fallBehind(watcher);
-    if (taken === null) return null;
-    const { revision, changes, bytes, shares } = taken;
-    const events = watcher.options.prevKv
-      ? changes.map(change => new ChangeWithPrevious(change, this.#machine))
-      : changes;
+    if (taken === null || !watcher.options.prevKv) return taken;
+    const { revision, bytes, shares } = taken;
+    const events = taken.events.map(change => new ChangeWithPrevious(change, this.#machine));
     return { revision, events, bytes, shares };
   }
 

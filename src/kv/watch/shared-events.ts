@@ -30,23 +30,19 @@ export class HeldShares {
   }
 
   hold({ whole }: Share): void {
-    const before = whole.heldBytes;
     whole.holders += 1;
-    if (whole.holders === 1) {
-      this.#revisions.add(whole);
-      this.#bytes += whole.bytes;
-    }
-    this.#account(whole, before);
+    if (whole.holders > 1) return;
+    this.#revisions.add(whole);
+    this.#bytes += whole.bytes;
+    if (whole.senders === 0) this.#changed(whole.bytes);
   }
 
   release({ whole }: Share): void {
-    const before = whole.heldBytes;
     whole.holders -= 1;
-    if (whole.holders === 0) {
-      this.#revisions.delete(whole);
-      this.#bytes -= whole.bytes;
-    }
-    this.#account(whole, before);
+    if (whole.holders > 0) return;
+    this.#revisions.delete(whole);
+    this.#bytes -= whole.bytes;
+    if (whole.senders === 0) this.#changed(-whole.bytes);
   }
 
   /**
@@ -81,11 +77,7 @@ export class HeldShares {
   #addSenders(whole: WatchedRevision, watches: number): void {
     const before = whole.heldBytes;
     whole.senders += watches;
-    this.#account(whole, before);
-  }
-
-  #account({ heldBytes }: WatchedRevision, before: number): void {
-    if (heldBytes !== before) this.#changed(heldBytes - before);
+    if (whole.heldBytes !== before) this.#changed(whole.heldBytes - before);
   }
 }
 
@@ -117,19 +109,28 @@ export class WatchedRevision {
   }
 }
 
+/** Whole revisions from a watcher's queue. */
+export interface TakenChanges {
+  /** The revision of the last change. */
+  readonly revision: number;
+  readonly events: readonly Change[];
+  /** The changes' size in memory. */
+  readonly bytes: number;
+  readonly shares: readonly Share[];
+}
+
 export class Share {
   readonly whole: WatchedRevision;
+  readonly revision: number;
   length = 0;
   bytes = 0;
   /** Beginning and end of each run of changes. One deletion of many keys is one run. */
   readonly #runs: number[] = [];
+  #taken: TakenChanges | null = null;
 
   constructor(whole: WatchedRevision) {
     this.whole = whole;
-  }
-
-  get revision(): number {
-    return this.whole.revision;
+    this.revision = whole.revision;
   }
 
   add(at: number, bytes: number): void {
@@ -137,6 +138,14 @@ export class Share {
     this.bytes += bytes;
     if (this.#runs.at(-1) === at) this.#runs[this.#runs.length - 1] = at + 1;
     else this.#runs.push(at, at + 1);
+  }
+
+  /** One result for all watchers that take just this share. Null for a part of a revision, whose copy would stay in memory. */
+  get taken(): TakenChanges | null {
+    const { whole, revision, bytes } = this;
+    if (this.length < whole.changes.length) return null;
+    this.#taken ??= { revision, events: whole.changes, bytes, shares: [this] };
+    return this.#taken;
   }
 
   copyTo(changes: Change[]): void {

@@ -1,7 +1,7 @@
 // One watch: the changes it asks for, and those that wait until its consumer takes them.
 
 import type { Change } from '../mvcc/changes.ts';
-import type { HeldShares, Share, WatchedRevision } from './shared-events.ts';
+import type { HeldShares, Share, TakenChanges, WatchedRevision } from './shared-events.ts';
 
 export interface WatchOptions {
   readonly key: Uint8Array;
@@ -28,15 +28,6 @@ export interface QueueLimits {
  * - `ended`: its missing changes were compacted, or it was cancelled.
  */
 export type WatcherState = 'live' | 'behind' | 'reading' | 'full' | 'ended';
-
-export interface TakenChanges {
-  /** The revision of the last change. */
-  readonly revision: number;
-  readonly changes: readonly Change[];
-  /** The changes' size in memory. */
-  readonly bytes: number;
-  readonly shares: readonly Share[];
-}
 
 export class Watcher {
   readonly options: WatchOptions;
@@ -117,25 +108,15 @@ export class Watcher {
 
   /** Takes whole revisions, at least one if there is one, up to about this many changes. */
   dequeue(eventsMax: number, bytesMax: number): TakenChanges | null {
-    const changes: Change[] = [];
-    const shares: Share[] = [];
-    let bytes = 0;
-    let revision = 0;
-    for (let share = this.#queue[0]; share !== undefined; share = this.#queue[0]) {
-      const isOver = changes.length + share.length > eventsMax;
-      if (revision > 0 && (isOver || bytes + share.bytes > bytesMax)) break;
-      this.#queue.shift();
-      this.#all.release(share);
-      shares.push(share);
-      bytes += share.bytes;
-      revision = share.revision;
-      share.copyTo(changes);
-    }
-    if (revision === 0) return null;
-    this.#events -= changes.length;
-    this.#bytes -= bytes;
+    const queue = this.#queue;
+    if (queue.length === 0) return null;
+    const shared = queue.length === 1 ? queue[0]!.taken : null;
+    const taken = shared ?? this.#copyFirst(eventsMax, bytesMax);
+    for (let i = 0; i < taken.shares.length; i++) this.#all.release(queue.shift()!);
+    this.#events -= taken.events.length;
+    this.#bytes -= taken.bytes;
     this.#kept = 0;
-    return { revision, changes, bytes, shares };
+    return taken;
   }
 
   /** Discards all queued events. */
@@ -150,6 +131,20 @@ export class Watcher {
   giveBack(): void {
     this.#dropFrom(this.#kept);
     this.#kept = 1;
+  }
+
+  #copyFirst(eventsMax: number, bytesMax: number): TakenChanges {
+    const events: Change[] = [];
+    const shares: Share[] = [];
+    let bytes = 0;
+    for (const share of this.#queue) {
+      const isOver = events.length + share.length > eventsMax || bytes + share.bytes > bytesMax;
+      if (isOver && shares.length > 0) break;
+      shares.push(share);
+      bytes += share.bytes;
+      share.copyTo(events);
+    }
+    return { revision: shares.at(-1)!.revision, events, bytes, shares };
   }
 
   #dropFrom(first: number): void {

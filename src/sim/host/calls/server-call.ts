@@ -94,6 +94,10 @@ export class SimServerCall implements UnaryCall, StreamCall {
 
   sendHeaders(): void {}
 
+  sendJoined(pieces: readonly Uint8Array[]): boolean {
+    return this.send(concatBytes(pieces));
+  }
+
   send(message: Uint8Array): boolean {
     if (this.ended) return false;
     this.queuedBytes += message.length;

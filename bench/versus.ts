@@ -3,11 +3,15 @@
 //   npm run bench -- --peer etcd [--rounds 10] [--seconds 2] [--size 3] [--keys 20000] [--large 100000]
 //                    [--rows cold,puts,...] [--plot FILE.svg]
 //
-// `etcd` is the newest release, built by Go. Any other peer is the path of a program that takes etcd's flags, or of
-// the dist/cli/main.js of another Kontiki. Each further --peer adds a table; the plot shows the first.
+// `etcd` is the newest release, built by Go. `node@26`, or the path of a `node`, is this build on that release of Node.
+// Any other peer is the path of a program that takes etcd's flags, or of the dist/cli/main.js of another Kontiki.
+// Each further --peer adds a table; the plot shows the first.
 
+import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { fetchNode } from '../scripts/proof/fetch-tools.mjs';
 import { newestEtcd } from '../scripts/proof/newest-etcd.ts';
 import { ProcessCluster } from '../test/support/processes.ts';
 import { Contender } from './versus/contender.ts';
@@ -16,6 +20,12 @@ import { plotOf } from './versus/plot.ts';
 import { ROWS } from './versus/rows.ts';
 import { type Figures, pairedRounds, positive, tableOf } from './versus/table.ts';
 
+interface Peer {
+  title: string;
+  readonly command: readonly string[];
+}
+
+const ROOT = join(import.meta.dirname, '..');
 const FLAGS = ['--log-level', 'error', '--quota-backend-bytes', String(8 * 1024 ** 3)];
 const KEYS_MIN = 10_000;
 
@@ -38,18 +48,26 @@ if (number('keys') < KEYS_MIN || chosen.some(name => !Object.hasOwn(ROWS, name))
   process.exit(64);
 }
 const program = builtByGo('bench-load', 'bench/versus/load', 'test/clients/go');
-const peers = values.peer.map(title => ({ title, command: commandOf(title) }));
+const peers = values.peer.map(peerOf);
 const sides = peers.map(peer => () => round(peer));
 const rounds = await pairedRounds(number('rounds'), [() => round(), ...sides]);
 console.log(peers.map(({ title }, i) => tableOf(title, rounds[i]!)).join('\n\n'));
 if (values.plot !== undefined) writeFileSync(values.plot, plotOf(rounds[0]!));
 
-function commandOf(name: string): string[] {
-  if (name.endsWith('.js')) return [process.execPath, name, 'serve'];
-  return [name === 'etcd' ? newestEtcd() : name];
+function peerOf(title: string): Peer {
+  const release = /^node@(.+)/.exec(title)?.[1];
+  if (release !== undefined) return onNode(fetchNode(release, join(ROOT, 'node_modules/.cache')));
+  if (basename(title) === 'node') return onNode(title);
+  if (title.endsWith('.js')) return { title, command: [process.execPath, title, 'serve'] };
+  return { title, command: [title === 'etcd' ? newestEtcd() : title] };
 }
 
-async function round(peer?: (typeof peers)[number]): Promise<Figures> {
+function onNode(node: string): Peer {
+  const version = execFileSync(node, ['--version'], { encoding: 'utf8' }).trim();
+  return { title: `on Node ${version}`, command: [node, join(ROOT, 'dist/cli/main.js'), 'serve'] };
+}
+
+async function round(peer?: Peer): Promise<Figures> {
   await using cluster = await ProcessCluster.start({
     size: number('size'),
     flags: FLAGS,

@@ -11,6 +11,7 @@ const IDLE_SECONDS = 12;
 const ONE: Load = { kind: 'put', clients: 1 };
 /** Ten thousand calls, the fewest that have a 99.99th percentile. */
 const FIXED_RATE: Load = { kind: 'put', clients: 256, rate: 2000, seconds: 5 };
+const FAN_OUT: Load = { kind: 'fanOut', clients: 1000, rate: 20, prefix: 'watched' };
 const BATCHED = { prefix: 'batched' };
 /** Seven times the cache of ranges. */
 const UNCACHED = { prefix: 'uncached', keys: 200_000 };
@@ -63,10 +64,13 @@ export const ROWS: Record<string, Row> = {
     };
   },
   async watches(c) {
-    const result = await c.run({ kind: 'fanOut', clients: 1000, rate: 20, prefix: 'watched' });
+    const result = await c.run(FAN_OUT);
+    const warm = await c.run(FAN_OUT);
     return {
       'a put to 1,000 watchers, median ms': less(result.p50Ms),
       'a put to 1,000 watchers, 99th percentile': less(result.p99Ms),
+      'a put to 1,000 watchers, second run, median ms': less(warm.p50Ms),
+      'a put to 1,000 watchers, second run, 99th percentile': less(warm.p99Ms),
     };
   },
   async kubernetes(c) {

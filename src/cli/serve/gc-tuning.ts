@@ -8,34 +8,57 @@ import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
  * Node 24 would take 128 MB, and dead buffers stay until that is full.
  */
 const YOUNG_BYTES_MAX = 8 * 1024 * 1024;
-/** The V8 of Node 24. Other versions lack some of the flags, and would print an error for them. */
-const IS_V8_13 = process.versions.v8.startsWith('13.');
-
-/** A flag that was given to `node` itself stays in force. */
-export function tuneCollector(): void {
-  const given = [...process.execArgv, process.env.NODE_OPTIONS].join(' ').replaceAll('_', '-');
-  if (!/heap-growing-percent|external-memory/.test(given)) reduceFullCollections();
-  if (!given.includes('semi-space')) boundYoungGeneration();
-  if (IS_V8_13 && !/semi-space|new-space-capacity/.test(given)) freeYoungBuffersEarlier();
-}
 
 /**
  * Makes full collections less frequent. A server's heap is small compared with the buffers that pass through it, so V8
- * would run a full collection every few megabytes. The V8 of Node 24 can count buffers as part of the heap, and then
- * needs a smaller growth factor.
+ * would run a full collection every few megabytes.
  */
-function reduceFullCollections(): void {
-  if (IS_V8_13) setFlagsFromString('--external-memory-accounted-in-global-limit');
-  setFlagsFromString(`--heap-growing-percent=${IS_V8_13 ? 50 : 400}`);
-}
-
+const GROW_FIVEFOLD = ['--heap-growing-percent=400'];
+/** From Node 24 on, V8 can count buffers as part of the heap, and then needs a smaller growth factor. */
+const GROW_BY_HALF = ['--external-memory-accounted-in-global-limit', '--heap-growing-percent=50'];
+/** From Node 25 on, buffers have a separate factor. */
+const GROW_BUFFERS_BY_HALF = '--external-memory-max-growing-factor=1.5';
 /**
  * Large values take little of the heap, so it is their buffers that start a collection of the young generation: V8 waits
  * for four times this flag, which it reads on each allocation. With the default of 32, dead buffers add up to 128 MB of
- * fresh pages and cause full collections. Values below 8 gain nothing more.
+ * fresh pages and cause full collections. Values below 8 gain nothing more. Only Node 24 has the flag.
  */
-function freeYoungBuffersEarlier(): void {
-  setFlagsFromString('--scavenger-max-new-space-capacity-mb=8');
+const FREE_YOUNG_BUFFERS = '--scavenger-max-new-space-capacity-mb=8';
+
+/** The flags for full and for young collections, by the version of V8. */
+const FLAGS: Readonly<Record<string, { readonly full: string[]; readonly young?: string[] }>> = {
+  '11.3': { full: GROW_FIVEFOLD }, // Node 20
+  '11.8': { full: GROW_FIVEFOLD }, // Node 21
+  '12.4': { full: GROW_FIVEFOLD }, // Node 22
+  '12.9': { full: GROW_FIVEFOLD }, // Node 23
+  '13.6': { full: GROW_BY_HALF, young: [FREE_YOUNG_BUFFERS] }, // Node 24
+  '14.1': { full: [...GROW_BY_HALF, GROW_BUFFERS_BY_HALF] }, // Node 25
+  '14.6': { full: [...GROW_BY_HALF, GROW_BUFFERS_BY_HALF] }, // Node 26
+};
+
+interface Tuning {
+  readonly flags: readonly string[];
+  readonly boundsYoungGeneration: boolean;
+}
+
+export function tuneCollector(): void {
+  const nodeOptions = [...process.execArgv, process.env.NODE_OPTIONS].join(' ');
+  const { flags, boundsYoungGeneration } = tuningFor(process.versions.v8, nodeOptions);
+  for (const flag of flags) setFlagsFromString(flag);
+  if (boundsYoungGeneration) boundYoungGeneration();
+}
+
+/**
+ * A flag that was given to `node` itself stays in force. An unknown V8 keeps its defaults, because any release may
+ * remove a flag or change its meaning, and V8 prints an error for a flag that it lacks.
+ */
+export function tuningFor(v8Version: string, nodeOptions: string): Tuning {
+  const known = FLAGS[v8Version.split('.', 2).join('.')];
+  if (known === undefined) return { flags: [], boundsYoungGeneration: false };
+  const given = nodeOptions.replaceAll('_', '-');
+  const full = /heap-growing-percent|external-memory/.test(given) ? [] : known.full;
+  const young = /semi-space|new-space-capacity/.test(given) ? [] : (known.young ?? []);
+  return { flags: [...full, ...young], boundsYoungGeneration: !given.includes('semi-space') };
 }
 
 /**

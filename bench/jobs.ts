@@ -1,6 +1,6 @@
 // One-off jobs beside BullMQ and pg-boss, in paired rounds on fresh services of three processes.
 //
-//   npm run bench -- jobs [--peer bullmq | pg-boss | bullmq-tuned | pg-boss-tuned | OTHER/dist/node/index.js]...
+//   npm run bench -- jobs [--peer bullmq | pg-boss | bullmq-tuned | pg-boss-tuned | instances | OTHER/dist/node/index.js]...
 //                    [--rounds 3] [--rows lateness,crash,rest] [--warm-up-jobs 4000] [--seconds 60] [--wait 90]
 //
 // --seconds is the time at rest, and --wait the longest wait for the repeat after a crash. For profiles, see locks.ts.

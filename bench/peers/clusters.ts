@@ -20,9 +20,13 @@ export async function startNodes(testbed: Testbed, library: string): Promise<Wor
   return Promise.all([1, 2, 3].map(start));
 }
 
-/** The smallest cluster with a guest: three voters and a spare, which keep the state in memory, and the guest. */
-export async function startInstances(testbed: Testbed, library: string): Promise<Worker[]> {
-  const instances = await addresses(5);
+/** Three voters and then a spare keep the state in memory. The fifth instance is a guest. */
+export async function startInstances(
+  testbed: Testbed,
+  library: string,
+  count = 5,
+): Promise<Worker[]> {
+  const instances = await addresses(count);
   const start = (address: string) =>
     testbed.startWorker('./kontiki.mjs', { library, instances, address, voters: 3 });
   return Promise.all(instances.map(start));

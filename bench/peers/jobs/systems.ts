@@ -1,6 +1,6 @@
 // The job schedulers, each as a service of three processes with the server that it needs.
 
-import { startNodes, workerWith } from '../clusters.ts';
+import { startInstances, startNodes, THIS_BUILD, workerWith } from '../clusters.ts';
 import { requirePostgres, requireRedis, startPostgres, startRedis } from '../servers.ts';
 import { requireNode, requirePackage } from '../set-up.ts';
 import type { Testbed } from '../testbed.ts';
@@ -19,17 +19,26 @@ export const JOB_PEERS: ReadonlyMap<string, () => JobSystem> = new Map([
   ['pg-boss', () => pgBoss({})],
   ['bullmq-tuned', () => bullmq({ concurrency: 100 })],
   ['pg-boss-tuned', () => pgBoss({ batchSize: 100, burstWhenBatchFull: true })],
+  ['instances', instances],
 ]);
 
 export function kontiki(library: string): JobSystem {
   return {
     description: 'three nodes, fsync before each answer; defaults',
-    async start(testbed) {
-      const workers = await startNodes(testbed, library);
-      const leader = await workerWith('leader', workers);
-      return [leader, ...workers.filter(worker => worker !== leader)];
-    },
+    start: testbed => startNodes(testbed, library).then(leaderFirst),
   };
+}
+
+function instances(): JobSystem {
+  return {
+    description: 'Kontiki as three instances, memory only; defaults',
+    start: testbed => startInstances(testbed, THIS_BUILD, 3).then(leaderFirst),
+  };
+}
+
+async function leaderFirst(workers: readonly Worker[]): Promise<Worker[]> {
+  const leader = await workerWith('leader', workers);
+  return [leader, ...workers.filter(worker => worker !== leader)];
 }
 
 function bullmq(workerOptions: object): JobSystem {

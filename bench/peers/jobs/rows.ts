@@ -30,13 +30,14 @@ export async function lateness(
     await worker.call('startWork');
     await pause(FETCH_INTERVAL_MS / workers.length);
   }
-  const first = await burst(testbed, workers, phase);
+  const first = await burst(testbed, workers, phase / workers.length);
   let warm = first;
   // A system that has not finished the first burst is limited by its settings, and would only build a backlog.
   if (!first.last.isLowerBound) {
     await workers[0]!.call('add', jobsAt(Date.now(), warmUps));
     if ((await startsOf(workers, warmUps, Date.now() + 120_000)).length < warmUps)
       throw new Error('the jobs of the warm-up have not run within two minutes');
+    // Workers that finish a backlog together then poll together, so the phase covers a whole interval.
     warm = await burst(testbed, workers, phase);
   }
   return {
@@ -81,7 +82,7 @@ async function burst(
   workers: readonly Worker[],
   phase: number,
 ): Promise<Record<'middle' | 'last', Figure>> {
-  const due = Date.now() + ADDING_MS_MAX + Math.round((phase * FETCH_INTERVAL_MS) / workers.length);
+  const due = Date.now() + ADDING_MS_MAX + Math.round(phase * FETCH_INTERVAL_MS);
   await workers[0]!.call('add', jobsAt(due, JOBS));
   const before = testbed.cpuSeconds();
   if (Date.now() > due)

@@ -22,6 +22,12 @@ const INTEGRATION = [
   'test/scenarios/{identity,lineage}.test.ts',
   'src/node/{user-code,dev-cluster,calls/schedule-runs}.test.ts',
   'src/kv/{mvcc/store-model,mvcc/range-cache,lmdb/bounds}.test.ts',
+  'src/kv/{long-commands,lmdb/damage,lmdb/structure,watch/model,mvcc/compaction}.test.ts',
+  'src/node/{context,calls/schedules,join/join-cluster}.test.ts',
+  'src/{cli/locks/keep-alive,check/revisions/revision,frameworks/frameworks}.test.ts',
+  'test/etcd/{lease,lock,bad-input,range-stream}.test.ts',
+  'test/{codecs,testing,conformance/certificates,health/service}.test.ts',
+  'test/scenarios/{backups,divergence,persistence}.test.ts',
 ];
 const LONG = ['src/**/*.long.test.ts', 'test/**/*.long.test.ts'];
 /** Their load would starve the processes of other tests, so they get the machine for themselves. */

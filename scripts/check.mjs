@@ -26,14 +26,14 @@ const STATIC_CHECKS = [
 
 /** A hundredth of the seeds run twice. `npm run proof` goes on from these numbers. */
 const SEEDS = [
-  ['seeds of the core', ...seeds('1-200', '--stack', 'core')],
-  ['seeds with the store', ...seeds('1-30', '--stack', 'kv')],
-  ['seeds with embedded nodes', ...seeds('1-12', '--stack', 'node')],
-  ['seeds with old disks', ...seeds('1-40', '--plan', 'yesterday')],
+  ['seeds of the core', ...seeds('1-100', '--stack', 'core')],
+  ['seeds with the store', ...seeds('1-15', '--stack', 'kv')],
+  ['seeds with embedded nodes', ...seeds('1-6', '--stack', 'node')],
+  ['seeds with old disks', ...seeds('1-20', '--plan', 'yesterday')],
   ['seeds with automatic repair', ...seeds('1-10', '--plan', 'repair', '--stack', 'kv')],
-  ['seeds with resizing', ...seeds('1-3', '--plan', 'resize')],
-  ['seeds with whole servers', ...seeds('1-12', '--plan', 'production')],
-  ['seeds with instances', ...seeds('1-10', '--plan', 'instances')],
+  ['seeds with resizing', ...seeds('1-1', '--plan', 'resize')],
+  ['seeds with whole servers', ...seeds('1-6', '--plan', 'production')],
+  ['seeds with instances', ...seeds('1-2', '--plan', 'instances')],
 ];
 
 const LONG_TESTS = ['long tests', ...script('long-tests.mjs')];

@@ -12,7 +12,11 @@ import { ensureBuilt, ensureInstalled, root } from '../lib.mjs';
 import { fetchNode } from './fetch-tools.mjs';
 
 const RELEASES = ['20.19.0', '22', '24', '26'];
-const SEEDS = { core: 24, kv: 8, node: 8, production: 6 };
+const SEEDS =
+  process.env.KONTIKI_PROOF === '1'
+    ? { core: 24, kv: 8, node: 8, production: 6 }
+    : { core: 6, kv: 2, node: 2, production: 2 };
+const TUNING_TEST = ['run', '--root', root, 'src/cli/serve/gc-tuning.test.ts'];
 const BASE_PORT = 24790;
 const SERVE_MS = 30_000;
 
@@ -38,6 +42,7 @@ try {
     const node = fetchNode(release, dir);
     const version = run(node, ['--version']).trim();
     const differing = firstDifference(expected, hashes(node));
+    run(node, [join(root, 'node_modules/vitest/vitest.mjs'), ...TUNING_TEST]);
     const served = await serves(node);
     if (differing !== null || served !== null) failures += 1;
     console.log(

@@ -23,15 +23,16 @@ const storms = (size, range) => [
   { KONTIKI_SEED: range },
 ];
 
-/** CI's test files that check more with KONTIKI_PROOF=1. The console's pages do so through their browser. */
-const EXTENDED = readdirSync(join(root, 'test'), { recursive: true, encoding: 'utf8' })
+const CI_TESTS = readdirSync(join(root, 'test'), { recursive: true, encoding: 'utf8' })
   .map(path => join('test', path))
-  .filter(path => path.endsWith('.test.ts') && !path.endsWith('.proof.test.ts'))
-  .filter(
-    path =>
-      path.includes('console/page-') ||
-      readFileSync(join(root, path), 'utf8').includes('onQuietMachine('),
-  );
+  .filter(path => path.endsWith('.test.ts') && !path.endsWith('.proof.test.ts'));
+const calls = (path, name) => readFileSync(join(root, path), 'utf8').includes(`${name}(`);
+
+/** CI's test files that check more with KONTIKI_PROOF=1. The console's pages do so through their browser. */
+const EXTENDED = CI_TESTS.filter(
+  path => path.includes('console/page-') || calls(path, 'onQuietMachine'),
+);
+const SAMPLED = CI_TESTS.filter(path => calls(path, 'sampledInCi'));
 
 /**
  * @param {boolean} isNight whether the parts without a natural end run for hours
@@ -48,11 +49,12 @@ export function proofParts(isNight) {
       proofs('mutants/directed-mutants', 'mutants/identity-mutants'),
     ),
     extended: part(20, oneByOne(...EXTENDED)),
+    variants: part(20, vitest(...SAMPLED)),
     numbered: part(
       60,
-      sim('--stack', 'core', '--seeds', '201-6600'),
-      sim('--stack', 'kv', '--seeds', '31-400'),
-      sim('--stack', 'node', '--seeds', '13-300'),
+      sim('--stack', 'core', '--seeds', '101-6600'),
+      sim('--stack', 'kv', '--seeds', '16-400'),
+      sim('--stack', 'node', '--seeds', '7-300'),
     ),
     // Seeds that nobody has run yet.
     seeds: part(
@@ -60,10 +62,10 @@ export function proofParts(isNight) {
       ...['core', 'kv', 'node'].map(stack => sim('--stack', stack, '--minutes', `${minutes}`)),
       sim('--plan', 'all', '--minutes', `${minutes}`),
     ),
-    production: part(30, sim('--plan', 'production', '--seeds', '13-400')),
+    production: part(30, sim('--plan', 'production', '--seeds', '7-400')),
     replays: part(20, proofs('sim/server-replay')),
     coverage: part(60, tsx('sim-coverage.ts', '--seeds', '1-200')),
-    yesterday: part(30, sim('--plan', 'yesterday', '--seeds', '41-5000')),
+    yesterday: part(30, sim('--plan', 'yesterday', '--seeds', '21-5000')),
     repair: part(
       60,
       sim('--plan', 'repair', '--stack', 'kv', '--seeds', '11-1000'),
@@ -71,10 +73,10 @@ export function proofParts(isNight) {
       proofs('chaos/disk-space'),
     ),
     stored: part(30, sim('--plan', 'stored', '--stack', 'node', '--seeds', '4-500')),
-    resize: part(30, sim('--plan', 'resize', '--seeds', '4-300'), proofs('etcd/auto-members')),
+    resize: part(30, sim('--plan', 'resize', '--seeds', '2-300'), proofs('etcd/auto-members')),
     instances: part(
       60,
-      sim('--plan', 'instances', '--seeds', '11-2000'),
+      sim('--plan', 'instances', '--seeds', '3-2000'),
       tsx('proof/instances.ts', 'deployment', 'cluster', 'pm2'),
       proofs(
         ...['deployment', 'drained-jobs', 'lease-seeds', 'client-seeds', 'slow-start'].map(
@@ -145,6 +147,7 @@ export function proofParts(isNight) {
       { KONTIKI_INSTALLERS: 'npm@10,npm@11,npm@12,pnpm@10,yarn@1' },
     ]),
     'node-versions': part(15, node('proof/node-versions.mjs')),
+    'oldest-node': part(15, node('proof/oldest-node.mjs')),
     runtimes: part(20, proofs('runtimes/bun-and-deno')),
     site: part(15, node('site.mjs')),
     newcomer: part(45, node('proof/newcomer.mjs')),

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { TRACE_VERSION } from '../../src/raft/index.ts';
+import { sampledInCi } from '../support/proof.ts';
 import { Program, runHere, runProgram, succeeds } from './program.ts';
 
 const QUICK = JSON.stringify({ durationMs: 2000, nodes: 3 });
@@ -114,7 +115,7 @@ test('workers share the seeds and report what each seed broke', async () => {
   expect(code).toBe(1);
 }, 60_000);
 
-test.each(['SIGINT', 'SIGTERM'] as const)(
+test.each(sampledInCi(['SIGINT', 'SIGTERM'] as const, signal => signal === 'SIGINT'))(
   '%s to its process group ends a sweep with its summary',
   async signal => {
     const args = ['sim', '--hours', '1', '--seeds', '1-1000000', '--json', '--plan', QUICK];

@@ -17,13 +17,11 @@ interface Combination {
 const ALL = PEER_SECURITY.flatMap(peer => CLIENT_AUTH.map(auth => ({ peer, auth })));
 /** Together these have each peer security and each authentication. */
 const IN_CI: Readonly<Record<'operations' | 'upgrade' | 'bootstrap', readonly Combination[]>> = {
-  operations: [
-    { peer: 'secret', auth: 'tokens' },
-    { peer: 'auto-TLS', auth: 'certificate name' },
-  ],
+  operations: [{ peer: 'auto-TLS', auth: 'certificate name' }],
   upgrade: [{ peer: 'intermediate CA', auth: 'JWT' }],
   bootstrap: [
     { peer: 'none', auth: 'off' },
+    { peer: 'secret', auth: 'tokens' },
     { peer: 'certificates', auth: 'JWT' },
   ],
 };

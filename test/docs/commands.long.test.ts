@@ -5,10 +5,12 @@ import { spawn } from 'node:child_process';
 import { chmodSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { RunningProgram, Sandbox } from '../programs/sandbox.ts';
+import { RunningProgram, releasedSimulations, Sandbox } from '../programs/sandbox.ts';
 import { endWithThisProcess } from '../support/process-children.ts';
 import { freePorts } from '../support/process-ports.ts';
 import { until } from '../support/process-wait.ts';
+import { sampledInCi } from '../support/proof.ts';
+import { RELEASED } from '../support/released.ts';
 import { hasProgram } from '../support/requirements.ts';
 import { allSamples, commandsIn, installCommands, samplesOf } from './pages.ts';
 
@@ -141,9 +143,14 @@ test(
   TEST_MS,
 );
 
-test.each(
-  ['simulator', 'server-simulation'].flatMap(page => commandsOf(`docs/internals/${page}.md`)),
-)(
+const SIMULATIONS = ['simulator', 'server-simulation'].flatMap(page =>
+  commandsOf(`docs/internals/${page}.md`),
+);
+/** test/programs/commands.long.test.ts runs these, because a release has documented them. */
+const RELEASED_SIMULATIONS = RELEASED.flatMap(releasedSimulations);
+for (const line of RELEASED_SIMULATIONS) tried.add(line);
+
+test.each(sampledInCi(SIMULATIONS, line => !RELEASED_SIMULATIONS.includes(line)))(
   'the pages of the simulator: %s',
   async line => {
     if (line.endsWith('--open')) await start(line).says('http://127.0.0.1');

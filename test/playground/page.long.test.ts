@@ -13,6 +13,7 @@ import { Player } from '../../ui/engine/player.ts';
 import { USUAL } from '../../ui/engine/run.ts';
 import { LESSONS } from '../../ui/lessons/index.ts';
 import { browserPath, launchBrowser } from '../support/browser.ts';
+import { sampledInCi } from '../support/proof.ts';
 import { CUT_OFF, dropped, hashesBack, KEEP_WORKER, walkThrough } from './in-page.ts';
 
 const path = browserPath();
@@ -109,7 +110,10 @@ describe.skipIf(path === null)('the playground in a browser', { timeout: PATIENC
   /** Until the address, which names lesson and step, has this in it. */
   const reach = (page: Page, part: string) => page.waitForURL(({ hash }) => hash.includes(part));
 
-  const TAUGHT = LESSONS.filter(({ scenes }) => scenes.length > 0);
+  const TAUGHT = sampledInCi(
+    LESSONS.filter(({ scenes }) => scenes.length > 0),
+    (_, i) => i < 5,
+  );
   type Walk = Record<'stops' | 'hidden' | 'left' | 'arrived', unknown[]>;
 
   async function walk(screen: Screen): Promise<Walk[]> {
@@ -123,7 +127,7 @@ describe.skipIf(path === null)('the playground in a browser', { timeout: PATIENC
     return walks;
   }
 
-  test('Next leads through all stops of all lessons, and each message is seen to leave and to arrive', async () => {
+  test('Next leads through all stops of the lessons, and each message is seen to leave and to arrive', async () => {
     const walks = await walk({
       viewport: { width: 1024, height: 768 },
       reducedMotion: 'no-preference',

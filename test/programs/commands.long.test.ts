@@ -7,7 +7,7 @@ import { afterAll, describe, expect, test } from 'vitest';
 import { freePorts } from '../support/process-ports.ts';
 import { until } from '../support/process-wait.ts';
 import { RELEASED } from '../support/released.ts';
-import { programsOf, Sandbox } from './sandbox.ts';
+import { programsOf, releasedSimulations, Sandbox } from './sandbox.ts';
 
 const sandbox = new Sandbox();
 afterAll(() => sandbox[Symbol.asyncDispose]());
@@ -76,12 +76,8 @@ function shortened(line: string): string {
     .replace('FILE', join(sandbox.folder, 'file'));
 }
 
-/** Without their comments, most lines are the same in all releases. */
-const simulations = new Set(
-  RELEASED.flatMap(commit => linesOf(commit, 'sim.sh')).map(line => line.split(/ {2,}/)[0]!),
-);
-// One opens a browser.
-test.each([...simulations].filter(line => !line.includes('--open')))(
+// Most lines are the same in all releases.
+test.each([...new Set(RELEASED.flatMap(releasedSimulations))])(
   '%s',
   async line => {
     const words = wordsOf(shortened(line));

@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import type { Loss } from '../../src/storage/memory/inode.ts';
 import { Lab } from '../lab/harness.ts';
 import type { LabServer } from '../lab/server.ts';
+import { sampledInCi } from '../support/proof.ts';
 
 /** What becomes of writes that were not synced, and whether the last operation comes to nothing. */
 type Death = readonly [loss: Loss, dieBefore: boolean];
@@ -69,7 +70,7 @@ async function dieAgainAndAgain(first: number, death: Death): Promise<Mortal[]> 
   return mortals;
 }
 
-test.each(DEATHS)(
+test.each(sampledInCi(DEATHS, ([loss, dieBefore]) => dieBefore === (loss === 'torn')))(
   'P01 crash_between_every_two_storage_ops (unsynced writes are %s, dies before the operation: %s)',
   {
     timeout: 60_000,

@@ -8,6 +8,7 @@ import type { SimulateOptions } from '../../src/sim/types.ts';
 import { DIRECTED_REGRESSIONS } from '../mutants/directed-mutants.ts';
 import { plant } from '../mutants/plant.ts';
 import { failsWith } from '../mutants/scene.ts';
+import { sampledInCi } from '../support/proof.ts';
 import { KEPT_SEEDS } from './seeds.ts';
 
 const dir = mkdtempSync(join(tmpdir(), 'kontiki-kept-'));
@@ -15,6 +16,11 @@ afterAll(() => rmSync(dir, { recursive: true, force: true }));
 
 /** When a change has made a seed miss its bug, this many later ones are searched for a replacement. */
 const SEEDS_MAX = 100;
+/** The bugs whose seeds also run without the fix. Each needs its own build of the simulator. */
+const UNDONE = sampledInCi(
+  KEPT_SEEDS.map(({ bug }) => bug),
+  bug => ['B6', 'B38', 'B107'].includes(bug),
+);
 
 async function firstToBreak(
   property: string,
@@ -37,7 +43,7 @@ describe('seeds that once failed', () => {
       expect(result.ok, failureReport(result)).toBe(true);
     });
 
-    if (undo === undefined || broken === undefined) continue;
+    if (undo === undefined || broken === undefined || !UNDONE.includes(bug)) continue;
     test(`${name} fails without the fix`, {
       timeout: 60_000,
     }, async () => {

@@ -1,8 +1,16 @@
-// Checks within CI's test files that only `npm run proof` makes. Its part `extended` runs those files.
+// Checks within CI's test files that only `npm run proof` makes. Its parts `extended` and `variants` run those files.
 
 export const IS_PROOF = process.env['KONTIKI_PROOF'] === '1';
 
 /** For assertions that a busy machine can break: a bound on real time, or that real processes held no election. */
 export function onQuietMachine(check: () => void): void {
   if (IS_PROOF) check();
+}
+
+/** All variants of a test in the proof, and those that `isInCi` selects otherwise. */
+export function sampledInCi<T>(
+  variants: readonly T[],
+  isInCi: (variant: T, index: number) => boolean,
+): readonly T[] {
+  return IS_PROOF ? variants : variants.filter(isInCi);
 }

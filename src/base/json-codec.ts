@@ -44,11 +44,11 @@ export const jsonCodec: Codec<unknown> = {
   },
 };
 
-/** What jsonCodec.encode() returns, as text. */
-export function jsonTextOf(value: unknown): string {
+/** What jsonCodec.encode() returns, as text. For `bytesMax`, see packedJsonOf(). */
+export function jsonTextOf(value: unknown, bytesMax = Number.POSITIVE_INFINITY): string {
   if (value === undefined) return '';
   if (typeof value === 'boolean' || (Number.isInteger(value) && value !== 0)) return `${value}`;
-  return JSON.stringify(toJson(value, new EncodeState(Number.POSITIVE_INFINITY)));
+  return JSON.stringify(toJson(value, new EncodeState(bytesMax)));
 }
 
 /**

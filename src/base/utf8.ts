@@ -1,17 +1,15 @@
 // Fast UTF-8 for the hot path of commands. TextEncoder allocates each result outside of V8's heap, and TextDecoder moves its
 // input there, which costs more than all the rest of a small command.
 
+import { Slab } from './slab.ts';
+
 /** V8 keeps arrays up to this size in its heap. */
 export const IN_HEAP_BYTES_MAX = 64;
-const SLAB_BYTES = 16 * 1024;
-const SLAB_CHARACTERS_MAX = 1024;
-const BYTES_PER_CHARACTER_MAX = 3;
 const ASCII_MAX = 0x7f;
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
-let slab = new ArrayBuffer(0);
-let slabUsed = 0;
+const slab = new Slab();
 
 /** Encodes `prefix + text` as UTF-8, in a buffer of its own. The prefix is ASCII. */
 export function utf8Of(text: string, prefix = ''): Uint8Array {
@@ -36,17 +34,5 @@ export function textOfUtf8(bytes: Uint8Array): string {
 
 /** Encodes text as UTF-8, possibly in a shared buffer. For bytes that are freed together, such as log entries. */
 export function packedUtf8Of(text: string): Uint8Array {
-  if (text.length > SLAB_CHARACTERS_MAX) return encoder.encode(text);
-  if (slab.byteLength - slabUsed < BYTES_PER_CHARACTER_MAX * text.length) {
-    slab = new ArrayBuffer(SLAB_BYTES);
-    slabUsed = 0;
-  }
-  // Most text is ASCII, and then this is the only view.
-  let bytes = new Uint8Array(slab, slabUsed, text.length);
-  if (encoder.encodeInto(text, bytes).read < text.length) {
-    const { written } = encoder.encodeInto(text, new Uint8Array(slab, slabUsed));
-    bytes = new Uint8Array(slab, slabUsed, written);
-  }
-  slabUsed += bytes.length;
-  return bytes;
+  return slab.utf8Of(text);
 }

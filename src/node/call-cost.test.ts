@@ -3,7 +3,9 @@
 import { promiseHooks } from 'node:v8';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { NodeCluster } from '../../test/support/node-cluster.ts';
+import { Slab } from '../base/slab.ts';
 import { SESSION_PREFIX } from '../replica/driver/apply/sessions.ts';
+import type { Machine } from '../replica/driver/machine.ts';
 import { TypedMachine } from './machine/typed-machine.ts';
 
 const CALLS = 200;
@@ -49,13 +51,26 @@ test('the commands of maps, locks and fenced proposals share their buffers', asy
   expectSharedBuffers(propose.mock.calls.map(([data]) => data));
 });
 
-test('the records of sessions share their buffers', async () => {
+test('the records of sessions are encoded only when they are read, into shared buffers', async () => {
   const commit = vi.spyOn(TypedMachine.prototype, 'commit');
+  const copy = vi.spyOn(Slab.prototype, 'copyOf');
   await many(() => node.session().propose(1));
-  const changes = commit.mock.calls.flatMap(([, names]) => [...names]);
-  expectSharedBuffers(
-    changes.flatMap(([name, value]) => (name.startsWith(SESSION_PREFIX) ? [value!] : [])),
-  );
+  copy.mockClear();
+  const records = [...(commit.mock.contexts[0] as Machine).bookkeeping(SESSION_PREFIX)];
+  expect(copy).toHaveBeenCalledTimes(CALLS);
+  expectSharedBuffers(records.map(([, value]) => value));
+});
+
+test('a write to a map is encoded as UTF-8 once', async () => {
+  const encode = vi.spyOn(TextEncoder.prototype, 'encodeInto');
+  await many(i => node.map('settings').set(`key ${i}`, 'blue'));
+  expect(encode.mock.calls.filter(([text]) => text.includes('blue'))).toHaveLength(CALLS);
+});
+
+test('writes to a map share one reply, which is not parsed', async () => {
+  const parse = vi.spyOn(JSON, 'parse');
+  await many(i => node.map('settings').set(`key ${i}`, i));
+  expect(parse).not.toHaveBeenCalledWith('true');
 });
 
 test('a call creates few promises', async () => {

@@ -23,7 +23,7 @@ import { type Backup, type BackupCallOptions, dueTimes } from './backups/options
 import { takeBackup } from './backups/take-backup.ts';
 import { LAST_BACKUP, TimedBackups } from './backups/timed-backups.ts';
 import { ChangeFeed } from './calls/change-feed.ts';
-import { encodeCommand, leaderProposer, proposerFor, TypedDriver } from './calls/typed-driver.ts';
+import { encodeMapValue, leaderProposer, proposerFor, TypedDriver } from './calls/typed-driver.ts';
 import { Announcer } from './consistency/announcer.ts';
 import { withRemoteReads } from './instances/clients/remote-map.ts';
 import { StaggeredSnapshots, type StaggerHost } from './machine/staggered-snapshots.ts';
@@ -155,10 +155,12 @@ export class NodeRuntime<M extends AnyStateMachine> {
     const propose: Propose = (command, options) =>
       withWaitReason(this.replica.membership, write(command, options));
     const host = { table: this.machine.maps, propose, clock: this.clock };
-    const encode = (value: unknown) => encodeCommand(value, jsonCodec);
     const read = <R>(query: () => R, options: CallOptions) => this.read(query, options);
     const isFetching = () => !this.#hasEnded && this.replica.guest?.fetchState() === true;
-    const store = logMap({ ...host, encode, read, isFetching, warn: this.#warn }, name);
+    const store = logMap(
+      { ...host, encode: encodeMapValue, read, isFetching, warn: this.#warn },
+      name,
+    );
     const { client } = this.replica;
     return new SharedMap<T>(
       client ? withRemoteReads(store, { ...host, ...client }, name) : store,

@@ -518,8 +518,8 @@ export const MUTANTS: readonly Mutant[] = [
   }),
   mutant('sessions-not-stored', 'guide 19, trap 23: the session table is not part of the state', {
     file: 'src/replica/driver/apply/sessions.ts',
-    find: 'puts.set(session.name, encodeSession(session));',
-    replace: 'puts.set(session.name, encodeSession({ ...session, slots: [] }));',
+    find: 'const { lastUse, highest, slots } = session;',
+    replace: 'const { lastUse, highest, slots } = { ...session, slots: [] as Slot[] };',
   }),
   mutant(
     'read-not-waited',

@@ -21,7 +21,7 @@ export interface MapOptions {
 
 const decoder = new TextDecoder();
 
-export class PrefixMapStore implements MapStore {
+export class PrefixMapStore implements MapStore<Uint8Array> {
   readonly clock = systemClock;
   readonly invalid = invalid;
   readonly warn = warn;

@@ -9,7 +9,7 @@ import { MapChangeTracker } from './map-change-tracker.ts';
 import type { MapCommand, MapTable } from './map-table.ts';
 import type { MapStore, Stored, StoredEntry } from './shared-map.ts';
 
-interface LogMapParts extends Required<Pick<MapStore, 'clock' | 'encode' | 'warn'>> {
+interface LogMapParts extends Required<Pick<MapStore<string>, 'clock' | 'encode' | 'warn'>> {
   readonly table: MapTable;
   readonly propose: Propose;
   read<R>(query: () => R, options: CallOptions): Promise<R>;
@@ -19,9 +19,8 @@ interface LogMapParts extends Required<Pick<MapStore, 'clock' | 'encode' | 'warn
 
 const RETRY_MS = 50;
 const encoder = new TextEncoder();
-const decoder = new TextDecoder();
 
-export function logMap(parts: LogMapParts, map: string): MapStore {
+export function logMap(parts: LogMapParts, map: string): MapStore<string> {
   const { table, propose, read, clock, encode, warn } = parts;
   const write = (order: MapCommand, options: CallOptions) =>
     propose<boolean>({ kind: 'map', order }, options);
@@ -32,9 +31,9 @@ export function logMap(parts: LogMapParts, map: string): MapStore {
     warn,
     get: (key, options) => read(() => storedOf(table.get(map, key)), options),
     entries: options => read(() => entriesOf(table.keys(map), table.texts(map)), options),
-    write: (key, value, options) => write({ map, key, ...textOf(value) }, options),
-    writeIf: (key, expected, value, options) =>
-      write({ map, key, ...textOf(value), expected: textOf(expected).text ?? null }, options),
+    write: (key, text, options) => write(commandOf(map, key, text), options),
+    writeIf: (key, expected, text, options) =>
+      write({ ...commandOf(map, key, text), expected: expected ?? null }, options),
     watch: signal => watch(parts, map, signal),
   };
 }
@@ -72,8 +71,8 @@ function* entriesOf(keys: readonly string[], texts: readonly string[]): Iterable
   for (const [i, key] of keys.entries()) yield [key, storedOf(texts[i])];
 }
 
-function textOf(value: Stored): { readonly text?: string } {
-  return value === undefined ? {} : { text: decoder.decode(value) };
+function commandOf(map: string, key: string, text: string | undefined): MapCommand {
+  return text === undefined ? { map, key } : { map, key, text };
 }
 
 function storedOf(text: string | undefined): Stored {

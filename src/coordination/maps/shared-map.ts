@@ -17,18 +17,23 @@ export interface MapEntry<T> {
 export type Stored = Uint8Array | undefined;
 export type StoredEntry = readonly [key: string, value: Stored];
 
-/** The storage backend of one map. */
-export interface MapStore {
+/** The storage backend of one map. `Encoded` is the form in which it takes the values to write. */
+export interface MapStore<Encoded = unknown> {
   readonly clock: Clock;
   /** The error for a wrong argument. */
   invalid(text: string): Error;
   warn?(text: string): void;
   /** Throws for a value that can't be stored. */
-  encode(value: unknown): Uint8Array;
+  encode(value: unknown): Encoded;
   get(key: string, options: CallOptions): Promise<Stored>;
   entries(options: CallOptions): Promise<Iterable<StoredEntry>>;
-  write(key: string, value: Stored, options: CallOptions): Promise<unknown>;
-  writeIf(key: string, expected: Stored, value: Stored, options: CallOptions): Promise<boolean>;
+  write(key: string, value: Encoded | undefined, options: CallOptions): Promise<unknown>;
+  writeIf(
+    key: string,
+    expected: Encoded | undefined,
+    value: Encoded | undefined,
+    options: CallOptions,
+  ): Promise<boolean>;
   watch(signal: Signal | undefined): AsyncIterable<StoredEntry>;
 }
 
@@ -120,7 +125,7 @@ export class SharedMap<T> {
     return key;
   }
 
-  #encoded(value: unknown): Stored {
+  #encoded(value: unknown): unknown {
     return value === undefined ? undefined : this.#store.encode(value);
   }
 }

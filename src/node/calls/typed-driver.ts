@@ -4,7 +4,7 @@
 import { call } from '../../base/call.ts';
 import type { Clock } from '../../base/clock.ts';
 import { KontikiError, messageOf } from '../../base/errors.ts';
-import { type Codec, packedJsonOf, TooLargeError } from '../../base/json-codec.ts';
+import { type Codec, jsonTextOf, packedJsonOf, TooLargeError } from '../../base/json-codec.ts';
 import type { CoordinationCommand, LeaderProposer, Propose } from '../../coordination/host.ts';
 import { DEFAULTS } from '../../raft/config.ts';
 import type { LogIndex, SessionId, Term } from '../../raft/types.ts';
@@ -146,6 +146,15 @@ export function encodeCommand(command: unknown, codec: Codec<unknown>): Uint8Arr
     if (data.length > entryBytesMax) throw new TooLargeError();
     codec.decode(data);
     return data;
+  } catch (error) {
+    throw encodingError(error);
+  }
+}
+
+/** Encodes the value of a map, with the errors of encodeCommand(). */
+export function encodeMapValue(value: unknown): string {
+  try {
+    return jsonTextOf(value, DEFAULTS.entryBytesMax);
   } catch (error) {
     throw encodingError(error);
   }

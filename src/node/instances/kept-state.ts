@@ -43,6 +43,7 @@ export function viewOf(state: KeptState, restored: (firstIndex: LogIndex) => voi
     },
     apply: commands => state.apply(commands),
     commit: (last, names) => state.commit(last, names),
+    setLazily: (name, encode) => state.setLazily(name, encode),
     reset: () => state.reset(),
     flush: () => state.flush(),
     snapshot: () => state.snapshot(),

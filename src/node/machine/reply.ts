@@ -21,6 +21,7 @@ const ANNOUNCEMENT = 4;
 const LOCK_LOST = 5;
 const COORDINATION_RESULT = 6;
 const COORDINATION_PREFIX = String.fromCharCode(COORDINATION_RESULT);
+const TRUE_REPLY = utf8Of('true', COORDINATION_PREFIX);
 
 /** Built-in error classes, which indicate a bug. A user's subclass of one of them counts as a refusal. */
 const BUILT_IN_ERRORS: ReadonlySet<string> = new Set([
@@ -97,11 +98,12 @@ export function lockLostReply({ name }: Fence): Uint8Array {
 
 /** The reply to a lock, map or schedule command. */
 export function coordinationReply(answer: number | boolean | number[]): Uint8Array {
-  return utf8Of(jsonTextOf(answer), COORDINATION_PREFIX);
+  return answer === true ? TRUE_REPLY : utf8Of(jsonTextOf(answer), COORDINATION_PREFIX);
 }
 
 /** Decodes the result, or throws a KontikiError if the command has none. */
 export function readReply(reply: Uint8Array, codec: Codec<unknown>): unknown {
+  if (reply === TRUE_REPLY) return true;
   // A view would move a small array out of V8's heap.
   const content = reply.length <= IN_HEAP_BYTES_MAX ? reply.slice(1) : reply.subarray(1);
   switch (reply[0]) {
@@ -228,4 +230,13 @@ export function show(command: unknown): string {
     text = String(command);
   }
   return text.length > TEXT_MAX ? `${text.slice(0, TEXT_MAX)}...` : text;
+}
+
+export function isPromise(result: unknown): result is PromiseLike<unknown> {
+  try {
+    return typeof (result as { then?: unknown } | null | undefined)?.then === 'function';
+  } catch {
+    // A result whose `then` getter throws is no promise.
+    return false;
+  }
 }

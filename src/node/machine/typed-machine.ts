@@ -15,6 +15,7 @@ import type { DriverEvents } from '../../replica/driver/driver-types.ts';
 import { HalfAppliedError } from '../../replica/driver/errors.ts';
 import type { BookkeepingChanges, Machine } from '../../replica/driver/machine.ts';
 import type { DivergenceCheck } from '../consistency/divergence-check.ts';
+import { Bookkeeping } from './bookkeeping.ts';
 import { DevChecks, type DevChecksParts } from './dev-checks.ts';
 import { type Content, contentOf, type InternalCommand, type UserCommand } from './envelope.ts';
 import {
@@ -32,6 +33,7 @@ import {
   coordinationReply,
   failsOnAllNodes,
   isApplyBug,
+  isPromise,
   lockLostReply,
   promiseError,
   refusalReply,
@@ -106,7 +108,7 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
   readonly #settings: MachineSettings;
   readonly #skipped: ReadonlySet<LogIndex>;
   readonly #devChecks: DevChecks | null;
-  readonly #names = new Map<string, Uint8Array>();
+  #names = new Bookkeeping();
   /** A snapshot of the state before the first command; null if that state could not be encoded. */
   readonly #initial: readonly Frame[] | null;
   /** The reply for each command on which apply() crashed, by log index. */
@@ -151,7 +153,7 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
 
   /** The state machine version that a node has announced; 1 if it has announced none. */
   versionAt(node: NodeId): number {
-    const announced = this.#names.get(`${VERSION_PREFIX}${node}`);
+    const announced = this.#names.encoded.get(`${VERSION_PREFIX}${node}`);
     return announced === undefined ? 1 : Number(decoder.decode(announced));
   }
 
@@ -178,10 +180,7 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
   }
 
   commit(last: LogId, names: BookkeepingChanges): void {
-    for (const [name, value] of names) {
-      if (value === null) this.#names.delete(name);
-      else this.#names.set(name, value);
-    }
+    this.#names.change(names);
     this.#applied = last;
     this.#settled();
   }
@@ -213,9 +212,12 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     return ORIGIN;
   }
 
-  *bookkeeping(prefix: string): Iterable<[name: string, value: Uint8Array]> {
-    const names = [...this.#names.keys()].filter(name => name.startsWith(prefix)).sort();
-    for (const name of names) yield [name, this.#names.get(name)!];
+  setLazily(name: string, encode: () => Uint8Array): void {
+    this.#names.setLazily(name, encode);
+  }
+
+  bookkeeping(prefix: string): Iterable<[name: string, value: Uint8Array]> {
+    return this.#names.entries(prefix);
   }
 
   snapshot(): { readonly last: LogId; content(): AsyncIterable<Uint8Array> } {
@@ -224,7 +226,7 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
       [LOCKS]: this.locks.image(),
       [STORED_SCHEDULES]: this.schedules.stored.lines(),
     };
-    this.schedules.save(this.#names);
+    this.schedules.save(this.#names.encoded);
     const names = nameFrames(
       [...this.bookkeeping('')].filter(([name]) => !Object.hasOwn(tables, name)),
     );
@@ -255,8 +257,7 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     names.delete(MAPS);
     this.#isChanging = true;
     await this.state.restore(frame, frames);
-    this.#names.clear();
-    for (const [name, value] of names) this.#names.set(name, value);
+    this.#names = new Bookkeeping(names);
     this.locks.load(names);
     this.maps.load(maps, last.index);
     this.schedules.load(names);
@@ -316,7 +317,10 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
       return coordinationReply(this.schedules.apply(entry, note.order, isHeld));
     }
     if (note.kind === 'version') {
-      this.#names.set(`${VERSION_PREFIX}${note.node}`, encoder.encode(String(note.version)));
+      this.#names.encoded.set(
+        `${VERSION_PREFIX}${note.node}`,
+        encoder.encode(String(note.version)),
+      );
     }
     this.#settings.divergenceCheck?.applyAnnouncement(entry.index, note);
     return ANNOUNCEMENT_REPLY;
@@ -389,13 +393,4 @@ function isKeepAlive(command: InternalCommand): boolean {
  */
 function detached(data: Uint8Array): Uint8Array {
   return data.buffer.byteLength <= 2 * data.length ? data : data.slice();
-}
-
-function isPromise(result: unknown): result is PromiseLike<unknown> {
-  try {
-    return typeof (result as { then?: unknown } | null | undefined)?.then === 'function';
-  } catch {
-    // A result whose `then` getter throws is no promise.
-    return false;
-  }
 }

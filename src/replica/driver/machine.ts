@@ -56,6 +56,11 @@ export interface Machine {
    * together or not at all.
    */
   commit(last: LogId, names: BookkeepingChanges): void;
+  /**
+   * For a machine in memory: sets a bookkeeping name whose value is encoded only if it is read. Part of the commit()
+   * that follows in the same turn. `encode` returns the same bytes whenever it is called.
+   */
+  setLazily?(name: string, encode: () => Uint8Array): void;
   /** Makes all that is applied durable; resolves to the last durable entry. */
   flush(): Promise<LogId>;
   /** The bookkeeping names that start with `prefix`, in order. */

@@ -383,7 +383,7 @@ export class Applier {
   /** Commits the commands and their session records to the state atomically. */
   #commit(last: LogId, slice: ApplyBatch, results: readonly unknown[]): void {
     try {
-      this.#machine.commit(last, slice.settle(results));
+      this.#machine.commit(last, slice.settle(results, this.#machine));
     } catch (error) {
       throw machineError(error);
     }

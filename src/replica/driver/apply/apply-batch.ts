@@ -5,7 +5,7 @@ import { KontikiError } from '../../../base/errors.ts';
 import { markOf } from '../../../raft/marks.ts';
 import type { Entry, LogIndex } from '../../../raft/types.ts';
 import type { ReplyCodec } from '../driver-types.ts';
-import type { BookkeepingChanges } from '../machine.ts';
+import type { BookkeepingChanges, Machine } from '../machine.ts';
 import { openedSession, type Refusal, type SessionTable, type Slot } from './sessions.ts';
 import { STATE_MARK, stateMarkData } from './state-mark.ts';
 
@@ -65,11 +65,11 @@ export class ApplyBatch {
   }
 
   /** Stores the replies of session commands, and returns the bookkeeping changes to commit with the batch. */
-  settle(results: readonly unknown[]): BookkeepingChanges {
+  settle(results: readonly unknown[], machine: Machine): BookkeepingChanges {
     if (this.#sessionsTouched) {
       this.#keepReplies(results);
       this.#bookkeeping ??= new Map();
-      this.#sessions.takeChanges(this.#bookkeeping);
+      this.#sessions.takeChanges(this.#bookkeeping, machine);
     }
     return this.#bookkeeping ?? NO_CHANGES;
   }

@@ -42,7 +42,7 @@ export async function replayEntries(parts: RebuildParts, last: LogId): Promise<b
       results = machine.resume!();
     }
     const { term, index } = entries.at(-1)!;
-    machine.commit({ term, index }, slice.settle(results));
+    machine.commit({ term, index }, slice.settle(results, machine));
     if (pace.isDue) await pace.turn();
   }
   return true;

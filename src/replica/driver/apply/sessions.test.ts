@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import type { Entry } from '../../../raft/types.ts';
 import { NO_DATA } from '../../../raft/types.ts';
 import { WireError } from '../../../wire/bytes.ts';
@@ -104,6 +104,30 @@ describe('the record of a session', () => {
       'sessions/0000000000000002',
     ]);
     expect(values.sort()).toEqual([false, true]);
+  });
+
+  test('that is encoded lazily has nothing of a later batch', () => {
+    const [eager, lazy] = [new SessionTable(1), new SessionTable(1)];
+    for (const table of [eager, lazy]) {
+      table.open(1);
+      run(table, 2, 1, 1);
+    }
+    const records: (() => Uint8Array)[] = [];
+    lazy.takeChanges(new Map(), { setLazily: (_, encode) => records.push(encode) });
+    run(lazy, 3, 1, SESSION_WINDOW + 1);
+    expect(records.map(encode => encode())).toEqual([...changes(eager).values()]);
+  });
+
+  test('is marked as changed once for consecutive commands, and named only once', () => {
+    const table = new SessionTable(1);
+    table.open(1);
+    changes(table);
+    const spies = [vi.spyOn(Map.prototype, 'delete'), vi.spyOn(String.prototype, 'padStart')];
+    for (let i = 1; i <= SESSION_WINDOW; i++) run(table, 1 + i, 1, i);
+    const { size } = changes(table);
+    const [moves, names] = spies.map(({ mock }) => mock.calls.length);
+    vi.restoreAllMocks();
+    expect({ size, moves, names }).toEqual({ size: 1, moves: 1, names: 0 });
   });
 
   test('that is damaged is refused', () => {

@@ -11,6 +11,7 @@ import { newerFormat } from '../../../base/newer-data.ts';
 import { Slab } from '../../../base/slab.ts';
 import { type Entry, type LogIndex, NO_DATA, type SessionId } from '../../../raft/types.ts';
 import { ByteReader, ByteWriter, WireError } from '../../../wire/bytes.ts';
+import type { Machine } from '../machine.ts';
 
 /**
  * A session may have this many commands in flight: the numbers after the highest one minus this
@@ -57,6 +58,8 @@ export class SessionTable {
   readonly #sessions = new Map<SessionId, Session>();
   /** Ids that changed since the last takeChanges(). */
   readonly #changed = new Set<SessionId>();
+  /** The last session used since takeChanges(). It is already in `#changed` and at the end of `#sessions`. */
+  #lastUsed: Session | null = null;
 
   constructor(sessionsMax: number) {
     this.#max = sessionsMax;
@@ -73,6 +76,7 @@ export class SessionTable {
     sessions.sort((a, b) => a.lastUse - b.lastUse);
     this.#sessions.clear();
     this.#changed.clear();
+    this.#lastUsed = null;
     for (const session of sessions) this.#sessions.set(session.id, session);
   }
 
@@ -106,18 +110,25 @@ export class SessionTable {
     return slot;
   }
 
-  /** Adds the changed session records to `puts`, to be committed with this batch. Null values are removals. */
-  takeChanges(puts: Map<string, Uint8Array | null>): void {
+  /**
+   * Adds the changed session records to `puts`, to be committed with this batch. Null values are removals. A machine
+   * that has setLazily() gets the records that way instead.
+   */
+  takeChanges(puts: Map<string, Uint8Array | null>, machine?: Pick<Machine, 'setLazily'>): void {
     for (const id of this.#changed) {
       const session = this.#sessions.get(id);
       if (session === undefined) puts.set(sessionName(id), null);
+      else if (machine?.setLazily) machine.setLazily(session.name, lazyRecord(session));
       else puts.set(session.name, encodeSession(session));
     }
     this.#changed.clear();
+    this.#lastUsed = null;
   }
 
   #use(session: Session, index: LogIndex): void {
     session.lastUse = index;
+    if (session === this.#lastUsed) return;
+    this.#lastUsed = session;
     this.#sessions.delete(session.id);
     this.#sessions.set(session.id, session);
     this.#changed.add(session.id);
@@ -147,8 +158,14 @@ function sessionName(id: SessionId): string {
   return SESSION_PREFIX + String(id).padStart(16, '0');
 }
 
+/** Copies the session as it is now, because a later batch changes it before that batch is committed. */
+function lazyRecord({ lastUse, highest, slots }: Session): () => Uint8Array {
+  const copy = slots.slice();
+  return () => encodeSession({ lastUse, highest, slots: copy });
+}
+
 /** Numbers are stored as distances from the newest, which keeps them short. */
-function encodeSession(session: Session): Uint8Array {
+function encodeSession(session: Omit<Session, 'id' | 'name'>): Uint8Array {
   const { lastUse, highest, slots } = session;
   writer.reset();
   writer.u8(FORMAT);

@@ -2,8 +2,9 @@
 
 import type { Clock } from '../base/clock.ts';
 import { messageOf } from '../base/errors.ts';
+import type { MembershipVersion } from '../members/address-book.ts';
 import type { MembersSettings, RecordsResult } from '../members/io.ts';
-import { type Lineage, recordOf } from '../members/lineage.ts';
+import { type Lineage, recordOf, runsAtAnyOf } from '../members/lineage.ts';
 import { newestOfEachCluster, type StoredBackup } from '../members/start/choose-backup.ts';
 import { LOCATION_WAIT_MS } from '../members/start/plan.ts';
 import type { LogIndex } from '../raft/types.ts';
@@ -100,4 +101,23 @@ export function newerBackup(
   return (own?.lineage?.index ?? Number.POSITIVE_INFINITY) > lastIndex
     ? (own ?? successor)?.id
     : successor?.id;
+}
+
+/** The id of the newest backup of a cluster that ran at these addresses, and is neither a predecessor nor a successor. */
+export function unrelatedBackup(
+  backups: readonly StoredBackup[],
+  { cluster, members, predecessors = [] }: MembershipVersion,
+): string | undefined {
+  const isUnrelated = (other: Lineage) =>
+    other.cluster !== cluster &&
+    predecessors.every(one => one.cluster !== other.cluster) &&
+    other.predecessors.every(one => one.cluster !== cluster);
+  return newestOfEachCluster(backups)
+    .filter(
+      ({ lineage }) =>
+        lineage?.isRehearsal === false &&
+        isUnrelated(lineage) &&
+        runsAtAnyOf(lineage, [...members.values()]),
+    )
+    .sort((a, b) => b.time - a.time)[0]?.id;
 }

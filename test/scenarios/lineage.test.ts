@@ -187,6 +187,27 @@ test('a member of a second cluster is not ready, and the others raise an alarm',
   expect(site.node(2).health().alarms).toBeUndefined();
 });
 
+test('a recovery names the backup of a cluster that started empty meanwhile', async () => {
+  const site = await production();
+  const [old] = await site.swapDisks();
+  const report = async () => {
+    const losses: unknown[] = [];
+    site.putBack(1, old!);
+    const options = { ...site.settings(1, IDS), backups: { store: site.store } };
+    await site.run(recoverCluster(options, loss => losses.push(loss) === 0));
+    site.wipe(1);
+    return losses[0];
+  };
+  expect(await report()).not.toHaveProperty('unrelatedBackup');
+  for (const id of IDS) await site.start(id, { with: IDS, options: site.options });
+  expect(await site.add(100)).toBe(100);
+  await site.save();
+  await site.close();
+  const loss = await report();
+  expect(loss).toHaveProperty('unrelatedBackup', '1');
+  expect(loss).not.toHaveProperty('newerBackup');
+});
+
 test('a second recovery from an old copy names the newer backup, and stops when it meets the first', async () => {
   const site = await production();
   const [copy] = await site.swapDisks();

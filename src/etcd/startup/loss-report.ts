@@ -28,7 +28,7 @@ export function describeLoss(loss: NamedLoss): string {
     ...(salvage?.isComplete === false
       ? uncertainVoterLines(voters)
       : [others.length === 0 ? 'This member is the only voter.' : 'The other voters:', ...voters]),
-    backupLine(loss),
+    ...backupLines(loss),
     '',
   ].join('\n');
 }
@@ -41,12 +41,20 @@ function outvotedLines({ outvotedAt }: NamedLoss): string[] {
   ];
 }
 
-function backupLine({ newerBackup, hasReadBackups }: NamedLoss): string {
+function backupLines({ newerBackup, unrelatedBackup, hasReadBackups }: NamedLoss): string[] {
+  const lines: string[] = [];
   if (newerBackup !== undefined)
-    return `The backup ${newerBackup} may have writes that this data lacks. ${adviceText(IF_BACKUP_IS_NEWER)}.`;
+    lines.push(
+      `The backup ${newerBackup} may have writes that this data lacks. ${adviceText(IF_BACKUP_IS_NEWER)}.`,
+    );
+  if (unrelatedBackup !== undefined)
+    lines.push(
+      `The backup ${unrelatedBackup} is of another cluster that ran at these addresses. This data lacks that cluster's writes.`,
+    );
+  if (lines.length > 0) return lines.map(line => escapeControls(line));
   return hasReadBackups
-    ? 'No backup in --backup-dir is newer than this data.'
-    : 'A backup may be newer than this data: give a readable --backup-dir to compare.';
+    ? ['No backup in --backup-dir is newer than this data.']
+    : ['A backup may be newer than this data: give a readable --backup-dir to compare.'];
 }
 
 function uncertainVoterLines(voters: readonly string[]): string[] {

@@ -138,6 +138,10 @@ export class Member {
     if (theirs === null || theirs.index < newest.index || this.#node.isListedIn(newest))
       return null;
     if (this.reports.newest !== null && this.#node.isListedBy(this.reports.newest)) return null;
+    // A server is added again under a new id, which only an empty data directory can take.
+    const { settings, ownAddress } = this.#node;
+    if (theirs.members.some(({ id, address }) => id !== settings.id && address === ownAddress))
+      return { code: 'excluded' };
     return { code: 'notAdded', members: idsOf(theirs.members) };
   }
 

@@ -1,6 +1,7 @@
 // Situations that do not heal by themselves. In each, the simulated operator has to reach a healthy cluster by the advice.
 
 import { expect, test } from 'vitest';
+import { calls } from '../../src/client/rpc/calls.ts';
 import { Operator } from '../../src/sim/server/operator/operator.ts';
 import { healthProblem } from '../../src/sim/server/oracles/health.ts';
 import type { Pod } from '../../src/sim/server/platform/pod.ts';
@@ -130,4 +131,20 @@ test('a damaged member is repaired although the others hold an election every fe
     }
     expect(Object.keys(context.judge.marks)).toContain('operator.autoRepair');
     await scene.healthy();
+  }));
+
+test('a leader that missed the commit of its own removal is added again, and told to start empty', () =>
+  serverScenario({ autoMembers: false, backup: null }, async scene => {
+    const { main, context, pass, until } = scene;
+    const leader = main.leader!;
+    const [silent, next] = main.pods.filter(pod => pod !== leader) as [Pod, Pod];
+    context.network.cut(leader.node, silent.node);
+    const { members, driver } = leader.member!;
+    void leader.root!.call(calls.memberRemove, { id: members.shownId(driver.leader) });
+    await pass(300);
+    context.network.cut(leader.node, next.node);
+    await until(() => main.leader === next);
+    await pass(10_000);
+    context.network.healAll();
+    await expectHealedBy('moveUnlistedData', scene);
   }));

@@ -175,6 +175,10 @@ export class Liveness implements ProposalSink {
       if (counts) this.#quorum.add(id);
     }
     if (!this.#isQuorum()) return false;
+    // The leader promotes a repaired learner by itself, possibly before it notices that the learner was cut off.
+    if (this.#parts.plan.autoRepair) {
+      for (const id of usable) if (configs.some(c => c.learners.includes(id))) this.#quorum.add(id);
+    }
     // A node that lost only its state fetches it from that quorum, unless a node may use the old wire version, which
     // cannot request it.
     if (this.#parts.plan.encode) return true;

@@ -89,8 +89,7 @@ export class Platform {
     const { world, watch } = this.parts;
     for (let left = ms; left > 0; left -= POLL_MS) {
       await world.runUntil(world.now + Math.min(left, POLL_MS) * 1000);
-      if (++this.#polls % POLLS_PER_VERDICT === 0)
-        this.#verdictOracle.observe(world.nowMs, watch.counts, () => this.#verdicts());
+      if (++this.#polls % POLLS_PER_VERDICT === 0) this.#observeVerdicts();
       watch.led(
         new Set(this.#listed.flatMap(({ node }) => (node?.isLeader ? [node.cluster] : []))),
       );
@@ -146,6 +145,14 @@ export class Platform {
     while (!world.halted && world.nowMs < end && keptProblems(this.#verdicts()).length > 0)
       await this.pass(1000);
     this.#verdictOracle.checkHealed(this.#verdicts());
+  }
+
+  #observeVerdicts(): void {
+    const { world, watch } = this.parts;
+    const operations = watch.counts.operations - watch.operationsOutside;
+    this.#verdictOracle.observe(world.nowMs, { ...watch.counts, operations }, () =>
+      this.#verdicts(),
+    );
   }
 
   #verdicts(): Verdicts {

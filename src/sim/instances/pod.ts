@@ -208,6 +208,7 @@ export class Pod {
     while (!this.isStopping) {
       await pause(this.#clock, this.#chance.below(8000));
       const operation = ++watch.counts.operations;
+      if (node.cluster === 0) watch.operationsOutside += 1;
       session.propose(operation).then(
         () => {
           recordAnswer(this.#parts, node);

@@ -18,6 +18,8 @@ export class ServiceInvariants {
   /** The instances read often, so that even a short overlap of two clusters shows. */
   readsOften = false;
   readonly counts = { operations: 0, acknowledged: 0 };
+  /** The operations of instances that were in no cluster, such as standbys. No member could have received them. */
+  operationsOutside = 0;
   /** The clusters that have reported a split brain. */
   readonly alarmed = new Set<number>();
   /** Rises after each expected failure. Within an era, nothing that was acknowledged is lost. */

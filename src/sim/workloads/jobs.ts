@@ -13,7 +13,8 @@ import type { Task } from './task.ts';
 const NAME = 'chores';
 /** The share of the runs with background work that also have this schedule. */
 const SHARE = 0.5;
-const STABLE = 'every 1500';
+/** Whole seconds, like every real schedule: manual runs get the other times as their keys. */
+const STABLE = 'every 2000';
 /** Never due, so the schedule stops for good if it fails to return to the stable definition. */
 const CANARY = 'every 1000000000';
 const CANARY_MS_MAX = 3000;

@@ -14,7 +14,8 @@ export function warnWithoutLogger<M extends AnyStateMachine>(
   const next = 'Pass a `logger` to createNode() for details.';
   const timer = clock.after(WARN_AFTER_MS, () => {
     const { problem } = node.health();
-    if (problem !== null) warn(`node ${node.id} is not ready: ${problem}. ${next}`);
+    if (problem === null) return;
+    warn(`node ${node.id} is not ready: ${problem}${problem.endsWith('?') ? '' : '.'} ${next}`);
   });
   const failed = (error: Error) => warn(`node ${node.id} has failed: ${error.message} ${next}`);
   node.closed.catch(failed).finally(() => timer.cancel());

@@ -46,7 +46,7 @@ function setup(newestAfterwards: number, compactedIndex = 0) {
       compactedIndex: () => compactedIndex,
     },
   );
-  return { snapshots, removals };
+  return { snapshots, removals, last };
 }
 
 async function settled(): Promise<void> {
@@ -59,6 +59,14 @@ describe('Snapshots', () => {
     snapshots.appliedTo(60);
     await settled();
     assert.deepEqual(removals, [{ term: 1, index: 60 }]);
+  });
+
+  test('are not made for a follower before an entry is applied', async () => {
+    const { snapshots, last } = setup(60);
+    last.index = 0;
+    assert.equal(await snapshots.makeForFollower(), null);
+    last.index = 60;
+    assert.deepEqual(await snapshots.makeForFollower(), metaAt(last));
   });
 
   test('leave the file that the log stands on, though a received one is newer', async () => {

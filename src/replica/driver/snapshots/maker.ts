@@ -158,6 +158,8 @@ export class SnapshotMaker {
   async makeForFollower(): Promise<SnapshotMeta | null> {
     // A node that has lost its state can make no snapshot, and must not delete its damaged one yet.
     if (this.#applier.lacksState) return null;
+    // A leader that has just restarted may have applied nothing yet.
+    if (this.#machine.applied.index === 0) return null;
     // Useless files go first, to make room for the new one.
     await this.#removeOld();
     const meta = await this.#writeFile();

@@ -148,7 +148,9 @@ test('an empty start beside the backups needs one choice, which can then stay in
   await site.save();
   await site.swapDisks();
   await site.up();
-  expect(await site.waitsFor()).toMatch(/several clusters.*: 0 \(node 1 at.*restoreFrom/);
+  expect(await site.waitsFor()).toMatch(
+    /several clusters.*: 0 \(node 1 at.*restoreFrom.*new cluster/,
+  );
   for (const expected of [2, 3]) {
     await site.swapDisks();
     await site.up(IDS, { restoreFrom: '0' });

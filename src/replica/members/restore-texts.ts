@@ -65,7 +65,7 @@ function explainUndecided({ why, candidates }: NoChoice, words: Wording): Explan
   const advice: Advice[] = [{ when: 'restoreOne', action: 'chooseBackup' }];
   const clusters = candidates.map(({ cluster }) => cluster);
   if (why === 'missing') advice.push({ when: 'restoreNewest', action: 'unsetRestoreFrom' });
-  if (why === 'foreign') advice.push({ when: 'newCluster', action: 'ignoreForeign', clusters });
+  else advice.push({ when: 'newCluster', action: 'ignoreForeign', clusters });
   return explain(
     `all initial members are empty, and ${UNDECIDED[why]}. The newest backup of each cluster: ${escapeControls(listed.join('; ')) || 'none'}`,
     advice,

@@ -1,5 +1,5 @@
 // A-50: a run without faults starts with an idle period. One leader is elected, and after that only heartbeats and
-// their replies are sent.
+// their replies are sent, and the statuses for the health verdict.
 
 import type { Judge } from './oracles/judge.ts';
 import { HEAVY_TAIL_MAX } from './time/prng.ts';
@@ -10,8 +10,8 @@ export interface CalmParts {
   readonly world: World;
   readonly plan: Plan;
   readonly judge: Judge;
-  /** The number of elections and of messages sent so far. */
-  counts(): { readonly elections: number; readonly messages: number };
+  /** The number of elections and of messages sent so far, and of status messages among them. */
+  counts(): { readonly elections: number; readonly messages: number; readonly statuses?: number };
 }
 
 /** Upper bound for an election, in election timeouts, even after split votes. */
@@ -36,7 +36,10 @@ export async function idleTime(parts: CalmParts): Promise<void> {
   await world.runUntil(world.now + IDLE_US);
   const after = parts.counts();
   checkElections(parts);
-  const sent = after.messages - before.messages;
+  const statuses = (after.statuses ?? 0) - (before.statuses ?? 0);
+  // One round at most. In the first, each node asks all others and is answered, and the leader sends a summary.
+  const round = (plan.nodes - 1) * (2 * plan.nodes + 1);
+  const sent = after.messages - before.messages - Math.min(statuses, round);
   const most = messagesMax(plan, IDLE_US);
   judge.check('A-50', 0, sent <= most, () => {
     return `${sent} messages were sent in ${IDLE_US / 1e6} idle seconds, but the budget is ${most}`;

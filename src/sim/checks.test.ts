@@ -216,7 +216,10 @@ describe('A-17, matches', () => {
     f.shadow.node(2).lostUpTo = 2;
     sample(f, progress(2));
     expect(f.broken).toBe(null);
-    f.shadow.node(2).lostUpTo = 1;
+    Object.assign(f.shadow.node(2), { lostUpTo: 1, lostEarlierUpTo: 2 });
+    sample(f, progress(2));
+    expect(f.broken).toBe(null);
+    f.shadow.node(2).lostEarlierUpTo = 0;
     sample(f, progress(2));
     expect(f.broken).toBe('A-17');
   });
@@ -420,6 +423,18 @@ describe('A-49, A-50: how much', () => {
     const bytes = { inflightBytes: 0, ticksSinceContact: 0, learner: false };
     const progress = { ...places, ...bytes, inflightMessages: 257 };
     expect(exceededBound(f.report(1, { progress: [progress] }), f.config)).toMatch(/257 appends/);
+  });
+
+  test.each([
+    [14, null],
+    [15, 'A-50'],
+  ])('three idle nodes may send one round of statuses: %i messages', async (statuses, broken) => {
+    const f = new Forger();
+    const plan = drawPlan({ seed: 1, plan: { classes: [], nodes: 3 } });
+    const after = { elections: 1, messages: messagesMax(plan, 3_000_000) + statuses, statuses };
+    const before = [{ elections: 1, messages: 0 }];
+    await idleTime({ world: f.world, judge: f.judge, plan, counts: () => before.pop() ?? after });
+    expect(f.broken).toBe(broken);
   });
 
   test('a second election and chatter in an idle time are seen', async () => {

@@ -108,7 +108,11 @@ class Simulation {
       hasBirths: workload.hasBirths === true,
       flood: (member, count, chance) => this.#clients.flood(member, count, chance),
     });
-    const counts = () => ({ elections: shadow.elections, messages: this.#traffic.messages });
+    const counts = () => ({
+      elections: shadow.elections,
+      messages: this.#traffic.messages,
+      statuses: this.#traffic.statuses,
+    });
     this.#calm = { world, plan, judge, counts };
     const only = setOf(options.only?.operations);
     const clientParts = { ...common, cluster, applied, workload, only };

@@ -61,6 +61,8 @@ export class NodeShadow {
   beginsAt: LogIndex = 0;
   /** The last index that the disk had before it was rolled back; 0 if it was not. */
   lostUpTo: LogIndex = 0;
+  /** The same for the rollback before, if the node had not caught up since. A repair is such a second rollback. */
+  lostEarlierUpTo: LogIndex = 0;
   /** The node has detected that its disk lost entries, and must do nothing more. */
   halted = false;
   /** The reason for which the node began to write its data-loss marker since it last started; empty if it did not. */
@@ -146,6 +148,7 @@ export class NodeShadow {
 
   /** Rolls the model back with the disk: everything that became durable since then is lost. */
   rollBack({ log, vote }: DurablePast): void {
+    this.lostEarlierUpTo = this.lostUpTo;
     this.lostUpTo = this.durable.lastIndex;
     this.#lost = this.durable.chainAt(this.lostUpTo)!;
     this.#condemned = false;

@@ -36,9 +36,9 @@ export class Matches {
     if (matchIndex < before) return `${name} was ${before} in this term`;
     // In a newer term the follower may have been told to drop what it acknowledged.
     if (follower.term > leader.term) return null;
-    const { durable, lostUpTo } = follower;
+    const { durable, lostUpTo, lostEarlierUpTo } = follower;
     // The follower may have acknowledged entries that its disk later lost, but no more than those.
-    const heldOnce = Math.max(durable.lastIndex, lostUpTo);
+    const heldOnce = Math.max(durable.lastIndex, lostUpTo, lostEarlierUpTo);
     if (matchIndex > heldOnce) return `${name} is beyond its disk's ${durable.lastIndex}`;
     const [theirs, ours] = [durable.chainAt(matchIndex), leader.handed.chainAt(matchIndex)];
     const differs = theirs !== undefined && ours !== undefined && theirs !== ours;

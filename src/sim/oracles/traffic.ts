@@ -3,6 +3,7 @@
 // normal runs use less than a quarter of it.
 
 import type { Message } from '../../raft/messages.ts';
+import { isStatusMessage } from '../../replica/status/status-message.ts';
 import type { Plan } from '../types.ts';
 import type { Judge } from './judge.ts';
 
@@ -25,6 +26,8 @@ const OTHERS_MAX = 4;
 const DEMAND_MIN = 1000;
 
 export class Traffic {
+  /** Those of `messages` that carry statuses for the health verdict. */
+  statuses = 0;
   #appends = 0;
   #others = 0;
 
@@ -32,7 +35,9 @@ export class Traffic {
     return this.#appends + this.#others;
   }
 
-  sent({ kind }: Message): void {
+  sent(message: Message): void {
+    const { kind } = message;
+    if (isStatusMessage(message)) this.statuses += 1;
     const isAppend = kind === 'append' || kind === 'appendAccepted' || kind === 'appendRejected';
     if (isAppend) this.#appends += 1;
     else this.#others += 1;

@@ -140,7 +140,8 @@ export class Member {
     if (this.reports.newest !== null && this.#node.isListedBy(this.reports.newest)) return null;
     // A server is added again under a new id, which only an empty data directory can take.
     const { settings, ownAddress } = this.#node;
-    if (theirs.members.some(({ id, address }) => id !== settings.id && address === ownAddress))
+    const others = theirs.members.filter(({ id }) => id !== settings.id);
+    if (ownAddress !== '' && others.some(({ address }) => address === ownAddress))
       return { code: 'excluded' };
     return { code: 'notAdded', members: idsOf(theirs.members) };
   }

@@ -159,6 +159,22 @@ test('an empty start beside the backups needs one choice, which can then stay in
   }
 });
 
+test('the advice for a new cluster also ignores the predecessors of the candidates', async () => {
+  const site = await production();
+  for (const restore of [true, false]) {
+    await site.swapDisks();
+    await site.up(IDS, { restore });
+    await site.add(500);
+    await site.save();
+  }
+  await site.swapDisks();
+  await site.up();
+  const advised = /ignoreClusters: (\[.*?\])/.exec((await site.waitsFor())!)![1]!;
+  await site.close();
+  await site.up(IDS, { ignoreClusters: JSON.parse(advised) });
+  expect(await site.add()).toBe(0);
+});
+
 test('a node that lists only itself restores nothing while the other voters are silent', async () => {
   const site = await production();
   await site.close();

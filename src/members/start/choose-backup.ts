@@ -53,6 +53,8 @@ export interface ChosenBackup {
 export interface NoChoice {
   readonly why: 'foreign' | 'ambiguous' | 'missing';
   readonly candidates: readonly StoredBackup[];
+  /** The clusters to ignore for an empty start. Ignoring only the candidates could restore one of their predecessors. */
+  readonly toIgnore: readonly number[];
 }
 
 /** `restoredBefore`: the operator's choice has no effect, because these clusters were made from it. */
@@ -70,16 +72,18 @@ export function chooseBackup(content: LocationContent, declared: DeclaredCluster
   const newest = newestOfEachCluster(backups.filter(one => one.lineage?.isRehearsal !== true));
   const own = ownAmong(newest, declared);
   const restoredBefore = clustersFromChoice(own, declared);
+  const toIgnore = [...new Set([...ignoredClusters, ...backups.map(({ cluster }) => cluster)])];
+  const undecided = { kind: 'undecided', toIgnore } as const;
   if (restoreFrom !== undefined && restoredBefore.length === 0) {
     const named = content.backups.find(({ id }) => id === restoreFrom);
-    if (named === undefined) return { kind: 'undecided', why: 'missing', candidates: newest };
+    if (named === undefined) return { ...undecided, why: 'missing', candidates: newest };
     const choice = chosen(named, content, declared);
     return { ...choice, silentMax: choice.undeclared.length };
   }
   if (backups.length === 0) return { kind: 'none' };
   const last = withBackupWithoutLineage(lastClusters(own, declared), newest);
   if (last.length === 0 && own.length === 0)
-    return { kind: 'undecided', why: 'foreign', candidates: newestOfEachCluster(backups) };
+    return { ...undecided, why: 'foreign', candidates: newestOfEachCluster(backups) };
   // A copy of the volumes has the same cluster id. Its backups must not hide those that were made here.
   const hidden = last
     .filter(one => !isHere(one, declared))
@@ -91,7 +95,7 @@ export function chooseBackup(content: LocationContent, declared: DeclaredCluster
   const isClear = candidates.length === 1 && !hasLeft(candidates[0]!, declared);
   return isClear
     ? { ...chosen(candidates[0]!, content, declared), restoredBefore }
-    : { kind: 'undecided', why: 'ambiguous', candidates, restoredBefore };
+    : { ...undecided, why: 'ambiguous', candidates, restoredBefore };
 }
 
 /**

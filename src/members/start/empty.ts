@@ -135,8 +135,10 @@ function waitForBackup(facts: EmptyFacts, peers: EmptyPeers): WaitReason | null 
     const { kind: _, ...problem } = lookup;
     return { code: 'backupUnreadable', ...problem };
   }
-  if (lookup.kind === 'undecided')
-    return { code: 'backupUndecided', why: lookup.why, candidates: lookup.candidates };
+  if (lookup.kind === 'undecided') {
+    const { why, candidates, toIgnore } = lookup;
+    return { code: 'backupUndecided', why, candidates, toIgnore };
+  }
   const own = lookup.kind === 'found' ? lookup.checksum : null;
   for (const peer of peers) {
     const reason = disagreement(peer.id, emptyNodeStatusOf(peer).restore, own);

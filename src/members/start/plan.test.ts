@@ -28,7 +28,7 @@ const FOUND = {
 } as const;
 const GROWN = { ...FOUND, undeclared: [3, 4, 5].map(id => member(id)), silentMax: 2 };
 const UNREADABLE = { kind: 'unreadable', problem: '' } as const;
-const UNDECIDED = { kind: 'undecided', why: 'foreign', candidates: [] } as const;
+const UNDECIDED = { kind: 'undecided', why: 'foreign', candidates: [], toIgnore: [] } as const;
 
 /** @param answers Those of nodes 2, 3 and so on. The others are silent. */
 function empty(answers: (Introduction | null)[], more: Partial<EmptyFacts> = {}): StartFacts {

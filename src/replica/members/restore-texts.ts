@@ -57,15 +57,14 @@ const UNDECIDED = {
   missing: 'the chosen backup is not in the backup location',
 };
 
-function explainUndecided({ why, candidates }: NoChoice, words: Wording): Explanation {
+function explainUndecided({ why, candidates, toIgnore }: NoChoice, words: Wording): Explanation {
   const listed = candidates.map(({ id, lineage }) => {
     const voters = lineage?.voters.map(({ name, address }) => `${name} at ${address}`).join(', ');
     return `${id} (${voters ?? 'members unknown'})`;
   });
   const advice: Advice[] = [{ when: 'restoreOne', action: 'chooseBackup' }];
-  const clusters = candidates.map(({ cluster }) => cluster);
   if (why === 'missing') advice.push({ when: 'restoreNewest', action: 'unsetRestoreFrom' });
-  else advice.push({ when: 'newCluster', action: 'ignoreForeign', clusters });
+  else advice.push({ when: 'newCluster', action: 'ignoreForeign', clusters: toIgnore });
   return explain(
     `all initial members are empty, and ${UNDECIDED[why]}. The newest backup of each cluster: ${escapeControls(listed.join('; ')) || 'none'}`,
     advice,

@@ -148,7 +148,7 @@ function keepThisCluster({ deployment, pod }: Task, configure: () => void): Prom
 }
 
 function ignore({ deployment }: Task, clusters: readonly number[]): void {
-  choose(deployment, { ignoredClusters: [...ignoredBy(deployment), ...clusters] });
+  choose(deployment, { ignoredClusters: [...new Set([...ignoredBy(deployment), ...clusters])] });
 }
 
 function restoreFrom({ deployment }: Task, backup: string | undefined): Promise<boolean> {

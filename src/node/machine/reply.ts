@@ -108,7 +108,8 @@ export function readReply(reply: Uint8Array, codec: Codec<unknown>): unknown {
   const content = reply.length <= IN_HEAP_BYTES_MAX ? reply.slice(1) : reply.subarray(1);
   switch (reply[0]) {
     case RESULT:
-      return codec.decode(content);
+      // Another codec may return a view, through which the caller could change the session's cached reply.
+      return codec.decode(codec === jsonCodec ? content : new Uint8Array(content));
     case REFUSED:
       throw new RefusedError(jsonCodec.decode(content) as Refusal);
     case RESULT_UNENCODABLE:

@@ -5,7 +5,11 @@ import { messageOf } from '../base/errors.ts';
 import type { MembershipVersion } from '../members/address-book.ts';
 import type { MembersSettings, RecordsResult } from '../members/io.ts';
 import { type Lineage, recordOf, runsAtAnyOf } from '../members/lineage.ts';
-import { newestOfEachCluster, type StoredBackup } from '../members/start/choose-backup.ts';
+import {
+  newestOfEachCluster,
+  type StoredBackup,
+  UNKNOWN_CLUSTER,
+} from '../members/start/choose-backup.ts';
 import { LOCATION_WAIT_MS } from '../members/start/plan.ts';
 import type { LogIndex } from '../raft/types.ts';
 
@@ -103,21 +107,24 @@ export function newerBackup(
     : successor?.id;
 }
 
-/** The id of the newest backup of a cluster that ran at these addresses, and is neither a predecessor nor a successor. */
-export function unrelatedBackup(
+/**
+ * The id of the newest backup of each cluster that ran at these addresses, and is neither a predecessor nor a successor.
+ * A backup without a lineage may be one of them.
+ */
+export function unrelatedBackups(
   backups: readonly StoredBackup[],
   { cluster, members, predecessors = [] }: MembershipVersion,
-): string | undefined {
-  const isUnrelated = (other: Lineage) =>
-    other.cluster !== cluster &&
-    predecessors.every(one => one.cluster !== other.cluster) &&
-    other.predecessors.every(one => one.cluster !== cluster);
+): string[] {
+  const precedes = (other: StoredBackup) =>
+    predecessors.some(one =>
+      other.cluster === UNKNOWN_CLUSTER ? one.backup === other.id : one.cluster === other.cluster,
+    );
+  const isUnrelatedHere = (other: Lineage) =>
+    !other.isRehearsal &&
+    other.predecessors.every(one => one.cluster !== cluster) &&
+    runsAtAnyOf(other, [...members.values()]);
   return newestOfEachCluster(backups)
-    .filter(
-      ({ lineage }) =>
-        lineage?.isRehearsal === false &&
-        isUnrelated(lineage) &&
-        runsAtAnyOf(lineage, [...members.values()]),
-    )
-    .sort((a, b) => b.time - a.time)[0]?.id;
+    .filter(one => one.cluster !== cluster && !precedes(one))
+    .filter(({ lineage }) => lineage === null || isUnrelatedHere(lineage))
+    .map(({ id }) => id);
 }

@@ -18,7 +18,7 @@ import type { Entry, HardState, LogId, NodeId, PersistentState } from '../raft/t
 import type { LogStore } from '../storage/log-store.ts';
 import type { Answer, GuardedTransport } from '../transport/transport.ts';
 import type { PeerAddress } from '../wire/introduction.ts';
-import { newerBackup, unrelatedBackup } from './backup-location.ts';
+import { newerBackup, unrelatedBackups } from './backup-location.ts';
 import { startError } from './driver/errors.ts';
 import type { configsIn } from './members/stored-configs.ts';
 
@@ -50,10 +50,10 @@ export interface Loss {
   /** A backup that may have writes which this data lacks. Consider restoring it instead. Needs the backup settings. */
   readonly newerBackup?: string;
   /**
-   * A backup of another cluster that ran at these addresses, such as one that started empty while the volumes were
-   * missing. This data lacks its writes. Needs the backup settings.
+   * The newest backup of each other cluster that may have run at these addresses, such as one that started empty while
+   * the volumes were missing. This data may lack their writes. Needs the backup settings.
    */
-  readonly unrelatedBackup?: string;
+  readonly unrelatedBackups?: readonly string[];
 }
 
 /** The damage in a data directory, and the data that is left. */
@@ -207,10 +207,10 @@ async function assessLoss(
     .map(id => mostAlive(answers.filter(other => other.id === id))!)
     .filter(other => others.includes(other.id) || isThere(other) || !parts.salvage?.isComplete);
   const newer = newerBackup(parts.backups ?? [], membership.cluster, index);
-  const unrelated = unrelatedBackup(parts.backups ?? [], membership);
+  const unrelated = unrelatedBackups(parts.backups ?? [], membership);
   const loss = {
     ...(newer !== undefined && { newerBackup: newer }),
-    ...(unrelated !== undefined && { unrelatedBackup: unrelated }),
+    ...(unrelated.length > 0 && { unrelatedBackups: unrelated }),
     last: { term, index },
     commitIndex: state.hardState.commitIndex,
     voters: all,

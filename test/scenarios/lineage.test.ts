@@ -169,7 +169,9 @@ test('the advice for a new cluster also ignores the predecessors of the candidat
   }
   await site.swapDisks();
   await site.up();
-  const advised = /ignoreClusters: (\[.*?\])/.exec((await site.waitsFor())!)![1]!;
+  const advised = /ignoreClusters: (\[.*?\])` and without `backups.restoreFrom/.exec(
+    (await site.waitsFor())!,
+  )![1]!;
   await site.close();
   await site.up(IDS, { ignoreClusters: JSON.parse(advised) });
   expect(await site.add()).toBe(0);
@@ -205,7 +207,7 @@ test('a member of a second cluster is not ready, and the others raise an alarm',
   expect(site.node(2).health().alarms).toBeUndefined();
 });
 
-test('a recovery names the backup of a cluster that started empty meanwhile', async () => {
+test('a recovery names the backup of each cluster that started empty meanwhile', async () => {
   const site = await production();
   const [old] = await site.swapDisks();
   const report = async () => {
@@ -216,13 +218,15 @@ test('a recovery names the backup of a cluster that started empty meanwhile', as
     site.wipe(1);
     return losses[0];
   };
-  expect(await report()).not.toHaveProperty('unrelatedBackup');
-  for (const id of IDS) await site.start(id, { with: IDS, options: site.options });
-  expect(await site.add(100)).toBe(100);
-  await site.save();
-  await site.close();
+  expect(await report()).not.toHaveProperty('unrelatedBackups');
+  for (const step of [100, 0]) {
+    for (const id of IDS) await site.start(id, { with: IDS, options: site.options });
+    expect(await site.add(step)).toBe(step);
+    await site.save();
+    await site.swapDisks();
+  }
   const loss = await report();
-  expect(loss).toHaveProperty('unrelatedBackup', '1');
+  expect(loss).toHaveProperty('unrelatedBackups', ['1', '2']);
   expect(loss).not.toHaveProperty('newerBackup');
 });
 

@@ -64,7 +64,9 @@ export function wordedPhrase(one: WordedAction, words: Wording): string {
     case 'ignoreSuccessors':
       return `stop the newer cluster, move its data directories away, and start all members with ${words.ignoreClusters(one.clusters)} in addition to any clusters that they ignore already`;
     case 'ignoreForeign':
-      return `give it a backup location of its own, or start it with ${words.ignoreClusters(one.clusters)}`;
+      if (one.clusters.length === 0) return 'give it a backup location of its own';
+      // A choice acts again once the cluster that was restored from it is ignored.
+      return `give it a backup location of its own, or start it with ${words.ignoreClusters(one.clusters)} and without ${words.restoreFrom('NAME')}`;
     case 'ignoreRestored':
       return `start all members empty, and add ${words.ignoreClusters(one.clusters)}`;
     case 'restoreFrom':

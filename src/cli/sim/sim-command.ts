@@ -77,7 +77,7 @@ export const simCommand = buildCommand<SimFlags, [], CliContext>({
       '  kontiki sim --hours 2 --workers 2    a soak test',
       '  kontiki sim --plan all               divide the seeds among all stacks and plans',
       '',
-      'Exit codes: 0 passed, 1 an invariant was violated, 64 usage, 130 interrupted.',
+      'Exit codes: 0 passed, 1 a violation or another error, 64 usage, 130 interrupted.',
     ].join('\n'),
   },
 });

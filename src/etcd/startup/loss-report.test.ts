@@ -40,3 +40,18 @@ test('a salvage that loses entries does not claim to be the only voter', () => {
   expect(report).not.toContain('only voter');
   expect(report).toContain('Make sure that no other member runs');
 });
+
+test('the report names each unrelated backup instead of saying that none is newer', () => {
+  const report = describeLoss({
+    last: { term: 1, index: 5 },
+    commitIndex: 5,
+    voters: [1],
+    isFollowed: false,
+    others: [],
+    nameOf: String,
+    hasReadBackups: true,
+    unrelatedBackups: ['b.db', 'c.db'],
+  });
+  expect(report).toMatch(/b\.db is of another cluster.*\n.*c\.db is of another cluster/);
+  expect(report).not.toContain('No backup');
+});

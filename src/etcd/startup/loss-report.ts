@@ -41,15 +41,15 @@ function outvotedLines({ outvotedAt }: NamedLoss): string[] {
   ];
 }
 
-function backupLines({ newerBackup, unrelatedBackup, hasReadBackups }: NamedLoss): string[] {
+function backupLines({ newerBackup, unrelatedBackups = [], hasReadBackups }: NamedLoss): string[] {
   const lines: string[] = [];
   if (newerBackup !== undefined)
     lines.push(
       `The backup ${newerBackup} may have writes that this data lacks. ${adviceText(IF_BACKUP_IS_NEWER)}.`,
     );
-  if (unrelatedBackup !== undefined)
+  for (const id of unrelatedBackups)
     lines.push(
-      `The backup ${unrelatedBackup} is of another cluster that ran at these addresses. This data lacks that cluster's writes.`,
+      `The backup ${id} is of another cluster that may have run at these addresses. This data may lack that cluster's writes.`,
     );
   if (lines.length > 0) return lines.map(line => escapeControls(line));
   return hasReadBackups

@@ -109,6 +109,16 @@ test.each<[string, StoredBackup[], string, LineageChoices?]>([
   expect([Object(choice).id, Object(choice).why, choice.kind].find(Boolean)).toBe(expected);
 });
 
+test("an empty start ignores the ignored clusters too, but never an operator's files", () => {
+  const choose = (...more: StoredBackup[]) =>
+    chooseBackup(
+      { backups: [backup(1, 5), backup(2, 9), ...more], records: [] },
+      { ...HERE, ignoredClusters: [7] },
+    );
+  expect(choose()).toMatchObject({ toIgnore: [7, 1, 2] });
+  expect(choose(backup(0, 0, null, 1))).toMatchObject({ toIgnore: [] });
+});
+
 test('a restore also replaces a cluster that has made no backup, and asks voters only at its own addresses', () => {
   const content = { backups: [backup(1, 5)], records: [backup(2, 0, after(1, 5)).lineage!] };
   expect(chooseBackup(content, { token: 1, members: voters('here', 'a') })).toMatchObject({

@@ -53,7 +53,7 @@ export interface ChosenBackup {
 export interface NoChoice {
   readonly why: 'foreign' | 'ambiguous' | 'missing';
   readonly candidates: readonly StoredBackup[];
-  /** The clusters to ignore for an empty start. Ignoring only the candidates could restore one of their predecessors. */
+  /** The clusters to ignore for an empty start. None if that needs another location. */
   readonly toIgnore: readonly number[];
 }
 
@@ -72,8 +72,7 @@ export function chooseBackup(content: LocationContent, declared: DeclaredCluster
   const newest = newestOfEachCluster(backups.filter(one => one.lineage?.isRehearsal !== true));
   const own = ownAmong(newest, declared);
   const restoredBefore = clustersFromChoice(own, declared);
-  const toIgnore = [...new Set([...ignoredClusters, ...backups.map(({ cluster }) => cluster)])];
-  const undecided = { kind: 'undecided', toIgnore } as const;
+  const undecided = { kind: 'undecided', toIgnore: toIgnore(backups, ignoredClusters) } as const;
   if (restoreFrom !== undefined && restoredBefore.length === 0) {
     const named = content.backups.find(({ id }) => id === restoreFrom);
     if (named === undefined) return { ...undecided, why: 'missing', candidates: newest };
@@ -96,6 +95,15 @@ export function chooseBackup(content: LocationContent, declared: DeclaredCluster
   return isClear
     ? { ...chosen(candidates[0]!, content, declared), restoredBefore }
     : { ...undecided, why: 'ambiguous', candidates, restoredBefore };
+}
+
+/**
+ * Ignoring only the candidates could restore one of their predecessors. Ignoring the unknown cluster would hide every
+ * file that an operator puts there later.
+ */
+function toIgnore(backups: readonly StoredBackup[], ignored: readonly number[]): number[] {
+  const clusters = backups.map(({ cluster }) => cluster);
+  return clusters.includes(UNKNOWN_CLUSTER) ? [] : [...new Set([...ignored, ...clusters])];
 }
 
 /**

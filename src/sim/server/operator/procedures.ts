@@ -72,7 +72,10 @@ const CHOICES: Procedures = {
     return keepThisCluster(task, () => choose(task.deployment, { ignoredClusters }));
   },
   ignoreForeign: (task, { clusters }) =>
-    restart(task.deployment.pods, () => ignore(task, clusters)),
+    clusters.length > 0 &&
+    restart(task.deployment.pods, () =>
+      choose(task.deployment, { ignoredClusters: clusters, restoreFrom: undefined }),
+    ),
   restoreFrom: (task, { backup }) => restoreFrom(task, backup),
   unsetRestoreFrom: task => restoreFrom(task, undefined),
   chooseBackup(task) {
@@ -148,7 +151,7 @@ function keepThisCluster({ deployment, pod }: Task, configure: () => void): Prom
 }
 
 function ignore({ deployment }: Task, clusters: readonly number[]): void {
-  choose(deployment, { ignoredClusters: [...new Set([...ignoredBy(deployment), ...clusters])] });
+  choose(deployment, { ignoredClusters: [...ignoredBy(deployment), ...clusters] });
 }
 
 function restoreFrom({ deployment }: Task, backup: string | undefined): Promise<boolean> {

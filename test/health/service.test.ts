@@ -35,6 +35,16 @@ test('a standby reports no outage while it knows that the holder of the lease ru
   expect(standby.health().verdict).toBe('unavailable');
 });
 
+test('an instance logs its wait to join as a warning', async () => {
+  const service = new LeasedService();
+  const { lines, logger } = problemLog();
+  service.store.fault = 'down';
+  await service.group(1, { name: 'a', logger });
+  await service.clock.advance(15_000);
+  expect(lines).toContain('warn problem NOT_JOINED (a)');
+  expect(lines).toContain('warn verdict unavailable');
+});
+
 test('a job that fails every other run does not fill the log', async () => {
   const service = new Service();
   const { lines, logger } = problemLog();

@@ -41,7 +41,11 @@ export class NodeMonitor {
       clock: parts.clock,
       facts: scope => this.#facts(scope),
       counters: () => this.#counters(),
-      log: (level, message) => parts.log(level, message),
+      log: (level, message, problem) => {
+        // An ordinary start can take long enough to be logged, as when DNS lists a new instance late.
+        const isJoining = level === 'error' && problem?.name === 'NOT_JOINED';
+        parts.log(isJoining ? 'warn' : level, message);
+      },
     });
   }
 

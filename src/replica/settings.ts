@@ -14,7 +14,7 @@ export interface Timing {
   readonly heartbeatMs?: number;
   /** The election timeout: a follower campaigns after one to two times this long without a leader. Default 1000. */
   readonly electionMs?: number;
-  /** After this long without an answer a call rejects. Default 5000. */
+  /** A call rejects after this long. For a proposal it counts from the end of the event loop's turn. Default 5000. */
   readonly requestTimeoutMs?: number;
 }
 

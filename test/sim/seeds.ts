@@ -2,6 +2,7 @@
 // with that edit. The plan is spelled out, because what a seed draws changes with the simulator. If a seed keeps
 // drifting, replace it by a directed test (DIRECTED_REGRESSIONS in ../mutants/directed-mutants.ts).
 
+import { NAMED_PLANS } from '../../src/sim/faults/named-plans.ts';
 import type { Plan, SimulateOptions } from '../../src/sim/types.ts';
 import type { Edit } from '../mutants/mutant.ts';
 
@@ -617,6 +618,13 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     seed: 798309239,
     stack: 'kv',
     plan: { ...ETCD_TIMING, operationsPerSecond: 50 },
+  },
+  {
+    bug: 'oracle',
+    why: "user code blocked the event loop before the end of a proposal's turn, when its timeout starts",
+    seed: 798520579,
+    stack: 'node',
+    plan: NAMED_PLANS['repair']!('node'),
   },
   {
     bug: 'B107',

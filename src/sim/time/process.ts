@@ -90,6 +90,11 @@ export class Process {
     this.world.after(this.#turnUs, 'turn', this, this.#runScheduled);
   }
 
+  /** For oracles: runs with the end-of-turn callbacks, if there are any. It schedules nothing, so the run is unchanged. */
+  withPendingTurn(observe: () => void): void {
+    if (this.#turnCount > 0) this.#turns[this.#turnCount++] = observe;
+  }
+
   /** Signals that this process has runnable microtasks that no event of its own will trigger. */
   stir(): void {
     this.stirred = true;

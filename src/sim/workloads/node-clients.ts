@@ -132,6 +132,10 @@ export class NodeClients implements ClientPool {
       result => settled(() => this.#answered(call, deed, result)),
       error => settled(() => this.#refused(call, deed, error)),
     );
+    if (deed.kind !== 'propose' && deed.kind !== 'mistake') return;
+    process.withPendingTurn(() => {
+      call.submittedAt = call.incarnation.clock.now();
+    });
   }
 
   #drawAction({ number, member, incarnation }: Call): UserAction {
@@ -203,6 +207,7 @@ export class NodeClients implements ClientPool {
         // The process was paused, perhaps before the end of the turn in which the call's timeout starts.
         else if (-leftMs > GRACE_MS) lookAfter(limitMs, LOOKS);
         else if (looksLeft > 0) lookAfter(GRACE_MS, looksLeft - 1);
+        else if (clock.now() < call.submittedAt + limitMs + GRACE_MS) lookAfter(GRACE_MS, 0);
         else judge.fail('intime', node.id, late(call, limitMs));
       });
     };
@@ -242,6 +247,8 @@ class Call {
   floor = 0;
   /** False while the call waits for a paused process. */
   hasBegun = false;
+  /** A proposal's timeout starts at the end of its turn, which user code can delay by blocking the event loop. */
+  submittedAt = Number.NEGATIVE_INFINITY;
   what = 'a call';
   hasEnded = false;
   readonly #ended: () => void;

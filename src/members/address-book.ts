@@ -88,9 +88,12 @@ export const BLANK: MembershipVersion = {
 export class AddressBook {
   readonly #clusterId: number;
   #versions: MembershipVersion[] = [BLANK];
-  /** The entry from which each appended version was made. */
-  readonly #entries = new WeakMap<MembershipVersion, ConfigEntry>();
+  /** The entry from which each appended version was made. One without data follows the entry whose book it inherits. */
+  readonly #entries = new WeakMap<MembershipVersion, ConfigEntry[]>();
   #committedIndex: LogIndex = 0;
+  #isLost = false;
+  /** An entry without data, such as the end of a joint configuration, that has to inherit the lost book. */
+  #deferred: ConfigEntry | null = null;
 
   /** @param clusterId from the settings, or 0. A cluster of the first release derives its identity from it. */
   constructor(clusterId = 0) {
@@ -115,12 +118,22 @@ export class AddressBook {
     return this.#versions.every(membership => listsReplica(membership, id, birth));
   }
 
+  /** The book was lost with the state, so an entry without data is no sign of a cluster of the first release. */
+  markLost(): void {
+    this.#isLost = true;
+  }
+
   /** Records a configuration entry appended to the log, which may overwrite uncommitted ones. */
   append({ index, config, data }: ConfigEntry): void {
     if (config === null || index <= this.#versions[0]!.index) return;
-    while (this.#versions.length > 1 && this.newest.index >= index) this.#versions.pop();
+    this.truncateAfter(index - 1);
+    if (this.#isLost && data.length === 0 && isBlank(this.newest)) {
+      this.#deferred = { index, config, data };
+      return;
+    }
+    const inherited = data.length === 0 ? (this.#entries.get(this.newest)?.slice(-1) ?? []) : [];
     this.#versions.push(nextVersion(this.newest, { index, config, data }, this.#clusterId));
-    this.#entries.set(this.newest, { index, config, data });
+    this.#entries.set(this.newest, [...inherited, { index, config, data }]);
   }
 
   commitTo(index: LogIndex): void {
@@ -130,6 +143,7 @@ export class AddressBook {
 
   /** Drops the versions after `index`: uncommitted configuration entries may have been truncated from the log. */
   truncateAfter(index: LogIndex): void {
+    if (this.#deferred !== null && this.#deferred.index > index) this.#deferred = null;
     while (this.#versions.length > 1 && this.newest.index > index) this.#versions.pop();
   }
 
@@ -141,10 +155,13 @@ export class AddressBook {
   restore(membership: ConfigEntry): void {
     const later = this.#versions.filter(({ index }) => index > membership.index);
     this.#versions = [nextVersion(BLANK, membership, this.#clusterId)];
+    this.#isLost = false;
+    if (this.#deferred !== null) this.append(this.#deferred);
+    this.#deferred = null;
     for (const version of later) {
-      const entry = this.#entries.get(version);
-      if (entry === undefined) this.#versions.push(version);
-      else this.append(entry);
+      const entries = this.#entries.get(version);
+      if (entries === undefined) this.#versions.push(version);
+      else for (const entry of entries) this.append(entry);
     }
     this.#committedIndex = membership.index;
   }

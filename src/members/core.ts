@@ -238,7 +238,8 @@ export class MembersCore {
     commitIndex,
   }: StoredState): void {
     const { book } = this.#node;
-    if (ofState !== undefined && !lacksState) book.restore(ofState);
+    if (lacksState) book.markLost();
+    else if (ofState !== undefined) book.restore(ofState);
     for (const entry of inLog) book.append(entry);
     book.commitTo(lacksState ? commitIndex : appliedIndex);
   }
@@ -256,9 +257,9 @@ export class MembersCore {
 
   #truncated(after: LogIndex): void {
     const { book } = this.#node;
-    if (book.newest.index <= after) return;
+    const isAffected = book.newest.index > after;
     book.truncateAfter(after);
-    this.#bookChanged();
+    if (isAffected) this.#bookChanged();
   }
 
   /**

@@ -86,6 +86,23 @@ test('a change of the members that was never committed is none to it, and sends 
   expect(await add(1)).toBe(31);
 });
 
+// A snapshot is taken every 12 entries, so one of these falls between the two entries of the change.
+test.each(Array.from({ length: 12 }, (_, i) => i))(
+  'it rejoins after a joint change that follows %i more entries',
+  async entries => {
+    await add(entries);
+    const { id: leader } = await cluster.leader();
+    const [kept, removed] = [1, 2, 3].filter(id => id !== leader) as [number, number];
+    await cluster.change({ kind: 'addLearner', node: kept }, { kind: 'remove', node: removed });
+    await cluster.clock.advance(100);
+    await loseState(kept);
+    await cluster.start(kept, all);
+    await cluster.clock.until(() => !lacksState(kept));
+    expect(await cluster.run(cluster.node(kept).propose(1))).toBe(31 + entries);
+    expect(cluster.node(kept).members.list()).toHaveLength(2);
+  },
+);
+
 test('killed again and again on its way, it starts each time', async () => {
   await loseState(3);
   for (let ms = 0; ms < 400; ms += 25) {

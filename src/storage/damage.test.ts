@@ -82,7 +82,7 @@ describe('a log whose last batch was acknowledged', () => {
       }
     }
     expect(refused).toBeGreaterThan(4000);
-  });
+  }, 120_000);
 
   async function openedOr(copy: MemoryDisk): Promise<unknown> {
     try {

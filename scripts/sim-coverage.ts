@@ -19,6 +19,7 @@ import { coverageReport } from './sim-coverage/report.ts';
 const SOURCE = join(import.meta.dirname, '../src');
 const MEASURED = /^(etcd|kv|members|replica)\/.*(?<!\.test)\.ts$/;
 const BUNDLE = 'simulator.js';
+const PROGRESS_SEEDS = 10;
 
 const { values } = parseArgs({
   options: {
@@ -74,6 +75,8 @@ async function profile(code: string): Promise<Profiler.FunctionCoverage[]> {
 
 async function runSeeds({ simulate }: typeof Simulator): Promise<void> {
   for (let seed = first; seed <= last; seed++) {
+    if ((seed - first) % PROGRESS_SEEDS === 0)
+      console.error(`running seed ${seed} of ${values.seeds}`);
     const { violation } = await simulate({ seed, ...variantOf(mix, seed), traceMax: 0 });
     if (violation === null) continue;
     console.error(`seed ${seed}: ${violation.property}: ${violation.message}`);

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { NO_DATA } from '../raft/types.ts';
 import { AddressBook, firstConfig, listsReplica } from './address-book.ts';
 
 const member = (id: number) => ({ id, address: `host-${id}:1`, birth: 10 * id });
@@ -16,7 +17,6 @@ test.each(['an empty', 'an outdated'])(
   },
 );
 
-const NO_DATA = new Uint8Array();
 const two = firstConfig(77, [1, 2].map(member), 6);
 const joint = { index: 20, config: { ...two.config, outgoing: [1] }, data: two.data };
 const jointEnd = { index: 21, config: two.config, data: NO_DATA };

@@ -627,6 +627,12 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     plan: NAMED_PLANS['repair']!('node'),
   },
   {
+    bug: 'oracle',
+    why: 'a rolled-back log began at a deleted snapshot, and the oldest wire version cannot request a new state',
+    seed: 273,
+    stack: 'node',
+  },
+  {
     bug: 'B107',
     seed: 798365971,
     why: "reads waited for the term's first commit, and a write that ended after a pause released them under the old lease",

@@ -51,7 +51,7 @@ export class NodeShadow {
   syncFailed = false;
   /** The disk has corrupted data. The node may refuse to start, but must not silently lose entries. */
   damaged = false;
-  /** The node's snapshot or state machine was damaged, and it has not fetched a new state yet. */
+  /** The node's snapshot or state machine was damaged or lost, and it has not fetched a new state yet. */
   lacksState = false;
   /** Snapshot files up to this index may be damaged. The log may start at one of them, now or after a crash. */
   damagedStates: LogIndex = -1;
@@ -211,8 +211,9 @@ export class NodeShadow {
     this.isLeader = false;
     const { appliedIndex: applied } = cursors;
     const mayLack = !this.isWhole || state.snapshot.last.index <= this.damagedStates;
-    if (applied >= state.snapshot.last.index) this.lacksState = false;
-    else judge.mark('startedWithoutState');
+    // A log that was rolled back can also begin at a snapshot that has been deleted since.
+    this.lacksState = applied < state.snapshot.last.index;
+    if (this.lacksState) judge.mark('startedWithoutState');
     const recovery = { state, file: this.newestFile(), applied, mayLack };
     checkSample(judge, 'A-31', this.id, recoveryFault(recovery, committed));
     if (state.entries.length > 0) judge.mark('recoveredLog');

@@ -141,7 +141,7 @@ async function tryStart(options, port) {
 async function tryTest(options) {
   const { stdout, stderr } = await promisify(execFile)('npm', ['test'], options);
   const last = stderr.split('\n').findLast(line => line !== '' && !line.startsWith('npm notice'));
-  if (!/^SKIPPED .*openssl/.test(last))
+  if (!/^SKIPPED .*missing here: \w/.test(last))
     throw new Error(`the last line does not list the skipped tests: ${last}`);
   return [...stdout.match(/^ +(Tests|Duration) .*/gm), last].join('\n');
 }

@@ -13,6 +13,8 @@ import { CHECK_TAG, StoreCheck } from './store-check.ts';
 /** The key k, and a value of one letter. */
 const put = (value: string) => Uint8Array.of(CommandTag.PUT, 10, 1, 107, 18, 1, ...bytes(value));
 const compact = (revision: number) => Uint8Array.of(CommandTag.COMPACT, 8, revision);
+const ask = (revision: number) =>
+  Uint8Array.of(CHECK_TAG, ...bytes(JSON.stringify({ kind: 'ask', revision })));
 
 /** Members that hear one log; the first one leads. */
 class Members {
@@ -37,6 +39,12 @@ class Members {
     check.stop();
     this.quarantined.delete(id);
     this.all[id - 1] = this.#start(id, kv, autoRepair);
+  }
+
+  replace(id: number): void {
+    this.#saved.delete(id);
+    this.all[id - 1]!.kv = new KvMachine(new MemoryBackend());
+    this.restart(id);
   }
 
   #start(id: number, kv: KvMachine, autoRepair: boolean) {
@@ -83,9 +91,9 @@ class Members {
     });
   }
 
-  /** Whom each member has an alarm for, after two rounds. */
-  async alarms(): Promise<number[][]> {
-    await this.#clock.advance(21_000);
+  /** Whom each member has an alarm for, by default after two rounds. */
+  async alarms(afterMs = 21_000): Promise<number[][]> {
+    await this.#clock.advance(afterMs);
     return this.all.map(({ check }) => [...check.alarms.keys()]);
   }
 }
@@ -152,8 +160,7 @@ describe('members that compare their stores', () => {
 
   test('do not name a member whose batch goes on after the request', async () => {
     const members = new Members(1, 2, 3);
-    const ask = Uint8Array.of(CHECK_TAG, ...bytes('{"kind":"ask","revision":2}'));
-    const log = [ask, put('a')].map(data => ({ ...entry(++members.index, 1, 'command'), data }));
+    const log = [ask(2), put('a')].map(data => ({ ...entry(++members.index, 1, 'command'), data }));
     members.all.forEach(({ machine, check }, i) => {
       for (const batch of i === 0 ? [log] : log.map(one => [one])) {
         machine.apply(batch, { has: () => false });
@@ -174,9 +181,14 @@ describe('members that compare their stores', () => {
 });
 
 describe('an outvoted member', () => {
-  async function withThirdOutvoted(): Promise<Members> {
+  const DIFFERENCES = [
+    ['another value', put('b')],
+    ['a write less', null],
+  ] as const;
+
+  async function withThirdOutvoted(wrong: Uint8Array | null = put('b')): Promise<Members> {
     const members = new Members(1, 2, 3);
-    members.write(id => put(id === 3 ? 'b' : 'a'));
+    members.write(id => (id === 3 ? wrong : put('a')));
     await members.alarms();
     return members;
   }
@@ -192,6 +204,29 @@ describe('an outvoted member', () => {
     expect([...members.quarantined]).toEqual([]);
     members.restart(3);
     expect([...members.quarantined, ...members.stopped]).toEqual([]);
+  });
+
+  test.each(DIFFERENCES)('stays so after a round at an earlier revision: %s', async (_, wrong) => {
+    const members = await withThirdOutvoted(wrong);
+    members.write(() => ask(1));
+    expect(await members.alarms(1000)).toEqual([[3], [3], [3]]);
+    expect([...members.quarantined]).toEqual([3]);
+  });
+
+  test('with a write less is repaired, although it requests rounds at its own revision', async () => {
+    const members = await withThirdOutvoted(null);
+    members.restart(3, true);
+    await members.alarms(60_000);
+    expect([[...members.quarantined], [...members.stopped]]).toEqual([[3], [3]]);
+  });
+
+  test('with a write more leaves no alarm at members that missed its replacement', async () => {
+    const members = new Members(1, 2, 3);
+    await members.alarms();
+    members.write(id => (id === 3 ? put('a') : null));
+    expect(await members.alarms()).toEqual([[3], [3], [3]]);
+    members.replace(3);
+    expect(await members.alarms()).toEqual([[], [], []]);
   });
 
   test('stops for a repair only while the majority is connected', async () => {
@@ -222,8 +257,9 @@ describe('an outvoted member', () => {
     expect((await members.alarms())[0]).toEqual([3]);
   });
 
-  test('that is left as the only voter ends its quarantine', async () => {
-    const members = await withThirdOutvoted();
+  test.each(DIFFERENCES)('ends its quarantine as the only voter: %s', async (_, wrong) => {
+    const members = await withThirdOutvoted(wrong);
+    for (const { check } of members.all) check.stop();
     members.ids = [3];
     members.restart(3, true);
     await members.alarms();

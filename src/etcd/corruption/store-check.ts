@@ -37,7 +37,7 @@ export type CheckCommand =
   | { readonly kind: 'ask'; readonly revision: number }
   | ({ readonly kind: 'hash'; readonly round: LogIndex } & StoreHash);
 
-export interface StoreCheckParts extends Omit<VerdictParts, 'voters'>, QuarantineParts {
+export interface StoreCheckParts extends Omit<VerdictParts, 'voters' | 'own'>, QuarantineParts {
   readonly kv: KvMachine;
   readonly clock: Clock;
   /** False while the cluster may contain members of an older release, which can't apply these commands. */
@@ -74,7 +74,8 @@ export class StoreCheck {
   constructor(parts: StoreCheckParts) {
     this.#parts = parts;
     const voters = () => this.#driver?.report().raft.config.voters ?? [];
-    this.#verdicts = new StoreVerdicts({ ...parts, voters });
+    const own = () => ({ member: this.#driver?.id ?? 0, revision: parts.kv.store.revision });
+    this.#verdicts = new StoreVerdicts({ ...parts, voters, own });
     this.#quarantine = new Quarantine(parts);
   }
 

@@ -13,6 +13,8 @@ export interface StoreHash {
 
 export interface VerdictParts {
   voters(): readonly number[];
+  /** This member and the current revision of its store. */
+  own(): Pick<StoreHash, 'member' | 'revision'>;
   nameOf(member: number): string;
   raised(text: string): void;
 }
@@ -63,8 +65,9 @@ export class StoreVerdicts {
     const [right] = majority;
     if (right === undefined) return;
     for (const one of all) {
-      if (one.hash === right.hash) this.#alarms.delete(one.member);
-      else this.#raise(one, true);
+      if (one.hash !== right.hash) this.#raise(one, true);
+      else if (one.revision < this.#revisionToClear(one.member)) continue;
+      else this.#alarms.delete(one.member);
       const against = majority.filter(({ hash }) => hash !== one.hash).map(({ member }) => member);
       this.#majorities.set(one.member, against);
     }
@@ -83,6 +86,18 @@ export class StoreVerdicts {
     for (const known of [this.#alarms, this.#majorities, this.#hashes]) {
       for (const member of known.keys()) if (!isMember(member)) known.delete(member);
     }
+  }
+
+  /**
+   * The lowest revision at which equal hashes end the member's alarm. A lagging member requests rounds at earlier revisions,
+   * which may not include the difference.
+   */
+  #revisionToClear(member: number): number {
+    const revision = this.#alarms.get(member)?.revision ?? 0;
+    const own = this.#parts.own();
+    const trustsOwn = this.#isTrusted(own.member) || this.#parts.voters().length === 1;
+    // The wrong store may have been ahead, at a revision that the cluster never reaches.
+    return trustsOwn ? Math.min(revision, own.revision) : revision;
   }
 
   #isTrusted(member: number): boolean {

@@ -35,6 +35,8 @@ const FIRST_FORMAT = {
   clients: 6,
   /** Server: a random offset in session ids, which keeps them unique when a restore or recovery reuses log indexes. */
   sessionOffsets: 6,
+  /** Server: a request to compare the stores that names no revision, so that each member hashes all that it has. */
+  wholeStoreCheck: 6,
 } as const;
 
 export type Feature = keyof typeof FIRST_FORMAT;

@@ -220,6 +220,7 @@ const INSTANCE_STATUS: InstanceStatus = {
 
 const STORE_CHECKS: CheckCommand[] = [
   { kind: 'ask', revision: 1 },
+  { kind: 'ask' },
   { kind: 'hash', round: 1, member: 2, revision: 3, compacted: 4, hash: 5 },
 ];
 

@@ -13,15 +13,17 @@ import { CHECK_TAG, StoreCheck } from './store-check.ts';
 /** The key k, and a value of one letter. */
 const put = (value: string) => Uint8Array.of(CommandTag.PUT, 10, 1, 107, 18, 1, ...bytes(value));
 const compact = (revision: number) => Uint8Array.of(CommandTag.COMPACT, 8, revision);
-const ask = (revision: number) =>
+const grant = (id: number) => Uint8Array.of(CommandTag.LEASE_GRANT, 8, 60, 16, id);
+const ask = (revision?: number) =>
   Uint8Array.of(CHECK_TAG, ...bytes(JSON.stringify({ kind: 'ask', revision })));
 
 /** Members that hear one log; the first one leads. */
 class Members {
   readonly logged: string[] = [];
+  readonly proposed: string[] = [];
   readonly all: { kv: KvMachine; machine: ServerMachine; check: StoreCheck }[];
   index = 0;
-  isSupported = true;
+  formats = 6;
   readonly #clock = new VirtualClock();
   readonly quarantined = new Set<number>();
   readonly stopped = new Set<number>();
@@ -58,7 +60,7 @@ class Members {
       },
       nameOf: member => `m${member}`,
       raised: text => this.logged.push(text),
-      isSupported: () => this.isSupported,
+      formats: () => this.formats,
     });
     check.begin({
       id,
@@ -70,7 +72,10 @@ class Members {
           .filter(peer => !this.disconnected.has(peer))
           .map(peer => ({ id: peer, state: 'connected' })),
       }),
-      propose: (data: Uint8Array) => this.#clock.after(1, () => this.write(() => data)),
+      propose: (data: Uint8Array) => {
+        this.proposed.push(new TextDecoder().decode(data.subarray(1)));
+        this.#clock.after(1, () => this.write(() => data));
+      },
       quarantine: (isOn: boolean) => this.quarantined[isOn ? 'add' : 'delete'](id),
       fail: () => this.stopped.add(id),
     } as unknown as Driver);
@@ -123,7 +128,7 @@ describe('members that compare their stores', () => {
   });
 
   test.each([
-    ['a lease', Uint8Array.of(CommandTag.LEASE_GRANT, 8, 60, 16, 1)],
+    ['a lease', grant(1)],
     ['a user', Uint8Array.of(ACCOUNT_CHANGES.userAdd.tag, 10, 1, 107)],
     ['a role', Uint8Array.of(ACCOUNT_CHANGES.roleAdd.tag, 10, 1, 107)],
   ])('name the one that lacks %s', async (_, data) => {
@@ -138,6 +143,44 @@ describe('members that compare their stores', () => {
     await members.alarms();
     members.write(id => (id === 3 ? put('a') : null));
     expect(await members.alarms()).toEqual([[3], [3], [3]]);
+  });
+
+  test('name a follower that has a write more, while only leases change', async () => {
+    const members = new Members(1, 2, 3);
+    await members.alarms();
+    members.write(id => (id === 3 ? put('a') : null));
+    for (let lease = 1; lease <= 20; lease++) {
+      members.write(() => grant(lease));
+      const alarms = await members.alarms(3000);
+      if (lease > 5) expect(alarms).toEqual([[3], [3], [3]]);
+    }
+  });
+
+  test('name the one that refused a compaction because it lacks the revision', async () => {
+    const members = new Members(1, 2, 3);
+    members.write(id => (id === 3 ? null : put('a')));
+    members.write(() => compact(2));
+    expect(await members.alarms()).toEqual([[3], [3], [3]]);
+  });
+
+  test('do not compare hashes with different compaction revisions', async () => {
+    const members = new Members(1, 2, 3, 4, 5);
+    members.write(() => put('a'));
+    members.write(() => put('b'));
+    members.write(id => (id === 5 ? put('c') : id === 4 ? compact(3) : null));
+    expect(await members.alarms()).toEqual([[5], [5], [5], [5], [5]]);
+  });
+
+  test('name a revision in their requests while members may run 0.4', async () => {
+    const members = new Members(1, 2, 3);
+    members.formats = 5;
+    members.write(id => put(id === 3 ? 'b' : 'a'));
+    expect(await members.alarms()).toEqual([[3], [3], [3]]);
+    const requests = new Set(members.proposed.filter(json => json.includes('ask')));
+    expect([...requests]).toEqual(['{"kind":"ask","revision":2}']);
+    members.write(() => put('c'));
+    members.write(() => compact(3));
+    expect(await members.alarms()).toEqual([[], [], []]);
   });
 
   test('all have the alarm where no majority decides', async () => {
@@ -158,9 +201,12 @@ describe('members that compare their stores', () => {
     expect(await members.alarms()).toEqual([[], [], []]);
   });
 
-  test('do not name a member whose batch goes on after the request', async () => {
+  test.each([2, undefined])('ignore the rest of a batch after a request for %s', async at => {
     const members = new Members(1, 2, 3);
-    const log = [ask(2), put('a')].map(data => ({ ...entry(++members.index, 1, 'command'), data }));
+    const log = [ask(at), put('a')].map(data => ({
+      ...entry(++members.index, 1, 'command'),
+      data,
+    }));
     members.all.forEach(({ machine, check }, i) => {
       for (const batch of i === 0 ? [log] : log.map(one => [one])) {
         machine.apply(batch, { has: () => false });
@@ -174,7 +220,7 @@ describe('members that compare their stores', () => {
 
   test('write nothing before the upgrade is finished', async () => {
     const members = new Members(1, 2, 3);
-    members.isSupported = false;
+    members.formats = 3;
     await members.alarms();
     expect(members.index).toBe(0);
   });
@@ -213,8 +259,24 @@ describe('an outvoted member', () => {
     expect([...members.quarantined]).toEqual([3]);
   });
 
-  test('with a write less is repaired, although it requests rounds at its own revision', async () => {
+  test('stays so after a round at a revision that all members lack', async () => {
+    const members = await withThirdOutvoted();
+    members.write(() => ask(9));
+    expect(await members.alarms(1000)).toEqual([[3], [3], [3]]);
+  });
+
+  test('with a write more ends its quarantine once it has an intact store', async () => {
+    const members = new Members(1, 2, 3);
+    members.write(id => (id === 3 ? put('a') : null));
+    expect(await members.alarms()).toEqual([[3], [3], [3]]);
+    members.all[2]!.kv = new KvMachine(new MemoryBackend());
+    members.restart(3);
+    expect(await members.alarms()).toEqual([[], [], []]);
+  });
+
+  test.each([5, 6])('with a write less is repaired in cluster format %i', async formats => {
     const members = await withThirdOutvoted(null);
+    members.formats = formats;
     members.restart(3, true);
     await members.alarms(60_000);
     expect([[...members.quarantined], [...members.stopped]]).toEqual([[3], [3]]);

@@ -1,5 +1,5 @@
-// Corruption check: members compare their stores through the log (docs/adr/0015). One member requests a round at a
-// revision. Each member hashes its store up to that revision, a millisecond at a time, and proposes its hash. The
+// Corruption check: members compare their stores through the log (docs/adr/0015). One member requests a round.
+// Each member hashes its store as it was at that entry, a millisecond at a time, and proposes its hash. The
 // leader requests a round when the store has changed. Every member also requests one at startup, because its files may
 // have been modified while it was down.
 
@@ -8,6 +8,7 @@ import type { Snapshot } from '../../kv/backend/backend.ts';
 import { CommandTag } from '../../kv/commands/command-tag.ts';
 import type { KvMachine } from '../../kv/kv-machine.ts';
 import { HashJob } from '../../kv/mvcc/hash.ts';
+import { supports } from '../../members/features.ts';
 import type { Configuration, Entry, LogIndex } from '../../raft/types.ts';
 import type { Driver } from '../../replica/driver/driver.ts';
 import { IGNORING_SINK } from '../../replica/driver/driver-types.ts';
@@ -15,7 +16,12 @@ import { internalError } from '../../replica/driver/errors.ts';
 import { COMPARE_MS } from '../../replica/settings.ts';
 import { Quarantine, type QuarantineParts } from './quarantine.ts';
 import { StateHash } from './state-hash.ts';
-import { type StoreHash, StoreVerdicts, type VerdictParts } from './store-verdicts.ts';
+import {
+  LACKS_REVISION,
+  type StoreHash,
+  StoreVerdicts,
+  type VerdictParts,
+} from './store-verdicts.ts';
 
 /** First byte of the commands below, which change nothing in the store; JSON follows. */
 export const CHECK_TAG = 0x8f;
@@ -28,20 +34,17 @@ const HURRIED_PAUSE_MS = 2;
 const RECORDS_A_STEP = 16;
 /** The next round waits this many times as long as hashing took: half a percent of a processor. */
 const REST_FACTOR = 200;
-/**
- * Reported instead of a hash if the store has not reached a revision that earlier entries produced on another member.
- */
-const LACKS_REVISION = -1;
 
 export type CheckCommand =
-  | { readonly kind: 'ask'; readonly revision: number }
+  // Before cluster format 6, a request names the sender's revision, and the hashes leave out all later ones.
+  | { readonly kind: 'ask'; readonly revision?: number }
   | ({ readonly kind: 'hash'; readonly round: LogIndex } & StoreHash);
 
-export interface StoreCheckParts extends Omit<VerdictParts, 'voters' | 'own'>, QuarantineParts {
+export interface StoreCheckParts extends Omit<VerdictParts, 'voters'>, QuarantineParts {
   readonly kv: KvMachine;
   readonly clock: Clock;
-  /** False while the cluster may contain members of an older release, which can't apply these commands. */
-  isSupported(): boolean;
+  /** The format version that the cluster uses. */
+  formats(): number;
 }
 
 export class StoreCheck {
@@ -74,8 +77,7 @@ export class StoreCheck {
   constructor(parts: StoreCheckParts) {
     this.#parts = parts;
     const voters = () => this.#driver?.report().raft.config.voters ?? [];
-    const own = () => ({ member: this.#driver?.id ?? 0, revision: parts.kv.store.revision });
-    this.#verdicts = new StoreVerdicts({ ...parts, voters, own });
+    this.#verdicts = new StoreVerdicts({ ...parts, voters });
     this.#quarantine = new Quarantine(parts);
   }
 
@@ -141,16 +143,19 @@ export class StoreCheck {
   }
 
   #tick(): void {
-    const { clock, kv, isSupported } = this.#parts;
+    const { clock, kv } = this.#parts;
+    const formats = this.#parts.formats();
     const quietMs = clock.now() - this.#lastCommandAt;
-    if (!isSupported() || this.#job !== null || quietMs < COMPARE_MS / 2) return;
+    if (!supports(formats, 'storeCheck') || this.#job !== null || quietMs < COMPARE_MS / 2) return;
     this.#verdicts.conclude();
     const { revision } = kv.store;
     const restMs = REST_FACTOR * this.#spentMs;
     // A follower waits longer than the leader. If the leader requests no round, only this member's store has changed.
     const waitMs = this.#driver?.isLeader ? restMs : restMs + COMPARE_MS;
     const isDue = (this.#hasChanged || revision > this.#round.revision) && quietMs >= waitMs;
-    if (this.#round.index === 0 || isDue) this.#propose({ kind: 'ask', revision });
+    if (this.#round.index !== 0 && !isDue) return;
+    const isWhole = supports(formats, 'wholeStoreCheck');
+    this.#propose(isWhole ? { kind: 'ask' } : { kind: 'ask', revision });
   }
 
   #onCheckCommand(index: LogIndex, command: Uint8Array): void {
@@ -164,16 +169,17 @@ export class StoreCheck {
     this.#enforceVerdicts();
   }
 
-  #beginRound(index: LogIndex, revision: number, question: Uint8Array): void {
+  #beginRound(index: LogIndex, requested: number | undefined, question: Uint8Array): void {
     const { kv } = this.#parts;
+    // The store's current revision depends on where this member's batch ends, so only a member that skips the round uses it.
+    const revision = requested ?? this.#snapshot?.revision ?? kv.store.revision;
     this.#abandon();
-    this.#verdicts.beginRound();
+    this.#verdicts.beginRound(requested === undefined);
     this.#round = { index, revision };
     this.#ownHash = null;
     this.#hasChanged = false;
     // A later request is in the same batch, or too many reads are open, so this member skips the round.
     if (this.#snapshot?.question !== question) return;
-    // The store's current revision would depend on where this member's batch ends.
     if (revision > this.#snapshot.revision)
       return this.#proposeHash(LACKS_REVISION, kv.store.compactRevision);
     const history = kv.startHash(revision);

@@ -3,6 +3,9 @@
 import { type Explanation, explain } from '../../base/advice/advice.ts';
 import type { Outvoted } from './outvoted-file.ts';
 
+/** Reported instead of a hash if the store has not reached the revision that the request names. */
+export const LACKS_REVISION = -1;
+
 export interface StoreHash {
   readonly member: number;
   readonly revision: number;
@@ -13,8 +16,6 @@ export interface StoreHash {
 
 export interface VerdictParts {
   voters(): readonly number[];
-  /** This member and the current revision of its store. */
-  own(): Pick<StoreHash, 'member' | 'revision'>;
   nameOf(member: number): string;
   raised(text: string): void;
 }
@@ -29,6 +30,7 @@ export class StoreVerdicts {
   readonly #alarms = new Map<number, Alarm>();
   readonly #majorities = new Map<number, readonly number[]>();
   #hashes = new Map<number, StoreHash>();
+  #coversWholeStores = false;
 
   constructor(parts: VerdictParts) {
     this.#parts = parts;
@@ -54,31 +56,36 @@ export class StoreVerdicts {
     return this.#majorities.get(member) ?? [];
   }
 
-  beginRound(): void {
+  beginRound(coversWholeStores: boolean): void {
     this.#hashes = new Map();
+    this.#coversWholeStores = coversWholeStores;
   }
 
   addHash(reported: StoreHash): void {
     this.#hashes.set(reported.member, reported);
-    const all = this.#comparableWith(reported);
-    const majority = this.#majorityOf(all);
+    const majority = this.#majority();
     const [right] = majority;
     if (right === undefined) return;
-    for (const one of all) {
-      if (one.hash !== right.hash) this.#raise(one, true);
-      else if (one.revision < this.#revisionToClear(one.member)) continue;
-      else this.#alarms.delete(one.member);
-      const against = majority.filter(({ hash }) => hash !== one.hash).map(({ member }) => member);
-      this.#majorities.set(one.member, against);
+    const against = majority.map(({ member }) => member);
+    for (const one of this.#hashes.values()) {
+      const { member } = one;
+      if (differs(one, right)) {
+        this.#raise({ member, revision: Math.max(one.revision, right.revision) }, true);
+        this.#majorities.set(member, against);
+      } else if (agrees(one, right) && this.#coversAlarm(one)) {
+        this.#alarms.delete(member);
+        this.#majorities.delete(member);
+      }
     }
   }
 
   /** Ends the round. Without a majority, each member that differs from a trusted one gets the alarm. */
   conclude(): void {
-    for (const one of this.#hashes.values()) {
-      const all = this.#comparableWith(one);
-      const differs = all.some(({ member, hash }) => hash !== one.hash && this.#isTrusted(member));
-      if (differs && this.#majorityOf(all).length === 0) this.#raise(one, false);
+    if (this.#majority().length > 0) return;
+    const all = [...this.#hashes.values()];
+    for (const one of all) {
+      if (all.some(other => differs(one, other) && this.#isTrusted(other.member)))
+        this.#raise(one, false);
     }
   }
 
@@ -88,35 +95,25 @@ export class StoreVerdicts {
     }
   }
 
-  /**
-   * The lowest revision at which equal hashes end the member's alarm. A lagging member requests rounds at earlier revisions,
-   * which may not include the difference.
-   */
-  #revisionToClear(member: number): number {
-    const revision = this.#alarms.get(member)?.revision ?? 0;
-    const own = this.#parts.own();
-    const trustsOwn = this.#isTrusted(own.member) || this.#parts.voters().length === 1;
-    // The wrong store may have been ahead, at a revision that the cluster never reaches.
-    return trustsOwn ? Math.min(revision, own.revision) : revision;
+  /** Whether the hash includes the difference for which its member has the alarm. */
+  #coversAlarm({ member, revision, hash }: StoreHash): boolean {
+    if (this.#coversWholeStores) return true;
+    return hash !== LACKS_REVISION && revision >= (this.#alarms.get(member)?.revision ?? 0);
   }
 
   #isTrusted(member: number): boolean {
     return !this.#alarms.get(member)?.isOutvoted;
   }
 
-  #comparableWith({ compacted }: StoreHash): StoreHash[] {
-    return [...this.#hashes.values()].filter(other => other.compacted === compacted);
-  }
-
   /**
    * Returns the votes of the majority, or none. An outvoted member counts only if all voters agree. Otherwise that member
    * and a copy of its store could outvote the last intact member.
    */
-  #majorityOf(all: readonly StoreHash[]): StoreHash[] {
+  #majority(): StoreHash[] {
     const voters = this.#parts.voters();
-    const votes = all.filter(({ member }) => voters.includes(member));
-    for (const { hash } of votes) {
-      const equal = votes.filter(vote => vote.hash === hash);
+    const votes = [...this.#hashes.values()].filter(({ member }) => voters.includes(member));
+    for (const one of votes) {
+      const equal = votes.filter(vote => agrees(vote, one));
       const trusted = equal.filter(({ member }) => this.#isTrusted(member));
       if (equal.length === voters.length || 2 * trusted.length > voters.length) return equal;
     }
@@ -139,4 +136,13 @@ export class StoreVerdicts {
     this.#alarms.set(member, { text, advice, revision, isOutvoted });
     this.#parts.raised(text);
   }
+}
+
+function agrees(a: StoreHash, b: StoreHash): boolean {
+  return a.revision === b.revision && a.compacted === b.compacted && a.hash === b.hash;
+}
+
+/** Hashes at one revision with different compaction revisions neither agree nor differ. */
+function differs(a: StoreHash, b: StoreHash): boolean {
+  return a.revision !== b.revision || (a.compacted === b.compacted && a.hash !== b.hash);
 }

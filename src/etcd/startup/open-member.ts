@@ -6,7 +6,6 @@ import type { Clock } from '../../base/clock.ts';
 import type { LogLevel } from '../../base/log.ts';
 import { join } from '../../base/path.ts';
 import { responseCacheCodec, SESSIONS_MAX } from '../../kv/commands/session-responses.ts';
-import { supports } from '../../members/features.ts';
 import type { BackupParts } from '../../replica/backup-location.ts';
 import { givenCluster } from '../../replica/directory-storage.ts';
 import type { DriverEvents } from '../../replica/driver/driver-types.ts';
@@ -99,7 +98,7 @@ export async function openMember(
     kv,
     nameOf,
     clock,
-    isSupported: () => supports(membership.formats, 'storeCheck'),
+    formats: () => membership.formats,
     raised: text => logger.error(text),
   });
   const restoredVoters = isRestored(store.recovered)

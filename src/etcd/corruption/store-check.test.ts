@@ -190,6 +190,16 @@ describe('members that compare their stores', () => {
     expect(members.logged[0]).toContain('no majority agrees on either');
   });
 
+  test.each([5, 6])('clear the intact one once a majority runs, in format %i', async formats => {
+    const members = new Members(1, 2, 3);
+    members.formats = formats;
+    members.all[2]!.check.stop();
+    members.write(id => (id === 1 ? put('a') : null));
+    expect((await members.alarms(60_000))[1]!.toSorted()).toEqual([1, 2]);
+    members.restart(3);
+    expect(await members.alarms(60_000)).toEqual([[1], [1], [1]]);
+  });
+
   test('end the alarm when the member is removed, or the stores agree again', async () => {
     const members = new Members(1, 2, 3);
     members.write(id => put(id === 3 ? 'b' : 'a'));

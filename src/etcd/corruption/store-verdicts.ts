@@ -72,7 +72,7 @@ export class StoreVerdicts {
       if (differs(one, right)) {
         this.#raise({ member, revision: Math.max(one.revision, right.revision) }, true);
         this.#majorities.set(member, against);
-      } else if (agrees(one, right) && this.#coversAlarm(one)) {
+      } else if (agrees(one, right) && this.#endsAlarm(one)) {
         this.#alarms.delete(member);
         this.#majorities.delete(member);
       }
@@ -95,9 +95,9 @@ export class StoreVerdicts {
     }
   }
 
-  /** Whether the hash includes the difference for which its member has the alarm. */
-  #coversAlarm({ member, revision, hash }: StoreHash): boolean {
-    if (this.#coversWholeStores) return true;
+  /** Whether agreement with the majority ends an alarm. The hash of an outvoted member must include the difference. */
+  #endsAlarm({ member, revision, hash }: StoreHash): boolean {
+    if (this.#coversWholeStores || this.#isTrusted(member)) return true;
     return hash !== LACKS_REVISION && revision >= (this.#alarms.get(member)?.revision ?? 0);
   }
 

@@ -75,10 +75,13 @@ export class ClusterModel {
     return this.#steps.at(-1)!.state;
   }
 
-  /** The step in force at this index, and all later ones. Null if the model began after the index. */
+  /**
+   * The step in force at this index, and all later ones. Null if the model began after the index, or began from a
+   * lagging member's store and has not reached it.
+   */
   since(index: number): Step[] | null {
     const at = this.#steps.findLastIndex(step => step.index <= index);
-    return at < 0 ? null : this.#steps.slice(at);
+    return at < 0 || index > this.index ? null : this.#steps.slice(at);
   }
 
   promiseLease(lease: bigint, untilMs: number): void {

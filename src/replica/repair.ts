@@ -220,6 +220,10 @@ class ReplacementRequest {
     if (member === null) return explain('no other member with intact data answers', ifAlone);
     if (!member.members.some(({ id }) => id === this.#links.identity.nodeId)) {
       const problem = 'the cluster does not list this node as a member';
+      if (member.isLed && member.members.some(({ address }) => address === this.#links.address))
+        return explain(`${problem}, and has given its address to a member with another id`, [
+          { action: 'moveIgnoredData' },
+        ]);
       return this.#application === null
         ? explain(problem, [])
         : explainUnlisted(problem, this.#application.isOutdated);

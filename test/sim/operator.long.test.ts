@@ -2,10 +2,12 @@
 
 import { expect, test } from 'vitest';
 import { calls } from '../../src/client/rpc/calls.ts';
+import { removeAndAdd } from '../../src/sim/server/operator/commands.ts';
 import { Operator } from '../../src/sim/server/operator/operator.ts';
 import { healthProblem } from '../../src/sim/server/oracles/health.ts';
 import type { Pod } from '../../src/sim/server/platform/pod.ts';
 import { runScaleDownHook } from '../../src/sim/server/platform/scale-down-hook.ts';
+import { Prng } from '../../src/sim/time/prng.ts';
 import { BACKUPS, serverScenario } from './server-scenario.ts';
 
 type Scene = Parameters<Parameters<typeof serverScenario>[1]>[0];
@@ -147,4 +149,16 @@ test('a leader that missed the commit of its own removal is added again, and tol
     await pass(10_000);
     context.network.healAll();
     await expectHealedBy('moveUnlistedData', scene);
+  }));
+
+test('the volume of a member that was replaced under another id is moved away', () =>
+  serverScenario({ backup: null }, async scene => {
+    const { main, healthy } = scene;
+    const pod = main.pods.find(one => one !== main.leader)!;
+    const [old, { id }] = [pod.volume.clone(), pod.member!];
+    await removeAndAdd({ deployment: main, pod, pods: [pod], random: new Prng(1) });
+    await healthy();
+    expect(pod.member!.id).not.toBe(id);
+    mount(pod, old);
+    await expectHealedBy('moveIgnoredData', scene);
   }));

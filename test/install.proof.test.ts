@@ -93,7 +93,7 @@ describe.skipIf(!existsSync(join(root, '.git'))).each(INSTALLERS)(
       const version = await run(folder, `${manager} --version`);
       expect(`${manager}@${version}`).toContain(installer);
     }, INSTALL_MS);
-    afterAll(() => removeDirectory(folder));
+    afterAll(() => removeDirectory(folder), INSTALL_MS);
 
     test('installs a tarball of an unbuilt clone, in a project and globally', async () => {
       const project = await install(installCommands('a tarball'));

@@ -170,8 +170,12 @@ export class Runner {
     const mayBegin = isTaken && !this.isStopping && !lock.signal.aborted && isHeld(lock);
     if (mayBegin && run !== undefined && run.isCancelled !== true && this.isFor(table.get(name)))
       return this.#adopt(run, table.get(name)!);
-    const mayHaveIt = isTaken === null || table.wasTaken(held);
-    if (mayHaveIt) await this.#propose({ do: 'unbegun', ...held }, ttlMs);
+    let mayHaveIt = isTaken === null || table.wasTaken(held);
+    // A claim that is not given back counts as a crash. This needs no lock, so it outlasts an outage of any length.
+    while (mayHaveIt) {
+      const result = await this.#propose({ do: 'unbegun', ...held }, ttlMs);
+      mayHaveIt = result === null && !this.isStopping;
+    }
     return null;
   }
 

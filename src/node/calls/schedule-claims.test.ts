@@ -55,5 +55,5 @@ test.each(['stop', 'close'])('%s() does not wait for the end of the outage', asy
   const { follower, handle, outage } = await start('run-again', 1);
   await outage(1);
   const ended = call === 'stop' ? handle.stop() : follower.close();
-  await expect(cluster.run(ended, 5 * TTL_MS)).resolves.toBeUndefined();
+  await expect(cluster.run(ended, 2.2 * TTL_MS)).resolves.toBeUndefined();
 });

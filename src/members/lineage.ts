@@ -109,7 +109,22 @@ export function recordOf(own: Lineage, records: readonly Lineage[]): Lineage {
 
 /** Whether a backup with this cluster id was made by a copy of the cluster, or before the cluster moved. */
 export function isFromElsewhere(backup: Lineage | null, own: Lineage | null): boolean {
-  return backup !== null && own !== null && !runsAtAnyOf(backup, own.voters);
+  return backup !== null && own !== null && !isSameDeployment(backup.voters, own.voters);
+}
+
+/**
+ * One shared address is not enough if another member has two: a copy keeps the original's addresses for the voters that
+ * its settings leave out. Those are a minority of its voters, or it would make no backup.
+ */
+export function isSameDeployment(a: readonly Voter[], b: readonly Voter[]): boolean {
+  const shared = countSharedAddresses(a, b);
+  const hasMoved = (one: Voter) =>
+    b.some(({ name, address }) => name === one.name && address !== one.address);
+  return a.some(hasMoved) ? 2 * shared >= Math.max(a.length, b.length) : shared > 0;
+}
+
+export function countSharedAddresses(a: readonly Voter[], b: readonly Voter[]): number {
+  return a.filter(one => b.some(({ address }) => address === one.address)).length;
 }
 
 export function runsAtAnyOf(

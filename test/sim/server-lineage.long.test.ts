@@ -18,6 +18,17 @@ test("a copy of which one member is still down leaves the original's backups alo
     expect(platform.backups.good().map(({ owner }) => owner)).toEqual(['prod', 'copy']);
   }));
 
+test("a copy of three of five members leaves the original's backups alone", () =>
+  serverScenario({ nodes: 5 }, async ({ platform, main, until, pass }) => {
+    const config = { ...main.values.config, memberProof: { secret: 'a secret', scope: 'copy' } };
+    const copy = platform.install('copy', { ...main.values, config, replicas: 3 });
+    for (const pod of main.pods.slice(0, 3)) copy.slots[pod.ordinal]!.volume = pod.volume.clone();
+    main.resize(0);
+    await until(() => platform.backups.good().some(({ owner }) => owner === 'copy'));
+    await pass(1000);
+    expect(platform.backups.good().map(({ owner }) => owner)).toEqual(['prod', 'copy']);
+  }));
+
 test('a start rebuilds a database with a flipped bit in any record of members or users', () =>
   serverScenario({ nodes: 1, backup: null, snapshotCount: 10_000 }, async ({ main, healthy }) => {
     const pod = main.slots[0]!;

@@ -47,6 +47,16 @@ test.each<[string, StoredBackup[], string, LineageChoices?]>([
     [backup(1, 5), backup(2, 9, { ...after(1, 5), voters: voters('here', 'x') })],
     'ambiguous',
   ],
+  [
+    'a copy that has kept the address of a member that it does not run',
+    [backup(1, 5), backup(1, 9, { voters: [...voters('copy', 'ab'), HERE.members[2]!] })],
+    'ambiguous',
+  ],
+  [
+    'a copy, and an original of which only one address is still declared',
+    [backup(1, 5, { voters: [...voters('old', 'ab'), HERE.members[2]!] }), backup(1, 9, ELSEWHERE)],
+    'ambiguous',
+  ],
   ['a predecessor that has continued', [backup(1, 6), backup(2, 9, after(1, 5))], 'ambiguous'],
   [
     'an ignored successor',

@@ -5,11 +5,12 @@ import { majority } from '../../raft/quorum.ts';
 import {
   addressesOf,
   boundedPredecessors,
+  countSharedAddresses,
+  isSameDeployment,
   type Lineage,
   type LineageChoices,
   mayRunAtAnyOf,
   type Predecessor,
-  runsAtAnyOf,
   type Voter,
 } from '../lineage.ts';
 
@@ -84,11 +85,14 @@ export function chooseBackup(content: LocationContent, declared: DeclaredCluster
   if (last.length === 0 && own.length === 0)
     return { ...undecided, why: 'foreign', candidates: newestOfEachCluster(backups) };
   // A copy of the volumes has the same cluster id. Its backups must not hide those that were made here.
+  const shared = ({ lineage }: StoredBackup) =>
+    countSharedAddresses(lineage?.voters ?? [], declared.members);
   const hidden = last
     .filter(one => !isHere(one, declared))
     .flatMap(
       one =>
-        backups.findLast(other => other.cluster === one.cluster && isHere(other, declared)) ?? [],
+        backups.findLast(other => other.cluster === one.cluster && shared(other) > shared(one)) ??
+        [],
     );
   const candidates = last.length === 0 ? own : [...hidden, ...last];
   const isClear = candidates.length === 1 && !hasLeft(candidates[0]!, declared);
@@ -120,7 +124,7 @@ function clustersFromChoice(own: readonly WithLineage[], declared: DeclaredClust
 }
 
 function isHere({ lineage }: StoredBackup, { members }: DeclaredCluster): boolean {
-  return lineage !== null && runsAtAnyOf(lineage, members);
+  return lineage !== null && isSameDeployment(lineage.voters, members);
 }
 
 /** Whether the backup's cluster runs elsewhere, with data from the declared addresses: after a move, or as a copy. */

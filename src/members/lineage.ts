@@ -25,6 +25,8 @@ export interface Voter extends PeerAddress {
   readonly name: string;
   /** Its address in the address book, if the settings of the lineage's writer have another. Either may be outdated. */
   readonly bookAddress?: string;
+  /** The writer's settings do not have this voter, so its address is the address book's. */
+  readonly isUndeclared?: boolean;
 }
 
 export interface Lineage {
@@ -70,11 +72,13 @@ export function lineageOf(membership: MembershipVersion, owner: LineageOwner): L
       id === owner.id ? owner : owner.peers.find(peer => owner.nameOf(peer.id) === name);
     const bookAddress = members.get(id)?.address ?? '';
     const address = configured?.address || bookAddress;
+    const isDeclared = configured !== undefined || addressesOf(owner.peers).includes(address);
     return {
       id,
       name,
       address,
       ...(id !== owner.id && address !== bookAddress && { bookAddress }),
+      ...(!isDeclared && { isUndeclared: true }),
     };
   });
   return { version: VERSION, token, cluster, index, voters, predecessors, isRehearsal };
@@ -113,18 +117,17 @@ export function isFromElsewhere(backup: Lineage | null, own: Lineage | null): bo
 }
 
 /**
- * One shared address is not enough if another member has two: a copy keeps the original's addresses for the voters that
- * its settings leave out. Those are a minority of its voters, or it would make no backup.
+ * One shared address is not enough, because a copy keeps the original's addresses for the voters that it does not run.
+ * Its settings may leave those out. In any case they are a minority of its voters, or it would make no backup.
  */
 export function isSameDeployment(a: readonly Voter[], b: readonly Voter[]): boolean {
-  const shared = countSharedAddresses(a, b);
+  const shared = a.filter(one => b.some(({ address }) => address === one.address));
+  const isDeclaredAndShared = (one: Voter) =>
+    one.isUndeclared !== true && shared.some(({ address }) => address === one.address);
+  if (!a.some(isDeclaredAndShared) || !b.some(isDeclaredAndShared)) return false;
   const hasMoved = (one: Voter) =>
     b.some(({ name, address }) => name === one.name && address !== one.address);
-  return a.some(hasMoved) ? 2 * shared >= Math.max(a.length, b.length) : shared > 0;
-}
-
-export function countSharedAddresses(a: readonly Voter[], b: readonly Voter[]): number {
-  return a.filter(one => b.some(({ address }) => address === one.address)).length;
+  return !a.some(hasMoved) || 2 * shared.length >= Math.max(a.length, b.length);
 }
 
 export function runsAtAnyOf(

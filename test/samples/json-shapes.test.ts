@@ -391,6 +391,9 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
     JSON.stringify([
       { id: 1, name: 'a', address: 'a:1', bookAddress: 'b:1' },
     ] satisfies Lineage['voters']),
+    JSON.stringify([
+      { id: 1, name: 'a', address: 'a:1', isUndeclared: true },
+    ] satisfies Lineage['voters']),
   ],
   clients: [
     JSON.stringify({

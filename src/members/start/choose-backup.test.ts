@@ -6,6 +6,7 @@ const voters = (host: string, names = 'abc') =>
   [...names].map((name, id) => ({ id, name, address: `${name}.${host}` }));
 const HERE = { token: 1, members: voters('here') };
 const ELSEWHERE = { voters: voters('elsewhere') };
+const mostlyAt = (host: string) => ({ voters: [...voters(host, 'ab'), HERE.members[2]!] });
 
 /** The id is `CLUSTER@POSITION`. */
 function backup(
@@ -49,13 +50,29 @@ test.each<[string, StoredBackup[], string, LineageChoices?]>([
   ],
   [
     'a copy that has kept the address of a member that it does not run',
-    [backup(1, 5), backup(1, 9, { voters: [...voters('copy', 'ab'), HERE.members[2]!] })],
+    [backup(1, 5), backup(1, 9, mostlyAt('copy'))],
     'ambiguous',
   ],
   [
     'a copy, and an original of which only one address is still declared',
-    [backup(1, 5, { voters: [...voters('old', 'ab'), HERE.members[2]!] }), backup(1, 9, ELSEWHERE)],
+    [backup(1, 5, mostlyAt('old')), backup(1, 9, ELSEWHERE)],
     'ambiguous',
+  ],
+  [
+    'a copy and an original that both have one declared address',
+    [backup(1, 5, mostlyAt('old')), backup(1, 9, mostlyAt('copy'))],
+    'ambiguous',
+  ],
+  [
+    'a successor of which most members move',
+    [backup(2, 9, { ...after(1, 5), ...mostlyAt('old') })],
+    '2@9',
+  ],
+  [
+    'a choice that was restored before most members move',
+    [backup(1, 5), backup(2, 9, { ...after(1, 5), ...mostlyAt('old') })],
+    '2@9',
+    { restoreFrom: '1@5' },
   ],
   ['a predecessor that has continued', [backup(1, 6), backup(2, 9, after(1, 5))], 'ambiguous'],
   [

@@ -5,12 +5,13 @@ import { majority } from '../../raft/quorum.ts';
 import {
   addressesOf,
   boundedPredecessors,
-  countSharedAddresses,
+  isFromElsewhere,
   isSameDeployment,
   type Lineage,
   type LineageChoices,
   mayRunAtAnyOf,
   type Predecessor,
+  runsAtAnyOf,
   type Voter,
 } from '../lineage.ts';
 
@@ -84,16 +85,7 @@ export function chooseBackup(content: LocationContent, declared: DeclaredCluster
   const last = withBackupWithoutLineage(lastClusters(own, declared), newest);
   if (last.length === 0 && own.length === 0)
     return { ...undecided, why: 'foreign', candidates: newestOfEachCluster(backups) };
-  // A copy of the volumes has the same cluster id. Its backups must not hide those that were made here.
-  const shared = ({ lineage }: StoredBackup) =>
-    countSharedAddresses(lineage?.voters ?? [], declared.members);
-  const hidden = last
-    .filter(one => !isHere(one, declared))
-    .flatMap(
-      one =>
-        backups.findLast(other => other.cluster === one.cluster && shared(other) > shared(one)) ??
-        [],
-    );
+  const hidden = last.flatMap(one => backups.findLast(other => hides(one, other, declared)) ?? []);
   const candidates = last.length === 0 ? own : [...hidden, ...last];
   const isClear = candidates.length === 1 && !hasLeft(candidates[0]!, declared);
   return isClear
@@ -124,7 +116,17 @@ function clustersFromChoice(own: readonly WithLineage[], declared: DeclaredClust
 }
 
 function isHere({ lineage }: StoredBackup, { members }: DeclaredCluster): boolean {
-  return lineage !== null && isSameDeployment(lineage.voters, members);
+  return lineage !== null && runsAtAnyOf(lineage, members);
+}
+
+/** A copy of the volumes has the same cluster id. Its newest backup must not hide those that were made here. */
+function hides(newest: StoredBackup, other: StoredBackup, declared: DeclaredCluster): boolean {
+  if (other.cluster !== newest.cluster || !isHere(other, declared)) return false;
+  if (!isHere(newest, declared)) return true;
+  const { lineage } = newest;
+  return (
+    isFromElsewhere(other.lineage, lineage) && !isSameDeployment(lineage!.voters, declared.members)
+  );
 }
 
 /** Whether the backup's cluster runs elsewhere, with data from the declared addresses: after a move, or as a copy. */

@@ -27,6 +27,9 @@ test("a copy of three of five members leaves the original's backups alone", () =
     await until(() => platform.backups.good().some(({ owner }) => owner === 'copy'));
     await pass(1000);
     expect(platform.backups.good().map(({ owner }) => owner)).toEqual(['prod', 'copy']);
+    const { voters } = copy.leader!.member!.membership.lineage!;
+    const undeclared = voters.filter(one => one.isUndeclared).map(({ name }) => name);
+    expect(undeclared.sort()).toEqual(['kontiki-3', 'kontiki-4']);
   }));
 
 test('a start rebuilds a database with a flipped bit in any record of members or users', () =>
@@ -68,4 +71,22 @@ test('a new leader whose timer reads a damaged lease stops with an error, and is
     await until(() => pod.failure);
     expect(pod.failure).toMatchObject({ code: 'STORAGE_CORRUPT' });
     await healthy();
+  }));
+
+test('a member that has never joined refuses an invalid list, as at its first start', () =>
+  serverScenario({ autoMembers: false, backup: null }, async ({ main, pass }) => {
+    const pod = main.slots[0]!;
+    for (const one of main.pods.slice(0, 2)) {
+      one.kill();
+      one.volume = one.emptyVolume();
+    }
+    await pass(15_000);
+    const { initialCluster, name } = pod.config;
+    pod.overrides = { initialCluster: initialCluster.replace(`${name}=`, 'other=') };
+    pod.kill();
+    const from = pod.log.length;
+    await pass(30_000);
+    const log = JSON.stringify(pod.log.slice(from));
+    expect(log).not.toMatch(/bootstrapping|already has data/);
+    expect(pod.failure?.message).toContain("couldn't find local name");
   }));

@@ -6,7 +6,7 @@ import type { LogLevel } from '../../base/log.ts';
 import { startError } from '../../replica/driver/errors.ts';
 import type { RepairLinks, RepairParts } from '../../replica/repair.ts';
 import { LOCK_WAIT_MS } from '../../replica/settings.ts';
-import { type MemberIds, startMember } from '../../replica/start.ts';
+import { isUnused, type MemberIds, startMember } from '../../replica/start.ts';
 import {
   ConfigError,
   type InitialCluster,
@@ -53,8 +53,19 @@ export async function startServerMember(
     autoMembers: config.autoMembers,
     inspectForRecovery: () => inspectForRecovery(host, config, logger),
     async openStore() {
-      initial = await resolveInitialCluster(host, config, logger);
-      return openStore(host, dir, config, initial, log);
+      const resolved = await resolveInitialCluster(host, config);
+      initial = resolved.initial;
+      const store = await openStore(host, dir, config, initial, log);
+      if (resolved.error === undefined) return store;
+      // Without data and without a list, the member would bootstrap a cluster of its own.
+      if (isUnused(store) && store.hasSetAside !== true) {
+        await store.close();
+        throw resolved.error;
+      }
+      logger.info('ignoring the --initial-* flags, because this member already has data', {
+        why: resolved.error.message,
+      });
+      return store;
     },
     configuredIds: () => (isNew ? null : configuredIds(host, config)),
     measureSetAside: storage.measureSetAside,
@@ -83,24 +94,17 @@ async function configuredIds(host: ServerHost, config: ServerConfig): Promise<Me
   }
 }
 
-/**
- * Resolves the initial cluster. Returns null if the member has data and the --initial-* flags are invalid, which is
- * harmless.
- */
+/** Invalid --initial-* flags are no reason to reject if the member has a directory, because it may not need them. */
 async function resolveInitialCluster(
   host: ServerHost,
   config: ServerConfig,
-  logger: Logger,
-): Promise<InitialCluster | null> {
-  if (!hasMember(host, config.dataDir)) return findIdentity(host, config);
+): Promise<{ readonly initial: InitialCluster | null; readonly error?: ConfigError }> {
+  if (!hasMember(host, config.dataDir)) return { initial: await findIdentity(host, config) };
   try {
-    return initialCluster(config);
+    return { initial: initialCluster(config) };
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
-    logger.info('ignoring the --initial-* flags, because this member already has data', {
-      why: error.message,
-    });
-    return null;
+    return { initial: null, error };
   }
 }
 
@@ -138,9 +142,10 @@ async function connect(
   logger: Logger,
   stored: Parameters<RepairParts['connect']>[0],
 ): Promise<RepairLinks> {
-  const initial = await (stored === null
-    ? findIdentity(host, config)
-    : resolveInitialCluster(host, config, logger));
+  const initial =
+    stored === null
+      ? await findIdentity(host, config)
+      : (await resolveInitialCluster(host, config)).initial;
   const identity = stored ?? { clusterId: initial!.clusterId, nodeId: initial!.self.id };
   // The flags may derive another id for this member than it has, so it is recognised by its entry.
   const others = (initial?.members ?? []).filter(member => member !== initial?.self);

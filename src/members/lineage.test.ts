@@ -3,14 +3,12 @@ import { isSameDeployment } from './lineage.ts';
 
 /** Each letter is a voter. In upper case it has another address, and with `?` it is undeclared. */
 const voters = (letters: string) =>
-  letters
-    .match(/\w\??/g)!
-    .map(([address = '', mark], id) => ({
-      id,
-      name: address.toLowerCase(),
-      address,
-      isUndeclared: mark === '?',
-    }));
+  letters.match(/\w\??/g)!.map(([address = '', mark], id) => ({
+    id,
+    name: address.toLowerCase(),
+    address,
+    isUndeclared: mark === '?',
+  }));
 
 test.each([
   ['a resize', 'a', 'abcde', true],

@@ -1,6 +1,14 @@
 // A damaged key must not hide itself or other records.
 
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  closeSync,
+  mkdtempSync,
+  openSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+  writeSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -60,12 +68,21 @@ function countInSteps(backend: LmdbBackend, from: Uint8Array, to: Uint8Array | n
   return count + (next === null ? 0 : countInSteps(backend, next, to));
 }
 
-/** Opens the database with one byte changed. */
-async function outcomeOf(at: number, flipped: number) {
+/** Opens the database with one byte changed, before the checks of the start or after them. */
+function openChanged(at: number, flipped: number, isAtRest: boolean): LmdbBackend {
   const changed = Buffer.from(content);
   changed[at]! ^= flipped;
-  writeFileSync(file, changed);
+  writeFileSync(file, isAtRest ? changed : content);
   rmSync(join(path, 'state-1', 'damaged'), { force: true });
+  const backend = new LmdbBackend(systemDatabaseHost, path);
+  if (isAtRest) return backend;
+  const descriptor = openSync(file, 'r+');
+  writeSync(descriptor, changed, at, 1, at);
+  closeSync(descriptor);
+  return backend;
+}
+
+async function outcomeOf(at: number, flipped: number, isAtRest = true) {
   const outcome = { wrong: [] as string[], refused: 0, reported: 0 };
   const refused = (error: unknown) => {
     expect(error).toMatchObject({ diskProblem: 'damaged' });
@@ -73,7 +90,7 @@ async function outcomeOf(at: number, flipped: number) {
   };
   let backend: LmdbBackend;
   try {
-    backend = new LmdbBackend(systemDatabaseHost, path);
+    backend = openChanged(at, flipped, isAtRest);
   } catch (error) {
     refused(error);
     return { ...outcome, reported: 1 };
@@ -102,15 +119,38 @@ test.each([
   ['one that is absent', 6, 0x01],
   ['empty', -2, 0x07],
   ['shorter', -2, 0x01],
-])('a key that has become %s makes no read wrong', async (_, offset, flipped) => {
+])('a key that has become %s makes no read wrong', async (how, offset, flipped) => {
+  // Only the start finds an empty key. It would find most of the others too, before any read.
+  const isAtRest = how === 'empty';
   let detected = 0;
   for (const key of KEYS) {
     for (let at = content.indexOf(key); at >= 0; at = content.indexOf(key, at + 1)) {
-      const { wrong, refused, reported } = await outcomeOf(at + offset, flipped);
+      const { wrong, refused, reported } = await outcomeOf(at + offset, flipped, isAtRest);
       expect(wrong, `${key} at ${at}`).toEqual([]);
       expect(reported).toBe(Math.min(1, refused));
       detected += reported;
     }
   }
   expect(detected).toBeGreaterThanOrEqual(KEYS.length);
+});
+
+// Each removal changes the keys that the next search compares, so a write can meet a key that no read meets.
+test('a key that was damaged before the start misleads no write', async () => {
+  const kept: string[] = [];
+  for (const damagedKey of KEYS.slice(3, 14)) {
+    const removed = [KEYS[0]!, KEYS[1]!, KEYS[2]!, KEYS[15]!, KEYS[16]!];
+    let backend: LmdbBackend | undefined;
+    try {
+      backend = openChanged(content.indexOf(damagedKey), 0x20, true);
+      for (const key of removed) backend.peek(Table.LIVE, bytes(key));
+      for (const key of removed) backend.remove(Table.LIVE, bytes(key));
+      backend.commit({ term: 1, index: 2 });
+      await backend.flush();
+      for (const key of removed) if (backend.peek(Table.LIVE, bytes(key))) kept.push(key);
+    } catch (error) {
+      expect(error).toMatchObject({ diskProblem: 'damaged' });
+    }
+    await backend?.close();
+  }
+  expect(kept).toEqual([]);
 });

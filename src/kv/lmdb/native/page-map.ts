@@ -46,6 +46,8 @@ export class PageMap {
   readonly links = new Map<number, number[]>();
   /** The leaves with a record that describes a named tree. */
   readonly withTrees = new Set<number>();
+  /** The pages whose keys are not in ascending order of their bytes. */
+  readonly unordered = new Set<number>();
   readonly #file: File;
   /** By offset, the last page that had a node there. */
   readonly #nodeOwners: Float64Array;
@@ -102,6 +104,9 @@ export class PageMap {
       if (links === null) return;
       if (links.length > 0) this.links.set(page, links);
       this.counts[page] = chunk.getUint16(at + LOWER_AT, true) / 2;
+      // The first key of a branch is never compared.
+      if (!isOrdered(chunk, at, kind === Kind.BRANCH ? 1 : 0, this.counts[page]!))
+        this.unordered.add(page);
     }
     this.kinds[page] = kind;
   }
@@ -140,6 +145,26 @@ export class PageMap {
     }
     return links;
   }
+}
+
+/** Whether the keys `first` to `count - 1` of the valid page at `at` ascend. */
+function isOrdered(chunk: DataView, at: number, first: number, count: number): boolean {
+  const nodeAt = (i: number) => at + HEAD_BYTES + chunk.getUint16(at + HEAD_BYTES + 2 * i, true);
+  for (let i = first + 1; i < count; i++)
+    if (compareKeys(chunk, nodeAt(i - 1), nodeAt(i)) >= 0) return false;
+  return true;
+}
+
+/** Compares the keys of two nodes in place, because a database may have many millions. */
+function compareKeys(chunk: DataView, a: number, b: number): number {
+  const aBytes = chunk.getUint16(a + 6, true);
+  const bBytes = chunk.getUint16(b + 6, true);
+  const end = NODE_BYTES + Math.min(aBytes, bBytes);
+  for (let i = NODE_BYTES; i < end; i++) {
+    const order = chunk.getUint8(a + i) - chunk.getUint8(b + i);
+    if (order !== 0) return order;
+  }
+  return aBytes - bBytes;
 }
 
 export function readNumber(bytes: DataView, at: number): number {

@@ -2,6 +2,7 @@
 // without an error, or leads out of the file, which ends the process. So each tree must have as many records as its
 // descriptor says, and each page may have only one use. Record contents are verified when read (checksum.ts).
 
+import { outOfOrder } from '../bounds.ts';
 import { damaged } from '../checksum.ts';
 import { type File, Kind, PageMap, readNumber } from './page-map.ts';
 
@@ -59,17 +60,22 @@ class PageCheck {
   }
 
   /** Returns its leaves. */
-  tree({ root, depth, records }: Tree, isMain = false): number[] {
-    const { counts, links, withTrees } = this.#map;
+  tree({ root, depth, records, flags }: Tree, isMain = false): number[] {
+    const { counts, links, withTrees, unordered } = this.#map;
+    const use = (page: number, kind: number) => {
+      this.#use(page, 1, kind);
+      // A key that is out of order misleads writes, which verify no neighbours as reads do.
+      if (flags === 0 && unordered.has(page)) throw outOfOrder();
+    };
     if (depth === 0 && root !== -1) throw invalid('list of tables');
     let level = depth === 0 ? [] : [root];
     for (let above = depth - 1; above > 0; above--) {
-      for (const branch of level) this.#use(branch, 1, Kind.BRANCH);
+      for (const branch of level) use(branch, Kind.BRANCH);
       level = level.flatMap(branch => links.get(branch)!);
     }
     let found = 0;
     for (const leaf of level) {
-      this.#use(leaf, 1, Kind.LEAF);
+      use(leaf, Kind.LEAF);
       if (withTrees.has(leaf) !== isMain) throw lost(leaf);
       found += counts[leaf]!;
       const large = links.get(leaf) ?? [];

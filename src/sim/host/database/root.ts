@@ -4,6 +4,7 @@ import { hasCode } from '../../../base/files.ts';
 import { utf8Of } from '../../../base/utf8.ts';
 import type { BackendSize } from '../../../kv/backend/backend.ts';
 import { copyOf } from '../../../kv/bytes.ts';
+import { outOfOrder } from '../../../kv/lmdb/bounds.ts';
 import { CHECKSUM_BYTES, checksumOf, damaged, writeChecksum } from '../../../kv/lmdb/checksum.ts';
 import type {
   DataTable,
@@ -19,7 +20,15 @@ import type { Process } from '../../time/process.ts';
 import type { OpenFile } from '../files/open-file.ts';
 import { DatabaseContent } from './content.ts';
 import { ReadBuffer, SimCursor, SimRead } from './reads.ts';
-import { copiedPages, PAGE_BYTES, pagesOf, type State, type Write, withWrites } from './state.ts';
+import {
+  copiedPages,
+  isOrdered,
+  PAGE_BYTES,
+  pagesOf,
+  type State,
+  type Write,
+  withWrites,
+} from './state.ts';
 import { dataTable, plainTable } from './tables.ts';
 
 const ERRNO = { EIO: 5, ENOSPC: 28 };
@@ -42,6 +51,7 @@ export class SimRoot implements Root {
     if (!(content instanceof DatabaseContent))
       throw damaged(`${file.path} has no valid database header`);
     if (content.isTorn) throw damaged('a page of it is lost');
+    if (!options.isOurs && !isOrdered(content.newest)) throw outOfOrder();
     this.#file = file;
     this.#process = process;
     this.#options = options;

@@ -43,6 +43,13 @@ export function search(records: readonly StoredRecord[], key: Uint8Array): numbe
   return ~low;
 }
 
+/** The start's check of each page. Here a table is searched as one page. */
+export function isOrdered(state: State): boolean {
+  return state.every(({ records }) =>
+    records.every(({ key }, i) => i === 0 || compareBytes(records[i - 1]!.key, key) < 0),
+  );
+}
+
 export function withWrites(state: State, writes: readonly Write[]): State {
   return state.map((table, number) => {
     const own = writes.filter(write => write.table === number);

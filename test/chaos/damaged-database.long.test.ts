@@ -1,7 +1,7 @@
 // The disk has changed the database file of a server whose log is whole. What was changed is never
 // served: the next start makes the database anew, from the log or from another member's state.
 
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { closeSync, existsSync, openSync, readFileSync, writeFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import { EtcdClient } from '../../src/client/client.ts';
@@ -35,6 +35,17 @@ function damage(member: number, change: (content: Buffer) => void): void {
   const content = readFileSync(file);
   change(content);
   writeFileSync(file, content);
+}
+
+/** Writes single bytes, so that the member may be running. */
+function changeKey(member: number): void {
+  const descriptor = openSync(join(dbOf(member), 'state-1', 'data.mdb'), 'r+');
+  const content = readFileSync(descriptor);
+  // In the index, a key follows its length. In a version, it follows the protobuf tag and length.
+  const key = '\x04\x00k120';
+  for (let at = content.indexOf(key); at >= 0; at = content.indexOf(key, at + 1))
+    writeSync(descriptor, Uint8Array.of(content[at + 2]! ^ 0x10), 0, 1, at + 2);
+  closeSync(descriptor);
 }
 
 function loseHalf(content: Buffer): void {
@@ -84,20 +95,25 @@ test('a changed key fails the range that it would cut short, and stops the membe
   await start(1);
   await cluster.explain(async () => {
     await client.compact(2, { physical: true });
-    await cluster.kill(0);
-    damage(0, content => {
-      // In the index, a key follows its length. In a version, it follows the protobuf tag and length.
-      const key = '\x04\x00k120';
-      for (let at = content.indexOf(key); at >= 0; at = content.indexOf(key, at + 1))
-        content[at + 2]! ^= 0x10;
-    });
-    await cluster.restart(0);
+    changeKey(0);
     await expect(client.getAll('k', { deadlineMs: 2000 })).rejects.toThrow();
     await until('the server has ended', () => !cluster.member(0).isRunning);
     expect(cluster.member(0).output()).toContain('the database is damaged');
     expect(cluster.member(0).output()).toContain('start the server again without changing');
     await cluster.restart(0);
     await expectAll(0);
+  });
+});
+
+test('a start finds a changed key, and rebuilds the database', { timeout: 60_000 }, async () => {
+  await start(1);
+  await cluster.explain(async () => {
+    await client.compact(2, { physical: true });
+    await cluster.kill(0);
+    changeKey(0);
+    await cluster.restart(0);
+    await expectAll(0);
+    expect(cluster.member(0).output()).toContain('its keys are out of order');
   });
 });
 

@@ -26,6 +26,8 @@ export interface StartParts<T> extends RepairParts {
   openStore(): Promise<LogStore>;
   /** The ids that the settings would give to an empty directory; null if they give none. */
   configuredIds(): MemberIds | null | Promise<MemberIds | null>;
+  /** Why the settings for the first start are invalid, if they are. */
+  settingsError?(): Error | undefined;
   measureSetAside?: (() => Promise<SetAsideRoom>) | undefined;
   /** Builds the member on the open store. If that finds damage, it closes the store and rejects. */
   launch(store: LogStore): T | Promise<T>;
@@ -90,14 +92,16 @@ async function discardIfOutdated(
   parts: StartParts<unknown>,
 ): Promise<boolean> {
   const { identity, hasSetAside = false } = store;
-  const ids = (hasSetAside ? null : await parts.configuredIds()) ?? identity;
+  const settingsError = parts.settingsError?.();
+  const ids = (hasSetAside || settingsError ? null : await parts.configuredIds()) ?? identity;
   const plan = planStart({
     directory: 'unused',
     hasOtherIdentity: ids.clusterId !== identity.clusterId || ids.nodeId !== identity.nodeId,
+    hasInvalidSettings: settingsError !== undefined,
     hasSetAside,
     hasRoom: room === undefined || room.freeBytes >= room.neededBytes,
   });
-  if (plan.action === 'refuse') throw noRoomError(room!);
+  if (plan.action === 'refuse') throw plan.reason === 'noRoom' ? noRoomError(room!) : settingsError;
   if (plan.action !== 'replace' || store.discard === undefined) return false;
   parts.log(
     'info',

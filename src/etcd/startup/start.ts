@@ -6,7 +6,7 @@ import type { LogLevel } from '../../base/log.ts';
 import { startError } from '../../replica/driver/errors.ts';
 import type { RepairLinks, RepairParts } from '../../replica/repair.ts';
 import { LOCK_WAIT_MS } from '../../replica/settings.ts';
-import { isUnused, type MemberIds, startMember } from '../../replica/start.ts';
+import { type MemberIds, startMember } from '../../replica/start.ts';
 import {
   ConfigError,
   type InitialCluster,
@@ -46,6 +46,7 @@ export async function startServerMember(
   const log = (level: LogLevel, message: string) => logger[level](message);
   const isNew = !hasMember(host, config.dataDir);
   let initial: InitialCluster | null = null;
+  let settingsError: ConfigError | undefined;
   return startMember({
     ...{ ...options, clock, log, random: host.random },
     onAdvice: logger.advise,
@@ -53,25 +54,21 @@ export async function startServerMember(
     autoMembers: config.autoMembers,
     inspectForRecovery: () => inspectForRecovery(host, config, logger),
     async openStore() {
-      const resolved = await resolveInitialCluster(host, config);
-      initial = resolved.initial;
-      const store = await openStore(host, dir, config, initial, log);
-      if (resolved.error === undefined) return store;
-      // Without data and without a list, the member would bootstrap a cluster of its own.
-      if (isUnused(store) && store.hasSetAside !== true) {
-        await store.close();
-        throw resolved.error;
-      }
-      logger.info('ignoring the --initial-* flags, because this member already has data', {
-        why: resolved.error.message,
-      });
-      return store;
+      ({ initial, error: settingsError } = await resolveInitialCluster(host, config));
+      return openStore(host, dir, config, initial, log);
     },
+    settingsError: () => settingsError,
     configuredIds: () => (isNew ? null : configuredIds(host, config)),
     measureSetAside: storage.measureSetAside,
     openDamaged: storage.openDamaged!,
     connect: stored => connect(host, config, logger, stored),
-    launch: store => openMember(host, config, logger, clock, { store, initial }),
+    launch(store) {
+      if (settingsError !== undefined)
+        logger.info('ignoring the --initial-* flags, because this member already has data', {
+          why: settingsError.message,
+        });
+      return openMember(host, config, logger, clock, { store, initial });
+    },
   }).catch(error => Promise.reject(withErrorCode(error)));
 }
 

@@ -56,6 +56,7 @@ const named = {
 const unused = {
   directory: 'unused',
   hasOtherIdentity: true,
+  hasInvalidSettings: false,
   hasSetAside: false,
   hasRoom: true,
 } as const;
@@ -76,6 +77,7 @@ const ROWS: [string, StartFacts, string?][] = [
   ['no room', { ...unused, hasSetAside: true, hasRoom: false }],
   ['locked', { directory: 'unusable' }],
   ['never joined', unused],
+  ['invalid', { ...unused, hasInvalidSettings: true }],
   ['has added it', empty([{ ...WITH_DATA, members: [member(1, 11)] }])],
   ['a peer has data', empty([WITH_DATA]), 'dataGone'],
   ['does not answer', empty([]), 'noAnswer'],

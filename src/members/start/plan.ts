@@ -26,6 +26,8 @@ export type StartFacts =
       readonly directory: 'unused';
       /** The settings now give another member id or cluster token. */
       readonly hasOtherIdentity: boolean;
+      /** The settings for the first start are invalid. A member with data ignores them. */
+      readonly hasInvalidSettings: boolean;
       /** It holds the files of a replaced replica, and its cluster has given it this identity. */
       readonly hasSetAside: boolean;
       readonly hasRoom: boolean;
@@ -45,7 +47,10 @@ export type StartPlan =
   | { readonly action: 'open' | 'recover' }
   /** `unused`: the directory gets a new identity. Otherwise the cluster has to replace the replica first. */
   | { readonly action: 'replace'; readonly reason: 'damaged' | 'removed' | 'unused' }
-  | { readonly action: 'refuse'; readonly reason: 'damaged' | 'removed' | 'unusable' | 'noRoom' }
+  | {
+      readonly action: 'refuse';
+      readonly reason: 'damaged' | 'removed' | 'unusable' | 'noRoom' | 'invalidSettings';
+    }
   | { readonly action: 'join'; readonly via: Introduction }
   | { readonly action: 'bootstrap' | 'restore'; readonly peers: EmptyPeers }
   | { readonly action: 'wait'; readonly reason: WaitReason };
@@ -69,6 +74,8 @@ export function planStart(facts: StartFacts): StartPlan {
       return { action: 'refuse', reason: 'unusable' };
     case 'unused':
       if (facts.hasSetAside) return facts.hasRoom ? OPEN : { action: 'refuse', reason: 'noRoom' };
+      // Without a list of initial members, it would bootstrap a cluster of its own.
+      if (facts.hasInvalidSettings) return { action: 'refuse', reason: 'invalidSettings' };
       return facts.hasOtherIdentity ? { action: 'replace', reason: 'unused' } : OPEN;
     case 'empty':
       return planForEmpty(facts);

@@ -73,7 +73,7 @@ export class Overlay {
     return this.#trees[table]!.size === 0;
   }
 
-  cursor(table: Table, from: Uint8Array, to: Uint8Array | null): LayerCursor {
+  cursor(table: Table, from: Uint8Array, to: Uint8Array | null): ChangeCursor {
     return new ChangeCursor(this.#trees[table]!.cursor(from, to));
   }
 
@@ -108,6 +108,11 @@ class ChangeCursor implements LayerCursor {
 
   get value(): Uint8Array | null {
     return asValue(this.#cursor.value);
+  }
+
+  /** Whether it is a key of LIVE that the lower layers do not have. */
+  get isFresh(): boolean {
+    return this.#cursor.value instanceof Fresh;
   }
 
   next(): boolean {

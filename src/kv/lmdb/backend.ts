@@ -386,7 +386,10 @@ export class LmdbBackend implements Backend {
     const isPart = at === null;
     (isPart ? environment.writePart(changes, this.#base) : environment.write(changes, at))
       .then(finish)
-      .catch((cause: unknown) => this.#fail(cause));
+      .catch((cause: unknown) => {
+        // Damage to an environment that was replaced meanwhile is of no consequence.
+        if (environment === this.#environment || cause !== environment.damage) this.#fail(cause);
+      });
     this.#prepareNext();
   }
 
@@ -465,7 +468,7 @@ export class LmdbBackend implements Backend {
 
   /** A write that failed may or may not be on the disk: nothing after it can be trusted. */
   #fail(cause: unknown): void {
-    this.#failure = writeFailure(this.#host, this.#directory, cause);
+    this.#failure = this.#environment.damage ?? writeFailure(this.#host, this.#directory, cause);
     const waiters = this.#waiters;
     this.#waiters = [];
     for (const waiter of waiters) waiter.reject(this.#failure);

@@ -6,7 +6,7 @@
 // Each part's transaction also writes to the journal what was there before. The end of the group makes
 // the journal void; a start that finds one that is not puts everything back, the last blob first.
 
-import { TABLE_COUNT } from '../backend/backend.ts';
+import { TABLE_COUNT, Table } from '../backend/backend.ts';
 import type { Overlay } from '../backend/overlay.ts';
 import { EMPTY } from '../bytes.ts';
 import { physicalKey, physicalValue } from './keys.ts';
@@ -38,6 +38,11 @@ export class ChangeWalk implements Changes {
 
   constructor(changes: Overlay) {
     this.#changes = changes;
+  }
+
+  /** Whether the change is known to overwrite or remove a record. Only LIVE keeps track of that. */
+  get hasOldRecord(): boolean {
+    return this.table === Table.LIVE && !this.#cursor!.isFresh;
   }
 
   next(): boolean {

@@ -11,10 +11,12 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { Table } from '../backend/backend.ts';
 import type { Cursor } from '../backend/cursor.ts';
 import { LmdbBackend } from './backend.ts';
+import { Bounds } from './bounds.ts';
+import { NativeCursor } from './native/cursor.ts';
 import { systemDatabaseHost } from './system-host.ts';
 
 const KEYS = Array.from({ length: 60 }, (_, i) => `key/${100 + 2 * i}`);
@@ -132,6 +134,66 @@ test.each([
     }
   }
   expect(detected).toBeGreaterThanOrEqual(KEYS.length);
+});
+
+const WRITES: Record<string, [string, Uint8Array | null][]> = {
+  removals: KEYS.filter((_, i) => i % 7 < 2).map(key => [key, null]),
+  overwrites: KEYS.filter((_, i) => i % 7 < 2).map(key => [key, new Uint8Array(200).fill(1)]),
+  'new keys': KEYS.filter((_, i) => i % 7 < 2).map(key => [`${key}!`, Uint8Array.of(1)]),
+};
+
+// The damage is undone afterwards, so that no read can blame a misplaced record on it.
+test.each(Object.keys(WRITES))('%s that a damaged key has misled are reported', async name => {
+  const expected = new Map(KEYS.map(key => [key, 0]));
+  for (const [key, value] of WRITES[name]!)
+    value === null ? expected.delete(key) : expected.set(key, 1);
+  let reported = 0;
+  for (const key of KEYS.filter((_, i) => i % 7 >= 2)) {
+    for (const flipped of [0x10, 0x20]) {
+      const backend = openChanged(content.indexOf(key), flipped, false);
+      backend.onDamage(() => reported++);
+      for (const [key, value] of WRITES[name]!) {
+        if (value === null) backend.remove(Table.LIVE, bytes(key));
+        else backend.put(Table.LIVE, bytes(key), value, name === 'new keys');
+      }
+      backend.commit({ term: 1, index: 2 });
+      const error = await backend.close().catch(error => error);
+      if (error !== undefined) {
+        expect(error).toMatchObject({ diskProblem: 'damaged' });
+        expect(backend.durable.index).toBe(1);
+        expect(() => new LmdbBackend(systemDatabaseHost, path)).toThrow('damaged');
+        continue;
+      }
+      const damagedKey = String.fromCharCode(key.charCodeAt(0) ^ flipped) + key.slice(1);
+      writeFileSync(file, readFileSync(file, 'latin1').replaceAll(damagedKey, key), 'latin1');
+      const mended = new LmdbBackend(systemDatabaseHost, path);
+      const found = [];
+      for (const cursor = mended.scan(Table.LIVE, bytes(''), null); cursor.next(); )
+        found.push([Buffer.from(cursor.key).toString(), cursor.value[0]]);
+      await mended.close();
+      expect(found, damagedKey).toEqual([...expected].sort(([a], [b]) => (a < b ? -1 : 1)));
+    }
+  }
+  expect(reported).toBeGreaterThan(0);
+});
+
+test('overwrites in an intact key index are not read back, and appended revisions need one search', async () => {
+  const backend = openChanged(0, 0, true);
+  const checked = vi.spyOn(Bounds.prototype, 'checkWritten');
+  const searched = vi.spyOn(NativeCursor.prototype, 'seekBack');
+  for (const index of [2, 3]) {
+    for (const key of KEYS) {
+      backend.put(Table.LIVE, bytes(key), Uint8Array.of(index), false);
+      backend.put(Table.LOG, bytes(index + key), Uint8Array.of(index), true);
+    }
+    backend.put(Table.LIVE, bytes(`new/${index}`), Uint8Array.of(index), true);
+    backend.commit({ term: 1, index });
+    await backend.flush();
+  }
+  await backend.close();
+  const calls = [checked.mock.calls.length, searched.mock.calls.length];
+  vi.restoreAllMocks();
+  expect(calls).toEqual([2 * (KEYS.length + 1), 2 * 2]);
 });
 
 // Each removal changes the keys that the next search compares, so a write can meet a key that no read meets.

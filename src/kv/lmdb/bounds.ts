@@ -1,22 +1,31 @@
 // Verifies what a read has not found. A checksum protects a record that is read, but a damaged key can hide records: LMDB
 // compares it while it searches, and stops a scan at it. A search that a damaged key has misled ends next to that key, or
 // between keys on the same side of its target. So two intact neighbours prove that a key is absent, and a scan is complete
-// if the intact neighbours of its first and last keys lie outside of its range.
+// if the intact neighbours of its first and last keys lie outside of its range. Likewise, a write has reached its place if
+// it can be read back between two intact neighbours.
 
-import { compareBytes, copyOf } from '../bytes.ts';
+import { Table } from '../backend/backend.ts';
+import { compareBytes, copyOf, EMPTY } from '../bytes.ts';
+import type { PhysicalChange } from './blobs.ts';
 import { damaged } from './checksum.ts';
 import type { RecordCursor } from './host.ts';
 import { Scratch } from './scratch.ts';
 
-/** Throws unless the record at which the cursor stands matches its checksum. */
-export type RecordCheck = (cursor: RecordCursor, key: Uint8Array) => void;
+/** Returns the value at the cursor, valid until the next read. Throws unless the record matches its checksum. */
+export type RecordCheck = (cursor: RecordCursor, key: Uint8Array) => Uint8Array;
 
 const neighbours = new Scratch();
 
 /** All keys are physical ones. The methods throw if they find damage. */
 export class Bounds {
   readonly cursor: RecordCursor;
+  /** The size of the values that were read since the caller last reset this. */
+  verifiedBytes = 0;
   readonly #checkRecord: RecordCheck;
+  /** The value that #key() has last verified. */
+  #value = EMPTY;
+  /** The key at which checkWritten() has left the cursor, or null at the end of the table. */
+  #following: Uint8Array | null = null;
 
   constructor(cursor: RecordCursor, checkRecord: RecordCheck) {
     this.cursor = cursor;
@@ -47,10 +56,48 @@ export class Bounds {
       throw outOfOrder();
   }
 
+  /**
+   * Checks a put, or with a null value a removal. `previous` is the key of the preceding call, if nothing else was read
+   * since. Neighbouring keys then need no search.
+   */
+  checkWritten({ table, key, value }: PhysicalChange, previous: Uint8Array | null): void {
+    const ascends = previous !== null && compareBytes(previous, key) < 0;
+    let order = ascends ? this.#compareFollowing(key) : -1;
+    if (order < 0) {
+      this.#following = this.#stepTo(key, value !== null) ? this.#key() : null;
+      order = this.#compareFollowing(key);
+    }
+    if (value !== null) {
+      if (order !== 0) throw outOfOrder();
+      // A revision is written once, so it has no older value.
+      if (table !== Table.LOG && compareBytes(this.#value, value) !== 0) throw outOfOrder();
+      this.#following = this.cursor.next() ? this.#key() : null;
+      order = this.#compareFollowing(key);
+    }
+    if (order <= 0) throw outOfOrder();
+  }
+
   /** The key that follows `count` keys from `from` on, or null if there is none. */
   keyAfter(from: Uint8Array, count: number): Uint8Array | null {
     if (this.#seek(from) !== 0) this.#keyBefore(from, false);
     return this.cursor.skip(from, count) ? copyOf(this.#key()) : null;
+  }
+
+  /**
+   * Moves to the place of `key` by a step from the record before it. A misled write may have stored the key twice, and
+   * two searches for it need not end at the same copy.
+   */
+  #stepTo(key: Uint8Array, exists: boolean): boolean {
+    const { cursor } = this;
+    if (!cursor.seekBack(key, exists ? 1 : 0)) return cursor.seek(EMPTY, null);
+    const before = neighbours.take(cursor.keyLength);
+    cursor.copyKey(before);
+    if (!cursor.seek(before, null) || compareBytes(this.#key(), key) >= 0) throw outOfOrder();
+    return cursor.next();
+  }
+
+  #compareFollowing(key: Uint8Array): number {
+    return this.#following === null ? 1 : compareBytes(this.#following, key);
   }
 
   /** Verifies the first record from `key` on. Returns 0 if it has that key. */
@@ -71,7 +118,8 @@ export class Bounds {
   #key(): Uint8Array {
     const key = neighbours.take(this.cursor.keyLength);
     this.cursor.copyKey(key);
-    this.#checkRecord(this.cursor, key);
+    this.#value = this.#checkRecord(this.cursor, key);
+    this.verifiedBytes += this.#value.length;
     return key;
   }
 }

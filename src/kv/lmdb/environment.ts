@@ -78,7 +78,7 @@ export class LmdbEnvironment {
       throw error;
     }
     const parts = { header: this.#header, journal: this.#journal, tables: this.#tables };
-    this.#writer = new LayerWriter(host.clock, this.#root, parts);
+    this.#writer = new LayerWriter(host.clock, this.#root, parts, () => this.view());
   }
 
   view(): LmdbView {

@@ -49,6 +49,8 @@ export interface Root {
   createWriteList(): WriteList;
   transactionSync(write: () => void): void;
   sync(): Promise<void>;
+  /** In the state that beginRead() has last seen, or a newer one. Takes constant time. */
+  recordCount(table: WritableTable): number;
   sizes(): BackendSize;
   close(): Promise<void>;
 }
@@ -97,7 +99,7 @@ export interface RecordCursor {
   readonly valueLength: number;
   /** Moves to exactly this key. */
   find(key: Uint8Array): boolean;
-  /** Moves to the first key of a range. Neither bound is empty. */
+  /** Moves to the first key of a range. `to` is not empty. */
   seek(from: Uint8Array, to: Uint8Array | null): boolean;
   /** Moves to the last key up to `key`, or with null to the last of all, and then back by `count` keys. */
   seekBack(key: Uint8Array | null, count: number): boolean;

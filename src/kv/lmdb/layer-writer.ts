@@ -1,13 +1,14 @@
 // Writes each layer of changes to LMDB as one transaction. The transaction is encoded in slices, so that no turn of the
-// event loop is long.
+// event loop is long. It is read back before it counts as written.
 
 import type { Clock } from '../../base/clock.ts';
-import type { Position } from '../backend/backend.ts';
+import { type Position, Table } from '../backend/backend.ts';
 import type { Overlay } from '../backend/overlay.ts';
 import { EMPTY } from '../bytes.ts';
 import { BlobWriter, type Changes, ChangeWalk } from './blobs.ts';
 import type { Root, WritableTable, WriteList } from './host.ts';
 import { blobKey, POSITION_CHECKSUM_KEY, positionChecksum } from './journal.ts';
+import { ReadBack } from './read-back.ts';
 import type { LmdbView } from './view.ts';
 
 export const POSITION_KEY = new TextEncoder().encode('position');
@@ -39,6 +40,9 @@ export class LayerWriter {
   readonly #clock: Clock;
   readonly #root: Root;
   readonly #handles: TableHandles;
+  readonly #openView: () => LmdbView;
+  readonly #live: WritableTable;
+  #liveRecords: number;
   /** A layer that is being made ready while the one before it is written. */
   #next: ReadyLayer | null = null;
   #isEncoding = false;
@@ -56,9 +60,13 @@ export class LayerWriter {
       readonly journal: WritableTable;
       readonly tables: readonly WritableTable[];
     },
+    openView: () => LmdbView,
   ) {
+    this.#openView = openView;
     this.#clock = clock;
     this.#root = root;
+    this.#live = parts.tables[Table.LIVE]!;
+    this.#liveRecords = root.recordCount(this.#live);
     this.#handles = {
       header: numberOf(parts.header),
       journal: numberOf(parts.journal),
@@ -79,6 +87,7 @@ export class LayerWriter {
     await ready;
     if (this.#hasParts) list.put(this.#handles.header, VOID_KEY, EMPTY);
     await this.#execute(list);
+    await this.#readBack(changes);
     if (this.#hasParts) await this.#clearJournal();
   }
 
@@ -104,6 +113,7 @@ export class LayerWriter {
       }
       return false;
     });
+    await this.#readBack(changes);
   }
 
   /** Writes changes in several transactions: the position comes with the last. */
@@ -125,6 +135,19 @@ export class LayerWriter {
     // An error surfaces when the layer is written.
     ready.catch(() => {});
     return { changes, list, ready };
+  }
+
+  async #readBack(changes: Overlay): Promise<void> {
+    const view = this.#openView();
+    try {
+      const before = this.#liveRecords;
+      this.#liveRecords = this.#root.recordCount(this.#live);
+      const readBack = new ReadBack(view, changes, this.#liveRecords - before);
+      const check = () => readBack.step(TURN_CHANGES_MAX, TURN_BYTES_MAX);
+      if (!check()) await overTurns(this.#clock, check);
+    } finally {
+      view.release();
+    }
   }
 
   #addPosition(list: WriteList, at: Position): void {

@@ -117,7 +117,7 @@ describe('while changes wait for the disk', () => {
     expect(sum).toBe(3000);
   });
 
-  test('a turn makes no more than 1024 changes ready, and none of them can be read in LMDB', async () => {
+  test('a turn encodes or reads back no more than 1024 changes', async () => {
     const original = ChangeWalk.prototype.next;
     let inTurn = 0;
     ChangeWalk.prototype.next = function () {
@@ -134,7 +134,7 @@ describe('while changes wait for the disk', () => {
         if (inTurn > 0) turns.push(inTurn);
       }
       expect(Math.max(...turns)).toBeLessThanOrEqual(1025);
-      expect(turns.length).toBe(9);
+      expect(turns.length).toBe(2 * 9);
     } finally {
       ChangeWalk.prototype.next = original;
     }

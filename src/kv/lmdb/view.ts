@@ -4,7 +4,7 @@ import { BackendError, type Count, type Table, type View } from '../backend/back
 import type { Cursor } from '../backend/cursor.ts';
 import { compareBytes, RecordWriter } from '../bytes.ts';
 import { Bounds, outOfOrder } from './bounds.ts';
-import { checkedLength, damaged, isIntact } from './checksum.ts';
+import { CHECKSUM_BYTES, checkedLength, damaged, isIntact } from './checksum.ts';
 import { type Entry, type EntryIterator, FIRST_KEY, LmdbCursor } from './cursor.ts';
 import type { DataTable, ReadTransaction, RecordCursor, Root } from './host.ts';
 import { isLong, physicalKey, valueOfLong } from './keys.ts';
@@ -230,11 +230,13 @@ export class LmdbView implements View, PeekSource {
   }
 
   /** Outside of a scan, lmdb may have replaced its buffer, so only a second mismatch is damage. */
-  #checkRecord(cursor: RecordCursor, table: Table, key: Uint8Array): void {
-    const shared = sharedBufferWith(cursor.valueLength);
-    if (shared !== null && isIntact(key, shared, cursor.valueLength)) return;
+  #checkRecord(cursor: RecordCursor, table: Table, key: Uint8Array): Uint8Array {
+    const size = cursor.valueLength;
+    const shared = sharedBufferWith(size);
+    if (shared !== null && isIntact(key, shared, size))
+      return plainPrefix(shared, size - CHECKSUM_BYTES);
     forgetSharedBuffer();
-    this.valueAt(cursor, table, key);
+    return this.valueAt(cursor, table, key);
   }
 
   #find(table: number, physical: Uint8Array): Uint8Array | undefined {

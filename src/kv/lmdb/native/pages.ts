@@ -64,7 +64,7 @@ class PageCheck {
     const { counts, links, withTrees, unordered } = this.#map;
     const use = (page: number, kind: number) => {
       this.#use(page, 1, kind);
-      // A key that is out of order misleads writes, which verify no neighbours as reads do.
+      // A key that is out of order may have misled the last write, which a crash kept from being read back.
       if (flags === 0 && unordered.has(page)) throw outOfOrder();
     };
     if (depth === 0 && root !== -1) throw invalid('list of tables');

@@ -18,6 +18,7 @@ import { InstructionList } from './instructions.ts';
 import { META_PAGES } from './pages.ts';
 
 interface TreeStats {
+  readonly entryCount: number;
   readonly pageSize: number;
   readonly treeBranchPageCount: number;
   readonly treeLeafPageCount: number;
@@ -96,6 +97,10 @@ export class NativeRoot implements Root {
     return new Promise<void>((resolve, reject) => {
       root.sync(error => (error === undefined ? resolve() : reject(error)));
     });
+  }
+
+  recordCount(table: object): number {
+    return ((table as Database).getStats() as unknown as TreeStats).entryCount;
   }
 
   sizes(): BackendSize {

@@ -109,6 +109,10 @@ export class SimRoot implements Root {
     this.#content.durable = covered;
   }
 
+  recordCount(table: DataTable): number {
+    return this.#state[table.db.dbi]!.records.length;
+  }
+
   sizes(): BackendSize {
     return { totalBytes: this.#file.size, inUseBytes: PAGE_BYTES * pagesOf(this.#state) };
   }

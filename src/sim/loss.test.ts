@@ -97,3 +97,23 @@ test('an image of another vote, or with a configuration more, is not put back', 
   node.durable.push(1, 78);
   expect(node.hasOnlyEntriesMore(past)).toBe(false);
 });
+
+test.each([
+  ['counts while every quorum still has the entry', [1, 2, 3], [4], null],
+  ['does not count if a quorum lacks the entry', [1, 2], [3, 4], 'A-10'],
+  ['does not count if it never had the entry', [1, 2, 3], [], 'A-10'],
+])('of six voters, one that lost its disk before a commit %s', (_, kept, lost, broken) => {
+  const judge = new Judge(new World(), ['A-10']);
+  const shadow = new Shadow(judge);
+  shadow.node(1).handed.push(1, 77);
+  for (const id of [...kept, ...lost]) shadow.node(id).durable.push(1, 77);
+  for (const id of [...lost, 6]) shadow.node(id).forgetAll();
+  const config = {
+    voters: [1, 2, 3, 4, 5, 6],
+    outgoing: [],
+    learners: [],
+    learnersNext: [],
+  } as never;
+  shadow.leaderCommitted(shadow.node(1), { term: 1, index: 1, config });
+  expect(judge.violation?.property ?? null).toBe(broken);
+});

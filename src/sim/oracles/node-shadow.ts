@@ -41,6 +41,8 @@ export class NodeShadow {
   readonly id: NodeId;
   handed = new ShadowLog();
   durable = new ShadowLog();
+  /** The durable log as it was when a fault last rolled back or replaced the disk. */
+  beforeLoss: ShadowLog | null = null;
   /** The term as last seen in a step of the node's core; it never decreases while the disk lives. */
   term: Term = 0;
   commitIndex: LogIndex = 0;
@@ -152,6 +154,7 @@ export class NodeShadow {
     this.lostUpTo = this.durable.lastIndex;
     this.#lost = this.durable.chainAt(this.lostUpTo)!;
     this.#condemned = false;
+    this.beforeLoss = this.durable;
     this.durable = log.clone();
     this.vote = vote;
     this.#dropInFlight();

@@ -231,11 +231,30 @@ export class Shadow {
       if (other.durable.chainAt(index) === hash) holders.push(other.id);
       else if (other.durable.base > index) holders.push(other.id);
     }
+    if (!isQuorum(config, holders))
+      holders.push(...this.#lostHolders(config, holders, index, hash));
     this.#countsVoters(node, config, holders, `commits entry ${index}`);
     judge.check('A-10', node.id, isQuorum(config, holders), () => {
       const text = `leader ${node.id} commits entry ${index} of term ${term}`;
       return `${text}; durable only on ${holders.join(', ') || 'no node'} of ${describe(config)}`;
     });
+  }
+
+  /**
+   * The nodes whose disk lost the entry after it was durable, which a leader can't tell from their acks. They count only
+   * if no quorum can be formed without a node that still has it.
+   */
+  #lostHolders(
+    config: Configuration,
+    holders: NodeId[],
+    index: LogIndex,
+    hash: number | undefined,
+  ): NodeId[] {
+    const others = [...new Set([...config.voters, ...config.outgoing])].filter(
+      id => !holders.includes(id),
+    );
+    if (hash === undefined || isQuorum(config, others)) return [];
+    return others.filter(id => this.#nodes.get(id)?.beforeLoss?.chainAt(index) === hash);
   }
 
   /** A-20: learners, non-members and removed nodes may hold entries or vote, but never count towards a quorum. */

@@ -113,7 +113,7 @@ test.each([
     outgoing: [],
     learners: [],
     learnersNext: [],
-  } as never;
+  };
   shadow.leaderCommitted(shadow.node(1), { term: 1, index: 1, config });
   expect(judge.violation?.property ?? null).toBe(broken);
 });

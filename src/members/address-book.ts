@@ -312,6 +312,11 @@ export function memberIdsIn(data: Uint8Array): NodeId[] {
   return [...(parse(data)?.members ?? parseAddresses(data)).keys()];
 }
 
+/** The pending members in an encoded address book that are to become voters. */
+export function pendingVotersIn(data: Uint8Array): NodeId[] {
+  return [...(parse(data)?.wishes ?? [])].filter(([, { votes }]) => votes).map(([id]) => id);
+}
+
 /** The addresses of the members and pending members in an encoded address book. */
 export function addressesIn(data: Uint8Array): Map<NodeId, string> {
   const book = parse(data);

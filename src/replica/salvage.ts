@@ -8,6 +8,7 @@ import {
   EMPTY_CONFIG,
   type MembershipVersion,
   memberIdsIn,
+  pendingVotersIn,
 } from '../members/address-book.ts';
 import { membersOf } from '../raft/quorum.ts';
 import {
@@ -147,7 +148,7 @@ function furthestSource({ inspection, database }: SalvageSources): Source {
 
 /**
  * The configuration at `last`, as far as the log still has it. If the log may have lost a later one, the other members
- * in the state's address book count as voters.
+ * in the state's address book count as voters, and so do the learners whose promotion is no longer pending there.
  */
 function metaAt(last: LogId, book: Uint8Array, outline: LogOutline): SnapshotMeta {
   const known = [
@@ -156,14 +157,17 @@ function metaAt(last: LogId, book: Uint8Array, outline: LogOutline): SnapshotMet
     ...outline.configEntries.map(({ config, index }) => ({ config: config!, configIndex: index })),
   ].filter(({ configIndex }) => configIndex <= last.index);
   const { config, configIndex } = known.reduce((a, b) => (b.configIndex >= a.configIndex ? b : a));
-  const isNewest = outline.configEntries.some(
-    ({ index, data }) => index === configIndex && String(data) === String(book),
-  );
+  const entries = outline.configEntries.filter(({ index }) => index === configIndex);
+  const isNewest = entries.some(({ data }) => String(data) === String(book));
   const isRecorded = outline.bases.some(base => base.last.index === last.index);
-  const listed = membersOf(config);
-  const unlisted = isNewest || isRecorded ? [] : memberIdsIn(book);
-  const voters = [...config.voters, ...unlisted.filter(id => !listed.includes(id))];
-  return { last, config: { ...config, voters }, configIndex };
+  if (isNewest || isRecorded) return { last, config, configIndex };
+  const wasPending = entries.flatMap(({ data }) => pendingVotersIn(data));
+  const isPromoted = (id: NodeId) =>
+    config.learners.includes(id) && wasPending.includes(id) && !pendingVotersIn(book).includes(id);
+  const added = memberIdsIn(book).filter(id => !membersOf(config).includes(id) || isPromoted(id));
+  const voters = [...config.voters, ...added];
+  const learners = config.learners.filter(id => !added.includes(id));
+  return { last, config: { ...config, voters, learners }, configIndex };
 }
 
 function newestMembership(

@@ -57,8 +57,7 @@ export class SimCheckpoints {
       ...(hasLease && this.#leaseFor(process)),
       save: async (checkpoint, { replacesUpTo }) => {
         if (this.fault === 'unwritable') throw new Error('the store is read-only');
-        const chunks: Uint8Array[] = [];
-        for await (const chunk of checkpoint) chunks.push(chunk);
+        const chunks = await readAll(process, checkpoint);
         const { cluster, generation, index } = checkpoint;
         return this.#later(process, () => {
           if (this.newest !== null && isNewer(this.newest, replacesUpTo)) return false;
@@ -113,5 +112,18 @@ export class SimCheckpoints {
         this.#world.after(us - thereUs, 'check', null, () => process.enter(() => resolve(result)));
       });
     });
+  }
+}
+
+/** The stream is a long chain of promises. It counts as a pending call, so that no virtual time passes meanwhile. */
+async function readAll(process: Process, stream: AsyncIterable<Uint8Array>): Promise<Uint8Array[]> {
+  const chunks: Uint8Array[] = [];
+  process.calls += 1;
+  process.stir();
+  try {
+    for await (const chunk of stream) chunks.push(chunk);
+    return chunks;
+  } finally {
+    process.calls -= 1;
   }
 }

@@ -633,6 +633,24 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     stack: 'node',
   },
   {
+    bug: 'oracle',
+    why: 'virtual time passed while the simulated store read a checkpoint, so the last save timed out',
+    seed: 840001162,
+    plan: NAMED_PLANS['instances']!('core'),
+  },
+  {
+    bug: 'oracle',
+    why: 'a restored cluster was replaced before its first write, and the operator then chose its data',
+    seed: 840001765,
+    plan: { servers: true },
+  },
+  {
+    bug: 'oracle',
+    why: 'removing two damaged backups made enough room on a full volume',
+    seed: 840001863,
+    plan: { servers: true },
+  },
+  {
     bug: 'B107',
     seed: 798365971,
     why: "reads waited for the term's first commit, and a write that ended after a pause released them under the old lease",

@@ -1,6 +1,7 @@
 // The invariants of retention: no server deletes a cluster's last good backup, and older ones make room on a full volume.
 
 import { basename } from '../../../base/path.ts';
+import type { KnownBackup } from '../platform/backup-volume.ts';
 import type { Platform } from '../platform/platform.ts';
 import type { Pod } from '../platform/pod.ts';
 
@@ -23,9 +24,11 @@ export function watchBackups({ backups, context }: Platform): void {
 export function watchFullVolume({ backups, main, context }: Platform): () => void {
   const sinceMs = context.world.nowMs;
   const cluster = main.leader?.member?.membership.cluster;
-  const own = () =>
-    backups.good().filter(one => one.owner === main.namespace && one.cluster === cluster);
+  const isOwn = (one: KnownBackup) => one.owner === main.namespace && one.cluster === cluster;
+  const own = () => backups.good().filter(isOwn);
   const [oldest, second] = own();
+  // Removing an even older backup that is damaged makes room too.
+  const [oldestFile] = backups.all().filter(isOwn);
   const hasFoundItFull = ({ member, container, log }: Pod) =>
     member?.membership.cluster === cluster &&
     log.some(
@@ -39,7 +42,7 @@ export function watchFullVolume({ backups, main, context }: Platform): () => voi
     context.judge.check(
       'heals',
       0,
-      own()[0] !== oldest,
+      own()[0] !== oldest || !backups.all().includes(oldestFile!),
       () => `${oldest!.name} keeps the backup volume full`,
     );
   };

@@ -38,6 +38,7 @@ export class LineageOracle {
   constructor(platform: Platform, onFork: (cluster: number) => void) {
     this.#platform = platform;
     this.#onFork = onFork;
+    platform.main.beforeKill = pod => void this.clusterOf(pod);
   }
 
   get hasFormerClusters(): boolean {
@@ -82,7 +83,9 @@ export class LineageOracle {
     judge.count('oneCluster');
     if (cluster === active || write.sentAtMs < (active?.activeSinceMs ?? 0)) return;
     if (active !== null) {
-      if (cluster.activeSinceMs > 0) this.#checkReturn(cluster, active, write);
+      // A restored or recovered cluster can be replaced before its first write, and come back with its volumes.
+      const isOlder = cluster.origin !== 'bootstrap' && cluster.bornAtMs < active.bornAtMs;
+      if (cluster.activeSinceMs > 0 || isOlder) this.#checkReturn(cluster, active, write);
       else cluster.previous = active;
       judge.mark(`server.${cluster.origin}`);
     }

@@ -43,12 +43,15 @@ export class BackupVolume {
     return this.volume.files.readdirSync('/').some(other => other.startsWith(`.${name}.`));
   }
 
-  /** The intact backups that are in the location now, oldest first. */
-  good(): KnownBackup[] {
+  /** The backups that are in the location now, oldest first. */
+  all(): KnownBackup[] {
     return this.volume.files
       .readdirSync('/')
       .flatMap(name => this.#backups.get(name) ?? [])
-      .filter(backup => !backup.isDamaged)
       .sort((a, b) => a.madeAtMs - b.madeAtMs);
+  }
+
+  good(): KnownBackup[] {
+    return this.all().filter(backup => !backup.isDamaged);
   }
 }

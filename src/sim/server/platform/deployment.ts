@@ -34,6 +34,8 @@ export class Deployment {
   hasBootstrapped = false;
   /** The warnings in all logs, and the output of the operator's commands. A recovery's report is the field `loss`. */
   readonly warnings: LogLine[] = [];
+  /** Lets an oracle observe a pod's process before it ends. */
+  beforeKill: ((pod: Pod) => void) | null = null;
 
   constructor(parts: DeploymentParts, values: Values) {
     this.context = parts.context;

@@ -120,6 +120,7 @@ export class Pod {
 
   /** Ends the process at once. The kubelet starts another one. */
   kill(losesPower = false): void {
+    this.deployment.beforeKill?.(this);
     this.container?.kill();
     this.container = null;
     if (losesPower) this.volume.powerLoss();

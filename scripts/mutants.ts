@@ -16,8 +16,8 @@ import { MUTANTS } from '../test/mutants/mutants.ts';
 import { plant } from '../test/mutants/plant.ts';
 import { failsWith } from '../test/mutants/scene.ts';
 
-/** A mutant that makes no progress for this long in one seed is caught: it has hung. */
-const SEED_TIMEOUT_MS = 60_000;
+/** A mutant that stays this long in one seed is caught: it has hung. On a busy machine, a sound seed can take minutes. */
+const SEED_TIMEOUT_MS = 600_000;
 /** A hunt with `needs` skips most seeds, so it looks at this many times more. */
 const SKIPPING_FACTOR = 100;
 const README = 'test/mutants/README.md';

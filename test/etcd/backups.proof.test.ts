@@ -157,11 +157,13 @@ test('with a directory for each member, no time has two backups, and a minority 
     await nextBackup(leader);
   }
   await Promise.all([cluster.kill(1), cluster.kill(2)]);
+  // A backup that began before the kills may still be completed.
+  const lastSlot = Math.floor(Date.now() / 3000);
+  await pause(10_000);
   const made = await slots();
   console.log({ backups: made.length, scheduled: Math.max(...made) - Math.min(...made) + 1 });
   expect(new Set(made).size).toBe(made.length);
-  await pause(10_000);
-  expect(await slots()).toEqual(made);
+  expect(Math.max(...made)).toBeLessThanOrEqual(lastSlot);
 });
 
 test('another member takes over from one that dies during a backup', async () => {

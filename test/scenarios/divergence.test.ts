@@ -11,12 +11,16 @@ const ALL = [1, 2, 3];
 type Day = readonly number[];
 
 class Story extends NodeCluster {
+  /** The disk of node 1 as it was yesterday. */
+  beforeFork!: MemoryDisk;
+
   /** Yesterday all counted to 3. Today 1 and 3 add hundreds; then 3 is set back, and goes on with 2. */
   static async fork(today: Day, after: Day): Promise<Story> {
     const story = new Story();
     await story.live(ALL, [3], 1);
     await story.close();
     const yesterday = story.backup(3);
+    story.beforeFork = story.backup(1);
     await story.live([1, 3], today, 100);
     await story.close();
     story.putBack(3, yesterday);
@@ -92,6 +96,20 @@ describe('a member that returns with writes which the others have forgotten', ()
     await story.run((await story.start(1, { rejoin: true })).ready);
     expect(await story.valueAt(1)).toBe(4);
     for (const id of ALL) expect(story.node(id).health().alarms).toBe(undefined);
+  });
+
+  test('is reported until it runs again on data that fits the history of the others', async () => {
+    const story = await Story.fork([4], [1]);
+    const reporting = () => [2, 3].filter(id => story.node(id).health().alarms !== undefined);
+    await story.returnOf(1);
+    await expect(story.start(1)).rejects.toThrow('HISTORY_DIVERGED');
+    await story.clock.advance(10_000);
+    expect(reporting()).toEqual([2, 3]);
+    story.putBack(1, story.beforeFork);
+    await story.run((await story.start(1)).ready);
+    await story.clock.advance(10_000);
+    expect(await story.valueAt(1)).toBe(4);
+    expect(reporting()).toEqual([]);
   });
 
   test('keeps its data, from which the cluster can go on instead', async () => {

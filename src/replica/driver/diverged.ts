@@ -18,6 +18,8 @@ import type { DriverOptions } from './driver-types.ts';
  */
 const ANNOUNCEMENTS = 10;
 const ANNOUNCEMENT_PAUSE_MS = 100;
+/** A link that lasts this long does not belong to the process that sent the farewell. */
+const RETURNED_AFTER_MS = 5 * ANNOUNCEMENTS * ANNOUNCEMENT_PAUSE_MS;
 
 export class DivergedError extends KontikiError {
   readonly index: LogIndex;
@@ -61,17 +63,25 @@ export async function announceDivergence(
   }
 }
 
+interface Alarm {
+  readonly text: string;
+  /** When the link last came up; null if it has not since the last farewell. */
+  connectedAt: number | null;
+}
+
+type PeersOptions = Pick<DriverOptions, 'words' | 'events' | 'clock' | 'transport'>;
+
 /** The members that have reported a divergence, until they are removed or take part again. */
 export class DivergedPeers {
-  readonly #options: Pick<DriverOptions, 'words' | 'events'>;
-  readonly #alarms = new Map<NodeId, string>();
+  readonly #options: PeersOptions;
+  readonly #alarms = new Map<NodeId, Alarm>();
 
-  constructor(options: Pick<DriverOptions, 'words' | 'events'>) {
+  constructor(options: PeersOptions) {
     this.#options = options;
   }
 
   get alarms(): string[] {
-    return [...this.#alarms.values()];
+    return [...this.#alarms.values()].map(({ text }) => text);
   }
 
   onMessage(message: Message): void {
@@ -80,13 +90,33 @@ export class DivergedPeers {
     else if (this.#alarms.size > 0) this.#alarms.delete(message.from);
   }
 
+  onConnected(peer: NodeId): void {
+    const alarm = this.#alarms.get(peer);
+    if (alarm !== undefined) alarm.connectedAt = this.#options.clock.now();
+  }
+
+  /**
+   * Followers send each other no messages, so a follower recognizes a member's return by its link. A diverged directory
+   * is refused before any link opens.
+   */
+  forgetReturned(now: number): void {
+    for (const [peer, { connectedAt }] of this.#alarms) {
+      const hasLasted = connectedAt !== null && now - connectedAt >= RETURNED_AFTER_MS;
+      if (hasLasted && this.#options.transport.isUp(peer)) this.#alarms.delete(peer);
+    }
+  }
+
   #add(peer: NodeId, index: LogIndex): void {
-    if (this.#alarms.has(peer)) return;
+    const known = this.#alarms.get(peer);
+    if (known !== undefined) {
+      known.connectedAt = null;
+      return;
+    }
     const { words = LIBRARY_WORDING, events } = this.#options;
     const text =
       `${words.nameOf(peer)} has stopped: from entry ${index} on its history differs from the leader's, and ` +
       'writes that were acknowledged there are missing in the cluster. Keep its data; its log describes the two ways to recover';
-    this.#alarms.set(peer, text);
+    this.#alarms.set(peer, { text, connectedAt: null });
     events?.log?.('error', `HISTORY_DIVERGED: ${text}.`);
   }
 

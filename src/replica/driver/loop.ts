@@ -315,6 +315,7 @@ export class Loop implements TransportEvents {
   connected(peer: NodeId): void {
     this.#intake.linkUp(peer);
     if (this.#halted) return;
+    this.#diverged.onConnected(peer);
     this.#outgoing.repeatReceipts(peer);
     if (!this.#outgoing.isEmpty || this.#intake.hasWork) this.#schedule();
   }
@@ -393,6 +394,7 @@ export class Loop implements TransportEvents {
     this.#reads.expire(now, this.#leaderError);
     this.#transfer.check(now);
     this.#snapshots.sweep(now);
+    this.#diverged.forgetReturned(now);
   }
 
   // -------------------------------------------------------------------------- the turn

@@ -12,7 +12,8 @@ import { bin, root } from '../lib.mjs';
 const node = (script, ...args) => [process.execPath, [join(root, 'scripts', script), ...args]];
 const tsx = (script, ...args) => [bin('tsx'), [join(root, 'scripts', script), ...args]];
 const vitest = (...args) => [bin('vitest'), ['run', ...args]];
-const oneByOne = (...files) => vitest(...files, '--maxWorkers', '1');
+/** `--maxWorkers` would not override the setting that each project inherits. */
+const oneByOne = (...files) => vitest(...files, '--no-file-parallelism');
 const proofs = (...names) => oneByOne(...names.map(name => `test/${name}.proof.test.ts`));
 const sim = (...args) => node('sim.mjs', ...args, '--workers', '2');
 const part = (limitMinutes, ...steps) => ({ limitMinutes, steps });

@@ -18,10 +18,14 @@ const NODE_FLAGS = [
 const WRITERS = 200;
 /** A member sheds load that it has no memory for, so clients try again. */
 const ATTEMPTS = 30;
+/** The follower may need two snapshots of up to 400 MB each. */
+const CATCH_UP_MS = 400_000;
 const VALUE = new Uint8Array(400_000).fill(7);
 
+/** Zero for a process that is exiting, whose status has no memory fields. */
 function anonymousMib(pid: number): number {
-  return Number(/RssAnon:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))![1]) / 1024;
+  const status = readFileSync(`/proc/${pid}/status`, 'utf8');
+  return Number(/RssAnon:\s+(\d+)/.exec(status)?.[1] ?? 0) / 1024;
 }
 
 async function retried(call: () => Promise<unknown>, attempts = ATTEMPTS): Promise<void> {
@@ -70,10 +74,11 @@ test('large writes, reads and a paused follower keep every member within its lim
     await until(
       'the follower has caught up',
       () => local.get('last').then(Boolean, () => false),
-      120_000,
+      CATCH_UP_MS,
     );
   });
   clearInterval(sampler);
   console.log(`peaks of anonymous memory: ${peaks.map(Math.round).join(', ')} MiB`);
+  expect(Math.min(...peaks)).toBeGreaterThan(0);
   expect(Math.max(...peaks)).toBeLessThan(LIMIT_MIB);
 }, 600_000);

@@ -85,6 +85,8 @@ describe.skipIf(!existsSync(join(root, '.git'))).each(INSTALLERS)(
       folder = temporaryDirectory();
       clone = join(folder, 'kontiki');
       await run(folder, `git clone --quiet "${root}" kontiki`);
+      // Yarn needs a branch, and a clone of a detached HEAD may have none.
+      await run(clone, 'git checkout --quiet -B main');
       if (installer === 'npm') return;
       // npm 12 does not support Node 20.
       const needsNode = installer.startsWith('npm@12') && process.version.startsWith('v20.');

@@ -10,7 +10,7 @@
 
 import { textOf } from '../../base/bytes.ts';
 import type { Files } from '../../base/files.ts';
-import { join } from '../../base/path.ts';
+import { dirname, join } from '../../base/path.ts';
 import {
   BackendError,
   type BackendSize,
@@ -202,6 +202,8 @@ export function openNewest(directory: string, options: EnvironmentOptions): Lmdb
   const { files } = options.host;
   files.mkdirSync(directory);
   const numbers = stateNumbers(files, directory);
+  // The directory's own name becomes durable before its first state exists.
+  if (numbers.length === 0) files.syncDirectorySync(dirname(files.resolve(directory)));
   files.rmSync(join(directory, BUILDING));
   // The previous process may have died before it synced the name of the newest state.
   if (numbers.length > 1) files.syncDirectorySync(directory);

@@ -77,6 +77,19 @@ test.each<[string, (backend: LmdbBackend) => Promise<unknown>]>([
   },
 );
 
+test('a new database survives a power loss, even if a crash interrupted its creation', async () => {
+  const openNew = (host: SimulatedHost) => new LmdbBackend(host, '/db');
+  for (let step = 1, died = true; died; step++) {
+    const volume = newVolume();
+    const host = machine.start(volume);
+    died = await diesDuring(host, step, async () => openNew(host));
+    host.process.die();
+    await write(openNew(machine.start(volume)), 1);
+    for (let i = 0; i < 10; i++)
+      expect(openNew(machine.start(volume.clone())).durable.index).toBe(1);
+  }
+});
+
 test('a power loss keeps, loses or tears transactions without a sync', async () => {
   const options = { mapBytes: 0, viewsMax: 1, isOurs: false, isDurable: false };
   image.files.writeFileSync('/data.mdb', '');

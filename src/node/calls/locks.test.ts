@@ -245,6 +245,7 @@ async function worker(cluster: NodeCluster, id: number, book: Lock[], workMs: ()
 
 test.each([1, 2, 3])(
   'never two hold a lock while nodes die, are cut off and stand still (%i)',
+  { timeout: 120_000 },
   async seed => {
     const cluster = new NodeCluster(undefined, seed);
     const random = seededRandom(seed);

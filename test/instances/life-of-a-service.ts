@@ -9,15 +9,19 @@ export async function liveOn(create: (folder: string) => Promise<Platform>) {
   const folder = temporaryDirectory();
   const journal = new Journal(folder);
   const platform = await create(folder);
+  let hasFailed = false;
   try {
     for (const step of stepsOn(platform, journal)) {
       await step();
       await journal.settled(await platform.pids());
     }
     return await journal.judge((await platform.pids())[0]!);
+  } catch (cause) {
+    hasFailed = true;
+    throw new Error(`the service has failed; its journal is in ${folder}`, { cause });
   } finally {
     await platform.end();
-    removeDirectory(folder);
+    if (!hasFailed) removeDirectory(folder);
   }
 }
 

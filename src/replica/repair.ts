@@ -16,7 +16,7 @@ import {
 } from '../base/advice/advice.ts';
 import { NOT_REPAIRED_ADVICE, OTHER_CLUSTER_ADVICE } from '../base/advice/stored-data.ts';
 import { type Clock, pause, type Random, randomId } from '../base/clock.ts';
-import type { KontikiError } from '../base/errors.ts';
+import { KontikiError } from '../base/errors.ts';
 import { Application } from '../members/application.ts';
 import { encodeEmptyNodeStatus } from '../members/empty-node-status.ts';
 import type { NodeId } from '../raft/types.ts';
@@ -75,6 +75,8 @@ export async function replaceReplica(
   const isDamaged = reason === 'damaged';
   const store = await parts.openDamaged();
   try {
+    if (isDamaged && store.diverged !== undefined)
+      throw divergedAndDamaged(store.diverged, failure);
     const damage = failure.message.replace(DAMAGE_ADVICE, 'Wait for the result of the repair');
     if (isDamaged)
       parts.log(
@@ -233,6 +235,12 @@ class ReplacementRequest {
       : 'the other members have no leader, because too few of them are running with intact data';
     return explain(problem, []);
   }
+}
+
+/** The files may hold the only copy of acknowledged writes, so the operator has to choose a history. */
+function divergedAndDamaged(diverged: string, failure: KontikiError): KontikiError {
+  const text = `${diverged} The data is also damaged (${failure.code}). Automatic repair has changed nothing.`;
+  return new KontikiError('HISTORY_DIVERGED', 'not-applied', text);
 }
 
 function notRepaired(failure: KontikiError, obstacle: string): KontikiError {

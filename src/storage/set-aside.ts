@@ -14,6 +14,7 @@ import type { Disk, Path } from './disk.ts';
 import { IDENTITY_FILE, readIdentity, replaceFile, writeIdentity } from './identity.ts';
 import { LOG_DIR } from './log/segment.ts';
 import { type Identity, StorageError } from './log-store.ts';
+import { readNotes } from './notes.ts';
 import { SNAPSHOT_DIR } from './snapshots/files.ts';
 
 const SET_ASIDE = /^(?:damaged|removed)-(\d{1,9})$/;
@@ -29,6 +30,8 @@ const REPLICA_FILES = [LOG_DIR, SNAPSHOT_DIR, 'db', 'followed', 'diverged', 'ans
 export interface DamagedStore {
   /** Null if the identity file is missing or damaged. */
   readonly identity: Identity | null;
+  /** Why the replica's history conflicts with its cluster's, if it has stopped for that reason. */
+  readonly diverged?: string | undefined;
   /** Moves the files aside and gives the directory a new identity. Resolves to the path of the moved files. */
   setAside(next: Identity, reason: string): Promise<string>;
   close(): Promise<void>;
@@ -45,8 +48,11 @@ export interface SetAsideRoom {
 export async function openDamagedStore(disk: Disk): Promise<DamagedStore> {
   const lock = await disk.lock('lock');
   try {
+    const names = await disk.list('');
+    const { diverged } = names.includes('diverged') ? await readNotes(disk, ['diverged']) : {};
     return {
-      identity: await readableIdentity(disk),
+      identity: await readableIdentity(disk, names),
+      diverged,
       setAside: (next, reason) => setAside(disk, next, reason),
       close: () => lock.release(),
     };
@@ -61,9 +67,9 @@ export function hasSetAside(names: readonly string[]): boolean {
   return names.some(name => SET_ASIDE.test(name));
 }
 
-async function readableIdentity(disk: Disk): Promise<Identity | null> {
+async function readableIdentity(disk: Disk, names: readonly string[]): Promise<Identity | null> {
   try {
-    return await readIdentity(disk, await disk.list(''));
+    return await readIdentity(disk, names);
   } catch (error) {
     if (error instanceof StorageError && error.code === 'CORRUPT') return null;
     throw error;

@@ -112,6 +112,18 @@ describe('a member that returns with writes which the others have forgotten', ()
     expect(reporting()).toEqual([]);
   });
 
+  test('is not repaired automatically when its data is damaged too', async () => {
+    const story = await Story.fork([4], [1]);
+    await story.returnOf(1);
+    const disk = story.backup(1);
+    await (await disk.open('identity', 'never')).write(20, new Uint8Array(8));
+    story.putBack(1, disk);
+    await expect(story.start(1, { options: { autoRepair: true } })).rejects.toThrow(
+      /HISTORY_DIVERGED: .* entry 6 .* also damaged/,
+    );
+    expect(story.backup(1).files()).toContain('diverged');
+  });
+
   test('keeps its data, from which the cluster can go on instead', async () => {
     const story = await Story.fork([4], [1]);
     await story.returnOf(1);

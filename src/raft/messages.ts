@@ -48,7 +48,7 @@ export interface AppendRequest extends Envelope {
   readonly acknowledged: LogIndex;
   /** Echoed by the reply. Confirms leadership for reads that began before it was sent (§6.4). */
   readonly round: number;
-  /** The marks of the sender's log from `acknowledged` on, mostly just its own (divergence.ts). */
+  /** The marks of the sender's log from `acknowledged` on, mostly just its own; all after a link failure (divergence.ts). */
   readonly marks?: readonly Mark[];
 }
 

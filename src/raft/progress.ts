@@ -43,6 +43,8 @@ export class Progress {
   ticksSinceContact = 0;
   /** Highest round that this follower has echoed in this term. */
   ackedRound = 0;
+  /** The leader's round when the link to this follower last failed. */
+  unreachableRound = -1;
   /** The newest round in which the follower promised not to vote for another node, and for how long. */
   promise: { readonly round: number; readonly patienceMs?: number } = NO_PROMISE;
   /** Highest round sent to this follower. */
@@ -66,6 +68,14 @@ export class Progress {
 
   get inflightBytes(): number {
     return this.#inflightBytes;
+  }
+
+  /**
+   * The index up to which the follower's log is known to share the leader's history. A link that has failed may come
+   * back to a process with another disk, so nothing is known until the follower has answered a later round.
+   */
+  get verifiedIndex(): LogIndex {
+    return this.ackedRound > this.unreachableRound ? this.matchIndex : 0;
   }
 
   becomeProbe(nextIndex: LogIndex): void {

@@ -454,8 +454,10 @@ export class Raft {
     if (role.kind === 'follower' && role.leader === peer) shortenElectionTimeout(this.#core);
     if (role.kind !== 'leader') return;
     const progress = role.progress.get(peer);
+    if (progress === undefined) return;
+    progress.unreachableRound = role.round;
     // What was in flight is probably lost: find out where the follower is with the next append.
-    if (progress?.state === 'replicate') progress.becomeProbe(progress.matchIndex + 1);
+    if (progress.state === 'replicate') progress.becomeProbe(progress.matchIndex + 1);
   }
 
   // -------------------------------------------------------------------------- completions

@@ -188,7 +188,7 @@ function sendAppend(
     acknowledged: progress.matchIndex,
     round: role.round,
   };
-  core.send(withMarks(append, core.log.marks.from(progress.matchIndex)));
+  core.send(withMarks(append, core.log.marks.from(progress.verifiedIndex)));
   progress.sentRound = role.round;
   progress.sentCommit = core.log.commitIndex;
 }

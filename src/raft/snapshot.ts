@@ -47,7 +47,7 @@ export function handleSnapshotChunk(core: Core, chunk: SnapshotChunk): void {
   const { round } = core.role;
   const envelope = { from: core.id, to: chunk.to, term: core.currentTerm };
   const m: SnapshotRequest = { kind: 'snapshot', ...envelope, meta, offset, data, done, round };
-  core.send(withMarks(m, core.log.marks.from(progress.matchIndex)));
+  core.send(withMarks(m, core.log.marks.from(progress.verifiedIndex)));
 }
 
 export function handleSnapshotReply(core: Core, progress: Progress, m: SnapshotReply): void {

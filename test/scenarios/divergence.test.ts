@@ -112,6 +112,22 @@ describe('a member that returns with writes which the others have forgotten', ()
     expect(reporting()).toEqual([]);
   });
 
+  test.each<[string, Day, Day]>([
+    ['a lower term', [4], [0, 0, 1]],
+    ['a shorter log', [1], [4, 1]],
+    ['a compacted log', [1], [30, 1]],
+  ])('stops after it has followed the leader on another disk: %s', async (_, today, after) => {
+    const story = await Story.fork(today, after);
+    const forked = story.backup(1);
+    story.putBack(1, story.beforeFork);
+    await story.run((await story.start(1)).ready);
+    await story.valueAt(1);
+    await story.clock.advance(500);
+    await story.run(story.node(1).driver.stop());
+    story.putBack(1, forked);
+    expect(await story.returnOf(1)).toMatch(/HISTORY_DIVERGED: .* entry 6 /);
+  });
+
   test('is not repaired automatically when its data is damaged too', async () => {
     const story = await Story.fork([4], [1]);
     await story.returnOf(1);

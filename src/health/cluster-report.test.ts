@@ -161,6 +161,14 @@ describe('the cluster report', () => {
     expect(joiningFor(60_000).titles).toEqual(['NOT_JOINED (d)']);
   });
 
+  test('statuses from before the cluster formed do not cost a leader its quorum', () => {
+    const waiting = { leader: 0, term: 0, problems: [{ name: 'NOT_JOINED', detail: '' }] };
+    const peers = [status(2, waiting, 5000), status(3, waiting, 5000)];
+    expect(reportOf([status(1), ...peers]).health).toBe('degraded');
+    expect(reportOf([status(1, { leader: 0 }), ...peers]).titles[0]).toBe('NO_QUORUM');
+    expect(reportOf([status(1), status(2), peers[1]!]).votersUp).toBe(2);
+  });
+
   test('a new member without a vote is not unreachable while it is being dialed', () => {
     const dialedFor = (ageMs: number) => {
       const leader = status(1, { links: [link(2), link(3), link(4, 'down', ageMs)] });
@@ -211,7 +219,8 @@ describe('the cluster report', () => {
 
 describe('the monitor', () => {
   function start(uptimeMs = 600_000) {
-    const state = { nowMs: 0, fire: null as (() => void) | null, isDown: false, leaderChanges: 0 };
+    const cluster = { isDown: false, leader: 1, leaderChanges: 0 };
+    const state = { nowMs: 0, fire: null as (() => void) | null, ...cluster };
     const lines: string[] = [];
     const after = (_: number, fire: () => void): Timer => {
       state.fire = fire;
@@ -223,7 +232,7 @@ describe('the monitor', () => {
         const links = [link(2), link(3, state.isDown ? 'down' : 'up')];
         const peer = status(2, { uptimeMs, links: [link(1), links[1]!] });
         const third = status(3, { uptimeMs, name: 'c\nd' }, 60_000);
-        return factsOf([status(1, { uptimeMs, links }), peer, third]);
+        return factsOf([status(1, { uptimeMs, links, leader: state.leader }), peer, third]);
       },
       counters: () => ({
         writes: state.nowMs / 10,
@@ -269,6 +278,17 @@ describe('the monitor', () => {
       'info problem MEMBER_UNREACHABLE (c\\nd) is over',
       'info verdict healthy: Healthy: 3 of 3 voters are up, and 1 may fail.',
     ]);
+  });
+
+  test('two elections in a row log nothing, and one that lasts does', () => {
+    const { state, lines, tick } = start();
+    state.leader = 0;
+    tick(1);
+    state.leaderChanges += 1;
+    tick(1);
+    expect(lines).toEqual([]);
+    tick(1);
+    expect(lines[0]).toMatch(/^error problem NO_LEADER/);
   });
 
   test('the leader changes of a rolling restart are no problem', () => {

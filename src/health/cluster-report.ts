@@ -57,8 +57,8 @@ export function clusterReport(facts: ClusterFacts, history: History): ClusterRep
   const reach = new Reachability(statuses);
   const members = withSelf(facts).map(member => assess(member, facts, reach, history));
   const voters = members.filter(({ votes }) => votes);
-  const up = voters.filter(one => one.isReachable && !reports(one, 'MEMBER_STOPPED', 'NOT_JOINED'));
   const leader = members.find(({ id, isReachable }) => id === local.leader && isReachable);
+  const up = votersUp(voters, leader !== undefined);
   const found = [
     ...members.flatMap(member => memberProblems(context, member, statuses[0]!)),
     ...members.flatMap(member => linkProblems(context, member, members, reach)),
@@ -125,8 +125,15 @@ function lagOf(of: ReceivedStatus, statuses: readonly ReceivedStatus[], history:
   return Math.max(0, committed - of.status.appliedIndex);
 }
 
-function reports({ recent }: Assessed, ...names: readonly string[]): boolean {
-  return recent?.status.problems.some(({ name }) => names.includes(name)) ?? false;
+function reports({ recent }: Assessed, name: string): boolean {
+  return recent?.status.problems.some(problem => problem.name === name) ?? false;
+}
+
+/** A leader has a quorum. If too few voters have joined for one, their statuses are from before its election. */
+function votersUp(voters: readonly Assessed[], hasLeader: boolean): readonly Assessed[] {
+  const running = voters.filter(one => one.isReachable && !reports(one, 'MEMBER_STOPPED'));
+  const joined = running.filter(one => !reports(one, 'NOT_JOINED'));
+  return hasLeader && joined.length < quorumOf(voters) ? running : joined;
 }
 
 function memberProblems(

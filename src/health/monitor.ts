@@ -130,8 +130,11 @@ export class ClusterMonitor {
       this.#logged.delete(title);
       log('info', escapeControls(`problem ${title} is over`), problem);
     }
+    // If a leader was found between the samples, they have seen two different elections.
+    const hadLeader = this.#samples.at(-1)!.leaderChanges > 0;
     for (const [title, problem] of current) {
       if (!this.#seen.has(title) || this.#logged.has(title)) continue;
+      if (hadLeader && (problem.name === 'NO_LEADER' || problem.name === 'NO_QUORUM')) continue;
       this.#logged.set(title, problem);
       log(problem.severity === 'critical' ? 'error' : 'warn', logLineOf(problem), problem);
     }

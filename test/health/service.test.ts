@@ -5,6 +5,7 @@ import { openMetrics } from '../../src/node/index.ts';
 import { LeasedService } from '../instances/leased-service.ts';
 import { Service } from '../instances/virtual-service.ts';
 import { MemoryBackups } from '../support/memory-backups.ts';
+import { NodeCluster } from '../support/node-cluster.ts';
 
 vi.setConfig({ testTimeout: 60_000 });
 
@@ -71,6 +72,32 @@ test('a client sees the problems of jobs, and has its name in its own', async ()
   service.network.isolate(client.id);
   await service.clock.advance(15_000);
   expect(client.health().problems[0]).toMatchObject({ name: 'NOT_JOINED', subject: 'script' });
+});
+
+test('a node that is cut off or catching up does not take a finished run for a hung one', async () => {
+  const cluster = new NodeCluster();
+  const { clock, network } = cluster;
+  const options = { heartbeatMs: 200, electionMs: 1000 };
+  for (const id of [1, 2, 3]) await cluster.start(id, { with: [1, 2, 3], options });
+  const leader = await cluster.leader();
+  const late = cluster.node((leader.id % 3) + 1);
+  const names = () => late.health().problems.map(({ name }) => name);
+  let isRunning = false;
+  leader.schedule('a', { everyMs: 10_000 }, async () => {
+    isRunning = true;
+    await new Promise<void>(end => clock.after(8000, end));
+  });
+  await clock.until(() => isRunning, 20_000);
+  await clock.advance(1000);
+  network.isolate(late.id);
+  await clock.advance(40_000);
+  expect(names()).toContain('NO_QUORUM');
+  expect(names()).not.toContain('JOB_HUNG');
+
+  network.healAll();
+  for (let ms = 0; ms < 5000 && late.leader === 0; ms++) await clock.advance(1);
+  expect(late.health().problem).toContain('catching up');
+  expect(names()).not.toContain('JOB_HUNG');
 });
 
 test('a backup that failed while the clock was ahead is no problem once none is due', async () => {

@@ -55,7 +55,7 @@ export class NodeMonitor {
   }
 
   #facts(scope: StatusScope): ClusterFacts {
-    const { name, replica, backupStatus, jobProblems } = this.#parts;
+    const { name, replica, backupStatus } = this.#parts;
     const [own, ...others] = replica.statuses.all(scope, backupStatus());
     const isSilent = own === undefined;
     // A client's replica does not know the node's name.
@@ -65,9 +65,18 @@ export class NodeMonitor {
       context: { kind: 'library' },
       // Asking a silent thread for the members would block this one.
       ...withDistinctNames(isSilent ? [] : this.#members(), statuses),
-      problems: groupedProblems(jobProblems()),
+      problems: groupedProblems(this.#jobProblems(status)),
       formatId: String,
     };
+  }
+
+  /** A run that has ended long ago is still in progress in the tables of a node that is cut off or catching up. */
+  #jobProblems({ leader }: MemberStatus): readonly JobProblem[] {
+    const { replica, jobProblems } = this.#parts;
+    const all = jobProblems();
+    const others = all.filter(({ name }) => name !== 'JOB_HUNG');
+    if (others.length === all.length) return all;
+    return leader === 0 || replica.report().isBehind ? others : all;
   }
 
   #members(): readonly KnownMember[] {

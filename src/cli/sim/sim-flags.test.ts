@@ -44,6 +44,7 @@ test('progress names seeds, simulated time, failures and what is left', () => {
   expect(progressText(summary, 0.5, 65_000, 120_000)).toBe(
     '1,234 seeds · 2.0 cluster-hours · 4 a CPU-minute · 0 failures · 1 min 5 s of 2 min',
   );
+  expect(progressText(summary, 5, 65_000, 120_000)).toContain('· 0.4 a CPU-minute');
 });
 
 test('a summary shows each failure on one line with its replay, escapes and all', () => {

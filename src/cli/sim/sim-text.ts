@@ -64,7 +64,7 @@ export function progressText(
   return [
     `${formatCount(seeds)} seeds`,
     `${hours.toFixed(1)} cluster-hours`,
-    `${perMinute.toFixed(0)} a CPU-minute`,
+    `${Number(perMinute.toPrecision(2))} a CPU-minute`,
     `${failures.length} failures`,
     `${wholeDuration(elapsedMs)}${limit}`,
   ].join(' · ');

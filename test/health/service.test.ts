@@ -74,14 +74,16 @@ test('a client sees the problems of jobs, and has its name in its own', async ()
   expect(client.health().problems[0]).toMatchObject({ name: 'NOT_JOINED', subject: 'script' });
 });
 
-test('a node that is cut off or catching up does not take a finished run for a hung one', async () => {
+test('a node that is cut off or catching up still reports a hung run, but no finished one', async () => {
   const cluster = new NodeCluster();
   const { clock, network } = cluster;
   const options = { heartbeatMs: 200, electionMs: 1000 };
   for (const id of [1, 2, 3]) await cluster.start(id, { with: [1, 2, 3], options });
   const leader = await cluster.leader();
   const late = cluster.node((leader.id % 3) + 1);
-  const names = () => late.health().problems.map(({ name }) => name);
+  const hung = () => late.health().problems.flatMap(p => (p.name === 'JOB_HUNG' ? p.subject : []));
+  leader.schedule('hangs', { everyMs: 5000 }, () => new Promise<void>(() => {}));
+  await clock.advance(45_000);
   let isRunning = false;
   leader.schedule('a', { everyMs: 10_000 }, async () => {
     isRunning = true;
@@ -91,13 +93,13 @@ test('a node that is cut off or catching up does not take a finished run for a h
   await clock.advance(1000);
   network.isolate(late.id);
   await clock.advance(40_000);
-  expect(names()).toContain('NO_QUORUM');
-  expect(names()).not.toContain('JOB_HUNG');
+  expect(late.health().verdict).toBe('unavailable');
+  expect(hung()).toEqual(['hangs']);
 
   network.healAll();
   for (let ms = 0; ms < 5000 && late.leader === 0; ms++) await clock.advance(1);
   expect(late.health().problem).toContain('catching up');
-  expect(names()).not.toContain('JOB_HUNG');
+  expect(hung()).toEqual(['hangs']);
 });
 
 test('a backup that failed while the clock was ahead is no problem once none is due', async () => {

@@ -34,6 +34,7 @@ export class NodeMonitor {
   #commitIndex = 0;
   #writes = 0;
   #leaderChanges = 0;
+  #hungRuns: ReadonlySet<string> = new Set();
 
   constructor(parts: MonitorParts) {
     this.#parts = parts;
@@ -70,13 +71,17 @@ export class NodeMonitor {
     };
   }
 
-  /** A run that has ended long ago is still in progress in the tables of a node that is cut off or catching up. */
+  /**
+   * A run that has ended long ago is still in progress in the tables of a node that is cut off or catching up. Such a
+   * node reports only the hung runs that it had found before.
+   */
   #jobProblems({ leader }: MemberStatus): readonly JobProblem[] {
     const { replica, jobProblems } = this.#parts;
     const all = jobProblems();
-    const others = all.filter(({ name }) => name !== 'JOB_HUNG');
-    if (others.length === all.length) return all;
-    return leader === 0 || replica.report().isBehind ? others : all;
+    const hung = all.flatMap(({ run }) => run ?? []);
+    if (hung.length === 0 || (leader !== 0 && !replica.report().isBehind))
+      this.#hungRuns = new Set(hung);
+    return all.filter(({ run }) => run === undefined || this.#hungRuns.has(run));
   }
 
   #members(): readonly KnownMember[] {

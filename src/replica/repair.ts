@@ -21,7 +21,7 @@ import { Application } from '../members/application.ts';
 import { encodeEmptyNodeStatus } from '../members/empty-node-status.ts';
 import type { NodeId } from '../raft/types.ts';
 import { DAMAGE_ADVICE, type Identity } from '../storage/log-store.ts';
-import type { DamagedStore } from '../storage/set-aside.ts';
+import { type DamagedStore, KEEP_IF_FORKED } from '../storage/set-aside.ts';
 import type { GuardedTransport } from '../transport/transport.ts';
 import type { Introduction, PeerAddress } from '../wire/introduction.ts';
 import { WIRE_VERSION, WIRE_VERSION_MIN } from '../wire/message.ts';
@@ -95,8 +95,8 @@ export async function replaceReplica(
     parts.log(
       'warn',
       isDamaged
-        ? `the cluster has replaced this node, which now fetches the data again. Its damaged files are kept in ${kept}. Check the disk, and delete them once the node is healthy.`
-        : `the cluster has added this node again, which now fetches the data. Its files from before the removal are kept in ${kept}. Delete them once the node is healthy.`,
+        ? `the cluster has replaced this node, which now fetches the data again. Its damaged files are kept in ${kept}. Check the disk, and delete them once the node is healthy. ${KEEP_IF_FORKED}`
+        : `the cluster has added this node again, which now fetches the data. Its files from before the removal are kept in ${kept}. Delete them once the node is healthy. ${KEEP_IF_FORKED}`,
     );
   } finally {
     await store.close();

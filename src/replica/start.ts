@@ -4,7 +4,7 @@
 import { KontikiError } from '../base/errors.ts';
 import { planStart, type StartFacts } from '../members/start/plan.ts';
 import type { Identity, LogStore } from '../storage/log-store.ts';
-import type { SetAsideRoom } from '../storage/set-aside.ts';
+import { KEEP_IF_FORKED, type SetAsideRoom } from '../storage/set-aside.ts';
 import { isRemoval, LostLogError, startError } from './driver/errors.ts';
 import { type RepairParts, replaceReplica } from './repair.ts';
 
@@ -67,7 +67,7 @@ async function open<T>(parts: StartParts<T>): Promise<T> {
   if (room !== undefined && store.recovered !== null)
     parts.log(
       'warn',
-      `the files of a replaced replica take room, and can be deleted if the other members are healthy: ${room.folders.join(', ')}`,
+      `the files of a replaced replica take room, and can be deleted if the other members are healthy: ${room.folders.join(', ')}. ${KEEP_IF_FORKED}`,
     );
   if (!isUnused(store)) return parts.launch(store);
   const isDiscarded = await discardIfOutdated(store, room, parts).catch(async error => {
@@ -113,6 +113,6 @@ async function discardIfOutdated(
 
 function noRoomError({ folders, neededBytes, freeBytes }: SetAsideRoom): KontikiError {
   const [needed, free] = [neededBytes, freeBytes].map(bytes => (bytes / 1e6).toFixed(1));
-  const text = `there is no room to fetch the data again: that needs about ${needed} MB, and ${free} MB are free. The cluster has replaced this node, so its old files can be deleted if the other members are healthy: ${folders.join(', ')}. Or enlarge the volume. Then start the node again.`;
+  const text = `there is no room to fetch the data again: that needs about ${needed} MB, and ${free} MB are free. The cluster has replaced this node, so its old files can be deleted if the other members are healthy: ${folders.join(', ')}. Or enlarge the volume. Then start the node again. ${KEEP_IF_FORKED}`;
   return new KontikiError('STORAGE_FULL', 'not-applied', text);
 }

@@ -17,6 +17,10 @@ import { type Identity, StorageError } from './log-store.ts';
 import { readNotes } from './notes.ts';
 import { SNAPSHOT_DIR } from './snapshots/files.ts';
 
+/** The log of a damaged or removed replica is never compared with the leader's, so a divergence would go unnoticed. */
+export const KEEP_IF_FORKED =
+  'If any member was started from an old copy of its volume, keep the files: they may hold acknowledged writes that the cluster lacks.';
+
 const SET_ASIDE = /^(?:damaged|removed)-(\d{1,9})$/;
 const README = 'README';
 const IDENTITY_BYTES_MAX = 4096;
@@ -135,7 +139,7 @@ async function copyIdentity(disk: Disk, target: Path): Promise<void> {
 
 function readme(reason: string): string {
   return (
-    'These files belonged to a replica that its cluster has replaced. Delete this folder once the node is healthy.\n' +
+    `These files belonged to a replica that its cluster has replaced. Delete this folder once the node is healthy. ${KEEP_IF_FORKED}\n` +
     `They were set aside because of this error: ${reason}\n`
   );
 }

@@ -25,7 +25,7 @@ export function wordsFor(config: ServerConfig, nameOf: (member: number) => strin
     replace: id => `The members have to replace ${nameOf(id)}`,
     afterRemoval: config.autoMembers
       ? 'With --auto-members it joins again once it is declared'
-      : 'If a new replica has taken its place, stop that one first. Then empty --data-dir and start the ' +
+      : 'If a new replica has taken its place, stop that one first. Then move the files of --data-dir away and start the ' +
         'server again: it is taken back, or says who has to add it',
     rejoining: 'start the server again',
     recovery: '`kontiki recover`',

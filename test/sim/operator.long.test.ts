@@ -29,7 +29,11 @@ function mount(pod: Pod, volume = pod.emptyVolume()): void {
 }
 
 /** Grows a cluster of one, and then puts its first volume back. */
-async function rollBackAfterGrowth(replicas: number, { main, context, healthy, pass }: Scene) {
+async function rollBackAfterGrowth(
+  replicas: number,
+  { main, context, healthy, pass }: Scene,
+  meanwhile = async () => {},
+) {
   const first = main.slots[0]!;
   const old = first.volume.clone();
   main.resize(replicas);
@@ -37,13 +41,27 @@ async function rollBackAfterGrowth(replicas: number, { main, context, healthy, p
   for (const { node } of main.pods) context.network.cut(first.node, node);
   mount(first, old);
   await pass(8000);
+  await meanwhile();
   context.network.healAll();
 }
+
+test('the old volume of a grown cluster stops as diverged when the leader reaches it', () =>
+  serverScenario({ nodes: 1, backup: null }, async scene => {
+    await rollBackAfterGrowth(3, scene);
+    await scene.until(() => scene.main.slots[0]!.failure?.message.includes('HISTORY_DIVERGED'));
+    await expectHealedBy('recoverCommand', scene);
+  }));
 
 test('both sides of a fork under one cluster id raise an alarm, and the smaller one is not ready', () =>
   serverScenario({ nodes: 1, backup: null }, async scene => {
     const { main, until } = scene;
-    await rollBackAfterGrowth(3, scene);
+    // With configurations at one index, the old side refuses the others as removed, so no append reaches it.
+    await rollBackAfterGrowth(3, scene, async () => {
+      const [old, grown] = main.pods.map(pod => pod.member!.membership);
+      const { id, address } = old!.members.list()[0]!;
+      while (old!.newestVersion().index < grown!.newestVersion().index)
+        await old!.members.move(id, address);
+    });
     await until(() =>
       main.pods.every(({ member }) => member?.membership.alarms[0]?.code === 'membersElsewhere'),
     );

@@ -50,10 +50,13 @@ export function goneMembers({ member, deployment }: Pod): number[] {
 function hasIntactMajority(pod: Pod): boolean {
   if (pod.member === null || pod.member.driver.lacksState) return false;
   const { config, members } = pod.member.membership.newestVersion();
+  const { last } = pod.member.driver.report().raft;
   const isIntact = (id: number) =>
     pod.deployment.pods.some(other => {
       if (other.member?.id !== id || clusterOf(other) !== clusterOf(pod)) return false;
-      const { membership } = other.member;
+      const { membership, driver } = other.member;
+      // Without its state, a member can send the pod neither a snapshot nor the entries that it has compacted.
+      if (driver.lacksState && driver.report().raft.compacted.index > last.index) return false;
       return membership.waitsFor === null && membership.birth === members.get(id)?.birth;
     });
   const isQuorum = (voters: readonly number[]) =>

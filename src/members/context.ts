@@ -14,6 +14,8 @@ export class Context {
   readonly releases = new PeerReleases();
   facts: Facts = { now: 0, leader: NO_NODE, isLeader: false, links: [] };
   hasStartedWithData = false;
+  /** The stored commit index, if this node has started without its state; otherwise 0. */
+  lostStateIndex = 0;
   readonly #abstentions = new Set<string>();
   /** Addresses with a probe in flight. */
   readonly #probing = new Set<string>();

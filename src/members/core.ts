@@ -221,6 +221,7 @@ export class MembersCore {
     const metEarly = this.#state.kind === 'starting' ? this.#state.met : [];
     this.#readBook(stored);
     node.hasStartedWithData = stored.lacksState || node.book.newest.cluster !== 0;
+    if (stored.lacksState) node.lostStateIndex = stored.commitIndex;
     // The address book was lost with the state, but this log may be the only one that can win an election.
     if (stored.lacksState && node.book.newest.cluster === 0) this.#becomeEligible();
     this.#state = { kind: 'probing', admission: new Admission(node, stored.lacksState) };

@@ -97,11 +97,25 @@ export class Member {
     // A wiped peer that is still replaying the log would vote on behalf of its previous replica.
     if (listed !== undefined && !wasMember) return 'unknownPeer';
     if (this.reports.isNeverCommitted(theirs)) return 'removed';
+    if (this.#isFellowWithoutState(peer, theirs)) return null;
     // The peer may have been added while this node was away.
     if (theirs.index > newest.index) return null;
     // Of two configurations at one index, the committed one wins. The initial configuration removes no member.
     const isOverruled = committed.index === theirs.index && theirs.index > 1;
     return wasMember && (committed.index > theirs.index || isOverruled) ? 'removed' : 'unknownPeer';
+  }
+
+  /**
+   * Two members that have lost their address books with their states know each other only from a third one's handshake.
+   * They need a link, because one of their logs may be the only one that can win an election.
+   */
+  #isFellowWithoutState(peer: NodeId, { birth }: Introduction): boolean {
+    const node = this.#node;
+    const report = this.reports.newest;
+    if (report === null || node.book.newest.cluster !== 0) return false;
+    // A log from before that configuration could count the vote of a new replica for its predecessor.
+    if (report.index > node.lostStateIndex || !node.isListedBy(report)) return false;
+    return report.members.some(one => one.id === peer && one.birth === birth);
   }
 
   /** A node that knows that it was replaced gives that as its reason for waiting. */

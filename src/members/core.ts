@@ -7,7 +7,7 @@
 
 import { randomId } from '../base/clock.ts';
 import { unreachable } from '../raft/assert.ts';
-import { type LogIndex, NO_NODE, type NodeId } from '../raft/types.ts';
+import { type History, type LogIndex, NO_NODE, type NodeId } from '../raft/types.ts';
 import type { HelloRefusal } from '../wire/handshake.ts';
 import type { Introduction, PeerAddress } from '../wire/introduction.ts';
 import { WIRE_VERSION } from '../wire/message.ts';
@@ -15,6 +15,7 @@ import { type AddressBook, isStateOfOtherCluster } from './address-book.ts';
 import { Admission } from './admission.ts';
 import { memberOf, tryToEnter } from './bootstrap.ts';
 import { Context } from './context.ts';
+import { supports } from './features.ts';
 import { requiredFormats, type UpgradeState, upgradeState } from './formats.ts';
 import type { Answer, Effect, Facts, Input, Link, MembersSettings, StoredState } from './io.ts';
 import type { Member } from './member.ts';
@@ -126,7 +127,7 @@ export class MembersCore {
   }
 
   /** This node's handshake data. */
-  introduction(leader: NodeId): Introduction {
+  introduction(leader: NodeId, history?: History): Introduction {
     const { settings, book, ownAddress: address } = this.#node;
     const { birth, returns } = settings;
     const { cluster, index, members, origin } = this.#member?.introduction ?? {
@@ -135,6 +136,7 @@ export class MembersCore {
       members: [],
       origin: null,
     };
+    const sendsHistory = cluster !== 0 && supports(book.committed.formats, 'handshakeHistory');
     return {
       cluster,
       index,
@@ -148,6 +150,7 @@ export class MembersCore {
       formats: requiredFormats(book.newest),
       reads: WIRE_VERSION,
       ...(settings.holdsUpgrade === true && { holdsUpgrade: true }),
+      ...(sendsHistory && history !== undefined && { history }),
       ...this.#member?.card,
       ...this.#admission?.introduction,
     };

@@ -2,7 +2,8 @@
 // that was never committed for a later re-addition. So a node without a leader asks its peers whether they list it. A
 // peer may lag, so its answer only leads to a log message and never stops the node.
 
-import { type LogIndex, NO_NODE } from '../raft/types.ts';
+import { NO_NODE } from '../raft/types.ts';
+import type { Introduction } from '../wire/introduction.ts';
 import type { Context } from './context.ts';
 import { MembershipPoll } from './poll.ts';
 
@@ -11,8 +12,8 @@ const POLL_EVERY_MS = 1000;
 export class ExclusionCheck {
   /** Whether, according to the last answers, the cluster works without this replica. */
   isExcluded = false;
-  /** The index of the configuration in that answer. */
-  index: LogIndex = 0;
+  /** The last of those answers. */
+  answer: Introduction | null = null;
   readonly poll: MembershipPoll;
   readonly #node: Context;
   #nextPollAt: number;
@@ -28,7 +29,7 @@ export class ExclusionCheck {
     if (leader !== NO_NODE) return this.#sawLeader();
     const answer = this.poll.newest;
     if (answer !== null) this.isExcluded = !this.#node.isListedBy(answer);
-    this.index = answer?.index ?? this.index;
+    this.answer = answer ?? this.answer;
     if (now < this.#nextPollAt) return;
     // A cluster that has lost its leader may drop the removal, and need this node's vote.
     if (answer === null) this.isExcluded = false;

@@ -37,6 +37,8 @@ const FIRST_FORMAT = {
   sessionOffsets: 6,
   /** Server: a request to compare the stores that names no revision, so that each member hashes all that it has. */
   wholeStoreCheck: 6,
+  /** The commit index and the leadership marks in handshakes, which a node compares before it accepts its removal. */
+  handshakeHistory: 6,
 } as const;
 
 export type Feature = keyof typeof FIRST_FORMAT;

@@ -6,7 +6,7 @@
 // succeeds as `appended` and `applied`. The core never calls its host.
 
 import type { Random } from '../base/clock.ts';
-import type { ConfigChange, Configuration, LogIndex, NodeId } from '../raft/types.ts';
+import type { ConfigChange, Configuration, History, LogIndex, NodeId } from '../raft/types.ts';
 import type { HelloRefusal } from '../wire/handshake.ts';
 import type { Introduction, Origin, PeerAddress } from '../wire/introduction.ts';
 import type { ConfigEntry } from './address-book.ts';
@@ -56,6 +56,8 @@ export interface Facts {
   readonly leader: NodeId;
   readonly isLeader: boolean;
   readonly links: readonly Link[];
+  /** Undefined until the log is read. */
+  readonly history?: History | undefined;
 }
 
 export interface Link extends PeerAddress {
@@ -170,6 +172,8 @@ export type Effect =
   | { readonly kind: 'endDelayed' }
   /** Stop the node: its own log, or a peer, says that it is no longer a member. */
   | { readonly kind: 'removed'; readonly by: 'log' | 'peer' }
+  /** Stop the node for good: the peer that reports its removal has committed other entries, from `index` on. */
+  | { readonly kind: 'diverged'; readonly index: LogIndex; readonly peerAddress: string }
   /** Stop the node for good: `peer` belongs to a cluster that was recovered from the same replica before. */
   | { readonly kind: 'recoveredAgain'; readonly peer: NodeId }
   /** Stop the node: its state machine and its log belong to different clusters. */

@@ -195,7 +195,7 @@ export class Member {
     if (theirs.cluster === 0) this.newcomers.recordProbe(peer, theirs, facts.now);
     else if (theirs.cluster !== this.cluster) this.#onOtherClusterHandshake(peer, theirs);
     else if (refusal === 'removed' && theirs.index > book.committed.index)
-      this.removal.reportedByPeer(theirs.index);
+      this.removal.reportedByPeer(theirs);
     else this.#onMemberHandshake(peer, theirs);
   }
 
@@ -283,9 +283,10 @@ export class Member {
 
   /** No peer notifies a node whose own log has its removal. It has to end all the same, to join as a new replica. */
   #endIfExcluded(): void {
-    const { isExcluded, index } = this.#exclusion;
+    const { isExcluded, answer } = this.#exclusion;
+    if (!isExcluded || answer === null) return;
     const known = (this.reports.newest ?? this.#node.book.newest).index;
-    if (isExcluded && index >= known && this.removal.stays) this.removal.reportedByPeer(index);
+    if (answer.index >= known && this.removal.stays) this.removal.reportedByPeer(answer);
   }
 
   /** A new cluster has no leader to disrupt, so the bootstrapping node campaigns as soon as it reaches a majority. */

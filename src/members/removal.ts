@@ -1,8 +1,10 @@
 // Detects this node's removal: a leader learns of it from its own log, any other node from a peer that rejects it. A
 // node that was paused gets the oldest messages first and may have been re-added, so it waits briefly before it stops.
 // Stopping is final, so it then polls its peers, and keeps running until a peer with a leader confirms that it is not
-// being added.
+// being added. A peer whose log has diverged from this one can't remove the node, which then stops as diverged: the data
+// of a removed node may be set aside, and here it may be the only copy of acknowledged writes.
 
+import { committedDifference } from '../raft/marks.ts';
 import { type LogIndex, NO_NODE, type NodeId } from '../raft/types.ts';
 import type { Introduction } from '../wire/introduction.ts';
 import type { Context } from './context.ts';
@@ -22,13 +24,12 @@ const PROBE_TO_ADD_MS = 1000;
  */
 const DELAYS_MAX = 8;
 
-type Source = keyof typeof GRACE_MS;
-
 interface PendingRemoval {
   readonly kind: 'pending';
   /** The index of a configuration that does not list this replica. */
   readonly index: LogIndex;
-  readonly by: Source;
+  /** The handshake that has that configuration; null if it is in the local log. */
+  readonly report: Introduction | null;
   polls: number;
   delays: number;
 }
@@ -77,11 +78,12 @@ export class Removal {
     const node = this.#node;
     if (this.#leader !== node.settings.id) return;
     const isListed = node.isListedIn(node.book.committed) || node.isListedIn(node.book.newest);
-    if (this.wasListed && !isListed) this.#startGracePeriod(node.book.committed.index, 'log');
+    if (this.wasListed && !isListed) this.#startGracePeriod(node.book.committed.index, null);
   }
 
-  reportedByPeer(index: LogIndex): void {
-    if (this.stays || this.#isSecondRemoval(index)) this.#startGracePeriod(index, 'peer');
+  reportedByPeer(report: Introduction): void {
+    const { index } = report;
+    if (this.stays || this.#isSecondRemoval(index)) this.#startGracePeriod(index, report);
   }
 
   /** Whether the local log has re-added this replica during the wait, and the removal at `index` is later still. */
@@ -96,13 +98,14 @@ export class Removal {
     if (state.kind !== 'pending') return;
     if (this.#isAddedAfter(state.index, reported)) this.#state = { kind: 'listed' };
     else if (this.#node.settings.confirmsRemoval) this.#confirm(state);
-    else this.#end(state);
+    else this.#end(state.report);
   }
 
   #confirm(state: PendingRemoval): void {
     const answer = state.polls === 0 ? null : this.poll.newest;
     if (answer !== null && answer.index >= state.index && !this.#node.isListedBy(answer)) {
-      if (!this.#mayBeAdded(answer) || state.delays === DELAYS_MAX) return this.#end(state);
+      if (!this.#mayBeAdded(answer) || state.delays === DELAYS_MAX)
+        return this.#end(state.report === null ? null : answer);
       state.delays += 1;
     }
     if (state.polls === 1) this.#node.emit({ kind: 'endDelayed' });
@@ -118,9 +121,15 @@ export class Removal {
     return isExpected || facts.now - this.#probedAt < PROBE_TO_ADD_MS;
   }
 
-  #end({ by }: PendingRemoval): void {
+  /** @param report The handshake that the removal rests on; null if the local log has it. */
+  #end(report: Introduction | null): void {
+    const node = this.#node;
     this.#state = { kind: 'removed' };
-    this.#node.emit({ kind: 'removed', by });
+    if (report === null) return node.emit({ kind: 'removed', by: 'log' });
+    const own = node.facts.history;
+    const index = own && report.history ? committedDifference(own, report.history) : null;
+    if (index === null) node.emit({ kind: 'removed', by: 'peer' });
+    else node.emit({ kind: 'diverged', index, peerAddress: report.address });
   }
 
   #isAddedAfter(index: LogIndex, reported: Introduction | null): boolean {
@@ -144,9 +153,10 @@ export class Removal {
     );
   }
 
-  #startGracePeriod(index: LogIndex, by: Source): void {
+  #startGracePeriod(index: LogIndex, report: Introduction | null): void {
     if (this.#state.kind === 'removed') return;
-    this.#state = { kind: 'pending', index, by, polls: 0, delays: 0 };
-    this.#node.emit({ kind: 'setTimer', timer: 'removal', ms: GRACE_MS[by] });
+    this.#state = { kind: 'pending', index, report, polls: 0, delays: 0 };
+    const ms = report === null ? GRACE_MS.log : GRACE_MS.peer;
+    this.#node.emit({ kind: 'setTimer', timer: 'removal', ms });
   }
 }

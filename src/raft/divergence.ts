@@ -7,7 +7,7 @@
 import type { Core } from './core.ts';
 import type { Divergence, Writer } from './io.ts';
 import type { Log } from './log.ts';
-import { isSameMark, markOf, NO_MARKS } from './marks.ts';
+import { isSameMark, lacks, markOf, NO_MARKS } from './marks.ts';
 import type { AppendRequest, SnapshotRequest } from './messages.ts';
 import type { LogId, LogIndex, Mark, Term } from './types.ts';
 
@@ -47,11 +47,6 @@ function firstDifference(log: Log, theirs: readonly Mark[], term: Term): LogInde
   const onlyHere = own.find(mark => (isComplete || mark.term < term) && lacks(theirs, mark));
   const onlyThere = theirs.find(mark => lacks(own, mark) || isUnmarkedAt(log, mark.index));
   return Math.min(onlyHere?.index ?? Infinity, onlyThere?.index ?? Infinity);
-}
-
-function lacks(marks: readonly Mark[], mark: Mark): boolean {
-  const reachesBack = marks.length > 0 && marks[0]!.index <= mark.index;
-  return reachesBack && !marks.some(other => isSameMark(other, mark));
 }
 
 function isUnmarkedAt(log: Log, index: LogIndex): boolean {

@@ -62,6 +62,7 @@ import {
   type Configuration,
   type Entry,
   type HardState,
+  type History,
   type LogIndex,
   NO_NODE,
   type NodeId,
@@ -212,6 +213,11 @@ export class Raft {
 
   get currentTerm(): Term {
     return this.#core.currentTerm;
+  }
+
+  get history(): History {
+    const { commitIndex, marks } = this.#core.log;
+    return { commitIndex, marks: marks.all };
   }
 
   /** The configuration in force. */

@@ -81,6 +81,12 @@ export interface Mark extends LogId {
   readonly value: number;
 }
 
+/** What identifies the committed prefix of a log. The marks may reach beyond it. */
+export interface History {
+  readonly commitIndex: LogIndex;
+  readonly marks: readonly Mark[];
+}
+
 /** Which prefix of the log a snapshot replaces, and the configuration at that point. */
 export interface SnapshotMeta {
   readonly last: LogId;

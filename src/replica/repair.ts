@@ -3,7 +3,8 @@
 // The member first asks the leader to replace it. Meanwhile it runs no Raft core, so it neither votes nor acknowledges,
 // and its files stay in place. The leader commits the request in the full configuration, then removes the old replica,
 // and only then adds the new one (members/next-change.ts). A member that lists the new replica id therefore proves that
-// a quorum of the others has every committed entry. Only then are the damaged files set aside.
+// a quorum of the others has every committed entry. Only then are the damaged files set aside, unless
+// they have committed entries that the cluster lacks: that can happen after a start from old copies of volumes.
 //
 // With automatic membership, a removed member joins again in the same way, once it is declared (docs/adr/0033).
 
@@ -15,16 +16,19 @@ import {
   type PlainAdvice,
 } from '../base/advice/advice.ts';
 import { NOT_REPAIRED_ADVICE, OTHER_CLUSTER_ADVICE } from '../base/advice/stored-data.ts';
+import type { Wording } from '../base/advice/wording.ts';
 import { type Clock, pause, type Random, randomId } from '../base/clock.ts';
-import { KontikiError } from '../base/errors.ts';
+import { KontikiError, messageOf } from '../base/errors.ts';
 import { Application } from '../members/application.ts';
 import { encodeEmptyNodeStatus } from '../members/empty-node-status.ts';
-import type { NodeId } from '../raft/types.ts';
+import { committedDifference, isSameMark } from '../raft/marks.ts';
+import type { History, LogIndex, Mark, NodeId } from '../raft/types.ts';
 import { DAMAGE_ADVICE, type Identity } from '../storage/log-store.ts';
 import { type DamagedStore, KEEP_IF_FORKED } from '../storage/set-aside.ts';
 import type { GuardedTransport } from '../transport/transport.ts';
-import type { Introduction, PeerAddress } from '../wire/introduction.ts';
+import type { Introduction, Origin, PeerAddress } from '../wire/introduction.ts';
 import { WIRE_VERSION, WIRE_VERSION_MIN } from '../wire/message.ts';
+import { divergedFromCluster } from './driver/diverged.ts';
 import { NotRepairedError } from './driver/errors.ts';
 import { explainUnlisted } from './members/auto-members-texts.ts';
 
@@ -55,6 +59,8 @@ export interface RepairParts {
   readonly random: Random;
   readonly log: (level: 'info' | 'warn', message: string) => void;
   readonly onAdvice?: AdviceListener | undefined;
+  /** Default: the library's. */
+  readonly words?: Wording;
   /** Ends the wait, for a shutdown. */
   readonly signal?: AbortSignal | undefined;
   /** This process was a working member before its removal, so its list is not a new one. */
@@ -90,6 +96,7 @@ export async function replaceReplica(
     const request = new ReplacementRequest(links, birth, parts, !isDamaged && parts.hasServed);
     const obstacle = await request.wait(isDamaged ? 'limited' : 'unlimited');
     if (obstacle !== null) throw isDamaged ? notRepaired(failure, obstacle) : failure;
+    if (isDamaged) await refuseIfDiverged(store, request.confirmation!, failure, parts);
     const { clusterId, nodeId } = links.identity;
     const kept = await store.setAside({ clusterId, nodeId, birth }, failure.message);
     parts.log(
@@ -105,6 +112,8 @@ export async function replaceReplica(
 
 /** Probes the members with the handshake of a new, empty replica, until one of them lists that replica. */
 class ReplacementRequest {
+  /** The handshake of a member that lists the new replica. */
+  confirmation: Introduction | null = null;
   readonly #links: RepairLinks;
   readonly #parts: RepairParts;
   readonly #introduction: Introduction;
@@ -114,7 +123,6 @@ class ReplacementRequest {
   readonly #probing = new Set<string>();
   #lastMember: Introduction | null = null;
   #hasMetOtherCluster = false;
-  #isConfirmed = false;
 
   constructor(links: RepairLinks, birth: number, parts: RepairParts, hasServed = false) {
     this.#links = links;
@@ -157,7 +165,7 @@ class ReplacementRequest {
       await transport.start({ receive() {}, unreachable() {} });
       const startedAt = clock.now();
       let logAfterMs = FIRST_LOG_MS;
-      while (!this.#isConfirmed) {
+      while (this.confirmation === null) {
         if (signal?.aborted === true) return 'the node was told to stop';
         const limitMs = this.#addresses.size === 0 ? FIRST_CONTACT_MS : REPAIR_WAIT_MS;
         const waitedMs = clock.now() - startedAt;
@@ -203,7 +211,7 @@ class ReplacementRequest {
     for (const member of [...theirs.members, { id: peer, address: theirs.address }])
       this.#addPeer(member);
     if (theirs.members.some(member => member.id === nodeId && member.birth === birth))
-      this.#isConfirmed = true;
+      this.confirmation = theirs;
   }
 
   #addPeer({ id, address }: PeerAddress): void {
@@ -237,9 +245,36 @@ class ReplacementRequest {
   }
 }
 
+async function refuseIfDiverged(
+  store: DamagedStore,
+  theirs: Introduction,
+  failure: KontikiError,
+  { log, words }: RepairParts,
+): Promise<void> {
+  if (theirs.history === undefined) return;
+  const own = await store.readHistory?.().catch(error => {
+    log('warn', `the damaged log can't be compared with the cluster's: ${messageOf(error)}`);
+  });
+  const index = own ? forkIndex(own, theirs.history, theirs.origin) : null;
+  if (index === null) return;
+  const { text } = divergedFromCluster(index, words);
+  await store.markDiverged?.(text).catch(error => log('warn', messageOf(error)));
+  throw divergedAndDamaged(text, failure);
+}
+
+/**
+ * A damaged directory may not show its cluster, and a cluster that was restored or recovered differs from its
+ * predecessor on purpose. So a difference counts only if both logs have a mark from after the cluster's origin.
+ */
+function forkIndex(own: History, theirs: History, origin: Origin | null): LogIndex | null {
+  const isShared = (mark: Mark) => own.marks.some(other => isSameMark(other, mark));
+  const isSameCluster = theirs.marks.some(m => m.index > (origin?.index ?? 0) && isShared(m));
+  return isSameCluster ? committedDifference(own, theirs) : null;
+}
+
 /** The files may hold the only copy of acknowledged writes, so the operator has to choose a history. */
 function divergedAndDamaged(diverged: string, failure: KontikiError): KontikiError {
-  const text = `${diverged} The data is also damaged (${failure.code}). Automatic repair has changed nothing.`;
+  const text = `${diverged} The data is also damaged (${failure.code}). Automatic repair has left it in place.`;
   return new KontikiError('HISTORY_DIVERGED', 'not-applied', text);
 }
 

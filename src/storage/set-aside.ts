@@ -4,6 +4,7 @@
 // A data-loss marker exists throughout the move. After a crash the directory is therefore refused as damaged again, and
 // the next repair continues in the same `damaged-N/`, whose README is written last.
 
+import type { History } from '../raft/types.ts';
 import {
   isRemovalReason,
   MARKER_FILE,
@@ -14,10 +15,12 @@ import type { Disk, Path } from './disk.ts';
 import { IDENTITY_FILE, readIdentity, replaceFile, writeIdentity } from './identity.ts';
 import { LOG_DIR } from './log/segment.ts';
 import { type Identity, StorageError } from './log-store.ts';
-import { readNotes } from './notes.ts';
+import { readNotes, writeNote } from './notes.ts';
+import { committedHistory } from './salvage/committed-history.ts';
+import { scanLog } from './salvage/scan-log.ts';
 import { SNAPSHOT_DIR } from './snapshots/files.ts';
 
-/** The log of a damaged or removed replica is never compared with the leader's, so a divergence would go unnoticed. */
+/** Damage can hide the part of a log that has diverged from the cluster's. */
 export const KEEP_IF_FORKED =
   'If any member was started from an old copy of its volume, keep the files: they may hold acknowledged writes that the cluster lacks.';
 
@@ -36,6 +39,10 @@ export interface DamagedStore {
   readonly identity: Identity | null;
   /** Why the replica's history conflicts with its cluster's, if it has stopped for that reason. */
   readonly diverged?: string | undefined;
+  /** What the intact parts of the log have committed; null if that is unknown. */
+  readHistory?(): Promise<History | null>;
+  /** Stores `diverged` for the next start. */
+  markDiverged?(reason: string): Promise<void>;
   /** Moves the files aside and gives the directory a new identity. Resolves to the path of the moved files. */
   setAside(next: Identity, reason: string): Promise<string>;
   close(): Promise<void>;
@@ -54,9 +61,12 @@ export async function openDamagedStore(disk: Disk): Promise<DamagedStore> {
   try {
     const names = await disk.list('');
     const { diverged } = names.includes('diverged') ? await readNotes(disk, ['diverged']) : {};
+    const identity = await readableIdentity(disk, names);
     return {
-      identity: await readableIdentity(disk, names),
+      identity,
       diverged,
+      readHistory: async () => committedHistory((await scanLog(disk, identity)).records),
+      markDiverged: reason => writeNote(disk, 'diverged', reason),
       setAside: (next, reason) => setAside(disk, next, reason),
       close: () => lock.release(),
     };

@@ -42,6 +42,8 @@ const INTRODUCTION: Introduction = {
   reads: HELLO.versionMax,
 };
 
+const HISTORY = { commitIndex: 14, marks: [{ index: 2, term: 1, value: 2 ** 53 - 1 }] };
+
 test('a hello comes back as it was, in a fixed number of bytes', () => {
   const refused: Hello = { ...HELLO, purpose: 'messages', refusal: 'cluster', expected: 5 };
   for (const hello of [HELLO, refused]) {
@@ -54,6 +56,8 @@ test.each([
   INTRODUCTION,
   { ...INTRODUCTION, origin: null },
   { ...INTRODUCTION, origin: null, peerIps: [{ id: 2, address: '10.0.0.2' }] },
+  { ...INTRODUCTION, history: HISTORY },
+  { ...INTRODUCTION, origin: null, scope: 'prod', history: HISTORY },
 ])('a hello says who its sender is and whom it knows', introduction => {
   const hello = { ...HELLO, introduction };
   const bytes = encodeHello(hello);

@@ -1,8 +1,9 @@
 // The membership data in each handshake: the node's cluster, replica id and address, and the members that it knows. A
 // node that was down learns the others' current addresses from it.
 
-import type { LogIndex, NodeId } from '../raft/types.ts';
+import type { History, LogIndex, NodeId } from '../raft/types.ts';
 import type { ByteReader, ByteWriter } from './bytes.ts';
+import { decodeMarks, encodeMarks } from './entry.ts';
 
 export interface Introduction {
   /** The cluster's identity, a random number chosen at bootstrap; 0 if the node has not joined a cluster. */
@@ -36,6 +37,8 @@ export interface Introduction {
   readonly peerIps?: readonly PeerAddress[];
   /** The peer scope, which the TCP transport adds and checks. Releases before 0.5 ignore it. */
   readonly scope?: string;
+  /** Lets a node that is refused as removed compare its log with the sender's. Since version 6. */
+  readonly history?: History;
 }
 
 /**
@@ -62,6 +65,8 @@ const MEMBERS_BYTES_MAX = INTRODUCTION_BYTES_MAX - 16 * 1024;
 /** Id, replica id and the length of the address, as varints. */
 const MEMBER_OVERHEAD_BYTES = 18;
 const MEMBER_BYTES_MIN = 3;
+/** Room for the commit index and 256 marks. A handshake that is too full for them has no history. */
+const HISTORY_BYTES_MAX = 7 * 1024;
 
 const utf8 = new TextEncoder();
 const text = new TextDecoder();
@@ -83,8 +88,9 @@ export function encodeIntroduction(writer: ByteWriter, introduction: Introductio
     writer.varint(member.birth);
   }
   // The remaining fields are optional, because older releases end the record here.
-  const { card, holdsUpgrade = false, peerIps = [], scope } = introduction;
-  const hasIpList = peerIps.length > 0 || scope !== undefined;
+  const { card, holdsUpgrade = false, peerIps = [], scope, history } = introduction;
+  const hasScope = scope !== undefined || history !== undefined;
+  const hasIpList = peerIps.length > 0 || hasScope;
   const hasMore = holdsUpgrade || hasIpList;
   if (origin === null && card === undefined && !hasMore) return;
   writer.varint(origin?.birth ?? 0);
@@ -97,7 +103,10 @@ export function encodeIntroduction(writer: ByteWriter, introduction: Introductio
     writer.varint(id);
     writer.bytes(encodeAddress(address));
   }
-  if (scope !== undefined) writer.bytes(utf8.encode(scope));
+  if (hasScope) writer.bytes(utf8.encode(scope ?? ''));
+  if (history === undefined || writer.length > INTRODUCTION_BYTES_MAX - HISTORY_BYTES_MAX) return;
+  writer.varint(history.commitIndex);
+  encodeMarks(writer, history.marks);
 }
 
 export function decodeIntroduction(reader: ByteReader): Omit<Introduction, 'formats' | 'reads'> {
@@ -125,14 +134,18 @@ export function decodeIntroduction(reader: ByteReader): Omit<Introduction, 'form
     id: reader.varint(),
     address: decodeAddress(reader),
   }));
+  const scope = reader.remaining > 0 ? text.decode(reader.bytes()) : '';
   return {
     ...plain,
-    // An empty origin or card only fills the place before a later field.
+    // An empty origin, card or scope only fills the place before a later field.
     origin: origin?.index === 0 ? null : origin,
     ...((card !== '' || !hasMore) && { card }),
     ...(holdsUpgrade && { holdsUpgrade }),
     ...(length > 0 && { peerIps }),
-    ...(reader.remaining > 0 && { scope: text.decode(reader.bytes()) }),
+    ...(scope !== '' && { scope }),
+    ...(reader.remaining > 0 && {
+      history: { commitIndex: reader.varint(), marks: decodeMarks(reader) },
+    }),
   };
 }
 

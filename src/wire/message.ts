@@ -25,7 +25,7 @@ import { beginFrame, endFrame } from './frame.ts';
  * - 3: their replies carry the follower's election timeout, and whether it needs a snapshot.
  * - 4: the cluster records its format version, and leaderships have marks.
  * - 5: reverse connections and status requests between peers; the log may have more schedule commands.
- * - 6: instances hold a lease in the checkpoint store.
+ * - 6: instances hold a lease in the checkpoint store; handshakes carry the commit index and the marks.
  */
 export const WIRE_VERSION = 6;
 /** The newest format version of the previous release, 0.4. */

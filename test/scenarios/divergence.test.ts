@@ -128,6 +128,30 @@ describe('a member that returns with writes which the others have forgotten', ()
     expect(await story.returnOf(1)).toMatch(/HISTORY_DIVERGED: .* entry 6 /);
   });
 
+  test('stops as diverged, not as removed, if the others have removed it meanwhile', async () => {
+    const story = await Story.fork([4], [1]);
+    await story.run((await story.leader()).members.remove(1));
+    expect(await story.returnOf(1)).toMatch(/HISTORY_DIVERGED: .* removed, .* from 6 on/);
+    expect(story.backup(1).files()).toContain('diverged');
+  });
+
+  test('stops as diverged if an empty node has taken its place meanwhile', async () => {
+    const story = await Story.fork([4], [1]);
+    const forked = story.backup(1);
+    story.wipe(1);
+    await story.run((await story.start(1, { with: ALL, options: { rejoin: true } })).ready);
+    await story.run(story.node(1).driver.stop());
+    story.putBack(1, forked);
+    expect(await story.returnOf(1)).toMatch(/HISTORY_DIVERGED: .* from 6 on/);
+  });
+
+  test('stops as removed on its disk from before the fork', async () => {
+    const story = await Story.fork([4], [1]);
+    await story.run((await story.leader()).members.remove(1));
+    story.putBack(1, story.beforeFork);
+    expect(await story.returnOf(1)).toMatch(/REMOVED: /);
+  });
+
   test('is not repaired automatically when its data is damaged too', async () => {
     const story = await Story.fork([4], [1]);
     await story.returnOf(1);
@@ -138,6 +162,18 @@ describe('a member that returns with writes which the others have forgotten', ()
       /HISTORY_DIVERGED: .* entry 6 .* also damaged/,
     );
     expect(story.backup(1).files()).toContain('diverged');
+  });
+
+  test('is not repaired automatically if the damage is found before the divergence', async () => {
+    const story = await Story.fork([4], [1]);
+    const disk = story.backup(1);
+    await (await disk.open('identity', 'never')).write(20, new Uint8Array(8));
+    story.putBack(1, disk);
+    await expect(story.start(1, { with: ALL, options: { autoRepair: true } })).rejects.toThrow(
+      /HISTORY_DIVERGED: .* from 6 on.* also damaged/,
+    );
+    expect(story.backup(1).files()).toContain('diverged');
+    expect(story.backup(1).files().join()).not.toContain('damaged-');
   });
 
   test('keeps its data, from which the cluster can go on instead', async () => {

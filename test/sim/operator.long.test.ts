@@ -69,6 +69,20 @@ test('both sides of a fork under one cluster id raise an alarm, and the smaller 
     await expectHealedBy('mergeClusters', scene);
   }));
 
+test('members that the old side of a fork refuses as removed stop as diverged, and keep their data', () =>
+  serverScenario({ nodes: 1, backup: null }, async scene => {
+    const { main, until } = scene;
+    await rollBackAfterGrowth(3, scene, async () => {
+      const [old, grown] = main.pods.map(pod => pod.member!.membership);
+      const { id, address } = old!.members.list()[0]!;
+      while (old!.newestVersion().index <= grown!.newestVersion().index)
+        await old!.members.move(id, address);
+    });
+    for (const pod of main.slots.slice(1, 3))
+      await until(() => pod.failure?.message.includes('HISTORY_DIVERGED'));
+    await expectHealedBy('moveDivergedData', scene);
+  }));
+
 test('a fork raises the alarm when only the side with the old volumes has a leader', () =>
   serverScenario({ backup: null }, async scene => {
     const { main, until, healthy } = scene;

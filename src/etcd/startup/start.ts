@@ -15,6 +15,7 @@ import {
   type ServerConfig,
 } from '../config/config.ts';
 import type { Logger } from '../config/logger.ts';
+import { wordsFor } from '../config/wording.ts';
 import type { ServerHost } from '../host.ts';
 import { declaredAddresses } from './auto-members.ts';
 import { findIdentity } from './bootstrap.ts';
@@ -50,6 +51,7 @@ export async function startServerMember(
   return startMember({
     ...{ ...options, clock, log, random: host.random },
     onAdvice: logger.advise,
+    words: wordsFor(config, String),
     autoRepair: config.autoRepair,
     autoMembers: config.autoMembers,
     inspectForRecovery: () => inspectForRecovery(host, config, logger),

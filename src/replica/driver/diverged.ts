@@ -24,18 +24,41 @@ const RETURNED_AFTER_MS = 5 * ANNOUNCEMENTS * ANNOUNCEMENT_PAUSE_MS;
 export class DivergedError extends KontikiError {
   readonly index: LogIndex;
 
-  constructor(divergence: Divergence, words = LIBRARY_WORDING) {
-    const text = `${whatDiffers(divergence, words)} ${whatIsMissing(divergence)} This member has stopped and keeps its data. ${adviceText(DIVERGED_ADVICE, words)}.`;
+  constructor(index: LogIndex, finding: string, words: Wording) {
+    const text = `${finding} This member has stopped and keeps its data. ${adviceText(DIVERGED_ADVICE, words)}.`;
     super('HISTORY_DIVERGED', 'unknown', text);
-    this.index = divergence.index;
+    this.index = index;
   }
+}
+
+const CAUSE = "An old copy of a member's data was put back, or a disk has lost what it confirmed.";
+
+export function divergedFromLeader(divergence: Divergence, words = LIBRARY_WORDING): DivergedError {
+  const finding = `${whatDiffers(divergence, words)} ${CAUSE} ${whatIsMissing(divergence)}`;
+  return new DivergedError(divergence.index, finding, words);
+}
+
+/** For a node that the other history does not list, so that it gets no appends to compare (members/removal.ts). */
+export function divergedFromPeer(index: LogIndex, address: string, words: Wording): DivergedError {
+  const peer = address === '' ? 'another member' : `the member at ${address}`;
+  const finding =
+    `${peer} reports that this member was removed, but the two have committed different entries from ${index} on. ` +
+    `${CAUSE} The writes that were acknowledged here since then are missing there.`;
+  return new DivergedError(index, finding, words);
+}
+
+/** For a node whose data is damaged, so that it runs no Raft core (repair.ts). */
+export function divergedFromCluster(index: LogIndex, words = LIBRARY_WORDING): DivergedError {
+  const finding =
+    `this member and its cluster have committed different entries from ${index} on. ` +
+    `${CAUSE} The writes that were acknowledged here since then are missing in the cluster.`;
+  return new DivergedError(index, finding, words);
 }
 
 function whatDiffers({ index, own, theirs, leader }: Divergence, { nameOf }: Wording): string {
   return (
     `this member and its leader, ${nameOf(leader)}, have different histories: entry ${index} is of ` +
-    `${writerText(own)} here, and of ${writerText(theirs)} there. An old copy of a member's data was put ` +
-    'back, or a disk has lost what it confirmed.'
+    `${writerText(own)} here, and of ${writerText(theirs)} there.`
   );
 }
 

@@ -10,6 +10,7 @@ import type { RaftReport, RoleName } from '../../raft/report.ts';
 import type {
   Configuration,
   Entry,
+  History,
   LogIndex,
   NodeId,
   PersistentState,
@@ -57,6 +58,7 @@ export interface RaftCore {
    */
   leadsNow(ticksPassed: number): boolean;
   readonly currentTerm: Term;
+  readonly history?: History;
 }
 
 export type CreateCore = (

@@ -17,6 +17,7 @@ import type {
   ConfigChange,
   Configuration,
   Entry,
+  History,
   LogIndex,
   NodeId,
   PersistentState,
@@ -123,6 +124,11 @@ export class Driver {
   /** The current term; 0 before start(). */
   get term(): number {
     return this.#loop?.core.currentTerm ?? 0;
+  }
+
+  /** Undefined before start(). */
+  get history(): History | undefined {
+    return this.#loop?.core.history;
   }
 
   /** The index of the last entry that the state machine has applied. */

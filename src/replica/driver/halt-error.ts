@@ -5,11 +5,11 @@ import { LOST_WRITES_ADVICE } from '../../base/advice/stored-data.ts';
 import type { Wording } from '../../base/advice/wording.ts';
 import { KontikiError } from '../../base/errors.ts';
 import type { Halt } from '../../raft/io.ts';
-import { DivergedError } from './diverged.ts';
+import { divergedFromLeader } from './diverged.ts';
 
 /** The outcome is 'unknown': any pending call may take effect, because the others continue without this node. */
 export function haltError(halt: Halt, words?: Wording): KontikiError {
-  if (halt.kind === 'diverged') return new DivergedError(halt, words);
+  if (halt.kind === 'diverged') return divergedFromLeader(halt, words);
   if (halt.kind === 'twoLeaders')
     return new KontikiError('TWO_LEADERS', 'unknown', twoLeaders(halt));
   const cause =

@@ -25,6 +25,7 @@ import type { Doorkeeper, GuardedTransport } from '../../transport/transport.ts'
 import type { HelloRefusal } from '../../wire/handshake.ts';
 import type { Introduction, PeerAddress } from '../../wire/introduction.ts';
 import { type BackupLocation, exchangeRecords } from '../backup-location.ts';
+import { divergedFromPeer } from '../driver/diverged.ts';
 import type { Driver } from '../driver/driver.ts';
 import { MixedHistoriesError } from '../driver/errors.ts';
 import { recoveredAgainText } from './lineage-texts.ts';
@@ -71,8 +72,9 @@ export class CoreHost implements Doorkeeper {
 
   step(input: Input): void {
     const { clock, driver, transport } = this.#parts;
-    const { leader, isLeader } = driver;
-    this.core.step(input, { now: clock.now(), leader, isLeader, links: transport.links() });
+    const { leader, isLeader, history } = driver;
+    const links = transport.links();
+    this.core.step(input, { now: clock.now(), leader, isLeader, links, history });
     for (const effect of this.core.ready()) {
       // An effect may end the node; a timer set after that would keep its process alive.
       if (this.core.state !== 'stopped') this.#perform(effect);
@@ -102,7 +104,8 @@ export class CoreHost implements Doorkeeper {
   }
 
   get introduction(): Introduction {
-    return this.core.introduction(this.#parts.driver.leader);
+    const { leader, history } = this.#parts.driver;
+    return this.core.introduction(leader, history);
   }
 
   addressesOf(peer: NodeId): readonly string[] {
@@ -140,6 +143,8 @@ export class CoreHost implements Doorkeeper {
         return void this.#exchangeRecords(effect.writes);
       case 'recoveredAgain':
         return this.#endAsRecoveredAgain(effect.peer);
+      case 'diverged':
+        return driver.fail(divergedFromPeer(effect.index, effect.peerAddress, this.#parts.words));
       case 'becomeEligible':
         return driver.becomeEligible();
       case 'campaign':

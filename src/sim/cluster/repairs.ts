@@ -18,7 +18,7 @@ export async function openObservedDamagedStore(
   process.calls -= 1;
   process.requests += 1;
   return {
-    identity: store.identity,
+    ...store,
     setAside(next, reason) {
       const votes = shadow.liveConfigurations(founding).some(config => hasVote(config, member.id));
       shadow.judge.check('repair', member.id, !votes, () => {

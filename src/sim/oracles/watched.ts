@@ -9,6 +9,7 @@ import type { TraceEvent } from '../../raft/trace.ts';
 import type {
   Configuration,
   Entry,
+  History,
   LogId,
   LogIndex,
   NodeId,
@@ -91,6 +92,10 @@ export class WatchedCore implements RaftCore {
 
   get leader(): NodeId {
     return this.#raft.leader;
+  }
+
+  get history(): History {
+    return this.#raft.history;
   }
 
   get currentTerm(): number {

@@ -202,6 +202,7 @@ export class Actor {
         this.disk.recovery = effect.recovery;
         return;
       case 'removed':
+      case 'diverged':
       case 'recoveredAgain':
       case 'foreignState':
         return this.#stage.stop(this.name);

@@ -34,6 +34,8 @@ export function describeEffect(effect: Effect): string | null {
       return 'is removed, and does not end yet';
     case 'removed':
       return `ends: removed, says its ${effect.by}`;
+    case 'diverged':
+      return `ends: its log has diverged at ${effect.index}`;
     case 'foreignState':
       return 'ends: its state is of another cluster';
     default:

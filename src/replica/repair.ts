@@ -29,7 +29,7 @@ import type { GuardedTransport } from '../transport/transport.ts';
 import type { Introduction, Origin, PeerAddress } from '../wire/introduction.ts';
 import { WIRE_VERSION, WIRE_VERSION_MIN } from '../wire/message.ts';
 import { divergedFromCluster } from './driver/diverged.ts';
-import { NotRepairedError } from './driver/errors.ts';
+import { isRemoval, NotRepairedError } from './driver/errors.ts';
 import { explainUnlisted } from './members/auto-members-texts.ts';
 
 /** The time to wait for the replacement. After it the start fails, and a supervisor's next start tries again. */
@@ -81,8 +81,7 @@ export async function replaceReplica(
   const isDamaged = reason === 'damaged';
   const store = await parts.openDamaged();
   try {
-    if (isDamaged && store.diverged !== undefined)
-      throw divergedAndDamaged(store.diverged, failure);
+    if (store.diverged !== undefined) throw notReplaced(store.diverged, failure);
     const damage = failure.message.replace(DAMAGE_ADVICE, 'Wait for the result of the repair');
     if (isDamaged)
       parts.log(
@@ -96,7 +95,7 @@ export async function replaceReplica(
     const request = new ReplacementRequest(links, birth, parts, !isDamaged && parts.hasServed);
     const obstacle = await request.wait(isDamaged ? 'limited' : 'unlimited');
     if (obstacle !== null) throw isDamaged ? notRepaired(failure, obstacle) : failure;
-    if (isDamaged) await refuseIfDiverged(store, request.confirmation!, failure, parts);
+    await refuseIfDiverged(store, request.confirmation!, failure, parts);
     const { clusterId, nodeId } = links.identity;
     const kept = await store.setAside({ clusterId, nodeId, birth }, failure.message);
     parts.log(
@@ -253,17 +252,17 @@ async function refuseIfDiverged(
 ): Promise<void> {
   if (theirs.history === undefined) return;
   const own = await store.readHistory?.().catch(error => {
-    log('warn', `the damaged log can't be compared with the cluster's: ${messageOf(error)}`);
+    log('warn', `the log can't be compared with the cluster's: ${messageOf(error)}`);
   });
   const index = own ? forkIndex(own, theirs.history, theirs.origin) : null;
   if (index === null) return;
   const { text } = divergedFromCluster(index, words);
   await store.markDiverged?.(text).catch(error => log('warn', messageOf(error)));
-  throw divergedAndDamaged(text, failure);
+  throw notReplaced(text, failure);
 }
 
 /**
- * A damaged directory may not show its cluster, and a cluster that was restored or recovered differs from its
+ * The directory may not show its cluster, and a cluster that was restored or recovered differs from its
  * predecessor on purpose. So a difference counts only if both logs have a mark from after the cluster's origin.
  */
 function forkIndex(own: History, theirs: History, origin: Origin | null): LogIndex | null {
@@ -273,9 +272,11 @@ function forkIndex(own: History, theirs: History, origin: Origin | null): LogInd
 }
 
 /** The files may hold the only copy of acknowledged writes, so the operator has to choose a history. */
-function divergedAndDamaged(diverged: string, failure: KontikiError): KontikiError {
-  const text = `${diverged} The data is also damaged (${failure.code}). Automatic repair has left it in place.`;
-  return new KontikiError('HISTORY_DIVERGED', 'not-applied', text);
+function notReplaced(diverged: string, failure: KontikiError): KontikiError {
+  const also = isRemoval(failure)
+    ? 'This member was also removed, and does not join again by itself.'
+    : `The data is also damaged (${failure.code}). Automatic repair has left it in place.`;
+  return new KontikiError('HISTORY_DIVERGED', 'not-applied', `${diverged} ${also}`);
 }
 
 function notRepaired(failure: KontikiError, obstacle: string): KontikiError {

@@ -596,8 +596,8 @@ export const MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'src/replica/repair.ts',
-        find: '#isConfirmed = false;',
-        replace: '#isConfirmed = true;',
+        find: 'while (this.confirmation === null) {',
+        replace: 'for (this.confirmation = this.#introduction; this.confirmation === null; ) {',
       },
     ],
     stack: 'kv',

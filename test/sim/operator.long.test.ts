@@ -1,6 +1,8 @@
 // Situations that do not heal by themselves. In each, the simulated operator has to reach a healthy cluster by the advice.
 
 import { expect, test } from 'vitest';
+import { emptyPutRequest } from '../../src/api/kv-codec.ts';
+import { utf8Of } from '../../src/base/utf8.ts';
 import { calls } from '../../src/client/rpc/calls.ts';
 import { removeAndAdd } from '../../src/sim/server/operator/commands.ts';
 import { Operator } from '../../src/sim/server/operator/operator.ts';
@@ -80,6 +82,26 @@ test('members that the old side of a fork refuses as removed stop as diverged, a
     });
     for (const pod of main.slots.slice(1, 3))
       await until(() => pod.failure?.message.includes('HISTORY_DIVERGED'));
+    await expectHealedBy('moveDivergedData', scene);
+  }));
+
+test('a member that was removed before the others were rolled back does not join them', () =>
+  serverScenario({ backup: null }, async scene => {
+    const { main, until, healthy } = scene;
+    const old = main.pods.map(({ volume }) => volume.clone());
+    const removed = main.slots[2]!;
+    for (const key of ['a', 'b', 'c']) {
+      await main.leader!.root!.call(calls.put, { ...emptyPutRequest(), key: utf8Of(key) });
+      await scene.pass(500);
+    }
+    await runScaleDownHook(main, 2);
+    await until(() => removed.member === null);
+    main.resize(2);
+    await healthy();
+    for (const ordinal of [0, 1]) mount(main.slots[ordinal]!, old[ordinal]);
+    await until(() => main.leader);
+    main.resize(3);
+    await until(() => removed.failure?.message.match(/HISTORY_DIVERGED.*also removed/));
     await expectHealedBy('moveDivergedData', scene);
   }));
 

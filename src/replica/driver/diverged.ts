@@ -43,11 +43,11 @@ export function divergedFromPeer(index: LogIndex, address: string, words: Wordin
   const peer = address === '' ? 'another member' : `the member at ${address}`;
   const finding =
     `${peer} reports that this member was removed, but the two have committed different entries from ${index} on. ` +
-    `${CAUSE} The writes that were acknowledged here since then are missing there.`;
+    `${CAUSE} The writes that were acknowledged here since then are missing there. The leader is on that side, which may be the one with the old data.`;
   return new DivergedError(index, finding, words);
 }
 
-/** For a node whose data is damaged, so that it runs no Raft core (repair.ts). */
+/** For a node that is damaged or knows of its removal, so that it runs no Raft core (repair.ts). */
 export function divergedFromCluster(index: LogIndex, words = LIBRARY_WORDING): DivergedError {
   const finding =
     `this member and its cluster have committed different entries from ${index} on. ` +

@@ -657,6 +657,12 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     plan: { servers: true },
   },
   {
+    bug: 'oracle',
+    why: 'a scale-up mounted a volume that had lost its log in an earlier episode, and the operator was not called',
+    seed: 852001055,
+    plan: { servers: true },
+  },
+  {
     bug: 'B223',
     why: 'four of five members had lost their states, and refused each other as unknown',
     seed: 849001038,

@@ -61,8 +61,8 @@ function showsBitRot({ pods, context }: Deployment): boolean {
 }
 
 /** A cluster of a constant size also replaces one lost volume by itself. */
-function mayNeedOperator({ struck, mayMeetReplacedData }: Episode): boolean {
-  if (mayMeetReplacedData) return true;
+function mayNeedOperator({ struck, mayMeetUnusableData }: Episode): boolean {
+  if (mayMeetUnusableData) return true;
   const destructive = struck.filter(name => DESTRUCTIVE.includes(name));
   if (destructive.length === 1 && destructive[0] === 'lostDisk') return struck.includes('resize');
   return destructive.length > 0;

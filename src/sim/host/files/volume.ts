@@ -25,6 +25,8 @@ export class SimVolume implements Volume {
   failNextSync = false;
   /** Whether rot() has flipped a bit here, or in the original of this copy. */
   hasRotted = false;
+  /** Whether a fault has deleted files here, or in the original of this copy. */
+  hasLostFiles = false;
   /** Called before a process removes or replaces a file, with its path on this volume. */
   onRemove: (path: string) => void = () => {};
   readonly #random: Prng;
@@ -87,6 +89,7 @@ export class SimVolume implements Volume {
       this.tree.clone(),
     );
     copy.hasRotted = this.hasRotted;
+    copy.hasLostFiles = this.hasLostFiles;
     return copy;
   }
 

@@ -34,8 +34,8 @@ export interface Episode {
   readonly pending: Set<string>;
   /** A fault has changed one member's flags, and will change them back. */
   hasWrongFlags?: boolean;
-  /** A scale-up mounts a kept volume, and the cluster has been replaced in this run. */
-  mayMeetReplacedData?: boolean;
+  /** A scale-up mounts a kept volume, and that has lost files, or the cluster has been replaced in this run. */
+  mayMeetUnusableData?: boolean;
   /** Checks to run once the cluster is healthy. */
   readonly checks: (() => void)[];
 }

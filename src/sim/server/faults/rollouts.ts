@@ -19,9 +19,10 @@ export const ROLLOUT_FAULTS: Faults = {
     if (episode.struck.includes('resize')) return;
     const name = `the resize from ${from} to ${to}`;
     episode.pending.add(name);
-    episode.mayMeetReplacedData =
-      strike.lineage.hasFormerClusters &&
-      platform.main.slots.slice(from, to).some(pod => pod.starts > 0);
+    const kept = platform.main.slots.slice(from, to).filter(pod => pod.starts > 0);
+    episode.mayMeetUnusableData = kept.some(
+      ({ volume }) => strike.lineage.hasFormerClusters || volume.hasLostFiles,
+    );
     resize(strike, from, to).then(() => episode.pending.delete(name), unexpected(platform.context));
     if (platform.context.plan.classes.includes('stalledRollout') && random.chance(0.5))
       await stall(strike);

@@ -61,6 +61,7 @@ export const VOLUME_FAULTS: Faults = {
     strike.record(`${pod.name} loses ${path}`);
     pod.kill();
     pod.volume.files.rmSync(path);
+    pod.volume.hasLostFiles = true;
   },
 
   /** One volume of a cluster that can spare it. */

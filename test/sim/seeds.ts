@@ -663,6 +663,12 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     plan: { servers: true },
   },
   {
+    bug: 'oracle',
+    why: 'the backup command still failed at random while the healed cluster had to drop its problems',
+    seed: 852006232,
+    plan: { servers: true },
+  },
+  {
     bug: 'B223',
     why: 'four of five members had lost their states, and refused each other as unknown',
     seed: 849001038,

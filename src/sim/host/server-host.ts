@@ -33,6 +33,8 @@ export interface HostParts {
   clockOffsetMs(): number;
   /** Called with each backup file that has passed its verification. */
   onVerified(path: string): void;
+  /** Whether `--backup-command` fails now and then. Default true. */
+  isCommandFlaky?(): boolean;
 }
 
 export function simServerHost(parts: HostParts): ServerHost {
@@ -96,7 +98,7 @@ function simPeers({ network, process }: HostParts): PeerHost {
   };
 }
 
-function simBackups(host: Host, { random, onVerified }: HostParts): BackupHost {
+function simBackups(host: Host, { random, onVerified, isCommandFlaky }: HostParts): BackupHost {
   const inThread = async (signal: AbortSignal, ms = random.heavyTail(20)): Promise<void> => {
     await pause(host.clock, ms);
     signal.throwIfAborted();
@@ -117,7 +119,7 @@ function simBackups(host: Host, { random, onVerified }: HostParts): BackupHost {
     },
     async runCommand(_command, _file, { signal }) {
       await inThread(signal, random.below(COMMAND_MS_MAX));
-      if (random.chance(COMMAND_FAILURE_RATE))
+      if (random.chance(COMMAND_FAILURE_RATE) && isCommandFlaky?.() !== false)
         throw new Error('--backup-command exited with code 1');
     },
   };

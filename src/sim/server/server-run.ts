@@ -107,7 +107,9 @@ export class ServerRun {
       this.#addLine('run', 'the cluster is healthy');
       this.#beginEpisode();
     }
-    const verdicts = () => verdictsOf(this.#target.platform.main);
+    const { main } = this.#target.platform;
+    const verdicts = () => verdictsOf(main);
+    main.backups.isCommandFlaky = false;
     await until(this.#context, () => keptProblems(verdicts()).length === 0, CLEAR_MS);
     this.#verdicts.checkHealed(verdicts());
   }

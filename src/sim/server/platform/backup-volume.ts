@@ -16,6 +16,8 @@ export interface KnownBackup extends Omit<BackupName, 'cluster'> {
 }
 
 export class BackupVolume {
+  /** `--backup-command` fails now and then, until the run waits for the last problems to clear. */
+  isCommandFlaky = true;
   readonly volume: SimVolume;
   /** While this is positive, a process that starts finds no backup directory. */
   unmounts = 0;

@@ -54,6 +54,7 @@ export class Container {
       ...{ process: this.process, files: this.files, network, plan, random },
       clockOffsetMs: () => pod.clockOffsetMs,
       onVerified: path => backups.verified(path, namespace),
+      isCommandFlaky: () => backups.isCommandFlaky,
     });
   }
 

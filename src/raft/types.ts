@@ -87,6 +87,16 @@ export interface History {
   readonly marks: readonly Mark[];
 }
 
+/** What the intact files of a damaged replica show. Damage only removes facts from it. */
+export interface PartialHistory {
+  /** Entries that are certainly committed, in any order. */
+  readonly committed: readonly LogId[];
+  /** Leadership marks in any order, committed or not. */
+  readonly marks: readonly Mark[];
+  /** The data of configuration entries, which names the cluster. */
+  readonly books: readonly Uint8Array[];
+}
+
 /** Which prefix of the log a snapshot replaces, and the configuration at that point. */
 export interface SnapshotMeta {
   readonly last: LogId;

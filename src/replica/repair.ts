@@ -21,12 +21,12 @@ import { type Clock, pause, type Random, randomId } from '../base/clock.ts';
 import { KontikiError, messageOf } from '../base/errors.ts';
 import { Application } from '../members/application.ts';
 import { encodeEmptyNodeStatus } from '../members/empty-node-status.ts';
-import { committedDifference, isSameMark } from '../raft/marks.ts';
-import type { History, LogIndex, Mark, NodeId } from '../raft/types.ts';
+import { forkIndex } from '../members/fork.ts';
+import type { NodeId, PartialHistory } from '../raft/types.ts';
 import { DAMAGE_ADVICE, type Identity } from '../storage/log-store.ts';
 import { type DamagedStore, KEEP_IF_FORKED } from '../storage/set-aside.ts';
 import type { GuardedTransport } from '../transport/transport.ts';
-import type { Introduction, Origin, PeerAddress } from '../wire/introduction.ts';
+import type { Introduction, PeerAddress } from '../wire/introduction.ts';
 import { WIRE_VERSION, WIRE_VERSION_MIN } from '../wire/message.ts';
 import { divergedFromCluster } from './driver/diverged.ts';
 import { isRemoval, NotRepairedError } from './driver/errors.ts';
@@ -66,6 +66,8 @@ export interface RepairParts {
   /** This process was a working member before its removal, so its list is not a new one. */
   readonly hasServed?: boolean | undefined;
   openDamaged(): Promise<DamagedStore>;
+  /** What a state machine with its own durable state has applied. Called while the directory is locked. */
+  readStateHistory?: (() => Promise<PartialHistory>) | undefined;
   connect(stored: Identity | null): RepairLinks | Promise<RepairLinks>;
 }
 
@@ -248,27 +250,21 @@ async function refuseIfDiverged(
   store: DamagedStore,
   theirs: Introduction,
   failure: KontikiError,
-  { log, words }: RepairParts,
+  { log, words, readStateHistory }: RepairParts,
 ): Promise<void> {
   if (theirs.history === undefined) return;
-  const own = await store.readHistory?.().catch(error => {
-    log('warn', `the log can't be compared with the cluster's: ${messageOf(error)}`);
-  });
-  const index = own ? forkIndex(own, theirs.history, theirs.origin) : null;
+  const unreadable = (what: string) => (error: unknown) =>
+    log('warn', `the ${what} can't be compared with the cluster's log: ${messageOf(error)}`);
+  const inLog = await store.readHistory?.().catch(unreadable('log'));
+  const inState = await readStateHistory?.().catch(unreadable('database'));
+  const index = forkIndex(
+    [inLog, inState].flatMap(history => history ?? []),
+    theirs,
+  );
   if (index === null) return;
   const { text } = divergedFromCluster(index, words);
   await store.markDiverged?.(text).catch(error => log('warn', messageOf(error)));
   throw notReplaced(text, failure);
-}
-
-/**
- * The directory may not show its cluster, and a cluster that was restored or recovered differs from its
- * predecessor on purpose. So a difference counts only if both logs have a mark from after the cluster's origin.
- */
-function forkIndex(own: History, theirs: History, origin: Origin | null): LogIndex | null {
-  const isShared = (mark: Mark) => own.marks.some(other => isSameMark(other, mark));
-  const isSameCluster = theirs.marks.some(m => m.index > (origin?.index ?? 0) && isShared(m));
-  return isSameCluster ? committedDifference(own, theirs) : null;
 }
 
 /** The files may hold the only copy of acknowledged writes, so the operator has to choose a history. */

@@ -4,10 +4,12 @@
 // A data-loss marker exists throughout the move. After a crash the directory is therefore refused as damaged again, and
 // the next repair continues in the same `damaged-N/`, whose README is written last.
 
-import type { History } from '../raft/types.ts';
+import type { PartialHistory } from '../raft/types.ts';
 import {
+  checkNoDataLossMarker,
   isRemovalReason,
   MARKER_FILE,
+  RemovedError,
   removeDataLossMarker,
   writeDataLossMarker,
 } from './data-loss-marker.ts';
@@ -16,11 +18,10 @@ import { IDENTITY_FILE, readIdentity, replaceFile, writeIdentity } from './ident
 import { LOG_DIR } from './log/segment.ts';
 import { type Identity, StorageError } from './log-store.ts';
 import { readNotes, writeNote } from './notes.ts';
-import { committedHistory } from './salvage/committed-history.ts';
-import { scanLog } from './salvage/scan-log.ts';
+import { readCommittedHistory } from './salvage/committed-history.ts';
 import { SNAPSHOT_DIR } from './snapshots/files.ts';
 
-/** Damage can hide the part of a log that has diverged from the cluster's. */
+/** Damage can hide the part of a history that has diverged from the cluster's. */
 export const KEEP_IF_FORKED =
   'If any member was started from an old copy of its volume, keep the files: they may hold acknowledged writes that the cluster lacks.';
 
@@ -39,8 +40,8 @@ export interface DamagedStore {
   readonly identity: Identity | null;
   /** Why the replica's history conflicts with its cluster's, if it has stopped for that reason. */
   readonly diverged?: string | undefined;
-  /** What the intact parts of the log have committed; null if that is unknown. */
-  readHistory?(): Promise<History | null>;
+  /** What the intact parts of the log and the snapshot files have committed. */
+  readHistory?(): Promise<PartialHistory>;
   /** Stores `diverged` for the next start. */
   markDiverged?(reason: string): Promise<void>;
   /** Moves the files aside and gives the directory a new identity. Resolves to the path of the moved files. */
@@ -65,8 +66,8 @@ export async function openDamagedStore(disk: Disk): Promise<DamagedStore> {
     return {
       identity,
       diverged,
-      readHistory: async () => committedHistory((await scanLog(disk, identity)).records),
-      markDiverged: reason => writeNote(disk, 'diverged', reason),
+      readHistory: () => readCommittedHistory(disk, identity),
+      markDiverged: reason => markDiverged(disk, reason),
       setAside: (next, reason) => setAside(disk, next, reason),
       close: () => lock.release(),
     };
@@ -79,6 +80,13 @@ export async function openDamagedStore(disk: Disk): Promise<DamagedStore> {
 /** Whether a data directory with these entries holds the files of a former replica. */
 export function hasSetAside(names: readonly string[]): boolean {
   return names.some(name => SET_ASIDE.test(name));
+}
+
+/** The removal came from the other history, and its marker would keep `kontiki recover` from using these files. */
+async function markDiverged(disk: Disk, reason: string): Promise<void> {
+  await writeNote(disk, 'diverged', reason);
+  const failure = await checkNoDataLossMarker(disk, await disk.list('')).catch(error => error);
+  if (failure instanceof RemovedError) await removeDataLossMarker(disk);
 }
 
 async function readableIdentity(disk: Disk, names: readonly string[]): Promise<Identity | null> {

@@ -53,9 +53,31 @@ class Story extends NodeCluster {
     return message;
   }
 
+  /** The code with which a start with automatic repair fails. */
+  async repairOf(id: number): Promise<string> {
+    try {
+      await this.run((await this.start(id, { with: ALL, options: { autoRepair: true } })).ready);
+    } catch (error) {
+      return (error as { code: string }).code;
+    }
+    await this.stop(id);
+    return 'repaired';
+  }
+
   valueAt(id: number): Promise<number> {
     return this.run(this.node(id).read(({ value }) => value));
   }
+}
+
+/** The file and offset of each segment header and batch. These batches fit into one block each. */
+function batchesOf(disk: MemoryDisk): [string, number][] {
+  const segments = disk.files().filter(path => path.startsWith('log/'));
+  return segments.sort().flatMap(path => {
+    const bytes = disk.peek(path)!;
+    const offsets = Array.from({ length: bytes.length / 4096 }, (_, block) => block * 4096);
+    const isUsed = (offset: number) => bytes.subarray(offset, offset + 16).some(Boolean);
+    return offsets.filter(isUsed).map((offset): [string, number] => [path, offset]);
+  });
 }
 
 describe('a member that returns with writes which the others have forgotten', () => {
@@ -174,6 +196,42 @@ describe('a member that returns with writes which the others have forgotten', ()
     );
     expect(story.backup(1).files()).toContain('diverged');
     expect(story.backup(1).files().join()).not.toContain('damaged-');
+  });
+
+  test.each<[string, Day, Day]>([
+    ['the same term, and a longer log', [9], [1]],
+    ['the same term, and a shorter log', [4], [9]],
+    ['a higher term', [2, 2, 2], [2]],
+    ['a lower term', [4], [0, 0, 9]],
+  ])('is not repaired automatically, whichever batch is damaged: %s', async (_, today, after) => {
+    const story = await Story.fork(today, after);
+    const forked = story.backup(1);
+    const batches = batchesOf(forked);
+    expect(batches.length).toBeGreaterThan(8);
+    const outcomes = [];
+    // Damage in the last batch looks like a write that a crash interrupted.
+    for (const [path, offset] of batches.slice(0, -1)) {
+      story.putBack(1, forked);
+      story.disk(1).poke(path, offset + 9, new Uint8Array([0xa5, 0x5a]));
+      outcomes.push(await story.repairOf(1));
+    }
+    expect(outcomes).toEqual(outcomes.map(() => 'HISTORY_DIVERGED'));
+  });
+
+  test('is not repaired automatically if only a snapshot file is left', async () => {
+    const story = await Story.fork([30], [1]);
+    const disk = story.disk(1);
+    for (const path of disk.files()) if (path.startsWith('log/')) await disk.remove(path);
+    expect(await story.repairOf(1)).toBe('HISTORY_DIVERGED');
+  });
+
+  test('is repaired on its disk from before the fork, whichever batch is damaged', async () => {
+    const story = await Story.fork([4], [1, 1]);
+    for (const [path, offset] of batchesOf(story.beforeFork).slice(0, -1)) {
+      story.putBack(1, story.beforeFork);
+      story.disk(1).poke(path, offset + 9, new Uint8Array([0xa5, 0x5a]));
+      expect(await story.repairOf(1)).toBe('repaired');
+    }
   });
 
   test('keeps its data, from which the cluster can go on instead', async () => {

@@ -102,6 +102,22 @@ test('a member that was removed before the others were rolled back does not join
     await until(() => main.leader);
     main.resize(3);
     await until(() => removed.failure?.message.match(/HISTORY_DIVERGED.*also removed/));
+    await expectHealedBy('recoverCommand', scene);
+  }));
+
+test('a member without a log is not repaired if its database has writes that the others lost', () =>
+  serverScenario({ backup: null }, async scene => {
+    const { main, until } = scene;
+    const [ahead, ...others] = main.pods as [Pod, Pod, Pod];
+    const old = others.map(({ volume }) => volume.clone());
+    for (const key of ['a', 'b', 'c', 'd', 'e', 'f']) {
+      await main.leader!.root!.call(calls.put, { ...emptyPutRequest(), key: utf8Of(key) });
+      await scene.pass(2000);
+    }
+    ahead.kill();
+    ahead.volume.files.rmSync('/kontiki/member/log');
+    for (const [i, pod] of others.entries()) mount(pod, old[i]);
+    await until(() => ahead.failure?.message.match(/HISTORY_DIVERGED.*also damaged/));
     await expectHealedBy('moveDivergedData', scene);
   }));
 

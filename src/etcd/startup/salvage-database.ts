@@ -10,8 +10,9 @@ import { KvMachine } from '../../kv/kv-machine.ts';
 import type { DatabaseHost } from '../../kv/lmdb/host.ts';
 import { openDatabase } from '../../kv/lmdb/open.ts';
 import { readImage } from '../../kv/mvcc/snapshot-stream.ts';
-import type { Entry, SnapshotMeta } from '../../raft/types.ts';
+import type { Entry, Mark, PartialHistory, SnapshotMeta } from '../../raft/types.ts';
 import { replayEntries } from '../../replica/driver/apply/rebuild.ts';
+import { stateMarkOf } from '../../replica/driver/apply/state-mark.ts';
 import { diskProblemOf } from '../../replica/driver/errors.ts';
 import { storedBook } from '../../replica/members/stored-configs.ts';
 import {
@@ -33,6 +34,8 @@ const ENTRIES_PER_STEP = 1024;
 
 export interface ExaminedDatabase extends DatabaseState {
   readonly names: ReadonlyMap<number, string>;
+  /** The last leadership mark that it has applied. */
+  readonly mark?: Mark | undefined;
 }
 
 /**
@@ -64,7 +67,7 @@ export async function examineDatabase(
       const kv = new KvMachine(backend);
       const book = storedBook(kv);
       if (verifies(book)) verify(kv);
-      return { applied: kv.applied, book, names: namesIn(kv), damage: null };
+      return { applied: kv.applied, book, names: namesIn(kv), mark: stateMarkOf(kv), damage: null };
     } finally {
       await backend.close();
     }
@@ -72,6 +75,17 @@ export async function examineDatabase(
     if (diskProblemOf(error) !== 'damaged') throw error;
     return { ...NO_DATABASE, damage: messageOf(error) };
   }
+}
+
+/** Has no facts if the database is missing or damaged. */
+export async function databaseHistory(
+  host: DatabaseHost,
+  directory: string,
+): Promise<PartialHistory> {
+  const { applied, mark, book } = await examineDatabase(host, directory, () => false);
+  // Until its first leader writes, a restored database may hold a mark of the cluster that it came from.
+  const marks = mark?.term === applied.term && mark.index <= applied.index ? [mark] : [];
+  return { committed: [...marks, applied], marks, books: [book] };
 }
 
 function hasDataFile(host: DatabaseHost, directory: string): boolean {

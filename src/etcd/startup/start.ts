@@ -3,6 +3,7 @@
 import { type Clock, randomId } from '../../base/clock.ts';
 import { hasCode } from '../../base/files.ts';
 import type { LogLevel } from '../../base/log.ts';
+import { join } from '../../base/path.ts';
 import { startError } from '../../replica/driver/errors.ts';
 import type { RepairLinks, RepairParts } from '../../replica/repair.ts';
 import { LOCK_WAIT_MS } from '../../replica/settings.ts';
@@ -24,6 +25,7 @@ import { NO_KNOWN_PEERS } from './known-peers.ts';
 import { logLimits } from './log-limits.ts';
 import { type OpenMember, openMember, ownAddress } from './open-member.ts';
 import { inspectForRecovery } from './recover-at-start.ts';
+import { databaseHistory } from './salvage-database.ts';
 import { placeLog, walDirOf } from './wal-dir.ts';
 
 export interface OpenOptions {
@@ -63,6 +65,7 @@ export async function startServerMember(
     configuredIds: () => (isNew ? null : configuredIds(host, config)),
     measureSetAside: storage.measureSetAside,
     openDamaged: storage.openDamaged!,
+    readStateHistory: () => databaseHistory(host, join(dir, 'db')),
     connect: stored => connect(host, config, logger, stored),
     launch(store) {
       if (settingsError !== undefined)

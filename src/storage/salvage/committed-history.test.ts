@@ -14,18 +14,36 @@ const leads = (index: number, term: number): ScannedRecord => ({
   entries: [{ ...entry(index, term, ''), kind: 'noop', data: markData(11 * term) }],
 });
 
-test('the history has the marks of the snapshot and of the entries that were not overwritten', () => {
-  expect(committedHistory([START, leads(3, 2), leads(3, 3), commit(3)])).toEqual({
-    commitIndex: 3,
-    marks: [FIRST, { index: 3, term: 3, value: 33 }],
+const writes = (term: number, ...indexes: number[]): ScannedRecord => ({
+  kind: 'entries',
+  entries: indexes.map(index => entry(index, term, 'x')),
+});
+const GAP: ScannedRecord = { kind: 'gap' };
+const committed = (...records: ScannedRecord[]) =>
+  committedHistory(records).committed.map(({ index, term }) => `${index}/${term}`);
+
+test('the base, the marks and the last entry below the commit index are committed', () => {
+  const records = [START, leads(3, 2), writes(2, 4, 5, 6), commit(5)];
+  expect(committed(...records)).toEqual(['1/1', '2/1', '3/2', '5/2']);
+  expect(committedHistory(records).marks).toEqual([FIRST, { index: 3, term: 2, value: 22 }]);
+});
+
+test('an entry that was overwritten is not committed', () => {
+  expect(committed(leads(3, 2), writes(2, 4), leads(3, 3), commit(4))).toEqual(['3/3']);
+  expect(committed(GAP, writes(2, 7, 8), leads(5, 3), commit(8))).toEqual(['5/3']);
+});
+
+test('a commit index covers no entry before a gap, or before a snapshot that replaced the log', () => {
+  const install: ScannedRecord = { kind: 'install', meta: base, keepSuffix: false };
+  expect(committed(leads(3, 2), GAP, writes(4, 4), commit(4))).toEqual(['4/4']);
+  expect(committed(leads(3, 2), GAP, writes(4, 5), commit(4))).toEqual([]);
+  expect(committed(leads(3, 2), install, commit(3))).toEqual(['1/1', '2/1']);
+});
+
+test('a snapshot file counts without a log', () => {
+  expect(committedHistory([], [base])).toEqual({
+    committed: [FIRST, base.last],
+    marks: [FIRST],
+    books: [],
   });
-});
-
-test('a commit index after a gap does not cover entries that the gap may have overwritten', () => {
-  const records = [START, leads(3, 2), { kind: 'gap' } as const, leads(4, 4), commit(4)];
-  expect(committedHistory(records)?.commitIndex).toBe(2);
-});
-
-test('a log without a checkpoint has no known history', () => {
-  expect(committedHistory([{ kind: 'gap' }, leads(3, 2), commit(3)])).toBeNull();
 });

@@ -1,15 +1,62 @@
-// Reads what a damaged log is known to have committed, so that it can be compared with the cluster's before a repair.
+// Reads what the intact parts of a damaged directory are known to have committed, so that it can be compared with the
+// cluster's log before a repair.
 
 import { markOf } from '../../raft/marks.ts';
-import type { History } from '../../raft/types.ts';
-import { intactEntries, outlineOf } from './intact-entries.ts';
-import type { ScannedRecord } from './scan-log.ts';
+import type { Entry, LogId, PartialHistory, SnapshotMeta } from '../../raft/types.ts';
+import type { Disk } from '../disk.ts';
+import type { Identity } from '../log-store.ts';
+import { SnapshotFiles } from '../snapshots/files.ts';
+import { outlineOf } from './intact-entries.ts';
+import { readOnlyDisk } from './read-only-disk.ts';
+import { type ScannedRecord, scanLog } from './scan-log.ts';
 
-/** Damage only shortens the result: it ends at the last entry that is certainly committed. Null if nothing is known. */
-export function committedHistory(records: readonly ScannedRecord[]): History | null {
-  const base = outlineOf(records).bases.at(-1);
-  if (base === undefined) return null;
-  const { entries, commitIndex } = intactEntries(base.last, records);
-  const later = entries.flatMap(entry => markOf(entry) ?? []);
-  return { commitIndex, marks: [...(base.marks ?? []), ...later] };
+export async function readCommittedHistory(
+  disk: Disk,
+  identity: Identity | null,
+): Promise<PartialHistory> {
+  const { records, owner } = await scanLog(disk, identity);
+  const snapshots = new SnapshotFiles(readOnlyDisk(disk), owner?.clusterId ?? 0);
+  await snapshots.open();
+  return committedHistory(records, snapshots.all);
+}
+
+export function committedHistory(
+  records: readonly ScannedRecord[],
+  snapshots: readonly SnapshotMeta[] = [],
+): PartialHistory {
+  const { bases, configEntries } = outlineOf(records);
+  const metas = [...bases, ...snapshots];
+  const compacted = metas.flatMap(meta => meta.marks ?? []);
+  const entries = records.flatMap(record => (record.kind === 'entries' ? record.entries : []));
+  return {
+    committed: [...compacted, ...metas.map(meta => meta.last), ...committedEntries(records)],
+    marks: [...compacted, ...entries.flatMap(entry => markOf(entry) ?? [])],
+    books: configEntries.map(({ data }) => data),
+  };
+}
+
+/**
+ * The committed marks and the last committed entry between each two gaps. A commit index says nothing about the entries
+ * before a gap, because the gap may have overwritten them.
+ */
+function* committedEntries(records: readonly ScannedRecord[]): Iterable<LogId> {
+  let held: Entry[] = [];
+  let committedCount = 0;
+  const countBefore = (index: number) =>
+    Math.max(0, Math.min(held.length, index - (held[0]?.index ?? 0)));
+  for (const record of [...records, { kind: 'gap' } as const]) {
+    if (record.kind === 'entries') {
+      for (const entry of record.entries) {
+        held.length = countBefore(entry.index);
+        held.push(entry);
+      }
+    } else if ('hardState' in record) {
+      committedCount = Math.max(committedCount, countBefore(record.hardState.commitIndex + 1));
+    } else if (record.kind === 'gap' || (record.kind === 'install' && !record.keepSuffix)) {
+      for (const [i, entry] of held.slice(0, committedCount).entries())
+        if (i === committedCount - 1 || markOf(entry) !== null)
+          yield { index: entry.index, term: entry.term };
+      [held, committedCount] = [[], 0];
+    }
+  }
 }

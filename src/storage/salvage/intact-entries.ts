@@ -8,14 +8,6 @@ import type { ScannedRecord } from './scan-log.ts';
  * it, so entries are joined across a gap only if the earlier one is committed or both have the same term (§5.3).
  */
 export function entriesAfter(base: LogId, records: readonly ScannedRecord[]): Entry[] {
-  return intactEntries(base, records).entries;
-}
-
-/** The result of entriesAfter(), and the index up to which those entries are known to be committed. */
-export function intactEntries(
-  base: LogId,
-  records: readonly ScannedRecord[],
-): { readonly entries: Entry[]; readonly commitIndex: LogIndex } {
   const kept: Entry[] = [];
   /** The kept entries up to this index are known to be committed. */
   let committed = base.index;
@@ -51,7 +43,7 @@ export function intactEntries(
       isOtherBranch = false;
     }
   }
-  return { entries: kept, commitIndex: committed };
+  return kept;
 }
 
 /** The facts that the intact records of a log reveal. */

@@ -367,7 +367,7 @@ function pendingAfterRecovery({
 function supersededError(address: string): KontikiError {
   const text =
     `the member at ${address} runs in a cluster that goes on without this data. To join that cluster, ` +
-    'empty this directory and start the node. To recover from this data instead, stop that member first.';
+    'move this directory away and start the node. To recover from this data instead, stop that member first.';
   return new KontikiError('MEMBERSHIP_INVALID', 'not-applied', text);
 }
 

@@ -83,7 +83,7 @@ export async function replaceReplica(
   const isDamaged = reason === 'damaged';
   const store = await parts.openDamaged();
   try {
-    if (store.diverged !== undefined) throw notReplaced(store.diverged, failure);
+    if (store.diverged !== undefined) await stopAsDiverged(store, store.diverged, failure, parts);
     const damage = failure.message.replace(DAMAGE_ADVICE, 'Wait for the result of the repair');
     if (isDamaged)
       parts.log(
@@ -250,8 +250,9 @@ async function refuseIfDiverged(
   store: DamagedStore,
   theirs: Introduction,
   failure: KontikiError,
-  { log, words, readStateHistory }: RepairParts,
+  parts: RepairParts,
 ): Promise<void> {
+  const { log, words, readStateHistory } = parts;
   if (theirs.history === undefined) return;
   const unreadable = (what: string) => (error: unknown) =>
     log('warn', `the ${what} can't be compared with the cluster's log: ${messageOf(error)}`);
@@ -262,17 +263,22 @@ async function refuseIfDiverged(
     theirs,
   );
   if (index === null) return;
-  const { text } = divergedFromCluster(index, words);
-  await store.markDiverged?.(text).catch(error => log('warn', messageOf(error)));
-  throw notReplaced(text, failure);
+  await stopAsDiverged(store, divergedFromCluster(index, words).text, failure, parts);
 }
 
 /** The files may hold the only copy of acknowledged writes, so the operator has to choose a history. */
-function notReplaced(diverged: string, failure: KontikiError): KontikiError {
+async function stopAsDiverged(
+  store: DamagedStore,
+  diverged: string,
+  failure: KontikiError,
+  { log }: RepairParts,
+): Promise<never> {
+  // Also if the reason is stored already: a crash may have interrupted the marking.
+  await store.markDiverged?.(diverged).catch(error => log('warn', messageOf(error)));
   const also = isRemoval(failure)
     ? 'This member was also removed, and does not join again by itself.'
     : `The data is also damaged (${failure.code}). Automatic repair has left it in place.`;
-  return new KontikiError('HISTORY_DIVERGED', 'not-applied', `${diverged} ${also}`);
+  throw new KontikiError('HISTORY_DIVERGED', 'not-applied', `${diverged} ${also}`);
 }
 
 function notRepaired(failure: KontikiError, obstacle: string): KontikiError {

@@ -102,6 +102,10 @@ test('a member that was removed before the others were rolled back does not join
     await until(() => main.leader);
     main.resize(3);
     await until(() => removed.failure?.message.match(/HISTORY_DIVERGED.*also removed/));
+    // As after a crash that interrupted the marking.
+    const { files } = removed.volume;
+    files.writeFileSync('/kontiki/member/condemned', 'this node was removed from its cluster');
+    await until(() => !files.existsSync('/kontiki/member/condemned'));
     await expectHealedBy('recoverCommand', scene);
   }));
 

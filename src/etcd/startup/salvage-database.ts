@@ -10,7 +10,7 @@ import { KvMachine } from '../../kv/kv-machine.ts';
 import type { DatabaseHost } from '../../kv/lmdb/host.ts';
 import { openDatabase } from '../../kv/lmdb/open.ts';
 import { readImage } from '../../kv/mvcc/snapshot-stream.ts';
-import type { Entry, Mark, PartialHistory, SnapshotMeta } from '../../raft/types.ts';
+import type { Entry, PartialHistory, SnapshotMeta } from '../../raft/types.ts';
 import { replayEntries } from '../../replica/driver/apply/rebuild.ts';
 import { stateMarkOf } from '../../replica/driver/apply/state-mark.ts';
 import { diskProblemOf } from '../../replica/driver/errors.ts';
@@ -34,8 +34,6 @@ const ENTRIES_PER_STEP = 1024;
 
 export interface ExaminedDatabase extends DatabaseState {
   readonly names: ReadonlyMap<number, string>;
-  /** The last leadership mark that it has applied. */
-  readonly mark?: Mark | undefined;
 }
 
 /**
@@ -67,7 +65,7 @@ export async function examineDatabase(
       const kv = new KvMachine(backend);
       const book = storedBook(kv);
       if (verifies(book)) verify(kv);
-      return { applied: kv.applied, book, names: namesIn(kv), mark: stateMarkOf(kv), damage: null };
+      return { applied: kv.applied, book, names: namesIn(kv), damage: null };
     } finally {
       await backend.close();
     }
@@ -77,15 +75,23 @@ export async function examineDatabase(
   }
 }
 
-/** Has no facts if the database is missing or damaged. */
+/** Reads only the position, the leadership mark and the address book, so that damage in other records hides nothing. */
 export async function databaseHistory(
   host: DatabaseHost,
   directory: string,
 ): Promise<PartialHistory> {
-  const { applied, mark, book } = await examineDatabase(host, directory, () => false);
-  // Until its first leader writes, a restored database may hold a mark of the cluster that it came from.
-  const marks = mark?.term === applied.term && mark.index <= applied.index ? [mark] : [];
-  return { committed: [...marks, applied], marks, books: [book] };
+  if (!hasDataFile(host, directory)) return { committed: [], marks: [], books: [] };
+  const backend = await openDatabase(host, directory, () => {}, { acceptsDamage: true });
+  try {
+    const kv = new KvMachine(backend);
+    const { applied } = kv;
+    const mark = stateMarkOf(kv);
+    // Until its first leader writes, a restored database may hold a mark of the cluster that it came from.
+    const marks = mark?.term === applied.term && mark.index <= applied.index ? [mark] : [];
+    return { committed: [...marks, applied], marks, books: [storedBook(kv)] };
+  } finally {
+    await backend.close();
+  }
 }
 
 function hasDataFile(host: DatabaseHost, directory: string): boolean {

@@ -44,6 +44,8 @@ export interface LmdbOptions {
   readonly partChangesMax?: number;
   /** The bytes that a defragmentation copies in one step. */
   readonly copyChunkBytes?: number;
+  /** Opens a database in which an earlier read has found damage, to read its intact records. */
+  readonly acceptsDamage?: boolean;
 }
 
 /** Each write costs two syncs and a page for each changed key, on the disk that the log waits for. */
@@ -153,7 +155,7 @@ export class LmdbBackend implements Backend {
     const onDamage = (error: BackendError) =>
       error === this.#environment.damage && this.#onDamage?.(error);
     this.#options = { host, mapBytes: options.mapBytes ?? MAP_BYTES, viewsMax, onDamage };
-    this.#environment = openNewest(directory, this.#options);
+    this.#environment = openNewest(directory, this.#options, options.acceptsDamage);
     this.#base = this.#environment.view();
     this.#view = new LayeredView([this.#active], this.#base);
     this.#durable = this.#environment.position();

@@ -198,7 +198,11 @@ export class LmdbEnvironment {
 }
 
 /** Opens the newest environment in `directory`, after removing anything that a crash left behind. */
-export function openNewest(directory: string, options: EnvironmentOptions): LmdbEnvironment {
+export function openNewest(
+  directory: string,
+  options: EnvironmentOptions,
+  acceptsDamage = false,
+): LmdbEnvironment {
   const { files } = options.host;
   files.mkdirSync(directory);
   const numbers = stateNumbers(files, directory);
@@ -210,7 +214,7 @@ export function openNewest(directory: string, options: EnvironmentOptions): Lmdb
   for (const old of numbers.slice(0, -1)) files.rmSync(stateAt(directory, old));
   const newest = numbers.at(-1) ?? 1;
   const path = stateAt(directory, newest);
-  checkNotDamaged(files, path);
+  if (!acceptsDamage) checkNotDamaged(files, path);
   let environment: LmdbEnvironment;
   try {
     environment = new LmdbEnvironment(path, options);

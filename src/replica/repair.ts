@@ -19,6 +19,7 @@ import { NOT_REPAIRED_ADVICE, OTHER_CLUSTER_ADVICE } from '../base/advice/stored
 import type { Wording } from '../base/advice/wording.ts';
 import { type Clock, pause, type Random, randomId } from '../base/clock.ts';
 import { KontikiError, messageOf } from '../base/errors.ts';
+import { hasCode } from '../base/files.ts';
 import { Application } from '../members/application.ts';
 import { encodeEmptyNodeStatus } from '../members/empty-node-status.ts';
 import { forkIndex } from '../members/fork.ts';
@@ -257,7 +258,11 @@ async function refuseIfDiverged(
   const unreadable = (what: string) => (error: unknown) =>
     log('warn', `the ${what} can't be compared with the cluster's log: ${messageOf(error)}`);
   const inLog = await store.readHistory?.().catch(unreadable('log'));
-  const inState = await readStateHistory?.().catch(unreadable('database'));
+  const inState = await readStateHistory?.().catch(error => {
+    // A failed sync says nothing about the database, so the next start compares again.
+    if (hasCode(error, 'EIO')) throw error;
+    unreadable('database')(error);
+  });
   const index = forkIndex(
     [inLog, inState].flatMap(history => history ?? []),
     theirs,

@@ -18,12 +18,12 @@ const THEIRS = {
 test.each<[string, LogId, Mark[], number | null]>([
   ['the last entry of a shared leadership', at(9, 1), [], null],
   ['an entry whose mark is lost', at(15, 3), [], null],
-  ['the entry before its successor', at(29, 5), [mark(20, 5)], null],
+  ['the entry before its replacement', at(29, 5), [mark(20, 5)], null],
   ['an entry before an uncommitted mark', at(9, 1), [mark(10, 2)], null],
   ['an entry of a leadership that had ended there', at(25, 1), [], 10],
   ["an entry of another leader's term", at(15, 3), [mark(10, 3, 99)], 10],
   ['an entry of a term that had no leader there', at(15, 4), [], 15],
-  ["an entry at its successor's index", at(30, 5), [], 30],
+  ['an entry at the index of its replacement', at(30, 5), [], 30],
 ])('a replica that has committed %s', (_, entry, marks, expected) => {
   const own = { committed: [entry], marks: [SHARED, ...marks], books: [] };
   expect(forkIndex([own], THEIRS)).toBe(expected);

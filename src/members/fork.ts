@@ -9,8 +9,8 @@ import { clusterIn } from './address-book.ts';
 /**
  * The first index at which the replica is known to have committed another entry than the cluster; null if there is none.
  *
- * @param theirs The handshake of a member that lists the replica's successor. The entry that lists it was written after
- * the replica had stopped, so in a common history that member's log has all that the replica committed, before that entry.
+ * @param theirs The handshake of a member that lists the new replica. The entry that adds it was written after
+ * the old one had stopped, so in a common history it follows every entry that the old replica has committed.
  */
 export function forkIndex(parts: readonly PartialHistory[], theirs: Introduction): LogIndex | null {
   if (theirs.history === undefined) return null;

@@ -1,4 +1,15 @@
 // The import table of ARCHITECTURE.md, one row a folder. Anything outside it fails the check.
+const BELOW_NODE = [
+  'base',
+  'health',
+  'replica',
+  'coordination',
+  'raft',
+  'members',
+  'wire',
+  'storage',
+  'transport',
+];
 const table = {
   base: [],
   raft: [],
@@ -15,17 +26,10 @@ const table = {
   health: ['base'],
   console: ['base', 'health'],
   replica: ['base', 'raft', 'members', 'wire', 'storage', 'transport', 'tls'],
-  node: [
-    'base',
-    'health',
-    'replica',
-    'coordination',
-    'raft',
-    'members',
-    'wire',
-    'storage',
-    'transport',
-  ],
+  node: BELOW_NODE,
+  stores: ['base', 'raft', 'members', 'replica', 'storage', 'node'],
+  instances: [...BELOW_NODE, 'node', 'stores'],
+  entry: [...BELOW_NODE, 'node', 'stores', 'instances'],
   etcd: [
     'base',
     'replica',
@@ -51,6 +55,8 @@ const table = {
     'coordination',
     'kv',
     'node',
+    'stores',
+    'instances',
     'check',
     'api',
     'grpc',
@@ -59,8 +65,8 @@ const table = {
     'etcd',
     'client',
   ],
-  frameworks: ['base', 'node', 'coordination', 'console', 'health'],
-  testing: ['base', 'raft', 'replica', 'node', 'sim'],
+  frameworks: ['base', 'node', 'entry', 'coordination', 'console', 'health'],
+  testing: ['base', 'raft', 'replica', 'node', 'stores', 'sim'],
   cli: [
     'base',
     'raft',
@@ -78,25 +84,47 @@ const table = {
     'console',
     'health',
     'node',
+    'stores',
     'sim',
     'check',
     'tls',
   ],
 };
 
+/** The package's index keeps its path, and the tests of `node` use the whole library. */
+const ABOVE_NODE = '^src/node/(index\\.ts|.*\\.test\\.ts)$';
+
 const layer = ([folder, allowed]) => ({
   name: `${folder}-imports`,
   comment: `src/${folder} may import: ${allowed.join(', ') || 'nothing of ours'}`,
   severity: 'error',
-  from: { path: `^src/${folder}/` },
+  from: { path: `^src/${folder}/`, pathNot: ABOVE_NODE },
   to: { path: '^src/', pathNot: `^src/(${[folder, ...allowed].join('|')})/` },
 });
 
-const pure = ['raft', 'members', 'wire', 'api', 'kv', 'sim', 'check'].join('|');
+const pure = [
+  'raft',
+  'members',
+  'instances/(core|lease)',
+  'wire',
+  'api',
+  'kv',
+  'sim',
+  'check',
+].join('|');
 
 module.exports = {
   forbidden: [
     ...Object.entries(table).map(layer),
+    {
+      name: 'the-core-of-instances-knows-no-host',
+      severity: 'error',
+      from: { path: '^src/instances/core/' },
+      to: {
+        path: '^src/',
+        pathNot: '^src/(base|raft|wire|members|stores|instances/(core|lease))/',
+      },
+    },
     {
       name: 'nobody-imports-the-playground',
       severity: 'error',

@@ -7,7 +7,7 @@ const MOCKING = [
   'src/kv/lmdb/defragment.test.ts',
   'src/kv/lmdb/layers.test.ts',
   'src/cli/locks/command-group.test.ts',
-  'src/node/system-backup-directory.test.ts',
+  'src/stores/system-backup-directory.test.ts',
   'test/conformance/directory-store.test.ts',
   'test/scenarios/stored-table.test.ts',
 ];

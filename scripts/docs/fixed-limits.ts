@@ -14,13 +14,13 @@ const USAGE = 'a usage error';
 // biome-ignore format: one row a line
 const LIBRARY: readonly Row[] = [
   ['node/calls/session-client', 'commands that queue in one session', '{WAITING_MAX}', '`OVERLOADED`'],
-  ['node/instances/guests/messages', 'bytes of the calls that wait in a guest', '{GUEST_MESSAGE_BYTES_MAX bytes}', '`OVERLOADED`'],
-  ['node/instances/guests/messages', 'a result that is sent to a guest', '{GUEST_MESSAGE_BYTES_MAX bytes}', '`RESULT_LOST`'],
+  ['instances/guests/messages', 'bytes of the calls that wait in a guest', '{GUEST_MESSAGE_BYTES_MAX bytes}', '`OVERLOADED`'],
+  ['instances/guests/messages', 'a result that is sent to a guest', '{GUEST_MESSAGE_BYTES_MAX bytes}', '`RESULT_LOST`'],
   ['base/json-codec', 'nesting of a command, result or state in the default codec', '{DEPTH_MAX} levels', "it can't be encoded; for a command, `INVALID_COMMAND`"],
   ['node/calls/change-feed', 'unread changes of a stream (`bufferMax`)', '{BUFFER_MAX}', '`READER_TOO_SLOW`'],
   ['coordination/locks/lock', 'the name of a lock or an election', '{NAME_LENGTH_MAX} characters', INVALID],
   ['coordination/schedules/definition', 'the name of a schedule', '{NAME_LENGTH_MAX} characters', INVALID],
-  ['node/instances/options', 'the options `cluster` and `zone`', '{NAME_LENGTH_MAX} characters', INVALID],
+  ['instances/options', 'the options `cluster` and `zone`', '{NAME_LENGTH_MAX} characters', INVALID],
   ['coordination/schedules/run-queue', "missed runs that a schedule keeps with `missed: 'run-all'`", '{WAITING_MAX}', 'the oldest are dropped'],
   ['coordination/schedules/run-queue', 'attempts in the history of a schedule', '{HISTORY_MAX}', 'the oldest are dropped'],
   ['coordination/schedules/stored/limits', 'stored schedules', '{STORED_MAX}, with {DATA_BYTES_MAX bytes} of data each and {TOTAL_BYTES_MAX bytes} in total', '`TOO_LARGE`'],

@@ -16,18 +16,18 @@ const MARKER =
 
 /** For each call, the interfaces of its options: a file below src, and a name. */
 const OPTIONS: Readonly<Record<string, readonly string[]>> = {
-  'joinCluster()': ['node/join/options JoinOptions'],
-  'createNode()': ['node/open-node OpenOptions', 'node/create-node NodeOptions'],
+  'joinCluster()': ['entry/join/options JoinOptions'],
+  'createNode()': ['node/open-node OpenOptions', 'entry/create-node NodeOptions'],
   'createNode() with instances': [
-    'node/instances/options InstanceOptions',
-    'node/create-node InstanceNodeOptions',
+    'instances/options InstanceOptions',
+    'entry/create-node InstanceNodeOptions',
   ],
   'readiness()': ['node/system-readiness ReadinessOptions'],
   'the probes of kontiki/fastify': ['frameworks/fastify ProbeRoutes'],
   'createConsole()': ['frameworks/console ConsoleOptions'],
   backups: ['node/backups/options BackupSettings'],
-  checkpoint: ['node/backups/checkpoint-options CheckpointSettings'],
-  'postgresStore()': ['node/system-postgres-store PostgresStoreOptions'],
+  checkpoint: ['stores/checkpoint-options CheckpointSettings'],
+  'postgresStore()': ['stores/system-postgres-store PostgresStoreOptions'],
   'backup()': ['node/backups/options BackupCallOptions'],
   'dnsInstances()': ['replica/system-dns DnsOptions'],
   'createNode() and devCluster()': ['replica/settings Timing', 'replica/settings Settings'],

@@ -2,9 +2,9 @@
 
 import { invalid } from '../base/check-options.ts';
 import type { Logger } from '../base/log.ts';
-import { createNode, type InstanceNodeOptions, type NodeOptions } from '../node/create-node.ts';
-import { join } from '../node/join/join-cluster.ts';
-import type { AnyJoinOptions, JoinOptions } from '../node/join/options.ts';
+import { createNode, type InstanceNodeOptions, type NodeOptions } from '../entry/create-node.ts';
+import { join } from '../entry/join/join-cluster.ts';
+import type { AnyJoinOptions, JoinOptions } from '../entry/join/options.ts';
 import type { AnyStateMachine } from '../node/machine/state-machine.ts';
 import type { KontikiNode } from '../node/node.ts';
 import {

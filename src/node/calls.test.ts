@@ -4,10 +4,10 @@
 import { getEventListeners } from 'node:events';
 import { describe, expect, test } from 'vitest';
 import { KontikiError } from '../base/errors.ts';
+import { createNode } from '../entry/create-node.ts';
 import { memoryStorage } from '../replica/system-storage.ts';
 import { memoryTransport } from '../replica/system-transport.ts';
 import { MemoryNetwork } from '../transport/memory.ts';
-import { createNode } from './create-node.ts';
 import { devCluster } from './dev-cluster.ts';
 
 class Counter {

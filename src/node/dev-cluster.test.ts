@@ -5,11 +5,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { KontikiError } from '../base/errors.ts';
+import { createNode } from '../entry/create-node.ts';
 import type { StorageKind } from '../replica/kinds.ts';
 import { fileStorage, memoryStorage } from '../replica/system-storage.ts';
 import { memoryTransport, tcpTransport } from '../replica/system-transport.ts';
 import { MemoryNetwork } from '../transport/memory.ts';
-import { createNode } from './create-node.ts';
 import { type DevCluster, devCluster } from './dev-cluster.ts';
 
 class Counter {

@@ -33,7 +33,12 @@ export type {
   StoredScheduleCalls,
   UpsertOptions,
 } from '../coordination/schedules/stored/options.ts';
+export { createNode, type InstanceNodeOptions, type NodeOptions } from '../entry/create-node.ts';
+export { joinCluster } from '../entry/join/join-cluster.ts';
+export type { JoinOptions } from '../entry/join/options.ts';
 export type { ClusterHealth, Problem, ProblemName } from '../health/report.ts';
+export type { InstanceSource } from '../instances/options.ts';
+export { localInstances } from '../instances/system-local-instances.ts';
 export type { LogIndex, NodeId, Term } from '../raft/types.ts';
 export type { DriverReport } from '../replica/driver/driver-types.ts';
 export type { StorageKind, TransportKind } from '../replica/kinds.ts';
@@ -50,7 +55,6 @@ export {
   type TcpTransportOptions,
   tcpTransport,
 } from '../replica/system-transport.ts';
-export { MemoryNetwork } from '../transport/memory.ts';
 export type {
   CheckpointSaveOptions,
   CheckpointSettings,
@@ -58,7 +62,19 @@ export type {
   InstanceCheckpoint,
   StoreCallOptions,
   StoredLease,
-} from './backups/checkpoint-options.ts';
+} from '../stores/checkpoint-options.ts';
+export {
+  type BackupDirectory,
+  backupDirectory,
+  type DirectoryStore,
+} from '../stores/system-backup-directory.ts';
+export type { PostgresConnection, PostgresPool } from '../stores/system-postgres-queue.ts';
+export {
+  type PostgresStore,
+  type PostgresStoreOptions,
+  postgresStore,
+} from '../stores/system-postgres-store.ts';
+export { MemoryNetwork } from '../transport/memory.ts';
 export type { BackupBytes } from './backups/format.ts';
 export type {
   Backup,
@@ -70,11 +86,7 @@ export type {
 } from './backups/options.ts';
 export type { Change } from './calls/changes.ts';
 export type { SessionClient, SessionOptions } from './calls/session-client.ts';
-export { createNode, type InstanceNodeOptions, type NodeOptions } from './create-node.ts';
 export { DevCluster, type DevClusterOptions, devCluster } from './dev-cluster.ts';
-export type { InstanceSource } from './instances/options.ts';
-export { joinCluster } from './join/join-cluster.ts';
-export type { JoinOptions } from './join/options.ts';
 export type { TraceContext } from './machine/envelope.ts';
 export type { NoMachine } from './machine/no-machine.ts';
 export { RefusedError } from './machine/reply.ts';
@@ -97,16 +109,4 @@ export { type Metrics, OPEN_METRICS_TYPE, openMetrics } from './observed/metrics
 export type { RunEndEvent, RunStartEvent, ScheduleMetrics } from './observed/schedule-meter.ts';
 export { type RecoverOptions, recoverCluster } from './recover-cluster.ts';
 export type { LeaderChange } from './runtime.ts';
-export {
-  type BackupDirectory,
-  backupDirectory,
-  type DirectoryStore,
-} from './system-backup-directory.ts';
-export { localInstances } from './system-local-instances.ts';
-export type { PostgresConnection, PostgresPool } from './system-postgres-queue.ts';
-export {
-  type PostgresStore,
-  type PostgresStoreOptions,
-  postgresStore,
-} from './system-postgres-store.ts';
 export { Readiness, type ReadinessOptions, readiness } from './system-readiness.ts';

@@ -26,9 +26,9 @@ import type { InstanceInfo, NodeDriver, NodeReport } from '../replica/replica.ts
 import type { Backup, BackupCallOptions } from './backups/options.ts';
 import type { Change } from './calls/changes.ts';
 import { SessionClient, type SessionOptions } from './calls/session-client.ts';
+import { statelessError } from './calls/stateless-error.ts';
 import { encodeCommand, type TypedDriver } from './calls/typed-driver.ts';
 import { versionGate } from './calls/version-gate.ts';
-import { statelessError } from './instances/clients/texts.ts';
 import { commandData, fencedData, type TraceContext, tracedData } from './machine/envelope.ts';
 import type { NoMachine } from './machine/no-machine.ts';
 import type { AnyStateMachine, CommandOf, ResultOf } from './machine/state-machine.ts';

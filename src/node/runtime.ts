@@ -23,9 +23,9 @@ import { type Backup, type BackupCallOptions, dueTimes } from './backups/options
 import { takeBackup } from './backups/take-backup.ts';
 import { LAST_BACKUP, TimedBackups } from './backups/timed-backups.ts';
 import { ChangeFeed } from './calls/change-feed.ts';
+import { withRemoteReads } from './calls/remote-map.ts';
 import { encodeMapValue, leaderProposer, proposerFor, TypedDriver } from './calls/typed-driver.ts';
 import { Announcer } from './consistency/announcer.ts';
-import { withRemoteReads } from './instances/clients/remote-map.ts';
 import { StaggeredSnapshots, type StaggerHost } from './machine/staggered-snapshots.ts';
 import {
   type AnyStateMachine,

@@ -1,10 +1,10 @@
 import { once } from 'node:events';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { createNode } from '../entry/create-node.ts';
 import type { TransportKind } from '../replica/kinds.ts';
 import { memoryStorage } from '../replica/system-storage.ts';
 import { memoryTransport, tcpTransport } from '../replica/system-transport.ts';
 import { MemoryNetwork } from '../transport/memory.ts';
-import { createNode } from './create-node.ts';
 
 const kinds = () => {
   const network = new MemoryNetwork({ schedule: setImmediate, now: () => 0 });

@@ -1,7 +1,7 @@
 // Checkpoints for tests of a store. They have the real format, because a store may verify it.
 
-import type { InstanceCheckpoint } from '../node/backups/checkpoint-options.ts';
 import { writeBackup } from '../node/backups/format.ts';
+import type { InstanceCheckpoint } from '../stores/checkpoint-options.ts';
 
 const TIME = Date.UTC(2025, 0);
 const BLOCK = Uint8Array.from({ length: 4096 }, (_, i) => i);

@@ -1,7 +1,7 @@
 import { buffer } from 'node:stream/consumers';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { isNewer } from '../node/backups/checkpoint-options.ts';
 import type { CheckpointStore, StoredLease } from '../node/index.ts';
+import { isNewer } from '../stores/checkpoint-options.ts';
 import { checkStore } from './store-check.ts';
 
 type Store = Required<CheckpointStore>;

@@ -2,7 +2,7 @@
 
 import { checkNames, checkNumber, wrongValue } from '../base/check-options.ts';
 import { messageOf } from '../base/errors.ts';
-import type { CheckpointStore } from '../node/backups/checkpoint-options.ts';
+import type { CheckpointStore } from '../stores/checkpoint-options.ts';
 import { CHECKPOINT_RULES, LEASE_RULES, type Rule, StoreClient } from './store-rules.ts';
 
 export interface CheckStoreOptions {

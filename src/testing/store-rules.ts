@@ -1,7 +1,7 @@
 // The rules of checkStore(). Each gets two clients of one empty store, which stand for two processes.
 
-import type { CheckpointStore, StoredLease } from '../node/backups/checkpoint-options.ts';
 import { verifyBackup } from '../node/backups/format.ts';
+import type { CheckpointStore, StoredLease } from '../stores/checkpoint-options.ts';
 import { type SampleOptions, sampleCheckpoint } from './sample-checkpoint.ts';
 
 export type Rule = (a: StoreClient, b: StoreClient) => Promise<void>;

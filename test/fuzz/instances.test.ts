@@ -2,19 +2,19 @@
 
 import { expect, test } from 'vitest';
 import { KontikiError } from '../../src/base/errors.ts';
-import { EMPTY_CONFIG, membersAndGuests } from '../../src/members/address-book.ts';
 import {
   type InstanceStatus,
   parseStatus,
   promisedVoterSet,
   votersOf,
-} from '../../src/members/instances/status.ts';
+} from '../../src/instances/core/status.ts';
 import {
   decodeGuestMessage,
   encodeGuestMessage,
   type GuestMessage,
-} from '../../src/node/instances/guests/messages.ts';
-import { callerOf, perform } from '../../src/node/instances/guests/requests.ts';
+} from '../../src/instances/guests/messages.ts';
+import { callerOf, perform } from '../../src/instances/guests/requests.ts';
+import { EMPTY_CONFIG, membersAndGuests } from '../../src/members/address-book.ts';
 import { isVoter } from '../../src/raft/quorum.ts';
 import { NO_DATA } from '../../src/raft/types.ts';
 import { fuzz } from './fuzz.ts';

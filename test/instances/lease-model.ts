@@ -9,18 +9,10 @@
 // The model leaves out the stated risk (a quorum that continues without the store), clock drift, tokens, and the
 // lowering of recorded TTLs. The simulator and lease.long.test.ts cover those.
 
-import { LeaseCore } from '../../src/members/instances/lease/core.ts';
-import type {
-  LeaseAnswer,
-  LeaseRole,
-  LeaseSettings,
-} from '../../src/members/instances/lease/io.ts';
-import { type LeaseRecord, NO_LEASE } from '../../src/members/instances/lease/record.ts';
-import {
-  initialState,
-  type LeaseState,
-  LONG_AGO,
-} from '../../src/members/instances/lease/state.ts';
+import { LeaseCore } from '../../src/instances/lease/core.ts';
+import type { LeaseAnswer, LeaseRole, LeaseSettings } from '../../src/instances/lease/io.ts';
+import { type LeaseRecord, NO_LEASE } from '../../src/instances/lease/record.ts';
+import { initialState, type LeaseState, LONG_AGO } from '../../src/instances/lease/state.ts';
 
 const TAKEOVER_STEPS = 2;
 /** Outlasts a takeover and the successor's wait for an ordinary lock. */

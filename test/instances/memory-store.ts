@@ -1,7 +1,7 @@
 // Checkpoint stores in memory, for tests in virtual time.
 
-import { isNewer } from '../../src/node/backups/checkpoint-options.ts';
 import type { CheckpointStore, StoredLease } from '../../src/node/index.ts';
+import { isNewer } from '../../src/stores/checkpoint-options.ts';
 
 export class Store implements CheckpointStore {
   newest: { generation: number; index: number; bytes: Buffer } | null = null;

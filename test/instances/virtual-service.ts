@@ -2,10 +2,10 @@
 
 import { onTestFinished } from 'vitest';
 import { systemCalendar } from '../../src/coordination/system-calendar.ts';
+import { openClient } from '../../src/instances/clients/open-client.ts';
+import { openInstance } from '../../src/instances/open-instance.ts';
+import type { InstanceOptions } from '../../src/instances/options.ts';
 import { MemoryNetwork, memoryTransport } from '../../src/node/index.ts';
-import { openClient } from '../../src/node/instances/clients/open-client.ts';
-import { openInstance } from '../../src/node/instances/open-instance.ts';
-import type { InstanceOptions } from '../../src/node/instances/options.ts';
 import type { KontikiNode } from '../../src/node/node.ts';
 import { seededRandom, VirtualClock } from '../support/virtual-clock.ts';
 

@@ -5,7 +5,7 @@ import { bug } from './instance-mutants.ts';
 
 const SEEDS = ['test/instances/client-seeds.proof.test.ts', 'clients keep'] as const;
 const DIRECTED = 'test/instances/clients.test.ts';
-const DIR = 'node/instances/clients';
+const DIR = 'instances/clients';
 
 export const CLIENT_ROLE_MUTANTS: readonly DirectedMutant[] = [
   bug(

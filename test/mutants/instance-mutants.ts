@@ -19,74 +19,74 @@ export const INSTANCE_MUTANTS: readonly DirectedMutant[] = [
   bug(
     'silence-counts-as-refusal',
     'a listed instance that is only cut off is left out of a bootstrap',
-    ['members/instances/peer-table', 'isRefused !== true ||', 'problem === null ||'],
+    ['instances/core/peer-table', 'isRefused !== true ||', 'problem === null ||'],
     [TRANSCRIPTS, 'refusing-addresses'],
   ),
   bug(
     'stale-refusal-counts',
     'an instance that has just dialed in is left out because of an older probe',
-    ['members/instances/peer-table', ' || probe.isOvertaken', ''],
+    ['instances/core/peer-table', ' || probe.isOvertaken', ''],
     [TRANSCRIPTS, 'refusal-overtaken'],
   ),
   bug(
     'first-refusal-counts',
     'a process that is just starting is left out',
-    ['members/instances/peer-table', 'contact.refusingMs >= REFUSAL_MS_MIN', 'true'],
+    ['instances/core/peer-table', 'contact.refusingMs >= REFUSAL_MS_MIN', 'true'],
     [TRANSCRIPTS, 'refusal-too-short'],
   ),
   bug(
     'refusal-always-proves-a-crash',
     'a firewall that rejects splits a cluster that has not opted in',
-    ['members/instances/local-instance', 'trustsRefusals === true && this.peers', 'this.peers'],
+    ['instances/core/local-instance', 'trustsRefusals === true && this.peers', 'this.peers'],
     [TRANSCRIPTS, 'refusal-is-no-proof'],
   ),
   bug(
     'refusal-predates-the-voter',
     'a voter counts as dead because its address refused before it started',
-    ['members/instances/peer-table', '?.includes(id) === true', '?.includes !== undefined'],
-    ['src/members/instances/peer-table.test.ts', 'after the voter was known'],
+    ['instances/core/peer-table', '?.includes(id) === true', '?.includes !== undefined'],
+    ['src/instances/core/peer-table.test.ts', 'after the voter was known'],
   ),
   bug(
     'port-closes-before-the-last-save',
     'the next cluster starts from an older checkpoint',
-    ['node/instances/clients/client-links', 'this.#inner.suspend?.() ?? ', ''],
+    ['instances/clients/client-links', 'this.#inner.suspend?.() ?? ', ''],
     [CHECKPOINTS, 'keeps its address'],
   ),
   bug(
     'capped-answer-proves-death',
     'voters that a resolver leaves out count as dead',
-    ['members/instances/discovery-list', 'this.#isCapped ? [', 'false ? ['],
+    ['instances/core/discovery-list', 'this.#isCapped ? [', 'false ? ['],
     [TRANSCRIPTS, 'capped-answer-is-no-proof'],
   ),
   bug(
     'slow-proposer-is-refused',
     'voters give up on a cluster whose first election is slow',
-    ['members/instances/joiner', 'if (this.#hearsPromisedCluster) this.#stalledMs = 0;', ''],
+    ['instances/core/joiner', 'if (this.#hearsPromisedCluster) this.#stalledMs = 0;', ''],
     [TRANSCRIPTS, 'slow-election'],
   ),
   bug(
     'failed-load-starts-empty',
     'a store that cannot be read passes for an empty one',
-    ['members/instances/checkpoint-load', "self.state.kind === 'kept' &&", ''],
+    ['instances/core/checkpoint-load', "self.state.kind === 'kept' &&", ''],
     [CHECKPOINTS, 'blocks an empty start'],
   ),
   bug(
     'claim-conflict-ignored',
     'a bootstrap goes on from a checkpoint that has been replaced',
-    ['members/instances/joiner', "outcome === 'conflict'", 'false'],
+    ['instances/core/joiner', "outcome === 'conflict'", 'false'],
     [TRANSCRIPTS, 'checkpoint.txt'],
   ),
   bug(
     'older-checkpoint-wins',
     "a checkpoint replaces a survivor's newer state",
-    ['members/instances/bootstrap-plan', ' && checkpoint.index > ownIndex', ''],
+    ['instances/core/bootstrap-plan', ' && checkpoint.index > ownIndex', ''],
     [TRANSCRIPTS, 'checkpoint-and-survivor'],
   ),
   bug(
     'stale-writer-overwrites',
     'a late save of an earlier cluster replaces a newer checkpoint',
     [
-      'node/instances/checkpoints',
+      'instances/checkpoints',
       '.content(), version);',
       '.content(), { ...version, generation: Infinity });',
     ],
@@ -95,7 +95,7 @@ export const INSTANCE_MUTANTS: readonly DirectedMutant[] = [
   bug(
     'no-save-at-the-last-stop',
     'a graceful stop loses the latest writes',
-    ['node/instances/instance', 'mayBeLast && !this.#lacksState', 'false'],
+    ['instances/instance', 'mayBeLast && !this.#lacksState', 'false'],
     [CHECKPOINTS, 'keeps its address'],
   ),
   {
@@ -103,75 +103,75 @@ export const INSTANCE_MUTANTS: readonly DirectedMutant[] = [
     trap: 'founding, rule 1: an instance that has heard of a cluster founds another',
     edits: [
       {
-        file: 'src/members/instances/joiner.ts',
+        file: 'src/instances/core/joiner.ts',
         find: 'if (host !== undefined) return this.#join(host);',
         replace: '',
       },
     ],
-    scene: ['src/members/instances/core.test.ts', 'hears of a cluster'],
+    scene: ['src/instances/core/core.test.ts', 'hears of a cluster'],
   },
   {
     name: 'too-few-found',
     trap: 'founding, rule 2: the first instances to be listed found by themselves',
     edits: [
       {
-        file: 'src/members/instances/bootstrap-plan.ts',
+        file: 'src/instances/core/bootstrap-plan.ts',
         find: 'list.length < settings.foundersMin',
         replace: 'false',
       },
     ],
-    scene: ['src/members/instances/core.test.ts', 'tooFew'],
+    scene: ['src/instances/core/core.test.ts', 'tooFew'],
   },
   {
     name: 'promise-with-any-list',
     trap: 'founding, rule 3: an instance that sees more than the founder promises',
     edits: [
       {
-        file: 'src/members/instances/joiner.ts',
+        file: 'src/instances/core/joiner.ts',
         find: ' || !hasSameList(self.peers.list, proposer)',
         replace: '',
       },
     ],
-    scene: ['src/members/instances/core.test.ts', 'another list'],
+    scene: ['src/instances/core/core.test.ts', 'another list'],
   },
   {
     name: 'voters-promise-alone',
     trap: 'founding, rule 4: the founder does not wait for all promises',
     edits: [
       {
-        file: 'src/members/instances/joiner.ts',
+        file: 'src/instances/core/joiner.ts',
         find: 'draft.participants.every(',
         replace: 'draft.voters.every(',
       },
     ],
-    scene: ['src/members/instances/core.test.ts', 'majority are not enough'],
+    scene: ['src/instances/core/core.test.ts', 'majority are not enough'],
   },
   {
     name: 'promise-times-out',
     trap: 'founding, rule 5: silence frees an instance',
     edits: [
-      { file: 'src/members/instances/joiner.ts', find: ' && self.isLost(voterSet)', replace: '' },
+      { file: 'src/instances/core/joiner.ts', find: ' && self.isLost(voterSet)', replace: '' },
     ],
-    scene: ['src/members/instances/core.test.ts', 'no promise times out'],
+    scene: ['src/instances/core/core.test.ts', 'no promise times out'],
   },
   {
     name: 'yields-to-a-ghost',
     trap: 'a working cluster ends for one that a paused process remembers',
     edits: [
       {
-        file: 'src/members/instances/split-brain.ts',
+        file: 'src/instances/core/split-brain.ts',
         find: '!rival.outlives.includes(this.#self.promisedCluster)',
         replace: 'false',
       },
     ],
-    scene: ['src/members/instances/core.test.ts', 'proved its leader'],
+    scene: ['src/instances/core/core.test.ts', 'proved its leader'],
   },
   {
     name: 'tokens-not-lifted',
     trap: 'resources that saw a younger cluster refuse the holders of the older',
     edits: [
       {
-        file: 'src/members/instances/admit.ts',
+        file: 'src/instances/core/admit.ts',
         find: 'token > facts.copy.token',
         replace: 'false',
       },
@@ -183,7 +183,7 @@ export const INSTANCE_MUTANTS: readonly DirectedMutant[] = [
     trap: 'a guest that missed news goes on with its old table of locks',
     edits: [
       {
-        file: 'src/node/instances/guests/guest.ts',
+        file: 'src/instances/guests/guest.ts',
         find: 'update.after > this.index',
         replace: 'this.index === 0',
       },
@@ -195,7 +195,7 @@ export const INSTANCE_MUTANTS: readonly DirectedMutant[] = [
     trap: 'a guest reports a call that the leader may have made as not applied',
     edits: [
       {
-        file: 'src/node/instances/guests/guest-calls.ts',
+        file: 'src/instances/guests/guest-calls.ts',
         find: "isHarmless ? 'not-applied' : 'unknown'",
         replace: "'not-applied'",
       },

@@ -6,8 +6,8 @@ import { bug } from './instance-mutants.ts';
 const LEASE = 'test/instances/lease.long.test.ts';
 const MODEL = 'test/instances/lease-model.long.test.ts';
 const SEEDS = ['test/instances/lease-seeds.proof.test.ts', 'one cluster'] as const;
-const CORE = 'members/instances/lease/core';
-const NEXT = 'members/instances/lease/next-record';
+const CORE = 'instances/lease/core';
+const NEXT = 'instances/lease/next-record';
 
 export const LEASE_MUTANTS: readonly DirectedMutant[] = [
   bug(
@@ -25,7 +25,7 @@ export const LEASE_MUTANTS: readonly DirectedMutant[] = [
   bug(
     'any-voter-releases',
     'lease, rule 1: an instance that is cut off frees the lease of a working cluster',
-    ['node/instances/witness', 'isSaved && isOnlyVoter', 'isSaved'],
+    ['instances/store', 'isSaved && isOnlyVoter', 'isSaved'],
     [LEASE, 'stops while cut off'],
   ),
   bug(
@@ -38,7 +38,7 @@ export const LEASE_MUTANTS: readonly DirectedMutant[] = [
     'renewal-goes-unnoticed',
     "lease, rule 2: a candidate takes another's later challenge for its own",
     [CORE, 'seen?.revision === revision &&', 'seen !== null &&'],
-    ['src/members/instances/lease/core.test.ts', 'between two loads'],
+    ['src/instances/lease/core.test.ts', 'between two loads'],
   ),
   bug(
     'outage-counts-as-waiting',
@@ -49,17 +49,13 @@ export const LEASE_MUTANTS: readonly DirectedMutant[] = [
   bug(
     'first-candidate-wins',
     'lease, rule 2: an empty standby takes over although a survivor has newer writes',
-    [
-      'members/instances/lease/record',
-      'position === 0 && challenges.length > 0',
-      'challenges.length > 0',
-    ],
+    ['instances/lease/record', 'position === 0 && challenges.length > 0', 'challenges.length > 0'],
     [LEASE, 'newest state wins'],
   ),
   bug(
     'stale-holder-acknowledges',
     'lease, rule 3: a holder that was paused answers without asking the store',
-    ['members/instances/lease/view', 'isFresh(this.#state) || this.toleratesOutage', 'true'],
+    ['instances/lease/view', 'isFresh(this.#state) || this.toleratesOutage', 'true'],
     SEEDS,
   ),
   bug(
@@ -77,31 +73,31 @@ export const LEASE_MUTANTS: readonly DirectedMutant[] = [
   bug(
     'single-instance-ignores-outage',
     'lease, rule 3: one instance counts as a quorum that may do without the store',
-    ['members/instances/lease/state', 'voters.length > 1 &&', ''],
+    ['instances/lease/state', 'voters.length > 1 &&', ''],
     [LEASE, 'stops while the store is down'],
   ),
   bug(
     'result-skips-the-lease',
     'lease, rule 3: a call from before a pause is acknowledged after it',
-    ['node/instances/lease-gate', 'if (this.#isFree) sink.applied', 'if (true) sink.applied'],
+    ['instances/lease/gate', 'if (this.#isFree) sink.applied', 'if (true) sink.applied'],
     [LEASE, 'in flight'],
   ),
   bug(
     'lease-ignores-suspension',
     'lease, rule 3: the lease stays fresh while the machine is suspended',
-    ['node/instances/lease-host', 'monotonic + this.#suspendedMs', 'monotonic'],
+    ['instances/lease/host', 'monotonic + this.#suspendedMs', 'monotonic'],
     [LEASE, 'in flight'],
   ),
   bug(
     'successor-grants-at-once',
     'lease, rule 4: locks of the replaced cluster are still held',
-    ['members/instances/lease/record', 'Math.max(record.lockWaitMs, record.lockTtlMs)', '0'],
+    ['instances/lease/record', 'Math.max(record.lockWaitMs, record.lockTtlMs)', '0'],
     SEEDS,
   ),
   bug(
     'lock-precedes-its-record',
     'lease, rule 4: a long lock is granted before the lease has its TTL',
-    ['members/instances/lease/view', 'ttlMs <= this.#state.tenure.grantTtlMs', 'true'],
+    ['instances/lease/view', 'ttlMs <= this.#state.tenure.grantTtlMs', 'true'],
     [MODEL, 'with 2 of three'],
   ),
   bug(
@@ -113,20 +109,20 @@ export const LEASE_MUTANTS: readonly DirectedMutant[] = [
   bug(
     'lease-token-ignored',
     "lease, rule 4: a successor's tokens are below those of the last holder",
-    ['members/instances/bootstrap-plan', 'Math.max(known, leaseToken)', 'known'],
+    ['instances/core/bootstrap-plan', 'Math.max(known, leaseToken)', 'known'],
     [LEASE, 'tokens grow even'],
   ),
   bug(
     'reset-blocks-a-bootstrap',
     'lease, rule 5: one dead pod behind a mesh stops the service',
-    ['members/instances/peer-table', 'isReset && this.#trustsResets', 'false'],
+    ['instances/core/peer-table', 'isReset && this.#trustsResets', 'false'],
     [LEASE, 'only with requireLease'],
   ),
   bug(
     'reset-counts-before-the-upgrade',
     'lease, rule 5: a cluster that renews nothing is taken for dead',
     [
-      'members/instances/local-instance',
+      'instances/core/local-instance',
       "isRequired && supports(formats, 'storeLease')",
       'isRequired',
     ],

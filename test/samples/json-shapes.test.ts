@@ -22,19 +22,19 @@ import type { CheckCommand } from '../../src/etcd/corruption/store-check.ts';
 import { encodeHistory } from '../../src/etcd/member/compaction-history.ts';
 import { encodeMember } from '../../src/etcd/member/members.ts';
 import { localProblem } from '../../src/health/problems.ts';
+import { MapReader } from '../../src/instances/clients/map-reader.ts';
+import type { InstanceStatus } from '../../src/instances/core/status.ts';
+import type { GuestMessage } from '../../src/instances/guests/messages.ts';
+import { encodeLease, NO_LEASE } from '../../src/instances/lease/record.ts';
 import { MemoryBackend } from '../../src/kv/backend/memory.ts';
 import { encodeAddressBook, type MembershipVersion } from '../../src/members/address-book.ts';
 import { Application, memberCard } from '../../src/members/application.ts';
 import { afterKeep, afterStart } from '../../src/members/declarations.ts';
 import type { RestoreStatus } from '../../src/members/empty-node-status.ts';
 import { encodeEmptyNodeStatus } from '../../src/members/empty-node-status.ts';
-import { encodeLease, NO_LEASE } from '../../src/members/instances/lease/record.ts';
-import type { InstanceStatus } from '../../src/members/instances/status.ts';
 import type { Lineage } from '../../src/members/lineage.ts';
 import type { BackupHeader } from '../../src/node/backups/format.ts';
 import { encodeChecksumFile } from '../../src/node/consistency/result-checksums.ts';
-import { MapReader } from '../../src/node/instances/clients/map-reader.ts';
-import type { GuestMessage } from '../../src/node/instances/guests/messages.ts';
 import {
   fencedData,
   type InternalCommand,

@@ -22,8 +22,8 @@ import type { DeclaredCluster, StoredBackup } from '../../members/start/choose-b
 import { describeBackup } from '../../node/backups/catalog.ts';
 import { verifyBackup } from '../../node/backups/format.ts';
 import { backupPartsOf } from '../../node/backups/location.ts';
-import { backupDirectory } from '../../node/system-backup-directory.ts';
 import type { BackupLocation } from '../../replica/backup-location.ts';
+import { backupDirectory } from '../../stores/system-backup-directory.ts';
 import { parseCount, parseId } from '../terminal/values.ts';
 
 export interface MemberFlags {

@@ -3,7 +3,7 @@
 import { type Clock, wallOf } from '../../base/clock.ts';
 import { SCHEDULES } from '../../coordination/schedules/schedule-table.ts';
 import { STORED_SCHEDULES } from '../../coordination/schedules/stored/image.ts';
-import { TOKEN_MARGIN } from '../../members/instances/admit.ts';
+import { TOKEN_MARGIN } from '../../members/token-margin.ts';
 import type { LogIndex } from '../../raft/types.ts';
 import type { BackupLocation, BackupParts } from '../../replica/backup-location.ts';
 import { CONFIG_DATA } from '../../replica/driver/apply/apply-batch.ts';

@@ -1,16 +1,12 @@
 // Calls to a user's store of backups or checkpoints, with checks for the mistakes that would lose data in silence.
 
-import { checkNumber, wrongValue } from '../../base/check-options.ts';
 import type { Clock } from '../../base/clock.ts';
 import { KontikiError } from '../../base/errors.ts';
 import { paced } from '../../base/pace.ts';
-import type { StoredLease } from './checkpoint-options.ts';
 import type { Backup, BackupStore } from './options.ts';
 import type { TimeLimit } from './time-limit.ts';
 
 const SLICE_BYTES = 64 * 1024;
-/** The number of states that the package's stores keep from saveAside(). */
-export const ASIDE_KEPT = 10;
 
 /** The bytes of the newest backup; null if the store is empty. */
 export async function loadFrom(
@@ -43,13 +39,6 @@ export async function saveWhole<B extends Backup>(
   if ((await limit.race(save(watched))) === false) return false;
   if (!isRead) throw new Error('save() resolved before it had read the whole backup');
   return true;
-}
-
-/** Throws INVALID_OPTION for a record that a store could not return as it was given. */
-export function checkLease({ revision, value }: StoredLease): void {
-  const isRevision = Number.isSafeInteger(revision) && revision > 0;
-  checkNumber('lease.revision', revision, isRevision, 'a positive integer');
-  if (typeof value !== 'string') throw wrongValue('lease.value', value, 'a string');
 }
 
 /** Adds the remedy to the error for a damaged backup or checkpoint. */

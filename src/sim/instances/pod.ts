@@ -3,7 +3,7 @@
 import { pause } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
-import { openInstance } from '../../node/instances/open-instance.ts';
+import { openInstance } from '../../instances/open-instance.ts';
 import type { KontikiNode } from '../../node/node.ts';
 import { majority } from '../../raft/quorum.ts';
 import type { TransportRequest } from '../../replica/kinds.ts';

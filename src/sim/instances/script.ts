@@ -4,7 +4,7 @@
 import { pause } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { Lock } from '../../coordination/locks/lock.ts';
-import { openClient } from '../../node/instances/clients/open-client.ts';
+import { openClient } from '../../instances/clients/open-client.ts';
 import type { KontikiNode } from '../../node/node.ts';
 import type { TransportRequest } from '../../replica/kinds.ts';
 import type { GuardedTransport } from '../../transport/transport.ts';

@@ -1,13 +1,13 @@
 // A simulated checkpoint store. A slow save takes effect late, even after its process has died or given up on it.
 
 import { onAbort } from '../../base/abort.ts';
-import { decodeLease, type LeaseRecord, NO_LEASE } from '../../members/instances/lease/record.ts';
+import { decodeLease, type LeaseRecord, NO_LEASE } from '../../instances/lease/record.ts';
+import type { NodeId } from '../../raft/types.ts';
 import {
   type CheckpointStore,
   isNewer,
   type StoredLease,
-} from '../../node/backups/checkpoint-options.ts';
-import type { NodeId } from '../../raft/types.ts';
+} from '../../stores/checkpoint-options.ts';
 import type { Prng } from '../time/prng.ts';
 import type { Process } from '../time/process.ts';
 import type { World } from '../time/world.ts';

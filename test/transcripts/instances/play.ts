@@ -13,12 +13,12 @@
 //   a exposed FIRST INDEX | restored FIRST | admitted INDEX | stopped APPLIED | discarded      local-state.ts
 //   a reads APPLIED                            whether the application may read
 
+import { InstanceCore } from '../../../src/instances/core/core.ts';
+import type { BootstrapPlan, Effect, Facts, Input } from '../../../src/instances/core/io.ts';
+import { isReadable, pastIndex } from '../../../src/instances/core/local-state.ts';
+import { NO_COPY } from '../../../src/instances/core/status.ts';
+import { waitText } from '../../../src/instances/texts.ts';
 import { AddressBook } from '../../../src/members/address-book.ts';
-import { InstanceCore } from '../../../src/members/instances/core.ts';
-import type { BootstrapPlan, Effect, Facts, Input } from '../../../src/members/instances/io.ts';
-import { isReadable, pastIndex } from '../../../src/members/instances/local-state.ts';
-import { NO_COPY } from '../../../src/members/instances/status.ts';
-import { waitText } from '../../../src/node/instances/texts.ts';
 
 const TICK_MS = 100;
 const TIMES = { quietMs: 2000, leaderWaitMs: 4000, silentMs: 5000, lostAfterMs: 30_000 };

@@ -1,0 +1,128 @@
+// The options of joinCluster(), and the environment variables that supply them.
+
+import { checkNames, invalid, wrongValue } from '../../base/check-options.ts';
+import type { Logger } from '../../base/log.ts';
+import type { InstanceOptions, InstanceSource } from '../../instances/options.ts';
+import type { NoMachine } from '../../node/machine/no-machine.ts';
+import type { AnyStateMachine } from '../../node/machine/state-machine.ts';
+import type { MemberTls } from '../../replica/peer-options.ts';
+import type { CheckpointSettings, CheckpointStore } from '../../stores/checkpoint-options.ts';
+
+/** The options that go to createNode() unchanged. */
+const NODE_OPTIONS = [
+  'machine',
+  'codecs',
+  'address',
+  'voters',
+  'backups',
+  'electionMs',
+  'requestTimeoutMs',
+  'handOverMs',
+  'scheduledRunsMax',
+  'skipCommands',
+  'finishUpgrade',
+  'onYield',
+] as const;
+
+export interface JoinOptions<M extends AnyStateMachine = NoMachine>
+  extends Partial<Pick<InstanceOptions<M>, (typeof NODE_OPTIONS)[number]>> {
+  /** The name of the service. Processes with different names never mix. */
+  readonly name: string;
+  /**
+   * Lists the replicas: a DNS name with an optional port (default 7000), an SRV name, a list of `host:port`, the path of a
+   * directory for the processes of one machine, or a function. Default: `KONTIKI_PEERS`.
+   */
+  readonly peers?: string | readonly string[] | InstanceSource | undefined;
+  /** The replicas' shared secret, of 16 characters or more. Default: `KONTIKI_SECRET` or `KONTIKI_SECRET_FILE`. */
+  readonly secret?: string | { readonly file: string } | undefined;
+  /** Certificates for mutual TLS, in place of the secret. */
+  readonly tls?: MemberTls | undefined;
+  /**
+   * Keeps the state and the lease: a `postgres://` URL, the path of a directory that all replicas share, or a store with a
+   * lease. Default: `KONTIKI_STORE`.
+   */
+  readonly store?: string | CheckpointStore | undefined;
+  /** The times of the store: `leaseMs`, `everyMs` and `timeoutMs`. */
+  readonly checkpoint?: Omit<CheckpointSettings, 'store' | 'requireLease'> | undefined;
+  /** Declares that all processes of the service run on this machine, or in this container. Default: `KONTIKI_ONE_MACHINE`. */
+  readonly oneMachine?: boolean | undefined;
+  /** A `client` uses a running cluster, without a port, a vote or job runs. Default: `KONTIKI_ROLE`, or `member`. */
+  readonly role?: 'member' | 'client' | undefined;
+  /** With false, this process runs no jobs. Default: `KONTIKI_RUN_JOBS`, or true. */
+  readonly runJobs?: boolean | undefined;
+  /** For tests: a cluster of this node alone, which ignores peers, secret, store and role. Default: `KONTIKI_ISOLATED`. */
+  readonly isolated?: boolean | undefined;
+  /** Votes are spread over zones, then over hosts. Default: `KONTIKI_ZONE`. */
+  readonly zone?: string | undefined;
+  /** How long a shutdown waits for the runs of jobs that have no `drainMs` of their own. Default 20,000. */
+  readonly drainMs?: number | undefined;
+  /** With false, SIGTERM and SIGINT are left to the application. Default true. */
+  readonly handleSignals?: boolean | undefined;
+  /** Default: warnings, errors and one line about the set-up go to standard error. */
+  readonly logger?: Logger | undefined;
+}
+
+export type AnyJoinOptions = JoinOptions<AnyStateMachine>;
+export type Variables = Readonly<Record<string, string | undefined>>;
+
+const SWITCHES = ['oneMachine', 'runJobs', 'isolated', 'handleSignals'] as const;
+const OPTIONS = [
+  ...['name', 'peers', 'secret', 'tls', 'store', 'checkpoint', 'role', 'zone', 'drainMs', 'logger'],
+  ...SWITCHES,
+  ...NODE_OPTIONS,
+];
+const NAME = /^[^\p{C}]{1,255}$/u;
+
+export function checkJoinOptions(options: AnyJoinOptions): void {
+  if (typeof options !== 'object' || options === null)
+    throw invalid("joinCluster() needs the name of the service: joinCluster({ name: 'orders' }).");
+  checkNames(options, OPTIONS);
+  const { name, checkpoint = {} } = options;
+  if (typeof name !== 'string' || !NAME.test(name))
+    throw wrongValue('name', name, "the name of the service, such as 'orders'");
+  checkNames(checkpoint, ['leaseMs', 'everyMs', 'timeoutMs']);
+  for (const option of SWITCHES) {
+    const { [option]: value = false } = options;
+    if (typeof value !== 'boolean') throw wrongValue(option, value, 'true or false');
+  }
+}
+
+/** Fills the options that are undefined from the environment. An empty variable counts as unset. */
+export function withVariables(options: AnyJoinOptions, variables: Variables): AnyJoinOptions {
+  const text = (name: string) => variables[name]?.trim() || undefined;
+  const flag = (name: string) => parseFlag(name, text(name));
+  const role = options.role ?? text('KONTIKI_ROLE')?.toLowerCase() ?? 'member';
+  if (role !== 'member' && role !== 'client')
+    throw wrongValue('role (KONTIKI_ROLE)', role, 'member or client');
+  return {
+    ...options,
+    role,
+    peers: options.peers ?? text('KONTIKI_PEERS'),
+    store: options.store ?? text('KONTIKI_STORE'),
+    zone: options.zone ?? text('KONTIKI_ZONE'),
+    secret:
+      options.secret ??
+      (options.tls ? undefined : secretOf(text('KONTIKI_SECRET'), text('KONTIKI_SECRET_FILE'))),
+    oneMachine: options.oneMachine ?? flag('KONTIKI_ONE_MACHINE'),
+    runJobs: options.runJobs ?? flag('KONTIKI_RUN_JOBS'),
+    isolated: options.isolated ?? flag('KONTIKI_ISOLATED'),
+  };
+}
+
+export function nodeOptionsOf(options: AnyJoinOptions): Partial<InstanceOptions<AnyStateMachine>> {
+  const given = NODE_OPTIONS.filter(name => options[name] !== undefined);
+  return Object.fromEntries(given.map(name => [name, options[name]]));
+}
+
+function secretOf(secret: string | undefined, file: string | undefined): AnyJoinOptions['secret'] {
+  if (file === undefined) return secret;
+  if (secret === undefined) return { file };
+  throw invalid('KONTIKI_SECRET and KONTIKI_SECRET_FILE are both set. Keep one of them.');
+}
+
+function parseFlag(name: string, text: string | undefined): boolean | undefined {
+  if (text === undefined) return undefined;
+  if (/^(true|1|yes|on)$/i.test(text)) return true;
+  if (/^(false|0|no|off)$/i.test(text)) return false;
+  throw wrongValue(name, text, 'true or false');
+}

@@ -1,0 +1,102 @@
+import { expect, test } from 'vitest';
+import { localInstances } from '../../instances/system-local-instances.ts';
+import type { Variables } from './options.ts';
+import { planJoin } from './plan.ts';
+
+const KONTIKI_SECRET = 'sixteen characters';
+const DEPLOYED = { NODE_ENV: 'production', KONTIKI_SECRET, KONTIKI_STORE: '/store' };
+
+function plan(variables: Variables, options = {}, machine = {}) {
+  const platform = { variables, isContainer: false, hasPrivateTmp: false, ...machine };
+  return planJoin({ name: 'orders', ...options }, platform);
+}
+
+test.each([undefined, '', 'development', 'test'])(
+  'a laptop with NODE_ENV=%s needs nothing',
+  mode => {
+    expect(plan({ NODE_ENV: mode }).peers).toBe('project');
+  },
+);
+
+test.each([
+  ['with NODE_ENV=production', { NODE_ENV: 'production' }, {}],
+  ['with NODE_ENV=staging', { NODE_ENV: 'staging' }, {}],
+  ['on Heroku', { DYNO: 'web.1', NODE_ENV: 'development' }, {}],
+  ['in a container', { CI: 'true', NODE_ENV: 'test' }, { isContainer: true }],
+])('a process that runs %s needs peers, a store or one machine', (place, variables, machine) => {
+  const peersWith = (more: Variables) => plan({ ...variables, ...more }, {}, machine).peers;
+  const unset = { KONTIKI_PEERS: '', KONTIKI_STORE: ' ', KONTIKI_ONE_MACHINE: 'false' };
+  for (const more of [{}, unset]) expect(() => peersWith(more)).toThrow(`runs ${place},`);
+  const directory = { KONTIKI_PEERS: '/shared' };
+  expect(() => peersWith(directory)).toThrow('even on a shared volume');
+  expect(peersWith({ ...directory, KONTIKI_ONE_MACHINE: '1' })).toMatchObject({
+    kind: 'directory',
+  });
+  expect(peersWith({ KONTIKI_STORE: '/store' })).toBe('store');
+  expect(peersWith({ KONTIKI_ONE_MACHINE: 'True\r' })).toBe('machine');
+  expect(peersWith({ KONTIKI_PEERS: 'app', KONTIKI_SECRET })).toMatchObject({ kind: 'network' });
+});
+
+test.each([
+  ['orders-peers', 'peers from the DNS name orders-peers, port 7000'],
+  [' orders.internal.:7100\n', 'peers from the DNS name orders.internal., port 7100'],
+  ['_peers._tcp.orders', 'peers from the DNS name _peers._tcp.orders'],
+  ['a, b:1 [fd00::1]:2,fd00::2,a,', 'peers a:7000, b:1, [fd00::1]:2, [fd00::2]:7000'],
+  ['10.0.0.1', 'peers 10.0.0.1:7000'],
+  ['/run/my orders', 'peers on this machine only (/run/my orders)'],
+])('KONTIKI_PEERS=%j', (KONTIKI_PEERS, description) => {
+  expect(plan({ ...DEPLOYED, KONTIKI_PEERS }).peers).toMatchObject({ description });
+});
+
+test.each(['http://a:7000', 'a:0', 'a:70000', ',', '"a"', 'run/orders'])(
+  '%s are no peers',
+  peers => {
+    expect(() => plan(DEPLOYED, { peers })).toThrow('must be a DNS name');
+  },
+);
+
+test('only peers on loopback work without a secret or certificates', () => {
+  const loopback = ['localhost:1', '127.0.0.2:1', '[::1]:1'];
+  for (const peers of [loopback, './peers', localInstances('peers')])
+    expect(plan({}, { peers }).options.secret).toBeUndefined();
+  for (const peers of ['app', [...loopback, '10.0.0.1:1'], () => loopback]) {
+    expect(() => plan({ KONTIKI_SECRET: '' }, { peers })).toThrow('need a secret');
+    expect(plan({ KONTIKI_SECRET_FILE: 'f' }, { peers }).options.secret).toEqual({ file: 'f' });
+    expect(plan({ KONTIKI_SECRET }, { peers, tls: {} }).options.secret).toBeUndefined();
+  }
+  expect(() => plan({}, { peers: loopback, address: '0.0.0.0:1' })).toThrow('need a secret');
+});
+
+test.each([
+  [{ KONTIKI_PEERS: 'localhost:1,localhost:2' }, 'needs three replicas'],
+  [{ KONTIKI_ONE_MACHINE: '1' }, 'PrivateTmp'],
+  [{ KONTIKI_RUN_JOBS: 'nope' }, 'true or false'],
+  [{ KONTIKI_ROLE: 'worker' }, 'member or client'],
+  [{ KONTIKI_SECRET, KONTIKI_SECRET_FILE: 'f' }, 'both set'],
+])('%j is refused', (variables, text) => {
+  expect(() => plan(variables, {}, { hasPrivateTmp: true })).toThrow(text);
+});
+
+test('an option wins over its variable, unless it is undefined', () => {
+  const variables = { ...DEPLOYED, KONTIKI_RUN_JOBS: '0' };
+  const { options } = plan(variables, { runJobs: true, store: undefined });
+  expect(options).toMatchObject({ runJobs: true, store: '/store' });
+});
+
+test.each([
+  [{ KONTIKI_ISOLATED: 'true' }, true],
+  [{ NEXT_PHASE: 'phase-production-build' }, false],
+])('with %j nothing of production is touched', (variables, runJobs) => {
+  const given = { peers: 'app', store: '/other', backups: {} };
+  expect(plan({ ...DEPLOYED, ...variables }, given)).toEqual({
+    peers: 'isolated',
+    options: { name: 'orders', isolated: true, runJobs },
+  });
+});
+
+test("a store of the application's own does not choose the peers", () => {
+  const options = { store: { saveLease() {} } };
+  expect(plan({}, options).peers).toBe('project');
+  expect(() => plan(DEPLOYED, options)).toThrow('two environments');
+  expect(plan({ ...DEPLOYED, KONTIKI_ONE_MACHINE: '1' }, options).peers).toBe('machine');
+});

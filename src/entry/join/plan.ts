@@ -1,0 +1,99 @@
+// Decides the set-up of joinCluster() from its options and the platform, without I/O.
+
+import { invalid } from '../../base/check-options.ts';
+import { hostedPlatform } from '../../instances/system-instance-checks.ts';
+import { identityOf } from '../../stores/store-identity.ts';
+import { hostOf, isLoopback } from '../../transport/address.ts';
+import { type AnyJoinOptions, type Variables, withVariables } from './options.ts';
+import { type Peers, parsePeers } from './peers.ts';
+
+export interface Platform {
+  readonly variables: Variables;
+  readonly isContainer: boolean;
+  /** systemd's PrivateTmp hides the default directory from the processes of other units. */
+  readonly hasPrivateTmp: boolean;
+}
+
+export interface Plan {
+  /** The options with the environment's values, and without those that the set-up ignores. */
+  readonly options: AnyJoinOptions;
+  /** Without given peers: none at all, or the processes of this project, of this machine, or of this machine and store. */
+  readonly peers: Peers | 'isolated' | 'project' | 'machine' | 'store';
+}
+
+const GUIDE = 'See docs/guide/join.md';
+
+/** Throws INVALID_OPTION, with what to set, for a set-up that could run jobs twice or leave the peer port open. */
+export function planJoin(given: AnyJoinOptions, platform: Platform): Plan {
+  // `next build` loads the application's modules with the variables of production.
+  if (platform.variables['NEXT_PHASE'] === 'phase-production-build')
+    return isolatedPlan({ ...given, runJobs: false });
+  const options = withVariables(given, platform.variables);
+  if (options.isolated === true) return isolatedPlan(options);
+  if (options.peers === undefined) return { options, peers: defaultPeers(options, platform) };
+  const peers = parsePeers(options.peers);
+  checkPeers(peers, options);
+  if (peers.kind === 'directory') checkDirectory(options, platform);
+  return { options, peers };
+}
+
+function isolatedPlan(given: AnyJoinOptions): Plan {
+  const { peers, secret, tls, store, backups, address, role, ...options } = given;
+  const runJobs = role !== 'client' && options.runJobs !== false;
+  return { options: { ...options, runJobs, isolated: true }, peers: 'isolated' };
+}
+
+function defaultPeers({ store, oneMachine }: AnyJoinOptions, platform: Platform): Plan['peers'] {
+  // openStore() refuses the values that are no stores.
+  const isUnknown =
+    typeof store === 'object' && identityOf(store) === undefined && 'saveLease' in store;
+  if (store !== undefined && !isUnknown) return 'store';
+  if (oneMachine === true) {
+    if (!platform.hasPrivateTmp) return 'machine';
+    throw invalid(
+      "with systemd's PrivateTmp the processes of this machine can't find each other through /tmp. Set KONTIKI_PEERS to the path of a directory that they share.",
+    );
+  }
+  const place = deployedPlace(platform);
+  if (place === null) return 'project';
+  if (isUnknown) {
+    throw invalid(
+      `with a store of your own, Kontiki can't tell which processes of this machine share it, and two environments could form one cluster. Set KONTIKI_PEERS to a DNS name of all replicas, or to the path of a local directory for this environment. ${GUIDE}`,
+    );
+  }
+  throw invalid(
+    `this process runs ${place}, where other replicas may run that it can't see, and each would run every job. Set KONTIKI_PEERS to a DNS name of all replicas and KONTIKI_SECRET, or KONTIKI_STORE to a postgres:// URL or a shared directory; best all three. If all processes run right here, set KONTIKI_ONE_MACHINE=true, and in tests KONTIKI_ISOLATED=true. ${GUIDE}`,
+  );
+}
+
+function deployedPlace({ variables, isContainer }: Platform): string | null {
+  const hosted = hostedPlatform(variables);
+  if (hosted !== null) return `on ${hosted}`;
+  if (isContainer) return 'in a container';
+  const mode = variables['NODE_ENV']?.trim() ?? '';
+  // Names such as `staging` and `prod` are deployments too.
+  return /^(|dev.*|test.*|local.*)$/i.test(mode) ? null : `with NODE_ENV=${mode}`;
+}
+
+function checkDirectory({ store, oneMachine, role }: AnyJoinOptions, platform: Platform): void {
+  if (store !== undefined || oneMachine === true || role === 'client') return;
+  if (deployedPlace(platform) === null) return;
+  throw invalid(
+    `a directory as peers finds only the processes of one machine or container, even on a shared volume, so each other replica would run every job too. Set KONTIKI_STORE, or KONTIKI_ONE_MACHINE=true if there are no others. ${GUIDE}`,
+  );
+}
+
+function checkPeers({ kind, instances }: Peers, options: AnyJoinOptions): void {
+  const { secret, tls, store, role, address = '127.0.0.1:1' } = options;
+  const isExposed = kind === 'network' || !isLoopback(hostOf(address));
+  if (isExposed && secret === undefined && tls === undefined) {
+    throw invalid(
+      `peers beyond loopback need a secret, or anyone who reaches the port could change the state. Set KONTIKI_SECRET or KONTIKI_SECRET_FILE to the same value on all replicas; \`openssl rand -hex 32\` makes one. ${GUIDE}`,
+    );
+  }
+  if (store !== undefined || role === 'client' || !Array.isArray(instances)) return;
+  if (instances.length >= 3) return;
+  throw invalid(
+    `without a store a cluster needs three replicas, and the peers are only ${instances.join(' and ')}. List three, or set KONTIKI_STORE. ${GUIDE}`,
+  );
+}

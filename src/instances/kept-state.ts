@@ -1,0 +1,102 @@
+// The state machine outlives the replicas of an instance. Each cluster of instances begins with a snapshot, so a new
+// replica always receives one. Until then the replica sees an empty machine, and the old state is kept in case it is
+// needed to bootstrap a cluster.
+
+import { EMPTY_CONFIG, encodeAddressBook } from '../members/address-book.ts';
+import type { AnyStateMachine } from '../node/machine/state-machine.ts';
+import type { TypedMachine } from '../node/machine/typed-machine.ts';
+import { type LogIndex, NO_NODE, ORIGIN } from '../raft/types.ts';
+import { CONFIG_DATA } from '../replica/driver/apply/apply-batch.ts';
+import { STATE_MARK } from '../replica/driver/apply/state-mark.ts';
+import type { Machine } from '../replica/driver/machine.ts';
+import type { StorageKind } from '../replica/kinds.ts';
+import type { LogStore } from '../storage/log-store.ts';
+import { MemoryDisk } from '../storage/memory/disk.ts';
+import { openLogStore } from '../storage/open.ts';
+import type { BootstrapPlan } from './core/io.ts';
+
+export type KeptState = TypedMachine<AnyStateMachine>;
+
+export interface StateView extends Machine {
+  /** The first index of the replica's cluster; 0 until the replica has its state. */
+  founded: LogIndex;
+}
+
+const FOUNDED = 'founded';
+
+const SEGMENT_BYTES = 256 * 1024;
+
+/** @param restored Called with the cluster's first index whenever a snapshot has replaced the state. */
+export function viewOf(state: KeptState, restored: (firstIndex: LogIndex) => void): StateView {
+  const view: StateView = {
+    founded: 0,
+    durable: ORIGIN,
+    get applied() {
+      return view.founded === 0 ? ORIGIN : state.applied;
+    },
+    bookkeeping: prefix => (view.founded === 0 ? [] : state.bookkeeping(prefix)),
+    async restore(last, content) {
+      await state.restore(last, content);
+      const [kept] = state.bookkeeping(FOUNDED);
+      view.founded = Number(new TextDecoder().decode(kept?.[1]));
+      restored(view.founded);
+    },
+    apply: commands => state.apply(commands),
+    commit: (last, names) => state.commit(last, names),
+    setLazily: (name, encode) => state.setLazily(name, encode),
+    reset: () => state.reset(),
+    flush: () => state.flush(),
+    snapshot: () => state.snapshot(),
+    isReadyForSnapshot: () => state.isReadyForSnapshot(),
+    close: () => state.close(),
+  };
+  return view;
+}
+
+/** A log in memory. It is empty, or begins the cluster of `plan`. */
+export function storageFor(state: KeptState, plan: BootstrapPlan | null): StorageKind {
+  return {
+    async open(identity, { trailingEntries }) {
+      const parts = {
+        disk: new MemoryDisk(),
+        identity,
+        options: { trailingEntries, segmentBytes: SEGMENT_BYTES },
+      };
+      const store = await openLogStore(parts);
+      if (plan === null) return store;
+      await writeBootstrapSnapshot(store, state, plan).finally(() => store.close());
+      return openLogStore(parts);
+    },
+  };
+}
+
+/** Makes the state the first snapshot of a new cluster, in a new store. */
+async function writeBootstrapSnapshot(
+  store: LogStore,
+  state: KeptState,
+  plan: BootstrapPlan,
+): Promise<void> {
+  const { index, voters } = plan;
+  const config = { ...EMPTY_CONFIG, voters: [...voters.keys()].sort((a, b) => a - b) };
+  const snapshot = { last: { term: 1, index }, config, configIndex: index };
+  state.locks.lift({ index, above: index });
+  state.commit(snapshot.last, initialBookkeeping(plan));
+  const writer = await store.createSnapshot(snapshot);
+  for await (const piece of state.snapshot().content()) await writer.write(piece);
+  await writer.finish();
+  const hardState = { currentTerm: 1, votedFor: NO_NODE, commitIndex: index };
+  await store.bootstrap({ hardState, snapshot, entries: [] });
+}
+
+function initialBookkeeping({
+  cluster,
+  index,
+  voters,
+  formats,
+}: BootstrapPlan): Map<string, Uint8Array | null> {
+  return new Map([
+    [CONFIG_DATA, encodeAddressBook({ cluster, members: voters, formats })],
+    [FOUNDED, new TextEncoder().encode(String(index))],
+    [STATE_MARK, null],
+  ]);
+}

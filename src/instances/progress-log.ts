@@ -1,0 +1,42 @@
+// Logs an instance's role whenever it changes, and every ten seconds what the instance is waiting for.
+
+import type { Clock } from '../base/clock.ts';
+import type { Log } from '../base/log.ts';
+import type { MembershipVersion } from '../members/address-book.ts';
+import type { NodeId } from '../raft/types.ts';
+import { roleText } from './texts.ts';
+
+const REMIND_MS = 10_000;
+
+export class ProgressLog {
+  readonly #clock: Clock;
+  readonly #log: Log;
+  #remindAt: number;
+  #role = '';
+  #wasStandby = false;
+
+  constructor(clock: Clock, log: Log) {
+    this.#clock = clock;
+    this.#log = log;
+    this.#remindAt = clock.now() + REMIND_MS;
+  }
+
+  role(membership: MembershipVersion, id: NodeId): void {
+    const text = roleText(membership, id);
+    if (text !== this.#role) this.#log('info', text);
+    this.#role = text;
+  }
+
+  /** A standby may be one by design, so it says that only once. */
+  waiting(waitsFor: string | null, isStandby: boolean): void {
+    if (isStandby) {
+      if (!this.#wasStandby) this.#log('warn', `${waitsFor}.`);
+      this.#remindAt = this.#clock.now() + REMIND_MS;
+    }
+    this.#wasStandby = isStandby;
+    if (waitsFor !== null && this.#clock.now() < this.#remindAt) return;
+    this.#remindAt = this.#clock.now() + REMIND_MS;
+    if (waitsFor !== null)
+      this.#log('warn', `this instance is waiting to join a cluster: ${waitsFor}.`);
+  }
+}

@@ -89,7 +89,7 @@ export class Incarnation {
     this.#view = viewOf(state, firstIndex => host.stateChanged({ kind: 'restored', firstIndex }));
     this.#clientLinks = new ClientLinks(parts.transport, {
       membership: () => (this.#hasSnapshot() ? this.membership : null),
-      cluster: () => host.status().pledge,
+      cluster: () => host.status().promisedCluster,
       connected: client => this.#guestServer.connected(client),
       received: (client, message, data) => this.#received(client, message, data),
     });

@@ -4,7 +4,7 @@
 import type { TransportKind, TransportRequest } from '../replica/kinds.ts';
 import type { Doorkeeper, GuardedTransport } from '../transport/transport.ts';
 import type { Introduction } from '../wire/introduction.ts';
-import { type InstanceStatus, parseStatus } from './core/status.ts';
+import { encodeStatus, type InstanceStatus, parseStatus } from './core/status.ts';
 
 /**
  * Pings are much of an idle instance's work, so they are infrequent. A leader detects silence through its heartbeats.
@@ -76,6 +76,6 @@ export function receiveStatus(
 const texts = new WeakMap<InstanceStatus, string>();
 
 function statusText(status: InstanceStatus): string {
-  if (!texts.has(status)) texts.set(status, JSON.stringify(status));
+  if (!texts.has(status)) texts.set(status, encodeStatus(status));
   return texts.get(status)!;
 }

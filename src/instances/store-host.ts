@@ -82,7 +82,7 @@ export class StoreHost {
 
   get isStandby(): boolean {
     const core = this.#host.core();
-    const wait = core.status.pledge === 0 ? core.wait : null;
+    const wait = core.status.promisedCluster === 0 ? core.wait : null;
     return wait?.code === 'lease' && wait.lease.reason === 'standby';
   }
 

@@ -3,6 +3,7 @@
 import { expect, test } from 'vitest';
 import { KontikiError } from '../../src/base/errors.ts';
 import {
+  encodeStatus,
   type InstanceStatus,
   parseStatus,
   promisedVoterSet,
@@ -24,13 +25,13 @@ const CARD: InstanceStatus = {
   ...{ name: 'shop', id: 1, birth: 2, serial: 3, address: 'a:1', zone: '', since: 4, version: 1 },
   ...{
     isLeaving: false,
-    pledge: CLUSTER,
+    promisedCluster: CLUSTER,
     list: ['a:1'],
     proposes: true,
     founded: 5,
     outlives: [6],
   },
-  bonds: [{ cluster: CLUSTER, halves: [[{ id: 1, birth: 2, address: 'a:1' }]] }],
+  voterSets: [{ cluster: CLUSTER, halves: [[{ id: 1, birth: 2, address: 'a:1' }]] }],
   state: 'held',
   copy: { index: 0, token: 0 },
 };
@@ -39,8 +40,8 @@ fuzz('status of an instance', {
   inputs: 1000,
   make: mutator =>
     mutator.below(3) === 0
-      ? mutator.text(JSON.stringify(CARD))
-      : String(JSON.stringify(mutator.value(CARD))),
+      ? mutator.text(encodeStatus(CARD))
+      : String(JSON.stringify(mutator.value(JSON.parse(encodeStatus(CARD))))),
   parse(text) {
     const card = parseStatus(text);
     return card && votersOf(promisedVoterSet(card)).map(({ address }) => address.length);

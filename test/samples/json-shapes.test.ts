@@ -23,7 +23,7 @@ import { encodeHistory } from '../../src/etcd/member/compaction-history.ts';
 import { encodeMember } from '../../src/etcd/member/members.ts';
 import { localProblem } from '../../src/health/problems.ts';
 import { MapReader } from '../../src/instances/clients/map-reader.ts';
-import type { InstanceStatus } from '../../src/instances/core/status.ts';
+import { encodeStatus, type InstanceStatus } from '../../src/instances/core/status.ts';
 import type { GuestMessage } from '../../src/instances/guests/messages.ts';
 import { encodeLease, NO_LEASE } from '../../src/instances/lease/record.ts';
 import { MemoryBackend } from '../../src/kv/backend/memory.ts';
@@ -208,8 +208,8 @@ const INSTANCE_STATUS: InstanceStatus = {
   since: 4,
   version: 1,
   isLeaving: false,
-  pledge: 5,
-  bonds: [{ cluster: 5, halves: [[{ id: 1, address: 'a:1', birth: 2 }]] }],
+  promisedCluster: 5,
+  voterSets: [{ cluster: 5, halves: [[{ id: 1, address: 'a:1', birth: 2 }]] }],
   list: ['a:1'],
   proposes: true,
   state: 'held',
@@ -337,7 +337,7 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
     INSTANCE_STATUS,
     { ...INSTANCE_STATUS, reads: 5, holdsUpgrade: true } satisfies InstanceStatus,
     { ...INSTANCE_STATUS, checkpointProblem: 'p' } satisfies InstanceStatus,
-  ].map(status => JSON.stringify(status)),
+  ].map(status => encodeStatus(status as InstanceStatus)),
   'status of an empty node': [encodeEmptyNodeStatus({ repair: true })],
   'status message': STATUS_MESSAGES.map(message => jsonCodec.encode(message)),
   'problem in a status': localProblem('MEMBER_LAGGING', 'd', 'degraded').map(one =>

@@ -68,12 +68,14 @@ export class ClusterSearch {
     const all = [...(this.#contacts?.values() ?? [])].flatMap(({ status, isAsked, askedAt }) =>
       status === null || (isAsked && now - askedAt > STALE_MS) ? [] : status,
     );
-    const rank = ({ lease, pledge }: InstanceStatus) =>
-      2 * Number(lease === 'fresh') + Number(pledge === current);
+    const rank = ({ lease, promisedCluster }: InstanceStatus) =>
+      2 * Number(lease === 'fresh') + Number(promisedCluster === current);
     const [first] = all
-      .filter(({ pledge }) => !all.some(({ replaced }) => replaced?.includes(pledge)))
+      .filter(
+        ({ promisedCluster }) => !all.some(({ replaced }) => replaced?.includes(promisedCluster)),
+      )
       .sort((a, b) => rank(b) - rank(a) || a.founded - b.founded);
-    return all.filter(({ pledge }) => pledge === first?.pledge);
+    return all.filter(({ promisedCluster }) => promisedCluster === first?.promisedCluster);
   }
 
   /** Starts the next round if it is due. */

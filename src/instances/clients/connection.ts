@@ -182,7 +182,7 @@ export class Connection {
     if (this.leader === NO_NODE) this.#search.run();
     else this.#search.stop();
     const found = this.#search.best(this.#links.cluster);
-    const cluster = found[0]?.pledge ?? this.#links.cluster;
+    const cluster = found[0]?.promisedCluster ?? this.#links.cluster;
     if (cluster !== this.#links.cluster) this.#moveTo(cluster);
     this.#links.dial(
       this.membership,

@@ -58,13 +58,13 @@ export function admit(
 }
 
 function newcomers(
-  { peers, promisedCluster: pledge }: LocalInstance,
+  { peers, promisedCluster }: LocalInstance,
   { members, guests, formats }: MembershipVersion,
 ): InstanceStatus[] {
   const isNew = ({ id }: InstanceStatus) => !members.has(id) && !guests.has(id);
   return peers.statuses.filter(
     status =>
-      status.pledge === pledge &&
+      status.promisedCluster === promisedCluster &&
       !status.isLeaving &&
       isNew(status) &&
       formatsReadBy(status) >= formats,

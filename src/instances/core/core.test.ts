@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { AddressBook } from '../../members/address-book.ts';
 import { InstanceCore } from './core.ts';
 import type { Effect, Facts } from './io.ts';
-import { NO_COPY, parseStatus } from './status.ts';
+import { encodeStatus, NO_COPY, parseStatus } from './status.ts';
 
 const SETTINGS = { zone: '', since: 0, version: 1, votersMax: 3, foundersMin: 3 };
 const TIMES = { quietMs: 0, leaderWaitMs: 4000, silentMs: 5000, lostAfterMs: 30_000 };
@@ -102,20 +102,20 @@ test.each([
 
 test('an instance that hears of a cluster bootstraps none, and joins once that is listed', () => {
   const [a, b, c] = actors('abc');
-  const bonds = [{ cluster: 7, halves: [[{ id: 1, birth: 1, address: 'z' }]] }];
-  c.hears({ card: { ...new Actor('z', '').card, pledge: 7, founded: 1, bonds } });
+  const voterSets = [{ cluster: 7, halves: [[{ id: 1, birth: 1, address: 'z' }]] }];
+  c.hears({ card: { ...new Actor('z', '').card, promisedCluster: 7, founded: 1, voterSets } });
   expect(talk([a, b, c])).toBe('');
   expect(c.core.wait).toEqual({ code: 'unlistedCluster', addresses: ['z'] });
   c.sees('abcz');
-  expect(c.card.pledge).toBe(7);
+  expect(c.card.promisedCluster).toBe(7);
 });
 
 test('an instance joins a cluster that it lists under another name', () => {
   const a = new Actor('a', 'ay');
-  const bonds = [{ cluster: 7, halves: [[{ id: 1, birth: 1, address: 'z' }]] }];
+  const voterSets = [{ cluster: 7, halves: [[{ id: 1, birth: 1, address: 'z' }]] }];
   a.core.step({ kind: 'answered', address: 'y', problem: 'another address', advertised: 'z' });
-  a.hears({ card: { ...new Actor('z', '').card, pledge: 7, founded: 1, bonds } });
-  expect(a.card.pledge).toBe(7);
+  a.hears({ card: { ...new Actor('z', '').card, promisedCluster: 7, founded: 1, voterSets } });
+  expect(a.card.promisedCluster).toBe(7);
 });
 
 test('two services behind one name found a cluster each', () => {
@@ -151,7 +151,7 @@ test('voters count as dead once they were unlisted for long, which a pause does 
   d.sees('def');
   d.pass(100_000, 100_000);
   d.pass(20_000);
-  expect(d.card.bonds).toHaveLength(1);
+  expect(d.card.voterSets).toHaveLength(1);
   d.pass(10_000);
   expect(talk([d, ...actors('def', 'ef')])).toBe('d');
 });
@@ -161,7 +161,7 @@ test('an empty list says nothing about the voters', () => {
   d.hears(a);
   d.sees('');
   d.pass(100_000);
-  expect(d.card.bonds).toHaveLength(1);
+  expect(d.card.voterSets).toHaveLength(1);
 });
 
 test('a promise ends when its founder calls it off, and not by an older card', () => {
@@ -170,10 +170,10 @@ test('a promise ends when its founder calls it off, and not by an older card', (
   a.hears(b, c);
   b.hears(a);
   b.hears({ card: older });
-  expect(b.card.pledge).toBe(a.card.pledge);
+  expect(b.card.promisedCluster).toBe(a.card.promisedCluster);
   a.pass(4000);
   b.hears(a);
-  expect(b.card).toMatchObject({ pledge: 0, bonds: [], birth: 1 });
+  expect(b.card).toMatchObject({ promisedCluster: 0, voterSets: [], birth: 1 });
 });
 
 test('a promise ends when most voters have refused for good, also those that were never asked', () => {
@@ -181,11 +181,11 @@ test('a promise ends when most voters have refused for good, also those that wer
   d.hears(a);
   d.pass(15_000);
   talk([b, d]);
-  expect([b.card.birth, d.card.bonds.length]).toEqual([2, 1]);
+  expect([b.card.birth, d.card.voterSets.length]).toEqual([2, 1]);
   b.hears(a);
-  expect(b.card.pledge).toBe(0);
+  expect(b.card.promisedCluster).toBe(0);
   talk([c, d]);
-  expect(d.card.bonds).toEqual([]);
+  expect(d.card.voterSets).toEqual([]);
 });
 
 test('a member yields only to a cluster that has proved its leader', () => {
@@ -200,21 +200,27 @@ test('a member yields only to a cluster that has proved its leader', () => {
     hasLeader: true,
     membership: { ...a.facts.membership, cluster, members, config },
   };
-  const bonds = [{ cluster: 7, halves: [[{ id: 1, birth: 1, address: 'z' }]] }];
-  const card = { ...new Actor('z', '').card, pledge: 7, founded: index - 1, bonds };
+  const voterSets = [{ cluster: 7, halves: [[{ id: 1, birth: 1, address: 'z' }]] }];
+  const card = { ...new Actor('z', '').card, promisedCluster: 7, founded: index - 1, voterSets };
   a.sees('abcz');
   a.hears({ card });
   expect(a.effects).toContainEqual({ kind: 'alarm', rival: card, yields: true });
-  expect(a.card.pledge).toBe(cluster);
+  expect(a.card.promisedCluster).toBe(cluster);
   a.hears({ card: { ...card, serial: 9, outlives: [cluster] } });
-  expect(a.card).toMatchObject({ pledge: 7, birth: 2 });
+  expect(a.card).toMatchObject({ promisedCluster: 7, birth: 2 });
 });
 
 test('a card is read back, with fields of later releases, and broken ones are dropped', () => {
   const { card } = proposed()[0];
-  const changed = (more: object) => parseStatus(JSON.stringify({ ...card, ...more }));
+  const changed = (more: object) => parseStatus(encodeStatus({ ...card, ...more }));
   expect(changed({ later: 1 })).toMatchObject(card);
-  const broken = [{ bonds: [] }, { bonds: [{}] }, { id: -1 }, { list: 'a' }, { copy: null }];
+  const broken = [
+    { voterSets: [] },
+    { voterSets: [{}] },
+    { id: -1 },
+    { list: 'a' },
+    { copy: null },
+  ];
   expect([...broken.map(changed), ...['', 'null', '{'].map(parseStatus)].filter(Boolean)).toEqual(
     [],
   );
@@ -266,13 +272,13 @@ test('the leader of a cluster in format 5 reports an instance of the previous re
   a.hears({
     card: {
       ...b.card,
-      pledge: 7,
+      promisedCluster: 7,
       founded: 1,
-      bonds: [{ cluster: 7, halves: [[{ id, birth, address: 'a' }]] }],
+      voterSets: [{ cluster: 7, halves: [[{ id, birth, address: 'a' }]] }],
     },
   });
   a.facts = { ...a.facts, membership, firstIndex: 1, hasLeader: true, followers: [] };
-  const joining = { ...b.card, serial: 9, pledge: 7 };
+  const joining = { ...b.card, serial: 9, promisedCluster: 7 };
   const decisions = () => a.effects.filter(({ kind }) => kind === 'outdated' || kind === 'propose');
   a.hears({ card: { ...joining, reads: 4 } });
   a.pass(1000);

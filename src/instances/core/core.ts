@@ -323,8 +323,10 @@ export class InstanceCore {
   }
 
   get #hearsOfLeader(): boolean {
-    const { peers, promisedCluster: pledge } = this.#self;
-    return peers.statuses.some(status => status.pledge === pledge && status.founded !== 0);
+    const { peers, promisedCluster } = this.#self;
+    return peers.statuses.some(
+      status => status.promisedCluster === promisedCluster && status.founded !== 0,
+    );
   }
 
   /** Whether a leaving instance may stop. Even a non-voter waits for its removal: the leader may be promoting it. */
@@ -397,7 +399,7 @@ export class InstanceCore {
   }
 
   #buildStatus(serial: number): InstanceStatus {
-    const { settings, birth, promisedCluster: pledge, voterSets: bonds, isLeaving } = this.#self;
+    const { settings, birth, promisedCluster, voterSets, isLeaving } = this.#self;
     const { name, id, address, zone, since, version } = settings;
     const { copy = NO_COPY } = this.#facts ?? {};
     const kept =
@@ -414,9 +416,9 @@ export class InstanceCore {
       since,
       version,
       isLeaving,
-      pledge,
+      promisedCluster,
       ...this.#joiner.status,
-      bonds: [...bonds.values()],
+      voterSets: [...voterSets.values()],
       state: copy.index > 0 ? 'held' : need,
       copy: this.#isMember ? NO_COPY : this.#joiner.withClaims(kept),
       founded: this.#hasLeader ? this.#facts!.firstIndex : 0,

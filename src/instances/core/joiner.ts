@@ -22,7 +22,7 @@ import { byAge } from './split-brain.ts';
 import { type InstanceStatus, promisedVoterSet, type StateCopy, votersOf } from './status.ts';
 
 type Stage =
-  | { readonly kind: 'unpledged'; agreedMs: number; isCandidate?: boolean }
+  | { readonly kind: 'unbound'; agreedMs: number; isCandidate?: boolean }
   | { readonly kind: 'proposing'; readonly draft: Draft; promises: number }
   /** All have promised, and the cluster is being recorded in the lease. */
   | { readonly kind: 'recording'; readonly draft: Draft; readonly plan: BootstrapPlan }
@@ -72,7 +72,7 @@ export class Joiner {
 
   leaseRole({ id, copy: { index: position } }: InstanceStatus): LeaseRole {
     const stage = this.#stage;
-    if (stage.kind === 'proposing' || (stage.kind === 'unpledged' && stage.isCandidate))
+    if (stage.kind === 'proposing' || (stage.kind === 'unbound' && stage.isCandidate))
       return { kind: 'candidate', position, start: null };
     const plan = 'plan' in stage ? stage.plan : undefined;
     if (plan?.cluster !== this.#self.promisedCluster || !supports(plan.formats, 'storeLease'))
@@ -87,7 +87,7 @@ export class Joiner {
   get #leaseWait(): LeaseWait | null {
     const stage = this.#stage;
     const view = this.#self.lease?.view;
-    if (view === undefined || stage.kind !== 'unpledged' || !stage.isCandidate) return null;
+    if (view === undefined || stage.kind !== 'unbound' || !stage.isCandidate) return null;
     const isBlocked = !view.mayPropose || view.storeProblem !== null;
     return isBlocked && view.wait.reason !== 'stale' ? view.wait : null;
   }
@@ -109,7 +109,8 @@ export class Joiner {
   awaited(own: InstanceStatus): readonly string[] {
     const { peers, knownVoters } = this.#self;
     if (own.proposes) return own.list;
-    if (this.#stage.kind === 'promised' && own.pledge !== 0) return [this.#stage.proposer.address];
+    if (this.#stage.kind === 'promised' && own.promisedCluster !== 0)
+      return [this.#stage.proposer.address];
     if (knownVoters.length > 0) return knownVoters.map(({ address }) => address);
     const proposer = proposerOf(this.#self, own);
     if (proposer === own.address) return peers.listed;
@@ -149,18 +150,19 @@ export class Joiner {
     if (self.promisedCluster !== 0) return this.#waitOnPromise(led.length > 0);
     if (led.length > 0)
       this.#wait = { code: 'unlistedCluster', addresses: led.map(({ address }) => address) };
-    else if (stage.kind === 'unpledged') return this.#tryBootstrap(own, stage, passedMs);
-    this.#enter({ kind: 'unpledged', agreedMs: 0 });
+    else if (stage.kind === 'unbound') return this.#tryBootstrap(own, stage, passedMs);
+    this.#enter({ kind: 'unbound', agreedMs: 0 });
   }
 
   /** A cluster that discovery does not list may be another deployment's, whose old list still names this address. */
   #mayJoin(member: InstanceStatus): boolean {
     const { promisedCluster, voterSets, peers, settings } = this.#self;
-    if (promisedCluster !== 0) return member.pledge === promisedCluster;
+    if (promisedCluster !== 0) return member.promisedCluster === promisedCluster;
     const isListed = ({ address }: { readonly address: string }) =>
       address !== settings.address && peers.isListed(address);
     return (
-      voterSets.has(member.pledge) || [member, ...votersOf(promisedVoterSet(member))].some(isListed)
+      voterSets.has(member.promisedCluster) ||
+      [member, ...votersOf(promisedVoterSet(member))].some(isListed)
     );
   }
 
@@ -206,17 +208,18 @@ export class Joiner {
     const proposer = this.#stage.kind === 'promised' ? this.#stage.proposer.id : null;
     const isMember = ({ state, copy }: InstanceStatus) => state === 'held' && copy.index === 0;
     return peers.statuses.some(
-      status => status.pledge === promisedCluster && (status.id === proposer || isMember(status)),
+      status =>
+        status.promisedCluster === promisedCluster && (status.id === proposer || isMember(status)),
     );
   }
 
-  /** Whether the proposer cancelled the bootstrap. After a successful one, its incarnation never changes its pledge. */
-  #isCancelled({ id, birth, address, pledge }: InstanceStatus): boolean {
+  /** Whether the proposer cancelled the bootstrap. After a successful one, its incarnation never changes its promise. */
+  #isCancelled({ id, birth, address, promisedCluster }: InstanceStatus): boolean {
     const now = this.#self.peers.lastStatusAt(address);
-    return now?.id === id && now.birth === birth && now.pledge !== pledge;
+    return now?.id === id && now.birth === birth && now.promisedCluster !== promisedCluster;
   }
 
-  #tryBootstrap(own: InstanceStatus, stage: Stage & { kind: 'unpledged' }, passedMs: number): void {
+  #tryBootstrap(own: InstanceStatus, stage: Stage & { kind: 'unbound' }, passedMs: number): void {
     const self = this.#self;
     stage.isCandidate = false;
     if (self.peers.statuses.some(status => this.#waitsForRefusal(status)))
@@ -259,8 +262,10 @@ export class Joiner {
   /**
    * The other instance has abandoned a bootstrap that lists this incarnation, and can't know that it never promised.
    */
-  #waitsForRefusal({ pledge, bonds }: InstanceStatus): boolean {
-    return pledge === 0 && bonds.flatMap(votersOf).some(voter => this.#self.isSelf(voter));
+  #waitsForRefusal({ promisedCluster, voterSets }: InstanceStatus): boolean {
+    return (
+      promisedCluster === 0 && voterSets.flatMap(votersOf).some(voter => this.#self.isSelf(voter))
+    );
   }
 
   #mayPromise(proposer: InstanceStatus): boolean {
@@ -284,14 +289,15 @@ export class Joiner {
 
   #cancel(): void {
     this.#self.withdrawPromise();
-    this.#enter({ kind: 'unpledged', agreedMs: 0 });
+    this.#enter({ kind: 'unbound', agreedMs: 0 });
   }
 
   #collectPromises(stage: Stage & { kind: 'proposing' }, facts: Facts): void {
     const self = this.#self;
     const { draft } = stage;
     const hasPromised = (status: InstanceStatus) =>
-      self.isSelf(status) || self.peers.statusAt(status.address)?.pledge === self.promisedCluster;
+      self.isSelf(status) ||
+      self.peers.statusAt(status.address)?.promisedCluster === self.promisedCluster;
     const promises = draft.participants.filter(hasPromised).length;
     if (promises > Math.max(stage.promises, 1)) this.#stalledMs = 0;
     stage.promises = Math.max(stage.promises, promises);

@@ -62,10 +62,10 @@ export class LocalInstance {
   }
 
   /** Whether the instance belongs to a cluster whose lease has passed to another. */
-  isReplaced({ pledge, lease }: InstanceStatus): boolean {
+  isReplaced({ promisedCluster, lease }: InstanceStatus): boolean {
     if (lease === undefined || lease === 'fresh') return false;
     const known = [this.lease?.view, ...this.peers.statuses];
-    return known.some(one => one?.replaced?.includes(pledge));
+    return known.some(one => one?.replaced?.includes(promisedCluster));
   }
 
   get isLeaderOverdue(): boolean {

@@ -6,11 +6,11 @@ import type { Facts } from './io.ts';
 import type { LocalInstance } from './local-instance.ts';
 import { type InstanceStatus, promisedVoterSet, votersOf } from './status.ts';
 
-type ClusterAge = Pick<InstanceStatus, 'founded' | 'pledge'>;
+type ClusterAge = Pick<InstanceStatus, 'founded' | 'promisedCluster'>;
 
 /** The oldest cluster first. */
 export function byAge(a: ClusterAge, b: ClusterAge): number {
-  return a.founded - b.founded || a.pledge - b.pledge;
+  return a.founded - b.founded || a.promisedCluster - b.promisedCluster;
 }
 
 export class SplitBrainResolver {
@@ -29,7 +29,8 @@ export class SplitBrainResolver {
   /** The instances that have promised to take part in another cluster. */
   get statuses(): InstanceStatus[] {
     return this.#self.peers.statuses.filter(
-      ({ pledge }) => pledge !== 0 && pledge !== this.#self.promisedCluster,
+      ({ promisedCluster }) =>
+        promisedCluster !== 0 && promisedCluster !== this.#self.promisedCluster,
     );
   }
 
@@ -42,11 +43,13 @@ export class SplitBrainResolver {
     const self = this.#self;
     const { statuses } = this;
     const listed = statuses.filter(rival => this.#isListed(rival));
-    this.#confirmLeader(new Set(hasLeader ? listed.map(({ pledge }) => pledge) : []));
+    this.#confirmLeader(
+      new Set(hasLeader ? listed.map(({ promisedCluster }) => promisedCluster) : []),
+    );
     for (const rival of statuses.filter(status => status.founded !== 0).sort(byAge)) {
       const yields = this.#yieldsTo(rival, firstIndex);
-      if (!this.#alarmed.has(rival.pledge)) self.emit({ kind: 'alarm', rival, yields });
-      this.#alarmed.add(rival.pledge);
+      if (!this.#alarmed.has(rival.promisedCluster)) self.emit({ kind: 'alarm', rival, yields });
+      this.#alarmed.add(rival.promisedCluster);
       if (!listed.includes(rival) || self.isReplaced(rival)) continue;
       if ((yields || self.isLeaderOverdue) && this.#mergeInto(rival)) return true;
     }
@@ -60,7 +63,7 @@ export class SplitBrainResolver {
       if (self.isReplaced(rival) || own === 'unknown' || rival.lease === 'unknown') return false;
       if ((own === 'none') !== (rival.lease === 'none')) return own === 'none';
     }
-    return byAge(rival, { founded, pledge: self.promisedCluster }) < 0;
+    return byAge(rival, { founded, promisedCluster: self.promisedCluster }) < 0;
   }
 
   /**

@@ -1,5 +1,5 @@
 // The status that an instance sends in every handshake. Instances exchange their state rather than requests, so a lost,
-// duplicated or delayed status does no harm. It is sent as JSON: the field names must not change.
+// duplicated or delayed status does no harm. It is sent as JSON: the field names must not change, except through SENT_NAMES.
 
 import type { LogIndex, NodeId } from '../../raft/types.ts';
 import type { KnownMember } from '../../wire/introduction.ts';
@@ -38,13 +38,13 @@ export interface InstanceStatus {
   readonly version: number;
   readonly isLeaving: boolean;
   /** The promised cluster: the only one that this incarnation may take part in; 0 for none yet. */
-  readonly pledge: number;
-  readonly bonds: readonly VoterSet[];
+  readonly promisedCluster: number;
+  readonly voterSets: readonly VoterSet[];
   /**
    * The addresses with which the instance would bootstrap. Empty if it knows of a cluster and proposes no bootstrap.
    */
   readonly list: readonly string[];
-  /** The instance asks everyone on its list to promise to bootstrap the cluster `pledge`. */
+  /** The instance asks everyone on its list to promise to bootstrap the cluster `promisedCluster`. */
   readonly proposes: boolean;
   /** Whether the instance holds or wants the replicated state. An instance that does neither may be a guest. */
   readonly state: 'held' | 'wanted' | 'unwanted';
@@ -79,18 +79,37 @@ export const PROBLEM_LENGTH_MAX = 500;
 
 export const NO_COPY: StateCopy = { index: 0, token: 0 };
 
-export function promisedVoterSet({ bonds, pledge }: InstanceStatus): VoterSet | undefined {
-  return bonds.find(({ cluster }) => cluster === pledge);
+export function promisedVoterSet({
+  voterSets,
+  promisedCluster,
+}: InstanceStatus): VoterSet | undefined {
+  return voterSets.find(({ cluster }) => cluster === promisedCluster);
 }
 
 export function votersOf(voterSet: VoterSet | undefined): KnownMember[] {
   return voterSet?.halves.flat() ?? [];
 }
 
-/** Returns null if the text is not a valid card. Fields added by later releases are ignored. */
+const SENT_NAMES = new Map([
+  ['promisedCluster', 'pledge'],
+  ['voterSets', 'bonds'],
+]);
+const OWN_NAMES = new Map([...SENT_NAMES].map(([own, sent]) => [sent, own]));
+
+function renamed(fields: object, names: ReadonlyMap<string, string>): unknown {
+  return Object.fromEntries(
+    Object.entries(fields).map(([name, value]) => [names.get(name) ?? name, value]),
+  );
+}
+
+export function encodeStatus(status: InstanceStatus): string {
+  return JSON.stringify(renamed(status, SENT_NAMES));
+}
+
+/** Returns null if the text is not a valid status. Fields added by later releases are ignored. */
 export function parseStatus(text: string): InstanceStatus | null {
   try {
-    const status = JSON.parse(text) as InstanceStatus;
+    const status = renamed(JSON.parse(text), OWN_NAMES) as InstanceStatus;
     return isStatus(status) ? status : null;
   } catch {
     return null;
@@ -98,12 +117,21 @@ export function parseStatus(text: string): InstanceStatus | null {
 }
 
 function isStatus(status: InstanceStatus): boolean {
-  const { id, birth, serial, since, pledge, founded, copy, outlives, list, bonds } = status;
+  const { id, birth, serial, since, promisedCluster, founded, copy, outlives, list, voterSets } =
+    status;
   const needsVoterSet = status.proposes || founded !== 0;
   return (
-    [id, birth, serial, since, status.version, pledge, founded, copy.index, copy.token].every(
-      isNonNegativeInteger,
-    ) &&
+    [
+      id,
+      birth,
+      serial,
+      since,
+      status.version,
+      promisedCluster,
+      founded,
+      copy.index,
+      copy.token,
+    ].every(isNonNegativeInteger) &&
     [status.name, status.address, status.zone, status.state].every(isString) &&
     isNonNegativeInteger(formatsReadBy(status)) &&
     [status.checkpointProblem ?? '', status.host ?? ''].every(isString) &&
@@ -111,7 +139,7 @@ function isStatus(status: InstanceStatus): boolean {
     (status.replaced ?? []).every(isNonNegativeInteger) &&
     outlives.every(isNonNegativeInteger) &&
     list.every(isString) &&
-    bonds.every(
+    voterSets.every(
       voterSet =>
         isNonNegativeInteger(voterSet.cluster) &&
         voterSet.halves.every(half => half.every(isVoter)),

@@ -94,10 +94,10 @@ export class SharedLinks implements GuardedTransport, GuestLinks {
   /** Queues a message. All messages of one turn of the event loop are sent together. */
   post(receivers: readonly NodeId[], guestMessage: GuestMessage, data?: Uint8Array): void {
     if (receivers.length === 0) return;
-    const { id: from, pledge } = this.#owner.card();
+    const { id: from, promisedCluster } = this.#owner.card();
     if (this.#outbox.length === 0)
       this.#owner.clock.endOfTurn(() => this.send(this.#outbox.splice(0)));
-    const content = encodeGuestMessage(pledge, guestMessage, data);
+    const content = encodeGuestMessage(promisedCluster, guestMessage, data);
     for (const to of receivers) this.#outbox.push({ ...content, from, to });
   }
 
@@ -128,7 +128,7 @@ export class SharedLinks implements GuardedTransport, GuestLinks {
     const rest = messages.filter(message => !isGuestMessage(message));
     if (rest.length > 0) replica.receive(rest);
     for (const message of messages.filter(isGuestMessage)) {
-      const content = decodeGuestMessage(this.#owner.card().pledge, message);
+      const content = decodeGuestMessage(this.#owner.card().promisedCluster, message);
       if (content !== null) this.#owner.received(message.from, ...content);
     }
   }
@@ -143,7 +143,8 @@ export class SharedLinks implements GuardedTransport, GuestLinks {
    * whichever side dials.
    */
   #acceptsLink(peer: NodeId, { cluster, birth, index }: Introduction): boolean {
-    if (!this.#owner.hasState()) return index !== 0 && cluster === this.#owner.card().pledge;
+    if (!this.#owner.hasState())
+      return index !== 0 && cluster === this.#owner.card().promisedCluster;
     const { guests, members } = this.#owner.page();
     return (guests.get(peer) ?? members.get(peer))?.birth === birth;
   }

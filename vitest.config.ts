@@ -48,6 +48,7 @@ export default defineConfig({
     // Files share what they import: to load it anew for each of them takes longer than most tests.
     isolate: false,
     restoreMocks: true,
+    setupFiles: ['test/support/file-times.ts'],
     reporters: [
       'default',
       ...(process.env.GITHUB_ACTIONS ? ['github-actions'] : []),

@@ -11,6 +11,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { systemHost } from '../src/base/system-host.ts';
 import { listBackups } from '../src/etcd/backup/backup-dir.ts';
 import { removeDirectory, temporaryDirectory } from '../test/support/process-ports.ts';
 import { until } from '../test/support/process-wait.ts';

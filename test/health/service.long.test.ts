@@ -13,6 +13,7 @@ import { LeasedService } from '../instances/leased-service.ts';
 import { Service } from '../instances/virtual-service.ts';
 import { MemoryBackups } from '../support/memory-backups.ts';
 import { type Counter, NodeCluster, type Start } from '../support/node-cluster.ts';
+import { bootstrapInFormat } from '../support/older-format.ts';
 import type { VirtualClock } from '../support/virtual-clock.ts';
 import {
   inConsole,
@@ -326,6 +327,7 @@ test('a single instance that loses its lease, and its successor', async () => {
 });
 
 test('a lease that an unfinished upgrade keeps out of use', async () => {
+  bootstrapInFormat(5);
   const service = new LeasedService();
   const observer = new Observer(service);
   const [old] = await service.cluster(1, { finishUpgrade: false, ...observer.named('old') });

@@ -3,6 +3,7 @@
 import { describe, expect, test } from 'vitest';
 import { CLIENTS_MAX } from '../../src/instances/clients/client-links.ts';
 import { readiness } from '../../src/node/index.ts';
+import { bootstrapInFormat } from '../support/older-format.ts';
 import { LeasedService } from './leased-service.ts';
 import { type Node, Service, Sum } from './virtual-service.ts';
 
@@ -158,6 +159,7 @@ describe('a client says why it cannot work', () => {
     [{ cluster: 'other' }, /belongs to the service "other"/],
     [{ finishUpgrade: false }, /finish the upgrade/],
   ])('with the instance %j', async (options, why) => {
+    if (options && 'finishUpgrade' in options) bootstrapInFormat(5);
     const service = new Service();
     if (options !== null) await service.done(service.open({ foundersMin: 1, ...options }));
     await service.clock.advance(4000);

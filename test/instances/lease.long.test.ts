@@ -3,6 +3,7 @@
 import { describe, expect, test } from 'vitest';
 import { isHeld } from '../../src/coordination/locks/lock.ts';
 import { memoryTransport } from '../../src/node/index.ts';
+import { bootstrapInFormat } from '../support/older-format.ts';
 import { LeasedService, type Replica } from './leased-service.ts';
 import { Store, StoreWithLease } from './memory-store.ts';
 
@@ -476,6 +477,7 @@ describe('rule 5: resets', () => {
   );
 
   test('a reset proves nothing while the checkpoint is from before the upgrade', async () => {
+    bootstrapInFormat(5);
     const service = new LeasedService();
     const [old] = await service.cluster(1, { finishUpgrade: false });
     await service.done(old.kill());
@@ -487,6 +489,7 @@ describe('rule 5: resets', () => {
 
 describe('running services', () => {
   test('the lease stays unused until the upgrade is finished', async () => {
+    bootstrapInFormat(5);
     const service = new LeasedService();
     const [old] = await service.cluster(1, { finishUpgrade: false });
     const [next] = await service.cluster(1, {}, old.list);

@@ -1,4 +1,4 @@
-// A cluster of release 0.3 or 0.4 is updated to today's build and rolled back, one member at a time, and then updated
+// A cluster of release 0.3, 0.4 or 0.5 is updated to today's build and rolled back, one member at a time, and then updated
 // for good.
 
 import { join } from 'node:path';
@@ -7,7 +7,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import * as present from '../../src/node/index.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
 import { pause, until } from '../support/process-wait.ts';
-import { buildReleased } from '../support/released.ts';
+import { buildReleased, type Released } from '../support/released.ts';
 import { change, MEMBERS, underLoad } from './under-load.ts';
 
 type Release = typeof present;
@@ -27,13 +27,11 @@ const TIMING = { heartbeatMs: 50, electionMs: 500, snapshotCount: 20 };
 /** Longer than the leader waits after a removal before it finishes an upgrade. */
 const WOULD_FINISH_MS = 7000;
 
-const older: Release = await import(
-  /* @vite-ignore */ pathToFileURL(await buildReleased('02e9781', 'node/index')).href
-);
+async function load(commit: Released): Promise<Release> {
+  return import(/* @vite-ignore */ pathToFileURL(await buildReleased(commit, 'node/index')).href);
+}
 
-const previous: Release = await import(
-  /* @vite-ignore */ pathToFileURL(await buildReleased('de3bbbd', 'node/index')).href
-);
+const older = await load('02e9781');
 
 class Service {
   readonly nodes: Node[];
@@ -69,7 +67,7 @@ class Service {
     expect(formats()).toEqual([format]);
     await this.#deploy(release, all);
     await this.#deploy(present, all);
-    await expect.poll(formats, { timeout: 30_000 }).toEqual([6]);
+    await expect.poll(formats, { timeout: 30_000 }).toEqual([7]);
     await this.useEveryFeature();
   }
 
@@ -101,19 +99,20 @@ class Service {
 test('servers lose no acknowledged write', { timeout: 300_000 }, () =>
   underLoad('02e9781', async ({ before, now, client }) => {
     for (const member of MEMBERS) await change(before, now, member);
-    expect(await client.upgrade()).toMatchObject({ formats: 4, newest: 6 });
+    expect(await client.upgrade()).toMatchObject({ formats: 4, newest: 7 });
     for (const member of MEMBERS) await change(now, before, member);
     for (const member of MEMBERS) await change(before, now, member);
     await until('the upgrade is finished', () =>
       client.upgrade({ finish: true }).catch(() => null),
     );
-    expect(await client.upgrade()).toMatchObject({ formats: 6 });
+    expect(await client.upgrade()).toMatchObject({ formats: 7 });
   }),
 );
 
 describe.each([
   ['0.3', older, 4],
-  ['0.4', previous, 5],
+  ['0.4', await load('de3bbbd'), 5],
+  ['0.5', await load('2d14de7'), 6],
 ])('from %s', { timeout: 600_000 }, (_, release, format) => {
   test('nodes with fixed ids keep their state', async () => {
     await using service = await Service.of(3, await nodeStarter(), release);
@@ -160,7 +159,7 @@ test('instances of 0.3 are refused after the upgrade, and start no cluster of th
   await until('all three are reported', () => errors.length >= 3);
   await pause(2 * WOULD_FINISH_MS);
   expect(late.map(node => node.health().isReady)).toEqual([false, false, false]);
-  expect(errors).toEqual(late.map(() => expect.stringContaining("can't read cluster format 6")));
+  expect(errors).toEqual(late.map(() => expect.stringContaining("can't read cluster format 7")));
   await service.useEveryFeature();
   expect(service.nodes[0]!.members.list()).toHaveLength(3);
 });

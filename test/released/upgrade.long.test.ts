@@ -78,17 +78,20 @@ test.skipIf(!hasHistory())(
   300_000,
 );
 
-test.skipIf(!hasHistory())(
-  'members of de3bbbd are updated and rolled back, until the upgrade is finished',
-  () =>
-    underLoad('de3bbbd', async ({ before, now, client }) => {
+test.skipIf(!hasHistory()).each([
+  ['de3bbbd', 5],
+  ['2d14de7', 6],
+] as const)(
+  'members of %s are updated and rolled back, until the upgrade is finished',
+  (commit, formats) =>
+    underLoad(commit, async ({ before, now, client }) => {
       for (const member of MEMBERS) await change(before, now, member);
-      expect(await client.upgrade()).toMatchObject({ formats: 5, newest: 6 });
+      expect(await client.upgrade()).toMatchObject({ formats, newest: 7 });
       for (const member of MEMBERS) await change(now, before, member);
       for (const member of MEMBERS) await change(before, now, member);
       await finish(client);
       const identity = `${now.member(0).dataDir}/member/identity`;
-      await until('it is marked', () => readFileSync(identity, 'utf8').includes('format 6\n'));
+      await until('it is marked', () => readFileSync(identity, 'utf8').includes('format 7\n'));
       await now.member(0).terminate();
       await refusesTheData(before, 0, 'newer Kontiki');
       await now.restart(0);

@@ -9,6 +9,7 @@ import type { OpenOptions } from '../../src/node/open-node.ts';
 import { Service } from '../instances/virtual-service.ts';
 import { bytesOf, MemoryBackups } from '../support/memory-backups.ts';
 import { Counter, NodeCluster } from '../support/node-cluster.ts';
+import { bootstrapInFormat } from '../support/older-format.ts';
 import { VirtualClock } from '../support/virtual-clock.ts';
 
 const IDS = [1, 2, 3];
@@ -107,6 +108,7 @@ describe('a restore at an empty start', () => {
     await cluster.run(old.ready.then(() => old.schedules.upsert('a', { handler: 'mail', at: 1 })));
     await cluster.run(old.backup().then(backup => cluster.store.save(backup)));
     await cluster.loseAll();
+    bootstrapInFormat(5);
     await cluster.up([1], { finishUpgrade: false }, [1]);
     cluster.node(1).schedules.handle('mail', () => {});
     await cluster.values();

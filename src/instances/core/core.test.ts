@@ -236,7 +236,8 @@ const asHolding = ({ card }: Actor) => ({ card: { ...card, holdsUpgrade: true } 
 test.each([
   ['of 0.3', 4, asPrevious],
   ['of 0.4', 5, ({ card }: Actor) => ({ card: { ...card, reads: 5 } })],
-  ['that holds the upgrade', 5, asHolding],
+  ['of 0.5', 6, ({ card }: Actor) => ({ card: { ...card, reads: 6 } })],
+  ['that holds the upgrade', 6, asHolding],
 ])('one instance %s makes a bootstrap use format %d', (_, formats, as) => {
   const [a, b, c] = actors('abc');
   for (let i = 0; i < 5; i++) for (const one of [a, b, c]) one.hears(a, b, as(c));

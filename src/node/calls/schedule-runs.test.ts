@@ -2,8 +2,8 @@
 // assignment, and competing definitions.
 
 import { afterEach, describe, expect, test } from 'vitest';
-import { bootstrapInFormat4 } from '../../../test/support/format-4.ts';
 import { type Counter, NodeCluster } from '../../../test/support/node-cluster.ts';
+import { bootstrapInFormat } from '../../../test/support/older-format.ts';
 import { pause } from '../../base/clock.ts';
 import type { ScheduledRun, ScheduleOptions } from '../../coordination/schedules/definition.ts';
 import { internalCommandOf } from '../machine/envelope.ts';
@@ -412,7 +412,7 @@ describe('definitions', () => {
 });
 
 test('nothing of format 5 is written until the upgrade is finished', async () => {
-  bootstrapInFormat4();
+  bootstrapInFormat(4);
   await start(1, { finishUpgrade: false, snapshotCount: 1000 });
   scheduleAll({ ...EVERY_SECOND, retries: 1, timeoutMs: 100 }, aborted);
   await started(3);
@@ -435,7 +435,7 @@ test('nothing of format 5 is written until the upgrade is finished', async () =>
 });
 
 test('nodes that run when the upgrade is finished register without a restart', async () => {
-  bootstrapInFormat4();
+  bootstrapInFormat(4);
   await start(3, { finishUpgrade: false });
   scheduleAll(ONCE);
   for (const id of [1, 2, 3]) {
@@ -468,6 +468,7 @@ test('drainJobs() drains all jobs together, and leaves the node usable', async (
 });
 
 test('nothing of format 6 is used until the upgrade is finished', async () => {
+  bootstrapInFormat(5);
   await start(3, { finishUpgrade: false });
   await cluster.stop(1);
   const node = await cluster.start(1, { options: { heartbeatMs: 100, electionMs: 400 } });

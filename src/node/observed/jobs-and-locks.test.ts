@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Service } from '../../../test/instances/virtual-service.ts';
-import { bootstrapInFormat4 } from '../../../test/support/format-4.ts';
 import { NodeCluster } from '../../../test/support/node-cluster.ts';
+import { bootstrapInFormat } from '../../../test/support/older-format.ts';
 import { ScheduleTable } from '../../coordination/schedules/schedule-table.ts';
 import { openMetrics } from './metrics.ts';
 import { RunningTotal } from './running-total.ts';
@@ -43,7 +43,7 @@ test('a guest lists locks and elections with names, waiters and ages, and LOCK_H
 });
 
 test('before the upgrade is finished, a lock request stores no name', async () => {
-  bootstrapInFormat4();
+  bootstrapInFormat(4);
   const service = new Service();
   const [node] = await service.start(1, { foundersMin: 1, name: 'web', finishUpgrade: false });
   await service.done(node.lock('x'));

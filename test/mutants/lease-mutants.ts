@@ -25,7 +25,7 @@ export const LEASE_MUTANTS: readonly DirectedMutant[] = [
   bug(
     'any-voter-releases',
     'lease, rule 1: an instance that is cut off frees the lease of a working cluster',
-    ['instances/store', 'isSaved && isOnlyVoter', 'isSaved'],
+    ['instances/store-host', 'isSaved && isOnlyVoter', 'isSaved'],
     [LEASE, 'stops while cut off'],
   ),
   bug(

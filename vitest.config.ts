@@ -1,6 +1,7 @@
 import { defineConfig } from 'vitest/config';
 import { MISSING } from './test/support/requirements.ts';
 import { RunSummary } from './test/support/run-summary.ts';
+import { SlowestFirst } from './test/support/slowest-first.ts';
 
 /** They put something else in the place of a module, so they need modules of their own. */
 const MOCKING = [
@@ -48,6 +49,7 @@ export default defineConfig({
     // Files share what they import: to load it anew for each of them takes longer than most tests.
     isolate: false,
     restoreMocks: true,
+    sequence: { sequencer: SlowestFirst },
     setupFiles: ['test/support/file-times.ts'],
     reporters: [
       'default',

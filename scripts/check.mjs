@@ -1,5 +1,4 @@
-// `npm run check`: the checks that CI runs after `npm test`. Changes no file. Stops at the first failure.
-// `npm run check -- static` runs only the format, lint, type, import and dead-code checks.
+// `npm run check`: the checks that CI runs after `npm test`. Stops at the first failure.
 
 import { spawn } from 'node:child_process';
 import { setPriority } from 'node:os';
@@ -8,6 +7,17 @@ import { bin, ensureBuilt, ensureInstalled, root, run } from './lib.mjs';
 
 /** Not the lowest priority, because the simulator fails a seed that takes two minutes. */
 const BACKGROUND_NICENESS = 5;
+
+const USAGE = `npm run check -- [static | long] [--all] [--record]
+  static    only format, lint, types, imports and dead code
+  long      only the integration tests and the long tests
+  --all     also run the groups of long tests whose inputs have not changed
+  --record  write the groups that have passed, and the durations, to .ci/`;
+const given = process.argv.slice(2);
+if (given.some(word => !['static', 'long', '--all', '--record'].includes(word))) {
+  console.error(USAGE);
+  process.exit(64);
+}
 
 const script = (name, ...args) => [process.execPath, [join(root, 'scripts', name), ...args]];
 const seeds = (range, ...what) => script('sim.mjs', ...what, '--seeds', range, '--workers', '1');
@@ -36,7 +46,7 @@ const SEEDS = [
   ['seeds with instances', ...seeds('1-2', '--plan', 'instances')],
 ];
 
-const LONG_TESTS = ['long tests', ...script('long-tests.mjs')];
+const LONG_TESTS = ['long tests', ...script('long-tests.mjs', ...given)];
 
 const LAST_STEPS = [
   ['tests that run alone', bin('vitest'), ['run', '--project', 'alone']],
@@ -45,7 +55,11 @@ const LAST_STEPS = [
 
 ensureInstalled();
 ensureBuilt();
-const isStatic = process.argv.includes('static');
+if (given.includes('long')) {
+  run(LONG_TESTS[1], LONG_TESTS[2]);
+  process.exit(0);
+}
+const isStatic = given.includes('static');
 // Each of these steps computes on one core. They run beside the long tests, which spend much of their time waiting.
 const waiting = isStatic ? [...STATIC_CHECKS] : [...STATIC_CHECKS, ...SEEDS];
 const failed = [];

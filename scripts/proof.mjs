@@ -4,25 +4,49 @@ import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { ensureBuilt, ensureInstalled, root } from './lib.mjs';
-import { proofParts } from './proof/parts.mjs';
-import { formatRecord, readRecord } from './proof/record.mjs';
+import { hashOfPart, proofParts } from './proof/parts.mjs';
+import { formatRecord, isStale, readRecord } from './proof/record.mjs';
 import { runParts } from './proof/runner.mjs';
 
-const USAGE = `npm run proof -- [PART ...] [--minutes N] [--night] [--list]
+const USAGE = `npm run proof -- [PART ...] [--minutes N] [--night] [--list] [--stale]
   --minutes N  continue with the parts that ran longest ago, for about N minutes and at least one part
   --night      run the parts without a natural end for hours
   --list       print the last result of each part, and run nothing
+  --stale      list the parts that have not passed with their present inputs, and exit with 1 if there are any
 The parts are ${Object.keys(proofParts(false)).join(', ')}.`;
 
-const { parts, minutes, night, list } = parseArguments();
+const { parts, minutes, night, list, stale } = parseArguments();
 const names = Object.keys(parts);
-const file = join(root, '.cache', night ? 'proof-night.json' : 'proof.json');
-if (list) {
+const fileOf = isNight => join(root, '.cache', isNight ? 'proof-night.json' : 'proof.json');
+const file = fileOf(night);
+if (stale) {
+  reportStale();
+} else if (list) {
   console.log(formatRecord(names, readRecord(file)));
 } else {
   ensureInstalled();
   ensureBuilt();
   report(await runParts(parts, { file, commit: currentCommit(), minutes }));
+}
+
+/** A pass with --night also counts for the shorter run. */
+function reportStale() {
+  const record = readRecord(file);
+  const kinds = [true, ...(night ? [] : [false])].map(isNight => ({
+    all: proofParts(isNight),
+    entries: readRecord(fileOf(isNight)),
+  }));
+  const due = names.filter(name =>
+    kinds.every(
+      ({ all, entries }) => !entries[name] || isStale(entries[name], hashOfPart(all[name])),
+    ),
+  );
+  if (due.length === 0) return console.log('Each part has passed with its present inputs.');
+  console.log(formatRecord(due, record));
+  console.log(
+    `Run them with: npm run proof -- ${[...due, ...(night ? ['--night'] : [])].join(' ')}`,
+  );
+  process.exitCode = 1;
 }
 
 /** A failure of an earlier run counts until its part passes. */
@@ -44,7 +68,13 @@ function currentCommit() {
 function parseArguments() {
   try {
     const flag = { type: 'boolean', default: false };
-    const options = { minutes: { type: 'string' }, night: flag, list: flag, help: flag };
+    const options = {
+      minutes: { type: 'string' },
+      night: flag,
+      list: flag,
+      stale: flag,
+      help: flag,
+    };
     const { values, positionals } = parseArgs({ options, allowPositionals: true });
     if (values.help) {
       console.log(USAGE);

@@ -11,3 +11,4 @@ if (missing.length > 0) {
 }
 run('npm', ['test']);
 run('npm', ['run', 'check']);
+run('npm', ['run', 'proof', '--', '--stale']);

@@ -21,6 +21,7 @@ afterEach(() => removeDirectory(directory));
 const commit = 'abc';
 const part = (limitMinutes: number, ...lines: string[]) => ({
   limitMinutes,
+  inputs: ['LICENSE'],
   steps: lines.map(line => ['sh', ['-c', line]] as const),
 });
 const results = () => Object.values(readRecord(file)).map(({ last }) => last.result);
@@ -44,7 +45,7 @@ test('the proof continues after a failed step and a part that hangs', async () =
   const parts = {
     fails: part(1, 'exit 1', `echo ran > "${later}"`),
     hangs: part(0.001, 'exec sleep 600'),
-    missing: { limitMinutes: 1, steps: [['no-such-program', []] as const] },
+    missing: { limitMinutes: 1, inputs: [], steps: [['no-such-program', []] as const] },
     passes: part(1, 'exit 0'),
   };
   await runParts(parts, { file, commit });

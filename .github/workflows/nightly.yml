@@ -1,4 +1,4 @@
-name: Nightly seeds
+name: Nightly
 
 on:
   schedule:
@@ -9,6 +9,9 @@ permissions:
   contents: read
 
 jobs:
+  proof:
+    uses: ./.github/workflows/proof.yml
+
   seeds:
     runs-on: ubuntu-latest
     timeout-minutes: 150

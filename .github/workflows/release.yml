@@ -39,8 +39,12 @@ jobs:
     needs: names
     uses: ./.github/workflows/ci.yml
 
+  proof:
+    needs: names
+    uses: ./.github/workflows/proof.yml
+
   npm:
-    needs: check
+    needs: [check, proof]
     runs-on: ubuntu-latest
     strategy:
       fail-fast: false
@@ -76,7 +80,7 @@ jobs:
           fi
 
   image:
-    needs: [names, check]
+    needs: [names, check, proof]
     runs-on: ubuntu-latest
     permissions:
       contents: read
@@ -131,7 +135,7 @@ jobs:
           TOKEN: ${{ github.token }}
 
   site:
-    needs: check
+    needs: [check, proof]
     runs-on: ubuntu-latest
     permissions:
       contents: read

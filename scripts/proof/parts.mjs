@@ -1,12 +1,14 @@
-// The parts of `npm run proof`: the commands of each, and the minutes after which it is stopped.
+// The parts of `npm run proof`: the minutes after which each is stopped, its inputs, and its commands.
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { BUILD, LIBRARY, MANUAL, REPLICA, SERVER, src } from '../checks/areas.mjs';
+import { hashOfInputs, projectFiles } from '../checks/inputs.mjs';
 import { bin, root } from '../lib.mjs';
 
 /**
  * @typedef {readonly [command: string, args: readonly string[], variables?: Record<string, string>]} Step
- * @typedef {{ limitMinutes: number, steps: readonly Step[] }} Part
+ * @typedef {{ limitMinutes: number, inputs: readonly string[], steps: readonly Step[] }} Part
  */
 
 const node = (script, ...args) => [process.execPath, [join(root, 'scripts', script), ...args]];
@@ -16,7 +18,20 @@ const vitest = (...args) => [bin('vitest'), ['run', ...args]];
 const oneByOne = (...files) => vitest(...files, '--no-file-parallelism');
 const proofs = (...names) => oneByOne(...names.map(name => `test/${name}.proof.test.ts`));
 const sim = (...args) => node('sim.mjs', ...args, '--workers', '2');
-const part = (limitMinutes, ...steps) => ({ limitMinutes, steps });
+const part = (limitMinutes, inputs, ...steps) => ({ limitMinutes, inputs, steps });
+
+// Inputs are the beginnings of paths. The tests and scripts of a part's steps count without being listed.
+const ALL = [''];
+const SERVERS = [...REPLICA, ...SERVER, ...BUILD];
+const SERVICES = [...REPLICA, ...LIBRARY, 'src/console/', 'examples/', ...BUILD];
+const BOTH = [...SERVERS, ...SERVICES];
+const SIMULATOR = [
+  ...REPLICA,
+  ...src(
+    'sim check cli/sim node instances stores coordination health console etcd kv api grpc client',
+  ),
+];
+const LAB = ['scripts/proof/', 'deploy/'];
 
 const STORMS = ['identity', 'recovery'].map(name => `test/scenarios/${name}-storm.long.test.ts`);
 const storms = (size, range) => [
@@ -44,15 +59,19 @@ export function proofParts(isNight) {
     ? { minutes: 60, clientSeconds: 600, chaosRounds: 20, fuzzRounds: 500 }
     : { minutes: 1, clientSeconds: 30, chaosRounds: 1, fuzzRounds: 20 };
   return {
+    // CI leaves out the groups whose inputs have not changed. These tests run as they do there.
+    'long-tests': part(60, ALL, [...node('long-tests.mjs', '--all'), { KONTIKI_PROOF: '0' }]),
     mutants: part(
       40,
+      [...SIMULATOR, 'test/mutants/'],
       tsx('mutants.ts'),
       proofs('mutants/directed-mutants', 'mutants/identity-mutants'),
     ),
-    extended: part(20, oneByOne(...EXTENDED)),
-    variants: part(20, vitest(...SAMPLED)),
+    extended: part(20, ALL, oneByOne(...EXTENDED)),
+    variants: part(20, ALL, vitest(...SAMPLED)),
     numbered: part(
       60,
+      SIMULATOR,
       sim('--stack', 'core', '--seeds', '101-6600'),
       sim('--stack', 'kv', '--seeds', '16-400'),
       sim('--stack', 'node', '--seeds', '7-300'),
@@ -60,23 +79,31 @@ export function proofParts(isNight) {
     // Seeds that nobody has run yet.
     seeds: part(
       10 + 4 * minutes,
+      SIMULATOR,
       ...['core', 'kv', 'node'].map(stack => sim('--stack', stack, '--minutes', `${minutes}`)),
       sim('--plan', 'all', '--minutes', `${minutes}`),
     ),
-    production: part(30, sim('--plan', 'production', '--seeds', '7-400')),
-    replays: part(20, proofs('sim/server-replay')),
-    coverage: part(60, tsx('sim-coverage.ts', '--seeds', '1-200')),
-    yesterday: part(30, sim('--plan', 'yesterday', '--seeds', '21-5000')),
+    production: part(30, SIMULATOR, sim('--plan', 'production', '--seeds', '7-400')),
+    replays: part(20, SIMULATOR, proofs('sim/server-replay')),
+    coverage: part(60, SIMULATOR, tsx('sim-coverage.ts', '--seeds', '1-200')),
+    yesterday: part(30, SIMULATOR, sim('--plan', 'yesterday', '--seeds', '21-5000')),
     repair: part(
       60,
+      [...SIMULATOR, ...SERVERS],
       sim('--plan', 'repair', '--stack', 'kv', '--seeds', '11-1000'),
       sim('--plan', 'repair', '--stack', 'node', '--seeds', '1-1000'),
       proofs('chaos/disk-space'),
     ),
-    stored: part(30, sim('--plan', 'stored', '--stack', 'node', '--seeds', '4-500')),
-    resize: part(30, sim('--plan', 'resize', '--seeds', '2-300'), proofs('etcd/auto-members')),
+    stored: part(30, SIMULATOR, sim('--plan', 'stored', '--stack', 'node', '--seeds', '4-500')),
+    resize: part(
+      30,
+      [...SIMULATOR, ...SERVERS],
+      sim('--plan', 'resize', '--seeds', '2-300'),
+      proofs('etcd/auto-members'),
+    ),
     instances: part(
       60,
+      [...SIMULATOR, ...SERVICES, ...LAB],
       sim('--plan', 'instances', '--seeds', '3-2000'),
       tsx('proof/instances.ts', 'deployment', 'cluster', 'pm2'),
       proofs(
@@ -86,28 +113,33 @@ export function proofParts(isNight) {
       ),
       oneByOne('test/instances/lease-model.long.test.ts'),
     ),
-    deployment: part(120, tsx('proof/deployment.ts')),
-    frameworks: part(45, tsx('proof/frameworks.ts')),
-    chart: part(120, tsx('proof/server.ts', 'kubernetes', 'kubernetes-dns-cache')),
-    compose: part(30, tsx('proof/server.ts', 'compose')),
-    systemd: part(60, tsx('proof/systemd.ts')),
-    client: part(20, tsx('proof/typescript-client.ts')),
-    snapshots: part(30, tsx('proof/snapshot-round-trip.ts', '--etcd', 'newest')),
-    backups: part(30, proofs('etcd/backups', 'etcd/restore-at-start'), [
+    deployment: part(120, [...SERVICES, ...LAB], tsx('proof/deployment.ts')),
+    frameworks: part(45, [...SERVICES, 'docs/guide/deployment.md'], tsx('proof/frameworks.ts')),
+    chart: part(
+      120,
+      [...SERVERS, ...LAB],
+      tsx('proof/server.ts', 'kubernetes', 'kubernetes-dns-cache'),
+    ),
+    compose: part(30, [...SERVERS, ...LAB], tsx('proof/server.ts', 'compose')),
+    systemd: part(60, [...SERVERS, ...LAB], tsx('proof/systemd.ts')),
+    client: part(20, [...SERVERS, 'packages/', 'test/clients/'], tsx('proof/typescript-client.ts')),
+    snapshots: part(30, SERVERS, tsx('proof/snapshot-round-trip.ts', '--etcd', 'newest')),
+    backups: part(30, BOTH, proofs('etcd/backups', 'etcd/restore-at-start'), [
       ...vitest('test/scenarios/lineage.test.ts', '-t', 'seed'),
       { KONTIKI_SEED: '4-300' },
     ]),
-    damage: part(30, proofs('chaos/damage-matrix', 'chaos/salvage', 'chaos/auto-repair')),
-    advice: part(15, proofs('cli/advice')),
-    problems: part(15, proofs('health/server', 'health/mixed-service')),
-    audit: part(10 + minutes, tsx('proof/audit-log.ts', '--minutes', `${minutes}`)),
-    storms: part(40, storms(3, '1-1000'), storms(5, '1001-2000'), [
+    damage: part(30, BOTH, proofs('chaos/damage-matrix', 'chaos/salvage', 'chaos/auto-repair')),
+    advice: part(15, BOTH, proofs('cli/advice')),
+    problems: part(15, [...BOTH, 'ui/console/'], proofs('health/server', 'health/mixed-service')),
+    audit: part(10 + minutes, SERVERS, tsx('proof/audit-log.ts', '--minutes', `${minutes}`)),
+    storms: part(40, SIMULATOR, storms(3, '1-1000'), storms(5, '1001-2000'), [
       ...vitest('test/scenarios/membership-storm.long.test.ts'),
       { KONTIKI_SEED: '1-500' },
     ]),
-    combinations: part(40, [...vitest('test/combination'), { KONTIKI_COMBINATIONS: 'all' }]),
+    combinations: part(40, BOTH, [...vitest('test/combination'), { KONTIKI_COMBINATIONS: 'all' }]),
     limits: part(
       20,
+      BOTH,
       proofs(
         ...['full-disk', 'greedy-clients', 'memory-limit', 'quota', 'scarce', 'small-heap'].map(
           name => `chaos/${name}`,
@@ -116,41 +148,74 @@ export function proofParts(isNight) {
     ),
     chaos: part(
       10 + 5 * chaosRounds,
+      BOTH,
       proofs('chaos/thread'),
       ...Array(chaosRounds).fill(vitest('test/chaos/chaos.alone.test.ts')),
     ),
     clients: part(
       20 + clientSeconds / 10,
+      [...SERVERS, 'test/clients/'],
       ...['etcd3', 'etcdctl', 'go', 'python', 'etcd3gw'].map(client =>
         tsx('proof/etcd-clients.ts', client, '--seconds', `${clientSeconds}`),
       ),
     ),
-    coredns: part(20, tsx('proof/coredns.ts')),
+    coredns: part(20, [...SERVERS, 'test/coredns/'], tsx('proof/coredns.ts')),
     kubernetes: part(
       60,
+      [...SERVERS, 'test/kubernetes/'],
       tsx('proof/kubernetes-suites.ts', 'storage'),
       tsx('proof/kubernetes-suites.ts', 'api'),
       tsx('proof/kubernetes-control-plane.ts'),
     ),
     differential: part(
       40,
+      SERVERS,
       ...['1-129', '131-200'].map(range => tsx('proof/differential.ts', '--seeds', range)),
       // In this seed etcd 3.4 leaves out a deletion at the revision where a watch starts. The newest etcd reports it.
       tsx('proof/differential.ts', '--seeds', '130', '--etcd', 'newest'),
       tsx('proof/differential.ts', '--access', '--etcd', 'newest'),
     ),
-    fuzz: part(10 + fuzzRounds / 5, [
-      ...vitest('test/fuzz'),
-      { KONTIKI_FUZZ_ROUNDS: `${fuzzRounds}`, NODE_OPTIONS: '--max-old-space-size=512' },
-    ]),
-    installs: part(60, [
+    fuzz: part(
+      10 + fuzzRounds / 5,
+      ['src/'],
+      [
+        ...vitest('test/fuzz'),
+        { KONTIKI_FUZZ_ROUNDS: `${fuzzRounds}`, NODE_OPTIONS: '--max-old-space-size=512' },
+      ],
+    ),
+    installs: part(60, ALL, [
       ...proofs('commonjs', 'install'),
       { KONTIKI_INSTALLERS: 'npm@10,npm@11,npm@12,pnpm@10,yarn@1' },
     ]),
-    'node-versions': part(15, node('proof/node-versions.mjs')),
-    'oldest-node': part(15, node('proof/oldest-node.mjs')),
-    runtimes: part(20, proofs('runtimes/bun-and-deno')),
-    site: part(15, node('site.mjs')),
-    newcomer: part(45, node('proof/newcomer.mjs')),
+    'node-versions': part(15, [...SIMULATOR, ...SERVERS], node('proof/node-versions.mjs')),
+    'oldest-node': part(15, ALL, node('proof/oldest-node.mjs')),
+    runtimes: part(20, [...BOTH, 'test/runtimes/'], proofs('runtimes/bun-and-deno')),
+    site: part(
+      15,
+      [
+        'site/',
+        'src/',
+        ...MANUAL,
+        'ARCHITECTURE.md',
+        'CHANGELOG.md',
+        'CONTRIBUTING.md',
+        'SECURITY.md',
+      ],
+      node('site.mjs'),
+    ),
+    newcomer: part(45, ALL, node('proof/newcomer.mjs')),
   };
+}
+
+/**
+ * @param {Part} part
+ * @returns {string | null} the hash of its inputs, programs and arguments; null if that is in doubt
+ */
+export function hashOfPart({ inputs, steps }, directory = root) {
+  const local = word => word.replace(`${directory}/`, '');
+  const commands = steps.map(([, args, variables]) => [args.map(local), variables]);
+  const named = commands.flatMap(([args]) => args).filter(word => /^(test|scripts)\//.test(word));
+  const files = projectFiles(directory) ?? [];
+  const programs = files.filter(file => named.some(path => file.startsWith(path)));
+  return hashOfInputs({ paths: inputs, programs, settings: JSON.stringify(commands) }, directory);
 }

@@ -7,6 +7,7 @@ import { dirname } from 'node:path';
  * @typedef {object} Run
  * @property {'passed' | 'failed' | 'timed out'} result
  * @property {string} commit ends with `-dirty` if there were uncommitted changes
+ * @property {string | null} [inputs] the hash of the part's inputs when the run began
  * @property {string} at when the run ended, in ISO 8601
  * @property {number} seconds
  * @typedef {Record<string, { last: Run, lastPass?: Run }>} ProofRecord
@@ -38,6 +39,15 @@ export function recordRun(file, name, run) {
   mkdirSync(dirname(file), { recursive: true });
   writeFileSync(`${file}.${process.pid}`, `${JSON.stringify(record, null, 2)}\n`);
   renameSync(`${file}.${process.pid}`, file);
+}
+
+/**
+ * @param {ProofRecord[string] | undefined} entry
+ * @param {string | null} inputs the hash of the part's inputs now
+ * @returns {boolean} false only if the part's last run has passed with these inputs
+ */
+export function isStale(entry, inputs) {
+  return inputs === null || entry?.last.result !== 'passed' || entry.last.inputs !== inputs;
 }
 
 /**

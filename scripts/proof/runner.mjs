@@ -3,6 +3,7 @@
 import { spawn } from 'node:child_process';
 import { constants } from 'node:os';
 import { root } from '../lib.mjs';
+import { hashOfPart } from './parts.mjs';
 import { oldestFirst, readRecord, recordRun } from './record.mjs';
 
 /** The time that a stopped step gets to end its servers. */
@@ -31,9 +32,10 @@ export async function runParts(parts, { file, commit, minutes = Infinity }) {
     console.error(
       `── ${name}, ${new Date().toLocaleTimeString()}, about ${Math.ceil(expectedSeconds / 60)} min`,
     );
+    const inputs = hashOfPart(parts[name]);
     const result = await runPart(parts[name]);
     const seconds = Math.round((performance.now() - start) / 1000);
-    recordRun(file, name, { result, commit, at: new Date().toISOString(), seconds });
+    recordRun(file, name, { result, commit, inputs, at: new Date().toISOString(), seconds });
     ran.push(name);
   }
   return ran;

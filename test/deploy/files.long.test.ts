@@ -36,7 +36,7 @@ test("the server accepts the unit's variables", () => {
 });
 
 test.runIf(hasProgram('actionlint'))('actionlint accepts the workflows', () => {
-  const files = ['ci', 'nightly', 'release'].map(name => `.github/workflows/${name}.yml`);
+  const files = ['ci', 'nightly', 'proof', 'release'].map(name => `.github/workflows/${name}.yml`);
   expect(run('actionlint', ...files)).toBe('');
 });
 

@@ -1,5 +1,5 @@
-// A Vitest reporter that ends a run with one line for each failure and one line for all that was skipped, because CI
-// systems may keep only the end of a log. In the proof, a skipped test fails the run.
+// A Vitest reporter that ends a run with each file's duration, one line for each failure and one line for all that was
+// skipped, because CI systems may keep only the end of a log. In the proof, a skipped test fails the run.
 
 import { stripVTControlCharacters } from 'node:util';
 import type { Reporter, TestModule, Vitest } from 'vitest/node';
@@ -25,6 +25,7 @@ export class RunSummary implements Reporter {
   }
 
   onTestRunEnd(modules: readonly TestModule[], unhandledErrors: Errors): void {
+    if (modules.length > 1) printDurations(modules);
     for (const module of modules) printFailures(module);
     print('outside of any test', unhandledErrors);
     const skipped = modules.flatMap(module => {
@@ -42,6 +43,19 @@ export class RunSummary implements Reporter {
     const names = [...module.children.allTests('skipped')].map(test => test.fullName);
     return names.filter(name => this.#selected?.test(name.replaceAll(' > ', ' ')) ?? true).length;
   }
+}
+
+/** The slowest file comes last. */
+function printDurations(modules: readonly TestModule[]): void {
+  const column = (ms: number): string => `${(ms / 1000).toFixed(1)} s`.padStart(10);
+  const rows = modules.map(module => {
+    const { duration, collectDuration } = module.diagnostic();
+    const { processorMs = 0 } = module.meta();
+    return { wallMs: duration + collectDuration, processorMs, file: module.relativeModuleId };
+  });
+  console.log('      wall processor');
+  for (const { wallMs, processorMs, file } of rows.sort((a, b) => a.wallMs - b.wallMs))
+    console.log(`${column(wallMs)}${column(processorMs)}  ${file}`);
 }
 
 function printFailures(module: TestModule): void {

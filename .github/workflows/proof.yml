@@ -1,0 +1,62 @@
+# The whole proof, with one job for each part. The nightly workflow and a release call it.
+name: Proof
+
+on:
+  workflow_call:
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  names:
+    runs-on: ubuntu-latest
+    outputs:
+      parts: ${{ steps.names.outputs.parts }}
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - id: names
+        run: |
+          node --input-type=module >>"$GITHUB_OUTPUT" <<'END'
+          import { proofParts } from './scripts/proof/parts.mjs';
+          console.log('parts=' + JSON.stringify(Object.keys(proofParts(false))));
+          END
+
+  part:
+    needs: names
+    runs-on: ubuntu-latest
+    timeout-minutes: 150
+    strategy:
+      fail-fast: false
+      matrix:
+        part: ${{ fromJSON(needs.names.outputs.parts) }}
+    # Some parts mount file systems, or run containers in namespaces of their own.
+    container:
+      image: node:24-bookworm
+      options: --init --privileged
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: mamba-org/setup-micromamba@v3
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - uses: actions/setup-go@v6
+        with:
+          go-version: stable
+          cache: false
+      # The packages that scripts/proof/lab/lab.ts and systemd.ts name, and those of the clients in Python.
+      - run: |
+          .ci/install
+          apt-get update -qq
+          DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends \
+            buildah debootstrap catatonit iproute2 nftables openssl containerd runc containernetworking-plugins \
+            podman netavark aardvark-dns crun qemu-system-x86 e2fsprogs python3-venv strace
+      - run: npm run proof -- "$PART"
+        env:
+          PART: ${{ matrix.part }}

@@ -258,12 +258,23 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
   },
   BACKUP_FAILING: {
     severity: 'warning',
-    meaning: 'Scheduled backups fail, so a restore would lose more writes than planned.',
+    meaning:
+      'Backups, or the record of a restore, cannot be written. More writes than planned may be lost.',
     advice: {
       server: serverText('BACKUP_FAILING'),
       library: 'Check that the store is reachable and has room. Saving is retried automatically.',
     },
     command: { server: plain('kontiki snapshot save backup.db'), library: none },
+  },
+  RESTORE_IGNORED: {
+    severity: 'warning',
+    meaning: 'The member is set to restore a backup, but its cluster has other data.',
+    advice: {
+      server:
+        'To go back to that backup, follow the steps in the details. Otherwise remove --restore-from.',
+      library:
+        'To go back to that backup, follow the steps in the details. Otherwise remove backups.restoreFrom.',
+    },
   },
   CHECKPOINT_FAILING: {
     only: 'library',

@@ -176,6 +176,10 @@ export class MembersCore {
     return Boolean(this.#member?.successors.wait);
   }
 
+  get awaitsLeader(): boolean {
+    return this.#member?.successors.awaitsLeader === true;
+  }
+
   get alarms(): Alarm[] {
     return this.#member?.alarms ?? [];
   }

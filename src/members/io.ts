@@ -10,7 +10,7 @@ import type { ConfigChange, Configuration, History, LogIndex, NodeId } from '../
 import type { HelloRefusal } from '../wire/handshake.ts';
 import type { Introduction, Origin, PeerAddress } from '../wire/introduction.ts';
 import type { ConfigEntry } from './address-book.ts';
-import type { Lineage, LineageChoices } from './lineage.ts';
+import type { LineageChoices, LineageRecord } from './lineage.ts';
 import type { LocationProblem, Notice } from './notices.ts';
 import type { ChosenBackup, NoChoice } from './start/choose-backup.ts';
 
@@ -39,6 +39,8 @@ export interface MembersSettings {
   /** The node has a backup location, which records replaced clusters (successor-check.ts). Default false. */
   readonly hasBackupLocation?: boolean;
   readonly choices?: LineageChoices | undefined;
+  /** The log holds a restored backup and nothing else. Default false. */
+  readonly holdsOnlyBackup?: boolean;
   /** A new cluster starts from a backup in that location (restore.ts). Default false. */
   readonly restores?: boolean;
   /** The node never takes part in the bootstrap of an empty cluster. Default false. */
@@ -102,9 +104,12 @@ export type BackupLookup =
 
 /** `records` is null if they could not be read. `problem` is also set if writing this cluster's record failed. */
 export interface RecordsResult {
-  readonly records: readonly Lineage[] | null;
+  readonly records: readonly LineageRecord[] | null;
   readonly problem: string | null;
 }
+
+/** `overSuccessors`: the record replaces the clusters that have replaced this cluster's id. */
+export type RecordWrite = 'nothing' | 'ifMissing' | 'overSuccessors';
 
 export type TimerName = 'tick' | 'removal';
 
@@ -128,7 +133,7 @@ export type Input =
   | { readonly kind: 'backupFound'; readonly lookup: BackupLookup }
   | { readonly kind: 'backupLoaded'; readonly problem: string | null }
   | { readonly kind: 'recordsExchanged'; readonly result: RecordsResult }
-  /** Needed only while `mayBeReplaced`: the next tick could miss a leader that stops right after. */
+  /** Needed only while `awaitsLeader`: the next tick could miss a leader that stops right after. */
   | { readonly kind: 'leaderSeen' }
   | { readonly kind: 'stopped' };
 
@@ -155,8 +160,8 @@ export type Effect =
   | { readonly kind: 'installBackup' }
   /** Cancel `findBackup` or `loadBackup`, which then does not come back, and remove the temporary snapshot. */
   | { readonly kind: 'discardBackup' }
-  /** Read the lineage records, and with `writes` add this cluster's. Comes back as `recordsExchanged`, unless it hangs. */
-  | { readonly kind: 'exchangeRecords'; readonly writes: boolean }
+  /** Read the lineage records, and perhaps write this cluster's. Comes back as `recordsExchanged`, unless it hangs. */
+  | { readonly kind: 'exchangeRecords'; readonly writes: RecordWrite }
   /** From now on the node may start elections. A sole voter starts one at once. */
   | { readonly kind: 'becomeEligible' }
   | { readonly kind: 'campaign' }

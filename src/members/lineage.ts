@@ -7,6 +7,8 @@ import type { MembershipVersion } from './address-book.ts';
 
 const VERSION = 1;
 const PREDECESSORS_MAX = 32;
+/** The last time that a Date can hold. */
+const TIME_MAX = 8.64e15;
 
 /** An earlier cluster. A position is a revision in a server's backup, and a log index everywhere else. */
 export interface Predecessor {
@@ -40,6 +42,17 @@ export interface Lineage {
   /** The first one is the source of this cluster's data. */
   readonly predecessors: readonly Predecessor[];
   readonly isRehearsal: boolean;
+}
+
+/** The lineage of a restored or recovered cluster in the backup location, written at its first start. */
+export interface LineageRecord extends Lineage {
+  /** Milliseconds since 1970, for messages only. Absent before 0.6. */
+  readonly time?: number;
+  /**
+   * Set if a restore by hand has used the cluster's id again, after other clusters had replaced it. Of two records that
+   * list each other, the one with the higher number counts.
+   */
+  readonly sequence?: number;
 }
 
 /** The operator's choices among the clusters in a backup location. */
@@ -86,9 +99,11 @@ export function lineageOf(membership: MembershipVersion, owner: LineageOwner): L
 
 /** Keeps the first mention of each cluster, and a bounded number of them. */
 export function boundedPredecessors(all: readonly Predecessor[]): Predecessor[] {
-  const isFirst = ({ cluster }: Predecessor, i: number) =>
-    all.findIndex(one => one.cluster === cluster) === i;
-  return all.filter(isFirst).slice(0, PREDECESSORS_MAX);
+  return all.filter(isFirstMention).slice(0, PREDECESSORS_MAX);
+}
+
+function isFirstMention({ cluster }: Predecessor, i: number, all: readonly Predecessor[]): boolean {
+  return all.findIndex(one => one.cluster === cluster) === i;
 }
 
 export function addressesOf(members: Iterable<{ readonly address: string }>): string[] {
@@ -99,9 +114,7 @@ export function addressesOf(members: Iterable<{ readonly address: string }>): st
  * The record of a new cluster. A restore by hand or a recovery knows only its source, but also replaces the clusters that
  * were made from that lineage before.
  */
-export function recordOf(own: Lineage, records: readonly Lineage[]): Lineage {
-  const lists = ({ predecessors }: Lineage, id: number) =>
-    id !== 0 && predecessors.some(({ cluster }) => cluster === id);
+export function recordOf(own: LineageRecord, records: readonly Lineage[]): LineageRecord {
   const earlier = records
     .filter(other => own.predecessors.some(({ cluster }) => lists(other, cluster)))
     .filter(other => !lists(other, own.cluster) && !lists(own, other.cluster));
@@ -109,6 +122,53 @@ export function recordOf(own: Lineage, records: readonly Lineage[]): Lineage {
     ...own,
     predecessors: [...own.predecessors, ...earlier.map(({ cluster }) => ({ cluster }))],
   };
+}
+
+/** The record with which a repeated restore replaces the successors of its earlier attempt; null if there are none. */
+export function repeatedRecordOf(
+  own: LineageRecord,
+  records: readonly LineageRecord[],
+): LineageRecord | null {
+  if (!records.some(other => replaces(other, own.cluster, records))) return null;
+  const replaced = records.filter(other => lists(other, own.cluster));
+  const listed = records.flatMap(one => (one.cluster === own.cluster ? one.predecessors : []));
+  const all = [...own.predecessors, ...replaced.map(({ cluster }) => ({ cluster })), ...listed];
+  const sequence = 1 + Math.max(...records.map(one => one.sequence ?? 0));
+  return { ...own, predecessors: all.filter(isFirstMention), sequence };
+}
+
+/** Whether the lineage names the cluster as a predecessor. */
+export function lists({ predecessors }: Pick<Lineage, 'predecessors'>, id: number): boolean {
+  return id !== 0 && predecessors.some(({ cluster }) => cluster === id);
+}
+
+/** Whether `record` lists the cluster, and no repeated restore of that cluster has come after it. */
+function replaces(
+  record: LineageRecord,
+  cluster: number,
+  records: readonly LineageRecord[],
+): boolean {
+  const isLater = (own: LineageRecord) =>
+    lists(own, record.cluster) && (own.sequence ?? 0) > (record.sequence ?? 0);
+  return (
+    record.cluster !== cluster &&
+    lists(record, cluster) &&
+    !records.some(own => own.cluster === cluster && isLater(own))
+  );
+}
+
+/** Whether old data could take the record of this cluster for that of its successor. Only then is the record needed. */
+export function needsRecord(
+  { members, predecessors: [source] = [] }: Pick<MembershipVersion, 'members' | 'predecessors'>,
+  records: readonly Lineage[],
+): boolean {
+  const own = [...members.values()];
+  const { addresses = [] } = source ?? {};
+  return (
+    addresses.length === 0 ||
+    own.some(({ address }) => addresses.includes(address)) ||
+    records.some(record => runsAtAnyOf(record, own))
+  );
 }
 
 /** Whether a backup with this cluster id was made by a copy of the cluster, or before the cluster moved. */
@@ -143,22 +203,21 @@ export function mayRunAtAnyOf(lineage: Lineage, members: readonly PeerAddress[])
   return runsAtAnyOf(lineage, members) || lineage.voters.some(hasMoved);
 }
 
-/** The clusters that have replaced this one. One that runs at other addresses is taken for a rehearsal. */
+/** The records of the clusters that have replaced this one. One that runs at other addresses is taken for a rehearsal. */
 export function successorsOf(
   { cluster, members }: Pick<MembershipVersion, 'cluster' | 'members'>,
-  records: readonly Lineage[],
+  records: readonly LineageRecord[],
   { ignoredClusters = [], isRehearsal }: LineageChoices,
-): number[] {
+): LineageRecord[] {
   if (isRehearsal === true) return [];
   return records
     .filter(record => !record.isRehearsal && !ignoredClusters.includes(record.cluster))
-    .filter(record => record.cluster !== cluster && runsAtAnyOf(record, [...members.values()]))
-    .filter(record => record.predecessors.some(one => one.cluster === cluster))
-    .map(record => record.cluster);
+    .filter(record => runsAtAnyOf(record, [...members.values()]))
+    .filter(record => replaces(record, cluster, records));
 }
 
 /** Null for a malformed value. Later releases may add properties, and raise the version only if the meaning changes. */
-export function parseLineage(value: unknown): Lineage | null {
+export function parseLineage(value: unknown): LineageRecord | null {
   const { version, token, cluster, index, voters, isRehearsal, ...rest } = Object(value);
   const predecessors = parsePredecessors(rest.predecessors);
   const isVoter = (voter: Partial<Voter> | null) =>
@@ -173,10 +232,12 @@ export function parseLineage(value: unknown): Lineage | null {
     voters,
     predecessors,
     isRehearsal: isRehearsal === true,
+    ...(isCount(rest.time) && rest.time <= TIME_MAX && { time: rest.time }),
+    ...(isCount(rest.sequence) && { sequence: rest.sequence }),
   };
 }
 
-export function decodeLineage(bytes: Uint8Array): Lineage | null {
+export function decodeLineage(bytes: Uint8Array): LineageRecord | null {
   try {
     return parseLineage(JSON.parse(new TextDecoder().decode(bytes)));
   } catch {

@@ -3,8 +3,8 @@
 import type { Advice } from '../base/advice/advice.ts';
 import type { NodeId } from '../raft/types.ts';
 import type { PeerAddress } from '../wire/introduction.ts';
-import type { Voter } from './lineage.ts';
-import type { NoChoice } from './start/choose-backup.ts';
+import type { LineageRecord, Voter } from './lineage.ts';
+import type { NoChoice, StoredBackup } from './start/choose-backup.ts';
 
 type Ids = readonly NodeId[];
 
@@ -31,13 +31,15 @@ export type WaitReason =
       readonly theirs: Ids;
       readonly own: Ids;
     }
+  /** `peer` has data that it can't open, and asks to be replaced. */
+  | { readonly code: 'peerNeedsRepair'; readonly peer: NodeId }
   | { readonly code: 'awaitingBootstrap'; readonly founder: NodeId }
   /** `peer` has joined a cluster and has received none of its state, and no member with data answers. */
   | { readonly code: 'joinedWithoutState'; readonly peer: NodeId }
   | RestoreWait
   | { readonly code: 'checkingSuccessors' | 'clusterIgnored' }
   /** The backup location records that these clusters have replaced this node's. */
-  | { readonly code: 'superseded'; readonly successors: readonly number[] }
+  | { readonly code: 'superseded'; readonly successors: readonly LineageRecord[] }
   | MembersElsewhere
   | { readonly code: 'quorumWiped'; readonly wiped: Ids }
   /** `peer` is a member of a recovered cluster, which expects this node to rejoin without data. */
@@ -83,7 +85,7 @@ interface MembersElsewhere {
 /** A problem that needs an operator, although the node works. */
 export type Alarm =
   | MembersElsewhere
-  | { readonly code: 'runsSuperseded'; readonly successors: readonly number[] }
+  | { readonly code: 'runsSuperseded'; readonly successors: readonly LineageRecord[] }
   | { readonly code: 'lineageUnrecorded'; readonly problem: string };
 
 /** The reason why a node without an address book probes its peers. */
@@ -105,7 +107,14 @@ export type Notice =
   | { readonly code: 'alarm'; readonly alarm: Alarm }
   /** A node with automatic membership that declares only itself can't tell a first start from a lost volume. */
   | { readonly code: 'bootstrappingAlone' }
-  | { readonly code: 'restoring'; readonly members: Ids; readonly backup: string }
+  | {
+      readonly code: 'restoring';
+      readonly members: Ids;
+      readonly backup: string;
+      readonly passedOver?: StoredBackup;
+    }
+  /** A restore by hand has used the id of an earlier attempt, which these clusters had replaced. */
+  | { readonly code: 'restoredAgain'; readonly replaced: readonly LineageRecord[] }
   /** The backup location is empty, so the new cluster is empty too. */
   | { readonly code: 'noBackup' }
   | DeclaredNotice

@@ -116,7 +116,9 @@ export class Restore {
     const formats = bootstrapFormats(peers, this.#node.settings);
     const first = firstConfig(randomId(random), members, formats, backup.predecessors);
     this.#phase = { kind: 'loading', peers };
-    this.#node.notify({ code: 'restoring', members: idsOf(members), backup: backup.name });
+    const { name, passedOver } = backup;
+    const later = passedOver && { passedOver };
+    this.#node.notify({ code: 'restoring', members: idsOf(members), backup: name, ...later });
     this.#node.emit({ kind: 'loadBackup', id: backup.id, checksum: backup.checksum, ...first });
   }
 

@@ -1,10 +1,13 @@
 // Keeps replaced data from serving (docs/adr/0035). Before a member's first election, it reads in the backup location
 // whether a restored or recovered cluster has replaced its own. If its own cluster replaces one, it records that there.
+//
+// A restore by hand derives the cluster id, so a repeated one finds the successors of its earlier attempt. It replaces
+// them once it has a leader: a single directory that was restored long ago, and starts only now, must change nothing.
 
 import { NO_NODE } from '../raft/types.ts';
 import type { Context } from './context.ts';
 import type { RecordsResult } from './io.ts';
-import { type Lineage, successorsOf } from './lineage.ts';
+import { type LineageRecord, lists, needsRecord, successorsOf } from './lineage.ts';
 import type { Alarm, WaitReason } from './notices.ts';
 import { LOCATION_WAIT_MS, planStart } from './start/plan.ts';
 
@@ -17,8 +20,11 @@ export class SuccessorCheck {
   readonly #node: Context;
   #startedAt: number | null = null;
   #hasSeenLeader = false;
-  #successors: readonly number[] | null = null;
-  #ownRecord: Lineage | undefined;
+  #successors: readonly LineageRecord[] | null = null;
+  #ownRecord: LineageRecord | undefined;
+  /** Restored by hand, and the location may still show the successors of an earlier attempt. */
+  #isJustRestored = false;
+  #isReplacingSuccessors = false;
   #unrecorded: string | null = null;
   #askAt = Number.NEGATIVE_INFINITY;
   #againMs = AGAIN_MS.min;
@@ -27,10 +33,15 @@ export class SuccessorCheck {
     this.#node = node;
   }
 
+  /** Whether the first leader changes what this member does. */
+  get awaitsLeader(): boolean {
+    return this.wait !== null || (this.#isJustRestored && !this.#hasSeenLeader);
+  }
+
   get alarms(): Alarm[] {
     const waitedMs = this.#node.facts.now - (this.#startedAt ?? 0);
     if (this.wait !== null || (this.#successors === null && waitedMs < LOCATION_WAIT_MS)) return [];
-    const successors = this.#successors ?? [];
+    const successors = this.#isJustRestored ? [] : (this.#successors ?? []);
     return [
       ...(successors.length > 0 ? [{ code: 'runsSuperseded', successors } as const] : []),
       ...(this.#unrecorded === null
@@ -41,10 +52,7 @@ export class SuccessorCheck {
 
   /** Whether the backup location records that this cluster replaces the other one, or may be about to. */
   mayReplace(other: number): boolean {
-    return (
-      this.wait !== null ||
-      this.#ownRecord?.predecessors.some(({ cluster }) => cluster === other) === true
-    );
+    return this.wait !== null || (this.#ownRecord !== undefined && lists(this.#ownRecord, other));
   }
 
   /** Call it only once the address book lists this replica: before that it may be a predecessor's. */
@@ -52,25 +60,39 @@ export class SuccessorCheck {
     const node = this.#node;
     const { book, settings, facts } = node;
     if (settings.hasBackupLocation !== true) return;
-    const writes = book.newest.predecessors !== undefined && settings.choices?.isRehearsal !== true;
+    const writes = this.#writesRecord;
     if (!writes && !node.hasStartedWithData) return;
-    if (this.#startedAt === null && writes)
-      this.#unrecorded = 'the backup location does not answer';
-    this.#startedAt ??= facts.now;
-    if (facts.now >= this.#askAt) {
-      this.#askAt = Number.POSITIVE_INFINITY;
-      node.emit({ kind: 'exchangeRecords', writes });
+    if (this.#startedAt === null) {
+      this.#startedAt = facts.now;
+      if (writes && needsRecord(book.newest, []))
+        this.#unrecorded = 'the backup location does not answer';
+      const isByHand = book.newest.predecessors?.[0]?.backup === undefined;
+      this.#isJustRestored = settings.holdsOnlyBackup === true && isByHand;
     }
     this.#hasSeenLeader ||= facts.leader !== NO_NODE;
+    this.#exchangeIfDue(writes);
     const plan = planStart({
       directory: 'intact',
       hasLeader: this.#hasSeenLeader,
       isIgnored: settings.choices?.ignoredClusters?.includes(book.newest.cluster),
+      isJustRestored: this.#isJustRestored,
       successors: this.#successors,
       waitedMs: facts.now - this.#startedAt,
     });
     this.wait = plan.action === 'wait' ? plan.reason : null;
     node.abstain('superseded', this.wait !== null);
+  }
+
+  #exchangeIfDue(writes: boolean): void {
+    const node = this.#node;
+    const replaces = this.#isJustRestored && this.#hasSeenLeader && !!this.#successors?.length;
+    const isUrgent = replaces && !this.#isReplacingSuccessors && Number.isFinite(this.#askAt);
+    if (node.facts.now < this.#askAt && !isUrgent) return;
+    if (isUrgent) node.notify({ code: 'restoredAgain', replaced: this.#successors! });
+    this.#askAt = Number.POSITIVE_INFINITY;
+    this.#isReplacingSuccessors = replaces;
+    const usual = writes ? 'ifMissing' : 'nothing';
+    node.emit({ kind: 'exchangeRecords', writes: replaces ? 'overSuccessors' : usual });
   }
 
   recordResult({ records, problem }: RecordsResult): void {
@@ -80,10 +102,24 @@ export class SuccessorCheck {
       records === null
         ? (this.#successors ?? [])
         : successorsOf(book.newest, records, settings.choices ?? {});
-    this.#ownRecord ??= records?.find(({ cluster }) => cluster === book.newest.cluster);
-    if (this.#unrecorded !== null) this.#unrecorded = problem;
-    if (problem === null && this.#successors.length === 0) return;
+    const own = records?.find(({ cluster }) => cluster === book.newest.cluster);
+    this.#ownRecord = own ?? this.#ownRecord;
+    const lacksRecord =
+      this.#writesRecord &&
+      this.#ownRecord === undefined &&
+      needsRecord(book.newest, records ?? []);
+    if (this.#unrecorded !== null || lacksRecord || this.#isReplacingSuccessors)
+      this.#unrecorded = problem;
+    if (problem === null && this.#successors.length === 0) {
+      this.#isJustRestored = false;
+      return;
+    }
     this.#askAt = facts.now + this.#againMs;
     this.#againMs = Math.min(2 * this.#againMs, AGAIN_MS.max);
+  }
+
+  get #writesRecord(): boolean {
+    const { book, settings } = this.#node;
+    return book.newest.predecessors !== undefined && settings.choices?.isRehearsal !== true;
   }
 }

@@ -3,8 +3,14 @@
 import type { Clock } from '../base/clock.ts';
 import { messageOf } from '../base/errors.ts';
 import type { MembershipVersion } from '../members/address-book.ts';
-import type { MembersSettings, RecordsResult } from '../members/io.ts';
-import { type Lineage, recordOf, runsAtAnyOf } from '../members/lineage.ts';
+import type { MembersSettings, RecordsResult, RecordWrite } from '../members/io.ts';
+import {
+  type Lineage,
+  type LineageRecord,
+  recordOf,
+  repeatedRecordOf,
+  runsAtAnyOf,
+} from '../members/lineage.ts';
 import {
   newestOfEachCluster,
   type StoredBackup,
@@ -37,8 +43,8 @@ export interface OpenBackupRequest {
 
 /** The lineages of restored and recovered clusters. Members with data use them, so no call may block the event loop. */
 export interface LineageRecords {
-  readRecords(signal: AbortSignal): Promise<Lineage[]>;
-  writeRecord(lineage: Lineage): Promise<void>;
+  readRecords(signal: AbortSignal): Promise<LineageRecord[]>;
+  writeRecord(record: LineageRecord): Promise<void>;
 }
 
 /** Its errors say what is wrong, for the operator. */
@@ -51,21 +57,26 @@ export interface BackupLocation extends LineageRecords {
 
 export interface BackupParts extends Pick<MembersSettings, 'restores' | 'choices'> {
   readonly backupLocation?: BackupLocation | undefined;
+  /** The member restores from the location, and makes no backups there. */
+  readonly onlyReadsBackups?: boolean;
 }
 
-/** Reads the records, and adds `own` if it is missing. A record never changes: a cluster may move after it has replaced one. */
+/** Only a repeated restore changes a record: a cluster may move after it has replaced one. */
 export async function exchangeRecords(
   location: LineageRecords,
-  own: Lineage | null,
+  { own, writes }: { readonly own: LineageRecord; readonly writes: RecordWrite },
   signal: AbortSignal,
 ): Promise<RecordsResult> {
-  let records: Lineage[] | null = null;
+  let records: LineageRecord[] | null = null;
   try {
     records = await location.readRecords(signal);
-    if (own !== null && records.every(({ cluster }) => cluster !== own.cluster)) {
-      const record = recordOf(own, records);
+    const others = records.filter(({ cluster }) => cluster !== own.cluster);
+    const isMissing = writes === 'ifMissing' && others.length === records.length;
+    const repeated = writes === 'overSuccessors' ? repeatedRecordOf(own, records) : null;
+    const record = isMissing ? recordOf(own, records) : repeated;
+    if (record !== null) {
       await location.writeRecord(record);
-      records = [...records, record];
+      records = [...others, record];
     }
     return { records, problem: null };
   } catch (error) {

@@ -4,35 +4,47 @@
 import { hexOf } from '../base/bytes.ts';
 import type { Host } from '../base/host.ts';
 import { join } from '../base/path.ts';
-import { decodeLineage, type Lineage } from '../members/lineage.ts';
+import { decodeLineage, type LineageRecord } from '../members/lineage.ts';
 import type { LineageRecords } from './backup-location.ts';
 
 const NAME = /^\.lineage-[0-9a-f]+\.json$/;
 
-export function lineageRecordsIn(host: Host, dir: string): LineageRecords {
+/** @param clusterName Gives the id as messages and the names of backups have it. */
+export function lineageRecordsIn(
+  host: Host,
+  dir: string,
+  clusterName: (cluster: number) => string,
+): LineageRecords {
   return {
     readRecords: () => readRecords(host, dir),
-    writeRecord: lineage => writeRecord(host, dir, lineage),
+    writeRecord: record => writeRecord(host, dir, clusterName(record.cluster), record),
   };
 }
 
 /** A damaged record counts as missing, so that its cluster writes it again, and the other records still count. */
-async function readRecords(host: Host, dir: string): Promise<Lineage[]> {
-  const records: Lineage[] = [];
+async function readRecords(host: Host, dir: string): Promise<LineageRecord[]> {
+  const records = new Map<number, LineageRecord>();
   // One at a time: each read that hangs takes a thread of the pool that also writes the log.
   for (const name of (await host.files.readdir(dir)).filter(name => NAME.test(name))) {
     const record = decodeLineage(await host.files.readFile(join(dir, name)));
-    if (record !== null) records.push(record);
+    // 0.5 has named its files by another form of the id, so a repeated restore can leave two.
+    if (record !== null && (record.sequence ?? 0) >= (records.get(record.cluster)?.sequence ?? 0))
+      records.set(record.cluster, record);
   }
-  return records;
+  return [...records.values()];
 }
 
 /** The record holds no secret, and clusters of other users may share the directory, so all may read it. */
-async function writeRecord(host: Host, dir: string, lineage: Lineage): Promise<void> {
-  const path = join(dir, `.lineage-${lineage.cluster.toString(16)}.json`);
+async function writeRecord(
+  host: Host,
+  dir: string,
+  id: string,
+  record: LineageRecord,
+): Promise<void> {
+  const path = join(dir, `.lineage-${id}.json`);
   const temporary = `${path}.${hexOf(host.randomBytes(16))}`;
   try {
-    await host.files.writeFile(temporary, `${JSON.stringify(lineage)}\n`, {
+    await host.files.writeFile(temporary, `${JSON.stringify(record)}\n`, {
       flush: true,
       mode: 0o644,
     });

@@ -38,7 +38,7 @@ export interface NodeReport extends DriverReport {
   readonly isBehind: boolean;
   /** The replica's own thread does not answer; the other fields are from its last report. */
   readonly isSilent: boolean;
-  /** The `alarms`, each with the name of its problem. */
+  /** The `alarms`, each with the name of its problem, and the node's warnings. */
   readonly problems?: readonly LocalProblem[];
   /** Set only on an instance with the `checkpoint` option. */
   readonly checkpoints?: CheckpointCounts;
@@ -238,8 +238,10 @@ export class Replica implements NodeReplica {
       ...(report.alarms ?? []).map(detail => ({ name: 'DATA_DIVERGED', detail })),
       ...this.membership.problems,
     ];
-    const alarms = problems.length > 0 && { problems, alarms: problems.map(one => one.detail) };
-    return { ...report, ...alarms, waitsFor, isComing, isBehind, isSilent: false };
+    const alarms = problems.length > 0 && { alarms: problems.map(one => one.detail) };
+    problems.push(...this.membership.warnings);
+    const found = problems.length > 0 && { problems, ...alarms };
+    return { ...report, ...found, waitsFor, isComing, isBehind, isSilent: false };
   }
 
   get keptAnswers(): string {

@@ -81,7 +81,11 @@ export function backupDirectory(path: string): DirectoryStore {
   };
   DIRECTORIES.set(store.save, dir);
   const only = (id: string) => ({ load: async () => contentOf(join(dir, id)) });
-  CATALOGS.set(store.load, { ...lineageRecordsIn(systemHost, dir), list: () => list(dir), only });
+  CATALOGS.set(store.load, {
+    ...lineageRecordsIn(systemHost, dir, String),
+    list: () => list(dir),
+    only,
+  });
   return withIdentity(store, () => (existsSync(dir) ? realpathSync(dir) : dir));
 }
 

@@ -203,6 +203,14 @@ test.concurrent('failing backups, a certificate that expires, and a volume that 
   expect(await runs(cluster, 'DISK_NEARLY_FULL')).toContain(dataDir);
 });
 
+test.concurrent('a backup that is to be restored while the data is in place', async () => {
+  await using cluster = await start();
+  await cluster.member(2).terminate();
+  const backups = [`--backup-dir=${cluster.directory}`, '--backup-schedule=off'];
+  cluster.member(2).spawn([...backups, '--restore-from=tuesday.db']);
+  await finds(cluster, ALL, 'healthy RESTORE_IGNORED');
+});
+
 test.concurrent('a member whose store differs', async () => {
   await using cluster = await start();
   await cluster.member(2).terminate();

@@ -5,6 +5,7 @@ import { createServer } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { createConsole } from '../../src/frameworks/console.ts';
+import type { BackupSettings } from '../../src/node/backups/options.ts';
 import { type KontikiNode, openMetrics, type ProblemName } from '../../src/node/index.ts';
 import { isStatusMessage } from '../../src/replica/status/status-message.ts';
 import { MemoryTransport } from '../../src/transport/memory-transport.ts';
@@ -210,6 +211,17 @@ test('a node that returns with writes which the others have lost', async () => {
     [cluster.node(2), cluster.node(3)],
     'degraded DATA_DIVERGED MEMBER_UNREACHABLE',
   );
+});
+
+test('a backup that is to be restored while the data is in place', async () => {
+  const backups: BackupSettings = { store: new MemoryBackups() };
+  const { cluster, observer, start, nodes } = fixedNodes({ backups });
+  await start(...ALL);
+  await nodes();
+  await cluster.close();
+  Object.assign(backups, { restoreFrom: 'tuesday' });
+  await start(...ALL);
+  await observer.finds(await nodes(), 'healthy RESTORE_IGNORED');
 });
 
 test('backups that fail, until any leader has made one', async () => {

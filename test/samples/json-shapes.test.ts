@@ -32,7 +32,7 @@ import { Application, memberCard } from '../../src/members/application.ts';
 import { afterKeep, afterStart } from '../../src/members/declarations.ts';
 import type { RestoreStatus } from '../../src/members/empty-node-status.ts';
 import { encodeEmptyNodeStatus } from '../../src/members/empty-node-status.ts';
-import type { Lineage } from '../../src/members/lineage.ts';
+import { type Lineage, parseLineage } from '../../src/members/lineage.ts';
 import type { BackupHeader } from '../../src/node/backups/format.ts';
 import { encodeChecksumFile } from '../../src/node/consistency/result-checksums.ts';
 import {
@@ -394,6 +394,7 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
     JSON.stringify([
       { id: 1, name: 'a', address: 'a:1', isUndeclared: true },
     ] satisfies Lineage['voters']),
+    JSON.stringify(parseLineage({ ...LINEAGE, time: 7, sequence: 8 })),
   ],
   clients: [
     JSON.stringify({

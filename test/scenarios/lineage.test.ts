@@ -159,6 +159,48 @@ test('an empty start beside the backups needs one choice, which can then stay in
   }
 });
 
+test('a choice that has no effect is reported, and its advice repeats the restore', async () => {
+  const site = await production();
+  const ignored = async () => {
+    await site.clock.advance(2000);
+    const { problems, alarms, verdict } = site.node(2).health();
+    expect([alarms, verdict]).toEqual([undefined, 'healthy']);
+    return problems.find(({ name }) => name === 'RESTORE_IGNORED')?.detail;
+  };
+  await site.close();
+  await site.up(IDS, { restoreFrom: '0' });
+  expect(await site.add()).toBe(11);
+  expect(await ignored()).toMatch(/has data.*move their data .* `backups.restoreFrom: '0'`\./);
+  let ignoreClusters: number[] = [];
+  for (let round = 0; round < 3; round++) {
+    await site.swapDisks();
+    await site.up(IDS, { restoreFrom: '0', ignoreClusters });
+    expect(await site.add(100)).toBe(101);
+    expect(await ignored()).toBeUndefined();
+    await site.save();
+    await site.swapDisks();
+    await site.up(IDS, { restoreFrom: '0', ignoreClusters });
+    expect(await site.add()).toBe(101);
+    ignoreClusters = JSON.parse(/ignoreClusters: (\[.*?\])/.exec((await ignored())!)![1]!);
+    await site.save();
+  }
+  await site.close();
+  await site.up(IDS, { restoreFrom: 'typo' });
+  await site.add();
+  expect(await ignored()).toMatch(/no such backup\. To keep the present data, remove/);
+});
+
+test('a restore at other addresses needs no record', async () => {
+  const { store } = await production();
+  store.fault = 'read-only';
+  const standby = new Site(store, 8);
+  for (const id of IDS) standby.move(id, `standby-${id}:1`);
+  await standby.up();
+  expect(await standby.add()).toBe(1);
+  await standby.clock.advance(10_000);
+  expect(standby.node(1).health().problems).toEqual([]);
+});
+
 test('the advice for a new cluster also ignores the predecessors of the candidates', async () => {
   const site = await production();
   for (const restore of [true, false]) {

@@ -42,7 +42,13 @@ export type WordedAction =
       readonly node: number;
     }
   | {
-      readonly action: 'ignoreSuccessors' | 'ignoreForeign' | 'ignoreRestored';
+      readonly action: 'ignoreSuccessors' | 'ignoreForeign';
+      readonly clusters: readonly number[];
+    }
+  /** `clusters`: all that have to be ignored; empty if that setting needs no change. */
+  | {
+      readonly action: 'restoreOnPurpose';
+      readonly backup: string;
       readonly clusters: readonly number[];
     }
   | { readonly action: 'restoreFrom'; readonly backup: string }
@@ -67,8 +73,8 @@ export function wordedPhrase(one: WordedAction, words: Wording): string {
       if (one.clusters.length === 0) return 'give it a backup location of its own';
       // A choice acts again once the cluster that was restored from it is ignored.
       return `give it a backup location of its own, or start it with ${words.ignoreClusters(one.clusters)} and without ${words.restoreFrom('NAME')}`;
-    case 'ignoreRestored':
-      return `start all members empty, and add ${words.ignoreClusters(one.clusters)}`;
+    case 'restoreOnPurpose':
+      return `stop all members, move their data directories away, and start them with ${words.restoreFrom(one.backup)}${one.clusters.length === 0 ? '' : ` and ${words.ignoreClusters(one.clusters)}`}`;
     case 'restoreFrom':
       return `start all members with ${words.restoreFrom(one.backup)}`;
     case 'supplyData':

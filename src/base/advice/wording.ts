@@ -32,6 +32,8 @@ export interface Wording {
   /** The setting that ignores clusters in the backup location, with these values. */
   ignoreClusters(clusters: readonly number[]): string;
   readonly rehearsal: string;
+  /** The setting that names a cluster. */
+  readonly token: string;
   clusterName(cluster: number): string;
 }
 
@@ -51,5 +53,6 @@ export const LIBRARY_WORDING: Wording = {
   restoreFrom: id => `\`backups.restoreFrom: '${id}'\``,
   ignoreClusters: clusters => `\`backups.ignoreClusters: [${clusters.join(', ')}]\``,
   rehearsal: '`backups.rehearsal`',
+  token: '`clusterId`',
   clusterName: String,
 };

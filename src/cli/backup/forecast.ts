@@ -8,7 +8,7 @@ import {
   type DeclaredCluster,
   type LocationContent,
 } from '../../members/start/choose-backup.ts';
-import { explainRestoreWait } from '../../replica/members/restore-texts.ts';
+import { describeBackup, explainRestoreWait } from '../../replica/members/restore-texts.ts';
 
 export interface Forecast {
   readonly outcome: 'restores' | 'waits' | 'startsEmpty';
@@ -44,7 +44,9 @@ const OUTCOMES = { chosen: 'restores', undecided: 'waits', none: 'startsEmpty' }
 
 function* notesOn(choice: BackupChoice, words: Wording): Generator<string> {
   if (choice.restoredBefore?.length)
-    yield '--restore-from has no effect, because that backup was restored before';
+    yield `--restore-from has no effect, because that backup was restored before. To restore it again, add --backup-ignore-clusters=${choice.restoredBefore.map(words.clusterName).join()}`;
+  if (choice.kind === 'chosen' && choice.passedOver !== undefined)
+    yield `a backup with a later date is not restored: ${describeBackup(choice.passedOver)}`;
   if (choice.kind === 'undecided')
     yield explainRestoreWait({ code: 'backupUndecided', ...choice }, words).text;
   if (choice.kind === 'chosen' && choice.undeclared.length > 0)

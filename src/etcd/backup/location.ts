@@ -12,7 +12,7 @@ import type { BackupLocation, OpenBackupRequest } from '../../replica/backup-loc
 import { sequenceOf } from '../../replica/backup-order.ts';
 import { describeBackups, readBackupDirectory } from '../../replica/backup-store.ts';
 import { lineageRecordsIn } from '../../replica/lineage-records.ts';
-import { innerId } from '../config/identity.ts';
+import { clusterName, innerId } from '../config/identity.ts';
 import type { Logger } from '../config/logger.ts';
 import type { ServerHost } from '../host.ts';
 import { importingDir, RESTORED_AT } from '../startup/data-dir.ts';
@@ -56,7 +56,7 @@ export function backupDirLocation(host: ServerHost, parts: LocationParts): Backu
     return [];
   };
   return {
-    ...lineageRecordsIn(host, parts.backupDir),
+    ...lineageRecordsIn(host, parts.backupDir, clusterName),
     list: signal => storedBackups(host, parts.backupDir, signal).catch(ignoreIfOptional),
     async verify(id, signal) {
       const path = join(parts.backupDir, id);

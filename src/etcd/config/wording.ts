@@ -35,6 +35,7 @@ export function wordsFor(config: ServerConfig, nameOf: (member: number) => strin
     restoreFrom: id => `--restore-from=${id}`,
     ignoreClusters: clusters => `--backup-ignore-clusters=${clusters.map(clusterName).join()}`,
     rehearsal: '--rehearsal',
+    token: '--initial-cluster-token',
     clusterName,
     otherClusterId:
       'Check --initial-cluster and --initial-cluster-token. If this member has lost its disk and belongs to that ' +

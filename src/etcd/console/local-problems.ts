@@ -44,6 +44,7 @@ export class LocalProblems {
       ...localProblem('DATA_DIVERGED', storeCheck.alarms.get(id)?.text ?? null),
       ...localProblem('BACKUP_FAILING', this.#backupFailure()),
       ...this.#member.membership.problems,
+      ...this.#member.membership.warnings,
       ...this.#certificateProblems(),
     ];
   }

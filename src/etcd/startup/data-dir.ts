@@ -65,3 +65,12 @@ export function unfinishedRestore(host: Host, dataDir: string): ConfigError | nu
 export function isRestored(recovered: PersistentState | null): boolean {
   return recovered?.snapshot.configIndex === RESTORED_AT.index;
 }
+
+/** Whether no leader has written to the log since the restore. */
+export function holdsOnlyBackup(recovered: PersistentState | null): boolean {
+  return (
+    isRestored(recovered) &&
+    recovered!.snapshot.last.index === RESTORED_AT.index &&
+    recovered!.entries.length === 0
+  );
+}

@@ -36,7 +36,7 @@ import { MemberTable } from '../member/members.ts';
 import { Replies } from '../member/replies.ts';
 import { Measures } from '../metrics/measures.ts';
 import { declaredAddresses } from './auto-members.ts';
-import { importingDir, isRestored, memberDir } from './data-dir.ts';
+import { holdsOnlyBackup, importingDir, isRestored, memberDir } from './data-dir.ts';
 import { knownPeers } from './known-peers.ts';
 import { logLimits } from './log-limits.ts';
 import { openKv } from './open-kv.ts';
@@ -115,6 +115,7 @@ export async function openMember(
       onAdvice: logger.advise,
       clock,
       ...(await backupPartsOf(host, config, logger)),
+      holdsOnlyBackup: holdsOnlyBackup(store.recovered),
       // Each member writes its name to the log after its first start; a restored backup has no names yet.
       hasRunBefore: () => Boolean(members.get(id)?.name) || isRestored(store.recovered),
     },
@@ -220,7 +221,8 @@ async function backupPartsOf(
   if (backup === null) return { choices: { isRehearsal: rehearsal } };
   const { dir: backupDir, isDirOptional = false } = backup;
   const backupLocation = backupDirLocation(host, { backupDir, isDirOptional, dataDir, logger });
-  return { backupLocation, restores: backup.restores, choices: backup.choices };
+  const { restores, choices, schedule } = backup;
+  return { backupLocation, restores, choices, onlyReadsBackups: schedule === null };
 }
 
 /** A cluster of the first release keeps the id that its clients know. */

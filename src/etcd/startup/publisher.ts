@@ -83,6 +83,8 @@ export class Publisher {
 
   #publish(): void {
     const { driver, members, membership, config, id, key } = this.#member;
+    // The first record decides the form of all ids, and a member learns the cluster's format only with its state.
+    if (membership.newestVersion().cluster === 0) return this.#again();
     const wideIds = members.hasWideIds && supports(membership.upgrade.formats, 'wideMemberIds');
     const known = members.get(id);
     const wanted: MemberInfo = {

@@ -4,7 +4,7 @@
 
 import { explain, withAdvice } from '../../base/advice/advice.ts';
 import { KontikiError } from '../../base/errors.ts';
-import { successorsOf } from '../../members/lineage.ts';
+import { type LineageRecord, successorsOf } from '../../members/lineage.ts';
 import { readBriefly } from '../../replica/backup-location.ts';
 import { lineageRecordsIn } from '../../replica/lineage-records.ts';
 import { LOCK_WAIT_MS } from '../../replica/settings.ts';
@@ -16,7 +16,7 @@ import {
   peerAddress,
   type ServerConfig,
 } from '../config/config.ts';
-import { clusterName, hexId, innerId } from '../config/identity.ts';
+import { clusterName, innerId } from '../config/identity.ts';
 import type { Logger } from '../config/logger.ts';
 import type { ServerHost } from '../host.ts';
 import { hasMemberFiles } from './data-dir.ts';
@@ -52,7 +52,7 @@ export async function inspectForRecovery(
       if (isAccepted)
         logger.warn(
           '--recover-from has no effect, because --backup-dir records that another cluster has replaced this data',
-          { by: successors.map(clusterName) },
+          { by: successors.map(({ cluster }) => clusterName(cluster)) },
         );
       else
         logger.info('--recover-from has no effect, because this member belongs to another cluster');
@@ -65,9 +65,10 @@ async function successorsIn(
   host: ServerHost,
   backup: BackupConfig | null,
   { membership }: Recovery,
-): Promise<number[]> {
+): Promise<LineageRecord[]> {
   if (backup === null) return [];
-  const records = await readBriefly(host.clock, lineageRecordsIn(host, backup.dir).readRecords);
+  const { readRecords } = lineageRecordsIn(host, backup.dir, clusterName);
+  const records = await readBriefly(host.clock, readRecords);
   return successorsOf(membership, records ?? [], backup.choices);
 }
 
@@ -131,7 +132,10 @@ async function report(recovery: Recovery, name: string, logger: Logger): Promise
     const { text, advice } = explain('--recover-from has changed nothing', [
       { when: 'acceptLoss', action: 'setRecoverFrom', member: name, cluster, last: loss.last },
     ]);
-    logger.warn(text, { loss: describeLoss(loss), 'recover-from': `${name}:${hexId(cluster)}` });
+    logger.warn(text, {
+      loss: describeLoss(loss),
+      'recover-from': `${name}:${recovery.clusterName}`,
+    });
     logger.advise?.([...advice, ...adviceOnLoss(loss)]);
     return false;
   };

@@ -26,6 +26,7 @@ import {
 } from '../../replica/salvage.ts';
 import { REVISION_BUMP, storedBackups } from '../backup/location.ts';
 import { ConfigError } from '../config/config.ts';
+import { clusterName, hexId } from '../config/identity.ts';
 import { outvotedFile } from '../corruption/outvoted-file.ts';
 import type { ServerHost } from '../host.ts';
 import { hasMemberFiles, memberDir } from './data-dir.ts';
@@ -67,6 +68,8 @@ type AcceptNamedLoss = (loss: NamedLoss) => boolean | Promise<boolean>;
 export interface Recovery {
   /** The id of the data's cluster, as clients see its low 53 bits. */
   readonly cluster: number;
+  /** That id as clients see it, in hexadecimal. */
+  readonly clusterName: string;
   readonly membership: MembershipVersion;
   /** An accepted recovery of this directory was interrupted. */
   readonly isUnfinished: boolean;
@@ -125,8 +128,10 @@ export async function openRecovery(
     escapeControls(
       database.names.get(id) || peers.find(peer => peer.id === id)?.name || id.toString(16),
     );
+  const cluster = shown(data.membership.cluster);
   return {
-    cluster: shown(data.membership.cluster),
+    cluster,
+    clusterName: database.hasWideIds ? clusterName(cluster) : hexId(cluster),
     membership: data.membership,
     isUnfinished: inspection.isUnfinished,
     close: () => data.store.close(),

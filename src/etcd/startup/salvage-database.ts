@@ -34,6 +34,7 @@ const ENTRIES_PER_STEP = 1024;
 
 export interface ExaminedDatabase extends DatabaseState {
   readonly names: ReadonlyMap<number, string>;
+  readonly hasWideIds: boolean;
 }
 
 /**
@@ -48,6 +49,7 @@ const NO_DATABASE: ExaminedDatabase = {
   applied: ZERO_POSITION,
   book: EMPTY,
   names: new Map(),
+  hasWideIds: true,
   damage: null,
 };
 
@@ -65,7 +67,7 @@ export async function examineDatabase(
       const kv = new KvMachine(backend);
       const book = storedBook(kv);
       if (verifies(book)) verify(kv);
-      return { applied: kv.applied, book, names: namesIn(kv), damage: null };
+      return { applied: kv.applied, book, ...membersIn(kv), damage: null };
     } finally {
       await backend.close();
     }
@@ -107,9 +109,12 @@ function verify({ store }: KvMachine): void {
   for (let table = 0; table < TABLE_COUNT; table++) verifyTable(store.backend, table as Table);
 }
 
-function namesIn(kv: KvMachine): Map<number, string> {
-  const members = [...kv.bookkeeping(MEMBER_PREFIX)].map(([, value]) => decodeMember(value));
-  return new Map(members.filter(member => member !== null).map(({ id, name }) => [id, name]));
+function membersIn(kv: KvMachine): Pick<ExaminedDatabase, 'names' | 'hasWideIds'> {
+  const members = [...kv.bookkeeping(MEMBER_PREFIX)].flatMap(([, one]) => decodeMember(one) ?? []);
+  return {
+    names: new Map(members.map(({ id, name }) => [id, name])),
+    hasWideIds: members.every(({ wideIds }) => wideIds),
+  };
 }
 
 /** Reads the address book from a snapshot file, without keeping the keys in memory. */

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Lineage, LineageChoices } from '../lineage.ts';
-import { chooseBackup, type StoredBackup } from './choose-backup.ts';
+import { chooseBackup, clustersToIgnore, type StoredBackup } from './choose-backup.ts';
 
 const voters = (host: string, names = 'abc') =>
   [...names].map((name, id) => ({ id, name, address: `${name}.${host}` }));
@@ -38,6 +38,41 @@ const after = (cluster: number, newest: number, host = 'here') => ({
 test.each<[string, StoredBackup[], string, LineageChoices?]>([
   ['nothing', [], 'none'],
   ['another token', [backup(1, 5), backup(2, 9, { token: 2 }, 9)], '1@5'],
+  [
+    'a restore by hand with a new token',
+    [backup(1, 5), backup(2, 9, { token: 2, predecessors: [{ cluster: 1, position: 5 }] }, 1)],
+    'ambiguous',
+  ],
+  [
+    'such a restore before the members moved',
+    [backup(1, 5, ELSEWHERE), backup(2, 9, { token: 2, ...after(1, 5), ...ELSEWHERE })],
+    'ambiguous',
+  ],
+  [
+    'such a restore of a backup by 0.4',
+    [backup(1, 5, null), backup(2, 9, { token: 2 }, 9)],
+    'ambiguous',
+  ],
+  [
+    'a later restore of the same cluster with a new token',
+    [backup(2, 9, after(1, 5)), backup(3, 7, { token: 2, ...after(1, 4) }, 9)],
+    'ambiguous',
+  ],
+  [
+    'an earlier one',
+    [backup(3, 7, { token: 2, ...after(1, 4) }, 1), backup(2, 9, after(1, 5))],
+    '2@9',
+  ],
+  [
+    'a clone with its own token and addresses',
+    [backup(1, 5), backup(2, 9, { token: 2, ...after(1, 5), ...ELSEWHERE }, 9)],
+    '1@5',
+  ],
+  [
+    'a cluster that has continued after a restore by hand',
+    [backup(2, 9, { predecessors: [{ cluster: 1, position: 5 }] }), backup(1, 8, {}, 9)],
+    'ambiguous',
+  ],
   ['only another token', [backup(2, 9, { token: 2 })], 'foreign'],
   ['only other names', [backup(2, 9, { voters: voters('here', 'xy') })], 'foreign'],
   ['only ignored clusters', [backup(2, 9, { token: 2 })], 'none', { ignoredClusters: [2] }],
@@ -155,5 +190,34 @@ test('a restore also replaces a cluster that has made no backup, and asks voters
   });
   expect(chooseBackup(content, { token: 1, members: voters('elsewhere', 'a') })).toMatchObject({
     undeclared: [],
+  });
+});
+
+test('a choice names the later backup that it passes over', () => {
+  const passedOver = (backups: StoredBackup[], choices: LineageChoices = {}) =>
+    Object(chooseBackup({ backups, records: [] }, { ...HERE, ...choices })).passedOver?.id;
+  expect(passedOver([backup(1, 5), backup(2, 9, { token: 2 }, 9)])).toBe('2@9');
+  expect(passedOver([backup(1, 5), backup(1, 6, {}, 9)], { restoreFrom: '1@5' })).toBe('1@6');
+  expect(passedOver([backup(2, 9, after(1, 5), 1), backup(1, 5)])).toBeUndefined();
+});
+
+test('the successor of an earlier attempt does not outrank a repeated restore', () => {
+  const backups = [backup(2, 9, after(1, 7)), backup(1, 6)];
+  const again = { ...backup(1, 0, after(2, 0)).lineage!, sequence: 1 };
+  expect(chooseBackup({ backups, records: [] }, HERE)).toMatchObject({ id: '2@9' });
+  expect(chooseBackup({ backups, records: [again] }, HERE)).toMatchObject({ why: 'ambiguous' });
+});
+
+test('each advised list of ignored clusters makes its choice act', () => {
+  const backups = [backup(1, 5), backup(2, 9, after(1, 5)), backup(3, 9, after(1, 5))];
+  const declared = { ...HERE, ignoredClusters: [7] };
+  const { candidates } = Object(chooseBackup({ backups, records: [] }, declared));
+  expect(candidates).toMatchObject([{ toIgnore: [] }, { toIgnore: [] }]);
+  const running = backup(4, 9, after(1, 5));
+  const ignoredClusters = clustersToIgnore(backups, '1@5', declared, running.lineage!);
+  expect(ignoredClusters).toEqual([7, 2, 3, 4]);
+  const content = { backups: [...backups, running], records: [] };
+  expect(chooseBackup(content, { ...HERE, ignoredClusters, restoreFrom: '1@5' })).toMatchObject({
+    id: '1@5',
   });
 });

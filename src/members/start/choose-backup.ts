@@ -1,5 +1,5 @@
 // Chooses the backup that empty members restore, from a location that several clusters may share (docs/adr/0035).
-// Lineages order the clusters. Only backups without a lineage are compared by time.
+// Lineages order the clusters. Time orders only the backups without a lineage; otherwise it can only cause a wait.
 
 import { majority } from '../../raft/quorum.ts';
 import {
@@ -9,6 +9,8 @@ import {
   isSameDeployment,
   type Lineage,
   type LineageChoices,
+  type LineageRecord,
+  lists,
   mayRunAtAnyOf,
   type Predecessor,
   runsAtAnyOf,
@@ -32,7 +34,7 @@ export interface StoredBackup {
 export interface LocationContent {
   /** The backups of each cluster are in the order in which they were made. */
   readonly backups: readonly StoredBackup[];
-  readonly records: readonly Lineage[];
+  readonly records: readonly LineageRecord[];
 }
 
 /** The cluster that the empty members are configured to be. */
@@ -49,17 +51,25 @@ export interface ChosenBackup {
   readonly undeclared: readonly Voter[];
   /** The most of them that may be silent. More could be a running quorum. */
   readonly silentMax: number;
+  /** The latest backup with the name of a declared member, if it has a later date. */
+  readonly passedOver?: StoredBackup;
+}
+
+export interface Candidate extends StoredBackup {
+  readonly hasOtherToken: boolean;
+  /** See clustersToIgnore(). */
+  readonly toIgnore: readonly number[];
 }
 
 /** `missing`: the backup that the operator has chosen is not there. `candidates` has each cluster's newest backup. */
 export interface NoChoice {
   readonly why: 'foreign' | 'ambiguous' | 'missing';
-  readonly candidates: readonly StoredBackup[];
+  readonly candidates: readonly Candidate[];
   /** The clusters to ignore for an empty start. None if that needs another location. */
   readonly toIgnore: readonly number[];
 }
 
-/** `restoredBefore`: the operator's choice has no effect, because these clusters were made from it. */
+/** `restoredBefore`: the operator's choice has no effect, because it has acted before. Ignoring these clusters repeats it. */
 export type BackupChoice = { readonly restoredBefore?: readonly number[] } & (
   | { readonly kind: 'none' }
   | ({ readonly kind: 'chosen' } & ChosenBackup)
@@ -73,24 +83,85 @@ export function chooseBackup(content: LocationContent, declared: DeclaredCluster
   const backups = content.backups.filter(one => !ignoredClusters.includes(one.cluster));
   const newest = newestOfEachCluster(backups.filter(one => one.lineage?.isRehearsal !== true));
   const own = ownAmong(newest, declared);
-  const restoredBefore = clustersFromChoice(own, declared);
-  const undecided = { kind: 'undecided', toIgnore: toIgnore(backups, ignoredClusters) } as const;
+  const restoredBefore = hasActed(own, declared)
+    ? clustersToIgnore(content.backups, restoreFrom!, declared)
+    : [];
+  const undecided = (why: NoChoice['why'], listed: readonly StoredBackup[]): BackupChoice => {
+    const candidates = listed.map(one => ({
+      ...one,
+      hasOtherToken: one.lineage !== null && one.lineage.token !== declared.token,
+      toIgnore: clustersToIgnore(content.backups, one.id, declared),
+    }));
+    const forEmptyStart = toIgnore(backups, ignoredClusters);
+    return { kind: 'undecided', why, candidates, toIgnore: forEmptyStart, restoredBefore };
+  };
   if (restoreFrom !== undefined && restoredBefore.length === 0) {
     const named = content.backups.find(({ id }) => id === restoreFrom);
-    if (named === undefined) return { ...undecided, why: 'missing', candidates: newest };
-    const choice = chosen(named, content, declared);
+    if (named === undefined) return undecided('missing', newest);
+    const choice = { ...chosen(named, content, declared), ...passedOver(named, newest, declared) };
     return { ...choice, silentMax: choice.undeclared.length };
   }
   if (backups.length === 0) return { kind: 'none' };
   const last = withBackupWithoutLineage(lastClusters(own, declared), newest);
-  if (last.length === 0 && own.length === 0)
-    return { ...undecided, why: 'foreign', candidates: newestOfEachCluster(backups) };
+  if (last.length === 0)
+    return own.length === 0
+      ? undecided('foreign', newestOfEachCluster(backups))
+      : undecided('ambiguous', own);
   const hidden = last.flatMap(one => backups.findLast(other => hides(one, other, declared)) ?? []);
-  const candidates = last.length === 0 ? own : [...hidden, ...last];
-  const isClear = candidates.length === 1 && !hasLeft(candidates[0]!, declared);
-  return isClear
-    ? { ...chosen(candidates[0]!, content, declared), restoredBefore }
-    : { ...undecided, why: 'ambiguous', candidates, restoredBefore };
+  const later = newest.filter(
+    other => !last.includes(other) && last.some(one => mayContinue(other, one, content, declared)),
+  );
+  const [one, ...more] = [...hidden, ...last, ...later] as [StoredBackup, ...StoredBackup[]];
+  if (more.length > 0 || hasLeft(one, declared)) return undecided('ambiguous', [one, ...more]);
+  const open = newest.filter(other => !isKnownToPrecede(other, one));
+  return { ...chosen(one, content, declared), ...passedOver(one, open, declared), restoredBefore };
+}
+
+/**
+ * Whether the same members may have made `other` after `one`, whatever their token was. A cluster that has its own token
+ * and shares no past is a neighbour, even with the same addresses.
+ */
+function mayContinue(
+  other: StoredBackup,
+  one: StoredBackup,
+  { records }: LocationContent,
+  declared: DeclaredCluster,
+): boolean {
+  if (other.lineage === null || other.cluster === one.cluster) return false;
+  const { voters } = other.lineage;
+  const places = [declared.members, one.lineage?.voters ?? []];
+  if (!hasDeclaredName(other.lineage, declared)) return false;
+  if (!places.some(members => isSameDeployment(voters, members))) return false;
+  const wasRestoredAgain = (record: LineageRecord) =>
+    record.cluster === other.cluster && record.sequence !== undefined && lists(record, one.cluster);
+  if (records.some(wasRestoredAgain)) return true;
+  if (isKnownToPrecede(other, one)) return false;
+  const isRelated = one.lineage === null || pastOf(other).some(id => pastOf(one).includes(id));
+  return isRelated && (follows(other, one) || other.time > one.time);
+}
+
+function pastOf(one: StoredBackup): number[] {
+  return [one, ...predecessorsOf(one)]
+    .map(({ cluster }) => cluster)
+    .filter(id => id !== UNKNOWN_CLUSTER);
+}
+
+/** Whether `earlier` was in the location when the cluster of `one` was restored from there. */
+function isKnownToPrecede(earlier: StoredBackup, one: StoredBackup): boolean {
+  return predecessorsOf(one).some(
+    ({ cluster, newest = -1 }) => cluster === earlier.cluster && newest >= earlier.position,
+  );
+}
+
+function passedOver(
+  one: StoredBackup,
+  others: readonly StoredBackup[],
+  declared: DeclaredCluster,
+): Pick<ChosenBackup, 'passedOver'> {
+  const latest = others
+    .filter(({ lineage }) => lineage === null || hasDeclaredName(lineage, declared))
+    .reduce((a, b) => (b.time > a.time ? b : a), one);
+  return latest === one ? {} : { passedOver: latest };
 }
 
 /**
@@ -103,16 +174,34 @@ function toIgnore(backups: readonly StoredBackup[], ignored: readonly number[]):
 }
 
 /**
- * The clusters that were made from the operator's choice. It acts once, so that it can stay in a manifest. A test of
- * that backup at other addresses does not count for the original.
+ * The operator's choice acts once, so that it can stay in a manifest. A test of that backup at other addresses does not
+ * count for the original.
  */
-function clustersFromChoice(own: readonly WithLineage[], declared: DeclaredCluster): number[] {
+function hasActed(own: readonly WithLineage[], declared: DeclaredCluster): boolean {
   const { restoreFrom, isRehearsal } = declared;
-  if (restoreFrom === undefined || isRehearsal === true) return [];
+  if (restoreFrom === undefined || isRehearsal === true) return false;
   const here = own.filter(one => isHere(one, declared));
-  return (here.length > 0 ? here : own)
-    .filter(one => hasRestored(one, restoreFrom))
+  return (here.length > 0 ? here : own).some(one => hasRestored(one, restoreFrom));
+}
+
+/**
+ * The ignored clusters with which the backup `id` is restored again; empty if the settings need no change.
+ * @param running The cluster that runs now. It may make its first backup later.
+ */
+export function clustersToIgnore(
+  backups: readonly StoredBackup[],
+  id: string,
+  declared: DeclaredCluster,
+  running?: Lineage,
+): number[] {
+  const { ignoredClusters = [], isRehearsal } = declared;
+  const made = [...newestOfEachCluster(backups).flatMap(one => one.lineage ?? []), running]
+    .filter(one => one !== undefined)
+    .filter(one => one.token === declared.token && !one.isRehearsal)
+    .filter(one => one.predecessors.some(({ backup }) => backup === id))
     .map(({ cluster }) => cluster);
+  const isEnough = isRehearsal === true || made.every(one => ignoredClusters.includes(one));
+  return isEnough ? [] : [...new Set([...ignoredClusters, ...made])];
 }
 
 function isHere({ lineage }: StoredBackup, { members }: DeclaredCluster): boolean {
@@ -157,9 +246,12 @@ function ownAmong(newest: readonly StoredBackup[], declared: DeclaredCluster): W
   );
 }
 
-function isOwn(lineage: Lineage | null, { token, members }: DeclaredCluster): boolean {
-  if (lineage?.token !== token) return false;
-  return lineage.voters.some(voter => members.some(({ name }) => name === voter.name));
+function isOwn(lineage: Lineage | null, declared: DeclaredCluster): boolean {
+  return lineage?.token === declared.token && hasDeclaredName(lineage, declared);
+}
+
+function hasDeclaredName({ voters }: Lineage, { members }: DeclaredCluster): boolean {
+  return voters.some(voter => members.some(({ name }) => name === voter.name));
 }
 
 /** The clusters of this lineage that have no successor. */
@@ -215,14 +307,14 @@ function chosen(
 ): Extract<BackupChoice, ChosenBackup> {
   const { id, cluster, position, lineage } = backup;
   const newest = newestOfEachCluster(backups);
-  const passedOver = [...newest.flatMap(one => one.lineage ?? []), ...records].filter(one =>
+  const replaced = [...newest.flatMap(one => one.lineage ?? []), ...records].filter(one =>
     isOwn(one, declared),
   );
   const all = [
     { cluster, position, addresses: addressesOf(lineage?.voters ?? []), backup: id },
     ...predecessorsOf(backup),
   ];
-  const unknown = passedOver.filter(one => all.every(known => known.cluster !== one.cluster));
+  const unknown = replaced.filter(one => all.every(known => known.cluster !== one.cluster));
   const predecessors = boundedPredecessors(
     all.toSpliced(1, 0, ...unknown.map(one => ({ cluster: one.cluster }))),
   ).map(one => ({

@@ -86,7 +86,10 @@ function waitForAgreement({ settings, answers, goal }: EmptyFacts): WaitReason |
   const own = idsOf(settings.peers);
   // An unlisted member may have newer data than the backup, and its cluster adds the nodes of a declared list.
   const heedsUnlisted = settings.restores === true || settings.declares !== undefined;
-  for (const [peer, { cluster, members }] of answers) {
+  for (const [peer, answer] of answers) {
+    const { cluster, members } = answer;
+    if (own.includes(peer) && emptyNodeStatusOf(answer).repair)
+      return { code: 'peerNeedsRepair', peer };
     if (cluster !== 0 && (heedsUnlisted || own.includes(peer)))
       return { code: 'joinedWithoutState', peer };
     const theirs = [...new Set(idsOf(members))];

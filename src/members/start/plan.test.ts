@@ -5,6 +5,7 @@ import { expect, test } from 'vitest';
 import type { Introduction } from '../../wire/introduction.ts';
 import { encodeEmptyNodeStatus } from '../empty-node-status.ts';
 import type { BackupLookup } from '../io.ts';
+import type { LineageRecord } from '../lineage.ts';
 import type { EmptyFacts } from './empty.ts';
 import { planStart, type StartFacts } from './plan.ts';
 
@@ -27,6 +28,8 @@ const FOUND = {
   silentMax: 1,
 } as const;
 const GROWN = { ...FOUND, undeclared: [3, 4, 5].map(id => member(id)), silentMax: 2 };
+const NEWER = { cluster: 8 } as LineageRecord;
+const DAMAGED = { ...EMPTY, members: [], card: encodeEmptyNodeStatus({ repair: true }) };
 const UNREADABLE = { kind: 'unreadable', problem: '' } as const;
 const UNDECIDED = { kind: 'undecided', why: 'foreign', candidates: [], toIgnore: [] } as const;
 
@@ -65,11 +68,12 @@ const unused = {
 const ROWS: [string, StartFacts, string?][] = [
   ['It has data', intact],
   ['has not answered', { ...intact, successors: null, waitedMs: 3000 }],
-  ['has replaced', { ...intact, successors: [8] }, 'superseded'],
-  ['has a leader', { ...intact, successors: [8], hasLeader: true }],
+  ['has replaced', { ...intact, successors: [NEWER] }, 'superseded'],
+  ['has a leader', { ...intact, successors: [NEWER], hasLeader: true }],
+  ['just restored', { ...intact, successors: [NEWER], isJustRestored: true }],
   ['ignore', { ...intact, isIgnored: true }, 'clusterIgnored'],
   ['names it', named],
-  ['replaced before', { ...named, successors: [8] }],
+  ['replaced before', { ...named, successors: [NEWER] }],
   ['damaged', { directory: 'damaged', autoRepair: false }],
   ['--auto-repair', { directory: 'damaged', autoRepair: true }],
   ['removed', { directory: 'removed', autoMembers: false }],
@@ -80,6 +84,7 @@ const ROWS: [string, StartFacts, string?][] = [
   ['invalid', { ...unused, hasInvalidSettings: true }],
   ['has added it', empty([{ ...WITH_DATA, members: [member(1, 11)] }])],
   ['a peer has data', empty([WITH_DATA]), 'dataGone'],
+  ['damaged data', empty([DAMAGED]), 'peerNeedsRepair'],
   ['does not answer', empty([]), 'noAnswer'],
   ['may only join', empty([EMPTY], { goal: 'join' }), 'noCluster'],
   ['different members', empty([OTHER_LIST]), 'differentInitialMembers'],
@@ -112,7 +117,7 @@ test('each row of the table in the manual is what the decision does', () => {
 });
 
 test('of all combinations, only those in which nothing can be lost start a cluster', () => {
-  const answers = [null, EMPTY, AGREES, WITH_DATA, OTHER_LIST];
+  const answers = [null, EMPTY, AGREES, WITH_DATA, OTHER_LIST, DAMAGED];
   const lookups: (BackupLookup | null)[] = [
     null,
     { kind: 'none' },

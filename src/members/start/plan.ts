@@ -4,6 +4,7 @@
 
 import { unreachable } from '../../raft/assert.ts';
 import type { Introduction } from '../../wire/introduction.ts';
+import type { LineageRecord } from '../lineage.ts';
 import type { WaitReason } from '../notices.ts';
 import { type EmptyFacts, type EmptyPeers, planForEmpty } from './empty.ts';
 
@@ -15,7 +16,7 @@ export type StartFacts =
       readonly isAccepted: boolean;
       /** An accepted recovery of this directory was interrupted. */
       readonly isUnfinished: boolean;
-      readonly successors: readonly number[];
+      readonly successors: readonly LineageRecord[];
     }
   | { readonly directory: 'damaged'; readonly autoRepair: boolean }
   | { readonly directory: 'removed'; readonly autoMembers: boolean }
@@ -38,8 +39,10 @@ export type StartFacts =
       readonly hasLeader: boolean;
       /** The operator has decided against this data's cluster. */
       readonly isIgnored?: boolean | undefined;
+      /** It was restored by hand, and has had no leader since. */
+      readonly isJustRestored?: boolean;
       /** Null while the backup location has not answered. Empty if there is none, or if it can't be read. */
-      readonly successors: readonly number[] | null;
+      readonly successors: readonly LineageRecord[] | null;
       readonly waitedMs: number;
     };
 
@@ -89,11 +92,14 @@ export function planStart(facts: StartFacts): StartPlan {
 function planForIntact({
   hasLeader,
   isIgnored,
+  isJustRestored,
   successors,
   waitedMs,
 }: StartFacts & { directory: 'intact' }): StartPlan {
   if (hasLeader) return OPEN;
   if (isIgnored) return { action: 'wait', reason: { code: 'clusterIgnored' } };
+  // The same file and token give the same cluster id, so the successors are those of an earlier attempt.
+  if (isJustRestored) return OPEN;
   if (successors === null)
     return waitedMs < LOCATION_WAIT_MS
       ? { action: 'wait', reason: { code: 'checkingSuccessors' } }

@@ -4,7 +4,7 @@
 import { type AdviceListener, adviceText } from '../../base/advice/advice.ts';
 import { MIXED_HISTORIES_ADVICE, REMOVED_ADVICE } from '../../base/advice/stored-data.ts';
 import type { Wording } from '../../base/advice/wording.ts';
-import type { Clock, Timer } from '../../base/clock.ts';
+import { type Clock, type Timer, wallOf } from '../../base/clock.ts';
 import { KontikiError } from '../../base/errors.ts';
 import type { Log } from '../../base/log.ts';
 import { MembersCore } from '../../members/core.ts';
@@ -13,6 +13,7 @@ import type {
   Input,
   MembersSettings,
   Proposal,
+  RecordWrite,
   RecoveryRecord,
   TimerName,
 } from '../../members/io.ts';
@@ -42,6 +43,8 @@ export interface MembershipParts
   readonly log: Log;
   readonly onAdvice?: AdviceListener | undefined;
   readonly backupLocation?: BackupLocation | undefined;
+  /** See BackupParts. */
+  readonly onlyReadsBackups?: boolean;
   /** The cluster's name in its lineage: the one that an empty member would have. Default: `clusterId`. */
   readonly token?: number | undefined;
   /** Derives a node's birth (replica id) from its id, for transports that can't probe a node. */
@@ -217,9 +220,10 @@ export class CoreHost implements Doorkeeper {
     store.keepHeir(recovery).catch((error: Error) => log('error', `${text}: ${error.message}`));
   }
 
-  async #exchangeRecords(writes: boolean): Promise<void> {
-    const own = writes ? this.lineage : null;
-    const result = await exchangeRecords(this.#parts.backupLocation!, own, this.#stopped.signal);
+  async #exchangeRecords(writes: RecordWrite): Promise<void> {
+    const { backupLocation, clock } = this.#parts;
+    const own = { ...this.lineage, time: Math.floor(wallOf(clock)) };
+    const result = await exchangeRecords(backupLocation!, { own, writes }, this.#stopped.signal);
     this.step({ kind: 'recordsExchanged', result });
   }
 

@@ -3,23 +3,34 @@
 import { type Explanation, explain } from '../../base/advice/advice.ts';
 import { DIVERGED_ADVICE } from '../../base/advice/stored-data.ts';
 import type { Wording } from '../../base/advice/wording.ts';
+import { escapeControls } from '../../base/escape.ts';
+import type { LineageRecord } from '../../members/lineage.ts';
 import type { Alarm } from '../../members/notices.ts';
 import { unreachable } from '../../raft/assert.ts';
 import type { NodeId } from '../../raft/types.ts';
 
 export function explainSuperseded(
   prefix: string,
-  successors: readonly number[],
+  successors: readonly LineageRecord[],
   words: Wording,
 ): Explanation {
+  const clusters = successors.map(({ cluster }) => cluster);
   return explain(
-    `${prefix}a restored or recovered cluster (${successors.map(words.clusterName).join(', ')}) has replaced this data, says the backup location, and each may have writes that the other lacks`,
+    `${prefix}a restored or recovered cluster (${describeClusters(successors, words)}) has replaced this data, says the backup location, and each may have writes that the other lacks`,
     [
       { when: 'keepNewer', action: 'moveReplacedData' },
-      { when: 'keepThisData', action: 'ignoreSuccessors', clusters: successors },
+      { when: 'keepThisData', action: 'ignoreSuccessors', clusters },
     ],
     words,
   );
+}
+
+export function describeClusters(records: readonly LineageRecord[], words: Wording): string {
+  const describe = ({ cluster, time, predecessors: [source] }: LineageRecord) =>
+    words.clusterName(cluster) +
+    (time === undefined ? '' : `, started ${new Date(time).toISOString()}`) +
+    (source?.backup === undefined ? '' : `, from ${escapeControls(source.backup)}`);
+  return records.map(describe).join('; ');
 }
 
 export function explainAlarm(alarm: Alarm, words: Wording): Explanation {

@@ -27,6 +27,7 @@ import { Changes, type MemberChange } from './changes.ts';
 import { CoreHost, type MembershipParts } from './core-host.ts';
 import { explainAlarm } from './lineage-texts.ts';
 import { Members } from './members.ts';
+import { RestoreFromCheck } from './restore-from-check.ts';
 import { configsIn, storedBook } from './stored-configs.ts';
 import { explainWait } from './wait-texts.ts';
 
@@ -38,6 +39,7 @@ export class Membership {
   readonly #machine: Machine;
   readonly #host: CoreHost;
   readonly #changes: Changes;
+  readonly #restoreFrom: RestoreFromCheck;
   #settleReady!: { resolve(): void; reject(error: KontikiError): void };
   #isMarking = false;
 
@@ -46,6 +48,7 @@ export class Membership {
     this.#machine = machine;
     this.#host = new CoreHost(parts, () => this.#changes.removed());
     this.#changes = new Changes(parts, this.#host);
+    this.#restoreFrom = new RestoreFromCheck(parts);
     this.members = new Members(this.#changes, parts);
     this.ready = new Promise((resolve, reject) => {
       this.#settleReady = { resolve, reject };
@@ -111,11 +114,17 @@ export class Membership {
 
   /** The alarms as the problems of a status. */
   get problems(): LocalProblem[] {
+    const impact = this.#parts.onlyReadsBackups === true ? 'none' : 'degraded';
     return this.alarms.map(({ code, text: detail }) =>
       code === 'lineageUnrecorded'
-        ? { name: 'BACKUP_FAILING', detail, impact: 'degraded' }
+        ? { name: 'BACKUP_FAILING', detail, impact }
         : { name: 'TWO_CLUSTERS', detail },
     );
+  }
+
+  /** The problems that are no alarms: the cluster is sound, but may not have the data that the operator expects. */
+  get warnings(): LocalProblem[] {
+    return this.#restoreFrom.problems;
   }
 
   get lineage(): Lineage {
@@ -258,8 +267,7 @@ export class Membership {
 
   leaderChanged(leader: NodeId): void {
     const { id, birth, driver } = this.#parts;
-    if (leader !== NO_NODE && this.#host.core.mayBeReplaced)
-      this.#host.step({ kind: 'leaderSeen' });
+    if (leader !== NO_NODE && this.#host.core.awaitsLeader) this.#host.step({ kind: 'leaderSeen' });
     if (leader === NO_NODE || driver.lacksState) return;
     if (listsReplica(this.committedVersion(), id, birth)) this.#settleReady.resolve();
   }
@@ -287,6 +295,7 @@ export class Membership {
   stopped(error: KontikiError | null): void {
     const { waitsFor } = this;
     this.#host.stop();
+    this.#restoreFrom.stop();
     const { code, text } = error ?? stoppedError('unknown');
     const why = waitsFor === null ? '' : ` It had not joined a cluster yet: ${waitsFor}.`;
     this.#settleReady.reject(new KontikiError(code, 'not-applied', `${text}${why}`));
@@ -294,6 +303,9 @@ export class Membership {
   }
 
   #committed(): void {
+    const { id, birth } = this.#parts;
+    if (this.#restoreFrom.isDue && listsReplica(this.#host.core.book.newest, id, birth))
+      void this.#restoreFrom.run(this.lineage);
     this.#useFormats();
     this.leaderChanged(this.#parts.driver.leader);
     this.#changes.committed();

@@ -3,8 +3,9 @@
 import { type Advice, type Explanation, explain } from '../../base/advice/advice.ts';
 import type { Wording } from '../../base/advice/wording.ts';
 import { escapeControls } from '../../base/escape.ts';
+import type { Lineage } from '../../members/lineage.ts';
 import type { RestoreWait } from '../../members/notices.ts';
-import type { NoChoice } from '../../members/start/choose-backup.ts';
+import type { NoChoice, StoredBackup } from '../../members/start/choose-backup.ts';
 import { unreachable } from '../../raft/assert.ts';
 
 export function explainRestoreWait(wait: RestoreWait, words: Wording): Explanation {
@@ -58,18 +59,71 @@ const UNDECIDED = {
 };
 
 function explainUndecided({ why, candidates, toIgnore }: NoChoice, words: Wording): Explanation {
-  const listed = candidates.map(({ id, lineage }) => {
-    const voters = lineage?.voters.map(({ name, address }) => `${name} at ${address}`).join(', ');
-    return `${id} (${voters ?? 'members unknown'})`;
-  });
+  const listed = candidates.map(one =>
+    describeBackup(one, [
+      ...(one.hasOtherToken ? [`with another ${words.token}`] : []),
+      ...(one.toIgnore.length > 0
+        ? [`restored before, so it also needs ${words.ignoreClusters(one.toIgnore)}`]
+        : []),
+    ]),
+  );
   const advice: Advice[] = [{ when: 'restoreOne', action: 'chooseBackup' }];
   if (why === 'missing') advice.push({ when: 'restoreNewest', action: 'unsetRestoreFrom' });
   else advice.push({ when: 'newCluster', action: 'ignoreForeign', clusters: toIgnore });
   return explain(
-    `all initial members are empty, and ${UNDECIDED[why]}. The newest backup of each cluster: ${escapeControls(listed.join('; ')) || 'none'}`,
+    `all initial members are empty, and ${UNDECIDED[why]}. The newest backup of each cluster: ${listed.join('; ') || 'none'}`,
     advice,
     words,
   );
+}
+
+export function describeBackup({ id, lineage, time }: StoredBackup, more: string[] = []): string {
+  const voters = lineage?.voters.map(({ name, address }) => `${name} at ${address}`).join(', ');
+  // A file's name may hold an impossible date.
+  const made = `made ${new Date(time).toJSON() ?? 'at an unknown time'}`;
+  const facts = [voters ?? 'members unknown', made, ...more];
+  return escapeControls(`${id} (${facts.join('; ')})`);
+}
+
+export function explainRestoredBefore(
+  backup: string,
+  clusters: readonly number[],
+  words: Wording,
+): Explanation {
+  return explain(
+    `${words.restoreFrom(backup)} has no effect, because that backup was restored before`,
+    [{ when: 'restoreAgain', action: 'restoreOnPurpose', backup, clusters }],
+    words,
+  );
+}
+
+export interface IgnoredRestore {
+  readonly backup: string;
+  /** The member has started with data. */
+  readonly hadData: boolean;
+  readonly own: Lineage;
+  /** The backup is not in the location. */
+  readonly isMissing: boolean;
+  readonly toIgnore: readonly number[];
+}
+
+export function explainIgnoredRestore(facts: IgnoredRestore, words: Wording): Explanation {
+  const { backup, own, isMissing, toIgnore: clusters } = facts;
+  const source = own.predecessors[0]?.backup;
+  const origin = source === undefined ? '' : `, which was restored from ${escapeControls(source)}`;
+  const problem = `${words.restoreFrom(backup)} has no effect, because ${whyIgnored(facts)}. This member belongs to the cluster ${words.clusterName(own.cluster)}${origin}`;
+  const unset: Advice = { when: 'keepPresentData', action: 'unsetRestoreFrom' };
+  if (isMissing)
+    return explain(`${problem}. The backup location has no such backup`, [unset], words);
+  const restore: Advice = { when: 'restoreAgain', action: 'restoreOnPurpose', backup, clusters };
+  return explain(problem, [restore, unset], words);
+}
+
+function whyIgnored({ hadData, backup, own }: IgnoredRestore): string {
+  if (hadData) return 'this member has data';
+  return own.predecessors.some(one => one.backup === backup)
+    ? 'that backup was restored before'
+    : 'only a start with all members empty restores a backup, and only once';
 }
 
 function describe(checksum: string | null): string {

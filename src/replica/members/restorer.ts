@@ -1,15 +1,16 @@
 // Performs the effects of a restore at an empty start (members/restore.ts): reads the backup location, writes the
 // backup as a snapshot file, and has the driver install that file.
 
-import { adviceIn, explain } from '../../base/advice/advice.ts';
+import { adviceIn } from '../../base/advice/advice.ts';
 import { messageOf } from '../../base/errors.ts';
 import { Pace } from '../../base/pace.ts';
 import type { BackupLookup, Effect, Input } from '../../members/io.ts';
-import { chooseBackup } from '../../members/start/choose-backup.ts';
+import { chooseBackup, type DeclaredCluster } from '../../members/start/choose-backup.ts';
 import type { SnapshotMeta } from '../../raft/types.ts';
 import type { LogStore, SnapshotWriter } from '../../storage/log-store.ts';
 import { startError } from '../driver/errors.ts';
 import type { MembershipParts } from './core-host.ts';
+import { explainRestoredBefore } from './restore-texts.ts';
 
 type LoadEffect = Extract<Effect, { kind: 'loadBackup' }>;
 
@@ -70,18 +71,15 @@ export class Restorer {
   }
 
   async #lookUp(signal: AbortSignal): Promise<BackupLookup> {
-    const { backupLocation, choices, peers, words, clusterId, token = clusterId } = this.#parts;
+    const { backupLocation, choices, words } = this.#parts;
     const backups = await backupLocation!.list(signal);
     const records = backups.length === 0 ? [] : await backupLocation!.readRecords(signal);
-    const members = peers.map(peer => ({ ...peer, name: words.nameOf(peer.id) }));
-    const choice = chooseBackup({ backups, records }, { ...choices, token, members });
-    if (choice.restoredBefore?.length && !this.#hasWarnedOfChoice) {
+    const choice = chooseBackup({ backups, records }, declaredCluster(this.#parts));
+    // A cluster that is restored instead reports the setting itself (restore-from-check.ts).
+    if (choice.kind === 'undecided' && choice.restoredBefore?.length && !this.#hasWarnedOfChoice) {
       this.#hasWarnedOfChoice = true;
-      const { text, advice } = explain(
-        `${words.restoreFrom(choices!.restoreFrom!)} has no effect, because that backup was restored before`,
-        [{ when: 'restoreAgain', action: 'ignoreRestored', clusters: choice.restoredBefore }],
-        words,
-      );
+      const backup = choices!.restoreFrom!;
+      const { text, advice } = explainRestoredBefore(backup, choice.restoredBefore, words);
       this.#parts.log('warn', `${text}.`);
       this.#parts.onAdvice?.(advice);
     }
@@ -123,6 +121,12 @@ export class Restorer {
       log('info', `restoring the backup: ${Math.round(bytes / 1e6)} MB written`);
     }
   }
+}
+
+export function declaredCluster(parts: MembershipParts): DeclaredCluster {
+  const { choices, peers, words, clusterId, token = clusterId } = parts;
+  const members = peers.map(peer => ({ ...peer, name: words.nameOf(peer.id) }));
+  return { ...choices, token, members };
 }
 
 /** A temporary file that can't be removed now is removed at the next start. */

@@ -7,7 +7,8 @@ import type { Notice, SplitBrainNotice } from '../../members/notices.ts';
 import { unreachable } from '../../raft/assert.ts';
 import type { NodeId } from '../../raft/types.ts';
 import { declaredText } from './auto-members-texts.ts';
-import { explainAlarm } from './lineage-texts.ts';
+import { describeClusters, explainAlarm } from './lineage-texts.ts';
+import { describeBackup } from './restore-texts.ts';
 import { explainWait, names } from './wait-texts.ts';
 
 /** The advice of a wait or an alarm is left out, because `Membership.advice` has it for as long as it applies. */
@@ -31,7 +32,12 @@ export function noticeText(notice: Notice, self: NodeId, words: Wording): LogLin
     case 'restoring':
       return [
         'warn',
-        `all initial members (${names(notice.members, words)}) are empty: restoring ${notice.backup} as a new cluster. Writes after that backup are lost.`,
+        `all initial members (${names(notice.members, words)}) are empty: restoring ${notice.backup} as a new cluster. Writes after that backup are lost.${notice.passedOver === undefined ? '' : ` A backup with a later date is not restored: ${describeBackup(notice.passedOver)}.`}`,
+      ];
+    case 'restoredAgain':
+      return [
+        'warn',
+        `this data was just restored, and replaces the cluster (${describeClusters(notice.replaced, words)}). The same backup was restored with the same ${words.token} before, so never start the data directories of that attempt again: they have the same cluster id.`,
       ];
     case 'alarm':
       return ['error', `${explainAlarm(notice.alarm, words).text}.`];

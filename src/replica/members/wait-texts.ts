@@ -54,6 +54,10 @@ export function explainWait(wait: WaitReason, self: NodeId, words: Wording): Exp
       );
     case 'differentInitialMembers':
       return differentInitialMembers(wait, words);
+    case 'peerNeedsRepair':
+      return say(
+        `${nameOf(wait.peer)} has data that is damaged or from before its removal, and no member with intact data answers. That data may be the last copy, so no cluster is started beside it. The log of ${nameOf(wait.peer)} says what to do`,
+      );
     case 'awaitingBootstrap':
       return say(`${nameOf(wait.founder)} is about to bootstrap the cluster`);
     case 'joinedWithoutState':

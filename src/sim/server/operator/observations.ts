@@ -122,6 +122,7 @@ const HOLDS: Readonly<Record<Condition, (pod: Pod) => boolean>> = {
   restoreOne: always,
   restoreNewest: always,
   restoreAgain: never,
+  keepPresentData: never,
   restoreInstead: always,
   acceptLoss: always,
   makeOneCluster: seesOtherCluster,

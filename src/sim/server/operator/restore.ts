@@ -44,7 +44,7 @@ function restoreByHand({ deployment, random }: Task): Promise<boolean> {
   });
 }
 
-async function restoreMember(pod: Pod, name: string): Promise<void> {
+export async function restoreMember(pod: Pod, name: string): Promise<void> {
   const { dataDir, walDir } = pod.config;
   const settings = {
     dataDir,

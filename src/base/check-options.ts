@@ -36,13 +36,22 @@ export function wrongValue(name: string, value: unknown, wanted: string): Kontik
 }
 
 function inspected(value: unknown): string {
+  if (typeof value === 'string' && mayHavePassword(value))
+    return 'a string that may have a password';
   return typeof value === 'object' && value !== null ? 'an object' : JSON.stringify(value);
+}
+
+/** Whether the text looks like a database URL or a connection string, also a mistyped one. */
+export function mayHavePassword(text: string): boolean {
+  return /:.*(@|%40)|(password|pwd)\s*=|postgres(ql)?:\//is.test(text);
 }
 
 /** Rejects unknown option names, and options that are not an object. Both would silently leave the defaults. */
 export function checkNames(options: unknown, known: readonly string[]): void {
   if (typeof options !== 'object' || options === null) {
-    throw invalid(`options are an object with any of ${known.join(', ')}, not ${options}.`);
+    throw invalid(
+      `options are an object with any of ${known.join(', ')}, not ${mayHavePassword(String(options)) ? 'a URL' : String(options)}.`,
+    );
   }
   for (const name of Object.keys(options)) {
     if (known.includes(name)) continue;

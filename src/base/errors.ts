@@ -180,6 +180,9 @@ export function endedError(error: KontikiError | null, outcome: Outcome): Kontik
 /** The message of any thrown value: a string, null, or an object without toString(). */
 export function messageOf(error: unknown): string {
   try {
+    // Node gives this error no message when a connection fails at each address of a host.
+    if (error instanceof AggregateError && error.message === '')
+      return [...new Set(error.errors.map(messageOf))].join('; ') || error.name;
     return String(error instanceof Error ? error.message : error);
   } catch {
     return 'an error without a text';

@@ -1,6 +1,6 @@
 // Opens the node of a web framework's application, without waiting for service discovery or for a cluster.
 
-import { invalid } from '../base/check-options.ts';
+import { wrongValue } from '../base/check-options.ts';
 import type { Logger } from '../base/log.ts';
 import { createNode, type InstanceNodeOptions, type NodeOptions } from '../entry/create-node.ts';
 import { join } from '../entry/join/join-cluster.ts';
@@ -40,7 +40,7 @@ export async function openServiceNode<M extends AnyStateMachine>(
   closeApplication?: () => PromiseLike<unknown>,
 ): Promise<ServiceNode> {
   if (typeof options !== 'object' || options === null)
-    throw invalid(`the options are those of joinCluster() or createNode(), not ${options}.`);
+    throw wrongValue('options', options, 'those of joinCluster() or createNode()');
   const { readiness: wait = {}, ...given } = options;
   // Checked first, so that a wrong value leaves no node running.
   const waitMs = waitMsOf(wait);

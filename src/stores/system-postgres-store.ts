@@ -37,8 +37,17 @@ export interface PostgresStore extends CheckpointStore {
   saveAside(checkpoint: InstanceCheckpoint, options?: Partial<StoreCallOptions>): Promise<void>;
 }
 
+/** Chooses the schema of the tables when the store first needs them. */
+export interface TableLocator {
+  /** Resolves to the schema, or to null for the connection's search path. `ask` runs one statement on the primary. */
+  locate(ask: (sql: string) => Promise<Row[]>, tables: readonly string[]): Promise<string | null>;
+  /** Makes locate() look again, because the tables or the lease are missing. */
+  forget(): void;
+  onLeaseSaved(): void;
+}
+
 const STATE = 'generation bigint NOT NULL, log_index bigint NOT NULL, data bytea NOT NULL';
-/** Stored formats. The first table is also that of the example in 0.4. */
+/** Stored formats. The first table is also that of the example in 0.4. Each has the column `service`, by which rows are moved. */
 const TABLES = {
   kontiki_checkpoints: `service text PRIMARY KEY, ${STATE}`,
   kontiki_leases: 'service text PRIMARY KEY, revision bigint NOT NULL, value text NOT NULL',
@@ -57,6 +66,15 @@ export function postgresStore(
   pool: PostgresPool,
   options: PostgresStoreOptions = {},
 ): PostgresStore {
+  return locatedStore(pool, options, null);
+}
+
+/** postgresStore(), with the tables in the schema that `locator` chooses. */
+export function locatedStore(
+  pool: PostgresPool,
+  options: PostgresStoreOptions,
+  locator: TableLocator | null,
+): PostgresStore {
   if (typeof pool?.connect !== 'function')
     // The message omits the value, because a connection string has a password.
     throw invalid(
@@ -70,7 +88,7 @@ export function postgresStore(
     throw wrongValue('service', service, 'a string of at most 255 characters');
   if (schema !== undefined && (typeof schema !== 'string' || !/^[\w-]{1,63}$/.test(schema)))
     throw wrongValue('schema', schema, 'a name of 1 to 63 letters, digits, _ and -');
-  const tables = new Tables(pool, service, schema === undefined ? '' : `"${schema}".`);
+  const tables = new Tables(pool, service, schema === undefined ? '' : `"${schema}".`, locator);
   const store: PostgresStore = {
     save: (checkpoint, call) => tables.save(checkpoint, call),
     load: call => tables.load(call?.signal),
@@ -107,12 +125,16 @@ class Tables {
   readonly #checkpointCalls: ConnectionQueue;
   readonly #service: string;
   readonly #prefix: string;
+  readonly #locator: TableLocator | null;
+  /** The locator's choice. It is the search path of each transaction, so that it applies to every table. */
+  #schema: string | null = null;
 
-  constructor(pool: PostgresPool, service: string, prefix: string) {
+  constructor(pool: PostgresPool, service: string, prefix: string, locator: TableLocator | null) {
     this.#leaseCalls = new ConnectionQueue(pool, LEASE_LOCK_MS + ANSWER_MS);
     this.#checkpointCalls = new ConnectionQueue(pool, CHECKPOINT_LOCK_MS + ANSWER_MS);
     this.#service = service;
     this.#prefix = prefix;
+    this.#locator = locator;
   }
 
   async save(
@@ -156,7 +178,12 @@ class Tables {
 
   async loadLease(signal?: AbortSignal): Promise<StoredLease | null> {
     const sql = `SELECT revision::text, value FROM ${this.#prefix}kontiki_leases WHERE service = ${literal(this.#service)}`;
-    const [row] = await this.#leaseStatement(sql, signal);
+    let [row] = await this.#leaseStatement(sql, signal);
+    if (row === undefined && this.#locator !== null) {
+      // An operator may have moved the rows, or another process may have begun elsewhere.
+      this.#locator.forget();
+      [row] = await this.#leaseStatement(sql, signal);
+    }
     return row === undefined
       ? null
       : { revision: Number(row['revision']), value: String(row['value']) };
@@ -171,7 +198,9 @@ class Tables {
       revision === 1
         ? `INSERT INTO ${table} VALUES (${service}, 1, ${value}) ON CONFLICT DO NOTHING`
         : `UPDATE ${table} SET revision = ${revision}, value = ${value} WHERE service = ${service} AND revision = ${revision - 1}`;
-    return (await this.#leaseStatement(`${sql} RETURNING 1`, signal)).length === 1;
+    const isSaved = (await this.#leaseStatement(`${sql} RETURNING 1`, signal)).length === 1;
+    if (isSaved) this.#locator?.onLeaseSaved();
+    return isSaved;
   }
 
   async #rowOf(checkpoint: InstanceCheckpoint): Promise<unknown[]> {
@@ -181,7 +210,7 @@ class Tables {
   /** One message is one transaction, so a process that pauses can't hold a lock on the lease. */
   #leaseStatement(sql: string, signal?: AbortSignal): Promise<Row[]> {
     const work = async (query: Query): Promise<Row[]> =>
-      fromPrimary(await query(`${settings(LEASE_LOCK_MS)}; ${sql}`));
+      fromPrimary(await query(`${settings(LEASE_LOCK_MS, this.#schema)}; ${sql}`));
     return this.#run(this.#leaseCalls, work, signal);
   }
 
@@ -189,7 +218,7 @@ class Tables {
   #transaction(statements: (query: Query) => Promise<Row[]>, signal?: AbortSignal): Promise<Row[]> {
     const work = async (query: Query): Promise<Row[]> => {
       const idle = `SET LOCAL idle_in_transaction_session_timeout = ${CHECKPOINT_LOCK_MS}`;
-      fromPrimary(await query(`BEGIN; ${settings(CHECKPOINT_LOCK_MS)}; ${idle}`));
+      fromPrimary(await query(`BEGIN; ${settings(CHECKPOINT_LOCK_MS, this.#schema)}; ${idle}`));
       const rows = await statements(query);
       await query('COMMIT');
       return rows;
@@ -202,13 +231,28 @@ class Tables {
     work: (query: Query) => Promise<Row[]>,
     signal?: AbortSignal,
   ): Promise<Row[]> {
+    const run = <T>(next: (query: Query) => Promise<T>): Promise<T> =>
+      queue.run(async query => {
+        await this.#locate(query);
+        return next(query);
+      }, signal);
     try {
-      return await queue.run(work, signal);
+      return await run(work);
     } catch (error) {
       if (!hasCode(error, UNDEFINED_TABLE)) throw error;
     }
-    await queue.run(query => this.#create(query), signal);
-    return queue.run(work, signal);
+    this.#locator?.forget();
+    await run(query => this.#create(query));
+    // The locator has not seen the new tables.
+    this.#locator?.forget();
+    return run(work);
+  }
+
+  async #locate(query: Query): Promise<void> {
+    if (this.#locator === null) return;
+    const ask = async (sql: string): Promise<Row[]> =>
+      fromPrimary(await query(`${settings(LEASE_LOCK_MS, null)}; ${sql}`));
+    this.#schema = await this.#locator.locate(ask, Object.keys(TABLES));
   }
 
   async #create(query: Query): Promise<void> {
@@ -220,21 +264,22 @@ class Tables {
     const steps = tables.map(
       ({ name, sql }) => `IF to_regclass('${name}') IS NULL THEN ${sql} END IF;`,
     );
-    await query(`${settings(CHECKPOINT_LOCK_MS)}; DO $$ BEGIN ${steps.join(' ')} END $$`).catch(
-      cause => {
-        if (hasCode(cause, ...CREATED_CONCURRENTLY)) return;
-        throw new Error(
-          `postgresStore() can't create its tables (${messageOf(cause)}). Create them as in docs/guide/stores.md, and grant SELECT, INSERT, UPDATE and DELETE on them: ${tables.map(({ sql }) => sql).join(' ')}`,
-          { cause },
-        );
-      },
-    );
+    await query(
+      `${settings(CHECKPOINT_LOCK_MS, this.#schema)}; DO $$ BEGIN ${steps.join(' ')} END $$`,
+    ).catch(cause => {
+      if (hasCode(cause, ...CREATED_CONCURRENTLY)) return;
+      throw new Error(
+        `postgresStore() can't create its tables (${messageOf(cause)}). Create them as in docs/guide/stores.md, and grant SELECT, INSERT, UPDATE and DELETE on them: ${tables.map(({ sql }) => sql).join(' ')}`,
+        { cause },
+      );
+    });
   }
 }
 
 /** Overrides the defaults under which a lost comparison is an error, or a crash undoes a commit. Returns one row. */
-function settings(lockMs: number): string {
-  return `SET TRANSACTION ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = ${lockMs};
+function settings(lockMs: number, schema: string | null): string {
+  const path = schema === null ? '' : `SET LOCAL search_path = ${identifier(schema)};`;
+  return `SET TRANSACTION ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = ${lockMs}; ${path}
     SELECT pg_is_in_recovery()::text AS replica,
       CASE current_setting('synchronous_commit') WHEN 'off' THEN set_config('synchronous_commit', 'on', true) END`;
 }
@@ -248,6 +293,10 @@ function fromPrimary([first, ...rows]: readonly Row[]): Row[] {
 }
 
 /** A message of several statements can't have parameters. Hex digits need no escaping under any server setting. */
-function literal(text: string): string {
+export function literal(text: string): string {
   return `convert_from(decode('${Buffer.from(text).toString('hex')}', 'hex'), 'UTF8')`;
+}
+
+export function identifier(name: string): string {
+  return `"${name.replaceAll('"', '""')}"`;
 }

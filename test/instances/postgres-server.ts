@@ -69,9 +69,13 @@ export class PostgresServer {
     return 6432;
   }
 
+  /** The package pg. */
+  get driver(): { Pool: new (options: object) => Pool } {
+    return createRequire(join(this.dir, 'index.js'))('pg');
+  }
+
   pool(options: object = {}): Pool {
-    const pg = createRequire(join(this.dir, 'index.js'))('pg');
-    return new pg.Pool({
+    return new this.driver.Pool({
       host: this.host,
       port: 5432,
       user: 'kontiki',

@@ -195,7 +195,9 @@ describe.runIf(requirement('postgresql', INITDB !== undefined))(
       expect(await second.ended()).toBe('kept\n');
       expect(second.log).toMatch(/^(?!.*hunter2).*state and lease in postgres:/s);
       // The key of `postgresStore(pool)`, as after a move from createNode().
-      await open().query("UPDATE kontiki_checkpoints SET service = 'default'");
+      await open().query(`
+        CREATE TABLE kontiki_checkpoints AS SELECT * FROM kontiki_public.kontiki_checkpoints;
+        UPDATE kontiki_checkpoints SET service = 'default'; DROP SCHEMA kontiki_public CASCADE`);
       await start().says('has the key "default"');
     });
 

@@ -24,7 +24,9 @@ export async function openPlanned(
   const { name, secret, tls, zone, role, runJobs = true, drainMs = DRAIN_MS } = options;
   // A client needs the store only to find its peers, and may have neither the volume nor the package pg.
   const store = role === 'client' && plan.peers !== 'store' ? undefined : options.store;
-  const opened = store === undefined ? null : openStore(store, name);
+  const warn = (text: string): void => logTo(logger)('warn', text);
+  const keepsRollback = options.finishUpgrade === false;
+  const opened = store === undefined ? null : openStore(store, name, { warn, keepsRollback });
   const peers = peersOf(plan, opened);
   const node = await createNode({
     ...nodeOptionsOf(options),

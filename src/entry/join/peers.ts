@@ -1,8 +1,9 @@
 // Parses the `peers` of joinCluster() into a source of instances.
 
+import { existsSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { isAbsolute, resolve } from 'node:path';
-import { wrongValue } from '../../base/check-options.ts';
+import { invalid, mayHavePassword, wrongValue } from '../../base/check-options.ts';
 import type { InstanceSource } from '../../instances/options.ts';
 import { LOCAL_SOURCES, localInstances } from '../../instances/system-local-instances.ts';
 import { dnsInstances } from '../../replica/system-dns.ts';
@@ -24,6 +25,8 @@ export function parsePeers(peers: string | readonly string[] | InstanceSource): 
     return { instances: peers, kind, description: 'peers from a function' };
   }
   if (typeof peers !== 'string') return listedPeers(peers);
+  // A path that exists stays valid. Any other would be created, and printed.
+  if (mayHavePassword(peers) && !existsSync(peers)) throw wrongPeers(peers);
   if (isAbsolute(peers) || peers.startsWith('.')) return directoryPeers(resolve(peers));
   const entries = peers.split(/[\s,]+/).filter(entry => entry !== '');
   if (entries.length !== 1) return listedPeers(entries);
@@ -62,5 +65,9 @@ function addressOf(entry: unknown): string {
 
 function wrongPeers(value: unknown): Error {
   const wanted = "a DNS name, a list of host:port, or a directory's path that begins with / or ./";
-  return wrongValue('peers (KONTIKI_PEERS)', value, wanted);
+  if (typeof value !== 'string' || /^(https?:\/\/)?[\w./-]*(:\d*)?$/.test(value))
+    return wrongValue('peers (KONTIKI_PEERS)', value, wanted);
+  return invalid(
+    `peers (KONTIKI_PEERS) must be ${wanted}. A database URL belongs in KONTIKI_STORE. The value is not shown, because it may have a password.`,
+  );
 }

@@ -3,7 +3,8 @@ import { backupDirectory } from '../../stores/system-backup-directory.ts';
 import { postgresStore } from '../../stores/system-postgres-store.ts';
 import { openStore } from './store.ts';
 
-const identity = (store: Parameters<typeof openStore>[0]) => openStore(store, 'orders').identity;
+const identity = (store: Parameters<typeof openStore>[0]) =>
+  openStore(store, 'orders', { warn() {} }).identity;
 const ofPool = (options: object, keys = {}) =>
   identity(postgresStore({ connect() {}, options } as never, keys));
 const ofUrl = (rest: string) => ofPool({ connectionString: `postgres://${rest}` });

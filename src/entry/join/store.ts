@@ -1,6 +1,6 @@
 // Opens the `store` of joinCluster().
 
-import { realpathSync, statSync } from 'node:fs';
+import { existsSync, realpathSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { invalid } from '../../base/check-options.ts';
 import { BackupReader } from '../../node/backups/format.ts';
@@ -8,7 +8,9 @@ import type { CheckpointStore } from '../../stores/checkpoint-options.ts';
 import { identityOf } from '../../stores/store-identity.ts';
 import { backupDirectory } from '../../stores/system-backup-directory.ts';
 import type { PostgresPool } from '../../stores/system-postgres-queue.ts';
-import { postgresStore } from '../../stores/system-postgres-store.ts';
+import { SchemaLocator } from '../../stores/system-postgres-schemas.ts';
+import { locatedStore, postgresStore } from '../../stores/system-postgres-store.ts';
+import { connectionError, parsePostgresUrl } from './postgres-url.ts';
 
 export interface OpenedStore {
   readonly store: CheckpointStore;
@@ -23,14 +25,26 @@ interface Pg {
   readonly Pool: new (options: object) => PostgresPool & { end(): Promise<void> };
 }
 
+export interface StoreSettings {
+  readonly warn: (text: string) => void;
+  /** Puts a new store where the previous release looks for it. */
+  readonly keepsRollback?: boolean;
+  /** Default: the application's package pg. */
+  readonly loadDriver?: () => Pg;
+}
+
 const CONNECT_MS_MAX = 5000;
 
-export function openStore(store: string | CheckpointStore, service: string): OpenedStore {
-  if (typeof store !== 'string' && typeof store.saveLease === 'function')
+export function openStore(
+  store: string | CheckpointStore,
+  service: string,
+  settings: StoreSettings,
+): OpenedStore {
+  if (typeof store !== 'string' && typeof store?.saveLease === 'function')
     return { store, location: null, identity: identityOf(store) };
   if (typeof store === 'string') {
-    if (/^postgres(ql)?:\/\//i.test(store)) return openPostgres(store, service);
-    if (!/^$|:\/\/|password=/i.test(store)) return openDirectory(resolve(store));
+    if (/^postgres(ql)?:\/\//i.test(store)) return openPostgres(store, service, settings);
+    if (!/^$|:\/\/|password=/i.test(store)) return openDirectory(store);
   }
   // The message omits the value, which may have a password.
   throw invalid(
@@ -38,30 +52,58 @@ export function openStore(store: string | CheckpointStore, service: string): Ope
   );
 }
 
-function openDirectory(path: string): OpenedStore {
+function openDirectory(given: string): OpenedStore {
+  const path = resolve(given);
   // Creating the directory would give a replica without the shared volume a store of its own.
-  if (statSync(path, { throwIfNoEntry: false })?.isDirectory() !== true)
-    throw invalid(`the store ${path} is not a directory. Mount the shared volume, or create it.`);
+  if (!existsSync(path) || !statSync(path).isDirectory()) {
+    throw invalid(
+      /^([a-z]:\\|[./])?[\w./\\ -]*$/i.test(given) && /[./\\]/.test(given)
+        ? `the store ${path} is not a directory. Mount the shared volume, or create it.`
+        : 'store (KONTIKI_STORE) is not a directory, and does not begin with postgres://. Correct the URL, or mount or create the directory. The value is not shown, because it may have a password.',
+    );
+  }
   const store = backupDirectory(path);
   return { store, location: realpathSync(path), identity: identityOf(store) };
 }
 
-function openPostgres(connectionString: string, service: string): OpenedStore {
-  const pool = new (loadPg().Pool)({
+function openPostgres(
+  connectionString: string,
+  service: string,
+  settings: StoreSettings,
+): OpenedStore {
+  const { Pool } = (settings.loadDriver ?? loadPg)();
+  const url = parsePostgresUrl(connectionString);
+  for (const text of url.warnings) settings.warn(text);
+  const driver = new Pool({
     connectionString,
     max: 2,
     connectionTimeoutMillis: CONNECT_MS_MAX,
     allowExitOnIdle: true,
   });
-  const url = URL.canParse(connectionString) ? new URL(connectionString) : null;
-  const [store, unkeyed] = [postgresStore(pool, { service }), postgresStore(pool)];
+  const pool: PostgresPool = {
+    async connect() {
+      try {
+        return await driver.connect();
+      } catch (error) {
+        throw connectionError(error, url);
+      }
+    },
+    on: (event, listener) => driver.on?.(event, listener),
+  };
+  const { warn, keepsRollback = false } = settings;
+  const locator = new SchemaLocator({ service, schema: url.schema, keepsRollback, warn });
+  const [store, unkeyed] = [locatedStore(pool, { service }, locator), postgresStore(pool)];
   const load: CheckpointStore['load'] = async call =>
-    (await store.load(call)) ?? checkNotOwn(await unkeyed.load(call), service);
+    (await store.load(call)) ??
+    (locator.seesCheckpoints ? checkNotOwn(await unkeyed.load(call), service) : null);
+  // With Prisma's default, the identity is that of 0.5, so the processes of both releases find each other.
+  const environment = url.schema === undefined || url.schema === 'public' ? '' : url.schema;
+  const identity = identityOf(postgresStore(driver, { service }));
   return {
     store: { ...store, load },
-    location: url === null ? 'PostgreSQL' : `postgres://${url.host}${url.pathname}`,
-    identity: identityOf(store),
-    close: () => pool.end(),
+    location: url.location ?? 'PostgreSQL',
+    identity: identity && identity + environment,
+    close: () => driver.end(),
   };
 }
 
@@ -85,6 +127,6 @@ function loadPg(): Pg {
     }
   }
   throw invalid(
-    'a postgres:// store needs the package pg: npm install pg. In a bundle, pass `store: postgresStore(pool, { service: name })` instead.',
+    "a postgres:// store needs the package pg: npm install pg. If the build copies only imported packages, as the standalone output of Next.js does, add `import 'pg'` beside joinCluster(). In a bundle without node_modules, pass `store: postgresStore(pool, { service: name })` instead.",
   );
 }

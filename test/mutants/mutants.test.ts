@@ -1,11 +1,11 @@
 // The list of planted bugs fits the code.
 
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
 import { describe, test } from 'vitest';
 import { KEPT_SEEDS } from '../sim/seeds.ts';
 import { DIRECTED_MUTANTS } from './directed-mutants.ts';
 import { IDENTITY_MUTANTS } from './identity-mutants.ts';
+import { describeMismatch } from './mismatch.ts';
 import { MUTANTS } from './mutants.ts';
 import { changedSources } from './plant.ts';
 
@@ -17,10 +17,32 @@ describe('Planted bugs', () => {
 
   test.each(MUTANTS)('$name changes texts that occur exactly once', ({ edits }) => {
     assert.ok(edits.length > 0);
-    for (const { file, find, replace } of edits) {
-      assert.equal(readFileSync(file, 'utf8').split(find).length - 1, 1, file);
-      assert.notEqual(find, replace);
+    for (const edit of edits) {
+      changedSources([edit]);
+      assert.notEqual(edit.find, edit.replace);
     }
+  });
+});
+
+describe('A text that does not occur exactly once', () => {
+  const source = 'if (isFull) return;\nconst expired = own.slice(0, kept);\nif (isFull) prune();';
+
+  test('is shown with the nearest line', () => {
+    const message = describeMismatch('a.ts', source, 'own.slice(0, keep)');
+    assert.match(message, /nearest line:\n {2}a\.ts:2: const expired = own\.slice\(0, kept\);$/);
+  });
+
+  test('of several lines is shown with the nearest to the line that has changed', () => {
+    const message = describeMismatch(
+      'a.ts',
+      source,
+      'own.slice(0, kept);\nif (isFull) pruneAll();',
+    );
+    assert.match(message, /a\.ts:3: if \(isFull\) prune\(\);$/);
+  });
+
+  test('is shown with every line on which it begins', () => {
+    assert.match(describeMismatch('a.ts', source, 'if (isFull)'), /2 times.*:1: .*:3: /s);
   });
 });
 

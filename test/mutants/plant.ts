@@ -3,6 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { type BuildOptions, build } from 'esbuild';
+import { describeMismatch } from './mismatch.ts';
 import type { Edit } from './mutant.ts';
 
 /** Each edit replaces a text that must occur exactly once in its file. */
@@ -41,8 +42,7 @@ export function changedSources(edits: readonly Edit[]): Map<string, string> {
   for (const { file, find, replace } of edits) {
     const path = resolve(file);
     const source = changed.get(path) ?? readFileSync(path, 'utf8');
-    const count = source.split(find).length - 1;
-    if (count !== 1) throw new Error(`${find} occurs ${count} times in ${file}`);
+    if (source.split(find).length !== 2) throw new Error(describeMismatch(file, source, find));
     changed.set(
       path,
       source.replace(find, () => replace),

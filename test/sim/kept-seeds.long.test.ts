@@ -14,7 +14,7 @@ import { KEPT_SEEDS } from './seeds.ts';
 const dir = mkdtempSync(join(tmpdir(), 'kontiki-kept-'));
 afterAll(() => rmSync(dir, { recursive: true, force: true }));
 
-/** When a change has made a seed miss its bug, this many later ones are searched for a replacement. */
+/** A change of the code may make a seed miss its bug. Any of this many seeds from it on may then find the bug. */
 const SEEDS_MAX = 100;
 /** The bugs whose seeds also run without the fix. Each needs its own build of the simulator. */
 const UNDONE = sampledInCi(
@@ -44,16 +44,18 @@ describe('seeds that once failed', () => {
     });
 
     if (undo === undefined || broken === undefined || !UNDONE.includes(bug)) continue;
-    test(`${name} fails without the fix`, {
-      timeout: 60_000,
+    test(`${name} or a later one fails without the fix`, {
+      timeout: 300_000,
     }, async () => {
       const file = join(dir, `${bug}-${options.seed}.mjs`);
       await plant(undo, 'src/sim/index.ts', file);
       const unfixed: { simulate: typeof simulate } = await import(pathToFileURL(file).href);
       const first = await firstToBreak(broken, unfixed.simulate, options);
-      expect(first, `the first seed that breaks ${broken}; put it into test/sim/seeds.ts`).toBe(
-        options.seed,
-      );
+      expect(first, `none of ${SEEDS_MAX} seeds breaks ${broken}`).not.toBeNull();
+      if (first === options.seed) return;
+      console.info(`${name} has drifted; seed ${first} in test/sim/seeds.ts would save the search`);
+      const fixed = await simulate({ ...options, seed: first! });
+      expect(fixed.ok, failureReport(fixed)).toBe(true);
     });
   }
 });

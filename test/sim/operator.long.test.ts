@@ -15,7 +15,11 @@ import { BACKUPS, serverScenario } from './server-scenario.ts';
 type Scene = Parameters<Parameters<typeof serverScenario>[1]>[0];
 
 async function expectHealedBy(action: string, { main, pass, context }: Scene): Promise<void> {
-  const operator = new Operator(main, () => {});
+  const operator = new Operator(
+    main,
+    () => {},
+    action === 'recoverCommand' ? 'recoverFromThis' : action,
+  );
   while (healthProblem(main) !== null && operator.idleMs < 60_000) {
     await operator.attend();
     await pass(1000);

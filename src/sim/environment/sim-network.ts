@@ -49,6 +49,8 @@ const PROGRESS_US = 100_000;
 class Link {
   readonly from: NodeId;
   readonly to: NodeId;
+  /** The link's own random stream, so that a message more on one link changes no draw of another. */
+  readonly chance: Prng;
   cut = false;
   clogged = false;
   /** Messages that were sent while the link was clogged; they come all at once when it is free again. */
@@ -61,9 +63,10 @@ class Link {
   /** The times until which each lane is busy with earlier messages. */
   readonly busyUntil = { messages: 0, snapshot: 0 };
 
-  constructor(from: NodeId, to: NodeId) {
+  constructor(from: NodeId, to: NodeId, chance: Prng) {
     this.from = from;
     this.to = to;
+    this.chance = chance;
   }
 }
 
@@ -174,13 +177,13 @@ export class SimNetwork {
     }
     const { queueMessagesMax, lossRate } = this.behaviour;
     if (link.cut || link.inFlight + messages.length > queueMessagesMax) {
-      sender.noticeLoss(to, NOTICE_US + this.#chance.below(NOTICE_US));
+      sender.noticeLoss(to, NOTICE_US + link.chance.below(NOTICE_US));
       return;
     }
-    if (lossRate > 0 && this.#chance.chance(lossRate)) {
+    if (lossRate > 0 && link.chance.chance(lossRate)) {
       this.#watch.happened('loss');
       // A sender notices a broken stream, but not always a message dropped from a full queue.
-      if (this.#chance.chance(0.5)) sender.noticeLoss(to, NOTICE_US);
+      if (link.chance.chance(0.5)) sender.noticeLoss(to, NOTICE_US);
       return;
     }
     this.#dispatch(link, messages);
@@ -193,7 +196,7 @@ export class SimNetwork {
       return;
     }
     const { behaviour } = this;
-    const chance = this.#chance;
+    const { chance } = link;
     const world = this.#world;
     const lane = messages[0]!.kind === 'snapshot' ? 'snapshot' : 'messages';
     const leftAt = behaviour.bytesPerMs === 0 ? world.now : this.#transmit(link, lane, messages);
@@ -278,11 +281,11 @@ export class SimNetwork {
     const bytes = this.#slab.take(this.#writer.length);
     bytes.set(this.#writer.view());
     const corrupt =
-      this.behaviour.corruptRate > 0 && this.#chance.chance(this.behaviour.corruptRate);
+      this.behaviour.corruptRate > 0 && link.chance.chance(this.behaviour.corruptRate);
     if (corrupt) {
       this.#watch.happened('corrupt');
-      const at = this.#chance.below(bytes.length);
-      bytes[at] = bytes[at]! ^ (1 << this.#chance.below(8));
+      const at = link.chance.below(bytes.length);
+      bytes[at] = bytes[at]! ^ (1 << link.chance.below(8));
     }
     const received: Message[] = [];
     try {
@@ -308,7 +311,7 @@ export class SimNetwork {
     const key = from * 1024 + to;
     let link = this.#links.get(key);
     if (link === undefined) {
-      link = new Link(from, to);
+      link = new Link(from, to, this.#chance.substream(from, to));
       this.#links.set(key, link);
     }
     return link;

@@ -15,6 +15,15 @@ describe('Prng', () => {
     expect(Prng.stream(7, 'disk').u32()).not.toBe(Prng.stream(8, 'disk').u32());
   });
 
+  test('a substream depends on the seed and both names, and not on earlier draws', () => {
+    const used = Prng.stream(7, 'network');
+    used.u32();
+    const first = used.substream(1, 2).u32();
+    expect(Prng.stream(7, 'network').substream(1, 2).u32()).toBe(first);
+    const others = [Prng.stream(8, 'network'), Prng.stream(7, 'disk')].map(p => p.substream(1, 2));
+    for (const other of [...others, used.substream(2, 1)]) expect(other.u32()).not.toBe(first);
+  });
+
   test('seeds above 32 bits are told apart', () => {
     expect(new Prng(2 ** 40).u32()).not.toBe(new Prng(0).u32());
   });

@@ -12,11 +12,13 @@ export class Prng {
   #b: number;
   #c: number;
   #counter = 1;
+  readonly #seed: number;
   readonly #name: number;
 
   constructor(seed: number, name: string | number = 0) {
     const low = seed >>> 0;
     const high = Math.floor(seed / 2 ** 32) >>> 0;
+    this.#seed = seed;
     this.#name = typeof name === 'number' ? name >>> 0 : hashText(name);
     this.#a = low;
     this.#b = high ^ 0x9e3779b9;
@@ -31,6 +33,11 @@ export class Prng {
       name = mix32(name, typeof part === 'number' ? part >>> 0 : hashText(part));
     }
     return new Prng(seed, name);
+  }
+
+  /** Returns an independent generator that depends on this one's seed and name, but not on its draws. */
+  substream(...names: (string | number)[]): Prng {
+    return Prng.stream(this.#seed, this.#name, ...names);
   }
 
   /** Uniform in 0 to 2^32 - 1. */

@@ -62,6 +62,7 @@ export class PeerNetwork {
   }
 
   environment(process: Process, secret: string | null): LinkEnvironment {
+    const random = this.#random.substream(process.node, process.world.now);
     const sockets: Connections<SimSocket, SimServer> = {
       dial: (target, ready) => this.#dial(process, formatAddress(target), secret, ready),
       createServer: accepted => new SimServer(this.#servers, { process, secret, accepted }),
@@ -70,7 +71,7 @@ export class PeerNetwork {
       sockets,
       names: NAMES,
       clock: new SimClock(process, 0),
-      random: () => this.#random.float(),
+      random: () => random.float(),
     };
   }
 

@@ -35,6 +35,8 @@ export class Routes {
   #plan: NetworkPlan;
   /** The routes that are cut, each with the stream of every packet that waits for it. */
   readonly #cuts = new Map<string, Stream[]>();
+  /** Each route has its own random stream, so that a packet more on one route changes no draw of another. */
+  readonly #randoms = new Map<string, Prng>();
   readonly #slab = new Slab();
 
   constructor(world: World, random: Prng, plan: NetworkPlan) {
@@ -61,11 +63,12 @@ export class Routes {
   }
 
   /** Copies bytes for their receiver, and flips one bit at the plan's rate of corruption. */
-  copy(bytes: Uint8Array): Uint8Array {
+  copy(stream: Stream, bytes: Uint8Array): Uint8Array {
     const copy = this.#slab.take(bytes.length);
     copy.set(bytes);
-    if (this.#happens(this.#plan.corruptRate))
-      copy[this.#random.below(copy.length)]! ^= 1 << this.#random.below(8);
+    const random = this.#randomOf(stream.route);
+    if (happens(random, this.#plan.corruptRate))
+      copy[random.below(copy.length)]! ^= 1 << random.below(8);
     return copy;
   }
 
@@ -75,7 +78,7 @@ export class Routes {
     this.#world.digest(bytes);
     stream.busyUntil =
       Math.max(now, stream.busyUntil) + (bytesPerMs === 0 ? 0 : (1000 * bytes) / bytesPerMs);
-    stream.lastArrival = Math.max(stream.lastArrival, stream.busyUntil + this.#delayUs());
+    stream.lastArrival = Math.max(stream.lastArrival, stream.busyUntil + this.#delayUs(stream));
     stream.packets.push(arrive);
     this.#arriveAfter(stream.lastArrival - now, stream);
   }
@@ -90,22 +93,32 @@ export class Routes {
   }
 
   #heal(route: string): void {
-    const delayUs = this.#random.below(RETRANSMIT_US);
+    const delayUs = this.#randomOf(route).below(RETRANSMIT_US);
     for (const stream of this.#cuts.get(route) ?? []) this.#arriveAfter(delayUs, stream);
     this.#cuts.delete(route);
   }
 
-  #delayUs(): number {
+  #delayUs({ route }: Stream): number {
+    const random = this.#randomOf(route);
     const { delayMs, lossRate, reorderRate } = this.#plan;
-    const isLost = this.#happens(lossRate);
-    const isLate = isLost || this.#happens(reorderRate);
-    const timeoutUs = isLost && this.#happens(TIMEOUT_SHARE) ? RETRANSMIT_US : 0;
-    return timeoutUs + this.#random.heavyTail((isLate ? 4000 : 1000) * delayMs);
+    const isLost = happens(random, lossRate);
+    const isLate = isLost || happens(random, reorderRate);
+    const timeoutUs = isLost && happens(random, TIMEOUT_SHARE) ? RETRANSMIT_US : 0;
+    return timeoutUs + random.heavyTail((isLate ? 4000 : 1000) * delayMs);
   }
 
-  #happens(rate: number): boolean {
-    return rate > 0 && this.#random.chance(rate);
+  #randomOf(route: string): Prng {
+    let random = this.#randoms.get(route);
+    if (random === undefined) {
+      random = this.#random.substream(route);
+      this.#randoms.set(route, random);
+    }
+    return random;
   }
+}
+
+function happens(random: Prng, rate: number): boolean {
+  return rate > 0 && random.chance(rate);
 }
 
 function routeOf(from: number, to: number): string {

@@ -49,7 +49,7 @@ export class SimSocket extends Emitter implements Socket {
     this.#unreadBytes += bytes.length;
     if (this.writableLength > 0) this.#onDrain = written;
     for (let at = 0; at < bytes.length; at += PACKET_BYTES_MAX) {
-      const chunk = this.#routes.copy(bytes.subarray(at, at + PACKET_BYTES_MAX));
+      const chunk = this.#routes.copy(this.#stream!, bytes.subarray(at, at + PACKET_BYTES_MAX));
       this.send(peer => {
         this.#acknowledge(chunk.length);
         peer.bytesRead += chunk.length;

@@ -27,14 +27,17 @@ export class Operator {
   readonly #deployment: Deployment;
   readonly #random: Prng;
   readonly #beforeAction: () => void;
+  readonly #preferred: string | undefined;
   readonly #attempts = new Map<string, number>();
   #seen: readonly Sighting[] = [];
   #actedAtMs: number;
 
-  constructor(deployment: Deployment, beforeAction: () => void) {
+  /** @param preferred The action that a scenario chooses among equals, in the place of the seed. */
+  constructor(deployment: Deployment, beforeAction: () => void, preferred?: string) {
     const { seed, world } = deployment.context;
     this.#deployment = deployment;
     this.#beforeAction = beforeAction;
+    this.#preferred = preferred;
     this.#random = Prng.stream(seed, 'operator', world.now);
     this.#actedAtMs = world.nowMs;
   }
@@ -74,8 +77,9 @@ export class Operator {
   }
 
   async #followAny(due: readonly Sighting[]): Promise<boolean> {
+    const rank = ({ advice }: Sighting) => (advice.action === this.#preferred ? 0 : 1);
     for (const procedures of PROCEDURES) {
-      for (const one of this.#random.shuffle(due)) {
+      for (const one of this.#random.shuffle(due).sort((a, b) => rank(a) - rank(b))) {
         const procedure = procedures[one.advice.action] as Procedure | undefined;
         if (procedure !== undefined && (await this.#follow(one, procedure))) return true;
       }

@@ -21,6 +21,10 @@ export const GROUPS = {
     tests: ['test/package.', 'test/client/package.', 'test/permission-model.'],
     inputs: [...BUILD, 'packages/', 'scripts/client-package.mjs', 'test/surface/now.txt'],
   },
+  frameworks: {
+    tests: ['test/instances/framework-versions.'],
+    inputs: src('frameworks entry'),
+  },
   charts: {
     tests: ['test/deploy/'],
     inputs: ['deploy/', '.github/', ...src('cli/serve etcd/config etcd/metrics node/observed')],

@@ -10,6 +10,7 @@ import type { AnyStateMachine } from '../node/machine/state-machine.ts';
 import type { KontikiNode } from '../node/node.ts';
 import type { Readiness } from '../node/system-readiness.ts';
 import { openServiceNode, type ServiceNode, type ServiceOptions } from './service-node.ts';
+import { versionWarning } from './tested-versions.ts';
 
 /** Types `app.kontiki`: `declare module 'kontiki/fastify' { interface KontikiTypes { machine: Counter } }`. */
 // biome-ignore lint/suspicious/noEmptyInterface: applications augment it.
@@ -53,6 +54,8 @@ async function register(
   // Without a `logger` option Fastify's logger has no level and discards everything, including the node's errors.
   const logger = app.log.level === undefined ? undefined : app.log;
   const service = await openServiceNode(options, logger, () => app.close());
+  const warning = versionWarning('Fastify', app.version);
+  if (warning !== null) service.warn(warning);
   try {
     attach(app, service, paths, { prefix, logLevel, logSerializers });
   } catch (error) {

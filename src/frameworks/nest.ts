@@ -16,6 +16,7 @@ import { KontikiNode } from '../node/node.ts';
 import { Readiness } from '../node/system-readiness.ts';
 import { jobsModule } from './nest/jobs-module.ts';
 import { openServiceNode, type ServiceNode, type ServiceOptions } from './service-node.ts';
+import { installedVersion, versionWarning } from './tested-versions.ts';
 
 export { Cron, type CronOptions } from './nest/cron.ts';
 export { CronExpression } from './nest/cron-expression.ts';
@@ -49,6 +50,8 @@ export class KontikiModule {
     const open = async (...injected: unknown[]) => {
       const given = await options.useFactory(...(injected as never[]));
       const service = await openServiceNode(given, nestLogger());
+      const warning = versionWarning('NestJS', installedVersion('@nestjs/core'));
+      if (warning !== null) service.warn(warning);
       return { ...service, onApplicationShutdown: () => service.node.close() };
     };
     const providers = [

@@ -1,7 +1,7 @@
 // Opens the node of a web framework's application, without waiting for service discovery or for a cluster.
 
 import { wrongValue } from '../base/check-options.ts';
-import type { Logger } from '../base/log.ts';
+import { type Logger, logTo } from '../base/log.ts';
 import { createNode, type InstanceNodeOptions, type NodeOptions } from '../entry/create-node.ts';
 import { join } from '../entry/join/join-cluster.ts';
 import type { AnyJoinOptions, JoinOptions } from '../entry/join/options.ts';
@@ -24,7 +24,9 @@ export type ServiceOptions<M extends AnyStateMachine = AnyStateMachine> = (
 export interface ServiceNode {
   readonly node: KontikiNode<AnyStateMachine>;
   readonly readiness: Readiness;
+  /** That of the options, or that which joinCluster() has chosen for the platform. */
   readonly drainMs: number | undefined;
+  readonly warn: (text: string) => void;
 }
 
 /** Any of these marks the options as those of createNode(). */
@@ -44,19 +46,29 @@ export async function openServiceNode<M extends AnyStateMachine>(
   const { readiness: wait = {}, ...given } = options;
   // Checked first, so that a wrong value leaves no node running.
   const waitMs = waitMsOf(wait);
-  const node = await openNode({ ...(logger && { logger }), ...given }, closeApplication);
-  return { node, readiness: readiness(node, { waitMs }), drainMs: options.drainMs };
+  const { node, drainMs } = await openNode(
+    { ...(logger && { logger }), ...given },
+    closeApplication,
+  );
+  const warn = (text: string): void => logTo(given.logger ?? logger ?? console)('warn', text);
+  return {
+    node,
+    readiness: readiness(node, { waitMs }),
+    drainMs: options.drainMs ?? drainMs,
+    warn,
+  };
 }
 
 async function openNode(
   options: object,
   closeApplication?: () => PromiseLike<unknown>,
-): Promise<ServiceNode['node']> {
+): Promise<Pick<ServiceNode, 'node' | 'drainMs'>> {
   if (CREATE_NODE_OPTIONS.some(name => name in options)) {
     const defaults = 'instances' in options && { waitForAddress: false };
-    return createNode({ ...defaults, ...options } as NodeOptions<AnyStateMachine>);
+    const node = await createNode({ ...defaults, ...options } as NodeOptions<AnyStateMachine>);
+    return { node, drainMs: undefined };
   }
-  const { node, closers } = await join(options as AnyJoinOptions);
+  const { node, closers, options: chosen } = await join(options as AnyJoinOptions);
   if (closeApplication !== undefined) closers.push(closeApplication);
-  return node;
+  return { node: await node, drainMs: chosen.drainMs };
 }

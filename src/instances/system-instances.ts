@@ -88,7 +88,7 @@ class AddressSearch {
    */
   readonly transport: TransportKind;
   /** Why the last attempt found no address. */
-  problem = 'it is looking for its own address among `instances`';
+  problem = 'it is looking for its own address among the listed instances';
   readonly #options: SearchOptions;
   readonly #source: Discovery;
   readonly #wildcards = new Map<string, string>();
@@ -171,7 +171,7 @@ class AddressSearch {
     this.#wildcards.set(address, wildcard.listen);
     logTo(this.#options.logger)(
       'warn',
-      `${address} resolves to the loopback address ${wildcard.loopback} on this machine, where other machines cannot connect. Listening on ${wildcard.listen} instead. To use one interface only, correct /etc/hosts or set \`listen\` in tcpTransport().`,
+      `${address} resolves to the loopback address ${wildcard.loopback} on this machine, where other machines cannot connect. Listening on ${wildcard.listen} instead. To use one interface only, correct /etc/hosts or list IP addresses in place of names.`,
     );
   }
 }

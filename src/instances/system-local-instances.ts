@@ -46,7 +46,11 @@ class Directory {
 
   async enter(address: string): Promise<void> {
     if (!address.startsWith(`${HOST}:`) || !FILE.test(fileOf(address)))
-      throw wrongValue('address', address, 'omitted: localInstances() chooses a free port');
+      throw wrongValue(
+        'address',
+        address,
+        'omitted: each instance in a directory chooses a free port',
+      );
     await this.#write(fileOf(address));
     this.#own.add(fileOf(address));
   }

@@ -31,7 +31,7 @@ function isOwn(address: string): boolean {
 
 /** Explains why a list has no address of this machine, and what to change. */
 export function unlistedText(listed: readonly string[], isFixed: boolean): string {
-  const text = `no address of this machine is among \`instances\` (${listed.join(', ') || 'none'})`;
+  const text = `no address of this machine is among the listed instances (${listed.join(', ') || 'none'})`;
   if (isFixed) return `${text}. Add this machine to the list, or set \`address\``;
   const notReady = 'lists instances that are not ready yet (`publishNotReadyAddresses`)';
   if (listed.length === 0) return `${text}. Check the name, and that service discovery ${notReady}`;

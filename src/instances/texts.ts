@@ -40,7 +40,7 @@ export function splitBrainText({ address }: InstanceStatus): string {
 
 export function alarmText(rival: InstanceStatus, yields: boolean): string {
   const next = yields ? 'This cluster merges into that one' : 'That cluster merges into this one';
-  return `${splitBrainText(rival)}. ${next}, provided that the discovery of each lists the other. Make sure that \`instances\` lists every running instance of this deployment and no other, and use a checkpoint store with requireLease.`;
+  return `${splitBrainText(rival)}. ${next}, provided that the discovery of each lists the other. Make sure that discovery lists every running instance of this deployment and no other, and use a store with a lease: docs/guide/instances.md#split-brain`;
 }
 
 export function leftOutText(addresses: readonly string[]): string {
@@ -74,7 +74,7 @@ export function waitText(
       if (wait.refusing.length === 0) return leaseWaitText(wait.lease);
       return `${leaseWaitText(wait.lease)} (these listed addresses refuse or reset connections: ${wait.refusing.join(', ')})`;
     case 'tooFew':
-      return `a new cluster needs ${own.foundersMin} instances (foundersMin), and only these are listed: ${names}${refusingText(wait.refusing)}. To run fewer, set anyReplicaCount`;
+      return `a new cluster needs ${own.foundersMin} instances, and only these are listed: ${names}${refusingText(wait.refusing)}. To run fewer, give the service a store with a lease: docs/guide/instances.md#one-or-two-replicas`;
     case 'checkpoint':
       return `a new cluster starts from the checkpoint, which the instance at ${wait.address} can't load: ${wait.problem}`;
     case 'noAnswer':

@@ -56,7 +56,12 @@ export function driverSettings(
   const { heartbeatMs = HEARTBEAT_MS, electionMs = ELECTION_MS } = settings;
   checkPositive('heartbeatMs', heartbeatMs);
   const isLonger = electionMs >= 2 * heartbeatMs;
-  checkNumber('electionMs', electionMs, isLonger, 'at least twice heartbeatMs');
+  checkNumber(
+    'electionMs',
+    electionMs,
+    isLonger,
+    `at least ${2 * heartbeatMs}, twice the interval of heartbeats`,
+  );
   const limits: Partial<DriverLimits> = {
     requestTimeoutMs: settings.requestTimeoutMs ?? REQUEST_TIMEOUT_MS,
     ...(settings.snapshotCount === undefined ? {} : { snapshotCount: settings.snapshotCount }),

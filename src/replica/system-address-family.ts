@@ -9,6 +9,8 @@ export type Family = 4 | 6;
 export type Hosts = Readonly<Record<Family, readonly string[]>>;
 
 export interface LocalNetwork {
+  /** Only on Kubernetes may a name's A records appear later than its AAAA records. */
+  isKubernetes(): boolean;
   now(): number;
   /** The addresses of each network interface. */
   interfaces(): readonly (readonly string[])[];
@@ -23,6 +25,7 @@ const PEERS_PROBED_MAX = 8;
 const UNROUTABLE = /^(127|169\.254)\./;
 
 const systemNetwork: LocalNetwork = {
+  isKubernetes: () => process.env['KUBERNETES_SERVICE_HOST'] !== undefined,
   now: () => performance.now(),
   interfaces: () =>
     Object.values(networkInterfaces()).map(list => (list ?? []).map(({ address }) => address)),
@@ -72,6 +75,7 @@ export class FamilyChoice {
     const probes = peers.map(host => this.#network.isListening(host, this.#port));
     if ((await Promise.all(probes)).includes(true)) return 6;
     if (hosts[4].length > 0) return 4;
+    if (!this.#network.isKubernetes()) return 6;
     this.#onlyIpv6Since ??= this.#network.now();
     if (this.#network.now() - this.#onlyIpv6Since >= A_RECORD_WAIT_MS) return 6;
     throw new Error(

@@ -43,6 +43,7 @@ test('a failing search domain is an error only if no other name has records', as
 function pod(addresses: string[], listening: string[] = [], family?: 4 | 6) {
   const time = { now: 0 };
   const choice = new FamilyChoice('peers', 7000, family, {
+    isKubernetes: () => true,
     now: () => time.now,
     interfaces: () => [['127.0.0.1', '::1'], addresses],
     isListening: async host => listening.includes(host),
@@ -76,6 +77,18 @@ test('a dual-stack pod uses IPv6 if no A record appears, and later pods follow i
 test('an IPv6-only pod, or one with the option, does not wait for A records', async () => {
   expect(await pod(['fd00::1', '169.254.172.2']).pick([], V6)).toEqual(V6);
   expect(await pod(DUAL, [], 6).pick(V4, V6)).toEqual(V6);
+});
+
+test('outside of Kubernetes, a name with only IPv6 addresses causes no wait', async () => {
+  const network = {
+    isKubernetes: () => false,
+    now: () => 0,
+    interfaces: () => [DUAL],
+    isListening: async () => false,
+  };
+  expect(await new FamilyChoice('peers', 7000, undefined, network).pick({ 4: [], 6: V6 })).toEqual(
+    V6,
+  );
 });
 
 test('a wrong family is refused', () => {

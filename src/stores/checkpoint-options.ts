@@ -86,7 +86,7 @@ export function isNewer(a: CheckpointVersion, b: CheckpointVersion): boolean {
 export function checkService(stored: string | undefined, own: string | undefined): void {
   if (stored === undefined || stored === own) return;
   throw new Error(
-    `the store holds a checkpoint of the service ${JSON.stringify(stored)}, and this is ${JSON.stringify(own)} (the option \`cluster\`). Give each service its own store`,
+    `the store holds a checkpoint of the service ${JSON.stringify(stored)}, and this is ${JSON.stringify(own)}. Give each service its own store`,
   );
 }
 

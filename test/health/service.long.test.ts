@@ -10,6 +10,7 @@ import { type KontikiNode, openMetrics, type ProblemName } from '../../src/node/
 import { isStatusMessage } from '../../src/replica/status/status-message.ts';
 import { MemoryTransport } from '../../src/transport/memory-transport.ts';
 import { listen } from '../console/service.ts';
+import { samplesOf } from '../docs/pages.ts';
 import { LeasedService } from '../instances/leased-service.ts';
 import { Service } from '../instances/virtual-service.ts';
 import { MemoryBackups } from '../support/memory-backups.ts';
@@ -33,6 +34,18 @@ type Node = KontikiNode<Counter>;
 const ALL = [1, 2, 3];
 const EVERY_SECOND = { cron: '* * * * * *', onError() {} };
 
+const ALERT = samplesOf('docs/guide/join.md', 'js').find(({ text }) => text.includes('health()'))!;
+
+/** Runs the alert of the guide, which says nothing if all is well. */
+function inAlert(node: Node): string {
+  let found = 'healthy';
+  const error = (text: string, problems: string[]) => {
+    found = summary(text.split(' ').at(-1)!, problems);
+  };
+  new Function('node', 'console', ALERT.text)(node, { error });
+  return found;
+}
+
 class Observer {
   readonly #clock: VirtualClock;
   readonly #logs = new Map<string, string>();
@@ -55,6 +68,7 @@ class Observer {
         const { verdict, problems } = node.health();
         const places = {
           health: summary(verdict, problems),
+          alert: inAlert(node),
           metric: inMetrics(openMetrics(node)),
           log: node.isClosing ? expected : inLog(this.#logs.get(node.name)!),
         };

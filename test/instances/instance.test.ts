@@ -184,7 +184,7 @@ test.each([
   ['throws', () => Promise.reject(new Error('no name server')), 'no name server'],
   ['hangs', () => new Promise<never>(() => {}), 'no answer in time'],
   ['gives hosts without ports', () => ['host1'], "did not return a list of 'host:port'"],
-  ['lists too few', () => ['host1:1'], 'needs 3 instances (foundersMin)'],
+  ['lists too few', () => ['host1:1'], 'needs 3 instances, and only'],
 ])('an instance whose source %s stays up and says so', async (_, instances, text) => {
   const service = new Service();
   const node = await service.done(service.open({ instances }));

@@ -1,4 +1,4 @@
-// joinCluster() in real processes: SIGTERM and SIGINT, with and without handlers of the application.
+// joinCluster() in real processes: SIGTERM, SIGINT and SIGUSR2, with and without handlers of the application.
 
 import { afterAll, expect, test, vi } from 'vitest';
 import { Sandbox } from '../programs/sandbox.ts';
@@ -46,6 +46,7 @@ async function outputAfter(signal: NodeJS.Signals, setUp: string): Promise<strin
 
 test.concurrent.each([
   ['SIGINT', 'alone', JOIN],
+  ['SIGUSR2', 'under nodemon', JOIN],
   [
     'SIGTERM',
     'beside a second copy of the package',
@@ -72,6 +73,25 @@ test.concurrent('with a handler of the application, the node works until that cl
   });`;
   const expected = ['began', 'finished', 'usable', 'closed'];
   expect(await outputAfter('SIGTERM', handler + JOIN)).toEqual(expected);
+});
+
+test.concurrent('SIGUSR2 stops no job in an application that handles it', async () => {
+  const handler = `process.on('SIGUSR2', () => console.log('reopened'));`;
+  const program = await start(
+    `${JOIN} ${handler} process.stdin.once('data', () => process.kill(process.pid, 'SIGUSR2'));`,
+  );
+  program.type('\n');
+  await program.says(/reopened\n.*began/s);
+  await program.kill();
+  expect(program.log).not.toContain('draining');
+});
+
+test.concurrent("on a platform with a short grace period, the run's signal fires and the node closes", async () => {
+  const setUp = `Object.assign(process.env, { KONTIKI_ISOLATED: '', KONTIKI_PEERS: './short', KONTIKI_ONE_MACHINE: '1', FLY_MACHINE_ID: 'a' });`;
+  const program = await start(setUp + JOIN);
+  await program.kill('SIGTERM');
+  expect(program.log).toContain('did not finish within drainMs (1500 ms)');
+  expect(program.output).toBe('began\nclosed\n');
 });
 
 test.concurrent('a Fastify application without a handler is closed too', async () => {

@@ -1,4 +1,6 @@
 import { joinCluster } from 'kontiki';
+// For a postgres:// store. The standalone output has only the packages that are imported.
+import 'pg';
 import { sendInvoices } from './invoices.js';
 
 export const node = await joinCluster({ name: 'orders' });

@@ -1,8 +1,10 @@
 // Collects the settings of `serve` under their current flag names: from the config file, or else from flags and
 // environment variables.
 
+import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { systemHost } from '../../base/system-host.ts';
+import { literalValueWarning, plainValue } from '../../base/variables.ts';
 import { hasMember } from '../../etcd/startup/data-dir.ts';
 import type { Environment } from '../terminal/context.ts';
 import { readConfigFile } from './config-file.ts';
@@ -20,6 +22,11 @@ const FLAGS_KEPT_WITH_FILE = new Set([
   'allow-insecure-peers',
 ]);
 
+/** Settings that take any text, so that earlier releases ran with spaces or a comment as part of the value. */
+const FREE_TEXT =
+  /^(name|initial-cluster-token|peer-scope|audit-log|log-outputs|.*-(dir|cn|hostname))$/;
+const PATH = /-(file|from)$/;
+
 export interface GivenSettings {
   readonly given: Given;
   readonly warnings: readonly string[];
@@ -28,7 +35,8 @@ export interface GivenSettings {
 /** Throws a CliError. */
 export function givenSettings(args: readonly string[], env: Environment): GivenSettings {
   const environment = environmentFlags(env, SERVE_FLAGS.names);
-  const [variables, flags] = [renamed(environment.given), renamed(parseFlags(args, SERVE_FLAGS))];
+  const cleaned = plainVariables(renamed(environment.given));
+  const [variables, flags] = [cleaned.given, renamed(parseFlags(args, SERVE_FLAGS))];
   const raw = new Map([...variables, ...flags]);
   const plain = unquoted(raw);
   const file = plain.get('config-file');
@@ -37,7 +45,10 @@ export function givenSettings(args: readonly string[], env: Environment): GivenS
     ? withFormerDirectory(withFile(fromFile, plain), dataDirOf(fromFile.inLowerCase))
     : withFormerDirectory(withOldDirectory(plain, raw), emptyFlagDirectory(raw));
   const unknown = environment.unknown.map(name => `unrecognized environment variable ${name}`);
-  return { given, warnings: [...unknown, ...shadowed(variables, flags), ...warnings] };
+  return {
+    given,
+    warnings: [...unknown, ...cleaned.warnings, ...shadowed(variables, flags), ...warnings],
+  };
 }
 
 export function dataDirOf(given: Given): string {
@@ -52,6 +63,21 @@ function renamed(given: Given): Given {
       return [today, given.get(today) ?? value];
     }),
   );
+}
+
+/** Reads variables as the library does. Quotes alone are left to unquoted(), and a command's comment to its shell. */
+function plainVariables(variables: Given): GivenSettings {
+  const given = new Map(variables);
+  const warnings: string[] = [];
+  for (const [name, value] of variables) {
+    const [literal, text] = [unquote(value.text.replace(/\r$/, '')), plainValue(value.text)];
+    if (text === literal || name === 'backup-command') continue;
+    if (FREE_TEXT.test(name) || (PATH.test(name) && existsSync(literal)))
+      warnings.push(literalValueWarning(value.source));
+    else if (text === '') given.delete(name);
+    else given.set(name, { ...value, text });
+  }
+  return { given, warnings };
 }
 
 function unquoted(given: Given): Given {

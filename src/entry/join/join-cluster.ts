@@ -51,7 +51,13 @@ function open(given: AnyJoinOptions): Joined {
   const logger: Logger = given.logger ?? { warn: print, error: print };
   const log = logTo(given.logger ?? { ...logger, info: print });
   const node = openPlanned(plan, logger, text => log('info', text));
-  const entry: Joined = { options: plan.options, node, log, closers: [] };
+  const entry: Joined = {
+    options: plan.options,
+    node,
+    log,
+    closers: [],
+    requestsMs: plan.stop?.requestsMs,
+  };
   const forget = (): void => {
     joined.delete(given.name);
     updateSignalHandlers();

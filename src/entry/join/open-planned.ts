@@ -6,13 +6,12 @@ import type { KontikiNode } from '../../node/node.ts';
 import { memoryTransport, tcpTransport } from '../../replica/system-transport.ts';
 import { MemoryNetwork } from '../../transport/memory.ts';
 import { createNode, type InstanceNodeOptions } from '../create-node.ts';
-import { type AnyJoinOptions, nodeOptionsOf } from './options.ts';
+import { DRAIN_MS } from './hosting.ts';
+import { nodeOptionsOf } from './options.ts';
 import { directoryPeers, type Peers } from './peers.ts';
 import type { Plan } from './plan.ts';
 import { peerDirectory, projectRoot } from './platform.ts';
 import { type OpenedStore, openStore } from './store.ts';
-
-const DRAIN_MS = 20_000;
 
 /** @param announce Logs the line that states the set-up. */
 export async function openPlanned(
@@ -25,6 +24,7 @@ export async function openPlanned(
   // A client needs the store only to find its peers, and may have neither the volume nor the package pg.
   const store = role === 'client' && plan.peers !== 'store' ? undefined : options.store;
   const warn = (text: string): void => logTo(logger)('warn', text);
+  for (const text of plan.warnings ?? []) warn(text);
   const keepsRollback = options.finishUpgrade === false;
   const opened = store === undefined ? null : openStore(store, name, { warn, keepsRollback });
   const peers = peersOf(plan, opened);
@@ -48,7 +48,7 @@ export async function openPlanned(
   } as InstanceNodeOptions<AnyStateMachine>);
   node.closed.finally(() => opened?.close?.()).catch(() => {});
   allowReloads(node, logger);
-  announce(summaryOf(options, peers, opened));
+  announce(summaryOf(plan, peers, opened));
   return node;
 }
 
@@ -82,7 +82,11 @@ function isolatedPeers(): Peers {
   };
 }
 
-function summaryOf(options: AnyJoinOptions, peers: Peers, store: OpenedStore | null): string {
+function summaryOf(
+  { options, stop, caution }: Plan,
+  peers: Peers,
+  store: OpenedStore | null,
+): string {
   const { name, role, secret, tls, runJobs } = options;
   const parts = [peers.description];
   if (tls !== undefined || secret !== undefined) parts.push(tls ? 'mutual TLS' : 'with a secret');
@@ -95,5 +99,10 @@ function summaryOf(options: AnyJoinOptions, peers: Peers, store: OpenedStore | n
     parts.push('no store, so the state ends with the last process');
   }
   if (runJobs === false) parts.push('this process runs no jobs');
+  else if (stop !== undefined)
+    parts.push(
+      `runs get ${stop.drainMs} ms to finish (drainMs), because ${stop.platform} kills a process ${stop.graceMs} ms after its signal`,
+    );
+  if (caution !== undefined) parts.push(caution);
   return `joining ${JSON.stringify(name)}: ${parts.join('; ')}`;
 }

@@ -1,4 +1,4 @@
-// The options of joinCluster(), and the environment variables that supply them.
+// The options of joinCluster().
 
 import { checkNames, invalid, wrongValue } from '../../base/check-options.ts';
 import type { Logger } from '../../base/log.ts';
@@ -54,9 +54,9 @@ export interface JoinOptions<M extends AnyStateMachine = NoMachine>
   readonly isolated?: boolean | undefined;
   /** Votes are spread over zones, then over hosts. Default: `KONTIKI_ZONE`. */
   readonly zone?: string | undefined;
-  /** How long a shutdown waits for the runs of jobs that have no `drainMs` of their own. Default 20,000. */
+  /** How long a shutdown waits for the runs of jobs that have no `drainMs` of their own. Default 20,000, or less on a platform with a short grace period. */
   readonly drainMs?: number | undefined;
-  /** With false, SIGTERM and SIGINT are left to the application. Default true. */
+  /** With false, SIGTERM, SIGINT and SIGUSR2 are left to the application. Default true. */
   readonly handleSignals?: boolean | undefined;
   /** Default: warnings, errors and one line about the set-up go to standard error. */
   readonly logger?: Logger | undefined;
@@ -87,42 +87,7 @@ export function checkJoinOptions(options: AnyJoinOptions): void {
   }
 }
 
-/** Fills the options that are undefined from the environment. An empty variable counts as unset. */
-export function withVariables(options: AnyJoinOptions, variables: Variables): AnyJoinOptions {
-  const text = (name: string) => variables[name]?.trim() || undefined;
-  const flag = (name: string) => parseFlag(name, text(name));
-  const role = options.role ?? text('KONTIKI_ROLE')?.toLowerCase() ?? 'member';
-  if (role !== 'member' && role !== 'client')
-    throw wrongValue('role (KONTIKI_ROLE)', role, 'member or client');
-  return {
-    ...options,
-    role,
-    peers: options.peers ?? text('KONTIKI_PEERS'),
-    store: options.store ?? text('KONTIKI_STORE'),
-    zone: options.zone ?? text('KONTIKI_ZONE'),
-    secret:
-      options.secret ??
-      (options.tls ? undefined : secretOf(text('KONTIKI_SECRET'), text('KONTIKI_SECRET_FILE'))),
-    oneMachine: options.oneMachine ?? flag('KONTIKI_ONE_MACHINE'),
-    runJobs: options.runJobs ?? flag('KONTIKI_RUN_JOBS'),
-    isolated: options.isolated ?? flag('KONTIKI_ISOLATED'),
-  };
-}
-
 export function nodeOptionsOf(options: AnyJoinOptions): Partial<InstanceOptions<AnyStateMachine>> {
   const given = NODE_OPTIONS.filter(name => options[name] !== undefined);
   return Object.fromEntries(given.map(name => [name, options[name]]));
-}
-
-function secretOf(secret: string | undefined, file: string | undefined): AnyJoinOptions['secret'] {
-  if (file === undefined) return secret;
-  if (secret === undefined) return { file };
-  throw invalid('KONTIKI_SECRET and KONTIKI_SECRET_FILE are both set. Keep one of them.');
-}
-
-function parseFlag(name: string, text: string | undefined): boolean | undefined {
-  if (text === undefined) return undefined;
-  if (/^(true|1|yes|on)$/i.test(text)) return true;
-  if (/^(false|0|no|off)$/i.test(text)) return false;
-  throw wrongValue(name, text, 'true or false');
 }

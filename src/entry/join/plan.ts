@@ -4,14 +4,18 @@ import { invalid } from '../../base/check-options.ts';
 import { hostedPlatform } from '../../instances/system-instance-checks.ts';
 import { identityOf } from '../../stores/store-identity.ts';
 import { hostOf, isLoopback } from '../../transport/address.ts';
-import { type AnyJoinOptions, type Variables, withVariables } from './options.ts';
+import { type ShortStop, serverlessText, shortStopOf, throttlingText } from './hosting.ts';
+import type { AnyJoinOptions, Variables } from './options.ts';
 import { type Peers, parsePeers } from './peers.ts';
+import { withVariables } from './variables.ts';
 
 export interface Platform {
   readonly variables: Variables;
   readonly isContainer: boolean;
   /** systemd's PrivateTmp hides the default directory from the processes of other units. */
   readonly hasPrivateTmp: boolean;
+  /** Whether a file or directory has this path. Default: none has. */
+  readonly exists?: (path: string) => boolean;
 }
 
 export interface Plan {
@@ -19,6 +23,11 @@ export interface Plan {
   readonly options: AnyJoinOptions;
   /** Without given peers: none at all, or the processes of this project, of this machine, or of this machine and store. */
   readonly peers: Peers | 'isolated' | 'project' | 'machine' | 'store';
+  readonly warnings?: readonly string[];
+  /** Present if the platform has shortened `options.drainMs`. */
+  readonly stop?: ShortStop | undefined;
+  /** A limit of the platform, for the line that states the set-up. */
+  readonly caution?: string | undefined;
 }
 
 const GUIDE = 'See docs/guide/join.md';
@@ -28,13 +37,28 @@ export function planJoin(given: AnyJoinOptions, platform: Platform): Plan {
   // `next build` loads the application's modules with the variables of production.
   if (platform.variables['NEXT_PHASE'] === 'phase-production-build')
     return isolatedPlan({ ...given, runJobs: false });
-  const options = withVariables(given, platform.variables);
+  const { variables, exists = () => false } = platform;
+  const { options, warnings } = withVariables(given, variables, exists);
   if (options.isolated === true) return isolatedPlan(options);
-  if (options.peers === undefined) return { options, peers: defaultPeers(options, platform) };
+  const peers = peersOf(options, platform);
+  if (options.role === 'client') return { options, peers, warnings };
+  const serverless = serverlessText(variables);
+  const stop = options.drainMs === undefined ? (shortStopOf(variables) ?? undefined) : undefined;
+  return {
+    options: stop === undefined ? options : { ...options, drainMs: stop.drainMs },
+    peers,
+    warnings: serverless === null ? warnings : [...warnings, `${serverless}. ${GUIDE}`],
+    stop,
+    caution: throttlingText(variables) ?? undefined,
+  };
+}
+
+function peersOf(options: AnyJoinOptions, platform: Platform): Plan['peers'] {
+  if (options.peers === undefined) return defaultPeers(options, platform);
   const peers = parsePeers(options.peers);
   checkPeers(peers, options);
   if (peers.kind === 'directory') checkDirectory(options, platform);
-  return { options, peers };
+  return peers;
 }
 
 function isolatedPlan(given: AnyJoinOptions): Plan {
@@ -56,14 +80,22 @@ function defaultPeers({ store, oneMachine }: AnyJoinOptions, platform: Platform)
   }
   const place = deployedPlace(platform);
   if (place === null) return 'project';
+  refuseServerless(platform);
+  const throttling = throttlingText(platform.variables);
   if (isUnknown) {
     throw invalid(
       `with a store of your own, Kontiki can't tell which processes of this machine share it, and two environments could form one cluster. Set KONTIKI_PEERS to a DNS name of all replicas, or to the path of a local directory for this environment. ${GUIDE}`,
     );
   }
   throw invalid(
-    `this process runs ${place}, where other replicas may run that it can't see, and each would run every job. Set KONTIKI_PEERS to a DNS name of all replicas and KONTIKI_SECRET, or KONTIKI_STORE to a postgres:// URL or a shared directory; best all three. If all processes run right here, set KONTIKI_ONE_MACHINE=true, and in tests KONTIKI_ISOLATED=true. ${GUIDE}`,
+    `this process runs ${place}, where other replicas may run that it can't see, and each would run every job. Set KONTIKI_PEERS to a DNS name of all replicas and KONTIKI_SECRET, or KONTIKI_STORE to a postgres:// URL or a shared directory; best all three. If all processes run right here, set KONTIKI_ONE_MACHINE=true, and in tests KONTIKI_ISOLATED=true. ${throttling === null ? '' : `Note that ${throttling}. `}${GUIDE}`,
   );
+}
+
+/** Replaces the advice of other refusals, which would lead to a set-up that starts and does not work. */
+function refuseServerless({ variables }: Platform): void {
+  const text = serverlessText(variables);
+  if (text !== null) throw invalid(`${text}. ${GUIDE}`);
 }
 
 function deployedPlace({ variables, isContainer }: Platform): string | null {
@@ -78,6 +110,7 @@ function deployedPlace({ variables, isContainer }: Platform): string | null {
 function checkDirectory({ store, oneMachine, role }: AnyJoinOptions, platform: Platform): void {
   if (store !== undefined || oneMachine === true || role === 'client') return;
   if (deployedPlace(platform) === null) return;
+  refuseServerless(platform);
   throw invalid(
     `a directory as peers finds only the processes of one machine or container, even on a shared volume, so each other replica would run every job too. Set KONTIKI_STORE, or KONTIKI_ONE_MACHINE=true if there are no others. ${GUIDE}`,
   );

@@ -16,6 +16,7 @@ export function systemPlatform(): Platform {
     // containerd leaves no marker file, but its root file system is an overlay.
     isContainer:
       hasContainerFile() || process.pid === 1 || /^(\S+ ){4}\/ .* - overlay /m.test(mounts),
+    exists: existsSync,
     hasPrivateTmp: /systemd-private\S* \/tmp /.test(mounts),
   };
 }

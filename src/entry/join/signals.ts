@@ -1,4 +1,4 @@
-// The shutdown of joinCluster()'s nodes on SIGTERM and SIGINT, and when a worker of node:cluster is disconnected.
+// The shutdown of joinCluster()'s nodes on SIGTERM, SIGINT and SIGUSR2, and when a worker of node:cluster is disconnected.
 // One set of handlers serves all nodes of the process.
 
 import cluster from 'node:cluster';
@@ -8,7 +8,8 @@ import { inspect } from 'node:util';
 import { KontikiError } from '../../base/errors.ts';
 import { type Joined, processState } from './process-state.ts';
 
-const SIGNALS = ['SIGTERM', 'SIGINT'] as const;
+/** nodemon restarts a program with SIGUSR2, which ends a process that has no handler for it. */
+const SIGNALS = ['SIGTERM', 'SIGINT', 'SIGUSR2'] as const;
 type Signal = (typeof SIGNALS)[number];
 
 /** npm passes a Ctrl-C on to a process that the terminal has signalled too. */
@@ -37,6 +38,8 @@ function install(): () => void {
   const closeAll = () => (closing ??= Promise.allSettled(handled().map(close)));
   const isShuttingDown = () => firstAt !== null || closing !== undefined;
   const onSignal = (signal: Signal): void => {
+    // An application that handles SIGUSR2 may reopen its log on it, and continue.
+    if (signal === 'SIGUSR2' && hasApplicationHandler(signal)) return;
     const isFirst = firstAt === null;
     firstAt ??= performance.now();
     if (isEnding) {
@@ -112,7 +115,8 @@ async function drain(joined: Joined): Promise<void> {
 async function close(joined: Joined): Promise<void> {
   const node = await joined.node;
   const done = new AbortController();
-  const limit = node.drainJobs().then(() => pause(REQUESTS_MS_MAX, null, { signal: done.signal }));
+  const { requestsMs = REQUESTS_MS_MAX } = joined;
+  const limit = node.drainJobs().then(() => pause(requestsMs, null, { signal: done.signal }));
   await Promise.race([Promise.allSettled(joined.closers.map(async run => run())), limit]);
   // A disconnected worker ends only when it has no timers.
   done.abort();

@@ -10,11 +10,21 @@ import { type CronJob, cronJobsOf } from './cron.ts';
 const DRAIN_MS = 20_000;
 
 class KontikiJobsModule {}
+class KontikiDrainModule {}
 
 /** @param service The token of a global provider of the ServiceNode. */
 export function jobsModule(service: symbol): DynamicModule {
   const hooks = { provide: 'hooks', inject: [service, ModulesContainer], useFactory: hooksOf };
-  return { module: KontikiJobsModule, providers: [hooks] };
+  const drain = { ...hooks, useFactory: drainHookOf };
+  const imports = [{ module: KontikiDrainModule, providers: [drain] }];
+  return { module: KontikiJobsModule, imports, providers: [hooks] };
+}
+
+/** Nest 10 destroys the most distant module first, where later versions begin with the nearest. */
+function drainHookOf({ node }: ServiceNode, modules: ModulesContainer): object {
+  for (const module of modules.values())
+    if (module.metatype === KontikiDrainModule) module.distance = Number.POSITIVE_INFINITY;
+  return { onModuleDestroy: () => node.drainJobs() };
 }
 
 function hooksOf({ node, drainMs = DRAIN_MS }: ServiceNode, modules: ModulesContainer): object {

@@ -126,7 +126,7 @@ export class ClusterSearch {
     if (status?.id !== answer.node) return noInstance('the node there is not an instance');
     if (status.name !== this.#parts.service)
       return noInstance(
-        `it belongs to the service ${JSON.stringify(status.name)}; check the option \`cluster\`, or \`name\` of joinCluster()`,
+        `it belongs to the service ${JSON.stringify(status.name)}; give this client the same service name`,
       );
     const isUsable = status.founded !== 0 && supports(formats, 'clients');
     return {

@@ -14,7 +14,7 @@ export function leaseWaitText({ reason, detail }: LeaseWait): string {
     case 'standby':
       return `this instance is a standby. It can't reach the cluster of ${detail}, which holds the lease in the checkpoint store, and takes over if that cluster stops. To work together, instances must list each other and reach each other's peer port`;
     case 'otherService':
-      return `the lease in the checkpoint store is held by the service ${JSON.stringify(detail)} (the option \`cluster\`). Give each service its own store`;
+      return `the lease in the checkpoint store is held by the service ${JSON.stringify(detail)}. Give each service its own store`;
     case 'takeover':
       return `the lease in the checkpoint store is held by the cluster of ${detail || 'an unknown instance'}, which may still run. This instance takes over unless that cluster renews within checkpoint.leaseMs`;
     case 'store':

@@ -29,8 +29,8 @@ export interface UpsertOptions extends Partial<Omit<ScheduleOptions, 'onError'>>
   readonly data?: unknown;
   /** A fixed interval: a multiple of 1000, up to a year. Due times are its multiples since 1970. */
   readonly everyMs?: number;
-  /** The time of a one-off job, as a Date or in milliseconds since 1970. A time that has passed is due at once. */
-  readonly at?: Date | number;
+  /** The time of a one-off job, as a Date, in milliseconds since 1970, or as an ISO string with an offset. A time that has passed is due at once. */
+  readonly at?: Date | number | string;
 }
 
 /** The properties that a run of a stored schedule has in addition. */
@@ -78,6 +78,8 @@ export interface Handler extends Pick<RunParts, 'work' | 'onError'> {
 const STORED_OPTIONS = RUN_OPTIONS.filter(name => name !== 'onError') as (keyof RunOptions)[];
 const TIMES = ['cron', 'everyMs', 'at'] as const;
 const OPTIONS = ['handler', 'data', ...TIMES, 'timeZone', 'missed', 'crashed', ...STORED_OPTIONS];
+/** Without an offset, the time would depend on the zone of the process. PostgreSQL writes a space and `+01`. */
+const ISO_TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?)(Z|[+-]\d\d(?::?\d\d)?)$/i;
 const AT_MAX = Date.UTC(10_000, 0);
 
 /** @param rest The function, or the options and the function. */
@@ -157,13 +159,25 @@ function definitionOf(given: UpsertOptions, environment: ScheduleEnvironment): D
     throw wrongValue('timeZone', timeZone, 'a string');
   if (at === undefined) return parseDefinition(given, environment);
   if (timeZone !== undefined) throw invalid('a schedule with at takes no timeZone.');
-  // A Date of another realm, as under Jest, is no instance of Date.
-  const time = Object.prototype.toString.call(at) === '[object Date]' ? Number(at) : at;
+  const time = timeOf(at);
   if (typeof time !== 'number' || !(time >= 1 && time < AT_MAX))
     throw invalid(
-      'at must be a valid Date or milliseconds since 1970, after the start of 1970 and before the year 10000.',
+      'at must be a valid Date, milliseconds since 1970, or an ISO string with an offset such as 2030-01-31T09:00:00+01:00, after the start of 1970 and before the year 10000.',
     );
   return { cron: oneOffExpression(time), timeZone: 'UTC', ...parsePolicies(given) };
+}
+
+function timeOf(at: unknown): unknown {
+  // A Date of another realm, as under Jest, is no instance of Date.
+  if (Object.prototype.toString.call(at) === '[object Date]') return Number(at);
+  if (typeof at !== 'string') return at;
+  const [, day, time, offset] = ISO_TIME.exec(at) ?? [];
+  // Date.parse() takes February 30 for a day in March.
+  if (day === undefined || new Date(day).getUTCDate() !== Number(day.slice(8))) return null;
+  const zone = offset!
+    .toUpperCase()
+    .replace(/^([+-]\d\d):?(\d\d)?$/, (_, h, m = '00') => `${h}:${m}`);
+  return Date.parse(`${day}T${time}${zone}`);
 }
 
 function encodeData(data: unknown): string {

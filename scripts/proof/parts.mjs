@@ -95,6 +95,12 @@ export function proofParts(isNight) {
       proofs('chaos/disk-space'),
     ),
     stored: part(30, SIMULATOR, sim('--plan', 'stored', '--stack', 'node', '--seeds', '4-500')),
+    single: part(
+      30,
+      [...SIMULATOR, ...SERVERS],
+      sim('--plan', 'single-node', '--seeds', '7-500'),
+      sim('--plan', 'single-server', '--seeds', '5-300'),
+    ),
     resize: part(
       30,
       [...SIMULATOR, ...SERVERS],

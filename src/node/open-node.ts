@@ -12,6 +12,7 @@ import type { LogIndex, NodeId } from '../raft/types.ts';
 import type { BackupParts } from '../replica/backup-location.ts';
 import type { CreateCore, ReplyCodec } from '../replica/driver/driver-types.ts';
 import { startError } from '../replica/driver/errors.ts';
+import type { Machine } from '../replica/driver/machine.ts';
 import type { StorageKind, StorageRequest, TransportKind } from '../replica/kinds.ts';
 import type { RepairParts } from '../replica/repair.ts';
 import { type NodeReport, Replica, type ReplicaParts } from '../replica/replica.ts';
@@ -134,6 +135,8 @@ export interface Surroundings {
   readonly random: Random;
   /** Lets the simulator substitute a Raft core that it can observe. */
   readonly createCore?: CreateCore;
+  /** @internal Lets the simulator delay and compare the snapshots of a node. */
+  readonly observeMachine?: (machine: Machine) => void;
   /** Enables the development checks of the state machine. */
   readonly devChecks?: DevChecksParts;
   readonly createCalendar: CreateCalendar;
@@ -174,6 +177,7 @@ export async function openNode<M extends AnyStateMachine>(
     );
     const node = await closingOnError(parts.store, () =>
       createNodeOn(options, surroundings, (machine, events) => {
+        surroundings.observeMachine?.(machine);
         return new Replica(parts, machine, events);
       }),
     );

@@ -9,7 +9,7 @@ import { SimNetwork } from './environment/sim-network.ts';
 import { Faults } from './faults/faults.ts';
 import { DRIVER_ACCESS, Operator } from './faults/operator.ts';
 import { drawSchedule } from './faults/schedule.ts';
-import { drawPlan } from './faults/swarm.ts';
+import { drawPlan, stackOf } from './faults/swarm.ts';
 import { hasInstanceFaults, InstancesRun } from './instances/instances-run.ts';
 import { Liveness } from './liveness.ts';
 import { Judge } from './oracles/judge.ts';
@@ -17,11 +17,13 @@ import { Shadow } from './oracles/shadow.ts';
 import { Traffic } from './oracles/traffic.ts';
 import { PastRun, pastFaultsOf } from './past/past-run.ts';
 import { runsServers } from './server/plan.ts';
+import { SingleNodeFault } from './single/nodes.ts';
 import { Prng } from './time/prng.ts';
 import { World } from './time/world.ts';
 import { TraceRing } from './trace-ring.ts';
 import type { Plan, SimResult, SimStats, SimulateOptions } from './types.ts';
 import { type ClientPool, Clients } from './workloads/clients.ts';
+import type { NodeWorkload } from './workloads/node-workload.ts';
 import { workloadFor } from './workloads/stacks.ts';
 import type { CreateWorkload, Workload } from './workloads/workload.ts';
 
@@ -33,8 +35,8 @@ export function simulate(options: SimulateOptions): Promise<SimResult> {
 }
 
 /**
- * Like simulate(), with the caller's workload and state machine. Plans with servers, instances or backup faults use
- * their own workload.
+ * Like simulate(), with the caller's workload and state machine. Plans with servers, instances, backup faults or a
+ * single fault use their own workload.
  */
 export async function simulateWorkload(
   options: SimulateOptions,
@@ -50,7 +52,10 @@ export async function simulateWorkload(
   if (pastFaultsOf(plan).length > 0) {
     return new PastRun(options, plan, new TraceRing(options.traceMax ?? TRACE_MAX)).run();
   }
-  const simulation = new Simulation(options, createWorkload);
+  const simulation = new Simulation(
+    options,
+    plan.singleFault ? workloadFor('node') : createWorkload,
+  );
   await simulation.run();
   return simulation.result();
 }
@@ -131,15 +136,16 @@ class Simulation {
   async #phases(): Promise<void> {
     const { seed } = this.#options;
     const [world, plan, cluster] = [this.#world, this.#plan, this.#cluster];
-    const schedule = drawSchedule(seed, plan);
+    const schedule = plan.singleFault ? [] : drawSchedule(seed, plan);
     this.#workload.begin?.({ world, seed, plan, cluster, network: this.#network });
     for (const member of cluster.members) cluster.start(member);
     if (isCalm(plan) && this.#workload.isBusy !== true) await idleTime(this.#calm);
     this.#clients.start();
-    this.#operator.start();
+    if (!plan.singleFault) this.#operator.start();
     this.#faults.start(schedule, setOf(this.#options.only?.faults));
     this.#probeLater(Prng.stream(seed, 'probes'));
-    await world.runUntil(world.now + plan.durationMs * 1000);
+    if (plan.singleFault) await this.#singleFault();
+    else await world.runUntil(world.now + plan.durationMs * 1000);
     if (this.#judge.violation !== null) return;
     if (isCalm(plan)) checkElections(this.#calm);
     this.#faults.end();
@@ -148,6 +154,15 @@ class Simulation {
     this.#clients.stop();
     if (this.#judge.violation === null) this.#checkTraffic();
     if (this.#judge.violation === null) this.#workload.finish();
+  }
+
+  #singleFault(): Promise<void> {
+    const { seed, only } = this.#options;
+    return new SingleNodeFault({
+      ...{ seed, world: this.#world, plan: this.#plan, judge: this.#judge },
+      ...{ cluster: this.#cluster, network: this.#network, faults: this.#faults },
+      ...{ clients: this.#clients, workload: this.#workload as NodeWorkload },
+    }).run(only?.faults?.includes(1) !== false);
   }
 
   async #live(): Promise<void> {
@@ -172,7 +187,7 @@ class Simulation {
     return {
       ok: violation === null,
       seed: this.#options.seed,
-      stack: this.#options.stack ?? 'core',
+      stack: stackOf(this.#options),
       plan: this.#plan,
       violation,
       hash: this.#world.hash,

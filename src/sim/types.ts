@@ -210,6 +210,11 @@ export interface Plan {
   readonly storedSchedules?: boolean;
   /** Runs whole servers on a simulated platform, whatever the stack. */
   readonly servers?: boolean;
+  /**
+   * Exactly one fault of `classes` strikes a healthy cluster after `durationMs`, and the outage is bounded. Without
+   * `servers`, the run has nodes with fixed ids, whatever the stack.
+   */
+  readonly singleFault?: boolean;
   readonly clients: number;
   /** Operations of all clients together. */
   readonly operationsPerSecond: number;

@@ -48,6 +48,18 @@ export const DIRECTED_MUTANTS: readonly DirectedMutant[] = [
   ...LEASE_MUTANTS,
   ...CLIENT_ROLE_MUTANTS,
   {
+    name: 'stateless-members-refuse-each-other',
+    trap: 'B223: members that have lost their states refuse each other as unknown',
+    edits: [
+      {
+        file: 'src/members/member.ts',
+        find: 'if (this.#isFellowWithoutState(peer, theirs)) return null;',
+        replace: '',
+      },
+    ],
+    scene: ['test/sim/server-startup.long.test.ts', 'B223'],
+  },
+  {
     name: 'lease-by-own-patience',
     trap: 'B38: a leader counts on its own election timeout, while others have a shorter one',
     edits: [

@@ -19,6 +19,11 @@ const STORED_MUTANTS = [
     'if (runs.length > 0) found',
     'if (runs.length > 1) found',
   ]),
+  planted('stored-snapshot-shares-runs', 'a run changes while its snapshot is written', [
+    'stored/image.ts',
+    'found.runs = runs.map(run => ({ ...run }));',
+    'found.runs = runs;',
+  ]),
   planted('stored-job-due-again', 'a snapshot forgets that a one-off job was due', [
     'stored/image.ts',
     'if (until !== NOT_QUEUED) found',

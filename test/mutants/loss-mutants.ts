@@ -49,13 +49,16 @@ export const LOSS_MUTANTS: readonly Mutant[] = [
     '    await checkNoDataLossMarker(disk, names);\n',
     '',
   ),
-  loss(
-    'state-ahead-of-log',
-    'a state machine that holds more than the log is not noticed',
-    'replica/driver/recovery.ts',
-    '  if (applied.index > lastIndex) {',
-    '  if (applied.index < 0) {',
-  ),
+  {
+    ...loss(
+      'state-ahead-of-log',
+      'a state machine that holds more than the log is not noticed',
+      'replica/driver/recovery.ts',
+      '  if (applied.index > lastIndex) {',
+      '  if (applied.index < 0) {',
+    ),
+    scene: ['src/replica/driver/driver-cluster.test.ts', 'a log that is older than its state'],
+  },
   loss(
     'lost-state-not-asked-for',
     'a node whose state is damaged votes and stores, and answers never again',

@@ -59,6 +59,13 @@ export const SERVICE_MUTANTS: readonly Mutant[] = [
     'null',
   ),
   mutant(
+    'watch-not-resumed-after-drain',
+    'a watch stays silent after its slow client has read on',
+    'etcd/services/watch-stream.ts',
+    'if (this.#waiting.size > 0 || this.#isProgressAsked) this.#schedule();',
+    'if (this.#waiting.size > 0 && this.#isProgressAsked) this.#schedule();',
+  ),
+  mutant(
     'watch-outlives-permission',
     'a watch continues after its role is revoked',
     'etcd/services/watch-stream.ts',

@@ -1,12 +1,23 @@
-// Planted bugs in start-up, restore, repair, backups and the verdict, which random seeds of the plan `production` find.
+// Planted bugs in start-up, restore, repair, backups and the verdict, which random seeds of the plan `production` find,
+// or a scenario where such seeds are rare.
 
 import type { Mutant } from './mutant.ts';
 
 type Change = readonly [file: string, find: string, replace: string];
 
-function mutant(name: string, trap: string, needs: string, ...changes: Change[]): Mutant {
+const SCENARIOS = 'test/sim/server-startup.long.test.ts';
+
+/** @param found The `needs` of a hunt, or a part of the title of a scenario. */
+function mutant(
+  name: string,
+  trap: string,
+  found: string | { scene: string },
+  ...changes: Change[]
+): Mutant {
   const edits = changes.map(([file, find, replace]) => ({ file: `src/${file}`, find, replace }));
-  return { name, trap, edits, needs, stack: 'core', plan: 'production' };
+  if (typeof found !== 'string')
+    return { name, trap, edits, stack: 'core', scene: [SCENARIOS, found.scene] };
+  return { name, trap, edits, needs: found, stack: 'core', plan: 'production' };
 }
 
 export const STARTUP_MUTANTS: readonly Mutant[] = [
@@ -19,7 +30,7 @@ export const STARTUP_MUTANTS: readonly Mutant[] = [
   mutant(
     'recovers-twice',
     '--recover-from acts again on an old copy of the volume (B120)',
-    '^[23].*:;[^;]*lostMachines[^;]*;oldImage',
+    { scene: 'does not act again' },
     [
       'members/start/plan.ts',
       '(facts.isAccepted && facts.successors.length === 0)',
@@ -36,7 +47,7 @@ export const STARTUP_MUTANTS: readonly Mutant[] = [
   mutant(
     'bootstraps-after-growing',
     'the first member of a grown cluster starts a second one (B122)',
-    '^1.* stalls:;resize lostVolumes',
+    { scene: 'first member of a grown cluster' },
     [
       'members/start/empty.ts',
       'const LATER_MEMBERS_WAIT_MS = 2000;',
@@ -88,10 +99,20 @@ export const STARTUP_MUTANTS: readonly Mutant[] = [
     'const expired = isFull',
     'const expired = isFull ? own.slice(0, 1) : isFull',
   ]),
+  mutant('retention-keeps-one-fewer', 'retention deletes one backup too many', '', [
+    'replica/backup-policy.ts',
+    'own.length - keep,',
+    'own.length - keep + 1,',
+  ]),
+  mutant('restore-drops-deletions', 'a restore drops deletions and empty values', '', [
+    'etcd/backup/restore.ts',
+    'if (change.kv.key.length > 0)',
+    'if (change.kv.value.length > 0)',
+  ]),
   mutant(
     'outvoted-store-spreads',
     'an outvoted member leads, and sends its store (B132)',
-    '^3.*:;wrongStore [^;]*lostDisk',
+    { scene: 'an outvoted leader' },
     ['etcd/corruption/quarantine.ts', 'driver.quarantine(outvoted.has(driver.id));', ''],
     [
       'etcd/corruption/quarantine.ts',
@@ -120,7 +141,7 @@ export const STARTUP_MUTANTS: readonly Mutant[] = [
   mutant(
     'stale-list-removes',
     'one member with a stale list has others removed',
-    'staleList (crash |partition)|(crash|partition) staleList',
+    { scene: 'a stale list' },
     [
       'members/auto-members.ts',
       'if (declared === undefined || isConfirmed(declared)) return gone;',
@@ -130,7 +151,7 @@ export const STARTUP_MUTANTS: readonly Mutant[] = [
   mutant(
     'recovery-hides-backup',
     'the loss report does not name a newer backup',
-    '^3.*(oldImage|partition|pause) (lostVolumes|lostMachines)|^1.*bitRot bitRot',
+    { scene: 'names a newer backup' },
     ['replica/lost-quorum.ts', 'newerBackup(parts.backups ?? [],', 'newerBackup([],'],
   ),
   mutant(

@@ -669,20 +669,6 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     plan: { servers: true },
   },
   {
-    bug: 'B223',
-    why: 'four of five members had lost their states, and refused each other as unknown',
-    seed: 849001038,
-    broken: 'heals',
-    undo: [
-      {
-        file: 'src/members/member.ts',
-        find: 'if (this.#isFellowWithoutState(peer, theirs)) return null;',
-        replace: '',
-      },
-    ],
-    plan: { servers: true },
-  },
-  {
     bug: 'B107',
     seed: 798365971,
     why: "reads waited for the term's first commit, and a write that ended after a pause released them under the old lease",

@@ -10,13 +10,14 @@ import {
 
 /** What speaks only when something is broken, and what other stacks look at. */
 const ELSEWHERE =
-  /^(A-24 undecided|history|caughtUp|repair|A-30|A-3[2-37-9]|A-4[0-5]|A-51|A-53|corruption|own|once|answer|intime|changes|stopped|holder|due|map|founding|handOver|settles|declared|flapping|resized)$/;
+  /^(A-24 undecided|history|caughtUp|repair|A-30|A-3[2-37-9]|A-4[0-5]|A-51|A-53|corruption|own|once|answer|intime|changes|stopped|holder|due|map|founding|handOver|settles|declared|flapping|resized|restored|snapshotIsolated|noLoss|outage)$/;
 const OF_SERVERS = [
   'access',
   'released',
   'oneCluster',
   'announcedLoss',
   'lastBackup',
+  'retention',
   'ownData',
   'heals',
   'verdict',
@@ -82,6 +83,20 @@ describe('a sweep', () => {
     const summary = await sweep({ first: 1, last: 3, stack: 'node', ...options });
     expect(summary.failures).toEqual([]);
     expect(summary.checks.due).toBeGreaterThan(100);
+  });
+
+  test('every kind of state changes while a snapshot is written', {
+    timeout: 120_000,
+  }, async () => {
+    const busy = { nodes: 3, sessionShare: 1, operationsPerSecond: 20, snapshotCount: 20 };
+    const calm = { classes: ['snapshot' as const], durationMs: 6000, liveness: false };
+    const plan = { ...NAMED_PLANS.stored!('node'), ...busy, ...calm };
+    const createWorkload = workloadFor('node');
+    // Seed 5 is the first whose nodes also use locks and maps.
+    const summary = await sweep({ first: 5, last: 5, stack: 'node', createWorkload, plan });
+    expect(summary.failures).toEqual([]);
+    for (const kind of ['machine', 'maps', 'locks', 'stored-schedules', 'sessions'])
+      expect(summary.marks[`changedDuringSnapshot.${kind}`], kind).toBeGreaterThan(0);
   });
 
   test('nodes that come back empty, or elsewhere, harm nobody', {

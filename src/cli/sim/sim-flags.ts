@@ -53,7 +53,7 @@ export function parseNumbers(text: string): readonly number[] {
 
 /** `usual`, or settings as JSON. */
 export function parsePlan(text: string): GivenPlan {
-  if (/^[a-z]+$/.test(text) && text !== 'null') return { name: text };
+  if (/^[a-z][a-z-]*$/.test(text) && text !== 'null') return { name: text };
   let plan: unknown;
   try {
     plan = JSON.parse(text);

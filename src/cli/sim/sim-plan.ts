@@ -21,7 +21,13 @@ import { closest } from '../terminal/values.ts';
 const MAY_BE_ZERO =
   /Share$|Rate$|^(turnUs|delayMs|syncMs|bytesPerMs|driftPpm|trailingEntries|uncommittedBytesMax)$/;
 /** Settings that not every drawn plan has. */
-const OPTIONAL = { marksLeaderships: true, autoRepair: true, storedSchedules: true, servers: true };
+const OPTIONAL = {
+  marksLeaderships: true,
+  autoRepair: true,
+  storedSchedules: true,
+  servers: true,
+  singleFault: true,
+};
 const LESS_THAN_ONE: Readonly<Record<string, number>> = { operationsPerSecond: 0.01 };
 
 export function namedPlan(name: string, stack: Stack): Partial<Plan> {

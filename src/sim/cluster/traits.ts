@@ -15,7 +15,8 @@ export function settingsOf(plan: Plan): Omit<RaftConfig, 'id' | 'random'> {
 }
 
 /** Makes an occasional disk much slower, so that its writes are still in flight while leaders change. */
-export function drawSlowness({ classes }: Plan, chance: Prng): number {
+export function drawSlowness({ classes, singleFault }: Plan, chance: Prng): number {
+  if (singleFault) return 1;
   return classes.includes('slowDisk') && chance.chance(0.25) ? chance.logUniform(2, 50) : 1;
 }
 

@@ -69,12 +69,15 @@ export class DiskRollbacks {
   /** Replaces the node's disk by an empty one. Returns false if that would violate Raft's assumptions. */
   replaceDisk(member: Member, hasBirths: boolean): boolean {
     const isSafe = hasBirths ? this.#isHeldByOthers(member) : this.#mayForgetAll(member);
-    if (!isSafe) return false;
+    if (isSafe) this.wipe(member);
+    return isSafe;
+  }
+
+  wipe(member: Member): void {
     this.#parts.cluster.kill(member, 'lost');
     member.disk.putBack(new MemoryTree(), '');
     if (member.cell !== null) member.cell.bytes = null;
     member.shadow.forgetAll();
-    return true;
   }
 
   #imageOf({ disk, cell, shadow }: Member): Image {

@@ -136,13 +136,13 @@ export class Faults {
     if (fault.class === 'ambush') return this.#armTargeted(fault.number, chance);
     if (fault.class === 'oldImage' || fault.class === 'fsyncLie') {
       const { number, class: name } = fault;
-      return this.#rollbacks.begin(name, chance, what => this.#record(number, name, what));
+      return this.#rollbacks.begin(name, chance, what => this.record(number, name, what));
     }
     const what = this.#perform(fault.class, chance);
-    if (what !== null) this.#record(fault.number, fault.class, what);
+    if (what !== null) this.record(fault.number, fault.class, what);
   }
 
-  #record(number: number, name: FaultClass, what: string): void {
+  record(number: number, name: FaultClass, what: string): void {
     this.#parts.judge.happened(name);
     this.records.push({ number, timeMs: this.#parts.world.nowMs, class: name, what });
   }
@@ -155,7 +155,7 @@ export class Faults {
   #strike(ambush: TargetedFault, id: NodeId): void {
     const what = this.#strikes.strike(ambush, id);
     if (what === null) return;
-    this.#record(ambush.number, 'ambush', `node ${id}, just ${ambush.trigger}: ${what}`);
+    this.record(ambush.number, 'ambush', `node ${id}, just ${ambush.trigger}: ${what}`);
   }
 
   /** Injects one fault. Returns its description, or null if it was not possible. */
@@ -381,6 +381,12 @@ export class Faults {
     cluster.kill(member, 'lost');
     member.state = 'gone';
     return `node ${member.id}`;
+  }
+
+  /** Gives a node an empty disk, whatever the others hold. */
+  replaceDisk(member: Member): void {
+    this.#rollbacks.wipe(member);
+    member.wasWiped = true;
   }
 
   /** Flips a bit. The node finds the damage at its next start, unless it has been overwritten by then. */

@@ -90,4 +90,6 @@ export const NAMED_PLANS: Readonly<Record<string, (stack: Stack) => Partial<Plan
   resize: () => RESIZE,
   stored: () => STORED,
   production: () => ({ servers: true }),
+  'single-node': () => ({ singleFault: true }),
+  'single-server': () => ({ singleFault: true, servers: true }),
 };

@@ -5,6 +5,7 @@ import { DEFAULTS } from '../../raft/config.ts';
 import { LIMITS } from '../../replica/driver/driver-types.ts';
 import { BATCH_BYTES_TARGET } from '../../storage/open.ts';
 import { drawServerPlan, runsServers, withinServerLimits } from '../server/plan.ts';
+import { drawSinglePlan } from '../single/plan.ts';
 import { Prng } from '../time/prng.ts';
 import {
   FAULT_CLASSES,
@@ -12,6 +13,7 @@ import {
   NODE_FAULT_CLASSES,
   type Plan,
   type SimulateOptions,
+  type Stack,
 } from '../types.ts';
 import { drawTheme, type Theme, themedPlan } from './themes.ts';
 
@@ -70,16 +72,23 @@ export function drawPlan(options: SimulateOptions): Plan {
     probeEveryMs: chance.between(10, 40) * 1000,
     liveness: true,
   };
+  const single = (kind: 'nodes' | 'servers') =>
+    options.plan?.singleFault === true && drawSinglePlan(options.seed, kind, options.plan);
   if (runsServers(options.plan))
     return withinServerLimits({
       ...plan,
       ...drawServerPlan(options.seed, options.plan),
       ...options.plan,
+      ...single('servers'),
     });
-  const { stack } = options;
+  const stack = stackOf(options);
   const store = stack === 'kv' ? storePlan(plan, Prng.stream(options.seed, 'store plan')) : {};
   const node = stack === 'node' ? nodePlan(Prng.stream(options.seed, 'node plan'), has) : {};
-  return { ...plan, ...themed, ...store, ...node, ...options.plan, classes };
+  return { ...plan, ...themed, ...store, ...node, ...options.plan, classes, ...single('nodes') };
+}
+
+export function stackOf({ stack = 'core', plan }: SimulateOptions): Stack {
+  return plan?.singleFault === true && !runsServers(plan) ? 'node' : stack;
 }
 
 /**

@@ -87,11 +87,16 @@ export const PROPERTIES = {
   announcedLoss:
     'an acknowledged write is lost only if a restore or recovery has announced the loss',
   lastBackup: "a cluster's last good backup is never deleted",
+  retention: 'a cluster keeps as many backups as it was told to',
+  restored: "a restored cluster has its predecessor's keys, leases, users and roles",
   ownData: 'no data reaches another lineage',
   heals: 'once the faults stop, the cluster becomes healthy, by itself or by following the advice',
   verdict:
     'a cluster that commits nothing does not stay "healthy", and a healed one keeps no problem',
   resized: 'after a rollout the voters are the declared members',
+  snapshotIsolated: 'a snapshot has no change that was applied while it was written',
+  noLoss: 'a single fault loses no acknowledged write',
+  outage: 'after a single fault, the other members serve again within the documented time',
   own: "the user's state machine is deterministic",
 } as const;
 export type PropertyId = keyof typeof PROPERTIES;

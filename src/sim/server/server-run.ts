@@ -21,6 +21,7 @@ import { MembershipOracle } from './oracles/membership.ts';
 import { Platform } from './platform/platform.ts';
 import { ROOT_PASSWORD } from './platform/values.ts';
 import { settle } from './settle.ts';
+import { runSingleFault } from './single-fault.ts';
 
 const LOG_LINES_MAX = 60;
 /** The log line of a server that has won an election. */
@@ -100,6 +101,10 @@ export class ServerRun {
   async #runEpisodes(): Promise<void> {
     const { world, plan } = this.#context;
     for (let index = 0; index < 2 || world.nowMs < plan.durationMs; index++) {
+      if (plan.singleFault && index > 0) {
+        await runSingleFault(this.#target, this.#episodes);
+        break;
+      }
       const episode = await this.#episodes.run(index);
       this.#addLine('run', 'the faults have ended');
       await settle(this.#target, episode);

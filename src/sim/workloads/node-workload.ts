@@ -22,6 +22,7 @@ import { JournalModel } from './journal-model.ts';
 import { NodeClients } from './node-clients.ts';
 import { NodeReaders } from './node-readers.ts';
 import { plainCalendar } from './plain-calendar.ts';
+import { slowDownSnapshots } from './slow-snapshots.ts';
 import type {
   Operation,
   OperatorAccess,
@@ -64,10 +65,10 @@ export class NodeWorkload implements Workload {
     return this.#coordination.isOn;
   }
 
-  /** Event loops are never blocked in a fault-free run or in the liveness phase. */
+  /** Event loops are never blocked in a run with one fault or none, or in the liveness phase. */
   get #mayBlock(): boolean {
     const { plan, network } = this.#surroundings;
-    return !isCalm(plan) && network.behaviour.takesChanges;
+    return !isCalm(plan) && !plan.singleFault && network.behaviour.takesChanges;
   }
 
   begin(surroundings: Surroundings): void {
@@ -119,7 +120,14 @@ export class NodeWorkload implements Workload {
         },
         logger: { error() {}, warn() {} },
       },
-      { clock, random: raft.random, createCore, createCalendar: plainCalendar },
+      {
+        ...{ clock, random: raft.random, createCore, createCalendar: plainCalendar },
+        observeMachine: machine =>
+          slowDownSnapshots(machine, {
+            ...{ node: id, clock, judge: this.#parts.judge, mayDelay: () => this.#mayBlock },
+            chance: Prng.stream(this.#parts.seed, 'slow snapshots', id, member.starts),
+          }),
+      },
     );
     this.#nodes.set(incarnation, node);
     incarnation.driver = node.driver as Driver;

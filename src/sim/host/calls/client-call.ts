@@ -42,6 +42,15 @@ export class SimClientCall {
     return this.#remote?.queuedBytes ?? 0;
   }
 
+  get hasEnded(): boolean {
+    return this.#hasEnded;
+  }
+
+  /** Whether the client keeps the server from sending, by not reading this call or others on its connection. */
+  get isHeldUp(): boolean {
+    return this.#isPaused || this.#connection.isHeldUp;
+  }
+
   send(message: Uint8Array): void {
     const copy = new Uint8Array(message);
     this.#toRemote(remote => remote.receive(copy));

@@ -4,6 +4,7 @@
 import { Prng } from '../../time/prng.ts';
 import type { FaultClass, FaultRecord, Plan } from '../../types.ts';
 import { sleep, unexpected } from '../context.ts';
+import type { Pod } from '../platform/pod.ts';
 import { BACKUP_FAULTS } from './backups.ts';
 import type { Episode, Fault, Faults, FaultTarget } from './fault.ts';
 import { PROCESS_FAULTS } from './processes.ts';
@@ -28,7 +29,7 @@ export function drawEpisode(
 ): { drawn: FaultClass[]; faults: Faults; random: Prng } {
   const random = Prng.stream(seed, 'episode', index);
   const faults = index === 0 ? FAULTS_AT_INSTALL : FAULTS;
-  const classes = plan.classes.filter(name => name in faults);
+  const classes = plan.singleFault ? [] : plan.classes.filter(name => name in faults);
   const length =
     classes.length === 0 ? 0 : index === 0 ? random.below(2) : random.between(1, FAULTS_MAX);
   const drawn = Array.from({ length }, () => random.pick(classes));
@@ -62,6 +63,13 @@ export class Episodes {
       ...running,
       sleep(context, drawn.length === 0 && index > 0 ? plan.faultEveryMs : 0),
     ]);
+    return episode;
+  }
+
+  /** An episode of one fault, which strikes only this pod. */
+  async runOne(name: FaultClass, victim: Pod): Promise<Episode> {
+    const episode: Episode = { drawn: [name], victim, struck: [], pending: new Set(), checks: [] };
+    if (this.#only?.includes(1) !== false) await this.#strike(episode, 1, name, FAULTS[name]!);
     return episode;
   }
 

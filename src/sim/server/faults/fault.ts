@@ -30,6 +30,10 @@ export interface FaultTarget {
 export interface Episode {
   readonly drawn: readonly FaultClass[];
   readonly struck: FaultClass[];
+  /** In a run with a single fault: the only pod that the fault may strike. */
+  readonly victim?: Pod;
+  /** A partition has cut only the packets to its pods. */
+  isDeaf?: boolean;
   /** Work that waits for a working cluster, such as the chart's hook, by its description. */
   readonly pending: Set<string>;
   /** A fault has changed one member's flags, and will change them back. */
@@ -52,12 +56,13 @@ export type Fault = (strike: Strike) => Promise<void> | void;
 export type Faults = Partial<Record<FaultClass, Fault>>;
 
 /** A random pod, often the leader. */
-export function onePod({ platform: { main }, random }: Strike): Pod {
-  return (random.chance(0.3) && main.leader) || random.pick(main.pods);
+export function onePod({ platform: { main }, random, episode }: Strike): Pod {
+  return episode.victim ?? ((random.chance(0.3) && main.leader) || random.pick(main.pods));
 }
 
 /** All pods, a random number of them, or those that a rollout has not reached. */
-export function somePods({ platform: { main }, random }: Strike, allRate: number): Pod[] {
+export function somePods({ platform: { main }, random, episode }: Strike, allRate: number): Pod[] {
+  if (episode.victim) return [episode.victim];
   const { pods } = main;
   const outdated = pods.filter(pod => pod.values !== null && pod.values !== main.values);
   if (outdated.length > 0 && random.chance(0.5)) return outdated;

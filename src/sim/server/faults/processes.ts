@@ -29,6 +29,7 @@ export const PROCESS_FAULTS: Faults = {
     const { random } = strike;
     const pods = somePods(strike, 0.6);
     strike.record(`${namesOf(pods)} will crash at a disk operation`);
+    if (strike.episode.victim) return strike.episode.victim.crashAt(random.between(1, 40));
     for (const pod of pods) {
       if (random.chance(0.3)) pod.crashAt(random.between(1, 40));
       else if (random.chance(0.4)) crashInLargeTxn(pod, random);
@@ -65,6 +66,7 @@ export const PROCESS_FAULTS: Faults = {
     strike.record(
       `${namesOf(side)}: cut off${links.length > out.length ? '' : ' in one direction'}`,
     );
+    strike.episode.isDeaf = links === back;
     for (const link of links) network.cut(...link);
     await platform.outage('network', lasting(strike, 500, 20_000));
     for (const link of links) network.heal(...link);

@@ -161,8 +161,8 @@ function canFormMajority(
 async function hangingDisks(strike: Strike): Promise<void> {
   const { pods: all, leader } = strike.platform.main;
   const followers = all.filter(pod => pod !== leader);
-  const pods =
-    followers.length > 0 && strike.random.chance(0.5) ? followers : somePods(strike, 0.2);
+  const mayBeFollowers = followers.length > 0 && !strike.episode.victim;
+  const pods = mayBeFollowers && strike.random.chance(0.5) ? followers : somePods(strike, 0.2);
   const volumes = pods.map(({ volume }) => volume);
   strike.record(`the disks of ${namesOf(pods)} hang`);
   for (const volume of volumes) volume.isHanging = true;

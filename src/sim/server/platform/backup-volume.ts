@@ -21,6 +21,8 @@ export class BackupVolume {
   readonly volume: SimVolume;
   /** While this is positive, a process that starts finds no backup directory. */
   unmounts = 0;
+  /** Called with each new backup, before it gets its name. */
+  onVerified: (backup: KnownBackup) => void = () => {};
   readonly #context: RunContext;
   readonly #backups = new Map<string, KnownBackup>();
 
@@ -37,7 +39,9 @@ export class BackupVolume {
     const parsed = parseBackupName(name)!;
     const cluster = innerId(BigInt(`0x${parsed.cluster}`));
     const madeAtMs = this.#context.world.nowMs;
-    this.#backups.set(name, { ...parsed, name, cluster, owner, madeAtMs, isDamaged: false });
+    const backup = { ...parsed, name, cluster, owner, madeAtMs, isDamaged: false };
+    this.#backups.set(name, backup);
+    this.onVerified(backup);
   }
 
   /** Whether a temporary file is about to get this name. */

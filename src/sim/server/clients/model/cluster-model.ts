@@ -84,6 +84,10 @@ export class ClusterModel {
     return at < 0 || index > this.index ? null : this.#steps.slice(at);
   }
 
+  statesAt(revision: number): State[] {
+    return this.#steps.map(({ state }) => state).filter(({ kv }) => kv.revision === revision);
+  }
+
   promiseLease(lease: bigint, untilMs: number): void {
     this.#promisedMs.set(Number(lease), untilMs);
   }

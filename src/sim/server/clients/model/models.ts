@@ -6,12 +6,17 @@ import type { Entry } from '../../../../raft/types.ts';
 import type { Endpoint } from '../../../host/calls/connection.ts';
 import type { Judge } from '../../../oracles/judge.ts';
 import { ClusterModel } from './cluster-model.ts';
+import { checkRestored } from './restored.ts';
 
 export class Models {
   readonly #judge: Judge;
   readonly #models = new Map<string, ClusterModel>();
   /** The clusters whose history may have forked. */
   readonly #excused = new Set<number>();
+  /** The clusters in which a member has applied a command. */
+  readonly #begun = new Set<number>();
+  /** The clusters whose models lack some of their states. */
+  readonly #incomplete = new Set<number>();
 
   constructor(judge: Judge) {
     this.#judge = judge;
@@ -58,15 +63,37 @@ export class Models {
     const { cluster } = member.membership;
     if (cluster === 0 || this.#excused.has(cluster) || process.isDead) return null;
     if (known !== undefined && member.kv.applied.index <= known.index) return known;
-    if (known !== undefined) this.#judge.mark('model restarted');
+    if (known !== undefined) {
+      this.#judge.mark('model restarted');
+      this.#incomplete.add(cluster);
+    }
+    const isFirst = !this.#begun.has(cluster);
+    this.#begun.add(cluster);
     this.#models.delete(keyOf(endpoint));
     try {
-      this.#models.set(keyOf(endpoint), new ClusterModel(process.world, this.#judge, member));
+      const model = new ClusterModel(process.world, this.#judge, member);
+      this.#models.set(keyOf(endpoint), model);
+      if (isFirst) this.#compareWithPredecessor(endpoint, model);
     } catch (error) {
       // The store is damaged, which its member has to find by itself.
       if (!(error instanceof BackendError)) throw error;
+      this.#incomplete.add(cluster);
     }
     return this.of(endpoint);
+  }
+
+  #compareWithPredecessor({ member, process }: Endpoint, model: ClusterModel): void {
+    const { cluster, origin, predecessors: [source] = [] } = member.membership.committedVersion();
+    // A recovered cluster continues its member's log. It has an origin, or still replays the entries of its predecessor.
+    if (origin !== null || cluster !== member.membership.cluster) return;
+    if (source?.position === undefined) return;
+    if (this.#excused.has(source.cluster) || this.#incomplete.has(source.cluster))
+      return this.#judge.mark('restore not compared');
+    const predecessors = [...this.#models]
+      .filter(([key]) => key.endsWith(` ${source.cluster}`))
+      .map(([, one]) => one);
+    const backup = { predecessors, revision: source.position };
+    checkRestored(this.#judge, process.node, model.state, backup);
   }
 }
 

@@ -12,6 +12,8 @@ import { decodeWatchResponse, emptyWatchCreateRequest } from '../../../../api/wa
 import { encodeWatchRequest } from '../../../../api/watch-request-codec.ts';
 import { checkWatch } from '../../../../check/watch.ts';
 import type { WatchResponse as Received } from '../../../../check/watch-types.ts';
+import type { SimClientCall } from '../../../host/calls/client-call.ts';
+import type { Endpoint } from '../../../host/calls/connection.ts';
 import { WATCH_PROPERTIES } from '../../../workloads/watch-clients.ts';
 import type { CallOracle } from '../call-oracle.ts';
 import type { Caller } from '../caller.ts';
@@ -20,6 +22,10 @@ import { onKeys } from '../model/permissions.ts';
 import { drawOwner, drawRange, drawRevision, prefixRange } from './keys.ts';
 
 const STREAMS = 3;
+/** A stream that has been silent for this long, while nothing held it up, must have caught up. */
+const SILENT_MS = 2000;
+const CATCH_UP_MS_MAX = 20_000;
+const POLL_MS = 250;
 
 export async function watch(caller: Caller): Promise<void> {
   const { random, model } = caller;
@@ -46,13 +52,13 @@ async function watchOnce(
   caller: Caller,
   create: WatchCreateRequest,
 ): Promise<{ responses: Received[]; oracle: CallOracle }> {
-  const { random, context } = caller;
+  const { random, context, endpoint } = caller;
   const encoded = (request: WatchRequest): Uint8Array => toBytes(encodeWatchRequest, request);
   const ms = random.between(500, 8000);
   const { call, oracle, ended } = caller.stream(
     methods.watch.watch,
     encoded({ kind: 'create', create }),
-    { isLocal: true, deadlineMs: ms + 500 },
+    { isLocal: true, deadlineMs: ms + CATCH_UP_MS_MAX + SILENT_MS },
   );
   const responses: Received[] = [];
   call.onMessage = message => {
@@ -65,13 +71,35 @@ async function watchOnce(
     if (last !== undefined) oracle.checkPermission(onKeys('read', create), last.kv!.modRevision);
   };
   await context.sleep(ms);
+  const { revision } = endpoint.member.watches;
+  if (await fallsSilent(caller, endpoint, call, responses))
+    checkStream(oracle, create, responses, revision);
   if (random.chance(0.1))
     call.send(encoded({ kind: 'create', create: { ...create, startRevision: -1 } }));
   // The answer promises that no earlier event is missing.
   call.send(encoded({ kind: 'progress' }));
   if (random.chance(0.5)) call.send(encoded({ kind: 'cancel', cancel: create }));
-  await ended;
+  await Promise.race([ended, context.sleep(500)]);
+  call.cancel();
   return { responses, oracle };
+}
+
+/** Resolves to true once the stream is open and silent, although its server runs and its client reads. */
+async function fallsSilent(
+  { context }: Caller,
+  endpoint: Endpoint,
+  call: SimClientCall,
+  responses: readonly Received[],
+): Promise<boolean> {
+  let [silentMs, count] = [0, responses.length];
+  for (let ms = 0; ms < CATCH_UP_MS_MAX && silentMs < SILENT_MS; ms += POLL_MS) {
+    await context.sleep(POLL_MS);
+    if (call.hasEnded || !endpoint.isOpen) return false;
+    const isFree = endpoint.process.admits() && !call.isHeldUp;
+    silentMs = isFree && responses.length === count ? silentMs + POLL_MS : 0;
+    count = responses.length;
+  }
+  return silentMs >= SILENT_MS;
 }
 
 function receivedOf({
@@ -102,7 +130,12 @@ function nextRevision(start: number, response: Received): number {
   }
 }
 
-function checkStream(oracle: CallOracle, create: WatchCreateRequest, responses: Received[]): void {
+function checkStream(
+  oracle: CallOracle,
+  create: WatchCreateRequest,
+  responses: Received[],
+  mustReach?: number,
+): void {
   const { model } = oracle;
   if (model === null || responses.length === 0) return;
   const { startRevision, filters, prevKv } = create;
@@ -113,7 +146,7 @@ function checkStream(oracle: CallOracle, create: WatchCreateRequest, responses: 
   ];
   const request = { ...rangeOf(create), startRevision, prevKv, noPut, noDelete };
   const history = { revisions: model.revisions, compactRevision: model.state.compactRevision };
-  const [violation] = checkWatch(history, { request, responses });
+  const [violation] = checkWatch(history, { request, responses, mustReach });
   oracle.check(
     WATCH_PROPERTIES[violation?.property ?? 'complete'],
     violation === undefined,

@@ -236,6 +236,13 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
         'Make sure that apply() is deterministic. Then move the data directory of the node away, and start it with rejoin: true.',
     },
   },
+  SET_ASIDE_UNVERIFIED: {
+    severity: 'warning',
+    meaning:
+      'The member was replaced, and could not prove that the cluster has every write in its old files.',
+    advice:
+      'If no member was started from an old copy of its volume, and nothing was restored or recovered, delete the folder in the details. Otherwise copy it away first. To keep it in place, delete only its file UNVERIFIED.',
+  },
   TWO_CLUSTERS: {
     severity: 'critical',
     impact: 'impaired',

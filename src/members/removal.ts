@@ -4,10 +4,10 @@
 // being added. A peer whose log has diverged from this one can't remove the node, which then stops as diverged: the data
 // of a removed node may be set aside, and here it may be the only copy of acknowledged writes.
 
-import { committedDifference } from '../raft/marks.ts';
 import { type LogIndex, NO_NODE, type NodeId } from '../raft/types.ts';
 import type { Introduction } from '../wire/introduction.ts';
 import type { Context } from './context.ts';
+import { compareHistories, evidenceOf } from './fork.ts';
 import { MembershipPoll } from './poll.ts';
 
 /** A leader that has applied its own removal also needs this time, to tell its followers of the commit. */
@@ -126,10 +126,12 @@ export class Removal {
     const node = this.#node;
     this.#state = { kind: 'removed' };
     if (report === null) return node.emit({ kind: 'removed', by: 'log' });
-    const own = node.facts.history;
-    const index = own && report.history ? committedDifference(own, report.history) : null;
-    if (index === null) node.emit({ kind: 'removed', by: 'peer' });
-    else node.emit({ kind: 'diverged', index, peerAddress: report.address });
+    const { history } = node.facts;
+    const own = history ? evidenceOf(history, report.history?.commitIndex ?? 0) : null;
+    // The files stay in place, and are compared again before they are set aside.
+    const found = compareHistories([own], { ...report, origin: null });
+    if (found.kind !== 'forked') node.emit({ kind: 'removed', by: 'peer' });
+    else node.emit({ kind: 'diverged', index: found.index, peerAddress: report.address });
   }
 
   #isAddedAfter(index: LogIndex, reported: Introduction | null): boolean {

@@ -4,7 +4,7 @@
 //
 // A list of marks is in log order and has no gaps. It says nothing about the log before its first mark.
 
-import type { Entry, History, LogIndex, Mark, PersistentState } from './types.ts';
+import type { Entry, LogIndex, Mark, PersistentState } from './types.ts';
 
 /** The newest marks that a replica remembers; older ones are dropped. */
 export const MARKS_MAX = 256;
@@ -33,15 +33,6 @@ export function isSameMark(a: Mark, b: Mark): boolean {
 export function lacks(marks: readonly Mark[], mark: Mark): boolean {
   const reachesBack = marks.length > 0 && marks[0]!.index <= mark.index;
   return reachesBack && !marks.some(other => isSameMark(other, mark));
-}
-
-/** The first index at which two logs are known to have committed different entries; null if there is none. */
-export function committedDifference(a: History, b: History): LogIndex | null {
-  const index = Math.min(
-    a.marks.find(mark => lacks(b.marks, mark))?.index ?? Infinity,
-    b.marks.find(mark => lacks(a.marks, mark))?.index ?? Infinity,
-  );
-  return index <= Math.min(a.commitIndex, b.commitIndex) ? index : null;
 }
 
 /** Adds the field to a new message, unless there are no marks: codecs of other drivers don't expect it. */

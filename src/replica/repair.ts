@@ -4,7 +4,8 @@
 // and its files stay in place. The leader commits the request in the full configuration, then removes the old replica,
 // and only then adds the new one (members/next-change.ts). A member that lists the new replica id therefore proves that
 // a quorum of the others has every committed entry. Only then are the damaged files set aside, unless
-// they have committed entries that the cluster lacks: that can happen after a start from old copies of volumes.
+// they have committed entries that the cluster lacks: that can happen after a start from old copies of volumes. If the
+// damage hides whether they have any, the node reports the folder until an operator has seen it (set-aside-check.ts).
 //
 // With automatic membership, a removed member joins again in the same way, once it is declared (docs/adr/0033).
 
@@ -22,16 +23,17 @@ import { KontikiError, messageOf } from '../base/errors.ts';
 import { hasCode } from '../base/files.ts';
 import { Application } from '../members/application.ts';
 import { encodeEmptyNodeStatus } from '../members/empty-node-status.ts';
-import { forkIndex } from '../members/fork.ts';
-import type { NodeId, PartialHistory } from '../raft/types.ts';
+import { type Comparison, compareHistories, type Evidence } from '../members/fork.ts';
+import type { NodeId } from '../raft/types.ts';
 import { DAMAGE_ADVICE, type Identity } from '../storage/log-store.ts';
-import { type DamagedStore, KEEP_IF_FORKED } from '../storage/set-aside.ts';
+import type { DamagedStore, RepairableStore } from '../storage/set-aside.ts';
 import type { GuardedTransport } from '../transport/transport.ts';
 import type { Introduction, PeerAddress } from '../wire/introduction.ts';
 import { WIRE_VERSION, WIRE_VERSION_MIN } from '../wire/message.ts';
 import { divergedFromCluster } from './driver/diverged.ts';
 import { isRemoval, NotRepairedError } from './driver/errors.ts';
 import { explainUnlisted } from './members/auto-members-texts.ts';
+import { MAY_HOLD_WRITES } from './set-aside-check.ts';
 
 /** The time to wait for the replacement. After it the start fails, and a supervisor's next start tries again. */
 export const REPAIR_WAIT_MS = 30_000;
@@ -66,9 +68,9 @@ export interface RepairParts {
   readonly signal?: AbortSignal | undefined;
   /** This process was a working member before its removal, so its list is not a new one. */
   readonly hasServed?: boolean | undefined;
-  openDamaged(): Promise<DamagedStore>;
+  openDamaged(): Promise<RepairableStore>;
   /** What a state machine with its own durable state has applied. Called while the directory is locked. */
-  readStateHistory?: (() => Promise<PartialHistory>) | undefined;
+  readStateHistory?: (() => Promise<Evidence>) | undefined;
   connect(stored: Identity | null): RepairLinks | Promise<RepairLinks>;
 }
 
@@ -98,14 +100,25 @@ export async function replaceReplica(
     const request = new ReplacementRequest(links, birth, parts, !isDamaged && parts.hasServed);
     const obstacle = await request.wait(isDamaged ? 'limited' : 'unlimited');
     if (obstacle !== null) throw isDamaged ? notRepaired(failure, obstacle) : failure;
-    await refuseIfDiverged(store, request.confirmation!, failure, parts);
+    const found = await compareFiles(store, request.confirmation!, parts);
+    if (found.kind === 'forked')
+      await stopAsDiverged(
+        store,
+        divergedFromCluster(found.index, parts.words).text,
+        failure,
+        parts,
+      );
+    const facts = { isRemoved: !isDamaged, isVerified: found.kind === 'same' };
     const { clusterId, nodeId } = links.identity;
-    const kept = await store.setAside({ clusterId, nodeId, birth }, failure.message);
+    const kept = await store.setAside({ clusterId, nodeId, birth }, failure.message, facts);
+    const fate = facts.isVerified
+      ? 'The cluster has all their writes, so delete them once the node is healthy.'
+      : MAY_HOLD_WRITES;
     parts.log(
       'warn',
       isDamaged
-        ? `the cluster has replaced this node, which now fetches the data again. Its damaged files are kept in ${kept}. Check the disk, and delete them once the node is healthy. ${KEEP_IF_FORKED}`
-        : `the cluster has added this node again, which now fetches the data. Its files from before the removal are kept in ${kept}. Delete them once the node is healthy. ${KEEP_IF_FORKED}`,
+        ? `the cluster has replaced this node, which now fetches the data again. Its damaged files are kept in ${kept}. ${fate} Check the disk.`
+        : `the cluster has added this node again, which now fetches the data. Its files from before the removal are kept in ${kept}. ${fate}`,
     );
   } finally {
     await store.close();
@@ -247,28 +260,24 @@ class ReplacementRequest {
   }
 }
 
-async function refuseIfDiverged(
+/** @param theirs The handshake of a member that lists the new replica. */
+async function compareFiles(
   store: DamagedStore,
   theirs: Introduction,
-  failure: KontikiError,
-  parts: RepairParts,
-): Promise<void> {
-  const { log, words, readStateHistory } = parts;
-  if (theirs.history === undefined) return;
-  const unreadable = (what: string) => (error: unknown) =>
+  { log, readStateHistory }: RepairParts,
+): Promise<Comparison> {
+  const unreadable = (what: string) => (error: unknown) => {
     log('warn', `the ${what} can't be compared with the cluster's log: ${messageOf(error)}`);
-  const inLog = await store.readHistory?.().catch(unreadable('log'));
+    return null;
+  };
+  const inLog = (await store.readHistory?.().catch(unreadable('log'))) ?? null;
   const inState = await readStateHistory?.().catch(error => {
     // A failed sync says nothing about the database, so the next start compares again.
     if (hasCode(error, 'EIO')) throw error;
-    unreadable('database')(error);
+    return unreadable('database')(error);
   });
-  const index = forkIndex(
-    [inLog, inState].flatMap(history => history ?? []),
-    theirs,
-  );
-  if (index === null) return;
-  await stopAsDiverged(store, divergedFromCluster(index, words).text, failure, parts);
+  const files = inState === undefined ? [inLog] : [inLog, inState];
+  return compareHistories(files, { ...theirs, replacedAt: theirs.index });
 }
 
 /** The files may hold the only copy of acknowledged writes, so the operator has to choose a history. */

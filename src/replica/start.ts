@@ -4,9 +4,11 @@
 import { KontikiError } from '../base/errors.ts';
 import { planStart, type StartFacts } from '../members/start/plan.ts';
 import type { Identity, LogStore } from '../storage/log-store.ts';
-import { KEEP_IF_FORKED, type SetAsideRoom } from '../storage/set-aside.ts';
+import { type SetAsideRoom, UNVERIFIED } from '../storage/set-aside.ts';
 import { isRemoval, LostLogError, startError } from './driver/errors.ts';
 import { type RepairParts, replaceReplica } from './repair.ts';
+
+const KEEP_IF_FORKED = `A folder with the file ${UNVERIFIED}, or from 0.5 or earlier, may hold acknowledged writes that the cluster lacks: copy it away first.`;
 
 export type MemberIds = Pick<Identity, 'clusterId' | 'nodeId'>;
 

@@ -11,6 +11,7 @@ import {
   image,
   snapshotAt,
 } from '../../test/conformance/storage-fixtures.ts';
+import { RemovedError } from './data-loss-marker.ts';
 import { batchBytes } from './log/batch.ts';
 import { StorageError } from './log-store.ts';
 import { MemoryDisk } from './memory/disk.ts';
@@ -285,6 +286,17 @@ test('D05: condemned data is never opened again, and says why', async () => {
     expect(found?.code).toBe('LOST');
     expect(found?.message).toBe('data/condemned says: entries 4 to 9 are lost.');
   }
+});
+
+test.each([
+  ['REMOVED: node 1 has left.', true],
+  ['node 1 was removed from its cluster, and has ended.', true],
+  ['NON_DETERMINISTIC_APPLY: the result "ann was removed from its cluster" differs.', false],
+])('the marker %j is a removal: %s', async (reason, isRemoval) => {
+  const disk = await crashedLog();
+  await (await open(disk)).condemn(reason);
+  disk.crash({ unsynced: 'lost' });
+  expect((await open(disk).catch(error => error)) instanceof RemovedError).toBe(isRemoval);
 });
 
 test('a process crash does not make unsynced bytes count as durable', async () => {

@@ -1,12 +1,17 @@
 // The data-loss marker: the file `condemned` keeps a data directory from being opened after it has lost acknowledged
 // data, or its node was removed. Without it a supervisor would restart the node again and again, and the node could
 // vote each time.
+//
+// The file holds the message of the error that stopped the node. Since 0.6 that begins with the error's code.
 
 import type { Disk } from './disk.ts';
 import { StorageError } from './log-store.ts';
 
 export const MARKER_FILE = 'condemned';
 const REASON_BYTES_MAX = 4096;
+const CODE = /^([A-Z_]+): /;
+/** The words by which 0.5 and earlier recognise a removal. The error `REMOVED` keeps them, for a rollback. */
+const REMOVAL_WITHOUT_CODE = 'was removed from its cluster';
 /** A crash may come between creating the file and writing the reason. */
 const NO_REASON = 'this node was removed, or has lost data; the log of its last run says which.';
 
@@ -30,7 +35,7 @@ export async function checkNoDataLossMarker(disk: Disk, names: readonly string[]
   const file = await disk.open(MARKER_FILE, 'never');
   const reason = new TextDecoder().decode(await file.read(0, REASON_BYTES_MAX));
   await file.close();
-  const message = `${disk.describe(MARKER_FILE)} says: ${reason || NO_REASON}`;
+  const message = `${disk.describe(MARKER_FILE)} says: ${reason.replace(CODE, '') || NO_REASON}`;
   throw isRemovalReason(reason)
     ? new RemovedError('LOST', message)
     : new StorageError('LOST', message);
@@ -39,10 +44,7 @@ export async function checkNoDataLossMarker(disk: Disk, names: readonly string[]
 /** The directory is refused because its node was removed from the cluster. The disk is not at fault. */
 export class RemovedError extends StorageError {}
 
-/**
- * The marker file holds only the message of the error that stopped the node, and older releases have written such
- * files, so a removal can be recognized only by its text. The message of the error `REMOVED` must keep these words.
- */
 export function isRemovalReason(reason: string): boolean {
-  return reason.includes('was removed from its cluster');
+  const code = CODE.exec(reason)?.[1];
+  return code === undefined ? reason.includes(REMOVAL_WITHOUT_CODE) : code === 'REMOVED';
 }

@@ -3,12 +3,19 @@
 //   diverged   why this node's history conflicts with its cluster's (docs/adr/0023); `kontiki recover` removes it
 //   answers    checksums of the state machine's recent results, compared after a restart (docs/adr/0015)
 
+import { adviceText } from '../base/advice/advice.ts';
+import { DIVERGED_ADVICE } from '../base/advice/stored-data.ts';
+import { LIBRARY_WORDING } from '../base/advice/wording.ts';
 import type { Disk } from './disk.ts';
 import { replaceFile } from './identity.ts';
 import type { NoteName, Notes } from './log-store.ts';
 
 const NAMES: readonly NoteName[] = ['diverged', 'answers'];
 const NOTE_BYTES_MAX = 4 * 1024 * 1024;
+const ANY_PROGRAM = {
+  rejoining: 'start the member again (an embedded node with `rejoin: true`)',
+  recovery: '`kontiki recover` or recoverCluster()',
+};
 
 /** Reads the files that exist. `names` lists the data directory. */
 export async function readNotes(disk: Disk, names: readonly string[]): Promise<Notes> {
@@ -20,7 +27,14 @@ export async function readNotes(disk: Disk, names: readonly string[]): Promise<N
     await file.close();
     notes[name] = new TextDecoder().decode(bytes);
   }
+  if (notes.diverged?.replaceAll('\0', '').trim() === '') notes.diverged = noReason(disk);
   return notes;
+}
+
+/** The file keeps the node stopped even if it has lost its content. */
+function noReason(disk: Disk): string {
+  const advice = adviceText(DIVERGED_ADVICE, { ...LIBRARY_WORDING, ...ANY_PROGRAM });
+  return `${disk.describe('diverged')} shows that this member's history differs from its cluster's, and the log of an earlier run says where. This member keeps its data. ${advice}.`;
 }
 
 /** Durably replaces the file; null removes it. */

@@ -5,7 +5,7 @@
 //   condemned      why this data must never be used again, if so (data-loss-marker.ts)
 //   diverged       why this node's history conflicts with its cluster's, if so (notes.ts)
 //   answers        checksums of the state machine's recent results (notes.ts)
-//   damaged-N/     the files of a former replica, after an automatic repair (set-aside.ts)
+//   damaged-N/     the files of a former replica, after an automatic repair, perhaps with the file UNVERIFIED (set-aside.ts)
 //   removed-N/     the files of a removed replica, after automatic membership has added the node again
 //   salvaged-N/    the files that a recovery from damage has replaced (salvage/rewrite.ts)
 //   lock           held while the store is open
@@ -44,7 +44,7 @@ import {
 } from './log-store.ts';
 import { readNotes, writeNote } from './notes.ts';
 import { readRecoveryRecord, writeRecoveryRecord } from './recovery-record.ts';
-import { hasSetAside } from './set-aside.ts';
+import { findUnverified, hasSetAside, type UnverifiedFolders } from './set-aside.ts';
 import { removeReceivedParts, SNAPSHOT_DIR, SnapshotFiles } from './snapshots/files.ts';
 
 export interface LogStoreOptions {
@@ -105,6 +105,7 @@ export async function openLogStore(request: OpenLogStore): Promise<FileLogStore>
       lock,
       notes,
       hasSetAside: hasSetAside(names),
+      unverified: await findUnverified(disk, names),
       ...files,
     });
   } catch (error) {
@@ -215,6 +216,7 @@ async function checkLogExists(
 }
 
 interface Parts {
+  readonly unverified: readonly string[];
   readonly hasSetAside: boolean;
   readonly disk: Disk;
   readonly identity: Identity;
@@ -225,9 +227,10 @@ interface Parts {
   readonly recovered: PersistentState | null;
 }
 
-export class FileLogStore implements LogStore {
+export class FileLogStore implements LogStore, UnverifiedFolders {
   #identity: Identity;
   readonly hasSetAside: boolean;
+  readonly unverified: readonly string[];
   readonly recovered: PersistentState | null;
   readonly notes: Notes;
   readonly #disk: Disk;
@@ -239,8 +242,9 @@ export class FileLogStore implements LogStore {
   /** Serializes the writes of small files: resolves when the latest one has finished. */
   #lastSmallWrite: Promise<void> = Promise.resolve();
 
-  constructor({ disk, identity, lock, notes, snapshots, wal, recovered, hasSetAside }: Parts) {
-    this.hasSetAside = hasSetAside;
+  constructor({ disk, identity, lock, notes, snapshots, wal, recovered, ...setAside }: Parts) {
+    this.hasSetAside = setAside.hasSetAside;
+    this.unverified = setAside.unverified;
     this.notes = notes;
     this.#identity = identity;
     this.recovered = recovered;
@@ -252,6 +256,10 @@ export class FileLogStore implements LogStore {
 
   get identity(): Identity {
     return this.#identity;
+  }
+
+  async findUnverified(): Promise<string[]> {
+    return findUnverified(this.#disk, await this.#disk.list(''));
   }
 
   timeSyncs(stopwatch: Stopwatch): void {

@@ -3,11 +3,13 @@
 //
 // A data-loss marker exists throughout the move. After a crash the directory is therefore refused as damaged again, and
 // the next repair continues in the same `damaged-N/`, whose README is written last.
+//
+// The empty file `UNVERIFIED` marks a folder that may hold acknowledged writes which the cluster lacks. The node reports a
+// problem until an operator deletes that file, or the folder.
 
 import type { PartialHistory } from '../raft/types.ts';
 import {
   checkNoDataLossMarker,
-  isRemovalReason,
   MARKER_FILE,
   RemovedError,
   removeDataLossMarker,
@@ -21,15 +23,12 @@ import { readNotes, writeNote } from './notes.ts';
 import { readCommittedHistory } from './salvage/committed-history.ts';
 import { SNAPSHOT_DIR } from './snapshots/files.ts';
 
-/** Damage can hide the part of a history that has diverged from the cluster's. */
-export const KEEP_IF_FORKED =
-  'If any member was started from an old copy of its volume, keep the files: they may hold acknowledged writes that the cluster lacks.';
-
 const SET_ASIDE = /^(?:damaged|removed)-(\d{1,9})$/;
 const README = 'README';
+export const UNVERIFIED = 'UNVERIFIED';
 const IDENTITY_BYTES_MAX = 4096;
 const MARKER_REASON =
-  'this replica was replaced, and its files were being set aside when the node stopped.';
+  'STORAGE_LOST: this replica was replaced, and its files were being set aside when the node stopped.';
 
 /** The only files and directories that move. Anything else, such as a peer key or a user's file, stays in place. */
 const REPLICA_FILES = [LOG_DIR, SNAPSHOT_DIR, 'db', 'followed', 'diverged', 'answers'];
@@ -49,6 +48,23 @@ export interface DamagedStore {
   close(): Promise<void>;
 }
 
+export interface SetAsideFacts {
+  readonly isRemoved: boolean;
+  /** The cluster is known to have every write in the files. */
+  readonly isVerified: boolean;
+}
+
+export interface RepairableStore extends DamagedStore {
+  setAside(next: Identity, reason: string, facts?: SetAsideFacts): Promise<string>;
+}
+
+/** Implemented by a store on a disk. */
+export interface UnverifiedFolders {
+  /** The paths of the folders that had the file `UNVERIFIED` when the store was opened. */
+  readonly unverified: readonly string[];
+  findUnverified(): Promise<string[]>;
+}
+
 /** The folders that were set aside, and an estimate of the room that the new replica needs beside them. */
 export interface SetAsideRoom {
   readonly folders: readonly string[];
@@ -57,7 +73,7 @@ export interface SetAsideRoom {
 }
 
 /** Locks the directory, and changes nothing in it. */
-export async function openDamagedStore(disk: Disk): Promise<DamagedStore> {
+export async function openDamagedStore(disk: Disk): Promise<RepairableStore> {
   const lock = await disk.lock('lock');
   try {
     const names = await disk.list('');
@@ -68,7 +84,7 @@ export async function openDamagedStore(disk: Disk): Promise<DamagedStore> {
       diverged,
       readHistory: () => readCommittedHistory(disk, identity),
       markDiverged: reason => markDiverged(disk, reason),
-      setAside: (next, reason) => setAside(disk, next, reason),
+      setAside: (next, reason, facts) => setAside(disk, next, reason, facts),
       close: () => lock.release(),
     };
   } catch (error) {
@@ -80,6 +96,17 @@ export async function openDamagedStore(disk: Disk): Promise<DamagedStore> {
 /** Whether a data directory with these entries holds the files of a former replica. */
 export function hasSetAside(names: readonly string[]): boolean {
   return names.some(name => SET_ASIDE.test(name));
+}
+
+/** `names` lists the data directory. */
+export async function findUnverified(disk: Disk, names: readonly string[]): Promise<string[]> {
+  const found: string[] = [];
+  for (const name of names.filter(name => SET_ASIDE.test(name))) {
+    // A folder that can't be read stops no node, and proves nothing.
+    const files = await disk.list(name).catch(() => [UNVERIFIED]);
+    if (files.includes(UNVERIFIED)) found.push(disk.describe(name));
+  }
+  return found;
 }
 
 /** The removal came from the other history, and its marker would keep `kontiki recover` from using these files. */
@@ -98,16 +125,19 @@ async function readableIdentity(disk: Disk, names: readonly string[]): Promise<I
   }
 }
 
-async function setAside(disk: Disk, next: Identity, reason: string): Promise<string> {
+async function setAside(
+  disk: Disk,
+  next: Identity,
+  reason: string,
+  { isRemoved, isVerified }: SetAsideFacts = { isRemoved: false, isVerified: false },
+): Promise<string> {
   const names = await disk.list('');
   if (!names.includes(MARKER_FILE)) await writeDataLossMarker(disk, MARKER_REASON);
-  const target = await targetDirectory(
-    disk,
-    names,
-    isRemovalReason(reason) ? 'removed-' : 'damaged-',
-  );
+  const target = await targetDirectory(disk, names, isRemoved ? 'removed-' : 'damaged-');
   await disk.makeDir(target);
   await disk.syncDir('');
+  // First, because after a crash the next repair compares only the files that have not moved yet.
+  if (!isVerified) await markUnverified(disk, target);
   for (const name of REPLICA_FILES.filter(name => names.includes(name))) {
     await move(disk, name, `${target}/${name}`);
   }
@@ -120,6 +150,13 @@ async function setAside(disk: Disk, next: Identity, reason: string): Promise<str
   await writeIdentity(disk, { ...next, begun: false });
   await removeDataLossMarker(disk);
   return disk.describe(target);
+}
+
+async function markUnverified(disk: Disk, target: Path): Promise<void> {
+  const file = await disk.open(`${target}/${UNVERIFIED}`, 'ifMissing');
+  await file.sync();
+  await file.close();
+  await disk.syncDir(target);
 }
 
 /** The directory of an interrupted move, or else a new one. */
@@ -157,7 +194,7 @@ async function copyIdentity(disk: Disk, target: Path): Promise<void> {
 
 function readme(reason: string): string {
   return (
-    `These files belonged to a replica that its cluster has replaced. Delete this folder once the node is healthy. ${KEEP_IF_FORKED}\n` +
+    `These files belonged to a replica that its cluster has replaced. Delete this folder once the node is healthy, unless it has the file ${UNVERIFIED}: it may then hold acknowledged writes that the cluster lacks.\n` +
     `They were set aside because of this error: ${reason}\n`
   );
 }

@@ -2,7 +2,7 @@
 // problem's command as it is printed.
 
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, readFileSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { shellWord } from '../../src/base/shell-word.ts';
@@ -201,6 +201,17 @@ test.concurrent('failing backups, a certificate that expires, and a volume that 
   execFileSync('fallocate', ['-l', String(bavail * bsize - 145e6), join(dataDir, 'other')]);
   await finds(cluster, ALL, 'healthy CERTIFICATE_EXPIRING DISK_NEARLY_FULL');
   expect(await runs(cluster, 'DISK_NEARLY_FULL')).toContain(dataDir);
+});
+
+test.concurrent('a member that was repaired although its log could not be read', async () => {
+  await using cluster = await start(['--auto-repair']);
+  await cluster.member(2).terminate();
+  const path = (...names: string[]) => join(cluster.member(2).dataDir, 'member', ...names);
+  for (const name of readdirSync(path('log'))) writeFileSync(path('log', name), 'Z'.repeat(8192));
+  cluster.spawn(2);
+  await finds(cluster, ALL, 'healthy SET_ASIDE_UNVERIFIED');
+  rmSync(path('damaged-1', 'UNVERIFIED'));
+  await finds(cluster, ALL, 'healthy');
 });
 
 test.concurrent('a backup that is to be restored while the data is in place', async () => {

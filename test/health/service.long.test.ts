@@ -227,6 +227,18 @@ test('a node that returns with writes which the others have lost', async () => {
   );
 });
 
+test('a node that was repaired although the end of its history was lost', async () => {
+  const { cluster, observer, start, nodes } = fixedNodes({ autoRepair: true });
+  await start(...ALL);
+  await nodes();
+  await cluster.stop(1);
+  const disk = cluster.disk(1);
+  for (const path of disk.files().filter(path => path.startsWith('log/')))
+    disk.poke(path, 0, new Uint8Array(disk.peek(path)!.length).fill(0x5a));
+  await start(1);
+  await observer.finds(await nodes(), 'healthy SET_ASIDE_UNVERIFIED');
+});
+
 test('a backup that is to be restored while the data is in place', async () => {
   const backups: BackupSettings = { store: new MemoryBackups() };
   const { cluster, observer, start, nodes } = fixedNodes({ backups });

@@ -53,15 +53,18 @@ class Story extends NodeCluster {
     return message;
   }
 
-  /** The code with which a start with automatic repair fails. */
+  /** The code with which a start with automatic repair fails, or else whether the node reports its old files. */
   async repairOf(id: number): Promise<string> {
     try {
       await this.run((await this.start(id, { with: ALL, options: { autoRepair: true } })).ready);
     } catch (error) {
       return (error as { code: string }).code;
     }
+    await this.clock.until(() => this.node(id).health().isReady);
+    const { problems } = this.node(id).health();
+    const isReported = problems.some(({ name }) => name === 'SET_ASIDE_UNVERIFIED');
     await this.stop(id);
-    return 'repaired';
+    return isReported ? 'reported' : 'repaired';
   }
 
   valueAt(id: number): Promise<number> {
@@ -227,11 +230,47 @@ describe('a member that returns with writes which the others have forgotten', ()
 
   test('is repaired on its disk from before the fork, whichever batch is damaged', async () => {
     const story = await Story.fork([4], [1, 1]);
+    const outcomes = [];
     for (const [path, offset] of batchesOf(story.beforeFork).slice(0, -1)) {
       story.putBack(1, story.beforeFork);
       story.disk(1).poke(path, offset + 9, new Uint8Array([0xa5, 0x5a]));
-      expect(await story.repairOf(1)).toBe('repaired');
+      outcomes.push(await story.repairOf(1));
     }
+    // Those are the segment's header, and the batches with the leader's mark and with the last entry.
+    expect(outcomes.filter(one => one !== 'repaired')).toEqual(Array(3).fill('reported'));
+  });
+
+  test('reports its old files if the damage hides the fork, until that is acknowledged', async () => {
+    const story = await Story.fork([1], [4]);
+    const forked = story.backup(1);
+    const outcomes = [];
+    for (const [path, offset] of batchesOf(forked).slice(0, -1)) {
+      story.putBack(1, forked);
+      story.disk(1).poke(path, offset + 9, new Uint8Array([0xa5, 0x5a]));
+      outcomes.push(await story.repairOf(1));
+      if (outcomes.at(-1) !== 'HISTORY_DIVERGED') break;
+    }
+    expect(outcomes.at(-1)).toBe('reported');
+    await story.run((await story.start(1)).ready);
+    await story.clock.advance(10_000);
+    expect(story.node(1).health()).toMatchObject({
+      verdict: 'healthy',
+      problems: [{ detail: expect.stringContaining('damaged-1/UNVERIFIED') }],
+    });
+    await story.disk(1).remove('damaged-1/UNVERIFIED');
+    await story.clock.advance(5000);
+    expect(story.node(1).health().problems).toEqual([]);
+  });
+
+  test('stays stopped, and says why, if the file with the reason is empty', async () => {
+    const story = await Story.fork([4], [1]);
+    await story.returnOf(1);
+    const disk = story.backup(1);
+    await (await disk.open('diverged', 'never')).truncate(0);
+    story.putBack(1, disk);
+    await expect(story.start(1)).rejects.toThrow(
+      /HISTORY_DIVERGED: .*diverged shows that .* To keep the leader's history/,
+    );
   });
 
   test('keeps its data, from which the cluster can go on instead', async () => {

@@ -10,7 +10,8 @@ import { KvMachine } from '../../kv/kv-machine.ts';
 import type { DatabaseHost } from '../../kv/lmdb/host.ts';
 import { openDatabase } from '../../kv/lmdb/open.ts';
 import { readImage } from '../../kv/mvcc/snapshot-stream.ts';
-import type { Entry, PartialHistory, SnapshotMeta } from '../../raft/types.ts';
+import type { Evidence } from '../../members/fork.ts';
+import { type Entry, ORIGIN, type SnapshotMeta } from '../../raft/types.ts';
 import { replayEntries } from '../../replica/driver/apply/rebuild.ts';
 import { stateMarkOf } from '../../replica/driver/apply/state-mark.ts';
 import { diskProblemOf } from '../../replica/driver/errors.ts';
@@ -78,11 +79,8 @@ export async function examineDatabase(
 }
 
 /** Reads only the position, the leadership mark and the address book, so that damage in other records hides nothing. */
-export async function databaseHistory(
-  host: DatabaseHost,
-  directory: string,
-): Promise<PartialHistory> {
-  if (!hasDataFile(host, directory)) return { committed: [], marks: [], books: [] };
+export async function databaseHistory(host: DatabaseHost, directory: string): Promise<Evidence> {
+  if (!hasDataFile(host, directory)) return { committed: [], marks: [], books: [], end: ORIGIN };
   const backend = await openDatabase(host, directory, () => {}, { acceptsDamage: true });
   try {
     const kv = new KvMachine(backend);
@@ -90,7 +88,7 @@ export async function databaseHistory(
     const mark = stateMarkOf(kv);
     // Until its first leader writes, a restored database may hold a mark of the cluster that it came from.
     const marks = mark?.term === applied.term && mark.index <= applied.index ? [mark] : [];
-    return { committed: [...marks, applied], marks, books: [storedBook(kv)] };
+    return { committed: [...marks, applied], marks, books: [storedBook(kv)], end: applied };
   } finally {
     await backend.close();
   }

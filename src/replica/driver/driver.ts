@@ -350,7 +350,7 @@ export class Driver {
     const error = this.#error;
     // If restarted, the node would vote although it has lost data, or answer from a state that no other node has.
     const isHalted = error !== null && DATA_UNUSABLE_CODES.has(error.code) && this.#loop !== null;
-    if (isHalted) await this.#logFailureOf('storage', store.condemn(error.text));
+    if (isHalted) await this.#logFailureOf('storage', store.condemn(error.message));
     await this.#logFailureOf('storage', store.close());
   }
 

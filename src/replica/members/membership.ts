@@ -22,6 +22,7 @@ import type { Introduction } from '../../wire/introduction.ts';
 import { FORMATS_DEFAULT } from '../../wire/message.ts';
 import { startError } from '../driver/errors.ts';
 import type { Machine } from '../driver/machine.ts';
+import { SetAsideCheck } from '../set-aside-check.ts';
 import { mismatchText, rolloutWaitText, UNUSED } from './auto-members-texts.ts';
 import { Changes, type MemberChange } from './changes.ts';
 import { CoreHost, type MembershipParts } from './core-host.ts';
@@ -40,6 +41,7 @@ export class Membership {
   readonly #host: CoreHost;
   readonly #changes: Changes;
   readonly #restoreFrom: RestoreFromCheck;
+  readonly #setAside: SetAsideCheck;
   #settleReady!: { resolve(): void; reject(error: KontikiError): void };
   #isMarking = false;
 
@@ -49,6 +51,7 @@ export class Membership {
     this.#host = new CoreHost(parts, () => this.#changes.removed());
     this.#changes = new Changes(parts, this.#host);
     this.#restoreFrom = new RestoreFromCheck(parts);
+    this.#setAside = new SetAsideCheck(parts.store, parts.clock);
     this.members = new Members(this.#changes, parts);
     this.ready = new Promise((resolve, reject) => {
       this.#settleReady = { resolve, reject };
@@ -124,7 +127,7 @@ export class Membership {
 
   /** The problems that are no alarms: the cluster is sound, but may not have the data that the operator expects. */
   get warnings(): LocalProblem[] {
-    return this.#restoreFrom.problems;
+    return [...this.#restoreFrom.problems, ...this.#setAside.problems];
   }
 
   get lineage(): Lineage {
@@ -254,6 +257,7 @@ export class Membership {
         'warn',
         `${this.#parts.words.rehearsal} is set, so this node makes no scheduled backups, and contacts only the addresses in ${this.#parts.words.list}.`,
       );
+    this.#setAside.start();
     const configs = configsIn(store, this.#machine);
     const { commitIndex, config } = driver.report().raft;
     // A new log has voters only when the cluster is bootstrapped from the settings (node/plain-transport.ts).
@@ -296,6 +300,7 @@ export class Membership {
     const { waitsFor } = this;
     this.#host.stop();
     this.#restoreFrom.stop();
+    this.#setAside.stop();
     const { code, text } = error ?? stoppedError('unknown');
     const why = waitsFor === null ? '' : ` It had not joined a cluster yet: ${waitsFor}.`;
     this.#settleReady.reject(new KontikiError(code, 'not-applied', `${text}${why}`));

@@ -2,7 +2,7 @@
 // reference model for the new replica.
 
 import type { Configuration } from '../../raft/types.ts';
-import { type DamagedStore, openDamagedStore } from '../../storage/set-aside.ts';
+import { openDamagedStore, type RepairableStore } from '../../storage/set-aside.ts';
 import { hasVote } from '../oracles/quorums.ts';
 import type { Shadow } from '../oracles/shadow.ts';
 import type { Process } from '../time/process.ts';
@@ -12,14 +12,14 @@ export async function openObservedDamagedStore(
   member: Member,
   process: Process,
   { shadow, founding }: { readonly shadow: Shadow; readonly founding: Configuration },
-): Promise<DamagedStore> {
+): Promise<RepairableStore> {
   const store = await openDamagedStore(member.disk);
   // While it repairs, the node's start waits on timers and probes like a user's call, and is not running code.
   process.calls -= 1;
   process.requests += 1;
   return {
     ...store,
-    setAside(next, reason) {
+    setAside(next, reason, facts) {
       const votes = shadow.liveConfigurations(founding).some(config => hasVote(config, member.id));
       shadow.judge.check('repair', member.id, !votes, () => {
         return `node ${member.id} sets its data aside while a configuration in which it votes may be in effect`;
@@ -28,7 +28,7 @@ export async function openObservedDamagedStore(
       if (!member.isSettingAside) member.shadow.forgetAll();
       member.isSettingAside = true;
       member.wasWiped = true;
-      return store.setAside(next, reason);
+      return store.setAside(next, reason, facts);
     },
     close() {
       process.requests -= 1;

@@ -2,7 +2,13 @@
 // cluster's log before a repair.
 
 import { markOf } from '../../raft/marks.ts';
-import type { Entry, LogId, PartialHistory, SnapshotMeta } from '../../raft/types.ts';
+import {
+  type Entry,
+  type LogId,
+  ORIGIN,
+  type PartialHistory,
+  type SnapshotMeta,
+} from '../../raft/types.ts';
 import type { Disk } from '../disk.ts';
 import type { Identity } from '../log-store.ts';
 import { SnapshotFiles } from '../snapshots/files.ts';
@@ -10,14 +16,19 @@ import { outlineOf } from './intact-entries.ts';
 import { readOnlyDisk } from './read-only-disk.ts';
 import { type ScannedRecord, scanLog } from './scan-log.ts';
 
+/** `end` is the last entry in the log and the snapshot files, committed or not. It is absent if damage hides it. */
 export async function readCommittedHistory(
   disk: Disk,
   identity: Identity | null,
-): Promise<PartialHistory> {
+): Promise<PartialHistory & { readonly end?: LogId }> {
   const { records, owner } = await scanLog(disk, identity);
   const snapshots = new SnapshotFiles(readOnlyDisk(disk), owner?.clusterId ?? 0);
   await snapshots.open();
-  return committedHistory(records, snapshots.all);
+  const isEmpty = records.length === 0 && snapshots.warnings.length === 0;
+  const ofLog = isEmpty ? ORIGIN : outlineOf(records).end;
+  const end =
+    ofLog && snapshots.all.reduce((a, { last }) => (last.index > a.index ? last : a), ofLog);
+  return { ...committedHistory(records, snapshots.all), ...(end && { end }) };
 }
 
 export function committedHistory(

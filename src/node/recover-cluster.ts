@@ -4,6 +4,7 @@ import { LIBRARY_WORDING } from '../base/advice/wording.ts';
 import { randomId } from '../base/clock.ts';
 import { logTo } from '../base/log.ts';
 import { systemClock } from '../base/system-clock.ts';
+import { TOKEN_MARGIN } from '../members/token-margin.ts';
 import { type Entry, NO_DATA, type NodeId, type SnapshotMeta } from '../raft/types.ts';
 import { readBriefly } from '../replica/backup-location.ts';
 import { CONFIG_DATA } from '../replica/driver/apply/apply-batch.ts';
@@ -16,7 +17,7 @@ import {
   type RecoveryParts,
 } from '../replica/lost-quorum.ts';
 import { configsIn } from '../replica/members/stored-configs.ts';
-import { damageOf, mayLoseWrites, planSalvage, salvageStore } from '../replica/salvage.ts';
+import { damageOf, planSalvage, salvageStore } from '../replica/salvage.ts';
 import { peerList } from '../replica/settings.ts';
 import { checkIdentity } from '../storage/identity.ts';
 import type { LogStore } from '../storage/log-store.ts';
@@ -43,7 +44,7 @@ export interface RecoverOptions
  * Turns one member's data into a new single-node cluster if `accept` agrees, and resolves to whether it did. Refuses
  * while a majority answers with data, or while a process that may hold data runs at another member's address.
  * Afterwards, start the node as usual. Former members rejoin when they start with empty directories, and are rejected
- * if they start with their old data.
+ * if they start with their old data. Fencing tokens move ahead of those of lost writes, and held locks expire.
  *
  * If the member's files are damaged, `loss.salvage` says so. The recovery then continues from a snapshot and the intact
  * part of the log, and keeps the old files. Lost entries may have added members, so list all members in `peers`, and
@@ -63,7 +64,7 @@ export async function recoverCluster(
   const data = await openData(options, request).catch(error => Promise.reject(startError(error)));
   const links = transport.create({ ...data.store.identity, address: settings.get(id)!, log });
   const words = { nameOf: LIBRARY_WORDING.nameOf, force: '`acceptSecondCluster: true`' };
-  const choices = { acceptSecondCluster, random: Math.random };
+  const choices = { acceptSecondCluster, random: Math.random, entriesAfter: raiseTokens };
   return forceNewCluster(
     { ...data, transport: links, settings, backups, ...choices, ...words },
     accept,
@@ -100,24 +101,24 @@ async function salvageIfDamaged(inspection: Inspection, id: NodeId): Promise<Mem
   if (log.owner !== null) checkIdentity(disk, log.owner, { clusterId: 0, nodeId: id }, 'cluster');
   const plan = await planSalvage(sources);
   const { snapshot, entries } = plan.state;
-  const store = salvageStore(sources, plan, async recoveryEntry => {
-    const raise = mayLoseWrites(plan) ? [raiseTokensAfter(recoveryEntry)] : [];
-    return { snapshot, entries: [...entries, recoveryEntry, ...raise] };
-  });
+  const store = salvageStore(sources, plan, async added => ({
+    snapshot,
+    entries: [...entries, ...added],
+  }));
   const { membership, salvage, possibleVoters } = plan;
   return { store, membership, salvage, possibleVoters };
 }
 
 /**
  * An entry that raises the fencing tokens to the time in microseconds. Tokens grow by less than one per microsecond, so
- * that is above all tokens of lost entries.
+ * that is above all tokens of lost entries. Even the complete data of an only voter may be an old copy.
  */
-function raiseTokensAfter({ term, index }: Entry): Entry {
+function raiseTokens({ term, index }: Entry): Entry[] {
   const data = internalCommandData({
     kind: 'lock',
-    order: { do: 'lift', above: Date.now() * 1000 },
+    order: { do: 'lift', above: Math.max(Date.now() * 1000, index + TOKEN_MARGIN) },
   });
-  return { term, index: index + 1, kind: 'command', data, session: 0, sequence: 0, config: null };
+  return [{ term, index: index + 1, kind: 'command', data, session: 0, sequence: 0, config: null }];
 }
 
 /** The encoded address book in a snapshot. */

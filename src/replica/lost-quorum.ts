@@ -108,6 +108,8 @@ export interface RecoveryParts {
   readonly settings?: ReadonlyMap<NodeId, string>;
   /** The content of the backup location, if it could be read. */
   readonly backups?: readonly StoredBackup[] | null | undefined;
+  /** Gives further entries, which are stored together with the one that starts the new cluster. */
+  entriesAfter?(recoveryEntry: Entry): Entry[];
   readonly acceptSecondCluster: boolean;
   readonly random: Random;
   /** The name of a node in error messages. */
@@ -338,8 +340,9 @@ function write(parts: RecoveryParts, state: PersistentState): Promise<void> {
   };
   const { commitIndex } = state.hardState;
   const hardState: HardState = { currentTerm: term, votedFor: id, commitIndex };
+  const entries = [entry, ...(parts.entriesAfter?.(entry) ?? [])];
   return new Promise((resolve, reject) => {
-    store.append({ hardState, entries: [entry], snapshot: null }, error => {
+    store.append({ hardState, entries, snapshot: null }, error => {
       if (error === null) resolve();
       else reject(startError(error));
     });

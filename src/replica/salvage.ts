@@ -1,5 +1,6 @@
 // Plans the recovery of a damaged directory that holds the last copy of the data. The recovery continues from the
-// database, a snapshot or the empty state, whichever gets furthest with the intact entries of the log.
+// database, a snapshot or the empty state, whichever gets furthest with the intact entries of the log. A server
+// recovers intact data in the same way, because only a rewrite can advance its revision.
 
 import { KontikiError } from '../base/errors.ts';
 import {
@@ -97,7 +98,8 @@ export async function planSalvage(sources: SalvageSources): Promise<SalvagePlan>
   if (last.index === 0) throw nothingLeftError(damage);
   const stateBook = source === 'database' ? database!.book : NO_DATA;
   const book = meta === null ? stateBook : await sources.bookOf(meta);
-  const snapshot = meta ?? metaAt(base, book, outline);
+  const intact = damage.length === 0 ? inspection.recovered : null;
+  const snapshot = meta ?? (intact ? exactMetaAt(base, intact) : metaAt(base, book, outline));
   const membership = newestMembership(snapshot, book, entries, inspection.log.owner);
   const identity = inspection.identity ?? rebuiltIdentity(sources, membership);
   const commitIndex = Math.min(last.index, Math.max(base.index, outline.commitIndex));
@@ -144,6 +146,14 @@ function furthestSource({ inspection, database }: SalvageSources): Source {
   ];
   const reach = ({ base, entries }: Source): LogIndex => base.index + entries.length;
   return all.reduce((best, next) => (reach(next) > reach(best) ? next : best));
+}
+
+function exactMetaAt(last: LogId, { snapshot, entries }: PersistentState): SnapshotMeta {
+  const entry = entries.findLast(
+    ({ config, index }) => config !== null && index > snapshot.last.index && index <= last.index,
+  );
+  const { config, configIndex } = snapshot;
+  return { last, config: entry?.config ?? config, configIndex: entry?.index ?? configIndex };
 }
 
 /**
@@ -197,33 +207,27 @@ function nothingLeftError(damage: readonly string[]): KontikiError {
   return new KontikiError('STORAGE_CORRUPT', 'not-applied', text);
 }
 
-/** Whether acknowledged writes may be missing afterwards, so that revisions and fencing tokens must skip ahead. */
-export function mayLoseWrites({ salvage, membership }: SalvagePlan): boolean {
-  const { voters, outgoing } = membership.config;
-  return !salvage.isComplete || new Set([...voters, ...outgoing]).size > 1;
-}
-
 /** The new log of a salvaged directory, without its hard state. */
 export type SalvagedLog = Pick<PersistentState, 'snapshot' | 'entries'>;
 
 /**
  * Presents a plan as a store to forceNewCluster(), whose one append rewrites the directory.
- * @param prepare Runs while the directory is blocked. It gets the entry that starts the new cluster.
+ * @param prepare Runs while the directory is blocked. It gets the entries that start the new cluster.
  */
 export function salvageStore(
   { inspection, database }: SalvageSources,
   plan: SalvagePlan,
-  prepare: (recoveryEntry: Entry) => Promise<SalvagedLog>,
+  prepare: (added: readonly Entry[]) => Promise<SalvagedLog>,
 ): RecoveryStore {
   const { disk } = inspection;
   const { identity, state, kept } = plan;
   return {
     identity,
     recovered: state,
-    append({ hardState, entries: [recoveryEntry] }, done) {
+    append({ hardState, entries }, done) {
       const rewrite = async () => {
         await beginSalvage(disk, kept);
-        const log = await prepare(recoveryEntry!);
+        const log = await prepare(entries);
         const commitIndex = Math.max(hardState!.commitIndex, log.snapshot.last.index);
         await finishSalvage(disk, kept, {
           identity,

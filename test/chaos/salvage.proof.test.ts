@@ -29,7 +29,7 @@ async function fill(cluster: ProcessCluster): Promise<void> {
   for (const member of cluster.members) await member.terminate();
 }
 
-async function expectKeys(cluster: ProcessCluster, isBumped: boolean): Promise<void> {
+async function expectKeys(cluster: ProcessCluster): Promise<void> {
   await cluster.ready();
   await cluster.converged();
   await withClient(cluster, async client => {
@@ -38,7 +38,7 @@ async function expectKeys(cluster: ProcessCluster, isBumped: boolean): Promise<v
       cluster.endpoints.map(endpoint => client.hashKV(0, { endpoint })),
     );
     expect(new Set(hashes.map(({ hash }) => hash)).size).toBe(1);
-    expect(hashes[0]!.hashRevision > BUMP).toBe(isBumped);
+    expect(hashes[0]!.hashRevision).toBeGreaterThan(BUMP);
     await client.put('after', 'v');
   });
 }
@@ -70,7 +70,7 @@ test.each<[string, boolean, (dir: string) => void]>([
   ['a missing identity', false, dir => remove(dir, 'identity')],
   ['a missing identity and log', true, dir => remove(dir, 'identity', 'log')],
   ['a data-loss marker', true, dir => fs.writeFileSync(join(dir, 'condemned'), 'lost writes')],
-])('the only member gets its keys back after %s', LIMIT, async (_, isBumped, damage) => {
+])('the only member gets its keys back after %s', LIMIT, async (_, mayLose, damage) => {
   await using cluster = await ProcessCluster.start({ size: 1 });
   const member = cluster.member(0);
   await fill(cluster);
@@ -80,10 +80,10 @@ test.each<[string, boolean, (dir: string) => void]>([
   expect(member.output()).toContain('`kontiki recover --data-dir DIR`');
   const asked = recover(member);
   expect(asked.text).toContain('repeat the command with --accept-data-loss');
-  expect(asked.text.includes('No entry that this member has stored would be lost')).toBe(!isBumped);
+  expect(asked.text.includes('No entry that this member has stored would be lost')).toBe(!mayLose);
   expect(recover(member, '--accept-data-loss')).toMatchObject({ status: 0 });
   member.spawn();
-  await expectKeys(cluster, isBumped);
+  await expectKeys(cluster);
 });
 
 test.each<[string, (dir: string) => void]>([
@@ -100,7 +100,7 @@ test.each<[string, (dir: string) => void]>([
   expect(recover(member, '--accept-data-loss').status).toBe(0);
   expect(fs.readFileSync(database(join(dir, 'salvaged-1'))).equals(damaged)).toBe(true);
   member.spawn();
-  await expectKeys(cluster, false);
+  await expectKeys(cluster);
 });
 
 test('with neither a database nor a log, the command advises a backup', LIMIT, async () => {
@@ -125,7 +125,7 @@ test.each([false, true])('a log in --wal-dir is salvaged (disk lost: %s)', LIMIT
   else flip(segment(join(member.dataDir, 'member')), 'key/7');
   expect(recover(member, '--accept-data-loss')).toMatchObject({ status: 0 });
   member.spawn(flags);
-  await expectKeys(cluster, isLost);
+  await expectKeys(cluster);
 });
 
 test.each([false, true])('--recover-from acts once (log damaged: %s)', LIMIT, async isDamaged => {
@@ -149,14 +149,14 @@ test.each([false, true])('--recover-from acts once (log damaged: %s)', LIMIT, as
   await cluster.killAll();
   for (const member of others) remove(member.dataDir, 'member');
   for (const member of cluster.members) member.spawn(flags);
-  await expectKeys(cluster, isDamaged);
+  await expectKeys(cluster);
   const recovered = (await cluster.status(0)).header!.clusterId;
 
   for (const member of cluster.members) await member.terminate();
   first.spawn(flags);
   await first.waitForOutput('--recover-from has no effect');
   for (const member of others) member.spawn(flags);
-  await expectKeys(cluster, isDamaged);
+  await expectKeys(cluster);
   expect((await cluster.status(0)).header!.clusterId).toBe(recovered);
 });
 
@@ -180,7 +180,7 @@ test('the only member is salvaged after a start without identity and log', LIMIT
   );
   await ended(member);
   member.spawn(['--recover-from', shown[1]!]);
-  await expectKeys(cluster, true);
+  await expectKeys(cluster);
 });
 
 test('a member without identity and log is salvaged under its --name', LIMIT, async () => {
@@ -193,7 +193,7 @@ test('a member without identity and log is salvaged under its --name', LIMIT, as
   expect(recover(member, '--accept-data-loss', '--name', member.name)).toMatchObject({ status: 0 });
   await cluster.restart(1);
   cluster.spawn(0);
-  await expectKeys(cluster, true);
+  await expectKeys(cluster);
 });
 
 test('a lost database is rebuilt from a received snapshot and the log', LIMIT, async () => {
@@ -219,6 +219,6 @@ test('a lost database is rebuilt from a received snapshot and the log', LIMIT, a
   for (const other of cluster.members.slice(1)) remove(other.dataDir, 'member');
   expect(recover(member, '--accept-data-loss').text).toMatch(/from the snapshot .* and entries/);
   for (const number of cluster.members.keys()) cluster.spawn(number);
-  await expectKeys(cluster, true);
+  await expectKeys(cluster);
   expect(await withClient(cluster, client => client.getText('last'))).toBe('v');
 });

@@ -329,6 +329,28 @@ test('a recovery from replaced data replaces its successor too', async () => {
   expect(await site.waitsFor()).toContain('has replaced this data');
 });
 
+test.each([[[1, 2]], [IDS]])(
+  'a recovery of intact data of %j uses no fencing token again',
+  async ids => {
+    const site = new Site(new MemoryDirectory());
+    const token = async () => {
+      await site.up(ids, {}, ids);
+      await site.add();
+      const lock = await site.run(site.node(1).lock('a'));
+      await site.run(lock.release());
+      await site.close();
+      return lock.token;
+    };
+    await token();
+    const copy = site.backup(1);
+    const lost = await token();
+    site.wipe(...ids);
+    site.putBack(1, copy);
+    await site.run(recoverCluster(site.settings(1, ids), loss => loss.salvage === undefined));
+    expect(await token()).toBeGreaterThan(lost + 1000);
+  },
+);
+
 test('a rehearsed recovery leaves the members and backups of the original alone', async () => {
   const site = await production();
   await site.close();

@@ -2,7 +2,9 @@
 
 import { expect, test } from 'vitest';
 import { textOf } from '../../src/base/bytes.ts';
-import { moveDataAway, restart } from '../../src/sim/server/operator/maintenance.ts';
+import type { ServerHost } from '../../src/etcd/host.ts';
+import { recoverData } from '../../src/etcd/startup/recover.ts';
+import { moveDataAway, restart, runCommand } from '../../src/sim/server/operator/maintenance.ts';
 import { restoreMember } from '../../src/sim/server/operator/restore.ts';
 import { BACKUPS, serverScenario } from './server-scenario.ts';
 
@@ -116,3 +118,42 @@ test('ids keep their sixteen digits through restores', () =>
     expect(records).toHaveLength(12);
     for (const name of records) expect(name).toMatch(/^\.lineage-[0-9a-f]{16}\.json$/);
   }));
+
+test.each([2, 3])('no revision is used twice after recoveries of %i members and a restore', nodes =>
+  serverScenario({ ...KEPT, nodes }, async scene => {
+    const { main, healthy } = scene;
+    const pod = main.pods[0]!;
+    let highest = 0;
+    const write = async () => {
+      await healthy();
+      const { response } = Object(await main.leader!.root!.put('day', 'Tuesday'));
+      expect(response.header.revision).toBeGreaterThan(highest);
+      highest = response.header.revision;
+    };
+    await backUp(scene, 'Monday');
+    let copy = pod.volume;
+    await restart(main.pods, () => (copy = pod.volume.clone()));
+    for (let round = 0; round < 2; round++) {
+      await write();
+      await restart(main.pods, async () => {
+        moveDataAway(main.pods);
+        pod.volume = copy.clone();
+        const settings = { proof: pod.config.memberProof, acceptSecondCluster: false };
+        const recover = (host: ServerHost) =>
+          recoverData(host, pod.config.dataDir, settings, loss => loss.salvage === undefined);
+        expect(await runCommand(pod, recover)).toBeNull();
+        expect(pod.volume.files.readdirSync('/kontiki/member').join()).not.toContain('salvaged');
+      });
+      expect(await served(scene)).toBe('Monday');
+    }
+    await write();
+    await backUp(scene, 'Wednesday');
+    await write();
+    await restart(main.pods, () => {
+      moveDataAway(main.pods);
+      const restoreFrom = main.backups.good()[0]!.name;
+      main.configure({ backup: { ...KEPT.backup, choices: { restoreFrom } } });
+    });
+    await write();
+  }),
+);

@@ -34,7 +34,7 @@ export type LockCommand =
   /** Renews several requests; needs cluster format 4 or later. Returns the tokens of those that have expired. */
   | { readonly do: 'renewMany'; readonly tokens: readonly number[] }
   | { readonly do: 'release'; readonly name: string; readonly id: string }
-  /** Only used by instances: existing requests can no longer be renewed, and later tokens exceed `above`. */
+  /** After writes may have been lost: existing requests can no longer be renewed, and later tokens exceed `above`. */
   | { readonly do: 'lift'; readonly above: number }
   /** Advances the replicated clock. Ignored unless the entry is appended in `term`, by the leader that proposed it. */
   | { readonly do: 'pass'; readonly term: Term; readonly ms: number };

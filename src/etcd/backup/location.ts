@@ -26,10 +26,7 @@ const PROGRESS_MS = 5000;
 const CHECKED = { skipHashCheck: false };
 const REVISION_EPOCH = Date.UTC(2025, 0, 1);
 const REVISIONS_PER_MS = 100;
-/**
- * The number of revisions to skip when writes may be lost: in a salvage, and for a backup whose revision is ahead of the
- * clock. etcd's documentation recommends the same for a restore.
- */
+/** The number of revisions to skip if the data is ahead of the clock. etcd's documentation recommends the same for a restore. */
 export const REVISION_BUMP = 1_000_000_000;
 
 export interface LocationParts {
@@ -74,8 +71,8 @@ export function backupDirLocation(host: ServerHost, parts: LocationParts): Backu
 }
 
 /**
- * The revision of a restored cluster. It follows the clock, so it exceeds the revisions after the backup, and also those
- * of a cluster that was restored from the same backup before, up to an average of 100,000 writes a second.
+ * The revision of a restored or recovered cluster. It follows the clock, so it exceeds the revisions of lost writes, and
+ * also those of a cluster that was made from the same data before, up to an average of 100,000 writes a second.
  */
 export function restoredRevision(inBackup: number, wall: number): number {
   const byClock = Math.min((wall - REVISION_EPOCH) * REVISIONS_PER_MS, REVISION_MAX / 2);

@@ -11,6 +11,9 @@ const IF_BACKUP_IS_NEWER: readonly PlainAdvice[] = [
   { when: 'restoreInstead', action: 'restoreAtStart' },
 ];
 
+const REVISIONS =
+  'The revision would move ahead and the history would be compacted, so that no revision is used twice and watchers read again.';
+
 /** The advice in describeLoss(). */
 export function adviceOnLoss({ outvotedAt, newerBackup }: NamedLoss): PlainAdvice[] {
   return [
@@ -72,12 +75,12 @@ function intactLines({ last, commitIndex }: NamedLoss): string[] {
     ...(commitIndex < last.index
       ? [`Entries after ${commitIndex} may never have been acknowledged, but would be committed.`]
       : []),
-    'The revisions of lost writes would be used again, so restart the clients that watch or cache keys.',
+    REVISIONS,
   ];
 }
 
 function salvageLines(loss: NamedLoss, salvage: Salvage): string[] {
-  const { last, commitIndex, revisionBump = 0 } = loss;
+  const { last, commitIndex } = loss;
   const lines = [
     'This data directory is damaged:',
     ...salvage.damage.map(text => escapeControls(`  ${text}`)),
@@ -91,10 +94,7 @@ function salvageLines(loss: NamedLoss, salvage: Salvage): string[] {
     lines.push(
       `Entries after ${commitIndex} may never have been acknowledged, but would be committed.`,
     );
-  if (revisionBump > 0)
-    lines.push(
-      `The revision would advance by up to ${revisionBump} and the history would be compacted, so that no revision is used twice and watchers read again.`,
-    );
+  lines.push(REVISIONS);
   const kept = escapeControls(salvage.keptIn);
   return [...lines, `The old files would be kept in ${kept}, and under the same name in log/.`];
 }

@@ -19,12 +19,12 @@ import type { MemberProof } from '../../replica/peer-options.ts';
 import {
   damageOf,
   type Inspection,
-  mayLoseWrites,
   planSalvage,
   type SalvageSources,
   salvageStore,
 } from '../../replica/salvage.ts';
-import { REVISION_BUMP, storedBackups } from '../backup/location.ts';
+import { readNotes } from '../../storage/notes.ts';
+import { storedBackups } from '../backup/location.ts';
 import { ConfigError } from '../config/config.ts';
 import { clusterName, hexId } from '../config/identity.ts';
 import { outvotedFile } from '../corruption/outvoted-file.ts';
@@ -41,8 +41,6 @@ import { claimLog } from './wal-dir.ts';
 /** The possible data loss, with a lookup for member names. */
 export interface NamedLoss extends Loss {
   nameOf(id: number): string;
-  /** The number of revisions that the recovery skips. */
-  readonly revisionBump?: number;
   readonly hasReadBackups?: boolean;
   /** The revision at which a majority outvoted this member's store. */
   readonly outvotedAt?: number | undefined;
@@ -108,19 +106,24 @@ export async function openRecovery(
     const clusterId = inspection.log.owner?.clusterId ?? 0;
     return cluster === 0 || cluster === givenCluster(clusterId) ? clusterId : cluster;
   };
-  const open = async () => {
+  const open = async (): Promise<MemberData & { readonly database: ExaminedDatabase }> => {
     const verifies = (book: Uint8Array) =>
       inspection.isUnfinished || isWanted(shown(clusterIn(book)));
     const database = await examineDatabase(host, join(dir, 'db'), verifies);
     const sources = sourcesOf(inspection, database, settings.name);
-    if (damageOf(sources).length > 0)
-      return { database, ...(await salvaged(host, dir, sources, peers)) };
+    if (damageOf(sources).length > 0 || hasEntries(inspection))
+      return { database, ...(await rewritten(host, dir, sources, peers)) };
+    // forceNewCluster() refuses this member, which has never joined a cluster.
     await inspection.close();
     const store = await storage.open({ clusterId: 0, nodeId: 0 }, request);
     const configs = configsIn(store, { bookkeeping: name => [[name, database.book]] });
-    return { database, store, membership: newestVersion(store, configs), revisionBump: 0 };
+    return { database, store, membership: newestVersion(store, configs) };
   };
-  const { database, revisionBump, ...data } = await open().catch(async error => {
+  const {
+    database,
+    oldFiles = [],
+    ...data
+  } = await open().catch(async error => {
     await inspection.close();
     return asStartError(error);
   });
@@ -152,9 +155,12 @@ export async function openRecovery(
       };
       const outvoted = outvotedFile(host, join(dir, 'db'), { warn: log }).read();
       const outvotedAt = outvoted.get(data.store.identity.nodeId);
-      return forceNewCluster(parts, loss =>
-        accept({ ...loss, nameOf, revisionBump, outvotedAt, hasReadBackups: backups !== null }),
+      const isDone = await forceNewCluster(parts, loss =>
+        accept({ ...loss, nameOf, outvotedAt, hasReadBackups: backups !== null }),
       );
+      // The database has applied the whole of an intact log. A folder that stays only takes room.
+      for (const path of isDone ? oldFiles : []) await host.files.rmTree(path).catch(() => {});
+      return isDone;
     },
   };
 }
@@ -180,30 +186,35 @@ function sourcesOf(
   return { inspection, database, ownId, bookOf: meta => bookInSnapshot(inspection, meta) };
 }
 
-async function salvaged(
+function hasEntries({ recovered }: Inspection): boolean {
+  return recovered !== null && recovered.snapshot.last.index + recovered.entries.length > 0;
+}
+
+interface MemberData
+  extends Pick<RecoveryParts, 'store' | 'membership' | 'salvage' | 'possibleVoters'> {
+  /** The folders to delete after the recovery. */
+  readonly oldFiles?: readonly string[];
+}
+
+async function rewritten(
   host: ServerHost,
   dir: string,
   sources: SalvageSources,
   peers: readonly PeerAddress[],
-): Promise<
-  Pick<RecoveryParts, 'store' | 'membership' | 'salvage' | 'possibleVoters'> & {
-    revisionBump: number;
-  }
-> {
+): Promise<MemberData> {
+  const { disk } = sources.inspection;
   const plan = await planSalvage(sources);
-  const store = salvageStore(sources, plan, recoveryEntry => {
-    removeDanglingLink(host, join(dir, 'log'));
-    return salvageDatabase(host, dir, sources.inspection, plan, recoveryEntry);
-  });
-  const revisionBump = mayLoseWrites(plan) ? REVISION_BUMP : 0;
-  const possibleVoters = [...plan.possibleVoters, ...peers];
-  return {
-    store,
-    membership: plan.membership,
-    salvage: plan.salvage,
-    possibleVoters,
-    revisionBump,
+  const { membership, salvage, kept } = plan;
+  const store = {
+    ...salvageStore(sources, plan, added => {
+      removeDanglingLink(host, join(dir, 'log'));
+      return salvageDatabase(host, dir, sources.inspection, plan, added);
+    }),
+    notes: await readNotes(disk, await disk.list('')),
   };
+  if (salvage.damage.length > 0)
+    return { store, membership, salvage, possibleVoters: [...plan.possibleVoters, ...peers] };
+  return { store, membership, oldFiles: [join(dir, kept), join(dir, 'log', kept)] };
 }
 
 /** If the disk of --wal-dir is lost, the new log is kept in the data directory. */

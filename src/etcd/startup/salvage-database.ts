@@ -16,14 +16,8 @@ import { replayEntries } from '../../replica/driver/apply/rebuild.ts';
 import { stateMarkOf } from '../../replica/driver/apply/state-mark.ts';
 import { diskProblemOf } from '../../replica/driver/errors.ts';
 import { storedBook } from '../../replica/members/stored-configs.ts';
-import {
-  type DatabaseState,
-  type Inspection,
-  mayLoseWrites,
-  type SalvagedLog,
-  type SalvagePlan,
-} from '../../replica/salvage.ts';
-import { REVISION_BUMP, restoredRevision } from '../backup/location.ts';
+import type { DatabaseState, Inspection, SalvagedLog, SalvagePlan } from '../../replica/salvage.ts';
+import { restoredRevision } from '../backup/location.ts';
 import { ServerMachine } from '../member/machine.ts';
 import { decodeMember, MEMBER_PREFIX } from '../member/members.ts';
 import { renameDurably } from './durable-files.ts';
@@ -36,14 +30,6 @@ const ENTRIES_PER_STEP = 1024;
 export interface ExaminedDatabase extends DatabaseState {
   readonly names: ReadonlyMap<number, string>;
   readonly hasWideIds: boolean;
-}
-
-/**
- * A cluster that was restored at an empty start has revisions that follow the clock. It skips only to the clock, or a
- * later restore would go back.
- */
-export function revisionBumpAt(revision: number, wall: number): number {
-  return Math.min(REVISION_BUMP, restoredRevision(revision, wall) - revision);
 }
 
 const NO_DATABASE: ExaminedDatabase = {
@@ -137,15 +123,15 @@ export async function bookInSnapshot(
 }
 
 /**
- * Applies the intact entries, and advances the revision if writes may be lost. The new log starts after that state, so
- * that other members receive it as a snapshot.
+ * Applies the intact entries, and advances the revision as a restore does: even the complete data of an only voter may be
+ * an old copy. The new log starts after that state, so that other members receive it as a snapshot.
  */
 export async function salvageDatabase(
   host: DatabaseHost,
   memberDirectory: string,
   inspection: Inspection,
   plan: SalvagePlan,
-  recoveryEntry: Entry,
+  added: readonly Entry[],
 ): Promise<SalvagedLog> {
   const directory = join(memberDirectory, 'db');
   const { source } = plan.salvage;
@@ -159,15 +145,14 @@ export async function salvageDatabase(
     if (source === 'snapshot')
       await readSnapshot(inspection, snapshot, content => kv.restore(snapshot.last, content));
     await applyAll(host, kv, entries);
-    if (mayLoseWrites(plan)) {
-      kv.store.skipRevisions(revisionBumpAt(kv.store.revision, host.clock.wall()));
-      kv.commit(kv.applied, new Map());
-    }
+    const { revision } = kv.store;
+    kv.store.skipRevisions(restoredRevision(revision, host.clock.wall()) - revision);
+    kv.commit(kv.applied, new Map());
   } finally {
     await kv.close();
   }
   const { config, index: configIndex } = plan.membership;
-  return { snapshot: { last: kv.applied, config, configIndex }, entries: [recoveryEntry] };
+  return { snapshot: { last: kv.applied, config, configIndex }, entries: added };
 }
 
 async function applyAll(

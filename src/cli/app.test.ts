@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { hoistGlobals, runCli, takeNoColor } from './app.ts';
 import type { CliStream } from './terminal/context.ts';
+import { translateEtcdctlFlags } from './terminal/etcdctl-flags.ts';
 import { styleFor } from './terminal/style.ts';
 
 interface Result {
@@ -117,6 +118,35 @@ describe('arguments', () => {
     const args = ['--endpoints', 'a:1', '-o=json', 'put', '--', 'k', '-v'];
     expect(hoistGlobals(args)).toEqual(['put', '--endpoints', 'a:1', '-o=json', '--', 'k', '-v']);
     expect(hoistGlobals(['get', 'k'])).toEqual(['get', 'k']);
+  });
+
+  test.each([
+    ['user list -w json', 'user list --output=json'],
+    ['-wtable --write-out=simple get k', '--output=table --output=plain get k'],
+    ['--command-timeout 30s defrag --dial-timeout=3s', '--timeout=30s defrag'],
+    ['lock a -- grep -w json --password x', 'lock a -- grep -w json --password x'],
+    ['get k -w', 'get k --output'],
+  ])("etcdctl's %j means %j", (line, meant) => {
+    expect(translateEtcdctlFlags(line.split(' '))).toEqual({ args: meant.split(' ') });
+  });
+
+  test("etcdctl's --password takes any value", () => {
+    for (const flags of [['--password', '-a=b'], ['--password=-a=b']])
+      expect(translateEtcdctlFlags([...flags, 'get'])).toEqual({ args: ['get'], password: '-a=b' });
+  });
+
+  test.each([
+    '--user=root:Zk9wQ2',
+    '--user root --password=Zk9wQ2 rol list',
+    '--pasword=Zk9wQ2 role list',
+    'role list --pasword Zk9wQ2',
+    'role list --user a:b --user root:Zk9wQ2',
+    'user add ann bob:Zk9wQ2',
+    'user add ann --new-user-password x --new-user-password Zk9wQ2',
+  ])('the error for %j shows no password', async line => {
+    const { code, stdout, stderr } = await cli(line.split(' '));
+    expect(code).toBe(64);
+    expect(stdout + stderr).not.toContain('Zk9wQ2');
   });
 
   test('--no-color is for the whole program, except where it is a value', () => {

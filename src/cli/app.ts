@@ -40,6 +40,7 @@ import { txnCommand } from './store/txn.ts';
 import { upgradeCommand } from './store/upgrade.ts';
 import { watchCommand } from './store/watch.ts';
 import type { CliContext } from './terminal/context.ts';
+import { translateEtcdctlFlags, withoutPasswords } from './terminal/etcdctl-flags.ts';
 import { ExitCode } from './terminal/exit-codes.ts';
 import { flag } from './terminal/flags.ts';
 import { fileFlag } from './terminal/tls-flags.ts';
@@ -209,7 +210,7 @@ const root = buildRouteMap({
   },
 });
 
-function application(): Application<CliContext> {
+function application(args: readonly string[]): Application<CliContext> {
   const version = [`kontiki ${VERSION}`, `etcd API Version: ${API_VERSION}`, ...runtimeLines()];
   return buildApplication<CliContext>(root, {
     name: 'kontiki',
@@ -219,6 +220,12 @@ function application(): Application<CliContext> {
     localization: {
       text: {
         ...text_en,
+        noCommandRegisteredForInput: unknown =>
+          withoutPasswords(text_en.noCommandRegisteredForInput(unknown), args),
+        exceptionWhileParsingArguments(error, hasColor) {
+          const text = text_en.exceptionWhileParsingArguments.call(this, error, hasColor);
+          return withoutPasswords(text, args);
+        },
         exceptionWhileLoadingCommandFunction: crashText,
         exceptionWhileRunningCommand: crashText,
       },
@@ -265,15 +272,22 @@ function endOfFlags(args: readonly string[]): number {
 
 /** Resolves to the exit code. */
 export async function runCli(rawArgs: readonly string[], context: CliContext): Promise<number> {
-  const { args, noColor } = takeNoColor(rawArgs);
-  const env = noColor ? { ...context.process.env, NO_COLOR: '1' } : context.process.env;
+  const { args: given, noColor } = takeNoColor(rawArgs);
+  // `serve` parses etcd's flags itself, so hide its arguments from Stricli.
+  const isServe = given[0] === 'serve';
+  const { args, password } = translateEtcdctlFlags(isServe ? [] : given);
+  const inputs = isServe ? ['serve', '--', ...given.slice(1)] : hoistGlobals(args);
+  const set = {
+    ...(noColor && { NO_COLOR: '1' }),
+    ...(password !== undefined && { KONTIKI_PASSWORD: password }),
+  };
+  const env =
+    Object.keys(set).length > 0 ? { ...context.process.env, ...set } : context.process.env;
   const { stdout, stderr } = context.process;
   const inner: CliContext = { stdin: context.stdin, process: { stdout, stderr, env } };
-  // `serve` parses etcd's flags itself, so hide its arguments from Stricli.
-  const inputs = args[0] === 'serve' ? ['serve', '--', ...args.slice(1)] : hoistGlobals(args);
-  await run(application(), inputs, inner);
+  await run(application(given), inputs, inner);
   const code = Number(inner.process.exitCode ?? 0);
-  if (code === BAD_ARGUMENT) stderr.write(`  next   kontiki ${args[0] ?? ''} --help\n`);
+  if (code === BAD_ARGUMENT) stderr.write(`  next   kontiki ${inputs[0] ?? ''} --help\n`);
   return exitCodeOf(code);
 }
 

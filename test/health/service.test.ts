@@ -102,6 +102,45 @@ test('a node that is cut off or catching up still reports a hung run, but no fin
   expect(hung()).toEqual(['hangs']);
 });
 
+test('a node that resumes from a pause reports no run as hung that has ended meanwhile', async () => {
+  let held: (() => void)[] | null = null;
+  const cluster = new (class extends NodeCluster {
+    protected override open(...[options, surroundings]: Parameters<NodeCluster['open']>) {
+      const { clock } = surroundings;
+      const pausing = {
+        now: () => clock.now(),
+        wall: () => clock.wall!(),
+        endOfTurn: (run: () => void) => clock.endOfTurn(run),
+        after: (ms: number, fire: () => void) =>
+          clock.after(ms, () => (held === null ? fire() : held.push(fire))),
+      };
+      return super.open(options, { ...surroundings, clock: options.id === 3 ? pausing : clock });
+    }
+  })();
+  const { clock, network } = cluster;
+  const options = { heartbeatMs: 200, electionMs: 1000 };
+  for (const id of [1, 2, 3]) await cluster.start(id, { with: [1, 2, 3], options });
+  const leader = await cluster.leader();
+  expect(leader.id).not.toBe(3);
+  let isRunning = false;
+  leader.schedule('a', { everyMs: 10_000 }, async () => {
+    isRunning = true;
+    await new Promise<void>(end => clock.after(8000, end));
+  });
+  await clock.until(() => isRunning, 20_000);
+  await clock.advance(1000);
+  held = [];
+  network.isolate(3);
+  await clock.advance(40_000);
+  expect(cluster.node(3).leader).toBe(leader.id);
+  expect(
+    cluster
+      .node(3)
+      .health()
+      .problems.map(({ name }) => name),
+  ).not.toContain('JOB_HUNG');
+});
+
 test('a backup that failed while the clock was ahead is no problem once none is due', async () => {
   const [service, store] = [new Service(), new MemoryBackups()];
   const backups = { store, everyMs: 3_600_000, restore: false };

@@ -32,7 +32,7 @@ const MEMBERS = {
 const DATA = {
   lookForDisks: 'look for their disks',
   mountLogDisk:
-    'mount its disk. --auto-repair does not act on this, because the disk may only be unmounted',
+    'mount its disk, or set --wal-dir to the directory into which it was copied. --auto-repair does not act on this, because the disk may only be unmounted',
   rejoinEmpty: 'stop this node, empty its data directory, and start it again',
   startAsInitial: 'move this data directory away, and start this node as an initial member',
   startEmpty: 'start the member with an empty --data-dir',

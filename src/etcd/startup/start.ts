@@ -26,7 +26,7 @@ import { logLimits } from './log-limits.ts';
 import { type OpenMember, openMember, ownAddress } from './open-member.ts';
 import { inspectForRecovery } from './recover-at-start.ts';
 import { databaseHistory } from './salvage-database.ts';
-import { placeLog, walDirOf } from './wal-dir.ts';
+import { copiedLog, placeLog, useCopiedLog, walDirOf } from './wal-dir.ts';
 
 export interface OpenOptions {
   /** Ends the wait for a repair, or for being added again. */
@@ -47,6 +47,7 @@ export async function startServerMember(
   const dir = memberDir(config.dataDir);
   const storage = host.storage(dir);
   const log = (level: LogLevel, message: string) => logger[level](message);
+  await followCopiedLog(host, config, logger).catch(error => Promise.reject(withErrorCode(error)));
   const isNew = !hasMember(host, config.dataDir);
   let initial: InitialCluster | null = null;
   let settingsError: ConfigError | undefined;
@@ -75,6 +76,26 @@ export async function startServerMember(
       return openMember(host, config, logger, clock, { store, initial });
     },
   }).catch(error => Promise.reject(withErrorCode(error)));
+}
+
+async function followCopiedLog(
+  host: ServerHost,
+  config: ServerConfig,
+  logger: Logger,
+): Promise<void> {
+  const dir = memberDir(config.dataDir);
+  const copy = copiedLog(host, dir, walDirOf(host, config));
+  if (copy === null) return;
+  // A server that still runs would go on writing to the original.
+  const lock = await host.storage(dir).openDamaged!();
+  try {
+    useCopiedLog(host, dir, copy);
+  } finally {
+    await lock.close();
+  }
+  logger.info('the log has moved to its copy in --wal-dir. The original can be deleted', {
+    log: copy,
+  });
 }
 
 /** Gives a failure of the disk or the peer port its code, which selects the advice. */

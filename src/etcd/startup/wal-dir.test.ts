@@ -5,7 +5,7 @@ import { removeDirectory, temporaryDirectory } from '../../../test/support/proce
 import { systemHost } from '../../base/system-host.ts';
 import { systemServerHost } from '../system-host.ts';
 import { recoverData } from './recover.ts';
-import { placeLog, walDirOf } from './wal-dir.ts';
+import { copiedLog, placeLog, useCopiedLog, walDirOf } from './wal-dir.ts';
 
 const root = temporaryDirectory();
 afterAll(() => removeDirectory(root));
@@ -32,6 +32,26 @@ test('the error for a lost log does not advise emptying the last copy', () => {
   expect(() => place('lost')).toThrow(
     /--auto-repair does not.*majority.*no such majority.*keep --data-dir.*kontiki recover/,
   );
+});
+
+test.each([true, false])('a log moves to its copy (original deleted: %s)', isDeleted => {
+  const [member, old, next] = ['member', 'old', 'next'].map(name =>
+    join(root, `moves-${isDeleted}`, name),
+  ) as [string, string, string];
+  const segment = join(member, 'log', '0000000001.log');
+  placeLog(systemHost, member, old);
+  writeFileSync(segment, 'one');
+  expect(() => placeLog(systemHost, member, next)).toThrow(/copy kontiki-log-\w+ into the new/);
+  cpSync(old, next, { recursive: true });
+  const copy = copiedLog(systemHost, member, next)!;
+  writeFileSync(segment, 'two');
+  expect(() => useCopiedLog(systemHost, member, copy)).toThrow('differs from the log');
+  cpSync(old, next, { recursive: true });
+  if (isDeleted) rmSync(old, { recursive: true });
+  useCopiedLog(systemHost, member, copy);
+  expect(realpathSync(join(member, 'log'))).toBe(realpathSync(copy));
+  expect(copiedLog(systemHost, member, next)).toBeNull();
+  expect(placeLog(systemHost, member, next)).toBeNull();
 });
 
 test.each([

@@ -5,9 +5,10 @@ import { withAdvice } from '../../base/advice/advice.ts';
 import { hexOf, textOf } from '../../base/bytes.ts';
 import type { Host } from '../../base/host.ts';
 import { basename, dirname, join, sep } from '../../base/path.ts';
+import { segmentNumber } from '../../storage/log/segment.ts';
 import { ConfigError } from '../config/config.ts';
 import { memberDir } from './data-dir.ts';
-import { makeDirectory, writeDurably } from './durable-files.ts';
+import { makeDirectory, renameDurably, writeDurably } from './durable-files.ts';
 
 const PREFIX = 'kontiki-log-';
 /** The suffix of a file next to the log that holds the path of the member directory that last opened it. */
@@ -34,6 +35,40 @@ export function placeLog(host: Host, memberDirectory: string, walDir: string): s
     return `--wal-dir has no effect here: the log of this member is in ${link}. A member that starts with an empty --data-dir uses it`;
   claimLog(host, memberDirectory);
   return null;
+}
+
+/** The copy of the member's log in a new --wal-dir; null if there is none, or the member uses it already. */
+export function copiedLog(host: Host, memberDirectory: string, walDir: string): string | null {
+  const link = join(memberDirectory, 'log');
+  if (walDir === '' || statOf(host, link) !== 'link') return null;
+  const copy = join(host.files.resolve(walDir), basename(host.files.readlinkSync(link)));
+  return host.files.existsSync(copy) && !isSame(host, copy, link) ? copy : null;
+}
+
+/** Links the member to the copy of its log. The member's directory must be locked. Throws a ConfigError. */
+export function useCopiedLog(host: Host, memberDirectory: string, copy: string): void {
+  const link = join(memberDirectory, 'log');
+  const original = host.files.readlinkSync(link);
+  if (host.files.existsSync(link) && !hasSameSegments(host, link, copy))
+    throw new ConfigError(
+      `--wal-dir: ${copy} differs from the log of this member, ${original}. Remove that copy and make it again while the member is stopped, or set --wal-dir to ${dirname(original)}`,
+    );
+  const next = `${link}.new`;
+  if (host.files.lstatSync(next) !== undefined) host.files.rmSync(next);
+  host.files.symlinkSync(copy, next);
+  renameDurably(host, next, link);
+}
+
+/** An older copy would lack votes and acknowledged entries. */
+function hasSameSegments(host: Host, one: string, other: string): boolean {
+  const segmentsIn = (dir: string) =>
+    host.files.readdirSync(dir).filter(name => segmentNumber(name) !== null);
+  const isEqual = (name: string) => {
+    const [a, b] = [one, other].map(dir => host.files.readFileSync(join(dir, name)));
+    return a!.length === b!.length && a!.every((byte, i) => byte === b![i]);
+  };
+  const names = segmentsIn(one).sort();
+  return names.join() === segmentsIn(other).sort().join() && names.every(isEqual);
 }
 
 /**
@@ -88,7 +123,9 @@ function checkLink(host: Host, link: string, walDir: string): void {
     host.files.realpathSync(walDir) === dirname(host.files.realpathSync(link))
   )
     return;
-  throw new ConfigError(`--wal-dir must be ${dirname(target)}: the log of this member is there`);
+  throw new ConfigError(
+    `--wal-dir must be ${dirname(target)}: the log of this member is there. To move it, stop the member and copy ${basename(target)} into the new directory`,
+  );
 }
 
 function makeLink(host: Host, link: string, walDir: string): void {

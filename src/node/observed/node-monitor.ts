@@ -11,7 +11,7 @@ import type {
 import { VERSION } from '../../base/version.ts';
 import type { JobProblem } from '../../coordination/schedules/job-problems.ts';
 import type { ClusterFacts, KnownMember } from '../../health/cluster-report.ts';
-import { ClusterMonitor, type Counters } from '../../health/monitor.ts';
+import { ClusterMonitor, type Counters, SAMPLE_MS } from '../../health/monitor.ts';
 import type { NodeId } from '../../raft/types.ts';
 import type { NodeReplica } from '../../replica/replica.ts';
 import { groupedProblems } from './job-groups.ts';
@@ -28,6 +28,9 @@ export interface MonitorParts {
   backupStatus(): ServiceStatus | undefined;
 }
 
+/** The monitor checks at each sample, so a longer gap is a pause of the process. */
+const PAUSE_MS = 2 * SAMPLE_MS;
+
 export class NodeMonitor {
   readonly cluster: ClusterMonitor;
   readonly #parts: MonitorParts;
@@ -35,9 +38,12 @@ export class NodeMonitor {
   #writes = 0;
   #leaderChanges = 0;
   #hungRuns: ReadonlySet<string> = new Set();
+  #checkedAt: number;
+  #resumedAt = Number.NEGATIVE_INFINITY;
 
   constructor(parts: MonitorParts) {
     this.#parts = parts;
+    this.#checkedAt = parts.clock.now();
     this.cluster = new ClusterMonitor({
       clock: parts.clock,
       facts: scope => this.#facts(scope),
@@ -72,14 +78,18 @@ export class NodeMonitor {
   }
 
   /**
-   * A run that has ended long ago is still in progress in the tables of a node that is cut off or catching up. Such a
-   * node reports only the hung runs that it had found before.
+   * A run that has ended long ago is still in progress in the tables of a node that is cut off, is catching up, or has
+   * just resumed from a pause. Such a node reports only the hung runs that it had found before.
    */
   #jobProblems({ leader }: MemberStatus): readonly JobProblem[] {
-    const { replica, jobProblems } = this.#parts;
+    const { replica, jobProblems, clock } = this.#parts;
+    const now = clock.now();
+    if (now - this.#checkedAt > PAUSE_MS) this.#resumedAt = now;
+    this.#checkedAt = now;
+    const isCurrent = leader !== 0 && now - this.#resumedAt >= SAMPLE_MS;
     const all = jobProblems();
     const hung = all.flatMap(({ run }) => run ?? []);
-    if (hung.length === 0 || (leader !== 0 && !replica.report().isBehind))
+    if (hung.length === 0 || (isCurrent && !replica.report().isBehind))
       this.#hungRuns = new Set(hung);
     return all.filter(({ run }) => run === undefined || this.#hungRuns.has(run));
   }

@@ -1,5 +1,5 @@
-// The exceptions to the invariants across clusters. Each is a row of docs/reference/guarantees.md, "How two clusters
-// or a loss can still happen", and a test checks that the row exists.
+// The exceptions to the invariants across clusters. Each is a row of docs/internals/exceptions.md, and a test
+// checks that the row exists.
 
 import { type ServerConfig, splitList } from '../../../etcd/config/config.ts';
 import type { Platform } from '../platform/platform.ts';

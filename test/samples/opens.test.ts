@@ -7,7 +7,7 @@ import { devCluster } from '../../src/node/index.ts';
 import { serverCommand } from '../support/process-program.ts';
 import { ProcessCluster } from '../support/processes.ts';
 import { Ledger, LIBRARY_SETTINGS, repeatSession } from '../support/stored/library-data.ts';
-import { compareMember, expectedOf, RELEASES, Sample } from '../support/stored/samples.ts';
+import { compareRecoveredMember, expectedOf, RELEASES, Sample } from '../support/stored/samples.ts';
 
 describe.each(RELEASES)('data that %s has stored', release => {
   const { server, library } = expectedOf(release);
@@ -21,7 +21,7 @@ describe.each(RELEASES)('data that %s has stored', release => {
     cluster.spawn(0);
     await cluster.explain(async () => {
       await cluster.serving(0);
-      await compareMember(cluster, 0, server);
+      await compareRecoveredMember(cluster, 0, server);
     });
   }, 60_000);
 

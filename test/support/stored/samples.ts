@@ -47,6 +47,23 @@ export function expectedOf(release: string): Expected {
   return JSON.parse(readFileSync(join(samples, release, 'expected.json'), 'utf8'));
 }
 
+/** As compareMember(), after a recovery has moved the revision ahead and compacted the history. */
+export async function compareRecoveredMember(
+  cluster: ProcessCluster,
+  member: number,
+  data: ServerData,
+): Promise<void> {
+  const keys = new Map<string, ServerData['revisions'][number]['puts'][number]>();
+  for (const { puts, deleted } of data.revisions) {
+    for (const put of puts) keys.set(put.key, put);
+    for (const key of deleted) keys.delete(key);
+  }
+  const { revision, revisions } = await readContents(cluster.endpoints[member]!);
+  expect(revision).toBeGreaterThan(data.revision + 1e9);
+  expect(new Map(revisions[0]!.puts.map(put => [put.key, put]))).toEqual(keys);
+  await compareMember(cluster, member, { ...data, revision, compacted: revision, revisions });
+}
+
 /** Compares all that a member answers, and that the sessions' writes have taken effect once. */
 export async function compareMember(
   cluster: ProcessCluster,

@@ -69,7 +69,9 @@ export function reached(parts: readonly string[][]): string[][] {
   }
   const kept = new Set(declared.get(undefined));
   for (const part of kept) {
-    for (const [name] of part.join(' ').matchAll(/[\w$]+/g)) {
+    // A capitalised word in a string literal, such as 'Log Matching', names no type.
+    const code = part.join(' ').replace(/'[A-Z]\w*( [\w-]+)+'/g, '');
+    for (const [name] of code.matchAll(/[\w$]+/g)) {
       for (const one of declared.get(name) ?? []) kept.add(one);
     }
   }

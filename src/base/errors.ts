@@ -105,7 +105,7 @@ export type ErrorCode =
   | 'REFUSED'
   /** The command's index is in `skipCommands`, so no node applies it. */
   | 'COMMAND_SKIPPED'
-  /** The command needs a `commandVersion` that some member lacks. Update all members. */
+  /** A command or snapshot needs a `commandVersion` or a cluster format that some member lacks. Update all members. */
   | 'VERSION_AHEAD'
   /** The stream of `changes()` has a gap. Read the state again, then begin a new stream. */
   | 'READER_TOO_SLOW'

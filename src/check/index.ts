@@ -45,6 +45,12 @@ export { isExplainedBy } from './linearizability/witness.ts';
 export * from './models.ts';
 export type { SpecConfig, SpecEntry, SpecPlace, SpecRecovered } from './raft-spec/log.ts';
 export { RaftModel } from './raft-spec/model.ts';
+export {
+  type BrokenProperty,
+  RaftProperties,
+  type RaftProperty,
+  type SeenEntry,
+} from './raft-spec/properties.ts';
 export type * from './raft-spec/types.ts';
 export { type EdnValue, readEdn } from './readers/edn.ts';
 export { readJepsenAppend, readJepsenRegister } from './readers/jepsen.ts';

@@ -338,6 +338,20 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     },
     command: { server: plain('kontiki upgrade'), library: none },
   },
+  STATE_FROM_NEWER_VERSION: {
+    only: 'library',
+    severity: 'warning',
+    meaning: 'The node has restored the state of a newer state machine, and may have misread it.',
+    advice:
+      "If the snapshot's shape is unchanged, nothing is wrong. Otherwise upgrade the node and start it empty with rejoin: true, or restore a backup if all nodes were rolled back. Declare snapshotReadableFrom in the newer version.",
+  },
+  VERSIONS_DISAGREE: {
+    only: 'library',
+    severity: 'warning',
+    meaning: 'Two versions of the state machine answer the same command differently.',
+    advice:
+      'If the change is intended, finish the deployment. Otherwise compare the states of the nodes, and test both versions with checkUpgrade().',
+  },
   SIZE_MISMATCH: {
     only: 'server',
     severity: 'warning',

@@ -329,6 +329,11 @@ export function clusterIn(data: Uint8Array): number {
   return parse(data)?.cluster ?? 0;
 }
 
+/** The cluster format version in an encoded address book; 0 if the data is none. */
+export function formatsIn(data: Uint8Array): number {
+  return parse(data)?.formats ?? 0;
+}
+
 /** Null for data that is no address book. */
 function parse(data: Uint8Array): StoredBook | null {
   try {

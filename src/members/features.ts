@@ -39,6 +39,8 @@ const FIRST_FORMAT = {
   wholeStoreCheck: 6,
   /** The commit index and the leadership marks in handshakes, which a node compares before it accepts its removal. */
   handshakeHistory: 6,
+  /** The version of a user's state machine in its snapshots, backups and checkpoints. */
+  stateVersions: 7,
 } as const;
 
 export type Feature = keyof typeof FIRST_FORMAT;

@@ -3,6 +3,7 @@
 import { checkNames, checkNumber, invalid, wrongValue } from '../base/check-options.ts';
 import { checkDuration } from '../coordination/schedules/definition.ts';
 import { type BackupSettings, checkBackupSettings } from './backups/options.ts';
+import type { Versioned } from './machine/state-machine.ts';
 
 /** The required options, each with the hint for its error. */
 const REQUIRED = {
@@ -71,4 +72,9 @@ export function checkMachine(machine: object): void {
   const methods = inParts ? ['snapshotParts', 'restoreParts'] : ['snapshot', 'restore'];
   const missing = ['apply', ...methods].find(method => !has(method));
   if (missing !== undefined) throw invalid(`the state machine has no ${missing}().`);
+  const { commandVersion = 1, snapshotReadableFrom: from = 1 } = machine as Versioned<never>;
+  const isInRange =
+    Number.isSafeInteger(from) && from >= 1 && (from === 1 || from <= commandVersion);
+  const range = `a whole number from 1 to the commandVersion, which is ${commandVersion}`;
+  checkNumber('snapshotReadableFrom', from, isInRange, range);
 }

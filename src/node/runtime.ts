@@ -6,6 +6,7 @@ import type { Clock, InContext } from '../base/clock.ts';
 import { contextOf, wallOf } from '../base/clock.ts';
 import { type KontikiError, messageOf } from '../base/errors.ts';
 import type { Codec } from '../base/json-codec.ts';
+import type { ServiceStatus } from '../base/member-status.ts';
 import type { Propose } from '../coordination/host.ts';
 import { listLocks } from '../coordination/locks/lock-list.ts';
 import { Locks } from '../coordination/locks/log-locks.ts';
@@ -86,7 +87,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
     const now = () => clock.now();
     const version = machine.commandVersion ?? 1;
     this.announcer = new Announcer({ ...parts, version });
-    const { divergenceCheck } = this.announcer;
+    const { divergenceCheck, versionProblems } = this.announcer;
     const settings = {
       now,
       endOfTurn: (run: () => void) => clock.endOfTurn(run),
@@ -94,6 +95,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
       skipCommands,
       devChecks,
       divergenceCheck,
+      onRestored: versionProblems.restored.bind(versionProblems),
     };
     this.machine = new TypedMachine(machine, codecs, settings);
     this.timedBackups = this.#createTimedBackups(parts);
@@ -127,7 +129,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
       replica: this.replica,
       meter: this.meter,
       jobProblems: () => this.schedules.problems.all(),
-      backupStatus: () => this.timedBackups?.status,
+      serviceStatus: () => this.#serviceStatus(),
     });
     this.inspector = this.#createInspector(log);
     this.#staggeredSnapshots = new StaggeredSnapshots(this.#staggerHost(parts.electionMs));
@@ -203,10 +205,15 @@ export class NodeRuntime<M extends AnyStateMachine> {
   }
 
   health(): HealthWithVerdict {
-    const backups = this.timedBackups?.status.problems.map(({ detail }) => detail) ?? [];
+    const alarms = this.#serviceStatus().problems.map(({ detail }) => detail);
     const instances = () => this.replica.membership.instances ?? [];
-    const own = healthOf(this.replica.report(), [...this.schedules.alarms, ...backups], instances);
+    const own = healthOf(this.replica.report(), [...this.schedules.alarms, ...alarms], instances);
     return withVerdict(own, () => this.#monitor.cluster.report('none'));
+  }
+
+  #serviceStatus(): ServiceStatus {
+    const { problems = [], lastBackupAt = null } = this.timedBackups?.status ?? {};
+    return { problems: [...problems, ...this.announcer.versionProblems.problems], lastBackupAt };
   }
 
   onLeaderChange(listener: (change: LeaderChange) => void): () => void {

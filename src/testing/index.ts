@@ -5,3 +5,9 @@ export { type CheckOptions, checkMachine } from './machine-check.ts';
 export { forSeeds } from './seeds.ts';
 export { type CheckStoreOptions, checkStore } from './store-check.ts';
 export { type TestCluster, type TestClusterOptions, testCluster } from './test-cluster.ts';
+export {
+  type CheckUpgradeOptions,
+  checkUpgrade,
+  type MachineUpgrade,
+  type UpgradeResult,
+} from './upgrade-check.ts';

@@ -1,6 +1,6 @@
 // Runs a test with many seeds, and prints the command that reproduces a failing one.
 
-import { relative } from 'node:path';
+import { dirname, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { invalid } from '../base/check-options.ts';
 
@@ -50,13 +50,21 @@ function runner(): string {
   const { VITEST, JEST_WORKER_ID, NODE_TEST_CONTEXT } = process.env;
   if (VITEST !== undefined) return 'npx vitest run';
   if (JEST_WORKER_ID !== undefined) return 'npx jest';
-  const flags = process.execArgv.filter(flag => !flag.startsWith('--test'));
+  const flags = NODE_TEST_CONTEXT === undefined ? process.execArgv : loaderFlags(process.execArgv);
   const isTsx = flags.some(flag => flag.includes('/tsx/'));
   const node = isTsx ? 'npx tsx' : ['node', ...flags].join(' ');
   return NODE_TEST_CONTEXT === undefined ? node : `${node} --test`;
 }
 
-const HERE = import.meta.url.slice(0, import.meta.url.lastIndexOf('/') + 1);
+/** Node's test runner passes on all of its options, even the defaults. Only those that load the test's code matter. */
+function loaderFlags(flags: readonly string[]): string[] {
+  const takesValue = /^(-r|-C|--(require|import|conditions|env-file|(experimental-)?loader))(=|$)/;
+  const isValue = (i: number) =>
+    takesValue.test(flags[i - 1] ?? '') && !flags[i - 1]!.includes('=');
+  const isSwitch = (flag: string) =>
+    /^--experimental-(.*-types|vm-modules|.*-mocks|sqlite)$/.test(flag);
+  return flags.filter((flag, i) => takesValue.test(flag) || isValue(i) || isSwitch(flag));
+}
 
 /** The test file that made this call: the first file in the stack outside this folder and node_modules. */
 export function callingFile(): string {
@@ -64,8 +72,9 @@ export function callingFile(): string {
   const files = places.map(
     place => /(?:\(|at (?:async )?)((?:file:\/\/)?\/.*?):\d+:\d+\)?$/.exec(place)?.[1],
   );
-  const here = fileURLToPath(HERE);
   const paths = files.map(file => (file?.startsWith('file:') ? fileURLToPath(file) : file));
+  // The first frame is this function, wherever a bundler has put it.
+  const here = dirname(paths[0] ?? '/') + sep;
   const test = paths.find(
     path => path !== undefined && !path.startsWith(here) && !path.includes('/node_modules/'),
   );

@@ -13,6 +13,7 @@ import { listen } from '../console/service.ts';
 import { samplesOf } from '../docs/pages.ts';
 import { LeasedService } from '../instances/leased-service.ts';
 import { Service } from '../instances/virtual-service.ts';
+import { Ledger, OtherAnswer } from '../support/ledgers.ts';
 import { MemoryBackups } from '../support/memory-backups.ts';
 import { type Counter, NodeCluster, type Start } from '../support/node-cluster.ts';
 import { bootstrapInFormat } from '../support/older-format.ts';
@@ -248,6 +249,24 @@ test('a backup that is to be restored while the data is in place', async () => {
   Object.assign(backups, { restoreFrom: 'tuesday' });
   await start(...ALL);
   await observer.finds(await nodes(), 'healthy RESTORE_IGNORED');
+});
+
+test('a node that is rolled back to an older state machine, which answers differently', async () => {
+  const options = {
+    get machine() {
+      return new Machine() as unknown as Counter;
+    },
+  };
+  let Machine: typeof Ledger = OtherAnswer;
+  const { cluster, observer, start, nodes } = fixedNodes(options);
+  await start(...ALL);
+  for (let i = 0; i < 30; i++) await cluster.run((await cluster.leader()).propose(1));
+  await cluster.stop(3);
+  Machine = Ledger;
+  await start(3);
+  await observer.finds(await nodes(), 'healthy STATE_FROM_NEWER_VERSION');
+  await cluster.run((await cluster.leader()).propose(1));
+  await observer.finds(await nodes(), 'healthy STATE_FROM_NEWER_VERSION VERSIONS_DISAGREE');
 });
 
 test('backups that fail, until any leader has made one', async () => {

@@ -42,6 +42,7 @@ import {
   tracedData,
 } from '../../src/node/machine/envelope.ts';
 import { refusalReply, resultReply } from '../../src/node/machine/reply.ts';
+import { encodeStateVersion } from '../../src/node/machine/state-version.ts';
 import type { StatusMessage } from '../../src/replica/status/status-message.ts';
 
 const bytes = Uint8Array.of(1, 2, 3, 4);
@@ -423,6 +424,12 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
       lease: 'fresh',
       replaced: [1],
     } satisfies Partial<InstanceStatus>),
+  ],
+  'state version': [
+    encodeStateVersion(
+      { commandVersion: 2, snapshotReadableFrom: 1 },
+      { version: 3, isInherited: false },
+    )!,
   ],
 };
 

@@ -13,6 +13,7 @@ import type { AnyStateMachine } from '../machine/state-machine.ts';
 import type { TypedMachine } from '../machine/typed-machine.ts';
 import { DivergenceCheck, WINDOW_COMMANDS_MAX } from './divergence-check.ts';
 import { decodeChecksumFile, encodeChecksumFile } from './result-checksums.ts';
+import { VersionProblems } from './version-problems.ts';
 
 /** An announcement that may not have reached the log is proposed again after this long. */
 const REPEAT_MS = 1000;
@@ -34,6 +35,7 @@ export interface AnnouncerParts {
   /** The interval at which the nodes compare checksums of their results. */
   readonly compareMs: number;
   readonly log: NonNullable<DriverEvents['log']>;
+  warn(text: string): void;
 }
 
 type AnnouncerDriver = Pick<Driver, 'leader' | 'isLeader' | 'report' | 'entryAt' | 'propose'>;
@@ -42,6 +44,7 @@ type AnnouncerReplica = ChecksumFile & Pick<NodeReplica, 'versions'>;
 
 export class Announcer {
   readonly divergenceCheck: DivergenceCheck;
+  readonly versionProblems: VersionProblems;
   readonly #parts: AnnouncerParts;
   #driver: AnnouncerDriver | null = null;
   #machine: TypedMachine<AnyStateMachine> | null = null;
@@ -55,11 +58,14 @@ export class Announcer {
 
   constructor(parts: AnnouncerParts) {
     this.#parts = parts;
+    const versions = () => this.#driver && this.#versions(this.#driver);
+    this.versionProblems = new VersionProblems({ ...parts, versions });
     this.divergenceCheck = new DivergenceCheck({
       ...parts,
       voters: () => this.#driver?.report().raft.config.voters ?? [],
       announce: note => this.#announceWithRetry(note),
       commandAt: index => this.#describe(index),
+      versionsDiffer: (...difference) => this.versionProblems.answersDiffer(...difference),
     });
   }
 

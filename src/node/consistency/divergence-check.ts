@@ -12,7 +12,7 @@
 // Only the first time that a node applies a command counts, because a fixed apply() may return a new result in a
 // replay. A restart therefore leaves partial windows, which have no digest and are listed at once. A node that catches
 // up applies old commands for the first time, perhaps with newer code than the others had. So lists are compared only
-// between processes that ran at the same time.
+// between processes that ran at the same time. A difference between two versions of the state machine is only reported.
 
 import { KontikiError } from '../../base/errors.ts';
 import type { LogIndex, NodeId } from '../../raft/types.ts';
@@ -21,6 +21,7 @@ import { crc32c } from '../../wire/crc32c.ts';
 import type { Announcement } from '../machine/envelope.ts';
 import { ChecksumWindow } from './checksum-window.ts';
 import {
+  firstDifference,
   pack,
   packHashes,
   type ResultChecksums,
@@ -47,6 +48,8 @@ export interface DivergenceCheckHost {
   readonly log: NonNullable<DriverEvents['log']>;
   /** Describes the command at an index, for a log message. */
   commandAt(index: LogIndex): string;
+  /** Called if a node with another version has a different result. `what` describes the commands. */
+  versionsDiffer?(node: NodeId, version: number, what: () => string): void;
 }
 
 export class DivergenceCheck {
@@ -144,6 +147,7 @@ export class DivergenceCheck {
   applyAnnouncement(index: LogIndex, announcement: Announcement): void {
     if (announcement.kind === 'mark') return this.#mark(index);
     if (announcement.kind === 'version') return;
+    if (index > this.#liveAfter) this.#compareAcrossVersions(announcement);
     const windows = [...this.#ended, this.#current].filter(
       s => s.answers.version === announcement.version,
     );
@@ -161,6 +165,24 @@ export class DivergenceCheck {
       if (window.mismatches.length === 0) continue;
       window.undecidedTicks += 1;
       this.#report(window);
+    }
+  }
+
+  #compareAcrossVersions(report: Extract<Announcement, { kind: 'digest' | 'answers' }>): void {
+    const { id, version, commandAt, versionsDiffer } = this.#host;
+    if (report.version === version || report.node === id) return;
+    const own = [...this.#ended, this.#current].filter(one => one.answers.version === version);
+    const marked = own.find(({ mark }) => mark !== 0 && mark === report.mark);
+    const differ = (what: () => string) => versionsDiffer?.(report.node, report.version, what);
+    if (report.kind === 'answers') {
+      const list = decodeList(report, marked);
+      for (const { answers } of own) {
+        const index = firstDifference(answers, list);
+        if (index !== undefined) differ(() => commandAt(index));
+      }
+    } else if (marked !== undefined && marked.digest !== report.hash) {
+      const { indexes } = marked.answers;
+      differ(() => `a command between the indexes ${indexes[0]} and ${indexes.at(-1)}`);
     }
   }
 

@@ -27,6 +27,11 @@ export interface Versioned<Command> {
    * members support that version. A node that does not support it stops before applying the command.
    */
   versionOf?(command: Command): number;
+  /**
+   * The lowest `commandVersion` that can restore this version's snapshots. A node with an older version stops with
+   * VERSION_AHEAD when it meets one. Without this declaration it restores the snapshot, and reports a warning.
+   */
+  readonly snapshotReadableFrom?: number;
 }
 
 /**

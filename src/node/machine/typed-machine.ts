@@ -9,8 +9,11 @@ import { decodeMaps, encodeLines } from '../../coordination/maps/map-image.ts';
 import { MapTable } from '../../coordination/maps/map-table.ts';
 import { ScheduleTable } from '../../coordination/schedules/schedule-table.ts';
 import { STORED_SCHEDULES } from '../../coordination/schedules/stored/image.ts';
+import { formatsIn } from '../../members/address-book.ts';
+import { type Feature, supports } from '../../members/features.ts';
 import type { Entry, LogId, LogIndex, NodeId } from '../../raft/types.ts';
 import { ORIGIN } from '../../raft/types.ts';
+import { CONFIG_DATA } from '../../replica/driver/apply/apply-batch.ts';
 import type { DriverEvents } from '../../replica/driver/driver-types.ts';
 import { HalfAppliedError } from '../../replica/driver/errors.ts';
 import type { BookkeepingChanges, Machine } from '../../replica/driver/machine.ts';
@@ -45,6 +48,12 @@ import {
   undecodableError,
 } from './reply.ts';
 import { type AnyStateMachine, type Codecs, jsonCodec } from './state-machine.ts';
+import {
+  checkStateVersion,
+  encodeStateVersion,
+  type NewerState,
+  STATE_VERSION,
+} from './state-version.ts';
 import { UserState } from './user-state.ts';
 
 const encoder = new TextEncoder();
@@ -61,6 +70,8 @@ export interface MachineSettings {
   readonly skipCommands?: readonly LogIndex[];
   /** Enables the development checks (dev-checks.ts). */
   readonly devChecks?: DevChecksParts | undefined;
+  /** Called after each restore, with null unless the state comes from a newer version of the state machine. */
+  readonly onRestored?: (newer: NewerState | null) => void;
   readonly divergenceCheck?: Pick<
     DivergenceCheck,
     'recordResult' | 'applyAnnouncement' | 'restored' | 'replayingUpTo'
@@ -114,6 +125,7 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
   /** The reply for each command on which apply() crashed, by log index. */
   readonly #broken = new Map<LogIndex, Uint8Array>();
   #applied: LogId = ORIGIN;
+  #newerState: NewerState | null = null;
   /** The state is ahead of `applied`, or is being replaced. With `thread`, other code runs meanwhile. */
   #isChanging = false;
   #whenSettled: { readonly index: LogIndex; readonly run: (isStopped: boolean) => void }[] = [];
@@ -227,11 +239,18 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
       [STORED_SCHEDULES]: this.schedules.stored.lines(),
     };
     this.schedules.save(this.#names.encoded);
-    const names = nameFrames(
-      [...this.bookkeeping('')].filter(([name]) => !Object.hasOwn(tables, name)),
-    );
+    const names = [...this.bookkeeping('')].filter(([name]) => !Object.hasOwn(tables, name));
+    const version = encodeStateVersion(this.user, this.#newerState);
+    if (version !== null && this.#supports('stateVersions')) names.push([STATE_VERSION, version]);
     const state = this.state.frames();
-    return { last: this.#applied, content: () => this.#image(tables, chain(names, state)) };
+    const content = () => this.#image(tables, chain(nameFrames(names), state));
+    return { last: this.#applied, content };
+  }
+
+  /** Goes by the cluster format in the applied state, which is that of the snapshot's readers too. */
+  #supports(feature: Feature): boolean {
+    const book = this.#names.encoded.get(CONFIG_DATA);
+    return book !== undefined && supports(formatsIn(book), feature);
   }
 
   async *#image(
@@ -252,7 +271,17 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
 
   async restore(last: LogId, content: AsyncIterable<Uint8Array>): Promise<void> {
     const frames = readImage(content);
+    try {
+      await this.#restoreFrames(last, frames);
+    } finally {
+      await frames.return(undefined);
+    }
+  }
+
+  async #restoreFrames(last: LogId, frames: AsyncGenerator<Frame>): Promise<void> {
     const { names, frame } = await takeNames(frames);
+    const newer = checkStateVersion(names.get(STATE_VERSION), this.user);
+    names.delete(STATE_VERSION);
     const maps = await decodeMaps(names.get(MAPS), this.#pace());
     names.delete(MAPS);
     this.#isChanging = true;
@@ -265,6 +294,8 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     this.sharedIndex = last.index;
     this.changedIndex = last.index;
     this.runEndedIndex = 0;
+    this.#newerState = newer;
+    this.#settings.onRestored?.(newer);
     this.#devChecks?.forget();
     this.#settings.divergenceCheck?.restored(last.index);
     this.#settled();

@@ -25,7 +25,7 @@ export interface MonitorParts {
   readonly replica: NodeReplica;
   readonly meter: Meter;
   jobProblems(): readonly JobProblem[];
-  backupStatus(): ServiceStatus | undefined;
+  serviceStatus(): ServiceStatus;
 }
 
 /** The monitor checks at each sample, so a longer gap is a pause of the process. */
@@ -62,8 +62,8 @@ export class NodeMonitor {
   }
 
   #facts(scope: StatusScope): ClusterFacts {
-    const { name, replica, backupStatus } = this.#parts;
-    const [own, ...others] = replica.statuses.all(scope, backupStatus());
+    const { name, replica, serviceStatus } = this.#parts;
+    const [own, ...others] = replica.statuses.all(scope, serviceStatus());
     const isSilent = own === undefined;
     // A client's replica does not know the node's name.
     const status = isSilent ? this.#silentStatus() : { ...own.status, name };

@@ -21,7 +21,7 @@ export const PROBE_MS = 100;
 const SLACK_MS = 500;
 /** An election that fails costs up to this many election timeouts. */
 const RETRY_TIMEOUTS = 2;
-/** Three failed elections in a row take fewer than one in 10,000 failovers. More than that are a violation. */
+/** More failed elections in a row are too unlikely to be chance, and extend the bound no further. */
 const RETRIES_MAX = 3;
 
 /** The row for a fault of the leader. A class that is missing here must cause no outage. */

@@ -29,6 +29,7 @@ import { hashBytes, type Prng } from '../time/prng.ts';
 import type { Process } from '../time/process.ts';
 import type { SimResult, SimulateOptions } from '../types.ts';
 import { judgeLinearizable } from './judge-history.ts';
+import { type Restore, watchedRestore } from './watched-restore.ts';
 import type {
   CreateWorkload,
   MachineCell,
@@ -174,13 +175,16 @@ class ObservedWholeMachine extends ObservedMachine<StateMachine<never, unknown, 
 
 class ObservedMachineInParts extends ObservedMachine<StateMachineInParts<never, unknown, unknown>> {
   readonly #codec: Codec<unknown>;
+  readonly #restore: Restore;
 
   constructor(
     codec: Codec<unknown>,
+    restore: Restore,
     ...machine: ObservedArguments<StateMachineInParts<never, unknown, unknown>>
   ) {
     super(...machine);
     this.#codec = codec;
+    this.#restore = restore;
   }
 
   snapshotParts(): Iterable<unknown> {
@@ -188,7 +192,7 @@ class ObservedMachineInParts extends ObservedMachine<StateMachineInParts<never, 
   }
 
   restoreParts(parts: AsyncIterable<never>): Promise<void> {
-    return this.user.restoreParts(parts);
+    return this.#restore(this.user, parts);
   }
 
   protected override *encoded(): Iterable<Uint8Array> {
@@ -214,13 +218,19 @@ class OwnWorkload<M extends AnyStateMachine> implements Workload {
     this.#outcomes = new Outcomes(parts.judge);
   }
 
-  createMachine(_process: Process, node: NodeId, _cell: MachineCell | null): Machine {
+  createMachine(process: Process, node: NodeId, _cell: MachineCell | null): Machine {
     const codecs = this.#own.codecs as Codecs<AnyStateMachine> | undefined;
     const user: AnyStateMachine = this.#own.create();
     const kind = snapshotsInParts(user) ? codecs?.part : codecs?.state;
     const codec = (kind as Codec<unknown> | undefined) ?? jsonCodec;
     const heard = snapshotsInParts(user)
-      ? new ObservedMachineInParts(codec, user, node, this.#outcomes)
+      ? new ObservedMachineInParts(
+          codec,
+          watchedRestore(process, this.#parts.judge),
+          user,
+          node,
+          this.#outcomes,
+        )
       : new ObservedWholeMachine(codec, user, node, this.#outcomes);
     return new TypedMachine<AnyStateMachine>(heard, codecs ?? {});
   }

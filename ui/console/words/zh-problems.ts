@@ -95,6 +95,14 @@ const PROBLEMS: Record<ProblemName, Entry> = {
     '请逐个更新其余成员。命令会显示进度，加上 --finish 则完成升级。',
     '部署期间这是正常的。否则请更新其余节点。',
   ],
+  STATE_FROM_NEWER_VERSION: [
+    '该节点恢复了较新版本状态机的状态，可能读取有误。',
+    '如果快照的结构没有变化，则没有问题。否则请升级该节点，并以 rejoin: true 从空目录启动；如果所有节点都已回滚，请从备份恢复。请在较新版本中声明 snapshotReadableFrom。',
+  ],
+  VERSIONS_DISAGREE: [
+    '状态机的两个版本对同一条命令给出了不同的结果。',
+    '如果这是有意的修改，请完成部署。否则请比较各节点的状态，并用 checkUpgrade() 测试这两个版本。',
+  ],
   SIZE_MISMATCH: [
     '集群的成员与声明的成员不一致。',
     '请启动缺少的成员，或修正声明的列表。在 Kubernetes 上请用 helm upgrade 而不是 kubectl scale 调整规模。',

@@ -7,6 +7,9 @@ import { join } from 'node:path';
 import { endWithThisProcess } from './process-children.ts';
 import { until, WaitError } from './process-wait.ts';
 
+/** The servers of all tests share their compiled code, which halves the processor time of a start. Node 20 ignores it. */
+const NODE_COMPILE_CACHE = join(import.meta.dirname, '../../.cache/compiled');
+
 const LOG_SHOWN_CHARS = 6000;
 const EXIT_MS_MAX = 20_000;
 
@@ -75,7 +78,7 @@ export class MemberProcess {
     const args = [...node, ...first, ...flagList(this.#launch), ...more];
     const log = openSync(this.logFile, 'a');
     this.#startedAtByte = statSync(this.logFile).size;
-    const environment = { ...cleanEnvironment(), ...this.#launch.environment };
+    const environment = { ...cleanEnvironment(), NODE_COMPILE_CACHE, ...this.#launch.environment };
     const child = spawn(program, args, { stdio: ['ignore', log, log], env: environment });
     closeSync(log);
     endWithThisProcess(child);

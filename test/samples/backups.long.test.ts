@@ -37,7 +37,10 @@ async function restoreServer(name: string, release: string, program: { command?:
   const { server } = expectedOf(release);
   using sample = new Sample(name, 'server-backup');
   const flags = [`--backup-dir=${sample.directory}`];
-  await using cluster = await ProcessCluster.start({ size: 1, flags, ...program });
+  // From 0.5 on, a backup is restored automatically only under the token and member names of scripts/samples.ts.
+  const hasLineage = release !== 'de3bbbd';
+  if (hasLineage) flags.push('--initial-cluster-token=test-11501');
+  await using cluster = await ProcessCluster.start({ size: hasLineage ? 3 : 1, flags, ...program });
   const restored = await readContents(cluster.endpoints[0]!);
   expect(newestKeys(restored)).toEqual(newestKeys(server));
   expect(restored.leases).toEqual(server.leases);

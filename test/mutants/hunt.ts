@@ -34,6 +34,7 @@ function hasNeededFaults(seed: number): boolean {
   };
   const settings = Object.entries(features).map(([name, isOn]) => (isOn ? name : `no-${name}`));
   const episodes = [0, 1, 2].map(i => drawEpisode(seed, plan, i).drawn.join(' '));
+  if (config.backup && plan.classes.includes('restoreOnPurpose')) episodes.push('triesBackups');
   return new RegExp(needs).test(`${replicas} ${settings.join(' ')}:${episodes.join(';')}`);
 }
 

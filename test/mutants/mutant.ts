@@ -24,6 +24,7 @@ export interface Mutant {
   /**
    * Saves time by skipping the seeds that lack the bug's faults, and changes no run. A pattern for the size, settings and
    * first episodes of servers, which are written like `3 autoRepair no-restore bootstrapOnce stalls:;crash pause;resize`.
+   * It ends with `;triesBackups` if the operator restores backups on purpose.
    */
   readonly needs?: string;
   /** Played in the place of seeds, where these meet the bug's moment too seldom. */

@@ -9,6 +9,7 @@ import { LOSS_MUTANTS } from './loss-mutants.ts';
 import type { Edit, Mutant } from './mutant.ts';
 import { NODE_MUTANTS } from './node-mutants.ts';
 import { RESIZE_MUTANTS } from './resize-mutants.ts';
+import { RESTORE_MUTANTS } from './restore-mutants.ts';
 import { SERVICE_MUTANTS } from './service-mutants.ts';
 import { STARTUP_MUTANTS } from './startup-mutants.ts';
 import { STORE_MUTANTS } from './store-mutants.ts';
@@ -618,6 +619,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   ...SERVICE_MUTANTS,
   ...RESIZE_MUTANTS,
+  ...RESTORE_MUTANTS,
   ...STARTUP_MUTANTS,
   ...NODE_MUTANTS,
   ...JOB_MUTANTS,

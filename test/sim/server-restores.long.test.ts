@@ -1,11 +1,17 @@
-// Restores that an operator repeats, undoes or makes by hand, on simulated servers.
+// Restores that an operator repeats, undoes or makes by hand, and repairs and recoveries after a loss, on simulated servers.
 
 import { expect, test } from 'vitest';
 import { textOf } from '../../src/base/bytes.ts';
 import type { ServerHost } from '../../src/etcd/host.ts';
 import { recoverData } from '../../src/etcd/startup/recover.ts';
+import { keptProblems } from '../../src/sim/oracles/verdict.ts';
 import { moveDataAway, restart, runCommand } from '../../src/sim/server/operator/maintenance.ts';
 import { restoreMember } from '../../src/sim/server/operator/restore.ts';
+import { verdictsOf } from '../../src/sim/server/oracles/health.ts';
+import { Ledger } from '../../src/sim/server/oracles/ledger.ts';
+import { LineageOracle } from '../../src/sim/server/oracles/lineage.ts';
+import { SetAsideOracle } from '../../src/sim/server/oracles/set-aside.ts';
+import type { Pod } from '../../src/sim/server/platform/pod.ts';
 import { BACKUPS, serverScenario } from './server-scenario.ts';
 
 type Scene = Parameters<Parameters<typeof serverScenario>[1]>[0];
@@ -157,3 +163,30 @@ test.each([2, 3])('no revision is used twice after recoveries of %i members and 
     await write();
   }),
 );
+
+test('a member whose damage hides a fork reports the only copy of its writes', () =>
+  serverScenario({ backup: null }, async ({ platform, main, context, healthy, until }) => {
+    const ledger = new Ledger(platform, new LineageOracle(platform, () => {}));
+    const oracle = new SetAsideOracle(main, ledger);
+    platform.onOpened = ({ member }) => oracle.observe(member);
+    const [newer, ...others] = main.pods as [Pod, ...Pod[]];
+    const copies = others.map(({ volume }) => volume.clone());
+    for (let i = 0; i < 10; i++) expect(await ledger.write(newer)).toBe(true);
+    await restart(main.pods, () => {
+      newer.holds += 1;
+      for (const [i, pod] of others.entries()) pod.volume = copies[i]!;
+    });
+    const { files } = newer.volume;
+    const segment = '/kontiki/member/log/0000000001.log';
+    files.rmSync('/kontiki/member/db');
+    const damaged = files.readFileSync(segment).map((byte, at) => (at % 4096 === 9 ? ~byte : byte));
+    files.writeFileSync(segment, damaged, { flush: true });
+    await until(() => others.every(pod => pod.isReady));
+    newer.holds -= 1;
+    await healthy();
+    const problems = () => keptProblems(verdictsOf(main)).join();
+    expect(problems()).toContain(`SET_ASIDE_UNVERIFIED (${newer.config.name})`);
+    expect(context.judge.marks).toHaveProperty(['only copy set aside']);
+    oracle.endEpisode();
+    await until(() => problems() === '');
+  }));

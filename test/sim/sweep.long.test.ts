@@ -16,6 +16,8 @@ const OF_SERVERS = [
   'released',
   'oneCluster',
   'announcedLoss',
+  'reportedLoss',
+  'chosenBackup',
   'lastBackup',
   'retention',
   'ownData',

@@ -86,6 +86,9 @@ export const PROPERTIES = {
   oneCluster: 'of one lineage, at most one cluster acknowledges writes at a time',
   announcedLoss:
     'an acknowledged write is lost only if a restore or recovery has announced the loss',
+  reportedLoss: 'a member reports set-aside files that hold the only copy of an acknowledged write',
+  chosenBackup:
+    'a restore gives the chosen backup, or says why not, with advice that works the first time',
   lastBackup: "a cluster's last good backup is never deleted",
   retention: 'a cluster keeps as many backups as it was told to',
   restored: "a restored cluster has its predecessor's keys, leases, users and roles",

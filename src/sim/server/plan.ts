@@ -44,7 +44,9 @@ export function drawServerPlan(seed: number, given: Partial<Plan> = {}): Partial
   const share = random.pick([0.1, 0.2, 0.2, 0.4, 0.8]);
   // Most of the automation acts only when volumes are gone.
   const drawn = SERVER_FAULT_CLASSES.filter(name =>
-    random.chance(name === 'lostVolumes' ? 0.6 : share),
+    name === 'restoreOnPurpose'
+      ? Prng.stream(seed, name).chance(0.2)
+      : random.chance(name === 'lostVolumes' ? 0.6 : share),
   );
   const classes = given.classes ?? drawn;
   const [delayMs, lossRate] = [random.logUniform(2, 20), random.logUniform(0.001, 0.02)];

@@ -14,10 +14,11 @@ import { type RunContext, sleep, unexpected, until } from './context.ts';
 import { Episodes } from './faults/episodes.ts';
 import type { FaultTarget } from './faults/fault.ts';
 import { watchBackups } from './oracles/backups.ts';
-import { healthProblem, verdictsOf } from './oracles/health.ts';
+import { healthProblem, verdictsOf, withoutChosenRestore } from './oracles/health.ts';
 import { Ledger } from './oracles/ledger.ts';
 import { LineageOracle } from './oracles/lineage.ts';
 import { MembershipOracle } from './oracles/membership.ts';
+import { SetAsideOracle } from './oracles/set-aside.ts';
 import { Platform } from './platform/platform.ts';
 import { ROOT_PASSWORD } from './platform/values.ts';
 import { settle } from './settle.ts';
@@ -36,6 +37,7 @@ export class ServerRun {
   readonly #episodes: Episodes;
   readonly #clients: ServerWorkload;
   readonly #verdicts: VerdictOracle;
+  readonly #setAside: SetAsideOracle;
   readonly #log: string[] = [];
   #elections = 0;
 
@@ -74,10 +76,12 @@ export class ServerRun {
       images: [],
     };
     this.#episodes = new Episodes(this.#target, options.only?.faults);
+    this.#setAside = new SetAsideOracle(platform.main, this.#target.ledger);
     platform.onOpened = endpoint => {
       this.#clients.observe(endpoint);
-      if (endpoint.deployment === platform.main.namespace)
-        membership.observe(endpoint.member, platform.main.values.replicas);
+      if (endpoint.deployment !== platform.main.namespace) return;
+      membership.observe(endpoint.member, platform.main.values.replicas);
+      this.#setAside.observe(endpoint.member);
     };
     watchBackups(platform);
     this.#verdicts = new VerdictOracle(judge);
@@ -100,9 +104,11 @@ export class ServerRun {
 
   async #runEpisodes(): Promise<void> {
     const { world, plan } = this.#context;
-    for (let index = 0; index < 2 || world.nowMs < plan.durationMs; index++) {
+    let episodesMin = 2;
+    for (let index = 0; index < episodesMin || world.nowMs < plan.durationMs; index++) {
       if (plan.singleFault && index > 0) {
         await runSingleFault(this.#target, this.#episodes);
+        this.#setAside.endEpisode();
         break;
       }
       const episode = await this.#episodes.run(index);
@@ -111,9 +117,13 @@ export class ServerRun {
       if (healthProblem(this.#target.platform.main) !== null) return;
       this.#addLine('run', 'the cluster is healthy');
       this.#beginEpisode();
+      if (!(await this.#episodes.restoreAfter(index))) continue;
+      if (healthProblem(this.#target.platform.main) !== null) return;
+      episodesMin = index + 2;
+      this.#beginEpisode();
     }
     const { main } = this.#target.platform;
-    const verdicts = () => verdictsOf(main);
+    const verdicts = () => withoutChosenRestore(main, verdictsOf(main));
     main.backups.isCommandFlaky = false;
     await until(this.#context, () => keptProblems(verdicts()).length === 0, CLEAR_MS);
     this.#verdicts.checkHealed(verdicts());
@@ -132,6 +142,7 @@ export class ServerRun {
   #beginEpisode(): void {
     const { platform, membership, lineage, images } = this.#target;
     const { leader, pods } = platform.main;
+    this.#setAside.endEpisode();
     lineage.beginEpisode();
     membership.beginEpisode(leader!.member!.membership.committedVersion());
     if (this.#context.plan.classes.includes('oldImage'))

@@ -24,6 +24,7 @@ const DESTRUCTIVE: readonly FaultClass[] = [
   'staleList',
   'lostState',
   'membership',
+  'restoreOnPurpose',
 ];
 
 export async function settle(target: FaultTarget, episode: Episode): Promise<void> {

@@ -4,6 +4,7 @@
 import { Prng } from '../../time/prng.ts';
 import type { FaultClass, FaultRecord, Plan } from '../../types.ts';
 import { sleep, unexpected } from '../context.ts';
+import { tryBackups } from '../operator/try-backups.ts';
 import type { Pod } from '../platform/pod.ts';
 import { BACKUP_FAULTS } from './backups.ts';
 import type { Episode, Fault, Faults, FaultTarget } from './fault.ts';
@@ -64,6 +65,17 @@ export class Episodes {
       sleep(context, drawn.length === 0 && index > 0 ? plan.faultEveryMs : 0),
     ]);
     return episode;
+  }
+
+  /** Runs `restoreOnPurpose` after the episode, if the seed has it there. Resolves to whether it did. */
+  async restoreAfter(index: number): Promise<boolean> {
+    const { seed, plan } = this.#target.platform.context;
+    const [name, number] = ['restoreOnPurpose', 10 * index + FAULTS_MAX + 1] as const;
+    const isDue = plan.classes.includes(name) && index === Prng.stream(seed, 'restores').below(2);
+    if (!isDue || this.#only?.includes(number) === false) return false;
+    const episode: Episode = { drawn: [name], struck: [], pending: new Set(), checks: [] };
+    await this.#strike(episode, number, name, tryBackups);
+    return episode.struck.length > 0;
   }
 
   /** An episode of one fault, which strikes only this pod. */

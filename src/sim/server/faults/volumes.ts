@@ -110,11 +110,16 @@ export const VOLUME_FAULTS: Faults = {
     }
   },
 
-  oldImage(strike) {
+  async oldImage(strike) {
     const { images, random, lineage, membership } = strike;
     const image = random.pick(images);
+    if (image === undefined) return;
     const chosen = random.chance(0.6) ? [onePod(strike)] : somePods(strike, 0.6);
-    const pods = chosen.filter(({ ordinal }) => ordinal < image.volumes.length);
+    const { main, context } = strike.platform;
+    const hidesFork = context.plan.classes.includes('bitRot') && random.chance(0.3);
+    const others = hidesFork && main.pods.length > 2 ? [onePod(strike)] : [];
+    const wanted = others.length === 0 ? chosen : main.pods.filter(pod => pod !== others[0]);
+    const pods = wanted.filter(({ ordinal }) => ordinal < image.volumes.length);
     if (pods.length === 0) return;
     if (canFormMajority(strike, image, pods)) {
       lineage.allowFork(image.cluster);
@@ -124,8 +129,26 @@ export const VOLUME_FAULTS: Faults = {
       `${namesOf(pods)}: the volume is back from before episode ${images.indexOf(image) + 1}`,
     );
     for (const pod of pods) mount(pod, image.volumes[pod.ordinal]!.clone());
+    for (const pod of others) await returnDamaged(strike, pod);
   },
 };
+
+/** The member with the newer writes stays down while the old copies go on, and damage may destroy the evidence of that. */
+async function returnDamaged(strike: Strike, pod: Pod): Promise<void> {
+  const { random } = strike;
+  const { volume, config, name } = pod;
+  pod.holds += 1;
+  pod.kill();
+  strike.record(`${name} stays down, and its files are damaged`, 'bitRot');
+  for (let flips = random.pick([1, 5, 50]); flips > 0; flips--)
+    volume.rot(random, config.walDir === '' ? '/kontiki/member/log' : '/wal');
+  if (random.chance(0.7)) {
+    volume.files.rmSync('/kontiki/member/db');
+    volume.hasLostFiles = true;
+  }
+  await lasting(strike, 8000, 15_000);
+  pod.holds -= 1;
+}
 
 /** A deployment without authentication may get it now, and then restores a backup that has none. */
 function reinstallWithPassword({ platform: { main, context }, random }: Strike): void {

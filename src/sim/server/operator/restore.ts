@@ -21,7 +21,7 @@ export function restoreBackup(task: Task): Promise<boolean> {
     : restoreByHand(task);
 }
 
-export function restoreAtStart({ deployment }: Task): Promise<boolean> {
+export function restoreAtStart({ deployment }: Pick<Task, 'deployment'>): Promise<boolean> {
   const { pods, values } = deployment;
   const { backup } = values.config;
   return restart(pods, () => {

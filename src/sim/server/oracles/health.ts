@@ -24,6 +24,17 @@ export function verdictsOf({ pods }: Deployment): Verdicts {
   return new Map(running.map(pod => [pod.node, pod.container!.served!.monitor.report('none')]));
 }
 
+/** A --restore-from that stays in the settings is rightly reported for as long. */
+export function withoutChosenRestore({ values }: Deployment, verdicts: Verdicts): Verdicts {
+  if (values.config.backup?.choices.restoreFrom === undefined) return verdicts;
+  return new Map(
+    [...verdicts].map(([node, verdict]) => [
+      node,
+      { ...verdict, problems: verdict.problems.filter(({ name }) => name !== 'RESTORE_IGNORED') },
+    ]),
+  );
+}
+
 function podProblem(pod: Pod): string | null {
   const { member, deployment } = pod;
   if (member === null) return pod.failure?.message ?? `not open: ${pod.log.at(-1)?.message}`;

@@ -16,6 +16,8 @@ const READ_RATE = 0.05;
 
 export class Ledger {
   readonly counts = { operations: 0, acknowledged: 0 };
+  /** The keys of the acknowledged writes. */
+  readonly acknowledged = new Set<string>();
   readonly #platform: Platform;
   readonly #oracle: LineageOracle;
   /** For each copy of the main deployment: the number of the last write before it was made. */
@@ -58,6 +60,7 @@ export class Ledger {
     if (outcome === undefined || 'error' in outcome) return false;
     const { response } = outcome;
     this.counts.acknowledged += 1;
+    this.acknowledged.add(key);
     const cluster =
       deployment === this.#platform.main && this.#oracle.clusterWithId(response.header!.clusterId);
     if (!cluster) return true;

@@ -34,6 +34,8 @@ export class LineageOracle {
   readonly #excused = new Set<string>();
   /** The clusters in which old copies may form a majority during this episode. */
   readonly #forking = new Set<ClusterRecord>();
+  /** The clusters whose id a restore by hand may be about to use again. */
+  #repeatable: readonly ClusterRecord[] = [];
 
   constructor(platform: Platform, onFork: (cluster: number) => void) {
     this.#platform = platform;
@@ -49,6 +51,12 @@ export class LineageOracle {
   clusterOf(pod: Pod): ClusterRecord | null {
     const { membership } = pod.member ?? {};
     if (membership === undefined || membership.cluster === 0) return null;
+    const repeated = this.#repeatable.find(({ id }) => id === membership.cluster);
+    this.#repeatable = [];
+    if (repeated !== undefined) {
+      this.#platform.context.judge.mark('server.restoredAgain');
+      this.#clusters.set(repeated.id, { ...recordCluster(pod), mayHaveForked: true });
+    }
     if (
       !this.#clusters.has(membership.cluster) &&
       membership.newestVersion().cluster === membership.cluster
@@ -68,6 +76,15 @@ export class LineageOracle {
     cluster.mayHaveForked = true;
     this.#forking.add(cluster);
     this.#onFork(cluster.id);
+  }
+
+  /** All pods are stopped for a restore by hand. Returns the clusters whose id it may use again. */
+  expectRestore(token: string): readonly ClusterRecord[] {
+    this.#repeatable = [...this.#clusters.values()].filter(
+      ({ origin, config }) => origin === 'byHand' && config.initialClusterToken === token,
+    );
+    for (const { id } of this.#repeatable) this.#onFork(id);
+    return this.#repeatable;
   }
 
   /** The deployment is one healthy cluster, whose writes have all been read. Earlier exceptions no longer apply. */

@@ -177,10 +177,14 @@ test('a member whose damage hides a fork reports the only copy of its writes', (
       for (const [i, pod] of others.entries()) pod.volume = copies[i]!;
     });
     const { files } = newer.volume;
-    const segment = '/kontiki/member/log/0000000001.log';
-    files.rmSync('/kontiki/member/db');
-    const damaged = files.readFileSync(segment).map((byte, at) => (at % 4096 === 9 ? ~byte : byte));
-    files.writeFileSync(segment, damaged, { flush: true });
+    for (const name of ['db', 'snapshots']) files.rmSync(`/kontiki/member/${name}`);
+    for (const name of files.readdirSync('/kontiki/member/log')) {
+      const segment = `/kontiki/member/log/${name}`;
+      const damaged = files
+        .readFileSync(segment)
+        .map((byte, at) => (at % 4096 === 9 ? ~byte : byte));
+      files.writeFileSync(segment, damaged, { flush: true });
+    }
     await until(() => others.every(pod => pod.isReady));
     newer.holds -= 1;
     await healthy();

@@ -94,7 +94,7 @@ async function followCopiedLog(
     await lock.close();
   }
   logger.info('the log has moved to its copy in --wal-dir. The original can be deleted', {
-    log: copy,
+    'wal-dir': config.walDir,
   });
 }
 

@@ -1,5 +1,5 @@
-import { cpSync, realpathSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { cpSync, readFileSync, realpathSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { removeDirectory, temporaryDirectory } from '../../../test/support/process-ports.ts';
 import { systemHost } from '../../base/system-host.ts';
@@ -49,9 +49,12 @@ test.each([true, false])('a log moves to its copy (original deleted: %s)', isDel
   cpSync(old, next, { recursive: true });
   if (isDeleted) rmSync(old, { recursive: true });
   useCopiedLog(systemHost, member, copy);
-  expect(realpathSync(join(member, 'log'))).toBe(realpathSync(copy));
+  expect(dirname(realpathSync(join(member, 'log')))).toBe(realpathSync(next));
+  expect(readFileSync(segment, 'utf8')).toBe('two');
   expect(copiedLog(systemHost, member, next)).toBeNull();
   expect(placeLog(systemHost, member, next)).toBeNull();
+  rmSync(next, { recursive: true });
+  expect(copiedLog(systemHost, member, old)).toBeNull();
 });
 
 test.each([

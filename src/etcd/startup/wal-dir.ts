@@ -3,6 +3,7 @@
 
 import { withAdvice } from '../../base/advice/advice.ts';
 import { hexOf, textOf } from '../../base/bytes.ts';
+import { createHash } from '../../base/hashes.ts';
 import type { Host } from '../../base/host.ts';
 import { basename, dirname, join, sep } from '../../base/path.ts';
 import { segmentNumber } from '../../storage/log/segment.ts';
@@ -41,8 +42,17 @@ export function placeLog(host: Host, memberDirectory: string, walDir: string): s
 export function copiedLog(host: Host, memberDirectory: string, walDir: string): string | null {
   const link = join(memberDirectory, 'log');
   if (walDir === '' || statOf(host, link) !== 'link') return null;
-  const copy = join(host.files.resolve(walDir), basename(host.files.readlinkSync(link)));
-  return host.files.existsSync(copy) && !isSame(host, copy, link) ? copy : null;
+  const name = basename(host.files.readlinkSync(link));
+  const copies = [nameAfterMove(name), name].map(one => join(host.files.resolve(walDir), one));
+  return copies.find(copy => host.files.existsSync(copy) && !isSame(host, copy, link)) ?? null;
+}
+
+/**
+ * The copy is renamed, so that the outdated original is never taken for a copy of it. The name is derived, so that a start
+ * after a crash finds it.
+ */
+function nameAfterMove(name: string): string {
+  return PREFIX + hexOf(createHash('sha1').update(name).digest().subarray(0, 6));
 }
 
 /** Links the member to the copy of its log. The member's directory must be locked. Throws a ConfigError. */
@@ -51,11 +61,15 @@ export function useCopiedLog(host: Host, memberDirectory: string, copy: string):
   const original = host.files.readlinkSync(link);
   if (host.files.existsSync(link) && !hasSameSegments(host, link, copy))
     throw new ConfigError(
-      `--wal-dir: ${copy} differs from the log of this member, ${original}. Remove that copy and make it again while the member is stopped, or set --wal-dir to ${dirname(original)}`,
+      `--wal-dir: ${copy} differs from the log of this member, ${original}. Copy the log again while the member is stopped, or set --wal-dir to ${dirname(original)}`,
     );
+  const target = join(dirname(copy), nameAfterMove(basename(original)));
+  if (copy !== target && host.files.existsSync(copy + OWNER))
+    renameDurably(host, copy + OWNER, target + OWNER);
+  if (copy !== target) renameDurably(host, copy, target);
   const next = `${link}.new`;
   if (host.files.lstatSync(next) !== undefined) host.files.rmSync(next);
-  host.files.symlinkSync(copy, next);
+  host.files.symlinkSync(target, next);
   renameDurably(host, next, link);
 }
 

@@ -5,13 +5,16 @@ import { expectTypeOf, test } from 'vitest';
 import type {} from '../src/frameworks/fastify.ts';
 import {
   type AnyStateMachine,
+  type CommandOf,
   createNode,
   devCluster,
   type InstanceNodeOptions,
   type KontikiNode,
   type NodeOptions,
   type NoMachine,
+  objectMachine,
   type Readiness,
+  type ResultOf,
   type StateMachine,
 } from '../src/node/index.ts';
 import { testCluster } from '../src/testing/index.ts';
@@ -57,6 +60,59 @@ test('generic, untyped and inline machines still compile', () => {
       createNode({ ...named, machine: { ...rest, apply: () => ({ id: 1, done: true }) } }),
     ];
   }).toBeFunction();
+});
+
+test('each command of an objectMachine() has its own fields and result', () => {
+  const machine = () =>
+    objectMachine({
+      state: { seats: new Map<string, string>() },
+      commands: {
+        book(state, { seat, owner }: { seat: string; owner: string }, { now }) {
+          state.seats.set(seat, owner);
+          return { seat, now };
+        },
+        count: state => state.seats.size,
+        clear(state) {
+          state.seats.clear();
+        },
+        draw: (_, __, { random }) => random() < 0.5,
+      },
+    });
+  const book = { type: 'book', seat: '7A', owner: 'Ada' } as const;
+  type Booked = Promise<{ seat: string; now: number }>;
+  expectTypeOf(async () => {
+    const node = await createNode({ ...named, machine: machine() });
+    expectTypeOf(node.propose({ ...book }, { key: undefined })).toEqualTypeOf<Booked>();
+    expectTypeOf(node.propose({ type: 'count' })).toEqualTypeOf<Promise<number>>();
+    expectTypeOf(node.propose({ type: 'clear' })).toEqualTypeOf<Promise<void>>();
+    expectTypeOf(node.session().propose({ type: 'draw' })).toEqualTypeOf<Promise<boolean>>();
+    expectTypeOf((await devCluster(1, { machine })).propose(book)).toEqualTypeOf<Booked>();
+    expectTypeOf((await testCluster(1, { machine })).propose(book)).toEqualTypeOf<Booked>();
+    expectTypeOf(node.read(({ state }) => state.seats.size)).toEqualTypeOf<Promise<number>>();
+    // @ts-expect-error
+    node.propose({ type: 'book', seat: '7A' });
+    // @ts-expect-error
+    node.propose({ type: 'book', seat: '7A', owner: 'Ada', meal: true });
+    // @ts-expect-error
+    node.propose({ type: 'cancel' });
+  }).toBeFunction();
+});
+
+test('the results of other machines keep their types, also in generic code', () => {
+  type Typed = StateMachine<{ type: 'a' } | { type: 'b' }, number | string, null>;
+  expectTypeOf((node: KontikiNode<Typed>) => node.propose({ type: 'a' })).returns.toEqualTypeOf<
+    Promise<number | string>
+  >();
+  expectTypeOf([
+    <M extends AnyStateMachine>(
+      node: KontikiNode<M>,
+      command: CommandOf<M>,
+    ): Promise<ResultOf<M>> => node.propose(command),
+    <C, R>(node: KontikiNode<StateMachine<C, R, null>>, command: C): Promise<R> =>
+      node.session().propose(command),
+    (): Pick<KontikiNode<Typed>, 'propose'> => ({ propose: async ({ type }) => type.length }),
+    (node: KontikiNode<Typed>): KontikiNode<AnyStateMachine> => node,
+  ]).toBeArray();
 });
 
 test("the plugin adds its decorations to Fastify's types", () => {

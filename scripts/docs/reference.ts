@@ -37,6 +37,8 @@ const OPTIONS: Readonly<Record<string, readonly string[]>> = {
   ],
   'propose(), read() and calls of maps': ['base/call CallOptions'],
   'propose()': ['node/node ProposeOptions'],
+  'changes()': ['node/calls/change-feed ChangesOptions'],
+  'objectMachine()': ['node/machine/object-machine ObjectMachineOptions'],
   'session()': ['node/calls/session-client SessionOptions'],
   'lock()': ['coordination/locks/lock LockOptions'],
   'elect()': ['coordination/locks/election ElectOptions'],

@@ -103,6 +103,8 @@ export type ErrorCode =
   | 'INVALID_STATE'
   /** `apply()` threw. The error is a `RefusedError` with the message that was thrown. */
   | 'REFUSED'
+  /** The idempotency key belongs to a different command. Use a new key for each request. */
+  | 'KEY_REUSED'
   /** The command's index is in `skipCommands`, so no node applies it. */
   | 'COMMAND_SKIPPED'
   /** A command or snapshot needs a `commandVersion` or a cluster format that some member lacks. Update all members. */

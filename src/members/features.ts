@@ -41,6 +41,10 @@ const FIRST_FORMAT = {
   handshakeHistory: 6,
   /** The version of a user's state machine in its snapshots, backups and checkpoints. */
   stateVersions: 7,
+  /** The time, the random seed and the idempotency key of a user's command. */
+  commandStamps: 7,
+  /** The index of the last change in a snapshot, from which changes() can resume. */
+  lastChange: 7,
 } as const;
 
 export type Feature = keyof typeof FIRST_FORMAT;

@@ -22,6 +22,8 @@ import type {
   Codecs,
   CommandOf,
   NotPromised,
+  OfType,
+  ResultFor,
   ResultOf,
   Synchronous,
 } from './machine/state-machine.ts';
@@ -164,8 +166,10 @@ export class DevCluster<M extends AnyStateMachine = NoMachine> {
   }
 
   /** Proposes a command in a session, through any running node. It is applied exactly once, even across a failover. */
-  propose(command: CommandOf<M>): Promise<ResultOf<M>> {
-    return this.#session.propose(command);
+  propose<Type extends string = string>(
+    command: OfType<CommandOf<M>, Type>,
+  ): Promise<ResultFor<CommandOf<M>, ResultOf<M>, Type>> {
+    return this.#session.propose<Type>(command);
   }
 
   /** Performs a linearizable read through any running node; see KontikiNode.read(). */

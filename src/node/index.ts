@@ -84,11 +84,18 @@ export type {
   BackupSettings,
   BackupStore,
 } from './backups/options.ts';
+export type { ChangesOptions } from './calls/change-feed.ts';
 export type { Change } from './calls/changes.ts';
 export type { SessionClient, SessionOptions } from './calls/session-client.ts';
 export { DevCluster, type DevClusterOptions, devCluster } from './dev-cluster.ts';
+export type { CommandContext } from './machine/command-context.ts';
 export type { TraceContext } from './machine/envelope.ts';
 export type { NoMachine } from './machine/no-machine.ts';
+export {
+  type ObjectMachine,
+  type ObjectMachineOptions,
+  objectMachine,
+} from './machine/object-machine.ts';
 export { RefusedError } from './machine/reply.ts';
 export {
   type AnyStateMachine,

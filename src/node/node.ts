@@ -2,7 +2,7 @@
 // and callbacks, in typed commands and promises.
 
 import { type CallOptions, call } from '../base/call.ts';
-import { checkId, checkNames } from '../base/check-options.ts';
+import { checkId, checkNames, warnOfUnknown } from '../base/check-options.ts';
 import { KontikiError } from '../base/errors.ts';
 import type { ElectOptions } from '../coordination/locks/election.ts';
 import type { Lock, LockOptions } from '../coordination/locks/lock.ts';
@@ -24,14 +24,30 @@ import type { MemberCalls } from '../replica/members/members.ts';
 import { withWaitReason } from '../replica/members/membership.ts';
 import type { InstanceInfo, NodeDriver, NodeReport } from '../replica/replica.ts';
 import type { Backup, BackupCallOptions } from './backups/options.ts';
+import type { ChangesOptions } from './calls/change-feed.ts';
 import type { Change } from './calls/changes.ts';
 import { SessionClient, type SessionOptions } from './calls/session-client.ts';
 import { statelessError } from './calls/stateless-error.ts';
 import { encodeCommand, type TypedDriver } from './calls/typed-driver.ts';
 import { versionGate } from './calls/version-gate.ts';
-import { commandData, fencedData, type TraceContext, tracedData } from './machine/envelope.ts';
+import { needsStamps } from './machine/command-context.ts';
+import {
+  commandData,
+  fencedData,
+  isStamped,
+  keyedData,
+  stampedData,
+  type TraceContext,
+  tracedData,
+} from './machine/envelope.ts';
 import type { NoMachine } from './machine/no-machine.ts';
-import type { AnyStateMachine, CommandOf, ResultOf } from './machine/state-machine.ts';
+import type {
+  AnyStateMachine,
+  CommandOf,
+  OfType,
+  ResultFor,
+  ResultOf,
+} from './machine/state-machine.ts';
 import type { HealthWithVerdict } from './observed/health.ts';
 import type { Inspector } from './observed/inspector.ts';
 import { type Metrics, metricsOf } from './observed/metrics.ts';
@@ -41,6 +57,11 @@ import { type LeaderChange, NodeRuntime } from './runtime.ts';
 
 export interface ProposeOptions extends CallOptions {
   /**
+   * An idempotency key. A command with a key that the cluster knows is not applied again, and gets the first result or
+   * refusal, on any node and after restarts. With a different command, the call rejects with KEY_REUSED.
+   */
+  readonly key?: string | null | undefined;
+  /**
    * Fences the command with a Lock (or its name and token). If the lock is no longer held, the command changes nothing
    * and the call rejects with LOCK_LOST.
    */
@@ -49,7 +70,8 @@ export interface ProposeOptions extends CallOptions {
   readonly trace?: TraceContext;
 }
 
-const PROPOSE_OPTIONS = ['lock', 'trace', 'timeoutMs', 'signal'];
+const PROPOSE_OPTIONS = ['key', 'lock', 'trace', 'timeoutMs', 'signal'];
+const READ_OPTIONS = ['timeoutMs', 'signal'];
 
 export class KontikiNode<M extends AnyStateMachine = NoMachine> {
   readonly id: NodeId;
@@ -110,14 +132,18 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
    * Applies a command on every node and resolves to the caller's own copy of the result. Any node accepts a command and
    * forwards it to the leader. If apply() throws, the call rejects with a RefusedError. Other failures are a
    * KontikiError whose `outcome` is 'not-applied' (safe to retry) or 'unknown' (the command may still take effect; use
-   * session() if a duplicate would matter).
+   * `key` or session() if a duplicate would matter).
    */
-  propose(command: CommandOf<M>, options: ProposeOptions = {}): Promise<ResultOf<M>> {
-    const { lock, trace, timeoutMs } = options;
-    const answer = call<ResultOf<M>>(options, 'unknown', sink => {
+  propose<Type extends string = string>(
+    command: OfType<CommandOf<M>, Type>,
+    options: ProposeOptions = {},
+  ): Promise<ResultFor<CommandOf<M>, ResultOf<M>, Type>> {
+    const { key, lock, trace, timeoutMs } = options;
+    const answer = call<ResultFor<CommandOf<M>, ResultOf<M>, Type>>(options, 'unknown', sink => {
       // Catches a lock passed instead of `{ lock }`, which would leave the command unfenced.
       checkNames(options, PROPOSE_OPTIONS);
-      const data = this.encode(command);
+      const data =
+        key === undefined || key === null ? this.encode(command) : this.#keyed(command, key);
       const bound = lock === undefined ? data : fencedData(data, lock);
       const watched = this.#runtime.meter.watched(sink, trace);
       this.commands.propose(tracedData(bound, trace), watched, timeoutMs);
@@ -183,6 +209,7 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
    * this call. It must not change the state, nor keep parts of it.
    */
   read<T>(query: (machine: M) => T, options: CallOptions = {}): Promise<T> {
+    warnOfUnknown(options, READ_OPTIONS, 'read()', this.#runtime.warn);
     return this.#runtime.read(query, options);
   }
 
@@ -207,6 +234,7 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
 
   /** Opens a client session, whose commands are applied exactly once however often they are retried. */
   session(options: SessionOptions = {}): SessionClient<CommandOf<M>, ResultOf<M>> {
+    warnOfUnknown(options, ['timeoutMs'], 'session()', this.#runtime.warn);
     const isGated = this.#runtime.replica.versions !== undefined;
     const target = isGated
       ? versionGate(this.commands, this.#runtime.announcer, this.#runtime.clock)
@@ -217,14 +245,15 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
   }
 
   /**
-   * Streams the commands that this node applies from now on, except refused ones. The stream ends when the node stops,
-   * or throws READER_TOO_SLOW.
+   * Streams the commands that this node applies from now on or after the index `after`, except refused ones. The stream
+   * ends when the node stops, and throws READER_TOO_SLOW rather than leave a gap.
    */
   changes(
-    options: { readonly bufferMax?: number } = {},
+    options: ChangesOptions = {},
   ): AsyncIterableIterator<Change<CommandOf<M>, ResultOf<M>>, undefined> {
     if (this.#runtime.replica.client) throw statelessError();
-    const stream = this.#runtime.changes.open(options.bufferMax ?? undefined);
+    warnOfUnknown(options, ['after', 'bufferMax'], 'changes()', this.#runtime.warn);
+    const stream = this.#runtime.changes.open(options);
     this.#runtime.replica.guest?.fetchState();
     return stream;
   }
@@ -345,7 +374,15 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
   }
 
   #dataOf(command: CommandOf<M>, version: number): Uint8Array {
-    return commandData(encodeCommand(command, this.#runtime.command), version);
+    const data = commandData(encodeCommand(command, this.#runtime.command), version);
+    return needsStamps(this.#runtime.machine.user)
+      ? stampedData(data, this.#runtime.stamp())
+      : data;
+  }
+
+  #keyed(command: CommandOf<M>, key: string): Uint8Array {
+    const data = this.encode(command);
+    return keyedData(isStamped(data) ? data : stampedData(data, this.#runtime.stamp()), key);
   }
 }
 

@@ -324,6 +324,7 @@ export function createNodeOn<M extends AnyStateMachine>(
     runJobs: options.runJobs ?? true,
     drainMs: options.drainMs,
     electionMs: options.electionMs ?? ELECTION_MS,
+    requestTimeoutMs: options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS,
   };
   const logWarning = logOrWarn(options, log, warn);
   const system = {

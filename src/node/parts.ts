@@ -22,6 +22,7 @@ export interface NodeParts<M extends AnyStateMachine> {
   /** The interval of the divergence check, in which the nodes compare checksums of their results. */
   readonly compareMs: number;
   readonly electionMs: number;
+  readonly requestTimeoutMs: number;
   readonly devChecks?: DevChecksParts | undefined;
   readonly log: NonNullable<DriverEvents['log']>;
   readonly createCalendar: CreateCalendar;

@@ -2,7 +2,7 @@
 // class connects, starts and stops them; KontikiNode is the application's interface to it.
 
 import { type CallOptions, call } from '../base/call.ts';
-import type { Clock, InContext } from '../base/clock.ts';
+import type { Clock, InContext, Random } from '../base/clock.ts';
 import { contextOf, wallOf } from '../base/clock.ts';
 import { type KontikiError, messageOf } from '../base/errors.ts';
 import type { Codec } from '../base/json-codec.ts';
@@ -24,9 +24,11 @@ import { type Backup, type BackupCallOptions, dueTimes } from './backups/options
 import { takeBackup } from './backups/take-backup.ts';
 import { LAST_BACKUP, TimedBackups } from './backups/timed-backups.ts';
 import { ChangeFeed } from './calls/change-feed.ts';
+import { FormatGate } from './calls/format-gate.ts';
 import { withRemoteReads } from './calls/remote-map.ts';
 import { encodeMapValue, leaderProposer, proposerFor, TypedDriver } from './calls/typed-driver.ts';
 import { Announcer } from './consistency/announcer.ts';
+import type { Stamp } from './machine/envelope.ts';
 import { StaggeredSnapshots, type StaggerHost } from './machine/staggered-snapshots.ts';
 import {
   type AnyStateMachine,
@@ -34,6 +36,7 @@ import {
   jsonCodec,
   type ResultOf,
 } from './machine/state-machine.ts';
+import type { NewerState } from './machine/state-version.ts';
 import { TypedMachine } from './machine/typed-machine.ts';
 import { type HealthWithVerdict, healthOf, withVerdict } from './observed/health.ts';
 import type { Inspector } from './observed/inspector.ts';
@@ -51,6 +54,9 @@ export interface LeaderChange {
 /** Keeps locks and schedules from advancing the replicated clock when the replica does that itself. */
 const FOLLOWER = { isLeader: false, term: 0, propose() {} };
 
+/** A warning is logged, once, if an idempotency key is dropped at a younger age. */
+const EARLY_EVICTION_MS = 3_600_000;
+
 export class NodeRuntime<M extends AnyStateMachine> {
   readonly machine: TypedMachine<M>;
   readonly driver: NodeDriver;
@@ -67,7 +73,11 @@ export class NodeRuntime<M extends AnyStateMachine> {
   readonly timedBackups: TimedBackups | null;
   readonly meter: Meter;
   readonly scheduleMeter: ScheduleMeter;
-  readonly #warn: (text: string) => void;
+  readonly #logError: (text: string) => void;
+  /** Logs a warning, or emits it as a process warning if there is no logger. */
+  readonly warn: (text: string) => void;
+  readonly #random: Random;
+  #hasEvictedKey = false;
   readonly command: Codec<unknown>;
   readonly changes: ChangeFeed<CommandOf<M>, ResultOf<M>>;
   #closing: Promise<void> | null = null;
@@ -78,7 +88,9 @@ export class NodeRuntime<M extends AnyStateMachine> {
     const { machine, codecs, clock } = parts;
     this.clock = clock;
     this.meter = new Meter(parts);
-    this.#warn = parts.failed;
+    this.#logError = parts.failed;
+    this.warn = parts.warn;
+    this.#random = parts.random;
     this.#advancesClock = parts.advancesClock;
     this.command = (codecs.command as Codec<unknown> | undefined) ?? jsonCodec;
     const result = (codecs.result as Codec<unknown> | undefined) ?? jsonCodec;
@@ -95,13 +107,22 @@ export class NodeRuntime<M extends AnyStateMachine> {
       skipCommands,
       devChecks,
       divergenceCheck,
-      onRestored: versionProblems.restored.bind(versionProblems),
+      onRestored: (newer: NewerState | null) => {
+        versionProblems.restored(newer);
+        this.changes.loaded(this.machine.applied.index, this.machine.lastChangeIndex);
+      },
+      onKeyEvicted: (ageMs: number) => this.#keyEvicted(ageMs),
     };
     this.machine = new TypedMachine(machine, codecs, settings);
     this.timedBackups = this.#createTimedBackups(parts);
     this.replica = parts.createReplica(this.machine, this.#replicaEvents(log));
     this.driver = this.replica.driver;
-    this.commands = new TypedDriver(this.driver, result, clock);
+    const gate = new FormatGate({
+      ...parts,
+      reader: this.replica.guest ?? this.driver,
+      hasStamps: () => supports(this.replica.membership.formats, 'commandStamps'),
+    });
+    this.commands = new TypedDriver(this.driver, result, clock, gate);
     const propose = proposerFor(this.commands, sink => this.meter.timed(sink));
     const canBatch = () => supports(this.replica.membership.formats, 'batchedRenewals');
     const host = () =>
@@ -152,6 +173,19 @@ export class NodeRuntime<M extends AnyStateMachine> {
     this.#monitor.cluster.start();
   }
 
+  stamp(): Stamp {
+    const time = Math.max(0, Math.floor(wallOf(this.clock)));
+    return { time, seed: Math.floor(this.#random() * 2 ** 32) };
+  }
+
+  #keyEvicted(ageMs: number): void {
+    if (this.#hasEvictedKey || ageMs >= EARLY_EVICTION_MS) return;
+    this.#hasEvictedKey = true;
+    this.warn(
+      `the table of idempotency keys is full, and forgets keys after ${Math.round(ageMs / 1000)} s. A later retry is applied again. Use keys only for commands that need them, and return smaller results.`,
+    );
+  }
+
   map<T>(name: string): SharedMap<T> {
     const write = proposerFor(this.commands, sink => this.meter.timed(sink));
     const propose: Propose = (command, options) =>
@@ -160,7 +194,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
     const read = <R>(query: () => R, options: CallOptions) => this.read(query, options);
     const isFetching = () => !this.#hasEnded && this.replica.guest?.fetchState() === true;
     const store = logMap(
-      { ...host, encode: encodeMapValue, read, isFetching, warn: this.#warn },
+      { ...host, encode: encodeMapValue, read, isFetching, warn: this.#logError },
       name,
     );
     const { client } = this.replica;
@@ -201,7 +235,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
   backup(options: BackupCallOptions = {}): Promise<Backup> {
     const read = <R>(query: () => R, options: CallOptions) => this.read(query, options);
     const parts = { machine: this.machine, replica: this.replica, clock: this.clock };
-    return takeBackup({ ...parts, read, warn: this.#warn }, options);
+    return takeBackup({ ...parts, read, warn: this.#logError }, options);
   }
 
   health(): HealthWithVerdict {
@@ -286,7 +320,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
     return {
       clock: this.clock,
       log,
-      logError: this.#warn,
+      logError: this.#logError,
       maps: this.machine.maps,
       appliedIndex: () => this.machine.applied.index,
       statuses: () => this.replica.statuses.all(),
@@ -334,7 +368,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
       },
       restored: meta => {
         this.#staggeredSnapshots.endTurn();
-        this.changes.restored(meta.last.index);
+        this.changes.restored(meta.last.index, this.machine.lastChangeIndex);
       },
       displaced: why => {
         this.locks.forfeit(why);

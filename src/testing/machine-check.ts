@@ -1,5 +1,6 @@
 // Tests a user's state machine under all the faults that the simulator can inject.
 
+import { warnOfUnknown } from '../base/check-options.ts';
 import type { AnyStateMachine } from '../node/machine/state-machine.ts';
 import { failureReport } from '../sim/report.ts';
 import type { Plan } from '../sim/types.ts';
@@ -22,8 +23,11 @@ export interface CheckOptions {
  */
 export async function checkMachine<M extends AnyStateMachine>(
   machine: OwnMachine<M>,
-  { seeds = 50, plan = {} }: CheckOptions = {},
+  options: CheckOptions = {},
 ): Promise<void> {
+  const warn = (text: string) => process.emitWarning(text, 'KontikiWarning');
+  warnOfUnknown(options, ['seeds', 'plan'], 'checkMachine()', warn);
+  const { seeds = 50, plan = {} } = options;
   const file = callingFile();
   const command = (seed: number) => commandFor(seed, file);
   for (const seed of seedsOf(seeds)) {

@@ -12,6 +12,8 @@ import type {
   AnyStateMachine,
   CommandOf,
   NotPromised,
+  OfType,
+  ResultFor,
   ResultOf,
   Synchronous,
 } from '../node/machine/state-machine.ts';
@@ -97,8 +99,10 @@ export class TestCluster<M extends AnyStateMachine = NoMachine> {
   }
 
   /** Proposes a command through any running node. It is applied exactly once. */
-  propose(command: CommandOf<M>): Promise<ResultOf<M>> {
-    return this.run(this.#cluster.propose(command));
+  propose<Type extends string = string>(
+    command: OfType<CommandOf<M>, Type>,
+  ): Promise<ResultFor<CommandOf<M>, ResultOf<M>, Type>> {
+    return this.run(this.#cluster.propose<Type>(command));
   }
 
   /** Performs a linearizable read through any running node. */

@@ -5,11 +5,9 @@ import { isDeepStrictEqual } from 'node:util';
 import { checkNames, checkNumber, invalid } from '../base/check-options.ts';
 import { KontikiError, messageOf } from '../base/errors.ts';
 import { type Codec, jsonCodec } from '../base/json-codec.ts';
-import { encodeAddressBook } from '../members/address-book.ts';
-import { firstFormat } from '../members/features.ts';
 import { encodeCommand } from '../node/calls/typed-driver.ts';
 import { checkMachine } from '../node/check-node-options.ts';
-import { commandData } from '../node/machine/envelope.ts';
+import { commandData, stampedData } from '../node/machine/envelope.ts';
 import { RefusedError, readReply, show } from '../node/machine/reply.ts';
 import {
   type AnyStateMachine,
@@ -19,7 +17,7 @@ import {
 } from '../node/machine/state-machine.ts';
 import { TypedMachine } from '../node/machine/typed-machine.ts';
 import type { Entry } from '../raft/types.ts';
-import { CONFIG_DATA } from '../replica/driver/apply/apply-batch.ts';
+import { simulatedBookkeeping, simulatedStamp } from '../sim/workloads/simulated-log.ts';
 import { forSeeds } from './seeds.ts';
 import { seededRandom } from './virtual-clock.ts';
 
@@ -44,11 +42,6 @@ export interface UpgradeResult {
 }
 
 const STEP_COMMANDS_MAX = 30;
-const BOOK = encodeAddressBook({
-  cluster: 1,
-  members: new Map(),
-  formats: firstFormat('stateVersions'),
-});
 
 /**
  * Tests a rolling upgrade and a rollback. Rejects if the versions answer an old command differently, or if one of them
@@ -148,7 +141,7 @@ class UpgradeRun {
     const user = this.#upgrade[version]();
     checkMachine(user);
     const machine = new TypedMachine(user, this.#upgrade.codecs);
-    machine.commit(machine.applied, new Map([[CONFIG_DATA, BOOK]]));
+    machine.commit(machine.applied, simulatedBookkeeping());
     return { version, machine, name, advice };
   }
 
@@ -178,7 +171,8 @@ class UpgradeRun {
   }
 
   #applyEverywhere(command: unknown, version: number): void {
-    const data = commandData(encodeCommand(command, this.#codec('command')), version);
+    const encoded = commandData(encodeCommand(command, this.#codec('command')), version);
+    const data = stampedData(encoded, simulatedStamp(this.#commands, this.#random));
     const entry = { index: ++this.#index, term: 1, data } as Entry;
     const answers = this.#replicas.map(replica => this.#answer(replica, entry));
     const odd = answers.findIndex(answer => !isDeepStrictEqual(answer, answers[0]));

@@ -16,6 +16,24 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     ],
   },
   {
+    name: 'keys-not-restored',
+    trap: 'a node that restores a snapshot forgets the idempotency keys',
+    stack: 'node',
+    edits: [{ file: 'src/node/machine/typed-machine.ts', find: 'this.#keys = keys;', replace: '' }],
+  },
+  {
+    name: 'resumes-across-a-snapshot',
+    trap: 'changes({ after }) resumes although the changes in a snapshot are missing',
+    stack: 'node',
+    edits: [
+      {
+        file: 'src/node/calls/change-history.ts',
+        find: 'after >= this.#base ||',
+        replace: 'after >= 0 ||',
+      },
+    ],
+  },
+  {
     name: 'slip-of-one-stops-all',
     trap: 'what a caller throws in its query reaches the loop of the node',
     stack: 'node',
@@ -34,7 +52,7 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'src/node/runtime.ts',
-        find: 'this.changes.restored(meta.last.index);',
+        find: 'this.changes.restored(meta.last.index, this.machine.lastChangeIndex);',
         replace: 'void meta;',
       },
     ],

@@ -39,8 +39,11 @@ import {
   fencedData,
   type InternalCommand,
   internalCommandData,
+  keyedData,
+  stampedData,
   tracedData,
 } from '../../src/node/machine/envelope.ts';
+import { KeyTable } from '../../src/node/machine/key-table.ts';
 import { refusalReply, resultReply } from '../../src/node/machine/reply.ts';
 import { encodeStateVersion } from '../../src/node/machine/state-version.ts';
 import type { StatusMessage } from '../../src/replica/status/status-message.ts';
@@ -431,7 +434,16 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
       { version: 3, isInherited: false },
     )!,
   ],
+  'command with a key': [keyedData(stampedData(bytes, { time: 1_800_000_000_000, seed: 5 }), 'k')],
+  'idempotency keys': keyLines(),
 };
+
+function keyLines(): string[] {
+  const table = new KeyTable();
+  table.advance(1_800_000_000_000);
+  table.add('k', bytes, resultReply(1, jsonCodec));
+  return [...table.lines()!];
+}
 
 /** Writes each byte that is not printable ASCII as `%xx`. */
 function printable(sample: string | Uint8Array): string {

@@ -77,7 +77,8 @@ describe('a sweep', () => {
       expect(summary.checks[id] ?? 0, id).toBeGreaterThan(0);
     }
     expect(summary.faults['close']).toBeGreaterThan(0);
-    expect(summary.marks['mistakeRefused']).toBeGreaterThan(0);
+    for (const mark of ['mistakeRefused', 'keyRetried', 'changeAfterResume'])
+      expect(summary.marks[mark], mark).toBeGreaterThan(0);
   });
 
   test('3 seeds with stored schedules break nothing', { timeout: 120_000 }, async () => {

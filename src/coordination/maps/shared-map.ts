@@ -3,6 +3,7 @@
 
 import type { Signal } from '../../base/abort.ts';
 import type { CallOptions } from '../../base/call.ts';
+import { warnOfUnknown } from '../../base/check-options.ts';
 import type { Clock } from '../../base/clock.ts';
 import { jsonCodec } from '../../base/json-codec.ts';
 import { mapPaced, Pace } from '../../base/pace.ts';
@@ -39,9 +40,6 @@ export interface MapStore<Encoded = unknown> {
 
 const ENTRIES_PER_TURN = 1000;
 const OPTIONS = ['timeoutMs', 'signal'];
-/** Unknown options that this process has warned of. */
-const warned = new Set<string>();
-const WARNINGS_MAX = 100;
 
 /** Values are plain data, Map, Set, Date, BigInt and bytes; each reader gets a copy of its own. */
 export class SharedMap<T> {
@@ -110,13 +108,7 @@ export class SharedMap<T> {
 
   /** Only warns: programs written for release 0.2 may pass other options. */
   #checkedOptions(options: CallOptions, names: readonly string[] = OPTIONS): CallOptions {
-    for (const name in options) {
-      if (names.includes(name) || warned.has(name) || warned.size === WARNINGS_MAX) continue;
-      warned.add(name);
-      this.#store.warn?.(
-        `ignoring the unknown option ${name} of a map call. The valid options are ${names.join(', ')}.`,
-      );
-    }
+    warnOfUnknown(options, names, 'a map call', text => this.#store.warn?.(text));
     return options;
   }
 

@@ -1,18 +1,29 @@
 // Passes the applied commands on to the open streams of changes().
 
+import { checkNumber } from '../../base/check-options.ts';
 import { KontikiError, messageOf } from '../../base/errors.ts';
 import type { Codec } from '../../base/json-codec.ts';
 import type { Entry, LogIndex } from '../../raft/types.ts';
 import { contentOf, type UserCommand } from '../machine/envelope.ts';
 import { resultOf, tookEffect } from '../machine/reply.ts';
+import { ChangeHistory } from './change-history.ts';
 import { type Change, ChangeStream } from './changes.ts';
 
 const BUFFER_MAX = 1024;
 
+export interface ChangesOptions {
+  /** Resumes after this index: that of the last change that the reader has handled, or 0 for all changes. Default: from now on. */
+  readonly after?: LogIndex | undefined;
+  /** The most unread changes, beyond which the stream throws READER_TOO_SLOW. Default 1,024. */
+  readonly bufferMax?: number;
+}
+
 export class ChangeFeed<Command, Result> {
   readonly #command: Codec<unknown>;
   readonly #result: Codec<unknown>;
-  readonly #streams = new Set<ChangeStream<Change<Command, Result>>>();
+  /** The open streams. One that was opened with `after` has the index up to which it needs no more changes. */
+  readonly #streams = new Map<ChangeStream<Change<Command, Result>>, LogIndex | null>();
+  readonly #history = new ChangeHistory();
   /** Null until the node has ended. */
   #end: { readonly error: KontikiError | null } | null = null;
 
@@ -21,34 +32,64 @@ export class ChangeFeed<Command, Result> {
     this.#result = result;
   }
 
-  open(bufferMax = BUFFER_MAX): ChangeStream<Change<Command, Result>> {
+  open(options: ChangesOptions): ChangeStream<Change<Command, Result>> {
+    const after = options.after ?? null;
+    const isIndex = after === null || (Number.isSafeInteger(after) && after >= 0);
+    checkNumber('after', after, isIndex, "a change's index, or 0");
+    const isGone = after !== null && !this.#history.continues(after);
+    const backlog = after === null || isGone ? [] : this.#history.since(after);
+    const bufferMax = (options.bufferMax ?? BUFFER_MAX) + backlog.length;
     const stream = new ChangeStream<Change<Command, Result>>(bufferMax, ended =>
       this.#streams.delete(ended),
     );
-    this.#streams.add(stream);
+    this.#streams.set(stream, backlog.at(-1)?.[0].index ?? after);
+    for (const [entry, reply] of backlog) this.#push(stream, entry, reply);
+    if (isGone) stream.fail(historyGone(after));
     if (this.#end !== null) stream.endWith(this.#end.error);
     return stream;
   }
 
-  /** Commands up to `pastIndex` are only replayed, and are left out. */
+  /** Commands up to `pastIndex` are only replayed, and are left out of the streams that began with the present. */
   publish(commands: readonly Entry[], replies: readonly unknown[], pastIndex: LogIndex): void {
-    if (this.#streams.size === 0) return;
     for (let i = 0; i < commands.length; i++) {
+      const entry = commands[i]!;
       const reply = replies[i] as Uint8Array;
-      if (!tookEffect(reply) || commands[i]!.index <= pastIndex) continue;
-      // Each reader gets its own decoded command, because it may change it.
-      for (const stream of [...this.#streams]) this.#push(stream, commands[i]!, reply);
+      if (!tookEffect(reply)) continue;
+      this.#history.add(entry, reply);
+      if (this.#streams.size === 0) continue;
+      for (const [stream, position] of [...this.#streams]) {
+        if (entry.index <= (position ?? pastIndex)) continue;
+        if (position !== null) this.#streams.set(stream, entry.index);
+        // Each reader gets its own decoded command, because it may change it.
+        this.#push(stream, entry, reply);
+      }
     }
   }
 
-  /** Fails the streams, which have missed the commands in the snapshot. */
-  restored(index: LogIndex): void {
-    for (const stream of [...this.#streams]) stream.fail(skipped(index));
+  /** Called after every restore. One that rebuilds the state from an older snapshot is followed by the same changes. */
+  loaded(index: LogIndex, lastChange: LogIndex | null): void {
+    if (index > this.#history.end) this.#restartHistory(index, lastChange);
+  }
+
+  /** Called when another member's snapshot has replaced the state. Fails the streams that have missed its commands. */
+  restored(index: LogIndex, lastChange: LogIndex | null): void {
+    // Only the state of another cluster can be behind the local one.
+    const isOtherHistory = index < this.#history.end;
+    for (const [stream, position] of [...this.#streams])
+      if (position === null || isOtherHistory) stream.fail(skipped(index));
+    this.#restartHistory(index, lastChange);
+  }
+
+  #restartHistory(index: LogIndex, lastChange: LogIndex | null): void {
+    this.#history.restart(index, lastChange);
+    for (const [stream, position] of [...this.#streams])
+      if (position !== null && !this.#history.continues(position))
+        stream.fail(historyGone(position));
   }
 
   end(error: KontikiError | null): void {
     this.#end = { error };
-    for (const stream of [...this.#streams]) stream.endWith(error);
+    for (const stream of [...this.#streams.keys()]) stream.endWith(error);
   }
 
   #push(
@@ -67,6 +108,11 @@ export class ChangeFeed<Command, Result> {
       stream.fail(new KontikiError('INVALID_RESULT', 'unknown', text, { cause: error }));
     }
   }
+}
+
+function historyGone(after: LogIndex): KontikiError {
+  const text = `this node no longer has the changes after index ${after}. Read the state again, then open a new stream.`;
+  return new KontikiError('READER_TOO_SLOW', 'not-applied', text);
 }
 
 function skipped(index: LogIndex): KontikiError {

@@ -13,6 +13,7 @@ import type { SessionId } from '../../raft/types.ts';
 import { SESSION_WINDOW } from '../../replica/driver/apply/sessions.ts';
 import { IGNORING_SINK, type ProposalSink } from '../../replica/driver/driver-types.ts';
 import { type TraceContext, tracedData } from '../machine/envelope.ts';
+import type { OfType, ResultFor } from '../machine/state-machine.ts';
 import { PendingBytes, pendingLimitError } from './pending-bytes.ts';
 import { SessionCall } from './session-call.ts';
 
@@ -82,7 +83,14 @@ export class SessionClient<Command, Result> {
    * commands are in flight at a time, and they may take effect out of order. Rejects with a KontikiError whose
    * `outcome` covers all attempts together.
    */
-  propose(command: Command, options: SessionCallOptions = {}): Promise<Result> {
+  propose<Type extends string = string>(
+    command: OfType<Command, Type>,
+    options: SessionCallOptions = {},
+  ): Promise<ResultFor<Command, Result, Type>> {
+    return this.#propose(command, options) as Promise<ResultFor<Command, Result, Type>>;
+  }
+
+  #propose(command: Command, options: SessionCallOptions): Promise<Result> {
     return new Promise((resolve, reject) => {
       checkNames(options, SESSION_CALL_OPTIONS);
       if (this.#isClosed) throw closedError();

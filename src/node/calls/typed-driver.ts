@@ -14,6 +14,7 @@ import { IGNORING_SINK } from '../../replica/driver/driver-types.ts';
 import { INTERNAL_PREFIX, internalCommandData } from '../machine/envelope.ts';
 import { readReply } from '../machine/reply.ts';
 import { jsonCodec } from '../machine/state-machine.ts';
+import type { FormatGate } from './format-gate.ts';
 import { PendingBytes, pendingLimitError } from './pending-bytes.ts';
 import type { SessionTarget } from './session-client.ts';
 
@@ -27,14 +28,18 @@ export class TypedDriver implements SessionTarget {
   readonly #driver: ProposingDriver;
   readonly #result: Codec<unknown>;
   readonly #clock: Clock;
+  readonly #gate: FormatGate | undefined;
 
-  constructor(driver: ProposingDriver, result: Codec<unknown>, clock: Clock) {
+  constructor(driver: ProposingDriver, result: Codec<unknown>, clock: Clock, gate?: FormatGate) {
+    this.#gate = gate;
     this.#driver = driver;
     this.#result = result;
     this.#clock = clock;
   }
 
   propose(data: Uint8Array, sink: ProposalSink, timeoutMs?: number): void {
+    if (this.#gate?.admits(data) === false)
+      return this.#gate.catchUp(sink, timeoutMs, ms => this.propose(data, sink, ms));
     const { pending } = this;
     if (pending.inSessions > 0 && !pending.hasRoomFor(data.length)) {
       // In a later turn, so that a caller who retries at once can't block the event loop.
@@ -46,6 +51,10 @@ export class TypedDriver implements SessionTarget {
   }
 
   proposeInSession(id: SessionId, sequence: number, data: Uint8Array, sink: ProposalSink): void {
+    if (this.#gate?.admits(data) === false)
+      return this.#gate.catchUp(sink, undefined, () =>
+        this.proposeInSession(id, sequence, data, sink),
+      );
     this.#driver.proposeInSession(
       id,
       sequence,

@@ -6,6 +6,8 @@
 //     1 2 json                 an internal command, never passed to the user's state machine
 //     1 3 fence command        applied only while the proposer holds a lock; may contain another envelope
 //     1 4 trace command        proposed with a trace context; may contain another envelope
+//     1 5 time seed command    with the proposer's time and a random seed; may contain another envelope
+//     1 6 key command          applied once for its idempotency key; contains the envelope 5
 
 import { KontikiError } from '../../base/errors.ts';
 import { jsonCodec } from '../../base/json-codec.ts';
@@ -23,11 +25,14 @@ const VERSIONED = 1;
 const INTERNAL = 2;
 const FENCED = 3;
 const TRACED = 4;
+const STAMPED = 5;
+const KEYED = 6;
 /** The header of an internal command as text, to be encoded together with its JSON. */
 export const INTERNAL_PREFIX = String.fromCharCode(ENVELOPE, INTERNAL);
 
 const TRACEPARENT = /^[0-9a-f]{2}-[0-9a-f]{32}-[0-9a-f]{16}-[0-9a-f]{2}$/;
 const TRACESTATE_LENGTH_MAX = 512;
+const KEY_LENGTH_MAX = 255;
 
 /** A scratch buffer for the header of an envelope. */
 const header = new ByteWriter();
@@ -73,6 +78,12 @@ export interface TraceContext {
   readonly tracestate?: string;
 }
 
+/** The proposer's wall clock in whole milliseconds, and 32 random bits. */
+export interface Stamp {
+  readonly time: number;
+  readonly seed: number;
+}
+
 /** A command for the user's machine. */
 export interface UserCommand {
   readonly note: null;
@@ -81,6 +92,9 @@ export interface UserCommand {
   /** The lock that must be held for the command to apply; null for an unfenced command. */
   readonly fence: Fence | null;
   readonly trace?: TraceContext;
+  readonly stamp?: Stamp;
+  /** The idempotency key. A command that has one also has a stamp. */
+  readonly key?: string;
 }
 
 /** The decoded data of a log entry. */
@@ -112,6 +126,27 @@ export function fencedData(data: Uint8Array, { name, token }: Fence): Uint8Array
   });
 }
 
+/** Adds a stamp to the output of commandData(). */
+export function stampedData(data: Uint8Array, { time, seed }: Stamp): Uint8Array {
+  return framed(data, writer => {
+    writer.u8(STAMPED);
+    writer.varint(time);
+    writer.u32(seed);
+  });
+}
+
+/** Adds an idempotency key to the output of stampedData(). */
+export function keyedData(data: Uint8Array, key: string): Uint8Array {
+  if (typeof key !== 'string' || key === '' || key.length > KEY_LENGTH_MAX) {
+    const text = `key must be a string of 1 to ${KEY_LENGTH_MAX} characters.`;
+    throw new KontikiError('INVALID_OPTION', 'not-applied', text);
+  }
+  return framed(data, writer => {
+    writer.u8(KEYED);
+    writer.bytes(jsonCodec.encode(key));
+  });
+}
+
 /** An invalid trace is left out: tracing must not make a command fail. */
 export function tracedData(data: Uint8Array, trace: TraceContext | undefined): Uint8Array {
   if (!trace) return data;
@@ -132,7 +167,11 @@ export function contentOf(data: Uint8Array): Content {
   const kind = reader.u8();
   if (kind === FENCED) return fencedContent(data, reader);
   if (kind === TRACED) return tracedContent(data, reader);
-  if (kind > TRACED) throw newerCommand(`kind ${kind}`);
+  if (kind === STAMPED)
+    return wrapped(data, reader, { stamp: { time: reader.varint(), seed: reader.u32() } });
+  if (kind === KEYED)
+    return wrapped(data, reader, { key: jsonCodec.decode(reader.bytes()) as string });
+  if (kind > KEYED) throw newerCommand(`kind ${kind}`);
   const version = kind === VERSIONED ? reader.varint() : 1;
   const rest = data.subarray(data.length - reader.remaining);
   if (kind !== INTERNAL) return { note: null, version, command: rest, fence: null };
@@ -163,17 +202,27 @@ export function isVersionedCommand(data: Uint8Array): boolean {
   );
 }
 
+export function isStamped(data: Uint8Array): boolean {
+  if (data[0] !== ENVELOPE || data[1]! < FENCED) return false;
+  return data[1]! >= STAMPED || (contentOf(data) as UserCommand).stamp !== undefined;
+}
+
 function fencedContent(data: Uint8Array, reader: ByteReader): UserCommand {
   const token = reader.varint();
   const name = jsonCodec.decode(reader.bytes()) as string;
-  const inner = contentOf(data.subarray(data.length - reader.remaining)) as UserCommand;
-  return { ...inner, fence: { name, token } };
+  return wrapped(data, reader, { fence: { name, token } });
 }
 
 function tracedContent(data: Uint8Array, reader: ByteReader): UserCommand {
-  const trace = jsonCodec.decode(reader.bytes()) as TraceContext;
-  const inner = contentOf(data.subarray(data.length - reader.remaining)) as UserCommand;
-  return { ...inner, trace };
+  return wrapped(data, reader, { trace: jsonCodec.decode(reader.bytes()) as TraceContext });
+}
+
+/** The command that follows the reader's position, with the fields of its envelope. */
+function wrapped(data: Uint8Array, reader: ByteReader, fields: Partial<UserCommand>): UserCommand {
+  return {
+    ...(contentOf(data.subarray(data.length - reader.remaining)) as UserCommand),
+    ...fields,
+  };
 }
 
 function framed(content: Uint8Array, head: (writer: ByteWriter) => void): Uint8Array {

@@ -20,6 +20,9 @@ const SKIPPED = 3;
 const ANNOUNCEMENT = 4;
 const LOCK_LOST = 5;
 const COORDINATION_RESULT = 6;
+/** Followed by the reply to the first command with the same idempotency key. */
+const REPEATED = 7;
+const KEY_REUSED = 8;
 const COORDINATION_PREFIX = String.fromCharCode(COORDINATION_RESULT);
 const TRUE_REPLY = utf8Of('true', COORDINATION_PREFIX);
 
@@ -92,6 +95,12 @@ export const SKIPPED_REPLY = Uint8Array.of(SKIPPED);
 /** The reply to an announcement, which has no result. */
 export const ANNOUNCEMENT_REPLY = Uint8Array.of(ANNOUNCEMENT);
 
+export const KEY_REUSED_REPLY = Uint8Array.of(KEY_REUSED);
+
+export function repeatedReply(first: Uint8Array): Uint8Array {
+  return tagged(REPEATED, first);
+}
+
 export function lockLostReply({ name }: Fence): Uint8Array {
   return tagged(LOCK_LOST, jsonCodec.encode(name));
 }
@@ -120,6 +129,10 @@ export function readReply(reply: Uint8Array, codec: Codec<unknown>): unknown {
       return jsonCodec.decode(content);
     case LOCK_LOST:
       throw lockLost(jsonCodec.decode(content) as string);
+    case REPEATED:
+      return readReply(content, codec);
+    case KEY_REUSED:
+      throw keyReusedError();
     default:
       throw skippedError();
   }
@@ -213,6 +226,12 @@ function resultLost(why: string): KontikiError {
 function lockLost(name: string): KontikiError {
   const text = `the command is fenced by the lock ${show(name)}, which its proposer no longer holds.`;
   return new KontikiError('LOCK_LOST', 'not-applied', text);
+}
+
+function keyReusedError(): KontikiError {
+  const text =
+    'the idempotency key was already used for a different command. Use a new key for each request, and send the same command in each retry.';
+  return new KontikiError('KEY_REUSED', 'not-applied', text);
 }
 
 function skippedError(): KontikiError {

@@ -81,6 +81,17 @@ export type AnyStateMachine =
   | StateMachineInParts<never, unknown, unknown>;
 export type CommandOf<M extends AnyStateMachine> = Parameters<M['apply']>[0];
 export type ResultOf<M extends AnyStateMachine> = ReturnType<M['apply']>;
+/** A command, from which the compiler can infer its `type`. */
+export type OfType<Command, Type> = Command | (Command & { readonly type: Type });
+/** The result of the commands of this type if they are those of an objectMachine(), and `Result` otherwise. */
+export type ResultFor<Command, Result, Type> = string extends keyof Command
+  ? Result
+  : '~result' extends keyof Command
+    ? Extract<OwnResult<Command, Type>, Result>
+    : Result;
+type OwnResult<Command, Type> = Command extends { type: Type; '~result'?: () => infer Own }
+  ? Own
+  : never;
 export type StateOf<M extends AnyStateMachine> = M extends { snapshot(): infer State }
   ? State
   : never;

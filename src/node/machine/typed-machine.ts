@@ -19,8 +19,10 @@ import { HalfAppliedError } from '../../replica/driver/errors.ts';
 import type { BookkeepingChanges, Machine } from '../../replica/driver/machine.ts';
 import type { DivergenceCheck } from '../consistency/divergence-check.ts';
 import { Bookkeeping } from './bookkeeping.ts';
+import type { StampedContext } from './command-context.ts';
 import { DevChecks, type DevChecksParts } from './dev-checks.ts';
 import { type Content, contentOf, type InternalCommand, type UserCommand } from './envelope.ts';
+import { KEYS, KeyTable } from './key-table.ts';
 import {
   chain,
   type Frame,
@@ -37,9 +39,11 @@ import {
   failsOnAllNodes,
   isApplyBug,
   isPromise,
+  KEY_REUSED_REPLY,
   lockLostReply,
   promiseError,
   refusalReply,
+  repeatedReply,
   resultReply,
   SKIPPED_REPLY,
   show,
@@ -72,6 +76,8 @@ export interface MachineSettings {
   readonly devChecks?: DevChecksParts | undefined;
   /** Called after each restore, with null unless the state comes from a newer version of the state machine. */
   readonly onRestored?: (newer: NewerState | null) => void;
+  /** Called with the age of an idempotency key that is dropped for room. */
+  readonly onKeyEvicted?: (ageMs: number) => void;
   readonly divergenceCheck?: Pick<
     DivergenceCheck,
     'recordResult' | 'applyAnnouncement' | 'restored' | 'replayingUpTo'
@@ -96,6 +102,7 @@ const SAVED_SOON: ReadonlySet<string> = new Set(['end', 'upsert', 'remove']);
 /** The prefix of the bookkeeping names that store each node's state machine version. The node id follows it. */
 const VERSION_PREFIX = 'versions/';
 export const MAPS = 'maps';
+const LAST_CHANGE = 'last-change';
 const LINES_PER_TURN = 32;
 const DEFAULT_SETTINGS: MachineSettings = { now: () => 0, log: () => {} };
 
@@ -110,6 +117,8 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
   /** The last index that changed more than the expiry times of locks, and the last of a command in SAVED_SOON. */
   changedIndex: LogIndex = 0;
   runEndedIndex: LogIndex = 0;
+  /** The last command that took effect in the user's state; null after a snapshot that does not say. */
+  lastChangeIndex: LogIndex | null = 0;
   /** The coordination tables. They are replicated and snapshotted, but hidden from the user's state machine. */
   readonly locks = new LockTable();
   readonly maps = new MapTable();
@@ -120,6 +129,7 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
   readonly #skipped: ReadonlySet<LogIndex>;
   readonly #devChecks: DevChecks | null;
   #names = new Bookkeeping();
+  #keys = new KeyTable();
   /** A snapshot of the state before the first command; null if that state could not be encoded. */
   readonly #initial: readonly Frame[] | null;
   /** The reply for each command on which apply() crashed, by log index. */
@@ -218,6 +228,7 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
 
   async reset(): Promise<void> {
     await this.restore(ORIGIN, writeImage(this.#initial!));
+    this.lastChangeIndex = 0;
   }
 
   async flush(): Promise<LogId> {
@@ -237,11 +248,14 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
       [MAPS]: this.maps.lines(),
       [LOCKS]: this.locks.image(),
       [STORED_SCHEDULES]: this.schedules.stored.lines(),
+      [KEYS]: this.#keys.lines(),
     };
     this.schedules.save(this.#names.encoded);
     const names = [...this.bookkeeping('')].filter(([name]) => !Object.hasOwn(tables, name));
     const version = encodeStateVersion(this.user, this.#newerState);
     if (version !== null && this.#supports('stateVersions')) names.push([STATE_VERSION, version]);
+    if (this.lastChangeIndex !== null && this.#supports('lastChange'))
+      names.push([LAST_CHANGE, jsonCodec.encode(this.lastChangeIndex)]);
     const state = this.state.frames();
     const content = () => this.#image(tables, chain(nameFrames(names), state));
     return { last: this.#applied, content };
@@ -281,12 +295,15 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
   async #restoreFrames(last: LogId, frames: AsyncGenerator<Frame>): Promise<void> {
     const { names, frame } = await takeNames(frames);
     const newer = checkStateVersion(names.get(STATE_VERSION), this.user);
-    names.delete(STATE_VERSION);
     const maps = await decodeMaps(names.get(MAPS), this.#pace());
-    names.delete(MAPS);
+    const keys = await KeyTable.decode(names.get(KEYS), this.#pace());
+    const lastChange = names.get(LAST_CHANGE);
+    for (const name of [MAPS, KEYS, LAST_CHANGE, STATE_VERSION]) names.delete(name);
     this.#isChanging = true;
     await this.state.restore(frame, frames);
     this.#names = new Bookkeeping(names);
+    this.#keys = keys;
+    this.lastChangeIndex = lastChange === undefined ? null : Number(decoder.decode(lastChange));
     this.locks.load(names);
     this.maps.load(maps, last.index);
     this.schedules.load(names);
@@ -357,14 +374,29 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     return ANNOUNCEMENT_REPLY;
   }
 
+  /** A retry gets the first reply, even if its proposer has lost a lock since. */
+  #replyToRepeat(index: LogIndex, key: string, { command, stamp }: UserCommand): Uint8Array | null {
+    this.#keys.advance(stamp?.time ?? 0);
+    const first = this.#keys.find(key, command);
+    if (first === null) return null;
+    const reply = first === 'other' ? KEY_REUSED_REPLY : repeatedReply(first);
+    this.#settings.divergenceCheck?.recordResult(index, reply);
+    return reply;
+  }
+
   #applyUserCommand(entry: Entry, userCommand: UserCommand): Uint8Array {
-    const { version, fence } = userCommand;
+    const { version, fence, key } = userCommand;
+    const repeated = key === undefined ? null : this.#replyToRepeat(entry.index, key, userCommand);
+    if (repeated !== null) return repeated;
     if (fence !== null && !this.locks.isHeldBy(fence)) return lockLostReply(fence);
     const { index } = entry;
     const isSkipped = this.#skipped.has(index);
     if (!isSkipped && version > this.version) throw tooNewError(index, version, this.version);
     const known = isSkipped ? SKIPPED_REPLY : this.#broken.get(index);
     const reply = known ?? this.#applyOne(entry, userCommand);
+    if (tookEffect(reply)) this.lastChangeIndex = index;
+    if (key !== undefined && !isSkipped)
+      this.#keys.add(key, userCommand.command, reply, this.#settings.onKeyEvicted);
     this.#settings.divergenceCheck?.recordResult(index, reply);
     if (this.#devChecks === null) this.state.testEncoding();
     else {
@@ -375,9 +407,10 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     return reply;
   }
 
-  #applyOne({ index, term }: Entry, { command: data, trace }: UserCommand): Uint8Array {
+  #applyOne({ index, term }: Entry, { command: data, trace, stamp }: UserCommand): Uint8Array {
     const command = this.#decode(data, index);
-    const context = trace === undefined ? { index, term } : { index, term, trace };
+    const plain = trace === undefined ? { index, term } : { index, term, trace };
+    const context: StampedContext = stamp === undefined ? plain : { ...plain, stamp };
     let result: unknown;
     try {
       result = this.user.apply(command as never, context);

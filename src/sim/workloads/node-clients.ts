@@ -14,12 +14,22 @@ type Session = SessionClient<JournalCommand, Position>;
 
 /** A call to a node, with its expected outcome. */
 interface UserAction {
-  readonly kind: 'propose' | 'session' | 'read' | 'peek' | 'mistake';
+  readonly kind: 'propose' | 'keyed' | 'session' | 'read' | 'peek' | 'mistake';
   run(node: JournalNode): Promise<unknown>;
+  /** For a command with an idempotency key: its first call, whose outcome all retries must share. */
+  readonly first?: KeyedCall;
   /** For a deliberate misuse: whether this is the expected error. */
   isMistake?(error: unknown): boolean;
 }
 
+interface KeyedCall {
+  readonly command: JournalCommand;
+  readonly floor: number;
+}
+
+/** The share of writes with an idempotency key. Half of them retry one of the last few, at any node. */
+const KEYED_SHARE = 0.2;
+const RETRIED_MAX = 20;
 const SWEEP_US = 250_000;
 const PAUSE_US = 50_000;
 /** Nodes check timeouts only periodically. */
@@ -35,6 +45,7 @@ export class NodeClients implements ClientPool {
   readonly #parts: ClientParts;
   readonly #workload: NodeWorkload;
   readonly #sessions = new Map<Incarnation, Session>();
+  readonly #keyed: KeyedCall[] = [];
   #open: Call[] = [];
   #stopped = false;
   #nextOperation = 1;
@@ -132,7 +143,7 @@ export class NodeClients implements ClientPool {
       result => settled(() => this.#answered(call, deed, result)),
       error => settled(() => this.#refused(call, deed, error)),
     );
-    if (deed.kind !== 'propose' && deed.kind !== 'mistake') return;
+    if (deed.kind !== 'propose' && deed.kind !== 'keyed' && deed.kind !== 'mistake') return;
     process.withPendingTurn(() => {
       call.submittedAt = call.incarnation.clock.now();
     });
@@ -149,10 +160,21 @@ export class NodeClients implements ClientPool {
       return { kind: 'read', run: node => node.read(place) };
     }
     if (chance.chance(0.05)) return drawMistake(command, chance, session);
+    const keys = Prng.stream(seed, 'key', number);
+    if (keys.chance(KEYED_SHARE)) return this.#drawKeyed(command, keys);
     if (!chance.chance(plan.sessionShare)) {
       return { kind: 'propose', run: node => node.propose(command) };
     }
     return { kind: 'session', run: () => session().propose(command) };
+  }
+
+  #drawKeyed(command: JournalCommand, chance: Prng): UserAction {
+    const earlier = chance.chance(0.5) ? chance.pick(this.#keyed.slice(-RETRIED_MAX)) : undefined;
+    const first = earlier ?? { command, floor: this.#workload.model.seen };
+    if (earlier === undefined) this.#keyed.push(first);
+    else this.#parts.judge.mark('keyRetried');
+    const key = `key ${first.command.operation}`;
+    return { kind: 'keyed', first, run: node => node.propose(first.command, { key }) };
   }
 
   #session(incarnation: Incarnation, node: JournalNode): Session {
@@ -165,14 +187,24 @@ export class NodeClients implements ClientPool {
 
   // -------------------------------------------------------------------------- the ends of calls
 
-  #answered({ member: { id }, number, floor }: Call, { kind }: UserAction, result: unknown): void {
+  #answered(
+    { member: { id }, number, floor }: Call,
+    { kind, first }: UserAction,
+    result: unknown,
+  ): void {
     const { model } = this.#workload;
     const { judge } = this.#parts;
     this.counts.acknowledged += 1;
     if (kind === 'mistake') judge.fail('answer', id, `an invalid call was answered with ${result}`);
     else if (kind === 'read') model.read(id, result as Position, floor);
     else if (kind === 'peek') model.peeked(id, result as Position);
-    else model.wrote(id, number, result as Position, floor);
+    else
+      model.wrote(
+        id,
+        first?.command.operation ?? number,
+        result as Position,
+        first?.floor ?? floor,
+      );
   }
 
   #refused(call: Call, deed: UserAction, error: unknown): void {
@@ -184,9 +216,12 @@ export class NodeClients implements ClientPool {
     judge.check('answer', id, isOurs, () => `a ${kind} was refused with ${textOf(error)}`);
     if (!isOurs) return;
     if (error.code === 'STOPPED') this.#mustHaveEnded(call);
+    if (error.code === 'KEY_REUSED')
+      judge.fail('answer', id, 'a retry was taken for another command');
     if (error.outcome === 'not-applied') {
       this.counts.failed += 1;
-      if (kind !== 'read') applied.refused(call.number, error.message);
+      // A retry may still apply a command that has a key.
+      if (kind !== 'read' && kind !== 'keyed') applied.refused(call.number, error.message);
     } else this.counts.unknown += 1;
   }
 

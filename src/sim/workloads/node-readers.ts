@@ -1,5 +1,5 @@
 // Fast and slow consumers of a node's changes(). Each command must be delivered once, in order and with its result, or
-// a gap must be reported.
+// a gap must be reported. Half of them resume from the last change that any of them has handled, on any node.
 
 import { KontikiError } from '../../base/errors.ts';
 import type { NodeId } from '../../raft/types.ts';
@@ -14,9 +14,15 @@ const READERS = 0.3;
 const BUFFERS = [2, 16, 1024] as const;
 const PAUSES_MS = [0, 0, 20, 500] as const;
 
+interface Reader {
+  readonly bufferMax: number;
+  readonly resumes: boolean;
+}
+
 export class NodeReaders {
   readonly #judge: Judge;
   readonly #model: JournalModel;
+  #cursor = { index: 0, count: 0 };
 
   constructor(judge: Judge, model: JournalModel) {
     this.#judge = judge;
@@ -31,15 +37,20 @@ export class NodeReaders {
     const pauseMs = chance.pick(PAUSES_MS);
     const pause = () => new Promise<void>(next => incarnation.clock.after(pauseMs, next));
     process.requests += 1;
-    void this.#follow(node, bufferMax, pauseMs === 0 ? async () => {} : pause).then(() => {
+    void this.#follow(
+      node,
+      { bufferMax, resumes: chance.chance(0.5) },
+      pauseMs === 0 ? async () => {} : pause,
+    ).then(() => {
       process.requests -= 1;
     });
   }
 
-  async #follow(node: JournalNode, bufferMax: number, pause: () => Promise<void>): Promise<void> {
-    for (;;) {
+  async #follow(node: JournalNode, reader: Reader, pause: () => Promise<void>): Promise<void> {
+    // The history may be gone, so every other attempt begins with the present.
+    for (let { resumes } = reader; ; resumes = reader.resumes && !resumes) {
       try {
-        return await this.#read(node, bufferMax, pause);
+        return await this.#read(node, { ...reader, resumes }, pause);
       } catch (error) {
         if (!(error instanceof KontikiError)) throw error;
         if (error.code !== 'READER_TOO_SLOW') return;
@@ -48,14 +59,20 @@ export class NodeReaders {
     }
   }
 
-  async #read(node: JournalNode, bufferMax: number, pause: () => Promise<void>): Promise<void> {
-    const changes = node.changes({ bufferMax });
-    let last = node.localRead(({ place }) => place.count);
-    for await (const { command, result } of changes) {
+  async #read(
+    node: JournalNode,
+    { bufferMax, resumes }: Reader,
+    pause: () => Promise<void>,
+  ): Promise<void> {
+    const changes = node.changes({ bufferMax, after: resumes ? this.#cursor.index : undefined });
+    let last = resumes ? this.#cursor.count : node.localRead(({ place }) => place.count);
+    for await (const { index, command, result } of changes) {
+      if (resumes) this.#judge.mark('changeAfterResume');
       // A result that the codec cannot encode is omitted.
       const count = (result as Position | undefined)?.count ?? last + 1;
       this.#checkChange(node.id, command.operation, count, last);
       last = count;
+      this.#cursor = { index, count };
       await pause();
     }
   }

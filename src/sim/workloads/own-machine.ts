@@ -7,6 +7,8 @@ import type { HistoryRecorder } from '../../check/history.ts';
 import { HistoryRecorder as Recorder } from '../../check/history.ts';
 import { STEPS_MAX_DEFAULT } from '../../check/linearizability/wgl.ts';
 import type { Model } from '../../check/models.ts';
+import { needsStamps } from '../../node/machine/command-context.ts';
+import { commandData, stampedData } from '../../node/machine/envelope.ts';
 import { readReply } from '../../node/machine/reply.ts';
 import {
   type AnyStateMachine,
@@ -29,6 +31,7 @@ import { hashBytes, type Prng } from '../time/prng.ts';
 import type { Process } from '../time/process.ts';
 import type { SimResult, SimulateOptions } from '../types.ts';
 import { judgeLinearizable } from './judge-history.ts';
+import { simulatedStamp } from './simulated-log.ts';
 import { type Restore, watchedRestore } from './watched-restore.ts';
 import type {
   CreateWorkload,
@@ -210,6 +213,7 @@ class OwnWorkload<M extends AnyStateMachine> implements Workload {
   readonly #parts: WorkloadParts;
   readonly #outcomes: Outcomes;
   readonly #history: HistoryRecorder<CommandOf<M>, ResultOf<M>> = new Recorder();
+  #needsStamps = false;
 
   constructor(own: OwnMachine<M>, parts: WorkloadParts) {
     this.#own = own;
@@ -221,6 +225,7 @@ class OwnWorkload<M extends AnyStateMachine> implements Workload {
   createMachine(process: Process, node: NodeId, _cell: MachineCell | null): Machine {
     const codecs = this.#own.codecs as Codecs<AnyStateMachine> | undefined;
     const user: AnyStateMachine = this.#own.create();
+    this.#needsStamps = needsStamps(user);
     const kind = snapshotsInParts(user) ? codecs?.part : codecs?.state;
     const codec = (kind as Codec<unknown> | undefined) ?? jsonCodec;
     const heard = snapshotsInParts(user)
@@ -238,7 +243,14 @@ class OwnWorkload<M extends AnyStateMachine> implements Workload {
   next(number: number, _client: number, chance: Prng): Operation {
     const command = this.#own.command(() => chance.float(), number);
     const codec = (this.#own.codecs?.command as Codec<unknown> | undefined) ?? jsonCodec;
-    return { number, isRead: false, data: codec.encode(command), input: command };
+    const encoded = commandData(codec.encode(command), 1);
+    const stamp = this.#needsStamps && simulatedStamp(number, () => chance.float());
+    return {
+      number,
+      isRead: false,
+      data: stamp ? stampedData(encoded, stamp) : encoded,
+      input: command,
+    };
   }
 
   read(): unknown {

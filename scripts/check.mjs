@@ -44,6 +44,7 @@ const SEEDS = [
   ['seeds with resizing', ...seeds('1-1', '--plan', 'resize')],
   ['seeds with whole servers', ...seeds('1-6', '--plan', 'production')],
   ['seeds with one fault of a node', ...seeds('1-6', '--plan', 'single-node')],
+  ['seeds with one fault of a service', ...seeds('1-6', '--plan', 'single-service')],
   ['seeds with one fault of a server', ...seeds('1-4', '--plan', 'single-server')],
   ['seeds with instances', ...seeds('1-2', '--plan', 'instances')],
 ];

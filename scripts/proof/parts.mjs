@@ -99,6 +99,7 @@ export function proofParts(isNight) {
       30,
       [...SIMULATOR, ...SERVERS],
       sim('--plan', 'single-node', '--seeds', '7-500'),
+      sim('--plan', 'single-service', '--seeds', '7-300'),
       sim('--plan', 'single-server', '--seeds', '5-300'),
     ),
     resize: part(

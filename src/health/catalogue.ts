@@ -291,6 +291,32 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     advice:
       'Check that the store is reachable and has room, and keep the instances running until then. Saving is retried automatically.',
   },
+  STANDBY: {
+    only: 'library',
+    severity: 'warning',
+    meaning:
+      'The instance cannot reach listed peers or the holder of the lease, so its calls go through the checkpoint store and take longer.',
+    advice:
+      'Check that network policies allow the peer port, and that all instances have the same secret.',
+  },
+  JOURNAL_FAILING: {
+    only: 'library',
+    severity: 'critical',
+    impact: 'degraded',
+    meaning:
+      'The leader cannot write the journal in the checkpoint store. A single instance then waits. Several continue, and lose their latest writes if they crash.',
+    advice:
+      'Check that the store is reachable and has room, and keep the instances running until then. Writing is retried automatically.',
+  },
+  STORE_LOST_DATA: {
+    only: 'library',
+    severity: 'critical',
+    impact: 'degraded',
+    meaning:
+      'The checkpoint store has lost data in the last ten minutes. The running cluster saves its state again.',
+    advice:
+      'Find what has dropped the tables, emptied the directory or restored the database. With no instance running, the state would have been lost.',
+  },
   LEASE_FAILING: {
     only: 'library',
     severity: 'critical',

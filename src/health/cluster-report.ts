@@ -70,8 +70,9 @@ export function clusterReport(facts: ClusterFacts, history: History): ClusterRep
   const outage = outageOf(context, { self, leader, members, voters, up }, found);
   const others = found.filter(one => one !== outage);
   const isStandby = outage?.name === 'NOT_JOINED' && outage.impact === 'none';
+  const isServed = isStandby && local.leader !== 0;
   const verdict = isStandby
-    ? standbyVerdict(outage)
+    ? standbyVerdict(isServed ? others : [{ ...outage, severity: 'warning', impact: 'degraded' }])
     : verdictOf(
         voters.map(one => ({ name: one.name, isUp: up.includes(one) })),
         outage ? [{ ...outage, impact: 'unavailable' }, ...others] : others,

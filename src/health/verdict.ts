@@ -27,6 +27,7 @@ const SENTENCES: Partial<Record<ProblemName, string>> = {
   ALARM: 'Writes are refused: an alarm is active.',
   DISK_STALLED: 'Writes wait: too many disks do not respond.',
   WRITES_STALLED: 'Writes wait: the leader completes none.',
+  JOURNAL_FAILING: 'Writes wait: the journal in the checkpoint store takes none.',
   LEASE_EXPIRED: 'Writes wait: the lease in the checkpoint store has expired.',
 };
 
@@ -48,10 +49,10 @@ export function verdictOf(voters: readonly Voter[], found: readonly Problem[]): 
   return { ...verdict, state, sentence: workingSentence(verdict) };
 }
 
-/** A standby's own calls fail. That is no outage, because the cluster which holds the lease is running. */
-export function standbyVerdict(notJoined: Problem): Verdict {
+/** A standby is no outage, even if its own calls fail, because the cluster which holds the lease is running. */
+export function standbyVerdict(problems: readonly Problem[]): Verdict {
   return {
-    ...verdictOf([], [{ ...notJoined, severity: 'warning', impact: 'degraded' }]),
+    ...verdictOf([], problems),
     sentence: 'This instance is a standby: the cluster that holds the lease is running.',
   };
 }

@@ -1,14 +1,13 @@
-// An instance's use of the checkpoint store: the load and the claim before a bootstrap, the leader's timed saves, the
-// save of an instance that stops with the last copy, and states that are saved aside.
-// The store is the user's code, and may fail or hang.
+// An instance's checkpoints: the leader's saves, the claim of a bootstrap without a journal, the save of an instance that
+// stops with the last copy, and states that are saved aside. The store is the user's code, and may fail or hang.
 
 import { type Clock, pause, wallOf } from '../base/clock.ts';
-import { KontikiError, messageOf } from '../base/errors.ts';
+import { messageOf } from '../base/errors.ts';
 import type { Log } from '../base/log.ts';
 import { paced } from '../base/pace.ts';
 import { TOKEN_MARGIN } from '../members/token-margin.ts';
 import { type BackupHeader, BackupReader, writeBackup } from '../node/backups/format.ts';
-import { loadFrom, saveWhole, withAdvice } from '../node/backups/store-calls.ts';
+import { loadFrom, saveWhole } from '../node/backups/store-calls.ts';
 import { TimeLimit } from '../node/backups/time-limit.ts';
 import type { LogIndex } from '../raft/types.ts';
 import type { CheckpointCounts } from '../replica/replica.ts';
@@ -19,9 +18,8 @@ import {
   checkService,
   type InstanceCheckpoint,
 } from '../stores/checkpoint-options.ts';
-import { FORMATS_PREVIOUS, WIRE_VERSION } from '../wire/message.ts';
-import type { BootstrapPlan, CheckpointInfo, CheckpointLoaded, SaveOutcome } from './core/io.ts';
-import { type InstanceStatus, PROBLEM_LENGTH_MAX } from './core/status.ts';
+import { type Checkpoint, infoOf, streamOf } from './checkpoint-format.ts';
+import type { BootstrapPlan, SaveOutcome } from './core/io.ts';
 import type { KeptState } from './kept-state.ts';
 
 export interface CheckpointsHost {
@@ -36,12 +34,13 @@ export interface CheckpointsHost {
   cluster(): { readonly cluster: number; readonly formats: number };
   holdsLease(): boolean;
   raiseTokens(above: number): void;
+  /** Called before the state at this index is saved. Returns the function to call if it was. */
+  saving(index: LogIndex): () => void;
 }
 
-interface Loaded {
-  readonly header: BackupHeader;
-  /** Empty if the state is not needed. */
-  readonly image: Uint8Array[];
+/** Set while the journal has all writes, so that a checkpoint only has to keep the journal short. */
+export interface JournalSize {
+  readonly bytes: number;
 }
 
 type Header = Omit<Required<BackupHeader>, 'time' | 'service' | 'lineage'>;
@@ -50,10 +49,13 @@ type Header = Omit<Required<BackupHeader>, 'time' | 'service' | 'lineage'>;
 const LEAVING_EVERY_MS = 1000;
 /** The interval after a finished run: at least `ms`, and long enough that a large state costs little time and traffic. */
 const AFTER_RUN = { ms: 1000, perSaveMs: 20, bytesPerMs: 200 };
+/** With a journal, a checkpoint is due when that is as large as the state and this minimum, or after this long. */
+const WITH_JOURNAL = { bytesMin: 256 * 1024, everyMs: 3_600_000 };
 const LAST_SAVE = { everyMs: 1000, withinMs: 5000 };
 const SAVE_SOON_MS_MAX = 5000;
 /** The newest checkpoint, and one to go back to if that is damaged. */
 const KEPT = 2;
+const NOTHING_SAVED = { index: 0, generation: 0, formats: 0 };
 const CONFLICT =
   'the store holds a checkpoint of a newer cluster. Make sure that only one cluster of one service uses it. If the other cluster is gone, remove its checkpoints';
 const OUTRANKED =
@@ -65,14 +67,14 @@ export class Checkpoints {
   readonly #host: CheckpointsHost;
   readonly #settings: Required<Pick<CheckpointSettings, 'store' | 'everyMs' | 'timeoutMs'>>;
   readonly #stopped = new AbortController();
-  #loaded: Loaded | null = null;
+  /** The option `everyMs` was given, and also applies with a journal. */
+  readonly #hasInterval: boolean;
   /** The callers of saveSoon(). */
   readonly #waiting = new Set<() => void>();
-  #loads = 0;
-  #loadProblem = '';
   #isSaving = false;
   #triedAt = Number.NEGATIVE_INFINITY;
-  #saved = { index: 0, generation: 0, formats: 0 };
+  #saved = NOTHING_SAVED;
+  #savedBytes = 0;
   #afterRunMs = AFTER_RUN.ms;
   #savingAside: Promise<unknown> | null = null;
   #conflicts = 0;
@@ -82,6 +84,7 @@ export class Checkpoints {
     const { everyMs = CHECKPOINT_DEFAULTS.everyMs, timeoutMs = CHECKPOINT_DEFAULTS.timeoutMs } =
       settings;
     this.#host = host;
+    this.#hasInterval = settings.everyMs !== undefined;
     this.#settings = { store: settings.store, everyMs, timeoutMs };
   }
 
@@ -94,23 +97,8 @@ export class Checkpoints {
     return this.#counts.checkpoints > 0 && this.problem === null && this.#conflicts === 0;
   }
 
-  /** Reads and verifies the newest checkpoint. Keeps its state if that is newer than `ownIndex`. Never rejects. */
-  async load(ownIndex: LogIndex): Promise<Pick<CheckpointLoaded, 'found' | 'problem'>> {
-    const load = ++this.#loads;
-    try {
-      const loaded = await this.#read(({ index }) => index > ownIndex);
-      if (load === this.#loads) this.#loaded = loaded;
-      return { found: loaded && infoOf(loaded.header), problem: null };
-    } catch (error) {
-      const problem = messageOf(withAdvice(error, 'checkpoint')).slice(0, PROBLEM_LENGTH_MAX);
-      if (problem !== this.#loadProblem && !this.#stopped.signal.aborted)
-        this.#host.alarm(`the checkpoint can't be loaded: ${problem}`);
-      this.#loadProblem = problem;
-      return { found: null, problem };
-    }
-  }
-
-  async #read(needsImage: (info: CheckpointInfo) => boolean): Promise<Loaded | null> {
+  /** Reads and verifies the newest checkpoint. */
+  async read(needsImage: (header: BackupHeader) => boolean): Promise<Checkpoint | null> {
     const limit = this.#limit();
     let reader: BackupReader | undefined;
     try {
@@ -120,7 +108,7 @@ export class Checkpoints {
       const header = await reader.header();
       checkService(header.service, this.#host.service);
       const image: Uint8Array[] = [];
-      if (needsImage(infoOf(header)))
+      if (needsImage({ ...header, ...infoOf(header) }))
         for await (const block of reader.image()) image.push(block.slice());
       return { header, image };
     } finally {
@@ -130,37 +118,34 @@ export class Checkpoints {
   }
 
   /** Saves the first state of a new cluster under its generation. Never rejects. */
-  async claim(plan: BootstrapPlan, replacesUpTo: CheckpointVersion): Promise<SaveOutcome> {
-    const { cluster, index, formats, source } = plan;
-    const header = { cluster, index, token: index, generation: index, formats };
-    const loaded = this.#loaded;
-    const image = () =>
-      source === 'checkpoint' ? streamOf(loaded!.image) : this.#host.machine.snapshot().content();
-    return this.#save(header, image, replacesUpTo);
+  claim(
+    { cluster, index, formats }: BootstrapPlan,
+    image: () => AsyncIterable<Uint8Array>,
+    replacesUpTo: CheckpointVersion,
+  ): Promise<SaveOutcome> {
+    return this.#save(
+      { cluster, index, token: index, generation: index, formats },
+      image,
+      replacesUpTo,
+    );
   }
 
-  /** Replaces the state machine's content with the loaded checkpoint. No replica may be running. */
-  async restore(): Promise<void> {
-    const { machine, clock, log } = this.#host;
-    const { header, image } = this.#loaded!;
-    this.#loaded = null;
-    const name = `the checkpoint of ${new Date(header.time).toISOString()}`;
-    log('info', `starting from ${name}`);
-    try {
-      await machine.restore({ term: 1, index: header.index }, paced(streamOf(image), clock));
-    } catch (cause) {
-      const text = `the state machine's restore() or codec failed on ${name}: ${messageOf(cause)}. The checkpoint is intact: deploy a release that can read it.`;
-      throw new KontikiError('MACHINE_FAILED', 'not-applied', text, { cause });
-    }
+  /** The next tick saves the state, even if it has not changed. */
+  forgetSaved(): void {
+    this.#saved = NOTHING_SAVED;
+    this.#triedAt = Number.NEGATIVE_INFINITY;
   }
 
   /** Called regularly. The leader, or an instance in its place, saves if the state has changed. */
-  tick(duty: 'leader' | 'substitute' | null, { founded, isLeaving }: InstanceStatus): void {
-    if (founded !== 0) this.#loaded = null;
+  tick(
+    duty: 'leader' | 'substitute' | null,
+    isLeaving: boolean,
+    journal: JournalSize | null,
+  ): void {
     // Only an instance that saves finds out when the store works again.
     if (duty === null) this.problem = null;
     if (duty === null || this.#isSaving) return;
-    if (this.#waiting.size === 0 && !this.#isDue(isLeaving)) return;
+    if (this.#waiting.size === 0 && !this.#isDue(isLeaving, journal)) return;
     const waiting = [...this.#waiting];
     this.#isSaving = true;
     void this.#saveState().then(async outcome => {
@@ -177,7 +162,11 @@ export class Checkpoints {
 
   /** Resolves once the next tick has saved the state. A store that fails or is slow holds nothing up for long. */
   saveSoon(): Promise<void> | null {
-    if (this.problem !== null) return null;
+    return this.problem === null ? this.nextSave() : null;
+  }
+
+  /** Resolves after the next attempt to save, or after a few seconds. */
+  nextSave(): Promise<void> {
     return new Promise(resolve => {
       const end = () => {
         timer.cancel();
@@ -208,8 +197,11 @@ export class Checkpoints {
     const version = { generation: header.generation, index: header.index };
     if (header.index === this.#saved.index) return 'saved';
     if (!machine.isSettled) return 'failed';
+    const saved = this.#host.saving(header.index);
     const outcome = await this.#save(header, () => machine.snapshot().content(), version);
-    if (outcome === 'saved') this.#saved = header;
+    if (outcome !== 'saved') return outcome;
+    this.#saved = header;
+    saved();
     return outcome;
   }
 
@@ -237,13 +229,19 @@ export class Checkpoints {
     return { ...this.#host.cluster(), ...version, token: locks.tokenAt(index) };
   }
 
-  #isDue(isLeaving: boolean): boolean {
+  #isDue(isLeaving: boolean, journal: JournalSize | null): boolean {
     const { clock, machine } = this.#host;
     const saved = this.#saved;
     const { generation, formats } = this.#header;
     const isSame = generation === saved.generation && formats === saved.formats;
-    if (isSame && machine.changedIndex <= saved.index) return false;
+    const isLong =
+      journal !== null && journal.bytes >= Math.max(WITH_JOURNAL.bytesMin, this.#savedBytes);
+    if (isSame && machine.changedIndex <= saved.index && !isLong) return false;
     let intervalMs = this.#settings.everyMs;
+    if (journal !== null) {
+      const isEarly = isSame && !isLong && !this.#hasInterval && this.problem === null;
+      return clock.now() - this.#triedAt >= (isEarly ? WITH_JOURNAL.everyMs : intervalMs);
+    }
     if (isLeaving) intervalMs = Math.min(intervalMs, LEAVING_EVERY_MS);
     // A takeover repeats the runs that the checkpoint lacks.
     if (machine.runEndedIndex > saved.index && this.problem === null)
@@ -257,8 +255,8 @@ export class Checkpoints {
    */
   async #outrankStored(): Promise<boolean> {
     const { holdsLease, raiseTokens, alarm } = this.#host;
-    const isAbove = ({ generation }: CheckpointInfo) => generation > this.#header.generation;
-    const stored = holdsLease() ? await this.#read(isAbove).catch(() => null) : null;
+    const isAbove = ({ generation = 0 }: BackupHeader) => generation > this.#header.generation;
+    const stored = holdsLease() ? await this.read(isAbove).catch(() => null) : null;
     if (stored === null || stored.image.length === 0 || !holdsLease()) return false;
     const header = { ...stored.header, ...infoOf(stored.header) };
     if (header.cluster === this.#header.cluster) return false;
@@ -332,6 +330,7 @@ export class Checkpoints {
     } finally {
       limit.end();
       const { ms, perSaveMs, bytesPerMs } = AFTER_RUN;
+      this.#savedBytes = length;
       this.#afterRunMs = Math.max(ms, perSaveMs * (clock.now() - from), length / bytesPerMs);
     }
   }
@@ -348,21 +347,8 @@ export class Checkpoints {
   }
 }
 
-/** A backup has neither a generation nor a format version, and can serve as the first checkpoint. */
-function infoOf(header: BackupHeader): CheckpointInfo {
-  const { index, token, time, generation = 0, formats = FORMATS_PREVIOUS } = header;
-  if (formats > WIRE_VERSION)
-    throw new Error(`it has cluster format ${formats}, which needs a newer release of Kontiki`);
-  // The cluster may have given out tokens after the save, but fewer than one per microsecond.
-  return { generation, index, formats, token: Math.max(token, time * 1000) };
-}
-
 /** A store that returns nothing has probably ignored the condition. */
 function checked(isSaved: unknown): boolean {
   if (typeof isSaved === 'boolean') return isSaved;
   throw new Error('save() must compare with `replacesUpTo`, and return true or false');
-}
-
-async function* streamOf(blocks: readonly Uint8Array[]): AsyncGenerator<Uint8Array, void> {
-  yield* blocks;
 }

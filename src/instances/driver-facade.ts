@@ -14,6 +14,8 @@ interface FacadeHost extends Pick<NodeDriver, 'id' | 'closed' | 'report' | 'stop
   readonly requestTimeoutMs: number;
   readonly gate: LeaseGate | null;
   incarnation(): Incarnation;
+  /** Null unless the instance is a standby whose calls go through the store. */
+  standby(): Caller | null;
   lacksState(): boolean;
   /** Calls `run` once the next replica runs or the instance has ended. Returns false if no replica is being started. */
   afterSwitch(run: () => void): boolean;
@@ -32,16 +34,25 @@ type Failed = ReadSink['failed'];
 type Send = (failed: Failed, timeoutMs: number | undefined) => void;
 
 export function driverFacade(host: FacadeHost): DriverFacade {
-  const { incarnation, lacksState, end, clock, requestTimeoutMs, afterSwitch, gate, ...rest } =
-    host;
+  const {
+    incarnation,
+    lacksState,
+    end,
+    clock,
+    requestTimeoutMs,
+    afterSwitch,
+    gate,
+    standby,
+    ...rest
+  } = host;
   const current = () => incarnation().replica.driver;
   const gated = (target: () => Caller): (() => Caller) => {
     const behindGate = gate?.before(target);
     return behindGate === undefined ? target : () => behindGate;
   };
-  const direct = () => incarnation().caller;
+  const direct = () => standby() ?? incarnation().caller;
   const caller = gated(direct);
-  const stateReader = gated(current);
+  const stateReader = gated(() => standby() ?? current());
   // The end of one replica is a transient error: locks, sessions and schedules retry.
   const translated = (error: KontikiError): KontikiError => {
     if (error.code !== 'STOPPED') return error;

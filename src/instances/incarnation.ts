@@ -7,7 +7,7 @@ import { listsReplica, type MembershipVersion, membersAndGuests } from '../membe
 import { internalCommandData } from '../node/machine/envelope.ts';
 import { openReplica, type ReplicaOptions, type Surroundings } from '../node/open-node.ts';
 import { type LogIndex, NO_NODE, type NodeId, type Term } from '../raft/types.ts';
-import type { DriverEvents } from '../replica/driver/driver-types.ts';
+import type { CommitGate, DriverEvents } from '../replica/driver/driver-types.ts';
 import { type NodeReport, Replica, type ReplicaParts } from '../replica/replica.ts';
 import { ELECTION_MS } from '../replica/settings.ts';
 import type { Doorkeeper } from '../transport/transport.ts';
@@ -25,6 +25,7 @@ import type { Caller } from './guests/requests.ts';
 import { SharedLinks } from './guests/shared-links.ts';
 import { type KeptState, type StateView, storageFor, viewOf } from './kept-state.ts';
 import type { LeaseMessage } from './lease/io.ts';
+import type { Holder } from './lease/record.ts';
 import { receiveStatus, type StatusExchange, withStatus } from './peer-port.ts';
 
 export interface IncarnationParts {
@@ -40,6 +41,9 @@ interface IncarnationHost extends StatusExchange {
   leaderChanged(leader: NodeId, term: Term): void;
   membershipChanged(): void;
   stateChanged(event: StateEvent): void;
+  restoring(): Promise<void> | null;
+  /** Null if the store has no journal. */
+  readonly commitLimit: ((incarnation: Incarnation, quorumIndex: LogIndex) => LogIndex) | null;
   needsState(): void;
   /** The report of the whole instance; null while its replica is being replaced. */
   report(): NodeReport | null;
@@ -49,6 +53,8 @@ interface IncarnationHost extends StatusExchange {
 
 export class Incarnation {
   readonly replica: Replica;
+  /** Null if the store has no journal. */
+  readonly commitGate: CommitGate | null;
   readonly #parts: ReplicaParts;
   readonly #host: IncarnationHost;
   readonly #own: Pick<InstanceStatus, 'id' | 'birth'>;
@@ -86,7 +92,10 @@ export class Incarnation {
     this.#host = host;
     this.#own = host.status();
     this.#state = state;
-    this.#view = viewOf(state, firstIndex => host.stateChanged({ kind: 'restored', firstIndex }));
+    this.#view = viewOf(state, {
+      restoring: host.restoring,
+      restored: firstIndex => host.stateChanged({ kind: 'restored', firstIndex }),
+    });
     this.#clientLinks = new ClientLinks(parts.transport, {
       membership: () => (this.#hasSnapshot() ? this.membership : null),
       cluster: () => host.status().promisedCluster,
@@ -97,8 +106,13 @@ export class Incarnation {
     // A non-voting instance starts no election, so its ticks need not be on time.
     const batchesTicks = () => this.#isGuest || this.membership.config.learners.includes(raft.id);
     const statusReport = () => this.#statusReport();
+    this.commitGate = host.commitLimit && {
+      commitLimit: index => host.commitLimit!(this, index),
+      limitRose() {},
+    };
+    const driver = { ...parts.driver, batchesTicks, commitGate: this.commitGate ?? undefined };
     this.replica = new Replica(
-      { ...parts, driver: { ...parts.driver, batchesTicks }, transport: this.#links, statusReport },
+      { ...parts, driver, transport: this.#links, statusReport },
       this.#view,
       this.#driverEvents(),
     );
@@ -153,6 +167,10 @@ export class Incarnation {
 
   get cluster(): number {
     return this.replica.membership.cluster || this.membership.cluster;
+  }
+
+  get formats(): number {
+    return (this.#isGuest ? this.membership : this.replica.membership).formats;
   }
 
   /** Whether no other instance can commit anything, in the committed configuration or a pending one. */
@@ -253,6 +271,14 @@ export class Incarnation {
       if (status.address === address) return end(null);
       const problem = `it advertises the address ${status.address}`;
       answered({ kind: 'answered', address, problem, advertised: status.address });
+    });
+  }
+
+  /** Unlike probe(), this passes on no status: the holder may belong to a deployment that discovery does not list. */
+  checkHolder({ id, address }: Holder, checked: (isGone: boolean) => void): void {
+    this.#parts.transport.ask(address, answer => {
+      if (answer.problem !== null) checked(answer.isRefused === true || answer.isReset === true);
+      else checked(answer.node !== id);
     });
   }
 

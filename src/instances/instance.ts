@@ -18,6 +18,7 @@ import type {
 } from '../replica/replica.ts';
 import { REQUEST_TIMEOUT_MS } from '../replica/settings.ts';
 import type { CheckpointSettings } from '../stores/checkpoint-options.ts';
+import { FORMATS_INSTANCES_MIN } from '../wire/message.ts';
 import { withClientAdvice } from './clients/texts.ts';
 import { InstanceCore } from './core/core.ts';
 import type { BootstrapPlan, Effect, Input, InstanceSettings, RestartReason } from './core/io.ts';
@@ -34,8 +35,10 @@ import {
   leftOutText,
   outdatedText,
   RESTART_REASONS,
+  STANDBY_SERVED,
   STATE_LOST,
   STATE_PARTIAL,
+  STORED_RESTART_REASONS,
   splitBrainText,
   waitText,
 } from './texts.ts';
@@ -61,9 +64,11 @@ export interface InstanceParts extends IncarnationParts {
   readonly events: ReplicaEvents;
   /** Reports a problem that needs an operator, even when there is no logger. */
   alarm(text: string): void;
+  warn(text: string): void;
   yielded(): void;
 }
 
+const BUSY_POLL_MS = 20;
 const IGNORE_RESULT = { ready() {}, failed() {} };
 
 export class Instance implements NodeReplica {
@@ -106,13 +111,14 @@ export class Instance implements NodeReplica {
     this.membership = membershipFacade(
       () => this.#incarnation,
       ready,
-      () => this.#waitsFor,
+      () => (this.#store?.standby?.caller ? null : this.#waitsFor),
+      () => Math.max(FORMATS_INSTANCES_MIN, this.#store?.standby?.formats ?? 0),
     );
     this.driver = this.#createDriver();
     this.guest = {
       read: this.driver.readTables,
       fetchState: () => this.#fetchState(),
-      pastIndex: () => pastIndex(this.#core.state),
+      pastIndex: () => this.#store?.standby?.pastIndex ?? pastIndex(this.#core.state),
     };
   }
 
@@ -150,14 +156,18 @@ export class Instance implements NodeReplica {
       waitsFor: this.#waitsFor,
       ...(this.#store?.isStandby && { isStandby: true as const }),
     };
-    return { ...report, ...checkpoints, ...wait, state, error, alarms, problems };
+    const raft = { ...report.raft, leader: this.#store?.standby?.leader || report.raft.leader };
+    return { ...report, raft, ...checkpoints, ...wait, state, error, alarms, problems };
   }
 
   versions(): ReadonlyMap<NodeId, number> | null {
     const { newestMembership, firstIndex } = this.#incarnation;
     const all = membersAndGuests(newestMembership);
+    // The leader checks the commands of a standby.
+    if (this.#store?.standby?.caller) return new Map();
     if (firstIndex === 0 || this.#switching !== null || !all.has(this.driver.id)) return null;
-    return new Map([...all].map(([id, { instance }]) => [id, instance?.version ?? 1]));
+    const members = [...all].map(([id, { instance }]) => [id, instance?.version ?? 1] as const);
+    return new Map([...(this.#store?.standbyServer?.versions ?? []), ...members]);
   }
 
   lockDelay(ttlMs: number): LockDelay | null {
@@ -201,6 +211,8 @@ export class Instance implements NodeReplica {
       core: () => this.#core,
       incarnation: () => this.#incarnation,
       isRunning: () => this.#switching === null && this.#end === null,
+      hasState: () => !this.#lacksState,
+      versions: () => this.versions(),
       tickWithin: ms => this.#tickWithin(ms),
     });
   }
@@ -212,6 +224,7 @@ export class Instance implements NodeReplica {
         this.#closed = resolve;
       }),
       incarnation: () => this.#incarnation,
+      standby: () => this.#store?.standby?.caller ?? null,
       gate: this.#store?.gate ?? null,
       lacksState: () => this.#lacksState,
       clock: this.#clock,
@@ -240,6 +253,7 @@ export class Instance implements NodeReplica {
     if (this.#addressWait !== undefined) return this.#addressWait.problem;
     const { wait, status } = this.#core;
     const { source, settings } = this.#parts;
+    if (this.#store?.standby?.leader) return STANDBY_SERVED;
     if (wait === null) return null;
     return source.problem ?? waitText(wait, { ...settings, address: status.address });
   }
@@ -260,14 +274,18 @@ export class Instance implements NodeReplica {
         return void this.#lookUp();
       case 'probe':
         return this.#incarnation.probe(effect.address, result => this.#step(result));
+      case 'checkHolder':
+        return this.#incarnation.checkHolder(effect.holder, isGone =>
+          this.#step({ kind: 'holderChecked', id: effect.holder.id, isGone }),
+        );
       case 'restart':
-        return this.#restart(effect.reason);
+        return this.#restart(effect.reason, effect.isStored);
       case 'loadCheckpoint':
-        return void this.#store!.checkpoints.load(effect.ownIndex).then(result =>
+        return void this.#store!.firstState.load(effect.ownIndex).then(result =>
           this.#step({ ...effect, ...result, kind: 'checkpointLoaded' }),
         );
       case 'claim':
-        return void this.#store!.checkpoints.claim(effect.plan, effect.replacesUpTo).then(outcome =>
+        return void this.#store!.firstState.claim(effect.plan, effect.replacesUpTo).then(outcome =>
           this.#step({ kind: 'claimed', plan: effect.plan, outcome }),
         );
       case 'bootstrap':
@@ -296,6 +314,8 @@ export class Instance implements NodeReplica {
       case 'outdated':
         return this.#parts.alarm(outdatedText(effect.address, effect.formats));
       case 'left':
+        // The instance stays until it has answered the calls of standbys that it has taken.
+        if (this.#store?.standbyServer?.isBusy) return this.#tickWithin(BUSY_POLL_MS);
         return void this.#finish(null, !effect.isRemoved || this.#core.savesForLeader);
       default:
         return unreachable(effect);
@@ -320,16 +340,19 @@ export class Instance implements NodeReplica {
     if (this.#switching !== null || this.#addressWait !== undefined) return;
     this.#incarnation.tick();
     const store = this.#store;
-    const savesCheckpoints = store?.checkpoints.isWorking === true;
+    const journal = store?.journal?.fact;
+    const isSaved = journal === 'current' || !!store?.standby?.caller;
+    const savesCheckpoints = isSaved || store?.checkpoints.isWorking === true;
     const leaseFacts = store?.lease?.sync() && this.#incarnation.leaseFacts;
-    const facts = { ...this.#incarnation.facts, ...leaseFacts, savesCheckpoints };
+    const facts = { ...this.#incarnation.facts, ...leaseFacts, savesCheckpoints, journal };
     this.#step({ kind: 'tick', facts });
     store?.tick();
     const { membership } = this.#incarnation;
     const { id } = this.driver;
     const isListed = membership.members.has(id) || membership.guests.has(id);
-    if (this.#core.status.founded !== 0 && isListed && store?.mayAcknowledge !== false)
-      this.#settleReady.resolve();
+    const hasJoined =
+      this.#core.status.founded !== 0 && isListed && store?.mayAcknowledge !== false;
+    if (hasJoined || store?.standby?.leader) this.#settleReady.resolve();
     this.#progress.waiting(this.#waitsFor, store?.isStandby === true);
     if (isListed) this.#progress.role(membership, id);
   }
@@ -359,6 +382,7 @@ export class Instance implements NodeReplica {
   }
 
   async #startIncarnation(plan: BootstrapPlan | null): Promise<void> {
+    const journal = this.#store?.journal ?? null;
     const incarnation = await Incarnation.open(
       { ...this.#parts, options: { ...this.#parts.options, transport: this.#port } },
       {
@@ -371,6 +395,8 @@ export class Instance implements NodeReplica {
         },
         membershipChanged: () => this.#tickWithin(0),
         stateChanged: event => this.#core.step(event),
+        restoring: () => this.#store?.standby?.stopFollowing() ?? null,
+        commitLimit: journal && ((...args) => journal.commitLimit(...args)),
         needsState: () => this.#fetchState(),
         report: () => (this.#switching === null ? this.report() : null),
         heard: status => this.#step({ kind: 'status', status }),
@@ -408,6 +434,7 @@ export class Instance implements NodeReplica {
     else if (plan.source === 'memory' && isPartial) alarm(STATE_PARTIAL);
     log('info', `bootstrapping a cluster with these voters: ${voters.join(', ')}`);
     this.#switchIncarnation(async () => {
+      await this.#store?.standby?.stopFollowing();
       if (plan.source === 'checkpoint') await this.#restoreCheckpoint();
       await this.#startIncarnation(plan);
     });
@@ -415,22 +442,23 @@ export class Instance implements NodeReplica {
 
   async #restoreCheckpoint(): Promise<void> {
     const { events, machine } = this.#parts;
-    this.#core.step({ kind: 'discarded' });
-    await this.#store!.checkpoints.restore();
+    await this.#store!.firstState.restore(() => this.#core.step({ kind: 'discarded' }));
     events.restored({ last: machine.applied, config: EMPTY_CONFIG, configIndex: 0 });
   }
 
-  #restart(reason: RestartReason): void {
+  #restart(reason: RestartReason, isStored: boolean): void {
     const { events, log, alarm, yielded } = this.#parts;
     const { leader, term } = this.driver;
     const lacksState = this.#lacksState;
     this.#switchIncarnation(() => this.#startIncarnation(null));
-    events.displaced?.(`was lost because ${RESTART_REASONS[reason]}`);
-    const text = `${RESTART_REASONS[reason]}. This instance gives up its locks and joins a cluster again.`;
+    const why = (isStored && STORED_RESTART_REASONS[reason]) || RESTART_REASONS[reason];
+    events.displaced?.(`was lost because ${why}`, isStored);
+    const text = `${why}. This instance ${isStored ? 'keeps' : 'gives up'} its locks and joins a cluster again.`;
     if (reason === 'refused' || reason === 'stopped') log('info', text);
+    else if (isStored) log('warn', text);
     else alarm(text);
     if (leader !== NO_NODE) events.leaderChanged(NO_NODE, term);
-    if (lacksState || (reason !== 'yielded' && reason !== 'replaced')) return;
+    if (lacksState || isStored || (reason !== 'yielded' && reason !== 'replaced')) return;
     this.#store?.checkpoints.saveStateAside();
     yielded();
   }
@@ -450,7 +478,7 @@ export class Instance implements NodeReplica {
         error => this.#fail(startError(error)),
       );
     void driver.stop();
-    this.#store?.gate?.failAll();
+    this.#store?.replicaStopped();
   }
 
   #switched(): void {
@@ -475,7 +503,7 @@ export class Instance implements NodeReplica {
     this.#end = { error };
     this.#next?.timer.cancel();
     source.stop();
-    this.#store?.gate?.failAll();
+    this.#store?.replicaStopped();
     this.#sendDeferred();
     this.#rejectReady(error ?? stoppedError('not-applied'));
     events.stopped(error);

@@ -26,8 +26,14 @@ const FOUNDED = 'founded';
 
 const SEGMENT_BYTES = 256 * 1024;
 
-/** @param restored Called with the cluster's first index whenever a snapshot has replaced the state. */
-export function viewOf(state: KeptState, restored: (firstIndex: LogIndex) => void): StateView {
+export interface StateViewHost {
+  /** Resolves when nothing else changes the state; null if nothing does. */
+  restoring(): Promise<void> | null;
+  /** Called with the cluster's first index whenever a snapshot has replaced the state. */
+  restored(firstIndex: LogIndex): void;
+}
+
+export function viewOf(state: KeptState, { restoring, restored }: StateViewHost): StateView {
   const view: StateView = {
     founded: 0,
     durable: ORIGIN,
@@ -36,6 +42,8 @@ export function viewOf(state: KeptState, restored: (firstIndex: LogIndex) => voi
     },
     bookkeeping: prefix => (view.founded === 0 ? [] : state.bookkeeping(prefix)),
     async restore(last, content) {
+      const released = restoring();
+      if (released !== null) await released;
       await state.restore(last, content);
       const [kept] = state.bookkeeping(FOUNDED);
       view.founded = Number(new TextDecoder().decode(kept?.[1]));
@@ -79,7 +87,8 @@ async function writeBootstrapSnapshot(
   const { index, voters } = plan;
   const config = { ...EMPTY_CONFIG, voters: [...voters.keys()].sort((a, b) => a - b) };
   const snapshot = { last: { term: 1, index }, config, configIndex: index };
-  state.locks.lift({ index, above: index });
+  if (plan.hasJournal) state.locks.inherit(index);
+  else state.locks.lift({ index, above: index });
   state.commit(snapshot.last, initialBookkeeping(plan));
   const writer = await store.createSnapshot(snapshot);
   for await (const piece of state.snapshot().content()) await writer.write(piece);

@@ -11,14 +11,14 @@ export function membershipFacade(
   current: () => Pick<Incarnation, 'membership' | 'cluster'>,
   ready: Promise<void>,
   waitsFor: () => string | null,
-  formatsMin = FORMATS_INSTANCES_MIN,
+  formatsMin = () => FORMATS_INSTANCES_MIN,
 ): NodeMembership {
   // A program need not wait for it: a failure is also logged, and fails every call.
   ready.catch(() => {});
   return {
     ready,
     get formats() {
-      return Math.max(formatsMin, current().membership.formats);
+      return Math.max(formatsMin(), current().membership.formats);
     },
     change: refuse,
     members: {

@@ -67,6 +67,7 @@ function partsOf<M extends AnyStateMachine>(
     checkpoint: options.checkpoint,
     needsState: options.stateOnEveryInstance === true,
     log,
+    warn: (logger?.warn === undefined && surroundings.warn) || (text => log('warn', text)),
     alarm,
     yielded,
   };
@@ -96,6 +97,8 @@ function settingsOf<M extends AnyStateMachine>(
     trustsRefusals: anyReplicaCount,
     hasCheckpoints: options.checkpoint !== undefined,
     lease: leaseOf(options.checkpoint),
+    hostName: hostName ?? '',
+    hasLeaseReads: options.leaseReads === true,
     votersMax,
     foundersMin,
     lostAfterMs,

@@ -17,6 +17,16 @@ export const RESTART_REASONS: Readonly<Record<RestartReason, string>> = {
     'another cluster has taken over the lease in the checkpoint store, and may lack the latest writes of this one. This one was blocked, paused or cut off for longer than checkpoint.leaseMs',
 };
 
+/** With a journal that has all writes. */
+export const STORED_RESTART_REASONS: Readonly<Partial<Record<RestartReason, string>>> = {
+  lost: 'the cluster has lost its quorum, and the next one continues from the journal',
+  replaced:
+    'another cluster has taken over from the journal, because this one was blocked, paused or cut off',
+};
+
+export const STANDBY_SERVED =
+  "this instance is a standby: it can't reach the holder of the lease, so its calls go through the checkpoint store and take longer. For quicker calls, instances must list each other and reach each other's peer port";
+
 export const STATE_LOST =
   'only guests survived the previous cluster, so the new cluster starts with an empty state machine and empty maps. ' +
   'The options `checkpoint` and `stateOnEveryInstance` prevent this.';
@@ -84,7 +94,7 @@ export function waitText(
     case 'voters':
       if (wait.addresses.length === 0)
         return 'its cluster has no leader, although the remaining voters answer. They may be overloaded';
-      return `its cluster has no leader. Silent voters (${names}) count as dead once they are unlisted for ${own.lostAfterMs} ms`;
+      return `its cluster has no leader. Silent voters (${names}) count as dead once they are unlisted for ${own.lostAfterMs} ms, or at once with a journal. If they are gone, remove them from the list: on Kubernetes, with kubectl delete pod --force`;
     default:
       return unreachable(wait);
   }

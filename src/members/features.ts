@@ -45,6 +45,8 @@ const FIRST_FORMAT = {
   commandStamps: 7,
   /** The index of the last change in a snapshot, from which changes() can resume. */
   lastChange: 7,
+  /** Instances: the journal in the checkpoint store, and locks that outlast a takeover. */
+  storeJournal: 7,
 } as const;
 
 export type Feature = keyof typeof FIRST_FORMAT;

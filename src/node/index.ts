@@ -60,6 +60,7 @@ export type {
   CheckpointSettings,
   CheckpointStore,
   InstanceCheckpoint,
+  JournalRecord,
   StoreCallOptions,
   StoredLease,
 } from '../stores/checkpoint-options.ts';

@@ -370,8 +370,8 @@ export class NodeRuntime<M extends AnyStateMachine> {
         this.#staggeredSnapshots.endTurn();
         this.changes.restored(meta.last.index, this.machine.lastChangeIndex);
       },
-      displaced: why => {
-        this.locks.forfeit(why);
+      displaced: (why, keepsLocks) => {
+        this.locks.forfeit(why, keepsLocks);
         this.schedules.redefineAll();
       },
       stopped: error => this.#stopped(error),

@@ -94,3 +94,12 @@ export function wholeConfig(config: RaftConfig): WholeConfig {
     trailingBytesMax: config.trailingBytesMax ?? DEFAULTS.trailingBytesMax,
   };
 }
+
+/** A setting for the package's own driver, which is not part of the public configuration. */
+export interface CommitLimit {
+  /**
+   * The leader commits only up to the result, although a quorum has the entries up to `quorumIndex`. It asks after each
+   * input while it has such entries. Committing later than Lead4 allows is always safe.
+   */
+  readonly commitLimit?: ((quorumIndex: number) => number) | undefined;
+}

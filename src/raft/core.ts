@@ -2,7 +2,7 @@
 // rules themselves are in the other files of this folder; raft.ts combines them.
 
 import { assert } from './assert.ts';
-import { type RaftConfig, type WholeConfig, wholeConfig } from './config.ts';
+import { type CommitLimit, type RaftConfig, type WholeConfig, wholeConfig } from './config.ts';
 import type { Halt, ReadState, Ready, Receipt, SnapshotRead, SnapshotWrite } from './io.ts';
 import { Log } from './log.ts';
 import type { Message, RefusalReason } from './messages.ts';
@@ -156,7 +156,7 @@ type OutboxContent = Pick<
 >;
 
 export class Core {
-  readonly config: WholeConfig;
+  readonly config: WholeConfig & CommitLimit;
   readonly id: NodeId;
   readonly log: Log;
   currentTerm: Term;

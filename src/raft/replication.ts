@@ -379,11 +379,13 @@ export function maybeCommit(core: Core, role: LeaderRole): boolean {
     );
     return false;
   }
+  const upTo = Math.min(n, core.config.commitLimit?.(n) ?? n);
+  if (upTo <= log.commitIndex) return false;
   core.cite('Lead4');
-  for (let index = log.commitIndex + 1; index <= n; index++) {
+  for (let index = log.commitIndex + 1; index <= upTo; index++) {
     role.uncommittedBytes -= entryBytes(log.entry(index)!);
   }
-  log.commitTo(n);
+  log.commitTo(upTo);
   return true;
 }
 

@@ -157,7 +157,7 @@ export interface ReplicaEvents {
   /** The state was replaced by a snapshot. */
   restored(meta: SnapshotMeta): void;
   /** An instance has dropped out of its cluster, and is trying to join one again. */
-  displaced?(why: string): void;
+  displaced?(why: string, keepsLocks: boolean): void;
   /** Called once, at the end; null after close(). */
   stopped(error: KontikiError | null): void;
 }

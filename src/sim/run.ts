@@ -18,6 +18,7 @@ import { Traffic } from './oracles/traffic.ts';
 import { PastRun, pastFaultsOf } from './past/past-run.ts';
 import { runsServers } from './server/plan.ts';
 import { SingleNodeFault } from './single/nodes.ts';
+import { runSingleServiceFault } from './single/service.ts';
 import { Prng } from './time/prng.ts';
 import { World } from './time/world.ts';
 import { TraceRing } from './trace-ring.ts';
@@ -43,6 +44,7 @@ export async function simulateWorkload(
   createWorkload: CreateWorkload,
 ): Promise<SimResult> {
   const plan = drawPlan(options);
+  if (hasInstanceFaults(plan) && plan.singleFault) return runSingleServiceFault(options, plan);
   if (hasInstanceFaults(plan)) return new InstancesRun(options, plan).run();
   if (runsServers(plan)) {
     // The server is most of the code, and other runs need none of it.

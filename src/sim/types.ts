@@ -214,7 +214,7 @@ export interface Plan {
   readonly servers?: boolean;
   /**
    * Exactly one fault of `classes` strikes a healthy cluster after `durationMs`, and the outage is bounded. Without
-   * `servers`, the run has nodes with fixed ids, whatever the stack.
+   * `servers`, the run has nodes with fixed ids, whatever the stack, or a service with a store if the fault is one of instances.
    */
   readonly singleFault?: boolean;
   readonly clients: number;

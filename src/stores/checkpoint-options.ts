@@ -4,6 +4,7 @@
 import { checkNames, checkNumber, invalid, wrongValue } from '../base/check-options.ts';
 import type { Backup, BackupSaveOptions, BackupStore } from '../node/backups/options.ts';
 import type { LogIndex } from '../raft/types.ts';
+import { builtInLoadOf } from './store-identity.ts';
 
 /** Checkpoints are ordered by generation, then by index. Each bootstrap begins a higher generation. */
 export interface CheckpointVersion {
@@ -27,6 +28,14 @@ export interface StoredLease {
   readonly value: string;
 }
 
+/** A record of the journal beside the checkpoint. A store keeps both fields as they are. */
+export interface JournalRecord {
+  /** 1 for the first record, and one more for each later one. */
+  readonly sequence: number;
+  /** Usually a few hundred bytes, and at most 18 MiB. */
+  readonly data: Uint8Array;
+}
+
 export interface StoreCallOptions {
   /** Aborted when the call has timed out or the instance has stopped. */
   readonly signal: AbortSignal;
@@ -48,19 +57,38 @@ export interface CheckpointStore extends Pick<BackupStore, 'load'> {
   saveLease?(lease: StoredLease, options: StoreCallOptions): Promise<boolean>;
   /** Keeps the last state of a cluster that was replaced, for an operator. load() never returns it. */
   saveAside?(checkpoint: InstanceCheckpoint, options: StoreCallOptions): Promise<void>;
+  /**
+   * The records above this sequence number in order, or only the first few of them; with `'last'`, the last record.
+   * Null if the store can't keep a journal. A store has all three journal methods or none.
+   */
+  loadJournal?(
+    after: number | 'last',
+    options: StoreCallOptions,
+  ): Promise<readonly JournalRecord[] | null>;
+  /**
+   * Compare-and-set, in one atomic step: if the last sequence number is `record.sequence - 1`, where an empty journal has
+   * 0, it stores this record durably and returns true. Otherwise it returns false.
+   */
+  appendJournal?(record: JournalRecord, options: StoreCallOptions): Promise<boolean>;
+  /** Deletes the records below this sequence number, but never the last record. */
+  pruneJournal?(before: number, options: StoreCallOptions): Promise<void>;
+  /** Adds a message to the mailbox with this name, for the calls of standbys. A store has both message methods or neither. */
+  sendMessage?(mailbox: string, data: Uint8Array, options: StoreCallOptions): Promise<void>;
+  /** Removes and returns the messages of a mailbox, those of one sender in order. No message is ever returned twice. */
+  takeMessages?(mailbox: string, options: StoreCallOptions): Promise<readonly Uint8Array[]>;
 }
 
 export interface CheckpointSettings {
   /** postgresStore(pool), backupDirectory(path), or your own. */
   readonly store: CheckpointStore;
   /**
-   * Recommended. While the store is down, no cluster starts and a single instance stops working, so that a failing store
+   * Recommended, and needed for the journal. While the store is down, no cluster starts and a single instance stops working, so that a failing store
    * causes no split brain. A peer connection that is reset, as by a service mesh, counts as refused. Default false.
    */
   readonly requireLease?: boolean;
   /** The duration of the lease, from 1000 to 600,000. Each lease call of the store must finish within a quarter of it. Default 10,000. */
   readonly leaseMs?: number;
-  /** The interval at which the leader saves a changed state, at least 1000. Default 10,000. */
+  /** The interval at which the leader saves a changed state, at least 1000. Default 10,000; with a journal, whenever that has grown by the size of the state. */
   readonly everyMs?: number;
   /** The time limit for saving or loading one checkpoint. Default 60,000. */
   readonly timeoutMs?: number;
@@ -69,13 +97,27 @@ export interface CheckpointSettings {
 export const CHECKPOINT_DEFAULTS = { everyMs: 10_000, timeoutMs: 60_000, leaseMs: 10_000 } as const;
 const EVERY_MS_MIN = 1000;
 
+export interface LeaseOptions {
+  readonly durationMs: number;
+  readonly isRequired: boolean;
+  /** The instance writes a journal when it leads. Default false. */
+  readonly hasJournal?: boolean;
+}
+
 /** Undefined unless there is a store with a lease. */
-export function leaseOf(
-  settings: CheckpointSettings | undefined,
-): { readonly durationMs: number; readonly isRequired: boolean } | undefined {
+export function leaseOf(settings: CheckpointSettings | undefined): LeaseOptions | undefined {
   if (settings?.store.loadLease === undefined) return undefined;
-  const { leaseMs = CHECKPOINT_DEFAULTS.leaseMs, requireLease = false } = settings;
-  return { durationMs: Math.ceil(leaseMs), isRequired: requireLease };
+  const { leaseMs = CHECKPOINT_DEFAULTS.leaseMs, requireLease = false, store } = settings;
+  const durationMs = Math.ceil(leaseMs);
+  return { durationMs, isRequired: requireLease, hasJournal: requireLease && hasJournal(store) };
+}
+
+/**
+ * False for a copy of a built-in store that replaces load(), for example to decrypt: the journal would bypass what that
+ * does to the state, unless the copy replaces the journal's methods too.
+ */
+export function hasJournal({ load, loadJournal }: CheckpointStore): boolean {
+  return loadJournal !== undefined && (builtInLoadOf(loadJournal) ?? load) === load;
 }
 
 export function isNewer(a: CheckpointVersion, b: CheckpointVersion): boolean {
@@ -105,6 +147,16 @@ export function checkCheckpointSettings(settings: CheckpointSettings): void {
   const isTimeout = timeoutMs > 0 && timeoutMs < 2 ** 31;
   checkNumber('checkpoint.timeoutMs', timeoutMs, isTimeout, 'positive, and less than 2^31');
   checkLease(settings);
+  checkMethods(store, ['loadJournal', 'appendJournal', 'pruneJournal']);
+  checkMethods(store, ['sendMessage', 'takeMessages']);
+}
+
+function checkMethods(store: CheckpointStore, names: readonly (keyof CheckpointStore)[]): void {
+  const present = names.filter(name => typeof store[name] === 'function');
+  if (present.length === names.length || names.every(name => store[name] === undefined)) return;
+  throw invalid(
+    `checkpoint.store must have all of these methods or none: ${names.join('(), ')}().`,
+  );
 }
 
 function checkLease({ store, requireLease = false, leaseMs = 1000 }: CheckpointSettings): void {

@@ -3,14 +3,22 @@
 /** A registered symbol, so that a copy of the store or of this package has the identity too. */
 const KEY = Symbol.for('kontiki.storeIdentity');
 
-export function withIdentity<Store extends object>(
+const LOAD_KEY = Symbol.for('kontiki.load');
+
+export function withIdentity<Store extends { load: unknown; loadJournal?: object }>(
   store: Store,
   identity: () => string | undefined,
 ): Store {
+  Object.assign(store.loadJournal ?? {}, { [LOAD_KEY]: store.load });
   return Object.assign(store, { [KEY]: identity });
 }
 
 /** Undefined for a store of the application's own. The result may contain a password. */
 export function identityOf(store: object): string | undefined {
   return (store as { [KEY]?: () => string | undefined })[KEY]?.();
+}
+
+/** The load() of the built-in store that this loadJournal() belongs to; undefined for the application's own. */
+export function builtInLoadOf(loadJournal: object): unknown {
+  return Reflect.get(loadJournal, LOAD_KEY);
 }

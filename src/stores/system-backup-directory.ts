@@ -34,10 +34,12 @@ import {
   type StoreCallOptions,
   type StoredLease,
 } from './checkpoint-options.ts';
-import { ASIDE_KEPT } from './common.ts';
+import { ASIDE_KEPT, type JournalMethods } from './common.ts';
 import { withIdentity } from './store-identity.ts';
 import { hardLink } from './system-hard-links.ts';
+import { appendJournal, loadJournal, pruneJournal } from './system-journal-files.ts';
 import { loadLease, saveLease, subdirectory } from './system-lease-files.ts';
+import { sendMessage, takeMessages } from './system-message-files.ts';
 
 /** The backups and checkpoints of a directory. The methods can be called without options. */
 export interface BackupDirectory extends BackupStore {
@@ -51,7 +53,7 @@ export interface BackupDirectory extends BackupStore {
 }
 
 /** The store that backupDirectory() returns. These methods reject if the directory does not exist. */
-export interface DirectoryStore extends BackupDirectory {
+export interface DirectoryStore extends BackupDirectory, JournalMethods {
   loadLease(options?: Partial<StoreCallOptions>): Promise<StoredLease | null>;
   saveLease(lease: StoredLease, options?: Partial<StoreCallOptions>): Promise<boolean>;
   /** Writes the state to the subdirectory `aside`, which keeps the last ten. */
@@ -78,6 +80,11 @@ export function backupDirectory(path: string): DirectoryStore {
     loadLease: options => loadLease(dir, options?.signal),
     saveLease: (lease, options) => saveLease(dir, lease, options?.signal),
     saveAside: (checkpoint, options) => saveAside(dir, checkpoint, options?.signal),
+    loadJournal: (after, options) => loadJournal(dir, after, options?.signal),
+    appendJournal: (record, options) => appendJournal(dir, record, options?.signal),
+    pruneJournal: (before, options) => pruneJournal(dir, before, options?.signal),
+    sendMessage: (mailbox, data, options) => sendMessage(dir, mailbox, data, options?.signal),
+    takeMessages: (mailbox, options) => takeMessages(dir, mailbox, options?.signal),
   };
   DIRECTORIES.set(store.save, dir);
   const only = (id: string) => ({ load: async () => contentOf(join(dir, id)) });

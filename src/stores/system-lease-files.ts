@@ -27,7 +27,7 @@ const MODE = 0o644;
 export async function loadLease(dir: string, signal?: AbortSignal): Promise<StoredLease | null> {
   for (let reads = 1; ; reads++) {
     signal?.throwIfAborted();
-    const revision = newestOf(await list(dir));
+    const revision = newestOf(await listSubdirectory(dir, FOLDER));
     if (revision === 0) return null;
     try {
       return { revision, value: await readFile(join(dir, FOLDER, nameOf(revision)), 'utf8') };
@@ -81,14 +81,15 @@ export async function subdirectory(dir: string, name: string): Promise<string> {
   return join(dir, name);
 }
 
-async function list(dir: string): Promise<string[]> {
+/** Empty if the subdirectory is missing. */
+export async function listSubdirectory(dir: string, name: string): Promise<string[]> {
   try {
-    return await readdir(join(dir, FOLDER));
+    return await readdir(join(dir, name));
   } catch (error) {
     if (!hasCode(error, 'ENOENT')) throw error;
     // This throws if `dir` is missing too, and makes an NFS client check its cached ENOENT.
-    return (await readBackupDirectory(systemHost, dir)).includes(FOLDER)
-      ? readdir(join(dir, FOLDER))
+    return (await readBackupDirectory(systemHost, dir)).includes(name)
+      ? readdir(join(dir, name))
       : [];
   }
 }

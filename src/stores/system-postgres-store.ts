@@ -1,4 +1,4 @@
-// A checkpoint store in PostgreSQL. The lease has its own table and its own queue of calls, so it never waits for a
+// A checkpoint store in PostgreSQL. The lease and the journal have their own queue of calls, so they never wait for a
 // checkpoint. No setting or lock outlasts a transaction, which is what a pooler in transaction mode requires.
 
 import { buffer } from 'node:stream/consumers';
@@ -12,8 +12,9 @@ import type {
   StoreCallOptions,
   StoredLease,
 } from './checkpoint-options.ts';
-import { ASIDE_KEPT, checkLease } from './common.ts';
+import { ASIDE_KEPT, checkLease, type JournalMethods } from './common.ts';
 import { withIdentity } from './store-identity.ts';
+import { JOURNAL_TABLES, journalMethods, UNLOGGED_TABLES } from './system-postgres-journal.ts';
 import {
   ConnectionQueue,
   type PostgresPool,
@@ -52,6 +53,7 @@ const TABLES = {
   kontiki_checkpoints: `service text PRIMARY KEY, ${STATE}`,
   kontiki_leases: 'service text PRIMARY KEY, revision bigint NOT NULL, value text NOT NULL',
   kontiki_aside: `service text, ${STATE}, saved_at timestamptz NOT NULL DEFAULT now(), PRIMARY KEY (service, generation, log_index)`,
+  ...JOURNAL_TABLES,
 };
 const LEASE_LOCK_MS = 2000;
 const CHECKPOINT_LOCK_MS = 10_000;
@@ -61,7 +63,7 @@ const SLICE_BYTES = 16 * 1024 * 1024;
 const UNDEFINED_TABLE = '42P01';
 const CREATED_CONCURRENTLY = ['23505', '42P07', '42710'];
 
-/** Keeps the checkpoint and the lease in tables that it creates if they are missing. It uses at most two connections of `pool`. */
+/** Keeps the checkpoint, the journal and the lease in tables that it creates if they are missing. It uses at most two connections of `pool`. */
 export function postgresStore(
   pool: PostgresPool,
   options: PostgresStoreOptions = {},
@@ -95,6 +97,7 @@ export function locatedStore(
     loadLease: call => tables.loadLease(call?.signal),
     saveLease: (lease, call) => tables.saveLease(lease, call?.signal),
     saveAside: (checkpoint, call) => tables.saveAside(checkpoint, call?.signal),
+    ...tables.journalMethods(),
   };
   return withIdentity(store, () => {
     const settings = Reflect.get(pool, 'options');
@@ -203,6 +206,15 @@ class Tables {
     return isSaved;
   }
 
+  journalMethods(): JournalMethods {
+    return journalMethods({
+      prefix: this.#prefix,
+      service: literal(this.#service),
+      run: (sql, signal) => this.#leaseStatement(sql, signal),
+      slowly: (sql, signal) => this.#transaction(query => query(sql), signal),
+    });
+  }
+
   async #rowOf(checkpoint: InstanceCheckpoint): Promise<unknown[]> {
     return [this.#service, checkpoint.generation, checkpoint.index, await buffer(checkpoint)];
   }
@@ -258,7 +270,8 @@ class Tables {
   async #create(query: Query): Promise<void> {
     const tables = Object.entries(TABLES).map(([table, columns]) => {
       const name = this.#prefix + table;
-      return { name, sql: `CREATE TABLE IF NOT EXISTS ${name} (${columns});` };
+      const kind = UNLOGGED_TABLES.includes(table) ? 'UNLOGGED TABLE' : 'TABLE';
+      return { name, sql: `CREATE ${kind} IF NOT EXISTS ${name} (${columns});` };
     });
     // IF NOT EXISTS alone would hide a table that is in a later schema of the search path.
     const steps = tables.map(

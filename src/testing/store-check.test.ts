@@ -1,6 +1,6 @@
 import { buffer } from 'node:stream/consumers';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import type { CheckpointStore, StoredLease } from '../node/index.ts';
+import type { CheckpointStore, JournalRecord, StoredLease } from '../node/index.ts';
 import { isNewer } from '../stores/checkpoint-options.ts';
 import { checkStore } from './store-check.ts';
 
@@ -8,11 +8,14 @@ type Store = Required<CheckpointStore>;
 interface Data {
   saved?: { generation: number; index: number; bytes: Buffer };
   lease?: StoredLease | undefined;
+  journal?: JournalRecord[];
+  messages?: [string, Uint8Array][];
 }
 /** Replaces methods of a correct store. */
 type Bug = (good: Store, data: Data) => Partial<Store>;
 
 function correct(data: Data): Store {
+  const journal = () => (data.journal ??= []);
   return {
     load: async () => data.saved?.bytes ?? null,
     async save(checkpoint, { replacesUpTo, signal }) {
@@ -30,6 +33,31 @@ function correct(data: Data): Store {
       return true;
     },
     saveAside: async () => {},
+    loadJournal: async after =>
+      after === 'last'
+        ? journal().slice(-1)
+        : journal()
+            .filter(({ sequence }) => sequence > after)
+            .slice(0, 5),
+    async appendJournal(record, { signal }) {
+      signal.throwIfAborted();
+      return (
+        (journal().at(-1)?.sequence ?? 0) === record.sequence - 1 && journal().push(record) > 0
+      );
+    },
+    async pruneJournal(before) {
+      data.journal = journal().filter(
+        (one, i, all) => one.sequence >= before || i === all.length - 1,
+      );
+    },
+    async sendMessage(mailbox, bytes) {
+      data.messages = [...(data.messages ?? []), [mailbox, bytes]];
+    },
+    async takeMessages(mailbox) {
+      const all = data.messages ?? [];
+      data.messages = all.filter(([to]) => to !== mailbox);
+      return all.flatMap(([to, bytes]) => (to === mailbox ? [bytes] : []));
+    },
   };
 }
 
@@ -59,6 +87,43 @@ const changesLease =
   });
 
 test.each<[string, string, Bug]>([
+  [
+    'only keeps sequence numbers unique',
+    'also after pruning',
+    (good, data) => ({
+      appendJournal: async (record, options) =>
+        record.sequence < (data.journal?.[0]?.sequence ?? 0) || good.appendJournal(record, options),
+    }),
+  ],
+  [
+    'prunes the last record',
+    'also after pruning',
+    (_, data) => ({
+      pruneJournal: async before =>
+        void (data.journal = data.journal!.filter(one => one.sequence >= before)),
+    }),
+  ],
+  [
+    'compares the sequence number before it appends',
+    'one writer of a record',
+    (good, data) => ({
+      async appendJournal(record, options) {
+        const [last] = (await good.loadJournal('last', options))!;
+        return (last?.sequence ?? 0) === record.sequence - 1 && data.journal!.push(record) > 0;
+      },
+    }),
+  ],
+  [
+    'reads messages before it deletes them',
+    'taken twice',
+    (good, data) => ({
+      async takeMessages(mailbox, options) {
+        const found = await (data.messages ?? []).filter(([to]) => to === mailbox);
+        await good.takeMessages(mailbox, options);
+        return found.map(([, bytes]) => bytes);
+      },
+    }),
+  ],
   [
     'returns undefined when empty',
     'saved bytes',

@@ -1,8 +1,9 @@
-// The conformance test for checkpoint stores. store-rules.ts has the rules.
+// The conformance test for checkpoint stores. store-rules.ts and journal-rules.ts have the rules.
 
 import { checkNames, checkNumber, wrongValue } from '../base/check-options.ts';
 import { messageOf } from '../base/errors.ts';
 import type { CheckpointStore } from '../stores/checkpoint-options.ts';
+import { JOURNAL_RULES, MESSAGE_RULES } from './journal-rules.ts';
 import { CHECKPOINT_RULES, LEASE_RULES, type Rule, StoreClient } from './store-rules.ts';
 
 export interface CheckStoreOptions {
@@ -13,7 +14,8 @@ export interface CheckStoreOptions {
 }
 
 /**
- * Tests a checkpoint store, and rejects with the first rule that it breaks.
+ * Tests a checkpoint store, and rejects with the first rule that it breaks. The journal and the messages are tested
+ * if the store has their methods.
  * @param open Returns a new store object. Objects of the same name share their data, and a new name starts empty.
  */
 export async function checkStore(
@@ -36,10 +38,27 @@ export async function checkStore(
     const client = async (): Promise<StoreClient> => new StoreClient(await open(name), signal);
     await rule(await client(), await client());
   };
-  for (const [text, rule] of Object.entries({ ...CHECKPOINT_RULES, ...(lease && LEASE_RULES) }))
+  const rules = {
+    ...CHECKPOINT_RULES,
+    ...(lease && LEASE_RULES),
+    ...ifPresent('loadJournal', JOURNAL_RULES),
+    ...ifPresent('sendMessage', MESSAGE_RULES),
+  };
+  for (const [text, rule] of Object.entries(rules))
     await within(timeoutMs, signal => attempt(rule, signal)).catch(cause => {
       throw new Error(`the store breaks the rule "${text}": ${messageOf(cause)}`, { cause });
     });
+}
+
+function ifPresent(
+  method: keyof CheckpointStore,
+  rules: Readonly<Record<string, Rule>>,
+): Record<string, Rule> {
+  const entries = Object.entries(rules).map(([text, rule]): [string, Rule] => [
+    text,
+    async (a, b) => (a.store[method] === undefined ? undefined : rule(a, b)),
+  ]);
+  return Object.fromEntries(entries);
 }
 
 function within(timeoutMs: number, work: (signal: AbortSignal) => Promise<void>): Promise<void> {

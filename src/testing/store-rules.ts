@@ -166,7 +166,7 @@ export const LEASE_RULES: Readonly<Record<string, Rule>> = {
 };
 
 /** A writer may throw under contention, and then its value may be stored or not. */
-async function race<T>(
+export async function race<T>(
   values: readonly T[],
   write: (value: T, i: number) => Promise<boolean>,
   read: () => Promise<T | null>,
@@ -183,11 +183,11 @@ function record(revision: number, writer: number = 0): StoredLease {
   return { revision, value: JSON.stringify({ revision, writer }) };
 }
 
-async function rejects(what: string, call: Promise<unknown>): Promise<void> {
+export async function rejects(what: string, call: Promise<unknown>): Promise<void> {
   same(what, (await Promise.allSettled([call]))[0].status, 'rejected');
 }
 
-function same(what: string, actual: unknown, expected: unknown): void {
+export function same(what: string, actual: unknown, expected: unknown): void {
   const [found, wanted] = [textOf(actual), textOf(expected)];
   if (found === wanted) return;
   const short = (text: string): string =>

@@ -15,6 +15,10 @@ import {
   type GuestMessage,
 } from '../../src/instances/guests/messages.ts';
 import { callerOf, perform } from '../../src/instances/guests/requests.ts';
+import {
+  decodeMessage as decodeStandbyMessage,
+  encodeMessage as encodeStandbyMessage,
+} from '../../src/instances/standby/messages.ts';
 import { EMPTY_CONFIG, membersAndGuests } from '../../src/members/address-book.ts';
 import { isVoter } from '../../src/raft/quorum.ts';
 import { NO_DATA } from '../../src/raft/types.ts';
@@ -110,4 +114,20 @@ fuzz('message between a guest and its leader', {
     const content = decodeGuestMessage(CLUSTER, message);
     return content && receive(content[0]);
   },
+});
+
+const CALLS = encodeStandbyMessage({
+  header: {
+    from: 1,
+    version: 1,
+    sentAt: 2,
+    items: [{ id: 3, request: { do: 'propose' }, timeoutMs: 4 }],
+  },
+  data: [Uint8Array.of(5)],
+});
+
+fuzz('message of a standby', {
+  inputs: 500,
+  make: mutator => Buffer.from(mutator.text(Buffer.from(CALLS).toString('latin1')), 'latin1'),
+  parse: bytes => decodeStandbyMessage(bytes)?.header.items.map(({ id }) => id.toFixed()) ?? null,
 });

@@ -11,7 +11,7 @@ import { isStatusMessage } from '../../src/replica/status/status-message.ts';
 import { MemoryTransport } from '../../src/transport/memory-transport.ts';
 import { listen } from '../console/service.ts';
 import { samplesOf } from '../docs/pages.ts';
-import { LeasedService } from '../instances/leased-service.ts';
+import { JournaledService, LeasedService } from '../instances/leased-service.ts';
 import { Service } from '../instances/virtual-service.ts';
 import { Ledger, OtherAnswer } from '../support/ledgers.ts';
 import { MemoryBackups } from '../support/memory-backups.ts';
@@ -369,6 +369,20 @@ test('a store that fails for a quorum', async () => {
   await observer.finds(nodes, 'degraded CHECKPOINT_FAILING LEASE_FAILING');
   service.store.fault = null;
   await observer.finds(nodes, 'healthy');
+});
+
+test('a store with a journal that fails or loses its data, and a standby with listed peers', async () => {
+  const service = new JournaledService();
+  const observer = new Observer(service);
+  const [node] = await service.cluster(1, observer.named('holder'));
+  service.rejecting.add(node.address);
+  const [standby] = await service.cluster(1, observer.named('standby'), [node.address]);
+  await observer.finds([standby], 'healthy STANDBY');
+  service.store.fault = 'down';
+  node.propose(1).catch(() => {});
+  await observer.finds([node], 'degraded JOURNAL_FAILING LEASE_EXPIRED LEASE_FAILING');
+  Object.assign(service.store, { fault: null, lease: null });
+  await observer.finds([node], 'degraded STORE_LOST_DATA');
 });
 
 test('a single instance that loses its lease, and its successor', async () => {

@@ -10,3 +10,14 @@ test.each([0, 1, 2] as const)(
   members => expect(explore({ members, writesMax }).clusters).toBeGreaterThanOrEqual(2),
   600_000,
 );
+
+test.each([1, 2, 3] as const)(
+  'with a journal, no schedule of %i instances lets a replaced cluster read',
+  instances => {
+    const members = instances === 3 ? 2 : 1;
+    expect(
+      explore({ members, writesMax, instances, hasJournal: true }).clusters,
+    ).toBeGreaterThanOrEqual(Math.min(2, instances));
+  },
+  600_000,
+);

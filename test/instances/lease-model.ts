@@ -6,11 +6,16 @@
 // A load and the save that follows it are one step. That loses no case: if another write came in between, the
 // compare-and-set would make the save do nothing, and a load alone gives no permission.
 //
+// With a journal, every crash seems evident, so each takeover is as early as the rules allow. A step is then the time for
+// which an instance relies on a renewal, and journal-model.ts covers writes and locks.
+//
 // The model leaves out the stated risk (a quorum that continues without the store), clock drift, tokens, and the
 // lowering of recorded TTLs. The simulator and lease.long.test.ts cover those.
 
 import { LeaseCore } from '../../src/instances/lease/core.ts';
 import type { LeaseAnswer, LeaseRole, LeaseSettings } from '../../src/instances/lease/io.ts';
+import { journalTimes, type Member } from '../../src/instances/lease/io.ts';
+import type { Holder } from '../../src/instances/lease/record.ts';
 import { type LeaseRecord, NO_LEASE } from '../../src/instances/lease/record.ts';
 import { initialState, type LeaseState, LONG_AGO } from '../../src/instances/lease/state.ts';
 
@@ -20,6 +25,7 @@ const LONG_TTL = TAKEOVER_STEPS + 2;
 /** Without intervals, an instance may call the store at any time. */
 const TIMES = {
   durationMs: 1,
+  freshMs: 1,
   renewMs: 0,
   askMs: 0,
   stepInMs: 0,
@@ -28,11 +34,20 @@ const TIMES = {
   downMs: 1e9,
   gapMs: 1e9,
 };
+/** The holder of a lease with this duration relies on a renewal for one step. */
+const JOURNAL_DURATION = 1 / journalTimes(1).freshMs;
+const JOURNAL_TIMES = {
+  ...TIMES,
+  durationMs: JOURNAL_DURATION,
+  freshMs: journalTimes(JOURNAL_DURATION).freshMs,
+};
+const HOLDERS: readonly Holder[] = [{ id: 0, address: '' }];
 /** Revisions only matter as equal or not: an instance has last seen 1, and a changed store shows 3. */
 const REVISION = { seen: 1, changed: 3 };
 
 interface Actor {
   readonly id: number;
+  readonly hasJournal: boolean;
   state: LeaseState;
   /** The store has changed since it executed this instance's last call. */
   isBehind: boolean;
@@ -67,17 +82,23 @@ export interface Start {
   /** The number of instances in a running cluster. The others are candidates. */
   readonly members: 0 | 1 | 2;
   readonly writesMax: number;
+  /** Default 3. */
+  readonly instances?: 1 | 2 | 3;
+  readonly hasJournal?: boolean;
 }
 
 type Step = readonly [name: string, next: World, writes?: true];
 
 /** Throws with the steps that lead to a violation. `clusters` is the highest number of a cluster that acknowledged. */
-export function explore({ members, writesMax }: Start): { states: number; clusters: number } {
-  const model = new Model();
+export function explore({ members, writesMax, instances = 3, hasJournal = false }: Start): {
+  states: number;
+  clusters: number;
+} {
+  const model = new Model(hasJournal);
   const seen = new Set<string>();
   type Path = { world: World; name: string; before: Path | null };
   const names = (path: Path | null): string[] => (path ? [...names(path.before), path.name] : []);
-  let level: Path[] = [{ world: model.start(members), name: 'start', before: null }];
+  let level: Path[] = [{ world: model.start(members, instances), name: 'start', before: null }];
   let clusters = 0;
   for (let writes = 0; writes <= writesMax; writes++) {
     const [queue, later] = [[] as Path[], [] as Path[]];
@@ -100,14 +121,21 @@ export function explore({ members, writesMax }: Start): { states: number; cluste
   return { states: seen.size, clusters };
 }
 
-function keyOf({ actors: [a, b, c], record, planned, newest, lockOf, lockLeft }: World): string {
+function keyOf({
+  actors: [a, b = 0, c = 0],
+  record,
+  planned,
+  newest,
+  lockOf,
+  lockLeft,
+}: World): string {
   return String.fromCharCode(
     a!,
     a! >> 16,
-    b!,
-    b! >> 16,
-    c!,
-    c! >> 16,
+    b,
+    b >> 16,
+    c,
+    c >> 16,
     record,
     planned,
     newest,
@@ -122,7 +150,14 @@ class Model {
   readonly #results: Map<string | number, number>[] = [];
   readonly #views: LeaseCore['view'][] = [];
 
-  start(members: number): World {
+  readonly #hasJournal: boolean;
+
+  constructor(hasJournal: boolean) {
+    this.#hasJournal = hasJournal;
+  }
+
+  start(members: number, instances: number): World {
+    const hasJournal = this.#hasJournal;
     const planned = Math.min(members, 1);
     const held = {
       state: 'running',
@@ -131,10 +166,14 @@ class Model {
       durationMs: 1,
       lockTtlMs: 1,
       grantTtlMs: 1,
+      ...(hasJournal && { journal: 1, holders: HOLDERS, durationMs: JOURNAL_DURATION }),
     } as const;
-    const actors = [1, 2, 3].map(id => {
-      const state = { ...initialState(), role: id <= members ? member(1, id) : candidate(id) };
-      return this.#actors.add({ id, state, isBehind: true, answer: null });
+    const actors = [1, 2, 3].slice(0, instances).map(id => {
+      const state = {
+        ...initialState(),
+        role: id <= members ? this.#member(1, id) : candidate(id),
+      };
+      return this.#actors.add({ id, hasJournal, state, isBehind: true, answer: null });
     });
     const record = this.#records.add({ ...NO_LEASE, ...(members > 0 && held) });
     return { actors, record, planned, newest: 0, lockOf: 0, lockLeft: 0 };
@@ -148,7 +187,7 @@ class Model {
     for (const actor of acting) {
       const view = this.#view(actor);
       if (this.#clusterOf(actor) !== newest) return 'two clusters acknowledge';
-      if (view.lockWaitMs > 0) continue;
+      if (view.lockWaitMs > 0 || this.#hasJournal) continue;
       if (lockLeft > 0 && lockOf !== newest) return 'a lock has two holders';
       [lockOf, lockLeft] = [newest, Math.max(lockLeft, view.coversLock(LONG_TTL) ? LONG_TTL : 1)];
     }
@@ -222,10 +261,11 @@ class Model {
       if (role.start === null && view.mayPropose)
         become(
           `plans ${planned}`,
-          { ...role, start: { cluster: planned, firstIndex: planned } },
+          { ...role, start: { cluster: planned, firstIndex: planned, holders: this.#holders } },
           { planned },
         );
-      if (role.start !== null && view.mayStart) become('starts', member(role.start.cluster, id));
+      if (role.start !== null && view.mayStart)
+        become('starts', this.#member(role.start.cluster, id));
     }
     if (role.kind !== 'member') return;
     const peer = world.actors.find(
@@ -246,6 +286,14 @@ class Model {
       });
     } else if (peer !== undefined && this.#view(peer).mayAcknowledge)
       add('asks', actor => void (actor.answer = this.#answerOf(peer)), {}, -1 - peer);
+  }
+
+  get #holders(): readonly Holder[] | undefined {
+    return this.#hasJournal ? HOLDERS : undefined;
+  }
+
+  #member(cluster: number, id: number): LeaseRole {
+    return { ...member(cluster, id), holders: this.#holders };
   }
 
   #answerOf(peer: number): LeaseAnswer {
@@ -280,17 +328,30 @@ class Model {
 type Change = (actor: Actor, core: LeaseCore) => void;
 type Add = (name: string, change: Change, more?: Partial<World>, key?: string | number) => void;
 
-function coreOf({ id, state }: Actor): LeaseCore {
-  const settings: LeaseSettings = { ...TIMES, id, service: '', host: '', isRequired: true };
-  return new LeaseCore(settings, state);
+function coreOf({ id, hasJournal, state }: Actor): LeaseCore {
+  const settings: LeaseSettings = {
+    ...TIMES,
+    id,
+    service: '',
+    host: '',
+    address: '',
+    machine: '',
+    isRequired: true,
+  };
+  const withJournal = {
+    durationMs: JOURNAL_DURATION,
+    freshMs: JOURNAL_DURATION,
+    withJournal: JOURNAL_TIMES,
+  };
+  return new LeaseCore({ ...settings, ...(hasJournal && withJournal) }, state);
 }
 
 function candidate(id: number): LeaseRole {
-  return { kind: 'candidate', position: id === 2 ? 1 : 0, start: null };
+  return { kind: 'candidate', position: id === 2 ? 1 : 0, start: null, isCrashEvident: true };
 }
 
 /** Instance 1 asks for a long lock. */
-function member(cluster: number, id: number): LeaseRole {
+function member(cluster: number, id: number): Member {
   const peers = { leader: 0, voters: [id], linked: [id], mayRenew: true };
   return {
     kind: 'member',
@@ -319,8 +380,19 @@ function age(actor: Actor): void {
 function normalize(actor: Actor): void {
   const { state } = actor;
   const { seen, call, tenure, role } = state;
-  Object.assign(state, { nextCallAt: LONG_AGO, failure: null, replaced: [], mustRelease: true });
-  Object.assign(tenure, { askedAt: LONG_AGO, steppedInAt: LONG_AGO, isHolderAlive: false });
+  Object.assign(state, {
+    nextCallAt: LONG_AGO,
+    failure: null,
+    failedAt: LONG_AGO,
+    replaced: [],
+    mustRelease: true,
+  });
+  Object.assign(tenure, {
+    askedAt: LONG_AGO,
+    renewedAt: LONG_AGO,
+    steppedInAt: LONG_AGO,
+    isHolderAlive: false,
+  });
   if (tenure.freshUntil <= 0) Object.assign(tenure, { freshUntil: LONG_AGO, grantTtlMs: 0 });
   if (tenure.locksFrom !== null) tenure.locksFrom = Math.max(tenure.locksFrom, 0);
   if (call?.record) {

@@ -1,7 +1,8 @@
 // Instances in virtual time that share a store with a lease, each through a connection that can fail by itself.
 
 import type { InstanceOptions } from '../../src/instances/options.ts';
-import type { CheckpointSettings } from '../../src/node/index.ts';
+import { type CheckpointSettings, memoryTransport } from '../../src/node/index.ts';
+import { MemoryJournal } from '../../src/sim/instances/memory-journal.ts';
 import { type Connection, StoreWithLease } from './memory-store.ts';
 import { type Node, Service, type Sum } from './virtual-service.ts';
 
@@ -54,5 +55,50 @@ export class LeasedService extends Service {
     const from = this.clock.now();
     await this.done(work);
     return this.clock.now() - from;
+  }
+}
+
+/** The store has a journal, and the address of an instance that has ended refuses connections and stays listed. */
+export class JournaledService extends LeasedService {
+  readonly warnings: string[] = [];
+  /** The addresses whose machines have failed, and so refuse nothing. */
+  readonly silent = new Set<string>();
+  /** A firewall refuses the probes of these addresses. */
+  readonly rejecting = new Set<string>();
+  readonly journal = new MemoryJournal();
+
+  constructor(settings: Partial<CheckpointSettings> = {}) {
+    super({ requireLease: true, ...settings });
+    this.store.journal = this.journal;
+  }
+
+  override group(count: number, more: Options = {}, list: string[] = []) {
+    const kind = memoryTransport(this.network);
+    const create: typeof kind.create = request => {
+      const transport = kind.create(request);
+      const ask = transport.ask.bind(transport);
+      transport.ask = (to, answered) =>
+        ask(to, answer => {
+          if (this.rejecting.has(to)) return answered({ problem: 'refused', isRefused: true });
+          const isRefused = !this.listed.has(to) && !this.silent.has(to);
+          answered(answer.problem === null ? answer : { ...answer, isRefused });
+        });
+      return transport;
+    };
+    const logger = {
+      error: (text: string) => void this.errors.push(text),
+      warn: (text: string) => void this.warnings.push(text),
+    };
+    return super.group(
+      count,
+      { transport: { create }, logger, stateOnEveryInstance: true, ...more },
+      list,
+    );
+  }
+
+  /** Ends an instance as a failure of its machine does. */
+  async silence(node: Replica): Promise<void> {
+    this.silent.add(node.address);
+    await this.done(node.kill());
   }
 }

@@ -1,6 +1,7 @@
 // Checkpoint stores in memory, for tests in virtual time.
 
 import type { CheckpointStore, StoredLease } from '../../src/node/index.ts';
+import type { MemoryJournal } from '../../src/sim/instances/memory-journal.ts';
 import { isNewer } from '../../src/stores/checkpoint-options.ts';
 
 export class Store implements CheckpointStore {
@@ -26,6 +27,8 @@ export class StoreWithLease extends Store {
   /** The clusters whose state was saved aside. */
   readonly aside: number[] = [];
   fault: Fault = null;
+  /** Null for a store without the methods of the journal. */
+  journal: MemoryJournal | null = null;
 
   get record() {
     return JSON.parse(this.lease!.value);
@@ -56,6 +59,17 @@ export class StoreWithLease extends Store {
         for await (const _ of state);
         this.aside.push(state.cluster);
       },
+      ...(this.journal && {
+        loadJournal: after => reach(false).then(() => this.journal?.load(after) ?? null),
+        appendJournal: async record => {
+          await reach(true);
+          const isSaved = this.journal!.append(record);
+          return this.fault === 'slow to confirm' ? new Promise(() => {}) : isSaved;
+        },
+        pruneJournal: before => reach(true).then(() => this.journal!.prune(before)),
+        sendMessage: (mailbox, data) => reach(true).then(() => this.journal!.send(mailbox, data)),
+        takeMessages: mailbox => reach(true).then(() => this.journal!.take(mailbox)),
+      }),
     };
     return connection;
   }

@@ -132,6 +132,35 @@ describe.runIf(requirement('postgresql', INITDB !== undefined))(
       await store.saveAside(sampleCheckpoint(1, 1));
     });
 
+    test('a role that has only the tables of 0.5 has no journal, and its other calls work', async () => {
+      const { admin, store } = await setUp({ user: 'older' });
+      await admin.query(
+        `CREATE ROLE older LOGIN; GRANT USAGE ON SCHEMA public TO older; ${CREATE!.replace('TO app', 'TO older')}`,
+      );
+      await admin.query('DROP TABLE kontiki_journal, kontiki_messages');
+      expect([await store.loadJournal!('last', OVER_ANY), await store.saveLease(LEASE)]).toEqual([
+        null,
+        true,
+      ]);
+    });
+
+    test('an append that waits on the server can not add a record again after it was pruned', async () => {
+      const { admin, store } = await setUp();
+      const record = (sequence: number) => ({ sequence, data: Uint8Array.of(sequence) });
+      await store.appendJournal!(record(1), OVER_ANY);
+      const other = await admin.connect();
+      onTestFinished(() => other.release(true));
+      await other.query("BEGIN; SELECT pg_advisory_xact_lock(1265593972, hashtext('default'))");
+      const late = store.appendJournal!(record(2), OVER_ANY);
+      await expect
+        .poll(
+          async () => (await admin.query('SELECT 1 FROM pg_locks WHERE NOT granted')).rows.length,
+        )
+        .toBe(1);
+      await other.query('UPDATE kontiki_journal SET sequence = 3; COMMIT');
+      expect(await late).toBe(false);
+    });
+
     test('locked tables take two connections, however many calls are aborted', async () => {
       const { pool, store, blocked, lock } = await setUp();
       await store.load();

@@ -25,7 +25,9 @@ import { localProblem } from '../../src/health/problems.ts';
 import { MapReader } from '../../src/instances/clients/map-reader.ts';
 import { encodeStatus, type InstanceStatus } from '../../src/instances/core/status.ts';
 import type { GuestMessage } from '../../src/instances/guests/messages.ts';
+import { encodeRecord } from '../../src/instances/journal/record.ts';
 import { encodeLease, NO_LEASE } from '../../src/instances/lease/record.ts';
+import { encodeMessage as encodeStandbyMessage } from '../../src/instances/standby/messages.ts';
 import { MemoryBackend } from '../../src/kv/backend/memory.ts';
 import { encodeAddressBook, type MembershipVersion } from '../../src/members/address-book.ts';
 import { Application, memberCard } from '../../src/members/application.ts';
@@ -228,6 +230,13 @@ const STORE_CHECKS: CheckCommand[] = [
   { kind: 'hash', round: 1, member: 2, revision: 3, compacted: 4, hash: 5 },
 ];
 
+function inheritedLockImage(): string {
+  const table = new LockTable();
+  table.apply({ index: 1, term: 1 }, { do: 'claim', name: 'l', id: 'c', ttlMs: 1000 });
+  table.inherit(9);
+  return [...table.image()!].join('\n');
+}
+
 function lockImage(): string {
   const table = new LockTable();
   table.apply({ index: 1, term: 1 }, { do: 'claim', name: 'l', id: 'c', ttlMs: 1000 });
@@ -427,6 +436,50 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
       lease: 'fresh',
       replaced: [1],
     } satisfies Partial<InstanceStatus>),
+  ],
+  journal: [
+    encodeLease({
+      ...NO_LEASE,
+      cluster: 1,
+      journal: 1,
+      holders: [{ id: 2, address: 'a:1' }],
+      machine: 'm',
+    }),
+    encodeRecord({
+      ...{ sequence: 1, cluster: 2, after: 3, last: 4, covered: 5, bytes: 6 },
+      entries: [
+        {
+          index: 4,
+          term: 7,
+          kind: 'command',
+          data: Uint8Array.of(56),
+          session: 9,
+          sequence: 10,
+          config: null,
+        },
+      ],
+    }).data,
+    inheritedLockImage(),
+    encodeStandbyMessage({
+      header: {
+        from: 1,
+        version: 2,
+        sentAt: 3,
+        items: [{ id: 4, request: { do: 'propose' }, timeoutMs: 5 }],
+      },
+      data: [Uint8Array.of(54)],
+    }),
+    encodeStandbyMessage({
+      header: {
+        from: 1,
+        lockWaitMs: 2,
+        items: [
+          { id: 3, index: 4, term: 5, needs: 6, result: 7 },
+          { id: 8, code: 'TIMEOUT', outcome: 'unknown', text: 't' },
+        ],
+      },
+      data: [new Uint8Array(), new Uint8Array()],
+    }),
   ],
   'state version': [
     encodeStateVersion(

@@ -55,6 +55,8 @@ export interface QueuedRequest {
   readonly host?: string;
   /** When it was queued or, if it holds the lock, when it got it, on the replicated clock. Only set with `host`. */
   since?: number;
+  /** A takeover has restarted its TTL, and it has not been renewed since. Needs cluster format 7. */
+  isInherited?: true;
 }
 
 interface SnapshotImage {
@@ -64,8 +66,10 @@ interface SnapshotImage {
 }
 
 interface TokenOffset {
-  /** Requests with tokens up to this value are not renewed. */
+  /** Requests with tokens up to this value are not renewed, unless `renewsAbove` is lower. */
   readonly floor: number;
+  /** Needs cluster format 7. */
+  readonly renewsAbove?: number;
   /** Added to a log index to make a token. */
   readonly offset: number;
 }
@@ -107,6 +111,19 @@ export class LockTable {
     return longest;
   }
 
+  get hasInherited(): boolean {
+    return [...this.#byToken.values()].some(({ isInherited }) => isInherited);
+  }
+
+  isInherited(token: number): boolean {
+    return this.#byToken.get(token)?.isInherited === true;
+  }
+
+  /** False if no request expires when the clock advances by this much. */
+  mayExpireWithin(ms: number): boolean {
+    return this.#clock + ms >= this.#earliestExpiry;
+  }
+
   /** The request that holds the lock; undefined while the lock is free. */
   holder(name: string): Readonly<QueuedRequest> | undefined {
     return this.#queues.get(name)?.[0];
@@ -129,6 +146,20 @@ export class LockTable {
     this.#lift = { floor: above, offset: above - index };
     for (const [name, [first]] of this.#queues)
       this.#filterQueue(name, request => request === first);
+  }
+
+  /**
+   * Like lift(), for the first index of a cluster that takes over: holders may renew, and get a full TTL, because their last
+   * renewals may be lost. A lock that was not renewed since the last takeover gets no more, so it expires in a crash loop too.
+   */
+  inherit(index: LogIndex): void {
+    const renewsAbove = this.#renewsAbove;
+    this.lift({ index, above: index });
+    this.#lift = { ...this.#lift, renewsAbove };
+    for (const request of this.#byToken.values()) {
+      if (request.token > renewsAbove && !request.isInherited)
+        this.#extend(request).isInherited = true;
+    }
   }
 
   apply(
@@ -197,10 +228,16 @@ export class LockTable {
     return token;
   }
 
+  get #renewsAbove(): number {
+    return this.#lift.renewsAbove ?? this.#lift.floor;
+  }
+
   #renew(token: LogIndex): boolean {
-    const request = token > this.#lift.floor ? this.#byToken.get(token) : undefined;
-    if (request !== undefined) this.#extend(request);
-    return request !== undefined;
+    const request = token > this.#renewsAbove ? this.#byToken.get(token) : undefined;
+    if (request === undefined) return false;
+    if (request.isInherited) delete request.isInherited;
+    this.#extend(request);
+    return true;
   }
 
   #extend(request: QueuedRequest): QueuedRequest {

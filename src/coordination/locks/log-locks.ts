@@ -119,9 +119,10 @@ export class Locks {
     );
   }
 
-  /** Fails all lock requests, because this instance has left its cluster and may join another one. */
-  forfeit(why: string): void {
+  /** Fails the lock requests, because this instance has left its cluster and may join another one. */
+  forfeit(why: string, keepsHeld = false): void {
     for (const request of [...this.#requests.values()]) {
+      if (keepsHeld && request.grant.isHeld) continue;
       request.fail(
         new KontikiError('LOCK_LOST', 'not-applied', lockLostMessage(request.name, why)),
       );

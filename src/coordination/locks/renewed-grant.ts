@@ -49,6 +49,10 @@ export class RenewedGrant {
     return this.#error;
   }
 
+  get isHeld(): boolean {
+    return this.#isHeld;
+  }
+
   get signal(): AbortSignal {
     this.checkExpiry();
     return this.#lost.signal;

@@ -1,6 +1,7 @@
 // Opens the node that a plan of joinCluster() describes.
 
 import { type Logger, logTo } from '../../base/log.ts';
+import { optionsWithStore } from '../../instances/with-store.ts';
 import type { AnyStateMachine } from '../../node/machine/state-machine.ts';
 import type { KontikiNode } from '../../node/node.ts';
 import { memoryTransport, tcpTransport } from '../../replica/system-transport.ts';
@@ -41,10 +42,7 @@ export async function openPlanned(
             ...(secret !== undefined && { secret }),
             ...(tls !== undefined && { tls }),
           }),
-    ...(opened !== null && {
-      anyReplicaCount: true,
-      checkpoint: { ...options.checkpoint, store: opened.store, requireLease: true },
-    }),
+    ...(opened !== null && optionsWithStore({ ...options.checkpoint, store: opened.store })),
   } as InstanceNodeOptions<AnyStateMachine>);
   node.closed.finally(() => opened?.close?.()).catch(() => {});
   allowReloads(node, logger);
@@ -93,7 +91,7 @@ function summaryOf(
   if (role === 'client') return `joining ${JSON.stringify(name)} as a client: ${parts.join('; ')}`;
   if (store !== null) {
     parts.push(`state and lease in ${store.location ?? "the application's store"}`);
-    if (peers.kind === 'directory') parts.push('one machine works, and any others stand by');
+    if (peers.kind === 'directory') parts.push('other machines send their calls through the store');
   } else {
     if (peers.kind !== 'directory') parts.push('three replicas are needed to start');
     parts.push('no store, so the state ends with the last process');

@@ -5,7 +5,7 @@ import { resolve } from 'node:path';
 import { invalid } from '../../base/check-options.ts';
 import { BackupReader } from '../../node/backups/format.ts';
 import type { CheckpointStore } from '../../stores/checkpoint-options.ts';
-import { identityOf } from '../../stores/store-identity.ts';
+import { identityOf, withIdentity } from '../../stores/store-identity.ts';
 import { backupDirectory } from '../../stores/system-backup-directory.ts';
 import type { PostgresPool } from '../../stores/system-postgres-queue.ts';
 import { SchemaLocator } from '../../stores/system-postgres-schemas.ts';
@@ -100,7 +100,7 @@ function openPostgres(
   const environment = url.schema === undefined || url.schema === 'public' ? '' : url.schema;
   const identity = identityOf(postgresStore(driver, { service }));
   return {
-    store: { ...store, load },
+    store: withIdentity({ ...store, load }, () => identityOf(store)),
     location: url.location ?? 'PostgreSQL',
     identity: identity && identity + environment,
     close: () => driver.end(),

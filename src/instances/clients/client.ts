@@ -81,7 +81,7 @@ export class Client implements NodeReplica {
       () => this.#connection,
       ready,
       () => null,
-      firstFormat('clients'),
+      () => firstFormat('clients'),
     );
     this.driver = this.#createDriver();
     this.guest = { read: this.#caller.read, fetchState: () => false, pastIndex: () => 0 };

@@ -198,7 +198,10 @@ export class Connection {
     // A command's version was checked for the instances of the old cluster.
     this.#calls.clusterChanged(({ data }) => isVersionedCommand(data));
     if (!wasServed) return;
-    events.displaced?.('was lost because another cluster has replaced the one that granted it');
+    events.displaced?.(
+      'was lost because another cluster has replaced the one that granted it',
+      false,
+    );
     log(
       'warn',
       'another cluster has replaced the one that this client was using, and may lack its latest writes. The client gives up its locks.',

@@ -1,5 +1,6 @@
 // Who proposes a bootstrap, and what the new cluster starts with: its voters, format, state and first index.
 
+import { supports } from '../../members/features.ts';
 import { bootstrapFormats } from '../../members/formats.ts';
 import { TOKEN_MARGIN } from '../../members/token-margin.ts';
 import type { BootstrapPlan, CheckpointInfo, WaitReason } from './io.ts';
@@ -15,6 +16,7 @@ export interface Draft {
   readonly formats: number;
   /** The newest checkpoint; null if there is none, and undefined if that is not known. */
   readonly checkpoint: CheckpointInfo | null | undefined;
+  readonly hasJournal: boolean;
 }
 
 export function hasSameList(own: readonly string[], { list }: InstanceStatus): boolean {
@@ -59,6 +61,7 @@ export function draftOf(
   self: LocalInstance,
   own: InstanceStatus,
   checkpoint: Draft['checkpoint'],
+  hasJournal: boolean,
 ): Draft {
   const others = self.peers.list.flatMap(address => self.peers.statusAt(address) ?? []);
   const participants = [own, ...others.sort((a, b) => b.copy.index - a.copy.index)];
@@ -71,7 +74,13 @@ export function draftOf(
   const formats = Math.max(self.stateFormats, checkpoint?.formats ?? 0, agreed);
   const able = others.filter(status => formatsReadBy(status) >= formats);
   const voters = spreadOverZones([own], able, voterCount(able.length + 1, self.settings.votersMax));
-  return { participants, voters, formats, checkpoint };
+  return {
+    participants,
+    voters,
+    formats,
+    checkpoint,
+    hasJournal: hasJournal && supports(formats, 'storeJournal'),
+  };
 }
 
 /**
@@ -79,7 +88,7 @@ export function draftOf(
  * starts above all earlier ones.
  */
 export function planOf(
-  { participants, voters, formats, checkpoint }: Draft,
+  { participants, voters, formats, checkpoint, hasJournal }: Draft,
   cluster: number,
   wall: number,
   leaseToken: number,
@@ -91,5 +100,5 @@ export function planOf(
   // Only a former guest knows a token and has no state.
   const fallback = known > 0 && ownIndex === 0 ? 'lost' : 'memory';
   const source = checkpoint && checkpoint.index > ownIndex ? 'checkpoint' : fallback;
-  return { cluster, index, voters: records, formats, source };
+  return { cluster, index, voters: records, formats, source, hasJournal };
 }

@@ -12,7 +12,11 @@ const RETRY_MS = 2000;
 
 type Load =
   | { readonly kind: 'idle' | 'loading' | 'failed' }
-  | { readonly kind: 'loaded'; readonly found: CheckpointInfo | null };
+  | {
+      readonly kind: 'loaded';
+      readonly found: CheckpointInfo | null;
+      readonly hasJournal: boolean;
+    };
 
 export class CheckpointLoad {
   /** Why the last load failed, or that the present one is slow; null otherwise. */
@@ -29,6 +33,10 @@ export class CheckpointLoad {
   /** The newest checkpoint; null if there is none, and undefined if that is not known. */
   get found(): CheckpointInfo | null | undefined {
     return this.#load.kind === 'loaded' ? this.#load.found : undefined;
+  }
+
+  get hasJournal(): boolean {
+    return this.#load.kind === 'loaded' && this.#load.hasJournal;
   }
 
   /** Whether the next try of a failed load is not due yet. The lease is left to other candidates meanwhile. */
@@ -58,7 +66,9 @@ export class CheckpointLoad {
     if (result.attempt !== this.#attempt || this.#load.kind !== 'loading') return;
     this.problem = result.problem;
     this.#change(
-      result.problem === null ? { kind: 'loaded', found: result.found } : { kind: 'failed' },
+      result.problem === null
+        ? { kind: 'loaded', found: result.found, hasJournal: result.hasJournal === true }
+        : { kind: 'failed' },
     );
   }
 
@@ -78,6 +88,7 @@ export class CheckpointLoad {
     return (
       self.state.kind === 'kept' &&
       self.stateRank === 'current' &&
+      self.lease?.view.needsJournal !== true &&
       self.settings.lease?.isRequired !== true
     );
   }

@@ -15,13 +15,15 @@ import type { KnownMember } from '../../wire/introduction.ts';
 import { WIRE_VERSION } from '../../wire/message.ts';
 import type { LeaseCore } from '../lease/core.ts';
 import type { LeaseRole } from '../lease/io.ts';
+import type { Holder } from '../lease/record.ts';
+import { HolderCheck } from './holder-check.ts';
 import type { Effect, Facts, Input, InstanceSettings, RestartReason, WaitReason } from './io.ts';
 import { Joiner } from './joiner.ts';
 import { LocalInstance } from './local-instance.ts';
 import { type LocalState, nextState } from './local-state.ts';
 import { Prober, type ProbeTargets } from './probes.ts';
 import { SplitBrainResolver } from './split-brain.ts';
-import { formatsReadBy, type InstanceStatus, NO_COPY, type VoterSet } from './status.ts';
+import { formatsReadBy, type InstanceStatus, NO_COPY, type VoterSet, votersOf } from './status.ts';
 import { nextStep } from './votes.ts';
 
 const TICK_MS = { afterInput: 5, busy: 200, idle: 1000 };
@@ -41,6 +43,7 @@ export class InstanceCore {
   readonly #joiner: Joiner;
   readonly #rivals: SplitBrainResolver;
   readonly #prober: Prober;
+  readonly #holders: HolderCheck;
   #status: InstanceStatus;
   #facts: Facts | null = null;
   /** Time since the last discovery lookup returned; null while a lookup is in flight. */
@@ -64,6 +67,7 @@ export class InstanceCore {
     this.#joiner = new Joiner(this.#self);
     this.#rivals = new SplitBrainResolver(this.#self);
     this.#prober = new Prober(this.#self);
+    this.#holders = new HolderCheck(this.#self);
     this.#status = this.#buildStatus(1);
   }
 
@@ -95,6 +99,11 @@ export class InstanceCore {
     return this.#self.lease;
   }
 
+  /** Whether the journal has all that this instance has applied. */
+  get isStored(): boolean {
+    return this.#self.journal === 'complete';
+  }
+
   /** False while the state may be that of a cluster which runs beside the holder of the lease. */
   get maySaveState(): boolean {
     return this.#self.stateRank !== 'outranked' && this.lease?.view.standing !== 'unknown';
@@ -111,6 +120,12 @@ export class InstanceCore {
   /** The listed addresses without which the cluster has run for long. Without a lease, another may run there. */
   get leftOut(): readonly string[] {
     return this.#leftOut;
+  }
+
+  /** The listed addresses that do not answer. */
+  get unanswered(): string[] {
+    const { peers, settings } = this.#self;
+    return peers.listed.filter(one => one !== settings.address && peers.statusAt(one) === null);
   }
 
   /** The instances of other working clusters of this service. */
@@ -163,6 +178,9 @@ export class InstanceCore {
         return self.peers.recordStatus(input.status);
       case 'answered':
         return self.peers.probeEnded(input);
+      case 'holderChecked':
+        this.#holders.checked(input);
+        return input.isGone;
       case 'checkpointLoaded':
         this.#joiner.checkpoint.finished(input);
         return true;
@@ -173,9 +191,11 @@ export class InstanceCore {
       case 'restored':
       case 'admitted':
       case 'stopped':
+      case 'followed':
       case 'discarded':
         self.state = nextState(self.state, input);
         if (input.kind === 'restored') self.stateRank = 'current';
+        if (input.kind === 'followed' || input.kind === 'discarded') self.copiedFromStore();
         return false;
       case 'confirmed':
         this.#rivals.confirmed(input.rival);
@@ -202,11 +222,14 @@ export class InstanceCore {
     if (self.isLeaving && this.#mayShutDown(facts))
       return self.emit({ kind: 'left', isRemoved: this.#isRemoved });
     const { birth } = self;
+    self.peers.leaveOutSilent(!this.#hasLeader && self.lease?.view.seesJournal === true);
+    if (this.#isMember) this.#noteJournal(facts);
     if (this.#isRemoved) self.restart('removed');
     else if (this.#isMember) this.#tickAsMember(facts);
     else this.#joiner.tick(this.#status, facts, passedMs);
     this.#isRemoved = false;
-    if (self.birth === birth) self.lease?.setRole(this.#leaseRole(facts));
+    if (self.birth === birth) self.lease?.setRole(this.#leaseRole(facts, passedMs));
+    else this.#holders.forget();
     this.#reportLeftOut();
     this.#updateStatus();
     this.#lookUpIfDue(facts);
@@ -263,6 +286,19 @@ export class InstanceCore {
     if (facts.followers !== null) this.#reportOutdated(facts.membership);
   }
 
+  #noteJournal({ journal, membership: { cluster, config } }: Facts): void {
+    const self = this.#self;
+    const isBehind = journal === 'ahead' || self.lease?.view.mayHaveContinued === true;
+    if (journal === undefined) self.journal = 'none';
+    else self.journal = isBehind ? 'behind' : 'complete';
+    // This is the newest configuration in the log, so no later one can be committed without this voter.
+    const isOneOfTwo =
+      config.outgoing.length === 0 &&
+      config.voters.length === 2 &&
+      config.voters.includes(self.settings.id);
+    self.endedCluster = isOneOfTwo && self.settings.hasLeaseReads !== true ? cluster : 0;
+  }
+
   /** How a cluster has ended whose majority is gone. */
   #endOf({ cluster, halves: [voters = []] }: VoterSet): RestartReason {
     const self = this.#self;
@@ -288,8 +324,17 @@ export class InstanceCore {
     return true;
   }
 
-  #leaseRole(facts: Facts): LeaseRole {
-    if (!this.#isMember) return this.#joiner.leaseRole(this.#status);
+  #leaseRole(facts: Facts, passedMs: number): LeaseRole {
+    const self = this.#self;
+    if (!this.#isMember) {
+      const { endedCluster, journal, promisedCluster } = self;
+      const isCrashEvident = promisedCluster === 0 && this.#holders.tick(passedMs);
+      return this.#joiner.leaseRole(this.#status, {
+        isCrashEvident,
+        endedCluster,
+        isAheadOfStore: journal === 'behind',
+      });
+    }
     const { membership, firstIndex, leader = NO_NODE, linked = [], lockTtlMs = 0 } = facts;
     const { cluster, config, formats } = membership;
     if (!supports(formats, 'storeLease')) return { kind: 'idle' };
@@ -300,6 +345,11 @@ export class InstanceCore {
       mayRenew: facts.hasLeader || isElectingFirst,
       voters: config.voters,
       token: facts.copy.token,
+      holders: facts.journal && holdersOf(voterSetOf(membership)),
+      isJournalCurrent:
+        leader !== self.settings.id || facts.journal === 'unknown'
+          ? undefined
+          : facts.journal === 'current',
     };
   }
 
@@ -439,6 +489,10 @@ function voterSetOf({ cluster, config, members }: MembershipVersion): VoterSet {
   };
   const halves = [config.voters, config.outgoing].filter(half => half.length > 0);
   return { cluster, halves: halves.map(half => half.map(voterOf)) };
+}
+
+function holdersOf(voterSet: VoterSet): Holder[] {
+  return [...new Map(votersOf(voterSet).map(({ id, address }) => [id, { id, address }])).values()];
 }
 
 function addressesOf(places: readonly { readonly address: string }[]): string[] {

@@ -4,7 +4,7 @@
 //
 // The core makes decisions only on a `tick`; other inputs are recorded, and request an early tick. A `lookUp` (a
 // discovery lookup) comes back as `listed`, a `probe` as `answered`, a successful `confirm` as `confirmed`,
-// `loadCheckpoint` as `checkpointLoaded`, and `claim` as `claimed`. The host sends no tick while it performs `restart`
+// `checkHolder` as `holderChecked`, `loadCheckpoint` as `checkpointLoaded`, and `claim` as `claimed`. The host sends no tick while it performs `restart`
 // or `bootstrap`, and sends each StateEvent at once. The rules of the lease, `core.lease`, have a contract of their own
 // (../lease/io.ts).
 
@@ -12,8 +12,9 @@ import type { Random } from '../../base/clock.ts';
 import type { MemberRecord, MembershipVersion } from '../../members/address-book.ts';
 import type { Proposal } from '../../members/io.ts';
 import type { LogIndex, NodeId } from '../../raft/types.ts';
-import type { CheckpointVersion } from '../../stores/checkpoint-options.ts';
+import type { CheckpointVersion, LeaseOptions } from '../../stores/checkpoint-options.ts';
 import type { LeaseWait } from '../lease/io.ts';
+import type { Holder } from '../lease/record.ts';
 import type { StateEvent } from './local-state.ts';
 import type { InstanceStatus, StateCopy } from './status.ts';
 
@@ -36,7 +37,11 @@ export interface InstanceSettings
   /** There is a checkpoint store. Default false. */
   readonly hasCheckpoints?: boolean;
   /** Set if the store has a lease. */
-  readonly lease?: { readonly durationMs: number; readonly isRequired: boolean } | undefined;
+  readonly lease?: LeaseOptions | undefined;
+  /** The host name of the machine, whatever the instance is called. */
+  readonly hostName?: string;
+  /** The option `leaseReads`. Default false. */
+  readonly hasLeaseReads?: boolean;
   readonly random: Random;
 }
 
@@ -60,6 +65,8 @@ export interface Facts {
   readonly leader?: NodeId;
   readonly linked?: readonly NodeId[];
   readonly lockTtlMs?: number;
+  /** Omitted unless the cluster writes a journal. `ahead`: this instance has committed entries that the store may lack. */
+  readonly journal?: 'current' | 'ahead' | 'unknown' | undefined;
 }
 
 export interface Follower {
@@ -84,6 +91,14 @@ export interface ProbeResult {
   readonly advertised?: string;
 }
 
+export interface HolderChecked {
+  readonly kind: 'holderChecked';
+  readonly id: NodeId;
+  /** Its address refuses connections, or another instance has answered there. */
+  readonly isGone: boolean;
+}
+
+/** With a journal, `index` and `token` are those of its end. */
 export interface CheckpointInfo extends CheckpointVersion, StateCopy {
   /** The cluster format version that its state may depend on. */
   readonly formats: number;
@@ -95,9 +110,11 @@ export interface CheckpointLoaded {
   /** Null if the store is empty, or the load has failed. */
   readonly found: CheckpointInfo | null;
   readonly problem: string | null;
+  /** The journal was read, and a cluster of a format that has one must continue it. */
+  readonly hasJournal?: boolean;
 }
 
-/** `conflict`: the store has a newer checkpoint than the one that was loaded. */
+/** `conflict`: the store has a newer checkpoint or record of the journal than was loaded. */
 export type SaveOutcome = 'saved' | 'conflict' | 'failed';
 
 export type Input =
@@ -111,6 +128,7 @@ export type Input =
     }
   | { readonly kind: 'status'; readonly status: InstanceStatus }
   | ProbeResult
+  | HolderChecked
   | CheckpointLoaded
   | { readonly kind: 'claimed'; readonly plan: BootstrapPlan; readonly outcome: SaveOutcome }
   | StateEvent
@@ -130,6 +148,8 @@ export interface BootstrapPlan {
   readonly formats: number;
   /** The source of the first state: the instance itself, the checkpoint that it loaded, or nothing after a loss. */
   readonly source: 'memory' | 'checkpoint' | 'lost';
+  /** The claim is a fence in the journal, and the locks that are held stay valid. */
+  readonly hasJournal: boolean;
 }
 
 export type RestartReason = 'refused' | 'removed' | 'lost' | 'stopped' | 'yielded' | 'replaced';
@@ -138,8 +158,9 @@ export type Effect =
   | { readonly kind: 'tickWithin'; readonly ms: number }
   | { readonly kind: 'lookUp' }
   | { readonly kind: 'probe'; readonly address: string }
-  /** Stop the replica at once, notify lock holders, and start an empty replica. */
-  | { readonly kind: 'restart'; readonly reason: RestartReason }
+  | { readonly kind: 'checkHolder'; readonly holder: Holder }
+  /** Stop the replica at once, and start an empty one. `isStored`: the journal has all that the replica applied, so locks stay valid. */
+  | { readonly kind: 'restart'; readonly reason: RestartReason; readonly isStored: boolean }
   /** The checkpoint's state is needed only if it is newer than `ownIndex`. */
   | { readonly kind: 'loadCheckpoint'; readonly attempt: number; readonly ownIndex: LogIndex }
   /** Save the plan's first state as a new generation, unless the store has something newer than `replacesUpTo`. */

@@ -6,7 +6,7 @@
 
 import { randomId } from '../../base/clock.ts';
 import { supports } from '../../members/features.ts';
-import type { LeaseRole, LeaseWait } from '../lease/io.ts';
+import type { Evidence, LeaseRole, LeaseWait } from '../lease/io.ts';
 import {
   type Draft,
   draftOf,
@@ -70,14 +70,21 @@ export class Joiner {
     };
   }
 
-  leaseRole({ id, copy: { index: position } }: InstanceStatus): LeaseRole {
+  leaseRole({ id, copy: { index: position } }: InstanceStatus, evidence: Evidence): LeaseRole {
     const stage = this.#stage;
+    const { promisedCluster, settings } = this.#self;
+    const writesJournal = settings.lease?.hasJournal === true;
     if (stage.kind === 'proposing' || (stage.kind === 'unbound' && stage.isCandidate))
-      return { kind: 'candidate', position, start: null };
+      return { kind: 'candidate', position, start: null, ...evidence };
+    if (writesJournal && promisedCluster === 0) return { kind: 'observer', ...evidence };
     const plan = 'plan' in stage ? stage.plan : undefined;
-    if (plan?.cluster !== this.#self.promisedCluster || !supports(plan.formats, 'storeLease'))
+    if (plan?.cluster !== promisedCluster || !supports(plan.formats, 'storeLease'))
       return { kind: 'idle' };
-    const start = { cluster: plan.cluster, firstIndex: plan.index };
+    const holders =
+      writesJournal && plan.hasJournal
+        ? [...plan.voters].map(([id, { address }]) => ({ id, address }))
+        : undefined;
+    const start = { cluster: plan.cluster, firstIndex: plan.index, holders };
     if (stage.kind !== 'entering') return { kind: 'candidate', position, start };
     // The proposer renews for its cluster while it restores the first state.
     const voters = { leader: id, voters: [...plan.voters.keys()], linked: [id] };
@@ -128,7 +135,8 @@ export class Joiner {
   }
 
   claimed(plan: BootstrapPlan, outcome: SaveOutcome): void {
-    if (outcome === 'saved') this.#claimed = Math.max(this.#claimed, plan.index);
+    if (outcome === 'saved' && !plan.hasJournal)
+      this.#claimed = Math.max(this.#claimed, plan.index);
     if (this.#stage.kind === 'claiming' && this.#stage.plan === plan) this.#stage.outcome = outcome;
   }
 
@@ -238,13 +246,15 @@ export class Joiner {
     this.#wait = this.#storeObstacle(own) ?? obstacle ?? { code: 'founding' };
     const isStandby = this.#wait.code === 'lease' && this.#wait.lease.reason === 'standby';
     if (isStandby && self.stateRank === 'current') self.stateRank = 'outdated';
-    if (!isProposer || stage.agreedMs <= self.settings.quietMs) return;
+    // A cluster that writes a journal is found through the lease, listed or not.
+    const quietMs = self.lease?.view.seesJournal ? 0 : self.settings.quietMs;
+    if (!isProposer || stage.agreedMs <= quietMs) return;
     if (this.checkpoint.isBackingOff(passedMs)) return;
     // A lost lease ends the candidacy, and the next tick begins another.
     stage.isCandidate = self.lease?.view.isLost !== true;
     if (self.lease?.view.mayPropose === false) return this.checkpoint.invalidate();
     if (!this.checkpoint.poll(passedMs, own.copy.index)) return;
-    const draft = draftOf(self, own, this.checkpoint.found);
+    const draft = draftOf(self, own, this.checkpoint.found, this.checkpoint.hasJournal);
     const formats = Math.min(draft.formats, draft.checkpoint?.formats ?? draft.formats);
     if (!self.expectFormats(formats)) this.#propose(draft);
   }
@@ -329,9 +339,10 @@ export class Joiner {
     this.#enter({ kind: 'claiming', draft, plan, outcome: null });
   }
 
-  /** A save that fails or is slow does not block. A conflict means that the plan's state is out of date. */
+  /** A conflict means that the plan's state is out of date. A save that fails or is slow does not block, but a fence does (J2). */
   #awaitClaim({ plan, outcome }: Stage & { kind: 'claiming' }): void {
-    if (outcome === 'conflict') this.#cancel();
+    if (outcome === 'conflict' || (plan.hasJournal && outcome === 'failed')) this.#cancel();
+    else if (plan.hasJournal && outcome === null) return;
     else if (outcome !== null || this.#stalledMs >= STORE_WAIT_MS) this.#bootstrap(plan);
   }
 

@@ -11,7 +11,7 @@ import { majority } from '../../raft/quorum.ts';
 import type { KnownMember } from '../../wire/introduction.ts';
 import { FORMATS_INSTANCES_MIN } from '../../wire/message.ts';
 import { LeaseCore } from '../lease/core.ts';
-import { leaseTimes } from '../lease/io.ts';
+import { journalTimes, leaseTimes } from '../lease/io.ts';
 import type { Effect, InstanceSettings, RestartReason } from './io.ts';
 import { type LocalState, NO_STATE } from './local-state.ts';
 import { PeerTable } from './peer-table.ts';
@@ -29,9 +29,13 @@ export class LocalInstance {
   state: LocalState = NO_STATE;
   /**
    * `outdated`: a cluster has worked without the kept state, so the checkpoint may be much newer. `outranked`: that cluster
-   * also has lower indexes, so any other state comes first whatever its index.
+   * also has lower indexes, or the state is a copy of the store's, so any other state comes first whatever its index.
    */
   stateRank: 'current' | 'outdated' | 'outranked' = 'current';
+  /** Whether the instance's last cluster wrote a journal, and whether that has all that the instance applied. */
+  journal: 'none' | 'complete' | 'behind' = 'none';
+  /** The last cluster that had this instance as one of two voters, and that it has left. */
+  endedCluster = 0;
   birth = 1;
   promisedCluster = 0;
   isLeaving = false;
@@ -45,9 +49,13 @@ export class LocalInstance {
   constructor(settings: InstanceSettings) {
     this.settings = settings;
     this.peers = new PeerTable(settings);
-    const { lease, id, name: service, host = settings.address } = settings;
+    const { lease, id, name: service, address, host = address, hostName: machine = '' } = settings;
     this.lease = lease
-      ? new LeaseCore({ ...lease, ...leaseTimes(lease.durationMs), id, service, host })
+      ? new LeaseCore({
+          ...{ isRequired: lease.isRequired, id, service, host, address, machine },
+          ...leaseTimes(lease.durationMs),
+          withJournal: lease.hasJournal ? journalTimes(lease.durationMs) : undefined,
+        })
       : null;
     this.peers.trustResets(lease?.isRequired === true && settings.holdsUpgrade !== true);
   }
@@ -98,6 +106,12 @@ export class LocalInstance {
     return [...this.voterSets.values()].flatMap(votersOf);
   }
 
+  /** The store has all that this instance has, and a bootstrap starts from there. */
+  copiedFromStore(): void {
+    this.stateRank = 'outranked';
+    if (this.journal === 'behind') this.journal = 'complete';
+  }
+
   emit(effect: Effect): void {
     this.effects.push(effect);
   }
@@ -120,7 +134,11 @@ export class LocalInstance {
     this.promisedCluster = 0;
     this.peers.forgetProbes();
     this.lease?.setRole({ kind: 'idle' });
-    this.emit({ kind: 'restart', reason });
+    this.emit({
+      kind: 'restart',
+      reason,
+      isStored: this.journal === 'complete' && reason !== 'yielded',
+    });
   }
 
   isLost({ halves }: VoterSet): boolean {
@@ -128,12 +146,16 @@ export class LocalInstance {
     return halves.some(half => left(half).length < majority(half.length));
   }
 
-  /** A silent voter that is still listed may only be partitioned, so it does not count as gone. */
+  /**
+   * A silent voter that is still listed may only be partitioned, so it does not count as gone. With a journal it does,
+   * unless a second listed instance is silent too: the two could be a quorum that continues without the store (J7).
+   */
   isGone(voter: KnownMember): boolean {
     const { address, lostAfterMs, trustsRefusals } = this.settings;
     if (voter.address === address) return !this.isSelf(voter);
     if (this.peers.isSuperseded(voter)) return true;
     if (trustsRefusals === true && this.peers.hasRefusedFor(voter)) return true;
+    if (this.peers.isLeftOut(voter.address)) return true;
     return this.leaderlessMs >= lostAfterMs && this.peers.isMissing(voter.address);
   }
 

@@ -22,7 +22,7 @@ export type LocalState =
   | { readonly kind: 'replaying'; readonly seen: Seen }
   /** The replica has applied the entry at `admission`, which added it. A removal does not change that. */
   | { readonly kind: 'replicated'; readonly seen: Seen; readonly admission: LogIndex }
-  /** An earlier replica left the whole state, and the present one has not replaced it yet. */
+  /** An earlier replica left the whole state, or a standby has it from the store, and the present replica has not replaced it yet. */
   | { readonly kind: 'kept' };
 
 export type StateEvent =
@@ -32,6 +32,8 @@ export type StateEvent =
   | { readonly kind: 'restored'; readonly firstIndex: LogIndex }
   | { readonly kind: 'admitted'; readonly index: LogIndex }
   | { readonly kind: 'stopped'; readonly appliedIndex: LogIndex }
+  /** As a standby, the instance has loaded the state from the store, and keeps it up to date from there. */
+  | { readonly kind: 'followed' }
   /** The state is about to be replaced by a checkpoint. */
   | { readonly kind: 'discarded' };
 
@@ -55,6 +57,8 @@ export function nextState(state: LocalState, event: StateEvent): LocalState {
       return { kind: 'replicated', seen, admission: event.index };
     case 'stopped':
       return isReadable(state, event.appliedIndex) ? { kind: 'kept' } : { kind: 'missing', seen };
+    case 'followed':
+      return { kind: 'kept' };
     case 'discarded':
       return NO_STATE;
     default:

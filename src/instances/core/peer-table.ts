@@ -14,6 +14,9 @@ const FRESH_WHILE_PROBING_MS = 10_000;
 /** An address must refuse for this long, so that a process that is just starting is not left out. */
 const REFUSAL_MS_MIN = 900;
 
+/** An address counts as silent once it has been probed for this long without an answer. */
+const SILENT_MS_MIN = 3000;
+
 /** A probe in flight. */
 interface Probe {
   /** The voters that were known at the address when it began. Only they can be shown to be dead by its refusal. */
@@ -30,6 +33,8 @@ class Contact {
   /** The address is another name for this one. */
   advertised: string | undefined;
   silentMs = 0;
+  /** The time since the first probe that has brought no status; null if the address is not being probed in vain. */
+  unansweredMs: number | null = null;
   /** For how long the address has been both silent and off the list. */
   missingMs = 0;
   leavingMs = 0;
@@ -56,6 +61,7 @@ export class PeerTable {
   readonly #contacts = new Map<string, Contact>();
   readonly #listed: DiscoveryList;
   #trustsResets = false;
+  #leftOut: readonly string[] = [];
 
   constructor(own: InstanceSettings) {
     this.#own = own;
@@ -74,7 +80,10 @@ export class PeerTable {
   get list(): string[] {
     const { name } = this.#own;
     return this.listed.filter(
-      address => (this.statusAt(address)?.name ?? name) === name && !this.isRefusing(address),
+      address =>
+        (this.statusAt(address)?.name ?? name) === name &&
+        !this.isRefusing(address) &&
+        !this.isLeftOut(address),
     );
   }
 
@@ -121,6 +130,26 @@ export class PeerTable {
     return this.listed.filter(
       address => this.isRefusing(address) && this.#contact(address).refusingMs! >= ms,
     );
+  }
+
+  /** Whether the address is silent, and a bootstrap does not wait for it. */
+  isLeftOut(address: string): boolean {
+    return this.#leftOut.includes(address) && this.#isSilent(address);
+  }
+
+  /** J7: leaves out the silent addresses that are not listed, and a listed one if it is the only one. */
+  leaveOutSilent(isAllowed: boolean): void {
+    const silent = isAllowed
+      ? [...this.#contacts.keys()].filter(address => this.#isSilent(address))
+      : [];
+    const isOnly = silent.filter(address => !this.isUnlisted(address)).length === 1;
+    this.#leftOut = silent.filter(address => isOnly || this.isUnlisted(address));
+    for (const address of this.#leftOut) this.#contact(address).isFresh = false;
+  }
+
+  #isSilent(address: string): boolean {
+    const { unansweredMs = null, refusingMs = null } = this.#contacts.get(address) ?? {};
+    return unansweredMs !== null && unansweredMs >= SILENT_MS_MIN && refusingMs === null;
   }
 
   /** Sets whether a reset counts as a refusal. Returns whether that has put an address back on the list. */
@@ -175,6 +204,7 @@ export class PeerTable {
     contact.status = status;
     contact.isFresh = true;
     contact.silentMs = 0;
+    contact.unansweredMs = null;
     contact.missingMs = 0;
     contact.forgetRefusals();
     if (contact.probe !== null) contact.probe.isOvertaken = true;
@@ -193,6 +223,7 @@ export class PeerTable {
     const there = voters.filter(voter => voter.address === address);
     contact.probe = { voters: there.map(({ id }) => id), isOvertaken: false };
     contact.sinceProbeMs = 0;
+    contact.unansweredMs ??= 0;
     contact.sentSerial = serial;
     return true;
   }
@@ -248,6 +279,9 @@ function advance(contact: Contact, ms: number): void {
   const isAwaited = contact.probe !== null && contact.problem === null;
   if (contact.silentMs >= (isAwaited ? FRESH_WHILE_PROBING_MS : FRESH_MS)) contact.isFresh = false;
   if (contact.refusingMs !== null) contact.refusingMs += ms;
+  if (contact.unansweredMs !== null) contact.unansweredMs += ms;
   // Nobody knows what runs at an address that is no longer probed.
   if (contact.probe === null && contact.sinceProbeMs >= FRESH_MS) contact.forgetRefusals();
+  if (contact.probe === null && contact.sinceProbeMs >= FRESH_WHILE_PROBING_MS)
+    contact.unansweredMs = null;
 }

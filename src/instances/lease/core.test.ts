@@ -24,6 +24,8 @@ function setUp(role: LeaseRole) {
     ...leaseTimes(10_000),
     id: 1,
     service: '',
+    address: '',
+    machine: '',
     host: '',
     isRequired: true,
   });

@@ -14,7 +14,7 @@ import type {
   Member,
 } from './io.ts';
 import { nextRecord, TTL_WINDOW_RENEWALS } from './next-record.ts';
-import { encodeLease, type LeaseRecord, NO_LEASE } from './record.ts';
+import { encodeLease, isHeldBriefly, isJournaled, type LeaseRecord, NO_LEASE } from './record.ts';
 import {
   ageMs,
   downMs,
@@ -28,6 +28,7 @@ import {
   NO_TTL_WINDOW,
   newTenure,
   owns,
+  usesJournal,
 } from './state.ts';
 import { LeaseView } from './view.ts';
 
@@ -36,14 +37,21 @@ const REPLACED_KNOWN_MAX = 4;
 
 export class LeaseCore {
   readonly view: LeaseView;
-  readonly #settings: LeaseSettings;
+  readonly #given: LeaseSettings;
+  readonly #withJournal: LeaseSettings;
   readonly #state: LeaseState;
   readonly #effects: LeaseEffect[] = [];
 
   constructor(settings: LeaseSettings, state: LeaseState = initialState()) {
-    this.#settings = settings;
+    this.#given = settings;
+    this.#withJournal = { ...settings, ...settings.withJournal };
     this.#state = state;
-    this.view = new LeaseView(state, settings);
+    this.view = new LeaseView(state, () => this.#settings);
+  }
+
+  /** The settings with the times that apply to the present role. */
+  get #settings(): LeaseSettings {
+    return usesJournal(this.#state, this.#given) ? this.#withJournal : this.#given;
   }
 
   /** Sets the time at which the next inputs happen and the view is read. */
@@ -56,6 +64,7 @@ export class LeaseCore {
       case 'tick':
         return this.#tick();
       case 'loaded':
+        this.#checkRevision(input.revision);
         return this.#loaded(input.revision, this.#interpret(input.record));
       case 'saved':
         return this.#saved(input.isSaved);
@@ -127,6 +136,7 @@ export class LeaseCore {
     const { role, tenure } = state;
     const { id, renewMs, stepInMs, pollMs } = this.#settings;
     if (role.kind === 'idle' || role.kind === 'last') return state.mustRelease;
+    if (role.kind === 'observer') return true;
     if (tenure.isLost) return false;
     const age = ageMs(state, this.#settings);
     if (role.kind === 'candidate')
@@ -134,12 +144,24 @@ export class LeaseCore {
     const votes = role.voters.includes(id);
     if (!votes && isDownForQuorum(state, role)) return false;
     if (tenure.wantedTtlMs > tenure.grantTtlMs) return true;
-    if (role.leader === id) return age >= renewMs;
+    if (role.leader === id) return age >= renewMs || this.#isJournalMisstated(role);
     // Rule 1: another voter renews if the leader does not. Non-voters come last, for voters that have no store yet.
     return age >= stepInMs + (votes ? 0 : pollMs);
   }
 
+  #isJournalMisstated({ isJournalCurrent, mayRenew }: Member): boolean {
+    const { seen } = this.#state;
+    return mayRenew && seen !== null && isJournalCurrent === !isJournaled(seen.record);
+  }
+
   // -------------------------------------------------------------------------- the store
+
+  #checkRevision(revision: number): void {
+    const { seen, role } = this.#state;
+    const isOwn =
+      role.kind === 'member' && seen !== null && owns(this.#state, this.#settings, seen.record);
+    if (isOwn && revision < seen.revision) this.#effects.push({ kind: 'storeLostData' });
+  }
 
   /** A record that has vanished or is damaged does not prove that its holder has stopped. */
   #interpret(loaded: LeaseRecord | 'damaged' | null): LeaseRecord {
@@ -167,7 +189,9 @@ export class LeaseCore {
     this.#see(revision, record);
     if (!isOwn) {
       const isAnswered = before !== null && clearsChallenge(before.record, record);
-      tenure.isHolderAlive ||= isAnswered;
+      const isRenewed =
+        before !== null && revision > before.revision && isBriefRenewal(before.record, record);
+      tenure.isHolderAlive ||= isAnswered || isRenewed;
       state.mustRelease = false;
       if (role.kind === 'candidate' && hasHeld(state)) tenure.isLost = true;
       if (role.kind === 'member' && this.#showsSuccessor(role, record, isAnswered))
@@ -221,15 +245,22 @@ export class LeaseCore {
     // A challenge is no renewal, also if the instance has joined the holder since it sent the challenge.
     if (!owns(state, this.#settings, record) || record.challenges.length > 0) return;
     state.nextCallAt = LONG_AGO;
-    if (tenure.isLost) return;
+    if (tenure.isLost || role.kind === 'observer') return;
+    tenure.renewedAt = sentAt.monotonic;
     if (hasHeld(state) && ageMs(state, this.#settings) >= this.#settings.stepInMs)
       tenure.steppedInAt = time.elapsed;
     // Rule 3: a candidate may have begun to count at any time after the renewal was sent.
-    this.#learn(sentAt.elapsed + this.#settings.durationMs, record.grantTtlMs);
+    const { freshMs } = isHeldBriefly(record) ? this.#withJournal : this.#settings;
+    this.#learn(sentAt.elapsed + freshMs, record.grantTtlMs);
     this.#learnLockWait(sentAt.monotonic + record.lockWaitMs);
     if (role.kind === 'member' && role.leader === this.#settings.id) this.#countRenewal(role);
     if (before.state === 'running' && !owns(state, this.#settings, before))
-      this.#effects.push({ kind: 'tookOver', from: before.host, lockWaitMs: record.lockWaitMs });
+      this.#effects.push({
+        kind: 'tookOver',
+        from: before.host,
+        lockWaitMs: record.lockWaitMs,
+        isJournaled: isJournaled(before) && this.#given.withJournal !== undefined,
+      });
   }
 
   #countRenewal({ lockTtlMs }: Member): void {
@@ -252,6 +283,7 @@ export class LeaseCore {
     // After a pause, the first calls often fail on connections that have ended meanwhile.
     const wasPaused = isRequired && time.elapsed - (failure?.last ?? sentAt.elapsed) > gapMs;
     const since = wasPaused ? time.elapsed : (failure?.since ?? sentAt.elapsed);
+    state.failedAt = time.elapsed;
     state.failure = { since, last: time.elapsed, isOfSave, problem };
     // A store that still shows a rival is not down, even if it takes no writes from here.
     const showsRival =
@@ -323,6 +355,7 @@ export class LeaseCore {
   #learn(freshUntil: number, grantTtlMs: number): void {
     const { tenure } = this.#state;
     Object.assign(tenure, { freshUntil, grantTtlMs, isHolderAlive: false });
+    if (usesJournal(this.#state, this.#given)) tenure.wasDown = false;
     if (grantTtlMs >= tenure.wantedTtlMs) tenure.wantedTtlMs = 0;
   }
 
@@ -349,7 +382,7 @@ export class LeaseCore {
 }
 
 function clusterOf(role: LeaseRole): number | undefined {
-  if (role.kind === 'idle') return undefined;
+  if (role.kind === 'idle' || role.kind === 'observer') return undefined;
   return (role.kind === 'candidate' ? role.start : role)?.cluster;
 }
 
@@ -359,4 +392,8 @@ function isSameCluster(a: LeaseRole, b: LeaseRole): boolean {
 
 function clearsChallenge(before: LeaseRecord, after: LeaseRecord): boolean {
   return before.challenges.length > 0 && after.challenges.length === 0 && after.state !== 'free';
+}
+
+function isBriefRenewal(before: LeaseRecord, after: LeaseRecord): boolean {
+  return isHeldBriefly(after) && after.challenges.length === 0 && before.cluster === after.cluster;
 }

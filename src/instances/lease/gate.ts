@@ -3,7 +3,7 @@
 // may have been paused in between.
 
 import type { Clock, Timer } from '../../base/clock.ts';
-import { type KontikiError, type Outcome, stoppedError } from '../../base/errors.ts';
+import { KontikiError, type Outcome, stoppedError } from '../../base/errors.ts';
 import { LIMITS, type ProposalSink } from '../../replica/driver/driver-types.ts';
 import { refusalError } from '../../replica/driver/errors.ts';
 import { type Caller, callerOf, type PendingCall, perform } from '../guests/requests.ts';
@@ -16,6 +16,9 @@ export interface GateHost {
   isOpen(): boolean;
   /** Why the lease keeps the instance from working; null if it does not. */
   problem(): string | null;
+  /** Why the leader commits no writes; null if it does. */
+  obstacle(): string | null;
+  /** Whether the instance is a standby whose calls fail. */
   isStandby(): boolean;
 }
 
@@ -89,6 +92,8 @@ export class LeaseGate {
   }
 
   #explained(error: KontikiError): KontikiError {
+    const obstacle = error.code === 'TIMEOUT' ? this.#host.obstacle() : null;
+    if (obstacle !== null) return new KontikiError('TIMEOUT', error.outcome, `${obstacle}.`);
     const isUnsent = error.code === 'NO_LEADER' && error.outcome === 'not-applied';
     const problem = isUnsent ? this.#host.problem() : null;
     return problem === null ? error : leaseError('not-applied', problem);

@@ -3,6 +3,7 @@
 
 import { type Clock, type Timer, waitAtMost, wallOf } from '../../base/clock.ts';
 import type { LockDelay } from '../../base/lock-delay.ts';
+import type { Log } from '../../base/log.ts';
 import type { NodeId } from '../../raft/types.ts';
 import type { CheckpointStore } from '../../stores/checkpoint-options.ts';
 import type { LeaseCore } from './core.ts';
@@ -19,6 +20,8 @@ export interface LeaseHostParts {
   send(to: readonly NodeId[], message: LeaseMessage): void;
   /** A permission has changed. */
   changed(): void;
+  storeLostData(): void;
+  readonly log: Log;
   alarm(text: string): void;
 }
 
@@ -42,7 +45,7 @@ export class LeaseHost {
 
   constructor(parts: LeaseHostParts) {
     this.#parts = parts;
-    this.#store = new LeaseStore(parts.store, parts.clock, parts.durationMs / 4);
+    this.#store = new LeaseStore(parts.store, parts.clock, parts.durationMs);
     this.#wallOffsetMs = wallOf(parts.clock) - parts.clock.now();
   }
 
@@ -116,8 +119,11 @@ export class LeaseHost {
 
   #perform(effect: LeaseEffect): void {
     if (effect.kind === 'send') this.#parts.send(effect.to, effect.message);
-    else if (effect.kind === 'tookOver') this.#parts.alarm(takeoverText(effect));
-    else void this.#store.perform(effect).then(input => this.step(input));
+    else if (effect.kind === 'storeLostData') this.#parts.storeLostData();
+    else if (effect.kind !== 'tookOver')
+      void this.#store.perform(effect).then(input => this.step(input));
+    else if (effect.isJournaled) this.#parts.log('warn', takeoverText(effect));
+    else this.#parts.alarm(takeoverText(effect));
   }
 
   #tickWithin(ms: number | null): void {
@@ -140,7 +146,14 @@ export class LeaseHost {
     }
     if (!view.mustRelease) this.#released?.();
     const before = this.#permissions;
-    this.#permissions = [view.mayPropose, view.mayStart, view.mayAcknowledge, view.isLost].join();
+    this.#permissions = [
+      view.mayPropose,
+      view.mayStart,
+      view.mayAcknowledge,
+      view.isLost,
+      view.seesJournal,
+      view.suspects.length,
+    ].join();
     if (this.#permissions !== before) changed();
   }
 }

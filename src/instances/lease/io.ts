@@ -2,7 +2,7 @@
 // inputs, also while it replaces the replica. Each `load` and `save` comes back once: as `loaded`, `saved` or `failed`.
 
 import type { LogIndex, NodeId } from '../../raft/types.ts';
-import type { LeaseRecord } from './record.ts';
+import type { Holder, LeaseRecord } from './record.ts';
 
 /** Two clocks in milliseconds. Waits use the one that cannot run fast, and expiries the one that cannot run slow. */
 export interface LeaseTime {
@@ -13,6 +13,8 @@ export interface LeaseTime {
 
 export interface LeaseTimes {
   readonly durationMs: number;
+  /** How long an instance relies on a renewal. */
+  readonly freshMs: number;
   /** The age of the last known renewal at which the leader renews, the others ask it, and they renew in its place. */
   readonly renewMs: number;
   readonly askMs: number;
@@ -29,6 +31,7 @@ export interface LeaseTimes {
 export function leaseTimes(durationMs: number): LeaseTimes {
   return {
     durationMs,
+    freshMs: durationMs,
     renewMs: 0.2 * durationMs,
     askMs: 0.3 * durationMs,
     stepInMs: 0.5 * durationMs,
@@ -39,21 +42,55 @@ export function leaseTimes(durationMs: number): LeaseTimes {
   };
 }
 
+/** With a journal, a takeover loses nothing, and waits only until the holder's permission to read has expired. */
+export function journalTimes(durationMs: number): LeaseTimes {
+  return {
+    ...leaseTimes(durationMs),
+    freshMs: 0.3 * durationMs,
+    renewMs: 0.1 * durationMs,
+    askMs: 0.13 * durationMs,
+    stepInMs: 0.17 * durationMs,
+    pollMs: Math.min(0.03 * durationMs, 1000),
+    downMs: 0.1 * durationMs,
+  };
+}
+
 export interface LeaseSettings extends LeaseTimes {
   readonly id: NodeId;
   readonly service: string;
   readonly host: string;
   /** The option `requireLease`. */
   readonly isRequired: boolean;
+  /** Set if the instance writes a journal: the times that then apply. */
+  readonly withJournal?: LeaseTimes | undefined;
+  readonly address: string;
+  readonly machine: string;
 }
 
 export interface ClusterStart {
   readonly cluster: number;
   readonly firstIndex: LogIndex;
+  /** Set if the cluster writes a journal. */
+  readonly holders?: readonly Holder[] | undefined;
+}
+
+/** What an instance without a cluster knows of the last holder. It matters only if that wrote a journal. */
+export interface Evidence {
+  /** All holders seem to have crashed (core/holder-check.ts). */
+  readonly isCrashEvident?: boolean;
+  /** A cluster that can commit nothing more, because this instance was one of its two voters and has left it. */
+  readonly endedCluster?: number;
+  /** The instance may have writes that the journal lacks. */
+  readonly isAheadOfStore?: boolean;
+}
+
+/** An instance that is not the proposer, or not yet. It reads the record, and may challenge the holder. */
+export interface Observer extends Evidence {
+  readonly kind: 'observer';
 }
 
 /** The proposer of a bootstrap. */
-export interface Candidate {
+export interface Candidate extends Evidence {
   readonly kind: 'candidate';
   /** The index of its state. */
   readonly position: LogIndex;
@@ -73,10 +110,13 @@ export interface Member extends ClusterStart {
   readonly token: number;
   /** The longest TTL in the lock table. */
   readonly lockTtlMs: number;
+  /** On the leader, once it knows: whether the journal has all that was committed. */
+  readonly isJournalCurrent?: boolean | undefined;
 }
 
 export type LeaseRole =
   | { readonly kind: 'idle' }
+  | Observer
   | Candidate
   | Member
   /** The only voter of the cluster has stopped its replica and saved the state. */
@@ -119,7 +159,14 @@ export type LeaseEffect =
   | { readonly kind: 'save'; readonly revision: number; readonly record: LeaseRecord }
   | { readonly kind: 'send'; readonly to: readonly NodeId[]; readonly message: LeaseMessage }
   /** Tell the operator that the lease was taken from a cluster that had not released it. */
-  | { readonly kind: 'tookOver'; readonly from: string; readonly lockWaitMs: number };
+  | {
+      readonly kind: 'tookOver';
+      readonly from: string;
+      readonly lockWaitMs: number;
+      readonly isJournaled: boolean;
+    }
+  /** The store has an older record than before, or none, while this cluster holds the lease. */
+  | { readonly kind: 'storeLostData' };
 
 /**
  * The reason why the lease keeps an instance from working. It is part of the instance's status.

@@ -2,9 +2,26 @@
 
 import { unreachable } from '../../raft/assert.ts';
 import type { LogIndex } from '../../raft/types.ts';
-import type { Candidate, LeaseSettings, Member } from './io.ts';
-import { expired, heldBy, type LeaseRecord, rankOf, withChallenge } from './record.ts';
-import { type LeaseState, lockWaitMs, owns, type Seen, takerOf } from './state.ts';
+import type { Candidate, Evidence, LeaseSettings, Member } from './io.ts';
+import { journalTimes, leaseTimes } from './io.ts';
+import {
+  expired,
+  heldBy,
+  isHeldBriefly,
+  isJournaled,
+  type LeaseRecord,
+  rankOf,
+  withChallenge,
+} from './record.ts';
+import {
+  downMs,
+  type LeaseState,
+  lockWaitMs,
+  owns,
+  type Seen,
+  takerOf,
+  usesJournal,
+} from './state.ts';
 
 /** As a fraction of the duration. It covers clock drift, and a holder's delay between its check and its answer. */
 const MARGIN = 0.2;
@@ -23,23 +40,34 @@ export function nextRecord(
   switch (role.kind) {
     case 'idle':
       return isOwn ? { ...record, state: 'free', challenges: [] } : null;
-    case 'last':
-      // The locks that are still held are in the last checkpoint.
-      return isOwn ? { ...renewed(state, settings, record, role.token), state: 'free' } : null;
+    case 'observer':
+      if (isOwn) return { ...record, state: 'free', challenges: [] };
+      // The wait for a takeover then passes while the instances agree on a proposer.
+      return role.isCrashEvident && isHeldBriefly(record) ? withChallenge(record, 0) : null;
+    case 'last': {
+      if (!isOwn) return null;
+      // The writes and the locks that are still held are in the last checkpoint.
+      const journal = record.journal === undefined ? undefined : 0;
+      return { ...renewed(state, settings, record, role.token), state: 'free', journal };
+    }
     case 'candidate':
       if (isOwn) return renewed(state, settings, started(record, role), 0);
       // A cluster that was planned without the lease may have tokens below those of the last holder.
       if (role.start !== null) return null;
-      return contend(state, settings, seen, role.position, free => ({
-        ...renewed(state, settings, free, 0),
-        state: 'bootstrapping',
-        taker: takerOf(state, settings),
-      }));
+      return contend(state, settings, seen, role.position, free => {
+        const { id, address, withJournal } = settings;
+        const taken = { ...free, holders: withJournal && [{ id, address }] };
+        return {
+          ...renewed(state, settings, taken, 0),
+          state: 'bootstrapping',
+          taker: takerOf(state, settings),
+        };
+      });
     case 'member': {
       // Rule 1: without a quorum the lease must expire, so that a successor can take it.
       if (!role.mayRenew) return null;
       const renew = (own: LeaseRecord) =>
-        renewed(state, settings, withTtls(state, role, own), role.token);
+        renewed(state, settings, withHolders(state, role, withTtls(state, role, own)), role.token);
       if (isOwn) return renew(record);
       return contend(state, settings, seen, role.firstIndex, free =>
         renew({ ...heldBy(free, role.cluster, role.firstIndex), taker: '' }),
@@ -55,31 +83,84 @@ export function takeoverMs(record: LeaseRecord, position: LogIndex): number {
   return record.durationMs * (1 + MARGIN * (1 + rankOf(record, position)));
 }
 
+/** The time without a renewal after which a standby challenges the holder. */
+export function overdueMs(record: LeaseRecord, { askMs, withJournal }: LeaseSettings): number {
+  return withJournal === undefined || isHeldBriefly(record)
+    ? askMs
+    : leaseTimes(record.durationMs).askMs;
+}
+
 /** Rule 2: takes a lease that is free or has expired, and challenges one that is held. */
 function contend(
-  { tenure }: LeaseState,
-  { askMs }: LeaseSettings,
+  state: LeaseState,
+  settings: LeaseSettings,
   { record, since, last }: Seen,
-  position: LogIndex,
+  ownPosition: LogIndex,
   take: (free: LeaseRecord) => LeaseRecord,
 ): LeaseRecord | null {
   if (record.state === 'free') return take({ ...record, durationMs: 0 });
+  const { role, tenure } = state;
+  const readsJournal = role.kind === 'candidate' && usesJournal(state, settings);
+  const evidence: Evidence | null = readsJournal && isHeldBriefly(record) ? role : null;
+  const knowsLocks =
+    readsJournal && (!mayHaveContinued(state, record) || evidence?.endedCluster === record.cluster);
+  const takeOver = () => take({ ...expired(record, knowsLocks), durationMs: 0 });
+  // J6: with two voters, the compare-and-set on the lease breaks the tie.
+  if (record.state === 'running' && record.cluster === evidence?.endedCluster) return takeOver();
   // A standby leaves a holder that is on time alone: each challenge can make a renewal fail its compare-and-set.
-  if (tenure.isHolderAlive && record.challenges.length === 0 && last - since < askMs) return null;
+  const isOnTime = record.challenges.length === 0 && last - since < overdueMs(record, settings);
+  if (tenure.isHolderAlive && isOnTime) return null;
+  const position = evidence === null || evidence.isAheadOfStore ? ownPosition : 0;
   const challenged = withChallenge(record, position);
   if (challenged !== null) return challenged;
+  if (evidence !== null)
+    return last - since < briefTakeoverMs(state, record, position, evidence) ? null : takeOver();
   if (last - since < takeoverMs(record, position)) return null;
-  return take({ ...expired(record), durationMs: 0 });
+  return takeOver();
+}
+
+/** J5: the holder's permission to read must have expired. The longer wait only spares a holder that is busy. */
+function briefTakeoverMs(
+  state: LeaseState,
+  record: LeaseRecord,
+  position: LogIndex,
+  { isCrashEvident = false }: Evidence,
+): number {
+  const { durationMs } = record;
+  const isQuick = isCrashEvident && !mayHaveContinued(state, record);
+  const waitMs = isQuick ? journalTimes(durationMs).freshMs * (1 + MARGIN) : durationMs;
+  return waitMs + MARGIN * durationMs * rankOf(record, position);
+}
+
+/** A quorum may have continued through an outage of the store. It needs time to notice its end, and may hold locks. */
+function mayHaveContinued(
+  { time, failedAt }: LeaseState,
+  { holders = [], durationMs }: LeaseRecord,
+): boolean {
+  return holders.length > 1 && time.elapsed - failedAt < 2 * durationMs;
 }
 
 function started(record: LeaseRecord, { start }: Candidate): LeaseRecord {
   if (start === null || record.cluster === start.cluster) return record;
-  return { ...heldBy(record, start.cluster, start.firstIndex), lockTtlMs: 0, grantTtlMs: 0 };
+  const { cluster, firstIndex, holders } = start;
+  const journal = holders && cluster;
+  return { ...heldBy(record, cluster, firstIndex), lockTtlMs: 0, grantTtlMs: 0, journal, holders };
+}
+
+/** Only the leader knows whether the journal is complete. An instance that writes none relies on a renewal for longer. */
+function withHolders(
+  state: LeaseState,
+  { cluster, leader, holders, isJournalCurrent }: Member,
+  record: LeaseRecord,
+): LeaseRecord {
+  if (holders === undefined) return { ...record, journal: undefined, holders };
+  const isCurrent = isJournalCurrent ?? (isJournaled(record) && downMs(state, leader) === 0);
+  return { ...record, journal: isCurrent ? cluster : 0, holders };
 }
 
 function renewed(
   state: LeaseState,
-  { durationMs, service, host }: LeaseSettings,
+  { durationMs, service, host, machine }: LeaseSettings,
   record: LeaseRecord,
   token: number,
 ): LeaseRecord {
@@ -96,6 +177,7 @@ function renewed(
     challenges: [],
     service,
     host,
+    machine: record.holders && machine,
   };
 }
 

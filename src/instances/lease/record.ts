@@ -1,6 +1,11 @@
 // The lease record in the checkpoint store (docs/adr/0036). It is stored as JSON: the field names must not change.
 
-import type { LogIndex } from '../../raft/types.ts';
+import type { LogIndex, NodeId } from '../../raft/types.ts';
+
+export interface Holder {
+  readonly id: NodeId;
+  readonly address: string;
+}
 
 export interface LeaseRecord {
   /** `bootstrapping`: the candidate `taker` holds the lease. `running`: the cluster `cluster` holds it. */
@@ -26,6 +31,15 @@ export interface LeaseRecord {
   /** For messages: the option `cluster`, and the name of the instance that renewed last. */
   readonly service: string;
   readonly host: string;
+  /**
+   * Set from cluster format 7 on, by instances that write a journal. It names `cluster` while a successor needs the journal,
+   * and finds all acknowledged writes there. Otherwise it is 0. Release 0.5 copies this field and the next two.
+   */
+  readonly journal?: number | undefined;
+  /** The voters of `cluster`, or the candidate `taker`. */
+  readonly holders?: readonly Holder[] | undefined;
+  /** The host name of the machine that a loopback address in `holders` belongs to. */
+  readonly machine?: string | undefined;
 }
 
 export const NO_LEASE: LeaseRecord = {
@@ -60,8 +74,22 @@ export function decodeLease(text: string): LeaseRecord | 'damaged' {
   const isValid =
     version === VERSION &&
     ['free', 'bootstrapping', 'running'].includes(fields['state'] as string) &&
-    Object.entries(NO_LEASE).every(([name, sample]) => hasTypeOf(sample, fields[name]));
+    Object.entries(NO_LEASE).every(([name, sample]) => hasTypeOf(sample, fields[name])) &&
+    hasTypeOf(0, fields['journal'] ?? 0) &&
+    areHolders(fields['holders'] ?? []);
   return isValid ? (fields as unknown as LeaseRecord) : 'damaged';
+}
+
+/** Whether the journal has all that the last cluster has acknowledged, its locks included. */
+export function isJournaled({ cluster, journal }: LeaseRecord): boolean {
+  return cluster !== 0 && journal === cluster;
+}
+
+/** Whether the holder follows the rules of the journal, and so relies on a renewal only briefly. */
+export function isHeldBriefly(record: LeaseRecord): boolean {
+  const { state, taker, holders = [] } = record;
+  if (state === 'running') return isJournaled(record);
+  return state === 'bootstrapping' && taker.startsWith(`${holders[0]?.id}/`);
 }
 
 /** The record with a challenge at this position; null if that would tell the other candidates nothing. */
@@ -78,14 +106,20 @@ export function rankOf({ challenges }: LeaseRecord, position: LogIndex): number 
   return challenges.filter(other => other > position).length;
 }
 
-/** The record of a lease that has expired. It accounts for what the holder may have done since its last renewal. */
-export function expired(record: LeaseRecord): LeaseRecord {
+/**
+ * The record of a lease that has expired. It accounts for what the holder may have done since its last renewal.
+ * @param knowsLocks The successor learns of all locks, if the holder wrote a journal.
+ */
+export function expired(record: LeaseRecord, knowsLocks: boolean): LeaseRecord {
   if (record.state !== 'running') return record;
   return {
     ...record,
     // A cluster gives out fewer than one token per microsecond.
     token: record.token + record.durationMs * 1000,
-    lockWaitMs: Math.max(record.lockWaitMs, record.lockTtlMs),
+    lockWaitMs:
+      knowsLocks && isJournaled(record)
+        ? record.lockWaitMs
+        : Math.max(record.lockWaitMs, record.lockTtlMs),
   };
 }
 
@@ -109,4 +143,10 @@ function hasTypeOf(sample: unknown, value: unknown): boolean {
   if (Array.isArray(sample)) return Array.isArray(value) && value.every(one => hasTypeOf(0, one));
   if (typeof sample === 'string') return typeof value === 'string';
   return Number.isSafeInteger(value) && (value as number) >= 0;
+}
+
+function areHolders(value: unknown): boolean {
+  return (
+    Array.isArray(value) && value.every(one => hasTypeOf(0, one?.id) && hasTypeOf('', one.address))
+  );
 }

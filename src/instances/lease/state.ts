@@ -19,6 +19,8 @@ export interface Seen {
 /** The knowledge that belongs to one candidacy or cluster. Times are elapsed ones, unless noted. */
 export interface Tenure {
   freshUntil: number;
+  /** Monotonic: when this instance sent its last successful renewal. */
+  renewedAt: number;
   /** From the renewal that `freshUntil` comes from. */
   grantTtlMs: number;
   /** Monotonic: when the locks of earlier clusters have expired. Null until the lease is known to have been held. */
@@ -29,7 +31,7 @@ export interface Tenure {
   isHolderAlive: boolean;
   /** For this instance and the voters: until when their failed calls show that the store is down. */
   downUntil: Record<NodeId, number>;
-  /** The store has counted as down for this instance at some time. */
+  /** The store has counted as down for this instance at some time; with a journal, since the last renewal. */
   wasDown: boolean;
   /** When this instance last renewed because the leader had not. */
   steppedInAt: number;
@@ -58,6 +60,8 @@ export interface LeaseState {
     readonly isOfSave: boolean;
     readonly problem: string;
   } | null;
+  /** When a call has last failed. */
+  failedAt: number;
   /** The clusters that are known to be replaced, newest first. */
   replaced: readonly number[];
   tenure: Tenure;
@@ -68,6 +72,7 @@ export const NO_TTL_WINDOW = { renewals: 0, peakMs: 0 };
 export function newTenure(): Tenure {
   return {
     freshUntil: LONG_AGO,
+    renewedAt: LONG_AGO,
     grantTtlMs: 0,
     locksFrom: null,
     isLost: false,
@@ -91,9 +96,15 @@ export function initialState(): LeaseState {
     call: null,
     nextCallAt: LONG_AGO,
     failure: null,
+    failedAt: LONG_AGO,
     replaced: [],
     tenure: newTenure(),
   };
+}
+
+/** Whether the instance follows the rules of the journal. A member does so only if its cluster does. */
+export function usesJournal({ role }: LeaseState, { withJournal }: LeaseSettings): boolean {
+  return withJournal !== undefined && (role.kind !== 'member' || role.holders !== undefined);
 }
 
 export function takerOf({ bootstraps }: LeaseState, { id }: LeaseSettings): string {
@@ -117,8 +128,8 @@ export function isFresh({ tenure, time }: LeaseState): boolean {
 }
 
 /** The time since the newest known renewal was sent. */
-export function ageMs({ tenure, time }: LeaseState, { durationMs }: LeaseSettings): number {
-  return durationMs - (tenure.freshUntil - time.elapsed);
+export function ageMs({ tenure, time }: LeaseState, { freshMs }: LeaseSettings): number {
+  return freshMs - (tenure.freshUntil - time.elapsed);
 }
 
 /** The time until the locks of earlier clusters have expired; null if that is not known. */

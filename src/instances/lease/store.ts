@@ -1,56 +1,35 @@
 // The calls to a store's lease methods. The store is the user's code, and may fail, hang or return nonsense.
 
-import { onAbort } from '../../base/abort.ts';
-import type { Clock, Timer } from '../../base/clock.ts';
+import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { CheckpointStore } from '../../stores/checkpoint-options.ts';
 import { PROBLEM_LENGTH_MAX } from '../core/status.ts';
+import { StoreCalls } from '../store-calls.ts';
 import type { LeaseEffect, LeaseInput } from './io.ts';
 import { decodeLease, encodeLease } from './record.ts';
 
 type StoreCall = LeaseEffect & { readonly kind: 'load' | 'save' };
 
-/** The time limit consists of this many timers in a row, so a pause or a long turn of the event loop uses up only one. */
-const SLICES = 25;
-
 export class LeaseStore {
   readonly #store: CheckpointStore;
-  readonly #clock: Clock;
-  readonly #timeoutMs: number;
-  #inFlight: AbortController | null = null;
+  readonly #calls: StoreCalls;
 
-  constructor(store: CheckpointStore, clock: Clock, timeoutMs: number) {
+  constructor(store: CheckpointStore, clock: Clock, leaseMs: number) {
     this.#store = store;
-    this.#clock = clock;
-    this.#timeoutMs = timeoutMs;
+    this.#calls = new StoreCalls(clock, leaseMs);
   }
 
-  /** One call at a time. Never rejects. */
+  /** Never rejects. */
   async perform(call: StoreCall): Promise<LeaseInput> {
-    const controller = new AbortController();
-    const { signal } = controller;
-    let timer: Timer | undefined;
-    const wait = (slices: number): void => {
-      if (slices > 0) timer = this.#clock.after(this.#timeoutMs / SLICES, () => wait(slices - 1));
-      else controller.abort(this.#timeoutError());
-    };
-    wait(SLICES);
-    this.#inFlight = controller;
     try {
-      return await new Promise<LeaseInput>((resolve, reject) => {
-        onAbort(signal, () => reject(signal.reason));
-        this.#call(call, signal).then(resolve, reject);
-      });
+      return await this.#calls.limited(signal => this.#call(call, signal));
     } catch (error) {
       return { kind: 'failed', problem: messageOf(error).slice(0, PROBLEM_LENGTH_MAX) };
-    } finally {
-      timer?.cancel();
-      this.#inFlight = null;
     }
   }
 
   stop(): void {
-    this.#inFlight?.abort(new Error('the instance has stopped'));
+    this.#calls.stop();
   }
 
   async #call(call: StoreCall, signal: AbortSignal): Promise<LeaseInput> {
@@ -66,9 +45,5 @@ export class LeaseStore {
     if (!Number.isSafeInteger(stored?.revision) || typeof stored.value !== 'string')
       throw new Error('loadLease() must return { revision: number, value: string }, or null');
     return { kind: 'loaded', revision: stored.revision, record: decodeLease(stored.value) };
-  }
-
-  #timeoutError(): Error {
-    return new Error(`no answer within ${this.#timeoutMs} ms (a quarter of checkpoint.leaseMs)`);
   }
 }

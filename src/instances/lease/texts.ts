@@ -29,7 +29,13 @@ export function outageText(problem: string): string {
   return `this instance can't renew the lease in the checkpoint store. Unless another voter can, an instance that reaches the store but not this cluster may start a second cluster: ${problem}`;
 }
 
-export function takeoverText({ from, lockWaitMs }: LeaseEffect & { kind: 'tookOver' }): string {
+export function takeoverText({
+  from,
+  lockWaitMs,
+  isJournaled,
+}: LeaseEffect & { kind: 'tookOver' }): string {
+  if (isJournaled)
+    return `this instance has taken over the lease from a cluster that has crashed, lost its quorum or is cut off (last renewed by ${from}). It continues from the journal in the checkpoint store.`;
   return `this instance has taken over the lease from a cluster that has crashed, lost its quorum or is cut off (last renewed by ${from}). Writes that neither the checkpoint nor a reachable instance has are lost. Locks and jobs wait ${lockWaitMs} ms for that cluster's locks to expire.`;
 }
 

@@ -1,16 +1,31 @@
 // The permissions that follow from an instance's knowledge of the lease, at the time that the core was last given.
 
 import type { LeaseSettings, LeaseStanding, LeaseWait } from './io.ts';
-import { takeoverMs } from './next-record.ts';
-import { hasHeld, isFresh, type LeaseState, lockWaitMs, owns, toleratesOutage } from './state.ts';
+import { overdueMs, takeoverMs } from './next-record.ts';
+import { type Holder, isHeldBriefly, isJournaled } from './record.ts';
+import {
+  hasHeld,
+  isFresh,
+  type LeaseState,
+  lockWaitMs,
+  owns,
+  toleratesOutage,
+  usesJournal,
+} from './state.ts';
+
+const LOOPBACK = /^(127\.|\[::1\]:|localhost:)/;
 
 export class LeaseView {
   readonly #state: LeaseState;
-  readonly #settings: LeaseSettings;
+  readonly #settingsNow: () => LeaseSettings;
 
-  constructor(state: LeaseState, settings: LeaseSettings) {
+  constructor(state: LeaseState, settings: () => LeaseSettings) {
     this.#state = state;
-    this.#settings = settings;
+    this.#settingsNow = settings;
+  }
+
+  get #settings(): LeaseSettings {
+    return this.#settingsNow();
   }
 
   /** Another candidate or cluster has got the lease. */
@@ -48,8 +63,58 @@ export class LeaseView {
     if (!isRival) return { reason: 'stale', detail: '' };
     const { service, host, challenges } = seen.record;
     if (service !== this.#settings.service) return { reason: 'otherService', detail: service };
-    const isLate = challenges.length > 0 && seen.last - seen.since >= this.#settings.askMs;
+    const isLate =
+      challenges.length > 0 && seen.last - seen.since >= overdueMs(seen.record, this.#settings);
     return { reason: tenure.isHolderAlive && !isLate ? 'standby' : 'takeover', detail: host };
+  }
+
+  // -------------------------------------------------------------------------- the journal
+
+  /** Whether the store works, and shows that the rules of the journal apply to this service. */
+  get seesJournal(): boolean {
+    const { seen, failure } = this.#state;
+    return (
+      usesJournal(this.#state, this.#settings) &&
+      failure === null &&
+      seen?.record.journal !== undefined
+    );
+  }
+
+  /** Whether the last cluster may have acknowledged writes that only the journal has. */
+  get needsJournal(): boolean {
+    const { seen } = this.#state;
+    return seen !== null && isJournaled(seen.record);
+  }
+
+  get isHeldWithoutJournal(): boolean {
+    const record = this.#state.seen?.record;
+    return record?.state === 'running' && record.journal === undefined;
+  }
+
+  /** The holders of another's lease, if that has not been seen to be renewed in time and their addresses mean something here. */
+  get suspects(): readonly Holder[] {
+    const { seen, tenure } = this.#state;
+    if (
+      seen === null ||
+      !isHeldBriefly(seen.record) ||
+      owns(this.#state, this.#settings, seen.record)
+    )
+      return [];
+    const { holders = [], challenges, machine } = seen.record;
+    const isOnTime = challenges.length === 0 && seen.last - seen.since < this.#settings.askMs;
+    const isElsewhere =
+      machine !== this.#settings.machine && holders.some(({ address }) => LOOPBACK.test(address));
+    return (tenure.isHolderAlive && isOnTime) || isElsewhere ? [] : holders;
+  }
+
+  get renewedAt(): number {
+    return this.#state.tenure.renewedAt;
+  }
+
+  /** Whether the cluster may have continued without the store since its last renewal. */
+  get mayHaveContinued(): boolean {
+    const { role, tenure } = this.#state;
+    return tenure.wasDown && role.kind === 'member' && role.voters.length > 1;
   }
 
   // -------------------------------------------------------------------------- a candidate

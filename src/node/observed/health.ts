@@ -2,6 +2,7 @@
 
 import { nodeLabel } from '../../base/node-label.ts';
 import type { ClusterHealth, Problem, Verdict } from '../../health/report.ts';
+import { NO_NODE } from '../../raft/types.ts';
 import { leaderProblem } from '../../replica/driver/leader-link.ts';
 import type { InstanceInfo, NodeReport } from '../../replica/replica.ts';
 
@@ -60,6 +61,8 @@ function problemOf(report: NodeReport, labelOf: (id: number) => string): string 
   if (error !== null) return `the node has failed: ${error.message}`;
   if (state !== 'running') return `the node is ${state}`;
   if (isSilent) return "the node's thread is not responding";
+  // The leader serves this standby through the checkpoint store.
+  if (report.isStandby && raft.leader !== NO_NODE) return null;
   if (waitsFor !== null) return `the node is waiting to join a cluster: ${waitsFor}`;
   if (isComing) return 'the node is catching up before it becomes a full member';
   if (stalled) return 'the disk is not responding';

@@ -4,7 +4,7 @@ import type { Wording } from '../../base/advice/wording.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { KontikiError } from '../../base/errors.ts';
 import type { LogLevel } from '../../base/log.ts';
-import type { RaftConfig } from '../../raft/config.ts';
+import type { CommitLimit, RaftConfig } from '../../raft/config.ts';
 import type { Input, Ready } from '../../raft/io.ts';
 import type { RaftReport, RoleName } from '../../raft/report.ts';
 import type {
@@ -129,6 +129,12 @@ export interface DriverEvents {
   log?(level: LogLevel, message: string): void;
 }
 
+/** Delays the leader's commits. */
+export interface CommitGate extends Required<CommitLimit> {
+  /** The driver sets this. Call it when the limit may have risen. */
+  limitRose(): void;
+}
+
 export interface DriverOptions {
   readonly raft: RaftConfig;
   readonly tickMs: number;
@@ -146,6 +152,7 @@ export interface DriverOptions {
   readonly replies?: ReplyCodec;
   readonly events?: DriverEvents;
   readonly createCore?: CreateCore;
+  readonly commitGate?: CommitGate | undefined;
   /** The wording of messages. Default: the library's. */
   readonly words?: Wording;
 }

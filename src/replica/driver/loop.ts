@@ -102,8 +102,13 @@ export class Loop implements TransportEvents {
     const createCore = options.createCore ?? ((c, s, a) => new Raft(c, s, a));
     const electionMs = raft.electionTicks * tickMs;
     this.#appliedIndex = machine.applied.index;
-    const core = createCore({ ...raft, tickMs }, state, this.#appliedIndex);
+    const { commitGate } = options;
+    const config = { ...raft, tickMs, commitLimit: commitGate?.commitLimit };
+    const core = createCore(config, state, this.#appliedIndex);
     this.core = core;
+    // The leader asks for the limit after any input.
+    if (commitGate)
+      commitGate.limitRose = () => this.step({ kind: 'tellCommit', index: core.untoldCommit });
     const tracker = new ProposalTracker(limits, this.#appliedIndex);
     this.#tracker = tracker;
     this.#intake = new Intake(
@@ -205,7 +210,6 @@ export class Loop implements TransportEvents {
     return this.#snapshots.close();
   }
 
-  /** The index of the last entry that the state machine has applied. */
   releaseLog(): Promise<void> {
     return this.#snapshots.maker.releaseLog();
   }

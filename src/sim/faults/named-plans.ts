@@ -1,6 +1,7 @@
 // Named plans, for comparable runs: `kontiki sim --plan usual`. Each seed still draws its own faults and their rates.
 
 import { BATCH_BYTES_TARGET } from '../../storage/open.ts';
+import { SINGLE_FAULTS } from '../single/plan.ts';
 import {
   CLIENT_FAULT_CLASSES,
   INSTANCE_FAULT_CLASSES,
@@ -91,5 +92,6 @@ export const NAMED_PLANS: Readonly<Record<string, (stack: Stack) => Partial<Plan
   stored: () => STORED,
   production: () => ({ servers: true }),
   'single-node': () => ({ singleFault: true }),
+  'single-service': () => ({ singleFault: true, classes: SINGLE_FAULTS.service }),
   'single-server': () => ({ singleFault: true, servers: true }),
 };

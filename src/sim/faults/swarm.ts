@@ -5,7 +5,7 @@ import { DEFAULTS } from '../../raft/config.ts';
 import { LIMITS } from '../../replica/driver/driver-types.ts';
 import { BATCH_BYTES_TARGET } from '../../storage/open.ts';
 import { drawServerPlan, runsServers, withinServerLimits } from '../server/plan.ts';
-import { drawSinglePlan } from '../single/plan.ts';
+import { drawSinglePlan, isOfService } from '../single/plan.ts';
 import { Prng } from '../time/prng.ts';
 import {
   FAULT_CLASSES,
@@ -72,7 +72,7 @@ export function drawPlan(options: SimulateOptions): Plan {
     probeEveryMs: chance.between(10, 40) * 1000,
     liveness: true,
   };
-  const single = (kind: 'nodes' | 'servers') =>
+  const single = (kind: 'nodes' | 'servers' | 'service') =>
     options.plan?.singleFault === true && drawSinglePlan(options.seed, kind, options.plan);
   if (runsServers(options.plan))
     return withinServerLimits({
@@ -84,7 +84,15 @@ export function drawPlan(options: SimulateOptions): Plan {
   const stack = stackOf(options);
   const store = stack === 'kv' ? storePlan(plan, Prng.stream(options.seed, 'store plan')) : {};
   const node = stack === 'node' ? nodePlan(Prng.stream(options.seed, 'node plan'), has) : {};
-  return { ...plan, ...themed, ...store, ...node, ...options.plan, classes, ...single('nodes') };
+  return {
+    ...plan,
+    ...themed,
+    ...store,
+    ...node,
+    ...options.plan,
+    classes,
+    ...single(isOfService(options.plan) ? 'service' : 'nodes'),
+  };
 }
 
 export function stackOf({ stack = 'core', plan }: SimulateOptions): Stack {

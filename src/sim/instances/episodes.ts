@@ -4,7 +4,7 @@
 import { majority } from '../../raft/quorum.ts';
 import type { Prng } from '../time/prng.ts';
 import type { InstanceFaultClass } from '../types.ts';
-import { isolatedReplicas, pausedHolder, rejectedPort } from './lease-episodes.ts';
+import { expectTakeover, isolatedReplicas, pausedHolder, rejectedPort } from './lease-episodes.ts';
 import type { Platform } from './platform.ts';
 import { CHECKPOINT_MS, LEASE_MS, LOST_AFTER_MS, TTL_MS } from './pod.ts';
 
@@ -102,8 +102,11 @@ async function vanish(platform: Platform, chance: Prng): Promise<void> {
 
 /** Partitions some instances, which stay listed, for longer than it takes to declare unlisted ones lost. */
 async function cutOff(platform: Platform, chance: Prng): Promise<void> {
-  const { world } = platform.parts;
+  const { world, checkpoints } = platform.parts;
   const some = chance.shuffle(platform.pods).slice(chance.between(1, platform.pods.length - 1));
+  // With a journal, a single silent instance holds up no takeover.
+  if (checkpoints?.journal && [1, platform.pods.length - 1].includes(some.length))
+    await expectTakeover(platform);
   const ms = chance.below(1.8 * LOST_AFTER_MS);
   if (chance.chance(0.7)) platform.cut(some);
   else for (const pod of some) world.pause(pod.process, world.now + ms * 1000);
@@ -115,7 +118,9 @@ async function totalLoss(platform: Platform, chance: Prng): Promise<void> {
   watch.expectedFailure = 'loss';
   // Let the writes so far reach every voter and the checkpoint, so that either must preserve them.
   // A slow save from before may delay the next one.
-  await platform.pass(2000 + (checkpoints ? CHECKPOINT_MS.timeoutMs + CHECKPOINT_MS.everyMs : 0));
+  // A journal needs no such time.
+  if (!checkpoints?.journal || checkpoints.wasFaulty(4 * LEASE_MS))
+    await platform.pass(2000 + (checkpoints ? CHECKPOINT_MS.timeoutMs + CHECKPOINT_MS.everyMs : 0));
   const { pods, voters } = platform;
   const dead = chance.chance(0.3) ? pods : chance.shuffle(voters).slice(0, majority(voters.length));
   if (dead === pods && checkpoints?.fault !== null) watch.forgetWrites();

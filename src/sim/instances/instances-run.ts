@@ -18,6 +18,7 @@ import {
 } from '../types.ts';
 import { BatchedNetwork } from './batched-network.ts';
 import { EPISODES, roughStart } from './episodes.ts';
+import { MemoryJournal } from './memory-journal.ts';
 import { Platform } from './platform.ts';
 import type { PodParts } from './pod.ts';
 import { Scripts } from './scripts.ts';
@@ -26,6 +27,7 @@ import { CHECKPOINT_FAULTS, SimCheckpoints } from './sim-checkpoints.ts';
 import { SimDiscovery } from './sim-discovery.ts';
 
 const LEASES = [null, 'optional', 'required', 'required', 'required'] as const;
+const JOURNAL_SHARE = 0.75;
 const LEASE_EPISODES = ['rejectedPort', 'isolatedReplicas', 'pausedHolder', 'pausedHolder'];
 
 export function hasInstanceFaults({ classes }: Plan): boolean {
@@ -37,13 +39,15 @@ export function createPlatform(
   plan: Plan,
   more: Partial<PodParts> = {},
 ): Platform {
-  const world = new World();
+  const { world = new World() } = more;
   const judge = new Judge(world, properties ?? null);
   const network = createNetwork(world, seed, plan);
   const chance = Prng.stream(seed, 'instance options');
   const anyReplicaCount = chance.chance(0.6);
   const checkpoints = chance.chance(0.75) ? new SimCheckpoints(world, chance) : null;
   const lease = checkpoints && chance.pick(LEASES);
+  if (lease === 'required' && Prng.stream(seed, 'journal').chance(JOURNAL_SHARE))
+    checkpoints!.journal = new MemoryJournal();
   const parts: PodParts = {
     seed,
     plan,

@@ -1,9 +1,10 @@
 // One instance of a service: a production node that runs a schedule, competes for a lock and writes in a session.
 
-import { pause } from '../../base/clock.ts';
+import { type Clock, pause } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
 import { openInstance } from '../../instances/open-instance.ts';
+import type { InstanceOptions } from '../../instances/options.ts';
 import type { KontikiNode } from '../../node/node.ts';
 import { majority } from '../../raft/quorum.ts';
 import type { TransportRequest } from '../../replica/kinds.ts';
@@ -20,7 +21,14 @@ import { DUE_EVERY_MS, type ServiceInvariants } from './service-invariants.ts';
 import type { SimCheckpoints } from './sim-checkpoints.ts';
 import { LAG_MS_MAX, type SimDiscovery } from './sim-discovery.ts';
 
+/** Replaces the options and the calls of a pod. */
+export interface Application {
+  options(pod: Pod): Partial<InstanceOptions<Writes>>;
+  run(pod: Pod, node: KontikiNode<Writes>, clock: Clock): Promise<void>;
+}
+
 export interface PodParts {
+  readonly application?: Application;
   readonly seed: number;
   readonly plan: Plan;
   readonly voters: 3 | 5;
@@ -70,6 +78,8 @@ export class Pod {
   readonly zone: string;
   readonly process: Process;
   node: KontikiNode<Writes> | null = null;
+  /** When its process started. */
+  startedMs = Number.POSITIVE_INFINITY;
   isStopping = false;
   readonly #parts: PodParts;
   readonly #chance: Prng;
@@ -125,23 +135,32 @@ export class Pod {
 
   async #live(): Promise<void> {
     this.#parts.refusing.delete(this.address);
+    this.startedMs = this.#parts.world.nowMs;
+    if (this.#parts.application !== undefined) this.#keepSettling();
     const node = await this.#open();
     this.node = node;
-    const options = { cron: `every ${DUE_EVERY_MS}`, missed: 'run-all', ttlMs: TTL_MS } as const;
-    node.schedule('job', options, run => this.#parts.watch.ran(this.id, run));
-    void this.#work(node);
-    if (this.#parts.lease !== null) void this.#keepReading(node);
+    if (this.#parts.application === undefined) this.#use(node);
+    else void this.#parts.application.run(this, node, this.#clock);
     await node.closed;
     this.kill();
   }
 
-  #open(): Promise<KontikiNode<Writes>> {
-    const { plan, listing, voters, anyReplicaCount, checkpoints, lease, logger } = this.#parts;
-    const options = {
-      instances: () => listing.seenBy(this.address),
-      transport: { create: (request: TransportRequest) => this.#connect(request) },
-      machine: new Writes(),
-      zone: this.zone,
+  /** A long chain of promises advances only with the events of its process, and that delay must not count as an outage. */
+  #keepSettling(): void {
+    this.#clock.after(this.node?.leader ? 200 : 10, () => this.#keepSettling());
+  }
+
+  #use(node: KontikiNode<Writes>): void {
+    const options = { cron: `every ${DUE_EVERY_MS}`, missed: 'run-all', ttlMs: TTL_MS } as const;
+    node.schedule('job', options, run => this.#parts.watch.ran(this.id, run));
+    void this.#work(node);
+    if (this.#parts.lease !== null) void this.#keepReading(node);
+  }
+
+  /** Short times, so that a run has many events. */
+  #drawnOptions(): Partial<InstanceOptions<Writes>> {
+    const { plan, voters, anyReplicaCount, checkpoints, lease } = this.#parts;
+    return {
       voters,
       lostAfterMs: LOST_AFTER_MS,
       anyReplicaCount,
@@ -153,11 +172,22 @@ export class Pod {
           requireLease: lease === 'required',
         },
       }),
-      ...(logger && { logger }),
       heartbeatMs: plan.tickMs * plan.heartbeatTicks,
       electionMs: plan.tickMs * plan.electionTicks,
       snapshotCount: plan.snapshotCount,
       trailingEntries: plan.trailingEntries,
+    };
+  }
+
+  #open(): Promise<KontikiNode<Writes>> {
+    const { listing, logger, application } = this.#parts;
+    const options = {
+      ...(application?.options(this) ?? this.#drawnOptions()),
+      instances: () => listing.seenBy(this.address),
+      transport: { create: (request: TransportRequest) => this.#connect(request) },
+      machine: new Writes(),
+      zone: this.zone,
+      ...(logger && { logger }),
     };
     const system = {
       clock: this.#clock,
@@ -212,7 +242,7 @@ export class Pod {
       session.propose(operation).then(
         () => {
           recordAnswer(this.#parts, node);
-          watch.wrote(operation);
+          watch.wrote(operation, mustBeStored(this.#parts, node));
         },
         () => {},
       );
@@ -230,10 +260,28 @@ export class Pod {
     await lock.release();
   }
 
+  /** With a journal, writes outlast every takeover and no read is stale, so they are checked in the middle of one too. */
+  #writeAndRead(node: KontikiNode<Writes>): void {
+    const { watch } = this.#parts;
+    const operation = ++watch.counts.operations;
+    // A write that no member has received does not show that the cluster is unavailable.
+    watch.operationsOutside += Number(node.cluster === 0);
+    node.propose(operation).then(
+      () => watch.wrote(operation, mustBeStored(this.#parts, node)),
+      () => {},
+    );
+    // A guest stays one.
+    if (node.instances.some(({ id, isGuest }) => id === this.id && isGuest)) return;
+    const check = watch.beginRead(this.id);
+    node.read(({ all }) => check(all, mustBeStored(this.#parts, node))).catch(() => {});
+  }
+
   async #keepReading(node: KontikiNode<Writes>): Promise<void> {
     while (!this.isStopping) {
       await pause(this.#clock, this.#chance.below(2 * READ_EVERY_MS));
       if (!this.#parts.watch.readsOften) continue;
+      if (this.#parts.checkpoints!.journal !== null && this.#chance.chance(0.3))
+        this.#writeAndRead(node);
       node.locks.list().then(
         () => recordAnswer(this.#parts, node),
         () => {},
@@ -242,13 +290,20 @@ export class Pod {
   }
 }
 
+/** Whether the journal must have what this node acknowledges now. Only a quorum may continue without the store. */
+function mustBeStored({ checkpoints }: PodParts, { instances }: KontikiNode<Writes>): boolean {
+  if (!checkpoints?.journal) return false;
+  return instances.length === 1 || !checkpoints.wasFaulty(2 * CHECKPOINT_MS.timeoutMs + LEASE_MS);
+}
+
 /** The stated risk: a quorum that is cut off from the store misses a takeover, and can't record a longer TTL. */
 export function recordAnswer(
   { checkpoints, lease, watch }: PodParts,
   { id: node, cluster, instances }: KontikiNode<Writes>,
   isLongLock = false,
 ): void {
-  if (checkpoints === null || lease === null) return;
+  // A standby is in no cluster, and the leader has checked the lease for it.
+  if (checkpoints === null || lease === null || cluster === 0) return;
   const voters = instances.filter(({ votes }) => votes);
   const failing = voters.filter(({ id }) => checkpoints.hasFailedFor(id, LEASE_MS));
   const isCutOff = voters.length > 1 && failing.length >= majority(voters.length);

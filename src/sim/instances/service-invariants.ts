@@ -35,6 +35,8 @@ export class ServiceInvariants {
   /** The clusters that have answered calls, in order. */
   #answering: number[] = [];
   #acknowledged: number[] = [];
+  /** The acknowledged writes that the journal must have. No failure excuses their loss. */
+  readonly #stored: number[] = [];
   #lastRun: ScheduledRun | null = null;
 
   constructor(judge: Judge) {
@@ -93,8 +95,24 @@ export class ServiceInvariants {
     this.#holders.delete(node);
   }
 
-  wrote(operation: number): void {
+  /** The returned function checks the result of the read, which `isCertain` unless a quorum may have served it without the store. */
+  beginRead(node: NodeId): (state: readonly number[], isCertain: boolean) => void {
+    const { length } = this.#stored;
+    return (state, isCertain) => {
+      if (!isCertain) return;
+      const missing = this.#stored.slice(0, length).filter(operation => !state.includes(operation));
+      this.#judge.check(
+        'A-24',
+        node,
+        missing.length === 0,
+        () => `a read lacks the writes ${missing.join(', ')}`,
+      );
+    };
+  }
+
+  wrote(operation: number, isStored = false): void {
     this.counts.acknowledged += 1;
+    if (isStored) this.#stored.push(operation);
     if (this.expectedFailure === null) this.#acknowledged.push(operation);
   }
 
@@ -132,7 +150,7 @@ export class ServiceInvariants {
 
   /** The writes that a read starting now must see. */
   get acknowledged(): readonly number[] {
-    return [...this.#acknowledged];
+    return [...new Set([...this.#acknowledged, ...this.#stored])];
   }
 
   /** Forgets the acknowledged writes, once no instance that has them is left. */

@@ -11,6 +11,7 @@ import {
 import type { Prng } from '../time/prng.ts';
 import type { Process } from '../time/process.ts';
 import type { World } from '../time/world.ts';
+import { MemoryJournal } from './memory-journal.ts';
 
 export const CHECKPOINT_FAULTS = ['slow', 'unwritable', 'unreadable', 'damaged', 'down'] as const;
 
@@ -27,21 +28,43 @@ const DELAY_MS_MAX = { usual: 100, slow: 20_000 };
 
 export class SimCheckpoints {
   fault: CheckpointFault | null = null;
+  /** Null for a store without the methods of the journal. */
+  journal: MemoryJournal | null = null;
   newest: Stored | null = null;
   /** The calls of these instances fail or hang. */
   readonly unreachableBy = new Set<NodeId>();
   lease: LeaseRecord = NO_LEASE;
   #storedLease: StoredLease | null = null;
   readonly #failedAt = new Map<NodeId, number>();
+  #healedAt = Number.NEGATIVE_INFINITY;
   readonly #world: World;
   readonly #chance: Prng;
 
-  constructor(world: World, chance: Prng) {
+  readonly #delayMsMax: number;
+
+  constructor(world: World, chance: Prng, delayMsMax = DELAY_MS_MAX.usual) {
+    this.#delayMsMax = delayMsMax;
     this.#world = world;
     this.#chance = chance;
   }
 
+  /** Whether some instance may have had trouble with the store in the last `ms`. */
+  wasFaulty(ms: number): boolean {
+    return (
+      this.fault !== null || this.unreachableBy.size > 0 || this.#world.nowMs - this.#healedAt < ms
+    );
+  }
+
+  /** As when its tables are dropped. */
+  empty(): void {
+    this.newest = null;
+    this.lease = NO_LEASE;
+    this.#storedLease = null;
+    this.journal &&= new MemoryJournal();
+  }
+
   heal(): void {
+    if (this.wasFaulty(0)) this.#healedAt = this.#world.nowMs;
     this.fault = null;
     this.unreachableBy.clear();
   }
@@ -55,6 +78,7 @@ export class SimCheckpoints {
   for(process: Process, hasLease: boolean): CheckpointStore {
     return {
       ...(hasLease && this.#leaseFor(process)),
+      ...(this.journal && this.#journalFor(process)),
       save: async (checkpoint, { replacesUpTo }) => {
         if (this.fault === 'unwritable') throw new Error('the store is read-only');
         const chunks = await readAll(process, checkpoint);
@@ -97,13 +121,30 @@ export class SimCheckpoints {
     };
   }
 
+  #journalFor(process: Process): Partial<CheckpointStore> {
+    const call = async <T>(blockedBy: CheckpointFault, operate: (journal: MemoryJournal) => T) => {
+      if (this.fault === blockedBy) throw new Error(`the store is ${blockedBy}`);
+      return this.#later(process, () => operate(this.journal!));
+    };
+    return {
+      loadJournal: after => call('unreadable', journal => journal.load(after)),
+      appendJournal: record => call('unwritable', journal => journal.append(record)),
+      pruneJournal: before => call('unwritable', journal => journal.prune(before)),
+      sendMessage: (mailbox, data) => call('unwritable', journal => journal.send(mailbox, data)),
+      takeMessages: mailbox => call('unwritable', journal => journal.take(mailbox)),
+    };
+  }
+
   /** The operation takes effect at some time before its answer arrives. */
   #later<T>(process: Process, operate: () => T): Promise<T> {
     if (this.fault === 'down' || this.unreachableBy.has(process.node)) {
       const hangs = this.#chance.chance(0.5);
       return hangs ? new Promise(() => {}) : Promise.reject(new Error('the store is unreachable'));
     }
-    const ms = this.#chance.logUniform(1, DELAY_MS_MAX[this.fault === 'slow' ? 'slow' : 'usual']);
+    const ms = this.#chance.logUniform(
+      1,
+      this.fault === 'slow' ? DELAY_MS_MAX.slow : this.#delayMsMax,
+    );
     const us = Math.ceil(ms * 1000);
     const thereUs = this.#chance.between(1, us);
     return new Promise(resolve => {

@@ -11,8 +11,14 @@ const OF_A_MEMBER: readonly FaultClass[] = [
 ];
 
 /** A class that is listed twice is drawn twice as often. */
-export const SINGLE_FAULTS: Readonly<Record<'nodes' | 'servers', readonly FaultClass[]>> = {
+export const SINGLE_FAULTS: Readonly<
+  Record<'nodes' | 'servers' | 'service', readonly FaultClass[]>
+> = {
   nodes: OF_A_MEMBER,
+  service: [
+    ...(['vanish', 'vanish', 'cutOff', 'cutOff', 'totalLoss', 'rollOut', 'scale'] as const),
+    ...(['checkpointFault', 'checkpointFault', 'isolatedReplicas'] as const),
+  ],
   servers: [
     ...OF_A_MEMBER,
     ...(['crashAtOperation', 'bitRot', 'lostState', 'lateVolume', 'oldImage'] as const),
@@ -22,6 +28,10 @@ export const SINGLE_FAULTS: Readonly<Record<'nodes' | 'servers', readonly FaultC
 
 /** The share of faults that strike the leader. */
 export const LEADER_SHARE = 0.7;
+
+export function isOfService({ classes = [] }: Partial<Plan> = {}): boolean {
+  return classes.some(name => SINGLE_FAULTS.service.includes(name));
+}
 
 /** Replaces the parts of a plan that would be further faults. Of the given classes, the run gets one that it knows. */
 export function drawSinglePlan(
@@ -39,7 +49,7 @@ export function drawSinglePlan(
     ...{ theme: null, beyondAtlas: false, liveness: false, ...timing },
     ...{ lossRate: 0, duplicateRate: 0, reorderRate: 0, corruptRate: 0, driftPpm: 0 },
     ...{ bytesPerMs: 0, queueMessagesMax: 4096, encode: false, requestTimeoutMs: 5000 },
-    nodes: random.pick([3, 3, 3, 5]),
+    nodes: random.pick(kind === 'service' ? [1, 1, 2, 2, 2, 3, 5] : [3, 3, 3, 5]),
     // The slowest draws are 230 times these means, and must not amount to a second fault.
     delayMs: random.logUniform(0.1, 0.3),
     syncMs: random.logUniform(0.2, 0.5),

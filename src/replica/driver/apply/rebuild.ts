@@ -20,6 +20,8 @@ export interface RebuildParts {
   readonly sessionsMax: number;
   entryAt(index: LogIndex): Entry | undefined;
   isStopped(): boolean;
+  /** For commands that this node has never applied. */
+  applied?(commands: readonly Entry[], results: readonly unknown[]): void;
 }
 
 /**
@@ -43,6 +45,7 @@ export async function replayEntries(parts: RebuildParts, last: LogId): Promise<b
     }
     const { term, index } = entries.at(-1)!;
     machine.commit({ term, index }, slice.settle(results, machine));
+    parts.applied?.(slice.commands, results);
     if (pace.isDue) await pace.turn();
   }
   return true;

@@ -1,0 +1,98 @@
+// The store's part in a bootstrap: the proposer loads the stored state, claims it for the new cluster, and restores it.
+
+import { messageOf } from '../base/errors.ts';
+import type { Log } from '../base/log.ts';
+import { withAdvice } from '../node/backups/store-calls.ts';
+import type { LogIndex } from '../raft/types.ts';
+import type { CheckpointVersion } from '../stores/checkpoint-options.ts';
+import { streamOf } from './checkpoint-format.ts';
+import type { Checkpoints } from './checkpoints.ts';
+import type { BootstrapPlan, CheckpointLoaded, SaveOutcome } from './core/io.ts';
+import { PROBLEM_LENGTH_MAX } from './core/status.ts';
+import { fenceAfter } from './journal/rules.ts';
+import type { JournalStore } from './journal/store.ts';
+import { gapText, JOURNAL_UNREADABLE } from './journal/texts.ts';
+import {
+  checkpointName,
+  loadState,
+  type RestoreHost,
+  restoreState,
+  type StoredState,
+} from './stored-state.ts';
+
+export interface FirstStateHost extends Omit<RestoreHost, 'discarding'> {
+  readonly checkpoints: Checkpoints;
+  /** Null if the store has no journal methods. */
+  readonly journal: JournalStore | null;
+  readonly writesJournal: boolean;
+  /** The lease says that the last cluster has left writes in the journal. */
+  needsJournal(): boolean;
+  readonly log: Log;
+  alarm(text: string): void;
+}
+
+export class FirstState {
+  readonly #host: FirstStateHost;
+  #loaded: StoredState | null = null;
+  #loads = 0;
+  #problem = '';
+
+  constructor(host: FirstStateHost) {
+    this.#host = host;
+  }
+
+  /** Reads and verifies the stored state, and keeps it if it is newer than `ownIndex`. Never rejects. */
+  async load(ownIndex: LogIndex): Promise<Omit<CheckpointLoaded, 'kind' | 'attempt'>> {
+    const { journal, checkpoints, writesJournal, needsJournal, isStopped, alarm } = this.#host;
+    const load = ++this.#loads;
+    try {
+      const loaded = await loadState(journal, needsImage => checkpoints.read(needsImage), ownIndex);
+      const isReadable = journal?.isAvailable === true;
+      if (!isReadable && needsJournal()) throw new Error(JOURNAL_UNREADABLE);
+      if (load === this.#loads) this.#loaded = loaded;
+      const hasJournal =
+        isReadable && (writesJournal || loaded.entries.length > 0 || needsJournal());
+      return { found: loaded.info, problem: null, hasJournal };
+    } catch (error) {
+      const problem = messageOf(withAdvice(error, 'checkpoint')).slice(0, PROBLEM_LENGTH_MAX);
+      if (problem !== this.#problem && !isStopped())
+        alarm(`the checkpoint can't be loaded: ${problem}`);
+      this.#problem = problem;
+      return { found: null, problem };
+    }
+  }
+
+  /** Succeeds only if the store has nothing newer than what was loaded. Never rejects. */
+  async claim(plan: BootstrapPlan, replacesUpTo: CheckpointVersion): Promise<SaveOutcome> {
+    const { checkpoints, journal, machine, log, alarm } = this.#host;
+    const { checkpoint, head, gap } = this.#loaded!;
+    if (!plan.hasJournal) {
+      const image = () =>
+        plan.source === 'checkpoint' ? streamOf(checkpoint!.image) : machine.snapshot().content();
+      return checkpoints.claim(plan, image, replacesUpTo);
+    }
+    try {
+      if (!(await journal!.append({ ...fenceAfter(head, plan.cluster), entries: [] })))
+        return 'conflict';
+      if (gap !== null && (plan.source !== 'memory' || machine.applied.index < gap.last))
+        alarm(gapText(gap));
+      return 'saved';
+    } catch (error) {
+      log('warn', `the journal in the checkpoint store takes no record: ${messageOf(error)}`);
+      return 'failed';
+    }
+  }
+
+  async restore(discarding: () => void): Promise<void> {
+    const loaded = this.#loaded!;
+    const journal = loaded.entries.length > 0 ? ' and the journal' : '';
+    this.#loaded = null;
+    this.#host.log('info', `starting from ${checkpointName(loaded.checkpoint!.header)}${journal}`);
+    await restoreState(loaded, { ...this.#host, discarding, isStopped: () => false });
+  }
+
+  /** Frees the memory of a state that no bootstrap has used. */
+  forget(): void {
+    this.#loaded = null;
+  }
+}

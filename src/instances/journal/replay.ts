@@ -1,0 +1,29 @@
+// Applies entries from the journal to the state machine, while no replica has it.
+
+import type { Entry } from '../../raft/types.ts';
+import { type RebuildParts, replayEntries } from '../../replica/driver/apply/rebuild.ts';
+import { LIMITS, type ReplyCodec } from '../../replica/driver/driver-types.ts';
+
+export type ReplayHost = Pick<RebuildParts, 'machine' | 'clock' | 'isStopped' | 'applied'>;
+
+/** The machine's replies are bytes already. */
+const REPLIES: ReplyCodec = { encode: reply => reply as Uint8Array, decode: bytes => bytes };
+
+/** The entries of consecutive records, without those that an earlier record has too. */
+export function entriesOf(records: readonly { readonly entries: readonly Entry[] }[]): Entry[] {
+  const all: Entry[] = [];
+  for (const { entries } of records)
+    for (const entry of entries) if (entry.index > (all.at(-1)?.index ?? 0)) all.push(entry);
+  return all;
+}
+
+/**
+ * Skips the entries that the state has. Rejects with a HalfAppliedError if a command breaks apply(): the state must then
+ * be restored, and the machine skips that command the next time.
+ */
+export async function replay(entries: readonly Entry[], host: ReplayHost): Promise<void> {
+  if (entries.length === 0) return;
+  const entryAt = (index: number) => entries[index - entries[0]!.index];
+  const parts = { ...host, entryAt, replies: REPLIES, sessionsMax: LIMITS.sessionsMax };
+  await replayEntries(parts, entries.at(-1)!);
+}

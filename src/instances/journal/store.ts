@@ -1,0 +1,92 @@
+// The calls to a store's journal methods. The store may be the user's code, and may fail, hang or return nonsense.
+
+import type { Clock } from '../../base/clock.ts';
+import type { CheckpointStore, JournalRecord } from '../../stores/checkpoint-options.ts';
+import { StoreCalls } from '../store-calls.ts';
+import { type DecodedRecord, decodeRecord, EMPTY_HEAD, encodeRecord } from './record.ts';
+
+/** A call gets more time for its data, as over a slow link. */
+const BYTES_PER_MS = 1000;
+const PAGE_MS = 10_000;
+
+export class JournalStore {
+  /** False once the store has said that it can't keep a journal. */
+  isAvailable = true;
+  readonly #store: CheckpointStore;
+  readonly #calls: StoreCalls;
+  readonly #unavailable: () => void;
+
+  /** @param unavailable Called once, when `isAvailable` becomes false. */
+  constructor(store: CheckpointStore, clock: Clock, leaseMs: number, unavailable: () => void) {
+    this.#store = store;
+    this.#calls = new StoreCalls(clock, leaseMs);
+    this.#unavailable = unavailable;
+  }
+
+  async head(): Promise<DecodedRecord> {
+    return (await this.#page('last', 0)).at(-1) ?? { ...EMPTY_HEAD, entries: [] };
+  }
+
+  /** Some of the records after this sequence number; none only if there are none. */
+  page(after: number): Promise<DecodedRecord[]> {
+    return this.#page(after, PAGE_MS);
+  }
+
+  async all(): Promise<DecodedRecord[]> {
+    const { sequence: end } = await this.head();
+    const records: DecodedRecord[] = [];
+    for (let after = 0; after < end; after = records.at(-1)!.sequence) {
+      const page = await this.page(after);
+      if (page.length === 0) break;
+      for (const record of page) records.push(record);
+    }
+    return records;
+  }
+
+  /** False if the journal's last record is not the one before this. */
+  async append(record: DecodedRecord): Promise<boolean> {
+    const encoded = encodeRecord(record);
+    const isSaved: unknown = await this.#calls.limited(
+      signal => this.#store.appendJournal!(encoded, { signal }),
+      encoded.data.length / BYTES_PER_MS,
+    );
+    if (typeof isSaved === 'boolean') return isSaved;
+    throw new Error('appendJournal() must compare the sequence number, and return true or false');
+  }
+
+  /** Never rejects: the next checkpoint prunes again. */
+  async prune(before: number): Promise<void> {
+    const prune = (signal: AbortSignal) => this.#store.pruneJournal!(before, { signal });
+    await this.#calls.limited(prune, PAGE_MS).catch(() => {});
+  }
+
+  stop(): void {
+    this.#calls.stop();
+  }
+
+  async #page(after: number | 'last', moreMs: number): Promise<DecodedRecord[]> {
+    const load = (signal: AbortSignal) => this.#store.loadJournal!(after, { signal });
+    const records = this.isAvailable ? await this.#calls.limited(load, moreMs) : null;
+    if (records === null) {
+      const isNews = this.isAvailable;
+      this.isAvailable = false;
+      if (isNews) this.#unavailable();
+      return [];
+    }
+    // A missing `return` must not pass for an empty journal.
+    if (!Array.isArray(records) || !isAscending(records, after === 'last' ? 0 : after))
+      throw new Error(
+        'loadJournal() must return an array of { sequence: number, data: Uint8Array }, in order',
+      );
+    return records.map(decodeRecord);
+  }
+}
+
+function isAscending(records: readonly JournalRecord[], after: number): boolean {
+  return records.every(
+    (record, i) =>
+      Number.isSafeInteger(record?.sequence) &&
+      record.sequence > (records[i - 1]?.sequence ?? after) &&
+      ArrayBuffer.isView(record.data),
+  );
+}

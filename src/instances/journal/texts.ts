@@ -1,0 +1,30 @@
+// The messages about the journal in the checkpoint store.
+
+import type { RecordHeader } from './record.ts';
+
+const GUIDE = 'docs/guide/stores.md';
+
+export const JOURNAL_MISSING = `the checkpoint store has no journal, so a crash of all instances loses the writes since the last checkpoint, and a takeover delays all locks. Give the store the methods of the journal: ${GUIDE}`;
+
+export const JOURNAL_UNAVAILABLE = `the checkpoint store can't create its journal, so a crash of all instances loses the writes since the last checkpoint, and a takeover delays all locks. Create the tables in ${GUIDE}, and restart the instances`;
+
+export const JOURNAL_UNREADABLE = `the last cluster has left writes in the store's journal, which this instance can't read. Start an instance that has the same store as that cluster, with its journal: ${GUIDE}`;
+
+export const STORE_LOST_DATA =
+  'the checkpoint store has lost data that this cluster had saved, as when its tables are dropped or its database is restored. The running cluster has the whole state, and saves it again. Find the cause: with no instance running, that state would have been lost';
+
+export function blockedText(problem: string | null): string {
+  return `writes, locks and jobs wait for the journal in the checkpoint store: ${problem ?? 'the store has not answered yet'}`;
+}
+
+export function aheadText(problem: string | null): string {
+  return `the cluster continues without the journal in the checkpoint store, so its latest writes are lost if it crashes: ${problem ?? 'the store has not answered yet'}`;
+}
+
+export function damagedText({ sequence }: RecordHeader): string {
+  return `record ${sequence} of the journal is damaged. Replace it with a good copy, or remove it and all later records to start without their writes`;
+}
+
+export function gapText({ sequence }: RecordHeader): string {
+  return `the journal in the checkpoint store does not continue the checkpoint, so the writes from its record ${sequence} on are lost. That is expected only if the checkpoint was removed or replaced on purpose.`;
+}

@@ -1,0 +1,304 @@
+// The leader's side of the journal (docs/internals/acknowledging.md). It appends the entries that a quorum has, and lets
+// the Raft core commit them once the store has them. So no instance applies, answers or shows what the store lacks.
+
+import { type Clock, pause, type Timer } from '../../base/clock.ts';
+import { messageOf } from '../../base/errors.ts';
+import type { Entry, LogIndex } from '../../raft/types.ts';
+import { PROBLEM_LENGTH_MAX } from '../core/status.ts';
+import type { KeptState } from '../kept-state.ts';
+import { afterRunning } from '../store-calls.ts';
+import { keepAlivesUpTo } from './keep-alives.ts';
+import type { RecordHeader } from './record.ts';
+import { nextStep, storedIndex } from './rules.ts';
+import type { JournalStore } from './store.ts';
+
+export interface WriterHost {
+  readonly clock: Clock;
+  readonly cluster: number;
+  readonly leaseMs: number;
+  readonly store: Pick<JournalStore, 'head' | 'append' | 'prune'>;
+  readonly machine: Pick<KeptState, 'applied' | 'isSettled' | 'locks'>;
+  entryAt(index: LogIndex): Entry | undefined;
+  isLeader(): boolean;
+  /** Whether the leader and other voters form a quorum, which may continue without the store. */
+  hasOtherVoters(): boolean;
+  /** Makes the Raft core call commitLimit() again. */
+  limitRose(): void;
+  /** The monotonic time at which the last successful renewal of the lease was sent. */
+  renewedAt(): number;
+  isLeaseFresh(): boolean;
+  /** Resolves after an attempt or a few seconds, and rejects while saves fail. */
+  saveCheckpoint(): Promise<void>;
+  /** The journal lacks records that this leader has seen in it. */
+  storeLostData(): void;
+}
+
+/** As fractions of `leaseMs`: how long a quorum waits for the store, and how long keep-alives wait for an append. */
+const PATIENCE = 0.12;
+const KEEP_ALIVE_DELAY = { usual: 0.5, inherited: 0.1 };
+const RETRY = 0.025;
+const RECORD_MAX = { entries: 4096, bytes: 1024 * 1024 };
+/** Roughly what a row or file costs beside its entries. */
+const RECORD_OVERHEAD_BYTES = 200;
+
+export class JournalWriter {
+  /** Why the last call has failed; null once one has worked. */
+  problem: string | null = null;
+  readonly #host: WriterHost;
+  #head: RecordHeader | null = null;
+  #headSeenAt = 0;
+  #stored: LogIndex = 0;
+  #quorumIndex: LogIndex = 0;
+  /** The first entry that waits for the store. It waits no longer once `stored` has reached it. */
+  #awaited: LogIndex = 0;
+  /** J4: the quorum continues without the store. */
+  #isOutage = false;
+  /** The last index that was committed in an outage. */
+  #committedInOutage: LogIndex = 0;
+  /** The index of the last checkpoint that this leader has saved. */
+  #checkpointIndex: LogIndex = 0;
+  #accounts: Pick<RecordHeader, 'covered' | 'bytes'> | null = null;
+  #activity: 'idle' | 'calling' | 'checkpoint' | 'stopped' = 'idle';
+  #patience: Timer | null = null;
+  #delayed: Timer | null = null;
+
+  constructor(host: WriterHost) {
+    this.#host = host;
+  }
+
+  /** The journal has the log up to this index. */
+  get stored(): LogIndex {
+    return this.#stored;
+  }
+
+  /** Whether entries are or were committed that a successor may lack. */
+  get isAheadOfStore(): boolean {
+    return this.#isOutage || this.#committedInOutage > this.#stored;
+  }
+
+  /** Whether the journal has all that was committed, apart from keep-alives. */
+  get isCurrent(): boolean {
+    return this.#stored > 0 && !this.isAheadOfStore;
+  }
+
+  /** Whether a call has waited for the store for long. */
+  get isBlocked(): boolean {
+    return this.#awaited > this.#stored && this.#patience === null && !this.#isOutage;
+  }
+
+  /** The size of the journal since the last checkpoint. */
+  get bytes(): number {
+    return this.#accounts?.bytes ?? 0;
+  }
+
+  /** J1. Called by the Raft core, so it must not call the driver. */
+  commitLimit(quorumIndex: LogIndex): LogIndex {
+    const { machine, entryAt } = this.#host;
+    const { index: applied } = machine.applied;
+    this.#quorumIndex = Math.max(this.#quorumIndex, quorumIndex);
+    if (this.#isOutage && this.#mayContinue) {
+      this.#committedInOutage = this.#quorumIndex;
+      this.#appendSoon();
+      return quorumIndex;
+    }
+    if (this.#awaited > this.#stored) return Math.max(this.#stored, this.#awaited - 1);
+    // The core asks again after each batch that is applied.
+    if (applied < this.#stored || !machine.isSettled) return this.#stored;
+    const limit = keepAlivesUpTo(machine.locks, applied, quorumIndex, entryAt);
+    if (limit < quorumIndex) this.#await(limit + 1);
+    else this.#appendLater();
+    return limit;
+  }
+
+  /** Called regularly on the leader. */
+  tick(): void {
+    if (this.isBlocked) this.#continueIfQuorum();
+    if (!this.isCurrent || this.#awaited > this.#stored) this.#appendSoon();
+  }
+
+  /** Called when this instance no longer leads. The next leader appends in its place. */
+  stepDown(): void {
+    this.#endWait();
+    this.#head = null;
+    this.#checkpointIndex = 0;
+    this.#isOutage = false;
+    this.problem = null;
+  }
+
+  /** Called when the store has lost data. The next append begins with a look at the journal. */
+  forgetStore(): void {
+    this.#head = null;
+    this.#checkpointIndex = 0;
+    this.#appendSoon();
+  }
+
+  /** Called when a checkpoint of this index is about to be saved. Returns the function to call if it was. */
+  checkpointBegins(index: LogIndex): () => void {
+    const [head, before] = [this.#head, this.#accounts];
+    return () => {
+      this.#checkpointIndex = index;
+      if (head === null || before === null || head.after > index) return;
+      const covered = head.last <= index ? head.sequence : head.sequence - 1;
+      this.#accounts = { covered, bytes: Math.max(0, this.bytes - before.bytes) };
+      // The records since the previous checkpoint stay, for standbys and for an operator who must go back to it.
+      if (before.covered > 0) void this.#host.store.prune(Math.min(before.covered, covered));
+    };
+  }
+
+  stop(): void {
+    this.#activity = 'stopped';
+    this.#endWait();
+    this.#delayed?.cancel();
+  }
+
+  /** Another cluster's record ends an outage: that cluster may be a successor. */
+  get #mayContinue(): boolean {
+    const { cluster, hasOtherVoters } = this.#host;
+    return hasOtherVoters() && [cluster, 0].includes(this.#head?.cluster ?? 0);
+  }
+
+  #await(index: LogIndex): void {
+    this.#endWait();
+    this.#awaited = index;
+    this.#startPatience();
+    this.#appendSoon();
+  }
+
+  #endWait(): void {
+    this.#patience?.cancel();
+    this.#patience = null;
+    this.#awaited = 0;
+  }
+
+  #startPatience(): void {
+    const { clock, leaseMs, isLeaseFresh } = this.#host;
+    this.#patience = afterRunning(clock, PATIENCE * leaseMs, () => {
+      // A large checkpoint takes long in a store that works.
+      if (this.#activity === 'checkpoint' && this.problem === null && isLeaseFresh())
+        return this.#startPatience();
+      this.#patience = null;
+      this.#continueIfQuorum();
+    });
+  }
+
+  #continueIfQuorum(): void {
+    this.#isOutage = this.#mayContinue;
+    if (this.#isOutage) this.#host.limitRose();
+  }
+
+  /** Keep-alives are appended too, so that the expiry of an inherited lock makes progress in a crash loop. */
+  #appendLater(): void {
+    const { clock, leaseMs, machine } = this.#host;
+    if (this.#delayed !== null) return;
+    const delay = KEEP_ALIVE_DELAY[machine.locks.hasInherited ? 'inherited' : 'usual'];
+    this.#delayed = clock.after(delay * leaseMs, () => {
+      this.#delayed = null;
+      this.#appendSoon();
+    });
+  }
+
+  /** At the end of the turn, so that its entries share a record. */
+  #appendSoon(): void {
+    if (this.#activity !== 'idle') return;
+    this.#activity = 'calling';
+    this.#host.clock.endOfTurn(() => void this.#run());
+  }
+
+  async #run(): Promise<void> {
+    const { clock, leaseMs, isLeader } = this.#host;
+    while (this.#isRunning && isLeader()) {
+      try {
+        if (!(await this.#step())) break;
+      } catch (error) {
+        // An append may have taken effect, or may still. The compare-and-set of the next one settles that.
+        this.#head = null;
+        this.problem = messageOf(error).slice(0, PROBLEM_LENGTH_MAX);
+        if (this.#isRunning) await pause(clock, RETRY * leaseMs);
+      }
+    }
+    if (this.#isRunning) this.#activity = 'idle';
+  }
+
+  get #isRunning(): boolean {
+    return this.#activity !== 'stopped';
+  }
+
+  /** Returns whether to go on. */
+  async #step(): Promise<boolean> {
+    const host = this.#host;
+    const head = this.#head;
+    const hasRenewedSinceHead = host.renewedAt() > this.#headSeenAt;
+    const isLost = head !== null && storedIndex(head, host.cluster) < this.#stored;
+    if (isLost && (hasRenewedSinceHead || head.cluster === host.cluster)) {
+      this.#stored = 0;
+      this.#checkpointIndex = 0;
+      host.storeLostData();
+    }
+    const step = nextStep({
+      ...{ cluster: host.cluster, head, hasRenewedSinceHead, quorumIndex: this.#quorumIndex },
+      checkpointIndex: this.#checkpointIndex,
+      hasEntry: index => host.entryAt(index) !== undefined,
+    });
+    if (step.kind === 'load') this.#see(await host.store.head());
+    else if (step.kind === 'checkpoint') await this.#saveCheckpoint();
+    else if (step.kind === 'awaitRenewal') await pause(host.clock, RETRY * host.leaseMs);
+    else if (step.kind === 'append') return this.#append(head!, step.after);
+    else this.#caughtUp();
+    return step.kind !== 'none';
+  }
+
+  async #saveCheckpoint(): Promise<void> {
+    const { clock, leaseMs, saveCheckpoint } = this.#host;
+    const before = this.#checkpointIndex;
+    this.#activity = 'checkpoint';
+    try {
+      await saveCheckpoint();
+      if (this.#checkpointIndex === before) await pause(clock, RETRY * leaseMs);
+    } finally {
+      if (this.#isRunning) this.#activity = 'calling';
+    }
+  }
+
+  async #append(head: RecordHeader, after: LogIndex): Promise<boolean> {
+    const { cluster, store } = this.#host;
+    const { entries, size } = this.#entriesAfter(after);
+    const last = after + entries.length;
+    const isComplete = last >= this.#quorumIndex;
+    const accounts = { covered: this.#accounts!.covered, bytes: this.bytes + size };
+    const header = { sequence: head.sequence + 1, cluster, after, last, ...accounts };
+    if (!(await store.append({ ...header, entries })))
+      throw new Error('the journal has a record that this leader has not written');
+    this.#accounts = { ...this.#accounts!, bytes: this.bytes + size };
+    if (isComplete) this.#caughtUp();
+    this.#see(header);
+    return !isComplete || this.#awaited > this.#stored || this.isAheadOfStore;
+  }
+
+  #entriesAfter(after: LogIndex): { entries: Entry[]; size: number } {
+    const entries: Entry[] = [];
+    const to = Math.min(this.#quorumIndex, after + RECORD_MAX.entries);
+    let size = RECORD_OVERHEAD_BYTES;
+    for (let index = after + 1; index <= to && size < RECORD_MAX.bytes; index++) {
+      const entry = this.#host.entryAt(index)!;
+      entries.push(entry);
+      size += entry.data.length;
+    }
+    return { entries, size };
+  }
+
+  #caughtUp(): void {
+    this.#isOutage = false;
+    this.problem = null;
+  }
+
+  #see(head: RecordHeader): void {
+    const { cluster, clock, limitRose } = this.#host;
+    if (!this.#isRunning) return;
+    if (this.#head === null) this.#accounts = { covered: head.covered, bytes: head.bytes };
+    this.#head = head;
+    this.#headSeenAt = clock.now();
+    this.#stored = Math.max(this.#stored, storedIndex(head, cluster));
+    if (this.#awaited > 0 && this.#awaited <= this.#stored) this.#endWait();
+    limitRose();
+  }
+}

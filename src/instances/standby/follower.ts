@@ -1,0 +1,163 @@
+// Keeps a standby's state machine up to date from the checkpoint and the journal, while no replica has that machine.
+
+import type { Clock } from '../../base/clock.ts';
+import { KontikiError, messageOf } from '../../base/errors.ts';
+import type { Entry, LogIndex } from '../../raft/types.ts';
+import { HalfAppliedError, machineError } from '../../replica/driver/errors.ts';
+import { entriesOf, replay } from '../journal/replay.ts';
+import { continuationOf } from '../journal/rules.ts';
+import type { JournalStore } from '../journal/store.ts';
+import type { KeptState } from '../kept-state.ts';
+import { loadState, type ReadCheckpoint, restoreState } from '../stored-state.ts';
+import { Poller } from './mailboxes.ts';
+
+export interface FollowerHost {
+  readonly clock: Clock;
+  readonly machine: KeptState;
+  readonly journal: JournalStore;
+  readonly readCheckpoint: ReadCheckpoint;
+  /** A checkpoint is about to replace the state. */
+  discarding(): void;
+  /** The state is that of the store, of a cluster with this format. `isOtherCluster`: there has been a takeover. */
+  loaded(
+    formats: number,
+    how: { readonly isReplaced: boolean; readonly isOtherCluster: boolean },
+  ): void;
+  applied(commands: readonly Entry[], results: readonly unknown[]): void;
+  /** The state machine has failed on the stored state. The follower stops for good. */
+  failed(error: KontikiError): void;
+}
+
+const POLL_MS = 100;
+const RETRY_MS = 1000;
+/** A journal that was emptied has no later records, so a follower that gets none looks at the last one. */
+const HEAD_CHECK_MS = 2000;
+
+export class Follower {
+  /** Why the store can't be read; null if it can. */
+  problem: string | null = null;
+  /** The entries up to this index were in the store when the state was loaded. */
+  pastIndex: LogIndex = Number.POSITIVE_INFINITY;
+  cluster = 0;
+  readonly #host: FollowerHost;
+  readonly #poller: Poller;
+  /** The last record that the state includes; null if the state has to be loaded. */
+  #sequence: number | null = null;
+  #checkedAt = 0;
+  #loadedAt = Number.NEGATIVE_INFINITY;
+  /** Set while the state machine is being changed. */
+  #changing: Promise<unknown> | null = null;
+  #isStopped = false;
+
+  constructor(host: FollowerHost) {
+    this.#host = host;
+    this.#poller = new Poller(host.clock, () => this.#poll());
+    this.#poller.within(0);
+  }
+
+  hurry(): void {
+    if (this.problem === null) this.#poller.within(0);
+  }
+
+  /** Resolves when the state machine is free. It does not wait for the store. */
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    this.#poller.stop();
+    await this.#changing;
+  }
+
+  async #poll(): Promise<number | null> {
+    try {
+      const ms = await (this.#sequence === null ? this.#load() : this.#follow(this.#sequence));
+      this.problem = null;
+      return ms;
+    } catch (error) {
+      this.problem = messageOf(error);
+      if (!(error instanceof KontikiError) || error.code !== 'MACHINE_FAILED') return RETRY_MS;
+      this.#poller.stop();
+      this.#host.failed(error);
+      return null;
+    }
+  }
+
+  async #load(): Promise<number> {
+    const { clock, machine, journal, readCheckpoint, discarding, loaded } = this.#host;
+    if (clock.now() - this.#loadedAt < RETRY_MS) return POLL_MS;
+    const stored = await loadState(journal, readCheckpoint, 0);
+    const { checkpoint, info, head } = stored;
+    this.#loadedAt = clock.now();
+    // A new cluster has not saved its first checkpoint, or the store has lost data. The leader saves one soon.
+    const isOlder =
+      this.cluster !== 0 &&
+      machine.isSettled &&
+      info !== null &&
+      info.index < machine.applied.index;
+    if (checkpoint === null || isOlder || this.#isStopped) return POLL_MS;
+    const { cluster } = checkpoint.header;
+    const how = {
+      isReplaced: false,
+      isOtherCluster: this.cluster !== 0 && cluster !== this.cluster,
+    };
+    const replacing = () => {
+      how.isReplaced = true;
+      discarding();
+    };
+    const applied: FollowerHost['applied'] = (...batch) =>
+      void (how.isReplaced || this.#host.applied(...batch));
+    await this.#change(async () => {
+      await restoreState(stored, {
+        machine,
+        clock,
+        applied,
+        discarding: replacing,
+        isStopped: () => false,
+      });
+      if (how.isReplaced || this.cluster === 0) this.pastIndex = machine.applied.index;
+      this.cluster = cluster;
+      this.#sequence = head.sequence;
+      loaded(info!.formats, how);
+    });
+    return 0;
+  }
+
+  async #follow(sequence: number): Promise<number> {
+    const { clock, machine, journal, applied } = this.#host;
+    const page = await journal.page(sequence);
+    if (page.length === 0) return this.#checkHead(sequence);
+    if (this.#isStopped) return POLL_MS;
+    const { records, obstacle } = continuationOf(
+      { cluster: this.cluster, index: machine.applied.index },
+      page,
+    );
+    this.#checkedAt = clock.now();
+    this.#sequence = obstacle === null ? page.at(-1)!.sequence : null;
+    await this.#change(() =>
+      replay(entriesOf(records), { machine, clock, applied, isStopped: () => false }).catch(
+        error => {
+          if (!(error instanceof HalfAppliedError)) throw machineError(error);
+          this.#sequence = null;
+          this.#host.discarding();
+        },
+      ),
+    );
+    return this.#sequence === null ? 0 : POLL_MS;
+  }
+
+  async #checkHead(sequence: number): Promise<number> {
+    const { clock, journal } = this.#host;
+    if (clock.now() - this.#checkedAt < HEAD_CHECK_MS) return POLL_MS;
+    const head = await journal.head();
+    const isEmptied =
+      head.sequence < sequence ||
+      (head.sequence === sequence && head.last > this.#host.machine.applied.index);
+    this.#checkedAt = clock.now();
+    if (isEmptied) this.#sequence = 0;
+    return POLL_MS;
+  }
+
+  async #change(work: () => Promise<void>): Promise<void> {
+    const done = work();
+    this.#changing = done.catch(() => {});
+    await done;
+  }
+}

@@ -1,0 +1,106 @@
+// The state in the checkpoint store: the newest checkpoint, and the records of the journal that continue it. A bootstrap
+// and a standby load it into the state machine.
+
+import type { Clock } from '../base/clock.ts';
+import { KontikiError, messageOf } from '../base/errors.ts';
+import { paced } from '../base/pace.ts';
+import type { BackupHeader } from '../node/backups/format.ts';
+import type { Entry, LogIndex } from '../raft/types.ts';
+import { HalfAppliedError, machineError } from '../replica/driver/errors.ts';
+import { type Checkpoint, infoOf, streamOf } from './checkpoint-format.ts';
+import type { CheckpointInfo } from './core/io.ts';
+import { EMPTY_HEAD, type RecordHeader } from './journal/record.ts';
+import { entriesOf, type ReplayHost, replay } from './journal/replay.ts';
+import { continuationOf } from './journal/rules.ts';
+import type { JournalStore } from './journal/store.ts';
+import { damagedText } from './journal/texts.ts';
+import type { KeptState } from './kept-state.ts';
+
+export interface StoredState {
+  readonly checkpoint: Checkpoint | null;
+  /** With the index at which the journal ends. Null if there is no checkpoint. */
+  readonly info: CheckpointInfo | null;
+  readonly entries: readonly Entry[];
+  readonly head: RecordHeader;
+  /** The first record whose entries do not continue the checkpoint. */
+  readonly gap: RecordHeader | null;
+}
+
+export type ReadCheckpoint = (
+  needsImage: (header: BackupHeader) => boolean,
+) => Promise<Checkpoint | null>;
+
+/**
+ * Keeps the checkpoint's image only if the store has more than `ownIndex`. The journal is read first: a checkpoint is saved
+ * before the records that follow it, and before those that it covers are pruned, so no race can leave a gap.
+ */
+export async function loadState(
+  journal: Pick<JournalStore, 'all'> | null,
+  readCheckpoint: ReadCheckpoint,
+  ownIndex: LogIndex,
+): Promise<StoredState> {
+  const records = (await journal?.all()) ?? [];
+  const checkpoint = await readCheckpoint(
+    header => continuationOf(startOf(header), records).index > ownIndex,
+  );
+  const { records: used, index, obstacle } = continuationOf(startOf(checkpoint?.header), records);
+  if (obstacle?.cluster === 0) throw new Error(damagedText(obstacle));
+  const base = checkpoint && infoOf(checkpoint.header);
+  return {
+    checkpoint,
+    info: base && { ...base, index, token: base.token + index - base.index },
+    entries: entriesOf(used),
+    head: records.at(-1) ?? EMPTY_HEAD,
+    gap: obstacle,
+  };
+}
+
+/** No record continues a backup that an operator has put in the place of the checkpoints. */
+function startOf(header: BackupHeader | undefined): { cluster: number; index: LogIndex } {
+  return { cluster: header?.generation ? header.cluster : -1, index: header?.index ?? 0 };
+}
+
+export interface RestoreHost extends ReplayHost {
+  readonly machine: KeptState;
+  readonly clock: Clock;
+  /** Called before the checkpoint replaces the state. */
+  discarding(): void;
+}
+
+/** Brings the state machine to the stored state. No replica may have it. */
+export async function restoreState(
+  { checkpoint, entries }: StoredState,
+  host: RestoreHost,
+): Promise<void> {
+  const { machine } = host;
+  const { header } = checkpoint!;
+  const { index } = machine.applied;
+  // Readers of a state that the journal continues must not see it go back.
+  let isContinued =
+    machine.isSettled && index >= header.index && index <= (entries.at(-1) ?? header).index;
+  for (; ; isContinued = false) {
+    if (!isContinued) await restoreCheckpoint(checkpoint!, host);
+    try {
+      return await replay(entries, host);
+    } catch (error) {
+      if (!(error instanceof HalfAppliedError)) throw machineError(error);
+    }
+  }
+}
+
+async function restoreCheckpoint(
+  { header, image }: Checkpoint,
+  { machine, clock, discarding }: RestoreHost,
+): Promise<void> {
+  discarding();
+  try {
+    await machine.restore({ term: 1, index: header.index }, paced(streamOf(image), clock));
+  } catch (cause) {
+    const text = `the state machine's restore() or codec failed on ${checkpointName(header)}: ${messageOf(cause)}. The checkpoint is intact: deploy a release that can read it.`;
+    throw new KontikiError('MACHINE_FAILED', 'not-applied', text, { cause });
+  }
+}
+
+export function checkpointName({ time }: BackupHeader): string {
+  return `the checkpoint of ${new Date(time).toISOString()}`;
+}

@@ -1,0 +1,58 @@
+// The mailboxes of the directory store: one file for each message, which belongs to whoever deletes it. A message need not
+// survive a crash of the machine, so nothing is synced.
+
+import { randomBytes } from 'node:crypto';
+import { readFile, rename, rm, unlink, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { hasCode } from '../base/files.ts';
+import { checkMailbox, MESSAGE_KEPT_MS } from './common.ts';
+import { listSubdirectory, subdirectory } from './system-lease-files.ts';
+
+const FOLDER = '.messages';
+/** The time in microseconds, a random part, and the mailbox. A temporary file begins with a dot. */
+const NAME = /^(\.?)(\d{16})-[0-9a-f]{16}-([\w-]+)$/;
+
+let lastTime = 0;
+
+export async function sendMessage(
+  dir: string,
+  mailbox: string,
+  data: Uint8Array,
+  signal?: AbortSignal,
+): Promise<void> {
+  checkMailbox(mailbox);
+  signal?.throwIfAborted();
+  const folder = await subdirectory(dir, FOLDER);
+  lastTime = Math.max(lastTime + 1, Date.now() * 1000);
+  const name = `${String(lastTime).padStart(16, '0')}-${randomBytes(8).toString('hex')}-${mailbox}`;
+  await writeFile(join(folder, `.${name}`), data, { flag: 'wx', mode: 0o600 });
+  await rename(join(folder, `.${name}`), join(folder, name));
+}
+
+export async function takeMessages(
+  dir: string,
+  mailbox: string,
+  signal?: AbortSignal,
+): Promise<Uint8Array[]> {
+  checkMailbox(mailbox);
+  const messages: Uint8Array[] = [];
+  for (const name of (await listSubdirectory(dir, FOLDER)).sort()) {
+    signal?.throwIfAborted();
+    const [, temporary, time, to] = NAME.exec(name) ?? [];
+    const path = join(dir, FOLDER, name);
+    if (to === mailbox && temporary === '') messages.push(...(await take(path)));
+    else if (Date.now() - Number(time) / 1000 > MESSAGE_KEPT_MS) await rm(path, { force: true });
+  }
+  return messages;
+}
+
+async function take(path: string): Promise<Uint8Array[]> {
+  try {
+    const data = await readFile(path);
+    await unlink(path);
+    return [data];
+  } catch (error) {
+    if (hasCode(error, 'ENOENT', 'ESTALE')) return [];
+    throw error;
+  }
+}

@@ -3,6 +3,7 @@
 
 import { CLIENT_ROLE_MUTANTS } from './client-role-mutants.ts';
 import { INSTANCE_MUTANTS } from './instance-mutants.ts';
+import { JOURNAL_MUTANTS } from './journal-mutants.ts';
 import { LEASE_MUTANTS } from './lease-mutants.ts';
 import type { Edit, Scene } from './mutant.ts';
 import { STEPS_NOT_BACK } from './mutants.ts';
@@ -46,6 +47,7 @@ export const DIRECTED_MUTANTS: readonly DirectedMutant[] = [
   ...DIRECTED_REGRESSIONS,
   ...INSTANCE_MUTANTS,
   ...LEASE_MUTANTS,
+  ...JOURNAL_MUTANTS,
   ...CLIENT_ROLE_MUTANTS,
   {
     name: 'stateless-members-refuse-each-other',

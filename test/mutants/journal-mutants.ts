@@ -1,0 +1,132 @@
+// Bugs in the rules of the journal (docs/internals/acknowledging.md), each with the test that notices it.
+
+import type { DirectedMutant } from './directed-mutants.ts';
+import { bug } from './instance-mutants.ts';
+
+const JOURNAL = 'test/instances/journal.long.test.ts';
+const MODEL = ['test/instances/journal-model.long.test.ts', 'of 2 instances'] as const;
+const STANDBY = 'test/instances/standby.long.test.ts';
+const WRITER = 'instances/journal/writer';
+const RULES = 'instances/journal/rules';
+const KEEP_ALIVES = 'instances/journal/keep-alives';
+const NEXT = 'instances/lease/next-record';
+const LOCKS = 'coordination/locks/lock-table';
+
+export const JOURNAL_MUTANTS: readonly DirectedMutant[] = [
+  bug(
+    'commit-before-the-journal',
+    'J1: a write is acknowledged before the store has it',
+    ['raft/replication', 'core.config.commitLimit?.(n) ?? n', 'n'],
+    [JOURNAL, 'crash of all 1 '],
+  ),
+  bug(
+    'expiry-is-a-keep-alive',
+    'J1: a waiter gets a lock that the journal shows with its old holder',
+    [KEEP_ALIVES, 'locks.mayExpireWithin(passedMs)', 'false'],
+    [JOURNAL, 'expiry of a lock'],
+  ),
+  bug(
+    'first-renewal-is-a-keep-alive',
+    'J1: a lock that its holder has renewed gets no full TTL at the next takeover',
+    [KEEP_ALIVES, 'locks.isInherited(token)', 'false'],
+    [JOURNAL, 'at the next takeover too'],
+  ),
+  bug(
+    'append-after-a-fence',
+    "J2: a replaced leader appends after its successor's fence",
+    [RULES, '!facts.hasRenewedSinceHead', 'false'],
+    MODEL,
+  ),
+  bug(
+    'start-without-a-fence',
+    'J2: a cluster starts although its fence was not stored',
+    ['instances/core/joiner', "(plan.hasJournal && outcome === 'failed')", 'false'],
+    [JOURNAL, 'until its fence'],
+  ),
+  bug(
+    'append-after-a-gap',
+    'J3: the journal goes on without the entries that the log has dropped',
+    [
+      RULES,
+      "{ kind: 'append', after: checkpointIndex } : { kind: 'checkpoint' }",
+      "{ kind: 'append', after: checkpointIndex } : { kind: 'append', after: quorumIndex }",
+    ],
+    MODEL,
+  ),
+  bug(
+    'prune-up-to-the-newest-checkpoint',
+    'J3: the checkpoint before a damaged one can no longer be continued',
+    [WRITER, 'Math.min(before.covered, covered)', 'covered + 1'],
+    [JOURNAL, 'before the newest'],
+  ),
+  bug(
+    'lost-lease-goes-unnoticed',
+    'J3: an idle cluster does not save its state into an emptied store',
+    ['instances/lease/core', 'isOwn && revision < seen.revision', 'false'],
+    [JOURNAL, 'lost the checkpoint and'],
+  ),
+  bug(
+    'single-instance-continues',
+    'J4: one instance counts as a quorum that may do without the journal',
+    [WRITER, 'hasOtherVoters() &&', ''],
+    [JOURNAL, 'shows no write while the store is down'],
+  ),
+  bug(
+    'slow-checkpoint-is-an-outage',
+    'J4: a quorum acknowledges without a store that works',
+    [WRITER, "this.#activity === 'checkpoint' &&", 'false &&'],
+    [JOURNAL, 'slow checkpoint'],
+  ),
+  bug(
+    'evidence-ends-the-wait',
+    'J5: a candidate takes over while the holder may still read',
+    [NEXT, 'journalTimes(durationMs).freshMs * (1 + MARGIN)', '0'],
+    ['test/instances/lease-model.long.test.ts', 'schedule of 2 instances'],
+  ),
+  bug(
+    'inherited-lock-keeps-its-expiry',
+    'J5: a successor grants a lock whose last renewal it does not know',
+    [LOCKS, 'this.#extend(request).isInherited = true', 'request.isInherited = true'],
+    [JOURNAL, 'for a full TTL'],
+  ),
+  bug(
+    'each-takeover-extends-a-lock',
+    'J5: the lock of a dead process never expires in a crash loop',
+    [LOCKS, ' && !request.isInherited', ''],
+    [JOURNAL, 'in a crash loop'],
+  ),
+  bug(
+    'any-voter-takes-over-at-once',
+    'J6: a voter that has left takes the lease from a working quorum',
+    ['instances/core/core', 'config.voters.length === 2', 'true'],
+    [JOURNAL, 'leaves a working quorum'],
+  ),
+  bug(
+    'two-silent-instances-are-gone',
+    'J7: a takeover does not wait for instances that may be a quorum',
+    ['instances/core/peer-table', 'isOnly || this.isUnlisted(address)', 'true'],
+    [JOURNAL, 'two that are listed'],
+  ),
+  bug(
+    'silence-counts-without-the-store',
+    'J7: a voter ends its cluster when no other can start',
+    [
+      'instances/lease/view',
+      'failure === null &&\n      seen?.record.journal !== undefined',
+      'true',
+    ],
+    [JOURNAL, 'stays in its cluster'],
+  ),
+  bug(
+    'standby-answers-before-it-has-applied',
+    'a standby reads a state that lacks an acknowledged write',
+    ['instances/standby/calls', 'this.#host.hasApplied(answer.needs)', 'true'],
+    [STANDBY, 'every call works'],
+  ),
+  bug(
+    'blind-instance-takes-over',
+    'an instance that cannot read the journal starts from the checkpoint alone',
+    ['instances/first-state', '!isReadable && needsJournal()', 'false'],
+    [JOURNAL, 'cannot read the journal'],
+  ),
+];

@@ -16,6 +16,13 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     ],
   },
   {
+    name: 'close-without-hand-over',
+    trap: 'a leader that is closed leaves the others to wait for an election timeout',
+    stack: 'node',
+    plan: 'single-node',
+    edits: [{ file: 'src/replica/replica.ts', find: 'await handOver(this.driver);', replace: '' }],
+  },
+  {
     name: 'keys-not-restored',
     trap: 'a node that restores a snapshot forgets the idempotency keys',
     stack: 'node',

@@ -132,10 +132,18 @@ class Comparison {
       const partner = this.#partnerOf(one, newer, older);
       if (partner !== undefined) return this.#parts([partner, one], 'given', place);
       if (older.some(old => this.#checker.isTypeAssignableTo(one, old))) return [];
+      if (older.some(old => this.#narrowsParameter([old, one]))) return [];
       const enumeration = enumerationOf(one, this.#checker);
       const isOneMore = older.some(old => enumerationOf(old, this.#checker) === enumeration);
       return enumeration && isOneMore ? [] : [`${place} can be ${textOf(one, this.#checker)}`];
     });
+  }
+
+  /** Whether the newer type is a part of the type parameter that the older one is. Each text has its own parameter. */
+  #narrowsParameter([was, is]: Pair<ts.Type>): boolean {
+    const isSame = (one: ts.Type) => one.isTypeParameter() && one.symbol.name === was.symbol.name;
+    const own = was.isTypeParameter() ? is.aliasTypeArguments?.find(isSame) : undefined;
+    return own !== undefined && this.#checker.isTypeAssignableTo(is, own);
   }
 
   /** Each value that a program may pass is still taken. */

@@ -167,7 +167,7 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
   },
   {
     bug: 'B17',
-    seed: 20,
+    seed: 29,
     why: 'a pre-vote granted late, for a term that has begun meanwhile, counts for the next one',
     broken: 'spec',
     undo: [
@@ -403,7 +403,7 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
   },
   {
     bug: 'B24',
-    seed: 10,
+    seed: 17,
     why: 'what a snapshot leaves of a log is written once more in parts, of which a power loss leaves the first',
     broken: 'A-28',
     undo: [

@@ -94,3 +94,13 @@ test('the comparison tells what breaks a program from what does not', () => {
     'Options.went is not taken',
   ]);
 });
+
+test('a result may become a part of its type parameter, and nothing more', () => {
+  const textOf = (narrower: string, wider: string) => `
+    type Part<T, K> = K extends string ? Extract<T, K> : T;
+    type More<T, K> = K extends string ? null : T;
+    export declare class Box<T> { narrower<K>(): ${narrower}; wider<K>(): ${wider} }`;
+  expect(narrowed(textOf('Part<T, K>', 'More<T, K>'), [textOf('T', 'T')])).toEqual([
+    ['Box.wider() can be More<T, K>'],
+  ]);
+});

@@ -93,7 +93,11 @@ export class PeerStatuses {
     const { leader, currentTerm, commitIndex, appliedIndex } = report.raft;
     const isRunning = report.state === 'running';
     const { problems: own = [], lastBackupAt = null, ...process } = this.#describe(report);
-    const stalls = this.#progress.problems(report, clock.now());
+    const waitsForStore = own.some(
+      ({ name, impact }) => name === 'JOURNAL_FAILING' && impact === 'impaired',
+    );
+    // That problem already says that writes wait, and the voters are not the cause.
+    const stalls = this.#progress.problems(report, clock.now()).filter(() => !waitsForStore);
     const problems = [...own, ...stalls.filter(({ name }) => own.every(one => one.name !== name))];
     return {
       name: `node ${id}`,

@@ -30,6 +30,18 @@ export const DIRECTED_REGRESSIONS: readonly DirectedMutant[] = [
     scene: ['src/sim/liveness.test.ts', 'failed node'],
   },
   {
+    name: 'catch-up-time-left-out',
+    trap: "the simulator's time for watchers leaves out that a slowed node replays its whole log to them",
+    edits: [
+      {
+        file: 'src/sim/liveness.ts',
+        find: 'this.#parts.workload.catchUpUs?.() ?? 0',
+        replace: '0',
+      },
+    ],
+    scene: ['src/sim/liveness.test.ts', 'watchers'],
+  },
+  {
     name: 'torn-removal-marker-unexpected',
     trap: 'the simulator blames a removed node that crashed while it wrote its data-loss marker',
     edits: [

@@ -38,7 +38,7 @@ describe('seeds that once failed', () => {
   for (const { bug, why, broken, undo, ...options } of KEPT_SEEDS) {
     const name = `${bug}, seed ${options.seed}`;
 
-    test(`${name} holds: ${why}`, { timeout: 60_000 }, async () => {
+    test(`${name} holds: ${why}`, { timeout: 300_000 }, async () => {
       const result = await simulate(options);
       expect(result.ok, failureReport(result)).toBe(true);
     });

@@ -172,14 +172,14 @@ function moveSql(from: Place, to: Place, service: string, tables: readonly strin
   const target = identifier(to.schema);
   const sources = tables.map(table => quoted(nameIn(from, table)));
   const move = [
-    `CREATE TABLE IF NOT EXISTS ${target}.%2$I (LIKE %1$s INCLUDING ALL)`,
+    `CREATE %4$s TABLE IF NOT EXISTS ${target}.%2$I (LIKE %1$s INCLUDING ALL)`,
     `WITH moved AS (DELETE FROM %1$s WHERE service = %3$L RETURNING *) INSERT INTO ${target}.%2$I SELECT * FROM moved`,
   ].join('; ');
   return [
     'DO $move$ DECLARE t record; BEGIN',
     `IF to_regnamespace('${target}') IS NULL THEN CREATE SCHEMA ${target}; END IF;`,
-    `FOR t IN SELECT oid::regclass AS source, relname FROM pg_class WHERE oid IN (SELECT to_regclass(unnest(ARRAY[${sources.join(', ')}]))) LOOP`,
-    `EXECUTE format('${move}', t.source, t.relname, ${quoted(service)});`,
+    `FOR t IN SELECT oid::regclass AS source, relname, CASE relpersistence WHEN 'u' THEN 'UNLOGGED' END AS kind FROM pg_class WHERE oid IN (SELECT to_regclass(unnest(ARRAY[${sources.join(', ')}]))) LOOP`,
+    `EXECUTE format('${move}', t.source, t.relname, ${quoted(service)}, t.kind);`,
     `END LOOP; DELETE FROM ${nameIn(from, LEASES)} WHERE service = ${quoted(service)} || chr(10) || 'schema'; END $move$;`,
   ].join(' ');
 }

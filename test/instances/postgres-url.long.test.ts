@@ -135,10 +135,16 @@ describe.runIf(requirement('postgresql', INITDB !== undefined))(
         expect(await schemas()).toEqual(['public']);
         expect(next.warnings).toEqual([expect.stringContaining('is in the schema "public"')]);
 
+        const record = { sequence: 1, data: Buffer.from('entry') };
+        expect(await next.appendJournal!(record, CALL)).toBe(true);
         const checkpoint = await old.load();
         await poolOf().query(next.warnings[0]!.split('database role: ')[1]!);
         const moved = open(query);
         expect(await moved.load(CALL)).toEqual(checkpoint);
+        expect(await moved.loadJournal!(0, CALL)).toEqual([record]);
+        const unlogged =
+          "SELECT 1 FROM pg_class WHERE relname = 'kontiki_messages' AND relpersistence = 'u'";
+        expect((await poolOf().query(unlogged)).rows).toHaveLength(2);
         expect(await use(moved, 'moved')).toBe('rolled back');
         expect(moved.warnings).toEqual([]);
         // A replica that was not stopped follows.

@@ -116,8 +116,7 @@ export const RESIZE_FAULT_CLASSES = ['resize', 'rollBack'] as const;
  * Fault classes of the platform below servers (server/faults). A plan that names one, or `resize`, runs servers.
  * - volumes: `lostVolumes` (any number), `lateVolume` (missing for one start), `wrongStore` (with valid checksums);
  * - the backup location: `backupsMissing` (unmounted or hanging), `backupsFull`, `backupsShared`, `backupDamaged`;
- * - `clusterCopy` (in another namespace), `clockAhead`, `stalledRollout`, `staleList` (at one member), `lostMachines`;
- * - `restoreOnPurpose`: between two episodes, the operator restores earlier backups, twice and out of order.
+ * - `clusterCopy` (in another namespace), `clockAhead`, `stalledRollout`, `staleList` (at one member), `lostMachines`.
  */
 export const PLATFORM_FAULT_CLASSES = [
   'lostVolumes',
@@ -132,12 +131,14 @@ export const PLATFORM_FAULT_CLASSES = [
   'stalledRollout',
   'staleList',
   'lostMachines',
-  'restoreOnPurpose',
 ] as const;
+/** Runs servers too. Between two episodes, the operator restores earlier backups, twice and out of order. */
+export const OPERATOR_FAULT_CLASSES = ['restoreOnPurpose'] as const;
 /** Adds clients to a run of instances. They start, exit, crash, pause and are cut off (instances/scripts.ts). */
 export const CLIENT_FAULT_CLASSES = ['clientChurn'] as const;
 export type FaultClass =
   | (typeof PLATFORM_FAULT_CLASSES)[number]
+  | 'restoreOnPurpose'
   | (typeof CLIENT_FAULT_CLASSES)[number]
   | (typeof RESIZE_FAULT_CLASSES)[number]
   | InstanceFaultClass

@@ -188,6 +188,11 @@ test('a choice that has no effect is reported, and its advice repeats the restor
   await site.up(IDS, { restoreFrom: 'typo' });
   await site.add();
   expect(await ignored()).toMatch(/no such backup\. To keep the present data, remove/);
+  await site.close();
+  site.store.fault = 'hanging';
+  await site.up(IDS, { restoreFrom: '0' });
+  await site.add();
+  expect(await ignored()).toMatch(/can't be read, or is slow\. To keep the present data/);
 });
 
 test('a restore at other addresses needs no record', async () => {

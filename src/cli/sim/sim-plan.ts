@@ -8,6 +8,7 @@ import {
   INSTANCE_FAULT_CLASSES,
   NAMED_PLANS,
   NODE_FAULT_CLASSES,
+  OPERATOR_FAULT_CLASSES,
   PAST_FAULT_CLASSES,
   PLATFORM_FAULT_CLASSES,
   type Plan,
@@ -82,6 +83,7 @@ function checkClasses(classes: readonly string[]): void {
     ...CLIENT_FAULT_CLASSES,
     ...RESIZE_FAULT_CLASSES,
     ...PLATFORM_FAULT_CLASSES,
+    ...OPERATOR_FAULT_CLASSES,
   ];
   for (const name of classes) {
     if (known.includes(name)) continue;

@@ -3,7 +3,7 @@
 
 import type { LocalProblem } from '../../base/member-status.ts';
 import type { Lineage } from '../../members/lineage.ts';
-import { clustersToIgnore } from '../../members/start/choose-backup.ts';
+import { clustersToIgnore, type StoredBackup } from '../../members/start/choose-backup.ts';
 import { readBriefly } from '../backup-location.ts';
 import { isUnused } from '../start.ts';
 import type { MembershipParts } from './core-host.ts';
@@ -15,7 +15,7 @@ export class RestoreFromCheck {
   problems: LocalProblem[] = [];
   readonly #parts: MembershipParts;
   readonly #hadData: boolean;
-  #isStopped = false;
+  readonly #stopped = new AbortController();
 
   constructor(parts: MembershipParts) {
     this.#parts = parts;
@@ -25,27 +25,37 @@ export class RestoreFromCheck {
 
   async run(own: Lineage): Promise<void> {
     this.isDue = false;
-    const { backupLocation, choices, clock, words, log, onAdvice } = this.#parts;
-    const backup = choices!.restoreFrom!;
-    const isSource = own.predecessors[0]?.backup === backup;
+    const { backupLocation, choices, clock } = this.#parts;
+    const isSource = own.predecessors[0]?.backup === choices!.restoreFrom;
     if (isSource && !this.#hadData) return;
-    const backups = await readBriefly(clock, backupLocation!.list);
-    if (this.#isStopped) return;
+    const listing = backupLocation!.list(this.#stopped.signal).catch(() => null);
+    const backups = await readBriefly(clock, () => listing);
+    this.#report(own, backups);
+    // The advice needs the listing, however long that takes.
+    const late = backups === null ? await listing : null;
+    if (late !== null) this.#report(own, late);
+  }
+
+  stop(): void {
+    this.#stopped.abort();
+  }
+
+  #report(own: Lineage, backups: readonly StoredBackup[] | null): void {
+    if (this.#stopped.signal.aborted) return;
+    const { choices, words, log, onAdvice } = this.#parts;
+    const backup = choices!.restoreFrom!;
     const facts = {
       backup,
       hadData: this.#hadData,
       own,
-      isMissing: backups?.every(({ id }) => id !== backup) === true,
+      isInLocation: backups?.some(({ id }) => id === backup),
       toIgnore: clustersToIgnore(backups ?? [], backup, declaredCluster(this.#parts), own),
     };
     const { text, advice } = explainIgnoredRestore(facts, words);
     log('warn', `${text}.`);
     onAdvice?.(advice);
     // The setting may stay in the manifest of the cluster that it has made.
-    if (!isSource) this.problems = [{ name: 'RESTORE_IGNORED', detail: `${text}.` }];
-  }
-
-  stop(): void {
-    this.#isStopped = true;
+    if (own.predecessors[0]?.backup !== backup)
+      this.problems = [{ name: 'RESTORE_IGNORED', detail: `${text}.` }];
   }
 }

@@ -102,18 +102,20 @@ export interface IgnoredRestore {
   /** The member has started with data. */
   readonly hadData: boolean;
   readonly own: Lineage;
-  /** The backup is not in the location. */
-  readonly isMissing: boolean;
+  /** Undefined if the location has not answered. */
+  readonly isInLocation: boolean | undefined;
   readonly toIgnore: readonly number[];
 }
 
 export function explainIgnoredRestore(facts: IgnoredRestore, words: Wording): Explanation {
-  const { backup, own, isMissing, toIgnore: clusters } = facts;
+  const { backup, own, isInLocation, toIgnore: clusters } = facts;
   const source = own.predecessors[0]?.backup;
   const origin = source === undefined ? '' : `, which was restored from ${escapeControls(source)}`;
   const problem = `${words.restoreFrom(backup)} has no effect, because ${whyIgnored(facts)}. This member belongs to the cluster ${words.clusterName(own.cluster)}${origin}`;
   const unset: Advice = { when: 'keepPresentData', action: 'unsetRestoreFrom' };
-  if (isMissing)
+  if (isInLocation === undefined)
+    return explain(`${problem}. The backup location can't be read, or is slow`, [unset], words);
+  if (!isInLocation)
     return explain(`${problem}. The backup location has no such backup`, [unset], words);
   const restore: Advice = { when: 'restoreAgain', action: 'restoreOnPurpose', backup, clusters };
   return explain(problem, [restore, unset], words);

@@ -3,6 +3,7 @@
 import { Prng } from '../time/prng.ts';
 import {
   type FaultClass,
+  OPERATOR_FAULT_CLASSES,
   PLATFORM_FAULT_CLASSES,
   type Plan,
   RESIZE_FAULT_CLASSES,
@@ -19,12 +20,13 @@ export const SERVER_FAULT_CLASSES: readonly FaultClass[] = [
   ...(['slowDisk', 'fsyncError', 'fullDisk', 'bitRot', 'lostDisk', 'oldImage'] as const),
   ...RESIZE_FAULT_CLASSES,
   ...PLATFORM_FAULT_CLASSES,
+  ...OPERATOR_FAULT_CLASSES,
   ...(['lostState', 'settings', 'membership'] as const),
 ];
 
 export function runsServers(plan: Partial<Plan> | undefined): boolean {
   const needsServers = (name: FaultClass) =>
-    name === 'resize' || (PLATFORM_FAULT_CLASSES as readonly string[]).includes(name);
+    ['resize', ...PLATFORM_FAULT_CLASSES, ...OPERATOR_FAULT_CLASSES].includes(name);
   return plan?.servers === true || plan?.classes?.some(needsServers) === true;
 }
 

@@ -192,7 +192,13 @@ test('a choice that has no effect is reported, and its advice repeats the restor
   site.store.fault = 'hanging';
   await site.up(IDS, { restoreFrom: '0' });
   await site.add();
-  expect(await ignored()).toMatch(/can't be read, or is slow\. To keep the present data/);
+  await site.clock.advance(4000);
+  expect(
+    site
+      .node(2)
+      .health()
+      .problems.map(({ detail }) => detail),
+  ).toContainEqual(expect.stringMatching(/can't be read, or is slow\. To keep the present data/));
 });
 
 test('a restore at other addresses needs no record', async () => {

@@ -190,6 +190,19 @@ describe('changes({ after })', () => {
       expect((await stream.next()).value?.result).toBe(result);
   });
 
+  test('at a guest has the changes from before it fetched the state', async () => {
+    const service = new Service();
+    const [voter] = await service.start(4, { voters: 3 });
+    const [guest] = await service.start(1, { voters: 3 });
+    for (const step of [1, 2]) await service.done(voter.propose(step));
+    expect(guest.instances).toContainEqual(
+      expect.objectContaining({ id: guest.id, isGuest: true }),
+    );
+    const stream = guest.changes({ after: 0 });
+    for (const result of [1, 3])
+      expect((await service.done(stream.next())).value?.result).toBe(result);
+  });
+
   test('fails after a write that instances have lost', async () => {
     const service = new Service();
     const options = { anyReplicaCount: true, checkpoint: { store: new Store() } };

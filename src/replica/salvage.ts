@@ -22,7 +22,8 @@ import {
   type PersistentState,
   type SnapshotMeta,
 } from '../raft/types.ts';
-import type { Identity } from '../storage/log-store.ts';
+import type { Identity, Notes } from '../storage/log-store.ts';
+import { readNotes } from '../storage/notes.ts';
 import type { Inspection } from '../storage/salvage/inspect.ts';
 import { entriesAfter, type LogOutline, outlineOf } from '../storage/salvage/intact-entries.ts';
 import { beginSalvage, finishSalvage, nextKeptDirectory } from '../storage/salvage/rewrite.ts';
@@ -205,6 +206,10 @@ function nothingLeftError(damage: readonly string[]): KontikiError {
     `${damage.join('; ')}. No intact database or snapshot is left, and the log does not start at its first ` +
     'entry, so nothing can be salvaged here. Choose another member, or restore a backup.';
   return new KontikiError('STORAGE_CORRUPT', 'not-applied', text);
+}
+
+export async function notesOf({ disk }: Inspection): Promise<Notes> {
+  return readNotes(disk, await disk.list(''));
 }
 
 /** The new log of a salvaged directory, without its hard state. */

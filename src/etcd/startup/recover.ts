@@ -19,11 +19,11 @@ import type { MemberProof } from '../../replica/peer-options.ts';
 import {
   damageOf,
   type Inspection,
+  notesOf,
   planSalvage,
   type SalvageSources,
   salvageStore,
 } from '../../replica/salvage.ts';
-import { readNotes } from '../../storage/notes.ts';
 import { storedBackups } from '../backup/location.ts';
 import { ConfigError } from '../config/config.ts';
 import { clusterName, hexId } from '../config/identity.ts';
@@ -202,7 +202,6 @@ async function rewritten(
   sources: SalvageSources,
   peers: readonly PeerAddress[],
 ): Promise<MemberData> {
-  const { disk } = sources.inspection;
   const plan = await planSalvage(sources);
   const { membership, salvage, kept } = plan;
   const store = {
@@ -210,7 +209,7 @@ async function rewritten(
       removeDanglingLink(host, join(dir, 'log'));
       return salvageDatabase(host, dir, sources.inspection, plan, added);
     }),
-    notes: await readNotes(disk, await disk.list('')),
+    notes: await notesOf(sources.inspection),
   };
   if (salvage.damage.length > 0)
     return { store, membership, salvage, possibleVoters: [...plan.possibleVoters, ...peers] };

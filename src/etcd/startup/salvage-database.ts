@@ -11,7 +11,7 @@ import type { DatabaseHost } from '../../kv/lmdb/host.ts';
 import { openDatabase } from '../../kv/lmdb/open.ts';
 import { readImage } from '../../kv/mvcc/snapshot-stream.ts';
 import type { Evidence } from '../../members/fork.ts';
-import { type Entry, ORIGIN, type SnapshotMeta } from '../../raft/types.ts';
+import type { Entry, SnapshotMeta } from '../../raft/types.ts';
 import { replayEntries } from '../../replica/driver/apply/rebuild.ts';
 import { stateMarkOf } from '../../replica/driver/apply/state-mark.ts';
 import { diskProblemOf } from '../../replica/driver/errors.ts';
@@ -66,7 +66,8 @@ export async function examineDatabase(
 
 /** Reads only the position, the leadership mark and the address book, so that damage in other records hides nothing. */
 export async function databaseHistory(host: DatabaseHost, directory: string): Promise<Evidence> {
-  if (!hasDataFile(host, directory)) return { committed: [], marks: [], books: [], end: ORIGIN };
+  if (!hasDataFile(host, directory))
+    return { committed: [], marks: [], books: [], end: ZERO_POSITION };
   const backend = await openDatabase(host, directory, () => {}, { acceptsDamage: true });
   try {
     const kv = new KvMachine(backend);

@@ -6,7 +6,6 @@ import { hexOf, textOf } from '../../base/bytes.ts';
 import { createHash } from '../../base/hashes.ts';
 import type { Host } from '../../base/host.ts';
 import { basename, dirname, join, sep } from '../../base/path.ts';
-import { segmentNumber } from '../../storage/log/segment.ts';
 import { ConfigError } from '../config/config.ts';
 import { memberDir } from './data-dir.ts';
 import { makeDirectory, renameDurably, writeDurably } from './durable-files.ts';
@@ -76,7 +75,9 @@ export function useCopiedLog(host: Host, memberDirectory: string, copy: string):
 /** An older copy would lack votes and acknowledged entries. */
 function hasSameSegments(host: Host, one: string, other: string): boolean {
   const segmentsIn = (dir: string) =>
-    host.files.readdirSync(dir).filter(name => segmentNumber(name) !== null);
+    host.files
+      .readdirSync(dir)
+      .filter(name => host.files.statSync(join(dir, name))?.kind === 'file');
   const isEqual = (name: string) => {
     const [a, b] = [one, other].map(dir => host.files.readFileSync(join(dir, name)));
     return a!.length === b!.length && a!.every((byte, i) => byte === b![i]);

@@ -1,4 +1,4 @@
-// Faults of the example's Deployment on three nodes. Each step starts with three healthy pods, and ends its fault.
+// Faults of the example's Deployment on three nodes. Each step starts with healthy pods, and ends its fault.
 
 import assert from 'node:assert/strict';
 import { pause } from '../../../test/support/process-wait.ts';
@@ -25,23 +25,37 @@ const REJECT = `table inet fault {
 }
 `;
 
-/** `kubectl delete --force` would send SIGTERM first. The kubelet starts the container again. */
-export async function killPod({ lab, orders, journal }: Service): Promise<void> {
+/** The kubelet starts the container again. */
+export async function killPod(service: Service): Promise<void> {
+  const { orders, journal } = service;
   const pod = await journal.leader(await orders.pods());
-  const { node, container } = await orders.placeOf(pod);
-  const kill = ['ctr', '-n', 'k8s.io', 'tasks', 'kill', '--signal', 'SIGKILL', container];
-  await journal.fault('crash', () => lab.runOnNode(node, kill));
+  const place = await orders.placeOf(pod);
+  await journal.fault(() => kill(service, place));
   await eventually(
     `${pod} runs again`,
-    async () => (await orders.placeOf(pod)).container !== container,
+    async () => (await orders.placeOf(pod)).container !== place.container,
   );
   await journal.works(pod);
+}
+
+/** A forced deletion alone would send SIGTERM first, so the containers are also killed. */
+export async function deleteAllPods(service: Service): Promise<void> {
+  const { orders, journal } = service;
+  const pods = await orders.pods();
+  const places = await Promise.all(pods.map(pod => orders.placeOf(pod)));
+  await journal.fault(() => Promise.all(places.map(place => kill(service, place))));
+  await journal.fault(() => orders.deleteByForce(pods));
+}
+
+function kill({ lab }: Service, place: { node: string; container: string }): Promise<string> {
+  const command = ['ctr', '-n', 'k8s.io', 'tasks', 'kill', '--signal', 'SIGKILL', place.container];
+  return lab.runOnNode(place.node, command);
 }
 
 /** The leader's node loses its peers, DNS and the API server, but still reaches the store. */
 export async function cutOffNode({ lab, orders, journal }: Service): Promise<void> {
   const { node } = await orders.placeOf(await journal.leader(await orders.pods()));
-  await journal.fault('crash', () => lab.run(['ip', 'link', 'set', node, 'nomaster']));
+  await journal.fault(() => lab.run(['ip', 'link', 'set', node, 'nomaster']));
   await pause(FAULT_MS);
   await journal.works();
   await lab.run(['ip', 'link', 'set', node, 'master', 'hub']);
@@ -54,17 +68,14 @@ export async function cutOffNode({ lab, orders, journal }: Service): Promise<voi
 export async function rejectPeerPort({ lab, orders, journal }: Service): Promise<void> {
   const nft = (commands: string): Promise<string[]> =>
     Promise.all(NODES.map(node => lab.runOnNode(node, ['nft', commands])));
-  await journal.fault('takeover', () => nft(REJECT));
+  await journal.fault(() => nft(REJECT));
   await pause(FAULT_MS);
-  await journal.works();
-  journal.judge();
-  await eventually('one pod works alone, and the others report a problem', async () => {
-    const states = journal.states(await orders.pods());
-    assert.deepEqual(
-      states.filter(state => typeof state !== 'string'),
-      [1],
-    );
+  const pods = await orders.pods();
+  await eventually('one pod holds the lease, and the others are standbys', () => {
+    assert.deepEqual(journal.states(pods).sort(), [0, 0, 1]);
     return true;
   });
+  for (const pod of pods) await journal.works(pod);
+  journal.judge();
   await nft('delete table inet fault');
 }

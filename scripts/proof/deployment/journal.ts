@@ -15,16 +15,15 @@ interface Line
   readonly msg?: string;
 }
 
-/** A crash may repeat the run in progress. A takeover may also undo the runs and writes since the last checkpoint. */
+/** A fault may repeat the run in progress, as a later attempt. It never undoes a write. */
 interface Fault {
-  readonly kind: 'crash' | 'takeover';
   /** The times of the log lines that it may affect. */
   readonly from: number;
   readonly to: number;
 }
 
-/** The interval of checkpoints, and the time to save one. */
-const BEFORE_FAULT_MS = 15_000;
+/** For a run whose end was not yet recorded. */
+const BEFORE_FAULT_MS = 5000;
 /** For answers that were in flight. Less than the lease, so it excuses nothing that a successor did. */
 const AFTER_FAULT_MS = 5000;
 const PERIOD_MS = 2000;
@@ -35,7 +34,7 @@ const ERROR_LEVEL = 50;
 export class Journal {
   readonly #file: string;
   readonly #faults: Fault[] = [];
-  #writes: { writes?: number; writesLostInTakeover?: number } = {};
+  #writes = 0;
 
   constructor(checkpointDirectory: string) {
     this.#file = join(checkpointDirectory, 'journal');
@@ -71,24 +70,19 @@ export class Journal {
     );
   }
 
-  async fault(kind: Fault['kind'], inject: () => Promise<unknown>): Promise<void> {
+  async fault(inject: () => Promise<unknown>): Promise<void> {
     const from = Date.now() - BEFORE_FAULT_MS;
     await inject();
-    this.#faults.push({ kind, from, to: Date.now() + AFTER_FAULT_MS });
+    this.#faults.push({ from, to: Date.now() + AFTER_FAULT_MS });
   }
 
-  /** Throws if an acknowledged write is not among the stored keys, unless a takeover may have undone it. */
+  /** Throws if an acknowledged write is not among the stored keys. */
   async checkWrites(storedKeys: () => Promise<string[]>): Promise<void> {
     const writes = this.#lines().filter(({ what }) => what === 'wrote');
     const stored = new Set(await storedKeys());
     const lost = writes.filter(({ key }) => !stored.has(key));
-    const unexpected = lost.filter(line => !isAffected(line, 'takeover', this.#faults));
-    assert.equal(
-      unexpected.length,
-      0,
-      `${unexpected.length} lost writes: ${JSON.stringify(unexpected.slice(0, 5))}`,
-    );
-    this.#writes = { writes: writes.length, writesLostInTakeover: lost.length };
+    assert.equal(lost.length, 0, `${lost.length} lost writes: ${JSON.stringify(lost.slice(0, 5))}`);
+    this.#writes = writes.length;
   }
 
   /** Throws if a guarantee was broken, and returns the figures. */
@@ -100,7 +94,7 @@ export class Journal {
     return {
       ...judgeLock(lines),
       ...judgeRuns(lines, this.#faults),
-      ...this.#writes,
+      writes: this.#writes,
       errors: [...new Set(errors)],
     };
   }
@@ -139,8 +133,8 @@ function judgeLock(all: readonly Line[]) {
   return { lockHolds: lines.filter(({ what }) => what === 'holds').length };
 }
 
-function isAffected({ time }: Line, kind: Fault['kind'], faults: readonly Fault[]): boolean {
-  return faults.some(fault => fault.kind === kind && fault.from <= time && time <= fault.to);
+function isAffected({ time }: Line, faults: readonly Fault[]): boolean {
+  return faults.some(fault => fault.from <= time && time <= fault.to);
 }
 
 /** Each due time runs once and in order, except for the repeats that a fault allows. */
@@ -155,11 +149,8 @@ function judgeRuns(all: readonly Line[], faults: readonly Fault[]) {
       runs.push(run);
       continue;
     }
-    const isRetry = run.attempt > earlier.attempt && isAffected(earlier, 'crash', faults);
-    assert.ok(
-      isRetry || isAffected(earlier, 'takeover', faults),
-      `doubled: ${JSON.stringify([earlier, run])}`,
-    );
+    const isRetry = run.attempt > earlier.attempt && isAffected(earlier, faults);
+    assert.ok(isRetry, `doubled: ${JSON.stringify([earlier, run])}`);
   }
   for (const [i, run] of runs.slice(1).entries()) {
     const last = runs[i]!;

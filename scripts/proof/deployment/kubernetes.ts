@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import type { Lab } from '../lab/lab.ts';
 import { checkEntry, storedWrites, writeEntry } from './entry.ts';
-import { cutOffNode, killPod, rejectPeerPort } from './faults.ts';
+import { cutOffNode, deleteAllPods, killPod, rejectPeerPort } from './faults.ts';
 import { Orders } from './orders.ts';
 import { step } from './steps.ts';
 import { Traffic } from './traffic.ts';
@@ -13,6 +13,8 @@ export const STEPS = [
   'killed-pod',
   'cut-off-node',
   'rejected-port',
+  'two-replicas',
+  'one-replica',
   'scale',
   'crashing-release',
   'stuck-pod',
@@ -49,10 +51,18 @@ export async function liveOnKubernetes(lab: Lab, example: string, chosen: readon
   const scale = (count: number) => change(`scale to ${count}`, count, () => orders.scale(count));
 
   const service = { lab, orders, journal };
+  const withFew = async (count: number) => {
+    await scale(count);
+    await traffic.during(() => change('a rollout', count, () => orders.restart()));
+    await change('a forced deletion of all pods', count, () => deleteAllPods(service));
+    await change('a cut-off node', count, () => cutOffNode(service));
+  };
   const steps: Record<(typeof STEPS)[number], () => Promise<void>> = {
     'killed-pod': () => change('a killed pod', 3, () => killPod(service)),
     'cut-off-node': () => change('a cut-off node', 3, () => cutOffNode(service)),
     'rejected-port': () => change('a rejected peer port', 3, () => rejectPeerPort(service)),
+    'two-replicas': () => withFew(2),
+    'one-replica': () => withFew(1),
     async scale() {
       await traffic.during(async () => {
         for (const count of [1, 2, 5, 20, 2]) await scale(count);

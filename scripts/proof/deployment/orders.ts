@@ -69,6 +69,10 @@ export class Orders {
     return this.#kubectl('scale', 'deployment/orders', `--replicas=${count}`);
   }
 
+  deleteByForce(pods: readonly string[]): Promise<string> {
+    return this.#kubectl('delete', 'pods', ...pods, '--force', '--grace-period=0');
+  }
+
   async scaleToZero(): Promise<void> {
     await this.scale(0);
     await eventually('all pods have ended', async () => (await this.pods()).length === 0);

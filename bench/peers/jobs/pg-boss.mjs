@@ -11,6 +11,7 @@ export async function open({ connection, workerOptions }) {
       boss.work('jobs', workerOptions, jobs =>
         Promise.all(jobs.map(({ data }) => run(data))).then(() => {}),
       ),
+    store: data => boss.send('jobs', data, { startAfter: new Date(data.due) }),
     add: jobs =>
       boss.insert(
         'jobs',

@@ -189,13 +189,15 @@ describe('J3: checkpoints', () => {
     const [node] = await service.cluster(1);
     const checkpoints = [];
     for (let i = 0; i < 5; i++) {
+      // Two records, because the last one is never pruned.
+      await service.done(node.propose(1));
       await service.done(node.propose(1));
       await service.clock.advance(1500);
       checkpoints.push(service.store.newest);
     }
     await killAll(service, [node]);
     service.store.newest = checkpoints.at(-2)!;
-    expect(await service.sumOn((await service.cluster(1))[0])).toBe(5);
+    expect(await service.sumOn((await service.cluster(1))[0])).toBe(10);
   });
 
   test.each([

@@ -185,6 +185,10 @@ export class Incarnation {
     return (this.#isGuest ? this.#guest : this.#view).founded;
   }
 
+  get isStateReplaced(): boolean {
+    return this.#view.isReplaced;
+  }
+
   /** The newest committed configuration. */
   get membership(): MembershipVersion {
     return this.#newerOf(this.replica.membership.committedVersion());

@@ -246,6 +246,7 @@ export class Instance implements NodeReplica {
   }
 
   get #lacksState(): boolean {
+    if (this.#incarnation?.isStateReplaced) return true;
     return !isReadable(this.#core.state, this.driver.appliedIndex);
   }
 

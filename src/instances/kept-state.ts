@@ -5,7 +5,7 @@
 import { EMPTY_CONFIG, encodeAddressBook } from '../members/address-book.ts';
 import type { AnyStateMachine } from '../node/machine/state-machine.ts';
 import type { TypedMachine } from '../node/machine/typed-machine.ts';
-import { type LogIndex, NO_NODE, ORIGIN } from '../raft/types.ts';
+import { type LogId, type LogIndex, NO_NODE, ORIGIN } from '../raft/types.ts';
 import { CONFIG_DATA } from '../replica/driver/apply/apply-batch.ts';
 import { STATE_MARK } from '../replica/driver/apply/state-mark.ts';
 import type { Machine } from '../replica/driver/machine.ts';
@@ -20,6 +20,8 @@ export type KeptState = TypedMachine<AnyStateMachine>;
 export interface StateView extends Machine {
   /** The first index of the replica's cluster; 0 until the replica has its state. */
   founded: LogIndex;
+  /** The first snapshot has replaced the state, and restored() is yet to be called. A watcher can wake in between. */
+  readonly isReplaced: boolean;
 }
 
 const FOUNDED = 'founded';
@@ -34,8 +36,12 @@ export interface StateViewHost {
 }
 
 export function viewOf(state: KeptState, { restoring, restored }: StateViewHost): StateView {
+  let restoringTo: LogId | null = null;
   const view: StateView = {
     founded: 0,
+    get isReplaced() {
+      return view.founded === 0 && state.applied === restoringTo;
+    },
     durable: ORIGIN,
     get applied() {
       return view.founded === 0 ? ORIGIN : state.applied;
@@ -44,6 +50,7 @@ export function viewOf(state: KeptState, { restoring, restored }: StateViewHost)
     async restore(last, content) {
       const released = restoring();
       if (released !== null) await released;
+      restoringTo = last;
       await state.restore(last, content);
       const [kept] = state.bookkeeping(FOUNDED);
       view.founded = Number(new TextDecoder().decode(kept?.[1]));

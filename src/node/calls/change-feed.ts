@@ -24,6 +24,9 @@ export class ChangeFeed<Command, Result> {
   /** The open streams. One that was opened with `after` has the index up to which it needs no more changes. */
   readonly #streams = new Map<ChangeStream<Change<Command, Result>>, LogIndex | null>();
   readonly #history = new ChangeHistory();
+  /** The index of the last change that the streams have seen, and whether a restore has since passed over any. */
+  #lastChange: LogIndex | null = 0;
+  #hasSkipped = false;
   /** Null until the node has ended. */
   #end: { readonly error: KontikiError | null } | null = null;
 
@@ -56,6 +59,7 @@ export class ChangeFeed<Command, Result> {
       const reply = replies[i] as Uint8Array;
       if (!tookEffect(reply)) continue;
       this.#history.add(entry, reply);
+      this.#lastChange = entry.index;
       if (this.#streams.size === 0) continue;
       for (const [stream, position] of [...this.#streams]) {
         if (entry.index <= (position ?? pastIndex)) continue;
@@ -68,15 +72,20 @@ export class ChangeFeed<Command, Result> {
 
   /** Called after every restore. One that rebuilds the state from an older snapshot is followed by the same changes. */
   loaded(index: LogIndex, lastChange: LogIndex | null): void {
-    if (index > this.#history.end) this.#restartHistory(index, lastChange);
+    if (index <= this.#history.end) return;
+    this.#hasSkipped ||= lastChange !== this.#lastChange;
+    this.#restartHistory(index, lastChange);
   }
 
   /** Called when another member's snapshot has replaced the state. Fails the streams that have missed its commands. */
   restored(index: LogIndex, lastChange: LogIndex | null): void {
     // Only the state of another cluster can be behind the local one.
     const isOtherHistory = index < this.#history.end;
+    const hasSkipped = this.#hasSkipped || lastChange === null || lastChange !== this.#lastChange;
     for (const [stream, position] of [...this.#streams])
-      if (position === null || isOtherHistory) stream.fail(skipped(index));
+      if ((position === null && hasSkipped) || isOtherHistory) stream.fail(skipped(index));
+    this.#lastChange = lastChange;
+    this.#hasSkipped = false;
     this.#restartHistory(index, lastChange);
   }
 

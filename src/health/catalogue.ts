@@ -313,9 +313,9 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     severity: 'critical',
     impact: 'degraded',
     meaning:
-      'The checkpoint store has lost data in the last ten minutes. The running cluster saves its state again.',
+      'The checkpoint store has lost data in the last ten minutes. A cluster that was running saves its state again.',
     advice:
-      'Find what has dropped the tables, emptied the directory or restored the database. With no instance running, the state would have been lost.',
+      'Find what has dropped the tables, emptied the directory or restored the database. If no instance was running, the state is lost, and only a backup has it.',
   },
   LEASE_FAILING: {
     only: 'library',

@@ -29,6 +29,8 @@ export interface FirstStateHost extends Omit<RestoreHost, 'discarding'> {
   needsJournal(): boolean;
   readonly log: Log;
   alarm(text: string): void;
+  /** The new cluster lacks writes of the journal, because there is no checkpoint at all. */
+  checkpointWasLost(text: string): void;
 }
 
 export class FirstState {
@@ -64,7 +66,7 @@ export class FirstState {
 
   /** Succeeds only if the store has nothing newer than what was loaded. Never rejects. */
   async claim(plan: BootstrapPlan, replacesUpTo: CheckpointVersion): Promise<SaveOutcome> {
-    const { checkpoints, journal, machine, log, alarm } = this.#host;
+    const { checkpoints, journal, machine, log, alarm, checkpointWasLost } = this.#host;
     const { checkpoint, head, gap } = this.#loaded!;
     if (!plan.hasJournal) {
       const image = () =>
@@ -75,7 +77,7 @@ export class FirstState {
       if (!(await journal!.append({ ...fenceAfter(head, plan.cluster), entries: [] })))
         return 'conflict';
       if (gap !== null && (plan.source !== 'memory' || machine.applied.index < gap.last))
-        alarm(gapText(gap));
+        (checkpoint === null ? checkpointWasLost : alarm)(gapText(gap));
       return 'saved';
     } catch (error) {
       log('warn', `the journal in the checkpoint store takes no record: ${messageOf(error)}`);

@@ -65,7 +65,7 @@ export class StoreHost {
   readonly #host: StoreHostParts;
   readonly #journalStore: JournalStore | null;
   readonly #mailboxes: Mailboxes | null = null;
-  #lostDataAt = Number.NEGATIVE_INFINITY;
+  #loss: { readonly at: number; readonly text: string } | null = null;
   #isStopped = false;
 
   constructor(host: StoreHostParts) {
@@ -93,6 +93,7 @@ export class StoreHost {
     this.firstState = new FirstState({
       ...{ ...common, journal, writesJournal },
       needsJournal: () => this.lease?.view.needsJournal === true,
+      checkpointWasLost: text => this.#reportLoss(text),
       isStopped: () => this.#isStopped,
     });
     if (settings.lease === undefined) return;
@@ -151,7 +152,7 @@ export class StoreHost {
         'STANDBY',
         unanswered.length > 0 && `these listed instances do not answer: ${unanswered.join(', ')}`,
       ),
-      ...localProblem('STORE_LOST_DATA', this.#hasLostData && STORE_LOST_DATA),
+      ...localProblem('STORE_LOST_DATA', this.#recentLoss),
       ...localProblem('LEASE_FAILING', this.lease?.alarm),
       ...localProblem('LEASE_EXPIRED', isExpired && LEASE_EXPIRED),
       ...localProblem('LOCKS_DELAYED', lockWaitMs > 0 && lockWaitText(lockWaitMs)),
@@ -307,13 +308,18 @@ export class StoreHost {
     return this.#host.core().status.promisedCluster === 0 && !this.lease!.view.isHeldWithoutJournal;
   }
 
-  get #hasLostData(): boolean {
-    return this.#host.clock.now() - this.#lostDataAt < LOST_DATA_MS;
+  get #recentLoss(): string | null {
+    const loss = this.#loss;
+    return loss !== null && this.#host.clock.now() - loss.at < LOST_DATA_MS ? loss.text : null;
+  }
+
+  #reportLoss(text: string): void {
+    if (this.#recentLoss !== text) this.#host.alarm(text);
+    this.#loss = { at: this.#host.clock.now(), text };
   }
 
   #storeLostData(): void {
-    if (!this.#hasLostData) this.#host.alarm(STORE_LOST_DATA);
-    this.#lostDataAt = this.#host.clock.now();
+    this.#reportLoss(STORE_LOST_DATA);
     this.checkpoints.forgetSaved();
     this.journal?.forgetStore();
   }

@@ -72,6 +72,8 @@ export interface CheckpointStore extends Pick<BackupStore, 'load'> {
   appendJournal?(record: JournalRecord, options: StoreCallOptions): Promise<boolean>;
   /** Deletes the records below this sequence number, but never the last record. */
   pruneJournal?(before: number, options: StoreCallOptions): Promise<void>;
+  /** Whether load() would return anything. With a journal, the leader asks every few seconds, and saves a missing checkpoint again. */
+  hasCheckpoint?(options: StoreCallOptions): Promise<boolean>;
   /** Adds a message to the mailbox with this name, for the calls of standbys. A store has both message methods or neither. */
   sendMessage?(mailbox: string, data: Uint8Array, options: StoreCallOptions): Promise<void>;
   /** Removes and returns the messages of a mailbox, those of one sender in order. No message is ever returned twice. */

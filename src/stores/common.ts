@@ -5,7 +5,12 @@ import type { CheckpointStore, JournalRecord, StoredLease } from './checkpoint-o
 
 export type JournalMethods = Pick<
   CheckpointStore,
-  'loadJournal' | 'appendJournal' | 'pruneJournal' | 'sendMessage' | 'takeMessages'
+  | 'loadJournal'
+  | 'appendJournal'
+  | 'pruneJournal'
+  | 'hasCheckpoint'
+  | 'sendMessage'
+  | 'takeMessages'
 >;
 
 /** One call of loadJournal() returns no more records once it has this many, or this size. */

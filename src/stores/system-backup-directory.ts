@@ -83,6 +83,7 @@ export function backupDirectory(path: string): DirectoryStore {
     loadJournal: (after, options) => loadJournal(dir, after, options?.signal),
     appendJournal: (record, options) => appendJournal(dir, record, options?.signal),
     pruneJournal: (before, options) => pruneJournal(dir, before, options?.signal),
+    hasCheckpoint: async () => (await restorable(dir)).length > 0,
     sendMessage: (mailbox, data, options) => sendMessage(dir, mailbox, data, options?.signal),
     takeMessages: (mailbox, options) => takeMessages(dir, mailbox, options?.signal),
   };

@@ -72,6 +72,10 @@ export function journalMethods({ prefix, service, run, slowly }: JournalAccess):
         call?.signal,
       );
     },
+    async hasCheckpoint(call) {
+      const sql = `SELECT 1 FROM ${prefix}kontiki_checkpoints WHERE service = ${service}`;
+      return (await slowly(sql, call?.signal)).length === 1;
+    },
     async sendMessage(mailbox, data, call) {
       checkMailbox(mailbox);
       const values = `${service}, '${mailbox}', '${crypto.randomUUID()}', ${bytes(data)}`;

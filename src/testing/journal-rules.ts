@@ -49,6 +49,14 @@ export const JOURNAL_RULES: Readonly<Record<string, Rule>> = {
       );
     }
   },
+  'hasCheckpoint() agrees with load()': async (a, b) => {
+    if (b.store.hasCheckpoint === undefined) return;
+    const ask = () => b.store.hasCheckpoint!({ signal: b.signal });
+    await append(a, record(1));
+    same('hasCheckpoint() of a store with only a journal', await ask(), false);
+    await a.save([1, 1]);
+    same('hasCheckpoint() after a save', await ask(), true);
+  },
   'an aborted appendJournal() changes nothing': async (a, b) => {
     await rejects(
       'appendJournal()',

@@ -33,6 +33,7 @@ function correct(data: Data): Store {
       return true;
     },
     saveAside: async () => {},
+    hasCheckpoint: async () => data.saved !== undefined,
     loadJournal: async after =>
       after === 'last'
         ? journal().slice(-1)

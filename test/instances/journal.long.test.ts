@@ -216,6 +216,27 @@ describe('J3: checkpoints', () => {
     expect(await service.sumOn((await service.cluster(1))[0])).toBe(3);
   });
 
+  test('a store that has lost only the checkpoint is saved again, and reported', async () => {
+    const service = new JournaledService();
+    const [node] = await service.cluster(1);
+    await service.done(node.propose(1));
+    service.store.newest = null;
+    await service.clock.advance(4000);
+    expect(problemsOf(node)).toEqual(['STORE_LOST_DATA']);
+    await service.done(node.propose(2));
+    await killAll(service, [node]);
+    expect(await service.sumOn((await service.cluster(1))[0])).toBe(3);
+  });
+
+  test('a cluster that finds a journal without a checkpoint reports the loss', async () => {
+    const service = new JournaledService();
+    const [node] = await service.cluster(1);
+    await service.done(node.propose(1));
+    await killAll(service, [node]);
+    service.store.newest = null;
+    expect(problemsOf((await service.cluster(1))[0])).toEqual(['STORE_LOST_DATA']);
+  });
+
   test('an emptied journal is noticed at the next write', async () => {
     const service = new JournaledService();
     const [node] = await service.cluster(1);

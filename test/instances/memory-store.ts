@@ -67,6 +67,7 @@ export class StoreWithLease extends Store {
           return this.fault === 'slow to confirm' ? new Promise(() => {}) : isSaved;
         },
         pruneJournal: before => reach(true).then(() => this.journal!.prune(before)),
+        hasCheckpoint: () => reach(false).then(() => this.newest !== null),
         sendMessage: (mailbox, data) => reach(true).then(() => this.journal!.send(mailbox, data)),
         takeMessages: mailbox => reach(true).then(() => this.journal!.take(mailbox)),
       }),

@@ -92,6 +92,21 @@ test.each(['close', 'kill'] as const)(
   },
 );
 
+test.each(['close', 'kill'] as const)(
+  'the changes() of a standby go on through a %s of the holder',
+  async end => {
+    const { service, holder, standby } = await withStandby();
+    const changes = standby.changes();
+    await service.done(holder.propose(2));
+    await service.clock.advance(1000);
+    void holder[end]();
+    await service.clock.advance(20_000);
+    await service.done(standby.propose(3));
+    const seen = [await changes.next(), await changes.next()];
+    expect(seen.map(({ value }) => value?.command)).toEqual([2, 3]);
+  },
+);
+
 test('a standby that discovery comes to list joins the cluster, and keeps its lock', async () => {
   const { service, holder, standby } = await withStandby();
   const lock = await service.done(standby.lock('a'));
@@ -159,5 +174,5 @@ test('a holder without standbys makes few calls', async () => {
   await service.clock.advance(10_000);
   const { calls } = holder.store;
   await service.clock.advance(60_000);
-  expect(holder.store.calls - calls).toBeLessThanOrEqual(60 * 2 + 30 + 3);
+  expect(holder.store.calls - calls).toBeLessThanOrEqual(60 * 2 + 30 + 24 + 3);
 });

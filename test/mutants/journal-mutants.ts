@@ -60,6 +60,12 @@ export const JOURNAL_MUTANTS: readonly DirectedMutant[] = [
     [JOURNAL, 'before the newest'],
   ),
   bug(
+    'lost-checkpoint-goes-unnoticed',
+    'J3: the leader appends to a journal whose checkpoint is gone',
+    ['instances/journal/host', 'isMissing && writer', 'false && writer'],
+    [JOURNAL, 'only the checkpoint'],
+  ),
+  bug(
     'lost-lease-goes-unnoticed',
     'J3: an idle cluster does not save its state into an emptied store',
     ['instances/lease/core', 'isOwn && revision < seen.revision', 'false'],

@@ -28,6 +28,8 @@ export interface JournalHostParts {
 }
 
 const CHECKPOINT_RETRY_MS = 1000;
+/** As a fraction of `leaseMs`. */
+const CHECKPOINT_CHECK = 0.25;
 const ALARM_EVERY_MS = 60_000;
 
 export class JournalHost {
@@ -36,6 +38,7 @@ export class JournalHost {
   #wasLeader = false;
   /** Since when this leader fails to reach a store that another voter reaches. */
   #cutOffAt: number | null = null;
+  #nextCheckAt = 0;
   #alarmedAt = Number.NEGATIVE_INFINITY;
 
   constructor(parts: JournalHostParts) {
@@ -93,6 +96,7 @@ export class JournalHost {
     // After an upgrade, the first record must not wait for the first write.
     if (this.#writer === null) this.commitLimit(incarnation(), driver.appliedIndex);
     this.#writer?.tick();
+    void this.#checkCheckpoint();
     this.#handOverIfCutOff();
     const [problem] = this.problems;
     if (problem === undefined || clock.now() - this.#alarmedAt < ALARM_EVERY_MS) return;
@@ -122,6 +126,17 @@ export class JournalHost {
 
   #isUsedBy({ firstIndex, formats }: Incarnation): boolean {
     return this.#parts.store.isAvailable && firstIndex !== 0 && supports(formats, 'storeJournal');
+  }
+
+  /** J3. The journal is useless without the checkpoint that it continues, and no append would notice its loss. */
+  async #checkCheckpoint(): Promise<void> {
+    const { clock, leaseMs, store, storeLostData } = this.#parts;
+    const writer = this.#writer;
+    if (!writer?.isCurrent || clock.now() < this.#nextCheckAt) return;
+    this.#nextCheckAt = Number.POSITIVE_INFINITY;
+    const isMissing = await store.lacksCheckpoint();
+    this.#nextCheckAt = clock.now() + CHECKPOINT_CHECK * leaseMs;
+    if (isMissing && writer === this.#writer && this.#wasLeader) storeLostData();
   }
 
   /** A fresh lease then shows that another voter reaches the store. */

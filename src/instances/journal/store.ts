@@ -54,6 +54,12 @@ export class JournalStore {
     throw new Error('appendJournal() must compare the sequence number, and return true or false');
   }
 
+  /** False also if the store can't tell, or fails: the other calls report that. */
+  async lacksCheckpoint(): Promise<boolean> {
+    const ask = async (signal: AbortSignal) => this.#store.hasCheckpoint?.({ signal });
+    return (await this.#calls.limited(ask, PAGE_MS).catch(() => true)) === false;
+  }
+
   /** Never rejects: the next checkpoint prunes again. */
   async prune(before: number): Promise<void> {
     const prune = (signal: AbortSignal) => this.#store.pruneJournal!(before, { signal });

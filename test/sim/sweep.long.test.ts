@@ -10,14 +10,12 @@ import {
 
 /** What speaks only when something is broken, and what other stacks look at. */
 const ELSEWHERE =
-  /^(A-24 undecided|history|caughtUp|repair|A-30|A-3[2-37-9]|A-4[0-5]|A-51|A-53|corruption|own|once|answer|intime|changes|stopped|holder|due|map|founding|handOver|settles|declared|flapping|resized|restored|snapshotIsolated|noLoss|outage)$/;
+  /^(A-24 undecided|history|caughtUp|repair|A-30|A-3[2-37-9]|A-4[0-5]|A-51|A-53|corruption|own|once|answer|intime|changes|stopped|holder|due|map|founding|handOver|settles|declared|flapping|reportedLoss|chosenBackup|resized|restored|snapshotIsolated|noLoss|outage)$/;
 const OF_SERVERS = [
   'access',
   'released',
   'oneCluster',
   'announcedLoss',
-  'reportedLoss',
-  'chosenBackup',
   'lastBackup',
   'retention',
   'ownData',
@@ -53,6 +51,13 @@ describe('a sweep', () => {
     const summary = await sweep({ first: 1, last: 2, createWorkload: workloadFor('core'), plan });
     expect(summary.failures).toEqual([]);
     for (const id of OF_SERVERS) expect(summary.checks[id] ?? 0, id).toBeGreaterThan(0);
+  });
+
+  test('seeds that restore on purpose check the chosen backup', { timeout: 120_000 }, async () => {
+    const plan = { nodes: 1, durationMs: 1000, classes: ['restoreOnPurpose'] } as const;
+    const summary = await sweep({ first: 1, last: 4, createWorkload: workloadFor('core'), plan });
+    expect(summary.failures).toEqual([]);
+    expect(summary.checks['chosenBackup']).toBeGreaterThan(0);
   });
 
   test('30 seeds with the key-value store break nothing', { timeout: 120_000 }, async () => {

@@ -212,7 +212,7 @@ describe('a core that halts', () => {
     expect(error!.message).toContain('add it again with an empty data directory');
     expect(transport.sent).toEqual([]);
     expect(outcome.error?.code).toBe('STOPPED');
-    expect(store.disk.condemned).toBe(error!.text);
+    expect(store.disk.condemned).toBe(error!.message);
   });
 
   test('because a term has two leaders stops the node and leaves its data alone', async () => {

@@ -61,8 +61,8 @@ describe.each(RELEASED)('of %s', commit => {
       if (!line.includes('watch')) said.push(await client.ended());
     }
     expect(said[0]).toBe('OK\n');
-    const appends = linesOf(commit, 'client.sh').some(line => line.includes('append'));
-    expect(said).toContain(appends ? 'greeting\nhello, world\n' : 'greeting\nhello\n');
+    const appendsFirst = /append greeting.*get greeting/.test(linesOf(commit, 'client.sh').join());
+    expect(said).toContain(appendsFirst ? 'greeting\nhello, world\n' : 'greeting\nhello\n');
     expect(said.at(-1)).toMatch(/healthy/);
     if (commit !== '18599c6') expect(said).toContain('backup\n');
     if (commit === '9cc92a9') await clientPrograms(commit, ports);

@@ -20,7 +20,7 @@ function leadsSomewhere(page: string, link: string): boolean {
 test.each(PAGES)('the links, files and scripts that %s names are there', page => {
   const { scripts } = JSON.parse(textOf('package.json'));
   const files = found(page, /[` ]((?:src|test|docs|scripts|examples)\/[\w./-]+\.(?:ts|mjs|md))\b/g);
-  const benches = found(page, /npm run bench -- (\w+)/g).map(name => `bench/${name}.ts`);
+  const benches = found(page, /npm run bench -- (\w[\w-]*)/g).map(name => `bench/${name}.ts`);
   expect([
     ...found(page, /\]\((?!https?:)([^)\s]+)\)/g).filter(link => !leadsSomewhere(page, link)),
     ...[...files, ...benches].filter(file => !existsSync(file) && file !== 'test/stock.test.ts'),

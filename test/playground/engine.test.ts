@@ -2,6 +2,7 @@
 
 import { describe, expect, test } from 'vitest';
 import { Raft } from '../../src/raft/raft.ts';
+import { concedes } from '../../ui/engine/departures.ts';
 import type { Frame } from '../../ui/engine/frame.ts';
 import { prepare } from '../../ui/engine/lesson.ts';
 import { Player } from '../../ui/engine/player.ts';
@@ -58,6 +59,33 @@ describe('lessons', () => {
     const seen = [0];
     while (seen.at(-1)! < stops.at(-1)!) seen.push(open.forward('turn').frame.n);
     expect(seen).toEqual(expect.arrayContaining([...stops]));
+  });
+
+  test('at the ties of the split vote both are still candidates, as in the paper', () => {
+    for (const stop of [2, 3]) {
+      const roles = atStop('split-vote', stop).servers.map(({ role }) => role);
+      expect(roles).toEqual(['candidate', 'follower', 'candidate', 'follower']);
+    }
+  });
+
+  test('a step down without a higher term or a leader is marked, or cites the dissertation', () => {
+    const marked = SOUND.flatMap(({ id }) => {
+      const open = player(id);
+      const steps = Array.from(
+        { length: open.shown.stops.at(-1)! },
+        (_, n) => open.go(n + 1).steps.at(-1)!,
+      );
+      const beyondFigure2 = steps.filter(
+        ({ was, now, rules }) =>
+          now?.role === 'follower' &&
+          was?.term === now.term &&
+          was.role !== 'follower' &&
+          !rules.some(({ rule }) => rule === 'Cand3' || rule.startsWith('§')),
+      );
+      expect(steps.filter(concedes)).toEqual(beyondFigure2);
+      return beyondFigure2.map(() => id);
+    });
+    expect([...new Set(marked)]).toEqual(['split-vote', 'figure-8', 'figure-8-e']);
   });
 
   // The words name servers: when these pictures change, read the lessons again before `vitest -u`.

@@ -42,19 +42,20 @@ const election: Lesson = {
   ],
 };
 
-const tie = all(
-  ({ servers }) => servers.filter(s => s.votedFor === 1).length === 2,
-  ({ servers }) => servers.every(s => s.votedFor !== 0 && s.role !== 'candidate'),
-);
+/** Two candidates have two votes each. The stop comes before their last refusals, at which the core would concede. */
+const tie: Until = ({ servers }) =>
+  servers.filter(({ role, votes }) => role === 'candidate' && votes.length === 2).length === 2;
+
+const thirdTerm: Until = ({ servers }) => servers.some(({ term }) => term === 3);
 
 const splitVote: Lesson = {
   id: 'split-vote',
-  settings: { servers: 4, seed: 20 },
+  settings: { servers: 4, seed: 23 },
   scenes: [
     { acts: [to(1, 'timeout'), to(3, 'timeout')] },
     { until: tie },
     { acts: [to(1, 'timeout'), to(3, 'timeout')], until: tie },
-    { until: campaigns },
+    { until: thirdTerm },
     { until: leads() },
   ],
 };

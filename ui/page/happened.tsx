@@ -3,6 +3,7 @@
 import { useComputed } from '@preact/signals';
 import type { Citation } from '../../src/raft/trace.ts';
 import { type BrokenRule, DISOBEYED } from '../broken.ts';
+import { concedes } from '../engine/departures.ts';
 import type { Step } from '../engine/frame.ts';
 import { Facts } from './facts.tsx';
 import { clock } from './journey.ts';
@@ -64,6 +65,16 @@ function Cited({ rule, note }: Citation) {
   );
 }
 
+function Conceded({ note }: Citation) {
+  const { remark, ui } = words.value;
+  return (
+    <li class="departs">
+      <small>{ui.departs}</small>
+      {ui.concedes} <q>{remark(note, nameOf)}</q>
+    </li>
+  );
+}
+
 /** How the core begins what it finds wrong with itself. */
 const ASSERTED = /^raft: .*does not: /;
 
@@ -82,9 +93,10 @@ function Newest({ step }: { step: Step }) {
       <Facts facts={facts} />
       {cause.kind !== 'line' && <Facts facts={changesOf(step)} />}
       <ul class="rules">
-        {step.rules.map((citation, i) => (
-          <Cited key={`${i}/${citation.rule}`} {...citation} />
-        ))}
+        {step.rules.map((citation, i) => {
+          const Rule = citation.rule === 'Cand4' && concedes(step) ? Conceded : Cited;
+          return <Rule key={`${i}/${citation.rule}`} {...citation} />;
+        })}
       </ul>
       {step.failure !== null && (
         <p class="broken">

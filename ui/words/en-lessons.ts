@@ -102,7 +102,9 @@ export const EN_LESSONS: Readonly<Record<string, LessonWords>> = {
           why: 'A majority of four is three. This term will have no leader, and that is allowed.',
         },
       },
-      { say: 'A tie: two votes each. Term 1 ends without a leader. All that is lost is time.' },
+      {
+        say: 'A tie: two votes each, and no vote is left. In the paper both stay candidates until their timers run out. Term 1 has no leader, and all that is lost is time.',
+      },
       {
         say: 'We made the timers of S1 and S3 end together once more, and the same thing happened in term 2. If both always waited equally long, this could go on for ever.',
         ask: {
@@ -116,7 +118,9 @@ export const EN_LESSONS: Readonly<Record<string, LessonWords>> = {
           why: 'The timeouts are spread far wider than a message takes. Soon one server is early enough to collect its votes before anybody else wakes up.',
         },
       },
-      { say: 'This time chance decided. S2 woke up well before the others.' },
+      {
+        say: 'This time chance decided. S2 woke up well before the others. Unlike in the paper, S1 and S3 are followers already: Kontiki lets a candidate give up once it can no longer win.',
+      },
       {
         say: 'It has its majority before another timer runs out. Randomness is simple, and it is enough.',
       },

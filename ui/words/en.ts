@@ -235,6 +235,9 @@ export const EN: Words = {
     figure13: 'Rule of the paper, Figure 13',
     thesis: 'The Raft dissertation,',
     disobeyed: 'The rule is taken out here',
+    departs: 'Here Kontiki differs from the paper',
+    concedes:
+      'A candidate that can no longer win becomes a follower at once. In Figure 2 it stays a candidate until its timer runs out or a leader appears.',
     stop: 'Stop',
     keys: '→ next · ← back · with Shift a small step · space play · Home beginning · 1 to 9 choose a server, then c crash, r restart, t time out, x cut off, w write · l lessons',
   },

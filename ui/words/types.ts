@@ -183,4 +183,6 @@ export type UiWord =
   | 'figure13'
   | 'thesis'
   | 'disobeyed'
+  | 'departs'
+  | 'concedes'
   | 'stop';

@@ -228,6 +228,9 @@ export const ZH: Words = {
     figure13: '论文图 13 的规则',
     thesis: 'Raft 博士论文',
     disobeyed: '这里的规则已被去掉',
+    departs: '此处 Kontiki 与论文不同',
+    concedes:
+      '已不可能当选的候选人立即变回跟随者。而在图 2 中，它仍是候选人，直到计时器到期或出现领导者。',
     stop: '进度',
     keys: '→ 下一步 · ← 后退 · 按住 Shift 单步 · 空格 播放 · Home 回到开头 · 1 到 9 选择服务器，再按 c 崩溃、r 重启、t 超时、x 隔离、w 写入 · l 课程',
   },

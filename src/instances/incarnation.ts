@@ -124,6 +124,7 @@ export class Incarnation {
       page: () => this.membership,
       founded: () => this.#view.founded,
       clients: this.#clientLinks.clients,
+      clientFormats: this.#clientLinks.formats,
       // A client that gets no updates looks for the cluster that has the lease.
       servesClients: () => host.lease?.mayAcknowledge !== false,
     });

@@ -47,6 +47,10 @@ const FIRST_FORMAT = {
   lastChange: 7,
   /** Instances: the journal in the checkpoint store, and locks that outlast a takeover. */
   storeJournal: 7,
+  /** Schedules: one entry for many due times, one for a run's lock and start, and one for its end and the release. */
+  combinedRunCommands: 7,
+  /** The binary form of lock commands, and of the messages between guests and their leader. */
+  binaryCommands: 7,
 } as const;
 
 export type Feature = keyof typeof FIRST_FORMAT;

@@ -123,7 +123,8 @@ export class NodeRuntime<M extends AnyStateMachine> {
       hasStamps: () => supports(this.replica.membership.formats, 'commandStamps'),
     });
     this.commands = new TypedDriver(this.driver, result, clock, gate);
-    const propose = proposerFor(this.commands, sink => this.meter.timed(sink));
+    const isBinary = () => supports(this.replica.membership.formats, 'binaryCommands');
+    const propose = proposerFor(this.commands, sink => this.meter.timed(sink), isBinary);
     const canBatch = () => supports(this.replica.membership.formats, 'batchedRenewals');
     const host = () =>
       supports(this.replica.membership.formats, 'nodeNames') ? parts.name : undefined;
@@ -144,6 +145,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
       isLeader: () => this.driver.isLeader,
       isUpgraded: () => supports(this.replica.membership.formats, 'jobRuns'),
       hasFormat6: () => supports(this.replica.membership.formats, 'extendedSchedules'),
+      canCombine: () => supports(this.replica.membership.formats, 'combinedRunCommands'),
     });
     this.#monitor = new NodeMonitor({
       ...parts,

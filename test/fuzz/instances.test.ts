@@ -116,6 +116,46 @@ fuzz('message between a guest and its leader', {
   },
 });
 
+const claim = { do: 'claim', name: 'l', id: '1/a', ttlMs: 1000, host: 'h' } as const;
+const BINARY_LETTERS: readonly GuestMessage[] = [
+  { kind: 'call', id: '1/1', request: { do: 'propose' }, timeoutMs: 5000 },
+  { kind: 'clientCall', id: '1/1', request: { do: 'propose' }, timeoutMs: 5000 },
+  { kind: 'applied', id: '1/1', index: 2 ** 50, term: 1, sharedIndex: 0 },
+  {
+    ...{ kind: 'news', term: 1, founded: 1, after: 1, page: null },
+    notes: [
+      { index: 2, term: 1, note: { kind: 'lock', order: claim } },
+      { index: 3, term: 1, note: { kind: 'lock', order: { do: 'renewMany', tokens: [2] } } },
+      { index: 4, term: 1, note: { kind: 'schedule', order: { do: 'pause', name: 's' } } },
+    ],
+  },
+];
+
+const binaryOf = (letter: GuestMessage) => ({
+  ...encodeGuestMessage(CLUSTER, letter, NO_DATA, true),
+  from: 1,
+  to: 2,
+});
+
+test('messages are read as they were sent, whether or not they have a binary form', () => {
+  for (const letter of [...LETTERS, ...BINARY_LETTERS])
+    expect(decodeGuestMessage(CLUSTER, binaryOf(letter))?.[0]).toEqual(letter);
+});
+
+fuzz('binary message between a guest and its leader', {
+  inputs: 1500,
+  make(mutator) {
+    const message = binaryOf(mutator.pick(BINARY_LETTERS));
+    const [head, body] = message.proposals;
+    const data = Buffer.from(mutator.text(Buffer.from(head!.data).toString('latin1')), 'latin1');
+    return { ...message, proposals: [{ ...head!, data }, body!] };
+  },
+  parse(message) {
+    const content = decodeGuestMessage(CLUSTER, message);
+    return content && receive(content[0]);
+  },
+});
+
 const CALLS = encodeStandbyMessage({
   header: {
     from: 1,

@@ -7,9 +7,11 @@ import { expect, test } from 'vitest';
 import { jsonCodec } from '../../src/base/json-codec.ts';
 import { LockTable } from '../../src/coordination/locks/lock-table.ts';
 import { MapTable } from '../../src/coordination/maps/map-table.ts';
+import type { CombinedCommand } from '../../src/coordination/schedules/combined-commands.ts';
 import type { ScheduleCommand } from '../../src/coordination/schedules/commands.ts';
 import { intervalExpression } from '../../src/coordination/schedules/interval.ts';
 import { ScheduleTable } from '../../src/coordination/schedules/schedule-table.ts';
+import type { Run } from '../../src/coordination/schedules/state.ts';
 import { STORED_SCHEDULES } from '../../src/coordination/schedules/stored/image.ts';
 import { parseUpsert } from '../../src/coordination/schedules/stored/options.ts';
 import { systemCalendar } from '../../src/coordination/system-calendar.ts';
@@ -24,6 +26,7 @@ import { encodeMember } from '../../src/etcd/member/members.ts';
 import { localProblem } from '../../src/health/problems.ts';
 import { MapReader } from '../../src/instances/clients/map-reader.ts';
 import { encodeStatus, type InstanceStatus } from '../../src/instances/core/status.ts';
+import { encodeBinary } from '../../src/instances/guests/binary-messages.ts';
 import type { GuestMessage } from '../../src/instances/guests/messages.ts';
 import { encodeRecord } from '../../src/instances/journal/record.ts';
 import { encodeLease, NO_LEASE } from '../../src/instances/lease/record.ts';
@@ -38,6 +41,7 @@ import { type Lineage, parseLineage } from '../../src/members/lineage.ts';
 import type { BackupHeader } from '../../src/node/backups/format.ts';
 import { encodeChecksumFile } from '../../src/node/consistency/result-checksums.ts';
 import {
+  binaryCommandData,
   fencedData,
   type InternalCommand,
   internalCommandData,
@@ -297,6 +301,28 @@ function storedSamples(): (string | Uint8Array)[] {
   ];
 }
 
+const COMBINED_COMMANDS: readonly CombinedCommand[] = [
+  { do: 'dueMany', commands: [{ do: 'due', name: 's', term: 1, from: 2, until: 4, times: [3] }] },
+  { do: 'take', name: 's', id: '1/a', ttlMs: 1000, due: 3, attempts: 0, node: 1, start },
+  { do: 'finish', name: 's', token: 2, due: 3, end: 'failed', error: 'e', report },
+];
+
+const BINARY_LOCK_COMMANDS: readonly InternalCommand[] = [
+  { kind: 'lock', order: { do: 'claim', name: 'é', id: '1/a', ttlMs: 1000, host: 'h' } },
+  { kind: 'lock', order: { do: 'release', name: 'l', id: '1/a' } },
+  { kind: 'lock', order: { do: 'renewMany', tokens: [7, 300] } },
+];
+
+const BINARY_GUEST_MESSAGES: readonly GuestMessage[] = [
+  { kind: 'call', id: '1/1', request: { do: 'propose' }, timeoutMs: 5 },
+  { kind: 'clientCall', id: '1/1', request: { do: 'propose' }, timeoutMs: 5 },
+  { kind: 'applied', id: '1/1', index: 4, term: 2, sharedIndex: 3 },
+  {
+    ...{ kind: 'news', term: 1, founded: 2, after: 3, page: null },
+    notes: [{ index: 4, term: 1, note: BINARY_LOCK_COMMANDS[1]! }],
+  },
+];
+
 /** The records of the schedules and their workers after the first `count` of JOB_COMMANDS. */
 function jobImages(count: number): Uint8Array[] {
   const table = new ScheduleTable();
@@ -328,6 +354,10 @@ function accessRecords(): Uint8Array[] {
 
 const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
   'internal command': INTERNAL_COMMANDS.map(internalCommandData),
+  'combined schedule command': COMBINED_COMMANDS.map(order => JSON.stringify(order)),
+  'taken run': [JSON.stringify({ taken: { request: '1/a', token: 2 } } satisfies Partial<Run>)],
+  'binary lock command': BINARY_LOCK_COMMANDS.map(note => binaryCommandData(note)!),
+  'binary guest message': BINARY_GUEST_MESSAGES.map(message => encodeBinary(message)!),
   'command prefix': [
     fencedData(bytes, { name: 'l', token: 1 }),
     tracedData(bytes, {

@@ -4,7 +4,7 @@ import { type Clock, pause } from '../../base/clock.ts';
 import { KontikiError, TRANSIENT_CODES } from '../../base/errors.ts';
 import type { LockDelay } from '../../base/lock-delay.ts';
 import { lockLostMessage } from './lock.ts';
-import type { LockCommand, LockTable } from './lock-table.ts';
+import type { LockClaim, LockCommand, LockTable } from './lock-table.ts';
 import { type Grantor, RENEWALS_PER_TTL, RETRY_MS, RenewedGrant } from './renewed-grant.ts';
 
 export interface LockRequestHost {
@@ -20,6 +20,9 @@ export interface LockRequestHost {
   renew(request: LockRequest): Promise<boolean>;
   ended(id: string): void;
 }
+
+/** Proposes a command that claims a lock among other things. Resolves to the token, or to 0 if the lock was not free. */
+export type ProposeClaim = (claim: LockClaim, timeoutMs: number) => Promise<number>;
 
 /**
  * A claim that has timed out is probably in the log of an overloaded cluster. Retries at a fixed rate would keep the
@@ -84,21 +87,45 @@ export class LockRequest {
     }
   }
 
+  /** Asks for the lock without waiting for another holder. The grant fails unless the lock is held afterwards. */
+  async take(propose: ProposeClaim, mayRetry: () => boolean): Promise<void> {
+    const { table, delay } = this.#host;
+    try {
+      do await this.#enqueue(mayRetry, propose);
+      while (this.#lastError !== null);
+      if (table.isHeldBy(this) && !delay?.(this.ttlMs) && this.grant.hold()) return;
+      this.fail(this.#lostError('was not granted'));
+    } catch (error) {
+      this.fail(error as Error);
+    }
+  }
+
+  /** Ends the request, because a command that releases it was just proposed. Its promise never rejects. */
+  releasedBy(proposed: Promise<unknown>): void {
+    void this.grant.release(proposed.then(() => this.#host.ended(this.id)));
+  }
+
+  #lostError(why: string): KontikiError {
+    return new KontikiError('LOCK_LOST', 'not-applied', lockLostMessage(this.name, why));
+  }
+
   #grantor(): Grantor {
     return {
       clock: this.#host.clock,
       renew: () => this.#renew(),
       release: () => this.#dequeue().then(() => this.#host.ended(this.id)),
-      lostError: why =>
-        new KontikiError('LOCK_LOST', 'not-applied', lockLostMessage(this.name, why)),
+      lostError: why => this.#lostError(why),
       changed: () => this.#wake(),
     };
   }
 
-  async #enqueue(mayWait: () => boolean): Promise<void> {
+  async #enqueue(
+    mayWait: () => boolean,
+    propose: ProposeClaim = this.#host.propose,
+  ): Promise<void> {
     const asked = this.grant.timestamp;
     try {
-      this.token = await this.#propose(this.#claim(), this.#backoff);
+      this.token = await propose(this.#claim(), this.#backoff * this.#timeoutMs);
       this.#backoff = 1;
       this.#lastError = null;
       this.grant.granted(asked);
@@ -110,7 +137,7 @@ export class LockRequest {
     }
   }
 
-  #claim(): LockCommand {
+  #claim(): LockClaim {
     const { name, id, ttlMs } = this;
     const host = this.#host.nodeName?.();
     return host === undefined
@@ -135,7 +162,8 @@ export class LockRequest {
     const { clock } = this.#host;
     for (const until = clock.now() + this.ttlMs; clock.now() < until; ) {
       try {
-        return void (await this.#propose({ do: 'release', name: this.name, id: this.id }));
+        const { name, id } = this;
+        return void (await this.#host.propose({ do: 'release', name, id }, this.#timeoutMs));
       } catch (error) {
         if (!isTransient(error)) return;
         await pause(clock, RETRY_MS);
@@ -143,8 +171,8 @@ export class LockRequest {
     }
   }
 
-  #propose(command: LockCommand, backoff = 1): Promise<number> {
-    return this.#host.propose(command, (backoff * this.ttlMs) / RENEWALS_PER_TTL);
+  get #timeoutMs(): number {
+    return this.ttlMs / RENEWALS_PER_TTL;
   }
 
   #nextChange(): Promise<void> {

@@ -19,16 +19,18 @@ const TTL_MARGIN_MS = 2 * CLOCK_STEP_MS_MAX;
 /** The table's name in a snapshot. */
 export const LOCKS = 'locks';
 
+/** Joins the wait queue. A repeated request is renewed and keeps its position. Returns the fencing token. */
+export interface LockClaim {
+  readonly do: 'claim';
+  readonly name: string;
+  readonly id: string;
+  readonly ttlMs: number;
+  /** The name of the requesting node; needs cluster format 5. */
+  readonly host?: string;
+}
+
 export type LockCommand =
-  /** Joins the wait queue. A repeated request is renewed and keeps its position. Returns the fencing token. */
-  | {
-      readonly do: 'claim';
-      readonly name: string;
-      readonly id: string;
-      readonly ttlMs: number;
-      /** The name of the requesting node; needs cluster format 5. */
-      readonly host?: string;
-    }
+  | LockClaim
   /** Restarts the TTL. Returns the token, or 0 if the request has expired. */
   | { readonly do: 'renew'; readonly name: string; readonly id: string }
   /** Renews several requests; needs cluster format 4 or later. Returns the tokens of those that have expired. */
@@ -212,7 +214,7 @@ export class LockTable {
     return this.#queues.get(name)?.findLast(request => request.id === id);
   }
 
-  #enqueue(token: LogIndex, command: LockCommand & { readonly do: 'claim' }): number {
+  #enqueue(token: LogIndex, command: LockClaim): number {
     const { name, id, ttlMs, host } = command;
     const request = this.#extend(
       host === undefined

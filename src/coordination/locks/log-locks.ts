@@ -21,7 +21,7 @@ import {
 } from './lock.ts';
 import { LockClock } from './lock-clock.ts';
 import { ELECTION_PREFIX, publicLock, requestInfo } from './lock-list.ts';
-import { LockRequest, type LockRequestHost } from './lock-request.ts';
+import { LockRequest, type LockRequestHost, type ProposeClaim } from './lock-request.ts';
 import type { LockTable } from './lock-table.ts';
 import { OpenGrants } from './open-grants.ts';
 import { type RenewalParts, Renewals } from './renewals.ts';
@@ -33,6 +33,9 @@ interface LocksParts extends RenewalParts, Pick<LockRequestHost, 'delay'> {
   /** The node's name; undefined while the cluster's format can't store it. */
   host(): string | undefined;
 }
+
+/** The result of take(). Its signal is aborted if the lock was not granted, and it must be released even then. */
+export interface TakenLock extends Lock, Pick<LockRequest, 'id' | 'releasedBy'> {}
 
 const OPTIONS = ['ttlMs', 'waitMs', 'signal'];
 
@@ -100,6 +103,23 @@ export class Locks {
     if (isAborted(signal)) throw aborted(signal);
     if (publicLock(name) !== null) this.#counts.locksRefused += 1;
     throw request.lastError ?? lockHeldError(name, this.#parts.table);
+  }
+
+  /** Whether a request would get the lock at once, as far as this node knows. */
+  isFree(name: string, ttlMs: number): boolean {
+    return this.#parts.table.holder(name) === undefined && !this.#parts.delay?.(ttlMs);
+  }
+
+  /** Claims a lock through another command, which is repeated while it has no answer and `mayRetry` allows. */
+  async take(
+    name: string,
+    ttlMs: number,
+    propose: ProposeClaim,
+    mayRetry: () => boolean,
+  ): Promise<TakenLock> {
+    const request = this.#newRequest(name, ttlMs);
+    await request.take(propose, mayRetry);
+    return { ...handleOf(request), id: request.id, releasedBy: by => request.releasedBy(by) };
   }
 
   async elect<T>(

@@ -98,9 +98,10 @@ export class RenewedGrant {
     this.#grantor.changed?.();
   }
 
-  release(): Promise<void> {
+  /** @param instead A release that is under way already, and never rejects. */
+  release(instead?: Promise<void>): Promise<void> {
     this.#stopTimers();
-    this.#released ??= this.#grantor.release(this.#ttlMs);
+    this.#released ??= instead ?? this.#grantor.release(this.#ttlMs);
     return this.#released;
   }
 

@@ -91,6 +91,8 @@ export interface BeginCommand extends RunFence {
   readonly node: NodeId;
   /** Needs cluster format 5. */
   readonly start?: RunStart;
+  /** The id of the lock request, if the same entry has claimed the lock (combined-commands.ts). */
+  readonly request?: string;
 }
 
 export interface EndCommand extends RunFence {

@@ -2,7 +2,7 @@
 // for the schedule.
 
 import type { Calendar } from './calendar.ts';
-import type { ScheduleCommand } from './commands.ts';
+import type { DueCommand } from './commands.ts';
 import { lateTime, WAITING_MAX } from './run-queue.ts';
 import type { Schedule } from './state.ts';
 
@@ -33,7 +33,7 @@ export function dueCommand(
   { name, term, now }: { readonly name: string; readonly term: number; readonly now: number },
   calendar: Calendar | null,
   hasFormat6: boolean,
-): ScheduleCommand {
+): DueCommand {
   const { until: from, definition } = schedule;
   const countMax = definition.missed === 'run-all' ? WAITING_MAX : 1;
   const times = from === null ? [] : (calendar?.newest(countMax, from, now) ?? []);

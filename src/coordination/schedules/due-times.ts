@@ -8,6 +8,7 @@ import { Pace } from '../../base/pace.ts';
 import type { LeaderProposer } from '../host.ts';
 import type { LockTable } from '../locks/lock-table.ts';
 import type { Calendar, CreateCalendar } from './calendar.ts';
+import type { DueCommand } from './commands.ts';
 import { dueCommand, isBehind, wakeTime } from './due-command.ts';
 import { RollCalls } from './roll-calls.ts';
 import type { ScheduleTable } from './schedule-table.ts';
@@ -22,6 +23,8 @@ export interface DueParts {
   readonly log: Log;
   /** Whether the commands and fields of cluster format 6 may be used. */
   hasFormat6(): boolean;
+  /** Whether the commands of combined-commands.ts may be used. */
+  canCombine(): boolean;
 }
 
 /** The next due time of a schedule, cached until its state changes because it is costly to compute. */
@@ -54,6 +57,7 @@ export class DueTimeAnnouncer {
   readonly #caches = new Map<string, ScheduleCache>();
   /** The time at which each schedule must be checked. A scan visits no others. */
   readonly #wakeTimes = new TimeQueue();
+  readonly #announced: DueCommand[] = [];
   #leader: LeaderProposer | null = null;
   #next: { readonly at: number; readonly timer: Timer } | null = null;
   #isScanning = false;
@@ -125,8 +129,11 @@ export class DueTimeAnnouncer {
     }
     for (const [name] of behind.sort((a, b) => a[1] - b[1])) {
       if (this.#check(name)) this.#announce(name);
-      if (pace.isDue) await pace.turn();
+      if (!pace.isDue) continue;
+      this.#proposeAnnounced();
+      await pace.turn();
     }
+    this.#proposeAnnounced();
     return this.#wakeTimes.firstTime;
   }
 
@@ -174,8 +181,17 @@ export class DueTimeAnnouncer {
     if (cached.term === term && Math.abs(now - cached.proposedAt) < SCAN_MS_MAX) return;
     Object.assign(cached, { term, proposedAt: now });
     const calendar = this.#calendarOf(schedule);
-    const order = dueCommand(schedule, { name, term, now }, calendar, this.#parts.hasFormat6());
-    this.#leader.propose({ kind: 'schedule', order });
+    this.#announced.push(
+      dueCommand(schedule, { name, term, now }, calendar, this.#parts.hasFormat6()),
+    );
+  }
+
+  /** The due times that were announced in one turn of the event loop share a log entry. */
+  #proposeAnnounced(): void {
+    const commands = this.#announced.splice(0);
+    if (commands.length > 1 && this.#parts.canCombine())
+      this.#leader?.propose({ kind: 'schedule', order: { do: 'dueMany', commands } });
+    else for (const order of commands) this.#leader?.propose({ kind: 'schedule', order });
   }
 
   /** Null when this node can't parse the schedule, which a node with a newer release has stored. */

@@ -6,15 +6,18 @@
 import { pause, type Timer, waitAtMost } from '../../base/clock.ts';
 import type { Turnstile } from '../../base/pace.ts';
 import { withLock } from '../locks/election.ts';
+import { isHeld } from '../locks/lock.ts';
 import type { Locks } from '../locks/log-locks.ts';
 import { STOP_MS } from './execution.ts';
-import type { HeldLock, RunParts } from './run-parts.ts';
+import type { Finish, HeldLock, RunParts } from './run-parts.ts';
+import type { RunTaker } from './run-taker.ts';
 import { type NextStep, Runner } from './runner.ts';
 import type { Slots } from './slots.ts';
 import { type Assignment, currentRun, lockNameOf, type Schedule } from './state.ts';
 
 export interface JobHost {
   readonly locks: Locks;
+  readonly taker: RunTaker;
   readonly slots: Slots;
   readonly steps: Turnstile;
   isStopped(): boolean;
@@ -153,17 +156,13 @@ export class Job {
   }
 
   async #lockAndRun(): Promise<void> {
-    const { name, handler, clock } = this.#parts;
-    const policy = handler?.policyOf(this.#schedule!) ?? this.#parts.policy;
-    const { locks, slots, steps } = this.#host;
-    const { signal } = this.runner;
-    const options = { ttlMs: policy.ttlMs, waitMs: Number.POSITIVE_INFINITY, signal };
+    const { handler, clock } = this.#parts;
+    const { ttlMs } = handler?.policyOf(this.#schedule!) ?? this.#parts.policy;
+    const { slots, steps } = this.#host;
     let step: NextStep = 'none';
     try {
       await steps.pass();
-      const lock = await locks.lock(lockNameOf(name), options);
-      await steps.pass();
-      step = await withLock(lock, signal, held => this.#runAll(held, policy.ttlMs));
+      step = (await this.#takeAndRun(ttlMs)) ?? (await this.#waitAndRun(ttlMs));
     } catch {
       // The node was closed or has failed, or the schedule was stopped in this process.
     }
@@ -172,12 +171,44 @@ export class Job {
     if (step === 'none' && this.#wantsLock(this.#schedule)) await pause(clock, RETRY_MS);
   }
 
-  async #runAll(lock: HeldLock, ttlMs: number): Promise<NextStep> {
+  /** Claims a free lock together with a run. Returns null if this node has to join the lock's wait queue instead. */
+  async #takeAndRun(ttlMs: number): Promise<NextStep | null> {
+    const { name } = this.#parts;
+    const { taker, slots } = this.#host;
+    if (!this.#wantsLock(this.#schedule) || !taker.mayTake(name, ttlMs) || !slots.take(this))
+      return null;
+    this.#isRunning = true;
+    const lock = await taker.take(name, ttlMs, () => this.#isOpen);
+    if (isHeld(lock)) {
+      const finish: Finish = end => taker.finish(lock, end, ttlMs);
+      return withLock(lock, this.runner.signal, held => this.#runAll(held, ttlMs, finish));
+    }
+    const token = taker.tokenOf(name, lock);
+    if (token !== null) await this.runner.giveBack(token, ttlMs);
+    await lock.release();
+    this.#isRunning = false;
+    // Another node may have the run, and waiting for its lock needs no slot.
+    this.serve();
+    return null;
+  }
+
+  async #waitAndRun(ttlMs: number): Promise<NextStep> {
+    const { locks, steps } = this.#host;
+    const { signal } = this.runner;
+    const options = { ttlMs, waitMs: Number.POSITIVE_INFINITY, signal };
+    const lock = await locks.lock(lockNameOf(this.#parts.name), options);
+    await steps.pass();
+    return withLock(lock, signal, held => this.#runAll(held, ttlMs));
+  }
+
+  /** @param finish Given if the first run has begun together with the lock. That run is executed or given back in any case. */
+  async #runAll(lock: HeldLock, ttlMs: number, finish?: Finish): Promise<NextStep> {
     const { slots } = this.#host;
     let step: NextStep = 'continue';
-    while (step === 'continue' && this.#mayBegin() && slots.take(this)) {
+    while (step === 'continue' && (finish || (this.#mayBegin() && slots.take(this)))) {
       this.#isRunning = true;
-      step = await this.runner.runNext(lock, ttlMs);
+      step = await this.runner.runNext(lock, ttlMs, finish);
+      finish = undefined;
       this.#isRunning = false;
       // Jobs that wait for a slot come before this schedule's next run.
       slots.release(this);

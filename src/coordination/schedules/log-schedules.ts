@@ -6,6 +6,7 @@ import { KontikiError, stoppedError } from '../../base/errors.ts';
 import { Turnstile } from '../../base/pace.ts';
 import type { LeaderProposer, Propose } from '../host.ts';
 import type { Locks } from '../locks/log-locks.ts';
+import type { CombinedCommand } from './combined-commands.ts';
 import type { ScheduleCommand } from './commands.ts';
 import { type ScheduleControl, scheduleControl } from './control.ts';
 import { CronWarnings } from './cron-warnings.ts';
@@ -25,6 +26,7 @@ import type { RunObserver } from './observer.ts';
 import { type OrphanParts, Orphans } from './orphans.ts';
 import { Registrar, type RegistrarParts } from './registrar.ts';
 import type { RunHost, RunParts } from './run-parts.ts';
+import { RunTaker } from './run-taker.ts';
 import { ScheduleSearch } from './search.ts';
 import { Slots } from './slots.ts';
 import type { Schedule } from './state.ts';
@@ -90,6 +92,12 @@ export class Schedules {
     this.#runHost = this.#createRunHost();
     this.#jobHost = {
       locks: parts.locks,
+      taker: new RunTaker({
+        ...this.#runHost,
+        locks: parts.locks,
+        canCombine: parts.canCombine,
+        propose: (command, timeoutMs) => this.#proposeStep(command, timeoutMs),
+      }),
       slots: new Slots(parts.scheduledRunsMax ?? Number.POSITIVE_INFINITY),
       steps: new Turnstile(parts.clock, STEPS_PER_TURN),
       isStopped: () => !this.#takesRuns,
@@ -239,8 +247,7 @@ export class Schedules {
       failed,
       isUpgraded,
       error: (code, text) => new KontikiError(code, 'unknown', text),
-      propose: (command, timeoutMs) =>
-        this.#propose<boolean>(command, timeoutMs).finally(() => this.#jobHost.steps.pass()),
+      propose: (command, timeoutMs) => this.#proposeStep(command, timeoutMs),
     };
   }
 
@@ -281,7 +288,11 @@ export class Schedules {
     this.problems.tableChanged(name, schedule);
   }
 
-  #propose<T>(order: ScheduleCommand, timeoutMs: number): Promise<T> {
+  #proposeStep<T>(order: ScheduleCommand | CombinedCommand, timeoutMs: number): Promise<T> {
+    return this.#propose<T>(order, timeoutMs).finally(() => this.#jobHost.steps.pass());
+  }
+
+  #propose<T>(order: ScheduleCommand | CombinedCommand, timeoutMs: number): Promise<T> {
     return this.#parts.propose({ kind: 'schedule', order }, { timeoutMs });
   }
 }

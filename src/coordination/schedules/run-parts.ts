@@ -3,7 +3,7 @@
 import type { Clock } from '../../base/clock.ts';
 import type { Fence } from '../locks/lock-table.ts';
 import type { CreateCalendar } from './calendar.ts';
-import type { ScheduleCommand } from './commands.ts';
+import type { EndCommand, ScheduleCommand } from './commands.ts';
 import type { RunPolicy, ScheduledRun } from './definition.ts';
 import type { RunObserver } from './observer.ts';
 import type { ScheduleTable } from './schedule-table.ts';
@@ -44,3 +44,6 @@ export interface HeldLock extends Fence {
   readonly signal: AbortSignal;
   check(): void;
 }
+
+/** Commits the end of a run together with the release of its lock. Resolves to null if the cluster did not answer. */
+export type Finish = (end: EndCommand) => Promise<boolean | null>;

@@ -68,7 +68,8 @@ export function advanceRetry({ runs: [run] }: Schedule, now: number): void {
   else run.retry = { inMs, at };
 }
 
-export function begin(schedule: Schedule, { token, node, start }: BeginCommand): boolean {
+export function begin(schedule: Schedule, command: BeginCommand): boolean {
+  const { token, node, start, request } = command;
   for (let run = schedule.runs[0]; run !== undefined; run = schedule.runs[0]) {
     if (run.token === token) return true;
     if (run.retry !== undefined) return false;
@@ -81,6 +82,7 @@ export function begin(schedule: Schedule, { token, node, start }: BeginCommand):
       run.node = node;
       run.attempt += 1;
       if (start !== undefined) run.start = start;
+      if (request !== undefined) run.taken = { request, token };
       return true;
     }
     finish(schedule, run.isCancelled === true ? 'interrupted' : 'crashed');
@@ -95,10 +97,14 @@ export function endsCurrentAttempt({ runs: [run] }: Schedule, command: EndComman
 }
 
 /** Whether an earlier copy of the command was applied. */
-export function hasEnded({ last, history = [] }: Schedule, { due, report }: EndCommand): boolean {
-  const isRecorded = (one: Attempt) =>
-    one.due === due && one.attempt === report?.attempt && one.outcome === report.outcome;
-  return last?.due === due || history.some(isRecorded);
+export function hasEnded({ last, history }: Schedule, command: EndCommand): boolean {
+  return last?.due === command.due || isRecorded(history, command);
+}
+
+export function isRecorded(history: Schedule['history'], { due, report }: EndCommand): boolean {
+  return (history ?? []).some(
+    one => one.due === due && one.attempt === report?.attempt && one.outcome === report.outcome,
+  );
 }
 
 export function end(schedule: Schedule, { end, error, report }: EndCommand): void {

@@ -1,15 +1,16 @@
 // Executes the runs of one schedule in this process, from holding the lock to committing the outcome, and drains them
 // at shutdown. Embedded nodes and the client share it.
 
-import { contextOf, type InContext, pause, wallOf } from '../../base/clock.ts';
-import { KontikiError, messageOf } from '../../base/errors.ts';
+import { contextOf, type InContext, wallOf } from '../../base/clock.ts';
+import { messageOf } from '../../base/errors.ts';
 import { isHeld } from '../locks/lock.ts';
 import type { EndCommand, ScheduleCommand } from './commands.ts';
 import { type RunPolicy, retryDelayMs, type ScheduledRun } from './definition.ts';
 import { type ClaimedRun, Execution, type RunResult, STOP_MS } from './execution.ts';
 import { errorText, failureMessage } from './failure.ts';
 import { HUNG_MS_MIN, hungFrom } from './hung-run.ts';
-import type { HeldLock, RunParts } from './run-parts.ts';
+import { proposeWithin } from './propose-within.ts';
+import type { Finish, HeldLock, RunParts } from './run-parts.ts';
 import { keyOf, type LastRun, type Run, type RunEnd, type Schedule } from './state.ts';
 
 /**
@@ -18,7 +19,6 @@ import { keyOf, type LastRun, type Run, type RunEnd, type Schedule } from './sta
  */
 export type NextStep = 'continue' | 'release' | 'none';
 
-const RETRY_MS = 50;
 const ENDS: Readonly<Record<RunResult['outcome'], RunEnd>> = {
   done: 'done',
   failed: 'failed',
@@ -126,16 +126,26 @@ export class Runner {
     void Promise.resolve().then(() => execution.cancel());
   }
 
-  /** Claims the next run of the schedule and executes it. Never rejects. */
-  runNext(lock: HeldLock, ttlMs: number): Promise<NextStep> {
-    return this.#inContext(() => this.#claimAndExecute(lock, ttlMs));
+  /**
+   * Claims the next run of the schedule and executes it. Never rejects.
+   *
+   * @param finish Given if the run has begun together with the lock.
+   */
+  runNext(lock: HeldLock, ttlMs: number, finish?: Finish): Promise<NextStep> {
+    return this.#inContext(() => this.#claimAndExecute(lock, ttlMs, finish));
   }
 
-  async #claimAndExecute(lock: HeldLock, ttlMs: number): Promise<NextStep> {
+  /** A claim that is not given back counts as a crash. This needs no lock, so it outlasts an outage of any length. */
+  async giveBack(token: number, ttlMs: number): Promise<void> {
+    const command = { do: 'unbegun', name: this.#parts.name, token } as const;
+    while ((await this.#propose(command, ttlMs)) === null && !this.isStopping);
+  }
+
+  async #claimAndExecute(lock: HeldLock, ttlMs: number, finish?: Finish): Promise<NextStep> {
     this.#isBusy = true;
     try {
-      const claimed = await this.#claim(lock, ttlMs);
-      return claimed === null ? 'none' : await this.#execute(lock, claimed, ttlMs);
+      const claimed = await this.#claim(lock, ttlMs, finish !== undefined);
+      return claimed === null ? 'none' : await this.#execute(lock, claimed, ttlMs, finish);
     } finally {
       this.#isBusy = false;
       this.#endDrain();
@@ -156,13 +166,10 @@ export class Runner {
   }
 
   /** Claims a run. Returns null if there is none, or if it was granted too late to start; it is then given back. */
-  async #claim(lock: HeldLock, ttlMs: number): Promise<ClaimedRun | null> {
-    const { name, node, host, clock, table } = this.#parts;
+  async #claim(lock: HeldLock, ttlMs: number, hasBegun: boolean): Promise<ClaimedRun | null> {
+    const { name, table } = this.#parts;
     const held = { name, token: lock.token };
-    const before = table.get(name)?.last;
-    const start = this.#parts.isUpgraded() && { start: { at: Math.floor(wallOf(clock)), host } };
-    const isTaken = await this.#propose({ do: 'begin', ...held, node, ...start }, ttlMs);
-    this.#logAbandonedRun(before);
+    const isTaken = hasBegun || (await this.#begin(lock.token, ttlMs));
     const saving = isTaken && this.#saveStart(table.runUnder(held));
     if (saving) await saving;
     const run = table.runUnder(held);
@@ -170,13 +177,17 @@ export class Runner {
     const mayBegin = isTaken && !this.isStopping && !lock.signal.aborted && isHeld(lock);
     if (mayBegin && run !== undefined && run.isCancelled !== true && this.isFor(table.get(name)))
       return this.#adopt(run, table.get(name)!);
-    let mayHaveIt = isTaken === null || table.wasTaken(held);
-    // A claim that is not given back counts as a crash. This needs no lock, so it outlasts an outage of any length.
-    while (mayHaveIt) {
-      const result = await this.#propose({ do: 'unbegun', ...held }, ttlMs);
-      mayHaveIt = result === null && !this.isStopping;
-    }
+    if (isTaken === null || table.wasTaken(held)) await this.giveBack(lock.token, ttlMs);
     return null;
+  }
+
+  async #begin(token: number, ttlMs: number): Promise<boolean | null> {
+    const { name, node, host, clock, table } = this.#parts;
+    const before = table.get(name)?.last;
+    const start = this.#parts.isUpgraded() && { start: { at: Math.floor(wallOf(clock)), host } };
+    const isTaken = await this.#propose({ do: 'begin', name, token, node, ...start }, ttlMs);
+    this.#logAbandonedRun(before);
+    return isTaken;
   }
 
   /** Fixes the options and the data for this attempt. */
@@ -201,16 +212,27 @@ export class Runner {
     );
   }
 
-  async #execute(lock: HeldLock, claimed: ClaimedRun, ttlMs: number): Promise<NextStep> {
+  async #execute(
+    lock: HeldLock,
+    claimed: ClaimedRun,
+    ttlMs: number,
+    finish?: Finish,
+  ): Promise<NextStep> {
     const { name, table, warn } = this.#parts;
     const execution = new Execution(this.#parts, lock, claimed);
     const { run } = execution;
     const result = await this.#observe(execution);
     if (ENDS[result.outcome] === 'failed') this.#reportFailure(result.error, run);
-    if (await this.#propose(this.#endCommand(claimed, result), ttlMs))
+    const end = this.#endCommand(claimed, result);
+    const wasHeld = isHeld(lock);
+    // The lock is kept for a run that is waiting already.
+    if (finish !== undefined && (table.get(name)?.runs.length ?? 0) <= 1) {
+      if (await finish(end)) return 'release';
+    } else if (await this.#propose(end, ttlMs))
       return result.outcome === 'done' || result.outcome === 'failed' ? 'continue' : 'release';
     // A stored schedule may have been removed and created again during the run.
-    if (table.get(name) !== undefined && (claimed.stored === undefined || !isHeld(lock))) {
+    const hasExpired = claimed.stored === undefined || !wasHeld || table.wasTaken(end);
+    if (table.get(name) !== undefined && hasExpired) {
       warn(
         `the run ${run.key} ended (${result.outcome}) after its lock had expired: another node may have run it as well. Was the event loop blocked, or the node closed without drainMs?`,
       );
@@ -283,19 +305,7 @@ export class Runner {
     return command;
   }
 
-  /** Retries a command until it has a result. Returns null after `ttlMs`, when the lock has expired in the log. */
-  async #propose(command: ScheduleCommand, ttlMs: number): Promise<boolean | null> {
-    const { clock } = this.#parts;
-    const until = clock.now() + ttlMs;
-    while (clock.now() < until) {
-      try {
-        return await this.#parts.propose(command, ttlMs);
-      } catch (error) {
-        // These errors may be transient: disk space can be freed, and a leader can be elected.
-        if (!(error instanceof KontikiError) || error.code === 'STOPPED') return false;
-        await pause(clock, RETRY_MS);
-      }
-    }
-    return null;
+  #propose(command: ScheduleCommand, ttlMs: number): Promise<boolean | null> {
+    return proposeWithin(this.#parts.clock, ttlMs, () => this.#parts.propose(command, ttlMs));
   }
 }

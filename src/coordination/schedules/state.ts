@@ -81,6 +81,8 @@ export interface Run {
   lost: readonly LogIndex[];
   /** The start of the latest attempt. */
   start?: RunStart;
+  /** The last `take` command that began the run, so that a node which missed the answer can give it back. Needs cluster format 7. */
+  taken?: { readonly request: string; readonly token: LogIndex };
   /** The number of attempts that failed and were granted a retry. */
   failures?: number;
   /** Present while the run waits for a retry. `at` is by the leader's clock, and null until the leader has set it. */

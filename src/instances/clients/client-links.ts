@@ -32,6 +32,8 @@ interface ClientLinksOwner {
 
 export class ClientLinks implements GuardedTransport {
   readonly clients = new Set<NodeId>();
+  /** The newest cluster format that each client reads. Unlike a guest, it may be older than the cluster's. */
+  readonly formats = new Map<NodeId, number>();
   readonly #inner: GuardedTransport;
   readonly #owner: ClientLinksOwner;
   #peers: readonly PeerAddress[] = [];
@@ -61,7 +63,9 @@ export class ClientLinks implements GuardedTransport {
       refusal: (peer, theirs) =>
         isClientAddress(theirs.address) ? this.#refusal(peer) : keeper.refusal(peer, theirs),
       met: (peer, theirs, refusal) =>
-        isClientAddress(theirs.address) ? this.#admit(peer) : keeper.met(peer, theirs, refusal),
+        isClientAddress(theirs.address)
+          ? this.#admit(peer, theirs.reads)
+          : keeper.met(peer, theirs, refusal),
     });
   }
 
@@ -76,7 +80,7 @@ export class ClientLinks implements GuardedTransport {
     const { size } = this.clients;
     if (size === 0 || this.#isClosed) return;
     for (const { id, hears, state } of this.#inner.links())
-      if (!hears && state !== 'connected') this.clients.delete(id);
+      if (!hears && state !== 'connected' && this.clients.delete(id)) this.formats.delete(id);
     if (this.clients.size < size) this.setPeers(this.#peers);
   }
 
@@ -109,9 +113,10 @@ export class ClientLinks implements GuardedTransport {
     return this.clients.has(client) || this.clients.size < CLIENTS_MAX ? null : TOO_MANY_CLIENTS;
   }
 
-  #admit(client: NodeId): void {
+  #admit(client: NodeId, reads: number): void {
     if (this.clients.has(client) || this.#refusal(client) !== null) return;
     this.clients.add(client);
+    this.formats.set(client, reads);
     this.setPeers(this.#peers);
   }
 

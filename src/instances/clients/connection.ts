@@ -93,6 +93,10 @@ export class Connection {
   }
 
   /** The index up to which the tables include the cluster's commands. */
+  get page(): MembershipVersion | null {
+    return this.#guest.page;
+  }
+
   get index(): number {
     return this.#guest.index;
   }

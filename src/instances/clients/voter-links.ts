@@ -83,12 +83,17 @@ export class VoterLinks implements GuestLinks {
   }
 
   /** Queues a message. All messages of one turn of the event loop are sent together. */
-  post(receivers: readonly NodeId[], message: GuestMessage, data?: Uint8Array): void {
+  post(
+    receivers: readonly NodeId[],
+    message: GuestMessage,
+    data?: Uint8Array,
+    isBinary?: boolean,
+  ): void {
     const { id: from, clock, transport } = this.#parts;
     if (this.#outbox.length === 0) clock.endOfTurn(() => transport.send(this.#outbox.splice(0)));
     const own: GuestMessage =
       message.kind === 'call' ? { ...message, kind: 'clientCall' } : message;
-    const content = encodeGuestMessage(this.cluster, own, data);
+    const content = encodeGuestMessage(this.cluster, own, data, isBinary);
     for (const to of receivers) this.#outbox.push({ ...content, from, to });
   }
 

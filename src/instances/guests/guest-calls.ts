@@ -7,6 +7,7 @@
 
 import type { Clock, Timer } from '../../base/clock.ts';
 import { KontikiError, type Outcome, stoppedError } from '../../base/errors.ts';
+import { supports } from '../../members/features.ts';
 import { type LogIndex, NO_NODE, type NodeId } from '../../raft/types.ts';
 import type { Driver } from '../../replica/driver/driver.ts';
 import { LIMITS } from '../../replica/driver/driver-types.ts';
@@ -18,7 +19,7 @@ import { type Caller, callerOf, type PendingCall, perform } from './requests.ts'
 export interface CallsParts {
   readonly clock: Clock;
   readonly links: GuestLinks;
-  readonly guest: Pick<Guest, 'leader' | 'index'>;
+  readonly guest: Pick<Guest, 'leader' | 'index' | 'page'>;
   readonly driver: Caller & Pick<Driver, 'whenApplied'>;
   readonly birth: number;
   readonly requestTimeoutMs: number;
@@ -153,6 +154,7 @@ export class GuestCalls {
       [leader],
       { kind: 'call', id, request, timeoutMs: this.#leftMs(call) },
       data,
+      supports(this.#parts.guest.page?.formats ?? 0, 'binaryCommands'),
     );
   }
 

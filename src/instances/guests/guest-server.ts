@@ -2,7 +2,9 @@
 
 import type { Clock } from '../../base/clock.ts';
 import { KontikiError } from '../../base/errors.ts';
+import { isCombined } from '../../coordination/schedules/combined-commands.ts';
 import type { MembershipVersion } from '../../members/address-book.ts';
+import { type Feature, supports } from '../../members/features.ts';
 import type { GuestCommand } from '../../node/machine/typed-machine.ts';
 import type { LogIndex, NodeId } from '../../raft/types.ts';
 import type { Driver } from '../../replica/driver/driver.ts';
@@ -14,6 +16,7 @@ import {
   GUEST_MESSAGE_BYTES_MAX,
   type GuestHeartbeat,
   type GuestLinks,
+  type LeaderUpdate,
 } from './messages.ts';
 import { perform } from './requests.ts';
 
@@ -24,6 +27,7 @@ export interface GuestServerParts {
   readonly driver: Driver;
   /** Clients get the same updates as guests, but only while `servesClients()`. */
   readonly clients: ReadonlySet<NodeId>;
+  readonly clientFormats: ReadonlyMap<NodeId, number>;
   servesClients(): boolean;
   page(): MembershipVersion;
   /** The first log index of the cluster; 0 until the replica has its state. */
@@ -110,7 +114,6 @@ export class GuestServer {
     const {
       clock,
       driver: { term },
-      links,
       state,
       founded,
     } = this.#parts;
@@ -119,23 +122,43 @@ export class GuestServer {
     if (!this.#isLeader) return;
     const page = this.#parts.page();
     const update = { kind: 'news', term, founded: founded(), ...unsent } as const;
-    links.post(
-      this.#linked(({ pageIndex }) => pageIndex < page.index),
-      { ...update, page },
-    );
-    links.post(
-      this.#linked(({ pageIndex }) => pageIndex >= page.index),
-      { ...update, page: null },
+    const isNew = (id: NodeId) => this.#supports(id, 'binaryCommands');
+    const linked = this.#linked();
+    this.#post(linked.filter(isNew), update, true);
+    const older = linked.filter(id => !isNew(id));
+    // A client of an older release can't apply combined commands. It finds a gap, and asks for a copy of the tables.
+    const hasCombined = older.length > 0 && unsent.notes.some(({ note }) => isCombined(note));
+    this.#post(
+      older,
+      hasCombined ? { ...update, after: state.sharedIndex, notes: [] } : update,
+      false,
     );
     this.#lastSent = { at: clock.now(), term, pageIndex: page.index };
   }
 
-  #linked(isMeant: (session: GuestSession) => boolean): NodeId[] {
+  /** Adds the membership for the receivers that lack it. */
+  #post(receivers: readonly NodeId[], update: Omit<LeaderUpdate, 'page'>, isBinary: boolean): void {
+    const { links } = this.#parts;
+    const page = this.#parts.page();
+    const lacksPage = (id: NodeId) => this.#sessions.get(id)!.pageIndex < page.index;
+    links.post(receivers.filter(lacksPage), { ...update, page });
+    links.post(
+      receivers.filter(id => !lacksPage(id)),
+      { ...update, page: null },
+      undefined,
+      isBinary,
+    );
+  }
+
+  #supports(guest: NodeId, feature: Feature): boolean {
+    const { formats } = this.#parts.page();
+    return supports(Math.min(formats, this.#parts.clientFormats.get(guest) ?? formats), feature);
+  }
+
+  #linked(): NodeId[] {
     const { clients, servesClients, links } = this.#parts;
     const isServed = (id: NodeId) => links.isUp(id) && (!clients.has(id) || servesClients());
-    return [...this.#sessions].flatMap(([id, session]) =>
-      isMeant(session) && isServed(id) ? id : [],
-    );
+    return [...this.#sessions.keys()].filter(isServed);
   }
 
   #sendTables(guest: NodeId): void {
@@ -153,7 +176,8 @@ export class GuestServer {
     const { links, state } = this.#parts;
     const guestMessage = { kind: 'applied', ...call, sharedIndex: state.sharedIndex } as const;
     if (!(result instanceof Uint8Array)) return links.post([guest], { ...guestMessage, result });
-    if (result.length <= GUEST_MESSAGE_BYTES_MAX) return links.post([guest], guestMessage, result);
+    if (result.length <= GUEST_MESSAGE_BYTES_MAX)
+      return links.post([guest], guestMessage, result, this.#supports(guest, 'binaryCommands'));
     if (!this.#parts.clients.has(guest)) links.post([guest], { kind: 'tooLarge' });
     const text =
       'the command was applied, but its result is too large to be sent to a guest or client.';

@@ -9,6 +9,7 @@ import type { ForwardProposals, Message } from '../../raft/messages.ts';
 import { type LogIndex, NO_DATA, type NodeId, type Term } from '../../raft/types.ts';
 import { isStatusMessage } from '../../replica/status/status-message.ts';
 import type { LeaseMessage } from '../lease/io.ts';
+import { decodeBinary, encodeBinary } from './binary-messages.ts';
 import { isValidGuestMessage } from './message-shape.ts';
 import type { Request } from './requests.ts';
 
@@ -90,7 +91,13 @@ interface Failed {
 
 /** The interface for sending guest messages over an instance's links. */
 export interface GuestLinks {
-  post(to: readonly NodeId[], guestMessage: GuestMessage, data?: Uint8Array): void;
+  /** @param isBinary Whether all receivers read binary-messages.ts. */
+  post(
+    to: readonly NodeId[],
+    guestMessage: GuestMessage,
+    data?: Uint8Array,
+    isBinary?: boolean,
+  ): void;
   isUp(peer: NodeId): boolean;
 }
 
@@ -102,13 +109,15 @@ export function encodeGuestMessage(
   cluster: number,
   guestMessage: GuestMessage,
   bytes: Uint8Array = NO_DATA,
+  isBinary = false,
 ): Omit<ForwardProposals, 'from' | 'to'> {
   const part = (data: Uint8Array) => ({ kind: 'command', data, session: 0, sequence: 0 }) as const;
+  const head = (isBinary && encodeBinary(guestMessage)) || jsonCodec.encode(guestMessage);
   return {
     kind: 'forward',
     term: 0,
     batch: cluster,
-    proposals: [part(jsonCodec.encode(guestMessage)), part(bytes)],
+    proposals: [part(head), part(bytes)],
   };
 }
 
@@ -118,10 +127,11 @@ export function decodeGuestMessage(
   { batch, proposals: [head, body] }: ForwardProposals,
 ): [GuestMessage, Uint8Array] | null {
   try {
+    if (batch !== cluster) return null;
+    const binary = decodeBinary(head!.data);
+    if (binary !== null) return [binary, body!.data];
     const guestMessage = jsonCodec.decode(head!.data) as GuestMessage;
-    return batch === cluster && isValidGuestMessage(guestMessage)
-      ? [guestMessage, body!.data]
-      : null;
+    return isValidGuestMessage(guestMessage) ? [guestMessage, body!.data] : null;
   } catch {
     return null;
   }

@@ -92,12 +92,17 @@ export class SharedLinks implements GuardedTransport, GuestLinks {
   }
 
   /** Queues a message. All messages of one turn of the event loop are sent together. */
-  post(receivers: readonly NodeId[], guestMessage: GuestMessage, data?: Uint8Array): void {
+  post(
+    receivers: readonly NodeId[],
+    guestMessage: GuestMessage,
+    data?: Uint8Array,
+    isBinary?: boolean,
+  ): void {
     if (receivers.length === 0) return;
     const { id: from, promisedCluster } = this.#owner.card();
     if (this.#outbox.length === 0)
       this.#owner.clock.endOfTurn(() => this.send(this.#outbox.splice(0)));
-    const content = encodeGuestMessage(promisedCluster, guestMessage, data);
+    const content = encodeGuestMessage(promisedCluster, guestMessage, data, isBinary);
     for (const to of receivers) this.#outbox.push({ ...content, from, to });
   }
 

@@ -3,6 +3,7 @@
 import { afterEach, expect, test, vi } from 'vitest';
 import { NodeCluster } from '../../../test/support/node-cluster.ts';
 import type { ScheduleOptions } from '../../coordination/schedules/definition.ts';
+import { RunTaker } from '../../coordination/schedules/run-taker.ts';
 import { Runner } from '../../coordination/schedules/runner.ts';
 
 const TTL_MS = 1000;
@@ -24,9 +25,18 @@ async function start(crashed: NonNullable<ScheduleOptions['crashed']>, outages: 
   const options = { cron: '2 0 * * * *', ttlMs: TTL_MS, crashed };
   const handle = follower.schedule('job', options, run => attempts.push(run.attempt));
   const { runNext } = Runner.prototype;
+  const { take } = RunTaker.prototype;
   let claims = 0;
-  vi.spyOn(Runner.prototype, 'runNext').mockImplementation(function (this: Runner, ...args) {
+  const onClaim = () => {
     if (++claims <= outages) clock.after(2, () => network.isolate(follower.id));
+  };
+  vi.spyOn(RunTaker.prototype, 'take').mockImplementation(function (this: RunTaker, ...args) {
+    onClaim();
+    return take.apply(this, args);
+  });
+  vi.spyOn(Runner.prototype, 'runNext').mockImplementation(function (this: Runner, ...args) {
+    const [, , finish] = args;
+    if (finish === undefined) onClaim();
     return runNext.apply(this, args);
   });
   const outage = async (claim: number) => {

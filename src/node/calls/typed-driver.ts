@@ -11,7 +11,7 @@ import type { LogIndex, SessionId, Term } from '../../raft/types.ts';
 import type { Driver } from '../../replica/driver/driver.ts';
 import type { ProposalSink } from '../../replica/driver/driver-types.ts';
 import { IGNORING_SINK } from '../../replica/driver/driver-types.ts';
-import { INTERNAL_PREFIX, internalCommandData } from '../machine/envelope.ts';
+import { binaryCommandData, INTERNAL_PREFIX, internalCommandData } from '../machine/envelope.ts';
 import { readReply } from '../machine/reply.ts';
 import { jsonCodec } from '../machine/state-machine.ts';
 import type { FormatGate } from './format-gate.ts';
@@ -75,11 +75,13 @@ export class TypedDriver implements SessionTarget {
 export function proposerFor(
   driver: TypedDriver,
   timed: (sink: ProposalSink) => ProposalSink,
+  isBinary: () => boolean = () => false,
 ): Propose {
   return (command, options) =>
-    call(options, 'unknown', sink =>
-      driver.propose(encodeInternalCommand(command), timed(sink), options.timeoutMs),
-    );
+    call(options, 'unknown', sink => {
+      const data = (isBinary() && binaryCommandData(command)) || encodeInternalCommand(command);
+      driver.propose(data, timed(sink), options.timeoutMs);
+    });
 }
 
 export type LeaderDriver = Pick<Driver, 'isLeader' | 'term' | 'propose'>;

@@ -8,6 +8,7 @@
 //     1 4 trace command        proposed with a trace context; may contain another envelope
 //     1 5 time seed command    with the proposer's time and a random seed; may contain another envelope
 //     1 6 key command          applied once for its idempotency key; contains the envelope 5
+//     1 7 command              a lock command in binary form (lock-command-codec.ts)
 
 import { KontikiError } from '../../base/errors.ts';
 import { jsonCodec } from '../../base/json-codec.ts';
@@ -17,6 +18,7 @@ import type { CoordinationCommand } from '../../coordination/host.ts';
 import type { Fence } from '../../coordination/locks/lock-table.ts';
 import type { LogIndex, NodeId } from '../../raft/types.ts';
 import { ByteReader, ByteWriter } from '../../wire/bytes.ts';
+import { readLockCommand, writeLockCommand } from './lock-command-codec.ts';
 
 /** The first byte of an envelope. No JSON text starts with it. */
 const ENVELOPE = 1;
@@ -27,6 +29,7 @@ const FENCED = 3;
 const TRACED = 4;
 const STAMPED = 5;
 const KEYED = 6;
+const LOCK = 7;
 /** The header of an internal command as text, to be encoded together with its JSON. */
 export const INTERNAL_PREFIX = String.fromCharCode(ENVELOPE, INTERNAL);
 
@@ -104,6 +107,15 @@ export function internalCommandData(note: InternalCommand): Uint8Array {
   return framed(jsonCodec.encode(note), writer => writer.u8(INTERNAL));
 }
 
+/** Encodes a command in the binary form of cluster format 7. Returns null if it has none. */
+export function binaryCommandData(note: InternalCommand): Uint8Array | null {
+  if (note.kind !== 'lock') return null;
+  header.reset();
+  header.u8(ENVELOPE);
+  header.u8(LOCK);
+  return writeLockCommand(header, note.order) ? slab.copyOf(header.view()) : null;
+}
+
 /** Wraps an encoded command if necessary. Every state machine supports version 1, so that version is not stored. */
 export function commandData(command: Uint8Array, version: number): Uint8Array {
   if (version === 1 && command[0] !== ENVELOPE) return command;
@@ -165,13 +177,14 @@ export function contentOf(data: Uint8Array): Content {
   const reader = new ByteReader(data);
   reader.u8();
   const kind = reader.u8();
+  if (kind === LOCK) return { note: decodeLockCommand(reader) };
   if (kind === FENCED) return fencedContent(data, reader);
   if (kind === TRACED) return tracedContent(data, reader);
   if (kind === STAMPED)
     return wrapped(data, reader, { stamp: { time: reader.varint(), seed: reader.u32() } });
   if (kind === KEYED)
     return wrapped(data, reader, { key: jsonCodec.decode(reader.bytes()) as string });
-  if (kind > KEYED) throw newerCommand(`kind ${kind}`);
+  if (kind > LOCK) throw newerCommand(`kind ${kind}`);
   const version = kind === VERSIONED ? reader.varint() : 1;
   const rest = data.subarray(data.length - reader.remaining);
   if (kind !== INTERNAL) return { note: null, version, command: rest, fence: null };
@@ -184,6 +197,12 @@ function decodeInternalCommand(bytes: Uint8Array): InternalCommand {
   return note;
 }
 
+function decodeLockCommand(reader: ByteReader): InternalCommand {
+  const order = readLockCommand(reader);
+  if (order === null) throw newerCommand('this kind for locks');
+  return { kind: 'lock', order };
+}
+
 /** The error for an unknown kind of command. A replica that skipped the command would diverge from the others. */
 function newerCommand(kind: string): KontikiError {
   const text = newerData('a command in the log', `this release has no commands of ${kind}`);
@@ -192,18 +211,20 @@ function newerCommand(kind: string): KontikiError {
 
 /** Decodes an internal command. Returns null for a user's command. */
 export function internalCommandOf(data: Uint8Array): InternalCommand | null {
-  return data[0] === ENVELOPE && data[1] === INTERNAL ? contentOf(data).note : null;
+  return isInternal(data) ? contentOf(data).note : null;
+}
+
+function isInternal(data: Uint8Array): boolean {
+  return data[0] === ENVELOPE && (data[1] === INTERNAL || data[1] === LOCK);
 }
 
 /** Whether the data is a user's command with a version above 1. */
 export function isVersionedCommand(data: Uint8Array): boolean {
-  return (
-    data[0] === ENVELOPE && data[1] !== INTERNAL && (contentOf(data) as UserCommand).version > 1
-  );
+  return data[0] === ENVELOPE && !isInternal(data) && (contentOf(data) as UserCommand).version > 1;
 }
 
 export function isStamped(data: Uint8Array): boolean {
-  if (data[0] !== ENVELOPE || data[1]! < FENCED) return false;
+  if (data[0] !== ENVELOPE || data[1]! < FENCED || data[1] === LOCK) return false;
   return data[1]! >= STAMPED || (contentOf(data) as UserCommand).stamp !== undefined;
 }
 

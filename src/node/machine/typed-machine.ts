@@ -4,9 +4,10 @@
 import type { KontikiError } from '../../base/errors.ts';
 import type { Codec } from '../../base/json-codec.ts';
 import { Pace } from '../../base/pace.ts';
-import { type Fence, LOCKS, LockTable } from '../../coordination/locks/lock-table.ts';
+import { LOCKS, LockTable } from '../../coordination/locks/lock-table.ts';
 import { decodeMaps, encodeLines } from '../../coordination/maps/map-image.ts';
 import { MapTable } from '../../coordination/maps/map-table.ts';
+import { applyScheduleCommand } from '../../coordination/schedules/combined-commands.ts';
 import { ScheduleTable } from '../../coordination/schedules/schedule-table.ts';
 import { STORED_SCHEDULES } from '../../coordination/schedules/stored/image.ts';
 import { formatsIn } from '../../members/address-book.ts';
@@ -98,7 +99,7 @@ const KEEP_ALIVES: ReadonlySet<string> = new Set([
   'present',
 ]);
 /** The schedule commands that bring the next checkpoint forward, because their loss would repeat or drop a run. */
-const SAVED_SOON: ReadonlySet<string> = new Set(['end', 'upsert', 'remove']);
+const SAVED_SOON: ReadonlySet<string> = new Set(['end', 'finish', 'upsert', 'remove']);
 /** The prefix of the bookkeeping names that store each node's state machine version. The node id follows it. */
 const VERSION_PREFIX = 'versions/';
 export const MAPS = 'maps';
@@ -361,8 +362,7 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     if (note.kind === 'map') return coordinationReply(this.maps.apply(note.order, entry.index));
     if (note.kind === 'schedule') {
       if (SAVED_SOON.has(note.order.do)) this.runEndedIndex = entry.index;
-      const isHeld = (fence: Fence) => this.locks.isHeldBy(fence);
-      return coordinationReply(this.schedules.apply(entry, note.order, isHeld));
+      return coordinationReply(applyScheduleCommand(this, entry, note.order));
     }
     if (note.kind === 'version') {
       this.#names.encoded.set(

@@ -3,6 +3,7 @@
 
 import { LockClock } from '../../coordination/locks/lock-clock.ts';
 import { LockTable } from '../../coordination/locks/lock-table.ts';
+import { applyScheduleCommand } from '../../coordination/schedules/combined-commands.ts';
 import { type DueParts, DueTimeAnnouncer } from '../../coordination/schedules/due-times.ts';
 import { ScheduleTable } from '../../coordination/schedules/schedule-table.ts';
 import type { Entry, LogId, LogIndex } from '../../raft/types.ts';
@@ -59,6 +60,6 @@ export class CommittedTables {
     const note = entry.kind === 'command' ? internalCommandOf(entry.data) : null;
     if (note?.kind === 'lock') this.#locks.apply(entry, note.order);
     if (note?.kind !== 'schedule') return;
-    this.#schedules.apply(entry, note.order, fence => this.#locks.isHeldBy(fence));
+    applyScheduleCommand({ locks: this.#locks, schedules: this.#schedules }, entry, note.order);
   }
 }

@@ -36,7 +36,13 @@ export class ReplicaServer extends SnapshotStreams implements LifecycleCalls {
     this.#status = status;
     this.#parts = parts;
     const hasFormat6 = () => supports(this.#replica.membership.formats, 'extendedSchedules');
-    this.#committedTables = new CommittedTables({ ...parts, createCalendar, hasFormat6 });
+    const canCombine = () => supports(this.#replica.membership.formats, 'combinedRunCommands');
+    this.#committedTables = new CommittedTables({
+      ...parts,
+      createCalendar,
+      hasFormat6,
+      canCombine,
+    });
     const machine = new MachineProxy(rpc, this, (last, names) => {
       this.#committedTables.restored(last, names, index => this.#replica.driver.entryAt(index));
     });

@@ -305,9 +305,14 @@ function fromPrimary([first, ...rows]: readonly Row[]): Row[] {
   );
 }
 
-/** A message of several statements can't have parameters. Hex digits need no escaping under any server setting. */
+/**
+ * A message of several statements can't have parameters. Neither form needs escaping under any server setting.
+ * convert_from() returns the collation "C", under which PostgreSQL would not use the index and read the whole table.
+ */
 export function literal(text: string): string {
-  return `convert_from(decode('${Buffer.from(text).toString('hex')}', 'hex'), 'UTF8')`;
+  if (/^[ -~]*$/.test(text) && !/['\\]/.test(text)) return `'${text}'::text`;
+  const hex = Buffer.from(text).toString('hex');
+  return `(convert_from(decode('${hex}', 'hex'), 'UTF8') COLLATE "default")`;
 }
 
 export function identifier(name: string): string {

@@ -161,6 +161,39 @@ describe.runIf(requirement('postgresql', INITDB !== undefined))(
       expect(await late).toBe(false);
     });
 
+    test.each(['orders', "bücher's"])(
+      'the calls for the journal of %s read only the rows that they need',
+      async service => {
+        const { admin, pool } = await setUp({ max: 1 });
+        const store = postgresStore(pool, { service });
+        await store.loadLease();
+        await admin.query(
+          "INSERT INTO kontiki_journal SELECT $1, i, repeat('x', 300)::bytea FROM generate_series(1, 5000) i",
+          [service],
+        );
+        // A connection shows its own counts, and resets them only between transactions.
+        const connection = await pool.connect();
+        onTestFinished(() => connection.release(true));
+        await connection.query('BEGIN');
+        const { query, on, off } = connection;
+        const held = {
+          query: query.bind(connection),
+          on: on.bind(connection),
+          off: off.bind(connection),
+          release() {},
+        };
+        const counted = postgresStore({ connect: async () => held }, { service });
+        const record = { sequence: 5001, data: Uint8Array.of(1) };
+        expect(await counted.appendJournal!(record, OVER_ANY)).toBe(true);
+        for (const after of ['last', 5000] as const)
+          expect(await counted.loadJournal!(after, OVER_ANY)).toHaveLength(1);
+        const sql =
+          "SELECT (seq_tup_read + idx_tup_fetch)::int AS read FROM pg_stat_xact_user_tables WHERE relname = 'kontiki_journal'";
+        const { rows } = (await connection.query(sql)) as { rows: { read: number }[] };
+        expect(rows[0]!.read).toBeLessThan(20);
+      },
+    );
+
     test('locked tables take two connections, however many calls are aborted', async () => {
       const { pool, store, blocked, lock } = await setUp();
       await store.load();

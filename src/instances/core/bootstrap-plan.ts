@@ -25,14 +25,20 @@ export function hasSameList(own: readonly string[], { list }: InstanceStatus): b
 
 /**
  * The address of the instance that should propose, as far as this one knows: that with the newest state, and among
- * equals the first on the list. Addresses whose last probe failed are passed over.
+ * equals the first on the list. Addresses whose last probe failed are passed over. So is an older release that has no
+ * state and can't load the checkpoint, as after a rollback that came too late.
  */
 export function proposerOf({ peers }: LocalInstance, own: InstanceStatus): string {
   const indexAt = (address: string) =>
     (address === own.address ? own : peers.statusAt(address))?.copy.index ?? 0;
-  const able = peers.list.filter(
-    address => peers.statusAt(address) !== null || peers.problemAt(address) === null,
-  );
+  const isStuck = (status: InstanceStatus): boolean =>
+    status.checkpointProblem !== undefined &&
+    status.copy.index === 0 &&
+    formatsReadBy(status) < formatsReadBy(own);
+  const able = peers.list.filter(address => {
+    const status = peers.statusAt(address);
+    return status === null ? peers.problemAt(address) === null : !isStuck(status);
+  });
   return able.toSorted((a, b) => indexAt(b) - indexAt(a))[0] ?? own.address;
 }
 

@@ -194,9 +194,19 @@ describe('the warning about a state that holds the event loop', () => {
 
   class Whole {
     apply = () => null;
-    snapshot = () => 1;
+    snapshot = () => 'x'.repeat(100_000);
     restore() {}
   }
+
+  test('comes for a small state only if that is slow twice in a row', () => {
+    const { clock, lines } = watch(11);
+    const small = Object.assign(new Whole(), { snapshot: () => '' });
+    // The constructor encodes the initial state.
+    const machine = new TypedMachine(small, {}, clock);
+    expect(lines).toEqual([]);
+    machine.snapshot();
+    expect(lines).toHaveLength(1);
+  });
 
   test('comes once, and names the way out', async () => {
     const { clock, lines } = watch(11);

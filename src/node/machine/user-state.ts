@@ -10,6 +10,8 @@ import { type AnyStateMachine, type StateMachine, snapshotsInParts } from './sta
 
 /** A warning is logged, once, if encoding or restoring a state or one of its parts blocks for longer than this. */
 const BLOCK_WARN_MS = 10;
+/** One slow call with less data than this was a pause of the process, or the compilation of its code. */
+const SMALL_BYTES = 64 * 1024;
 /** As a test, a new state is encoded after the 1st, 2nd, 4th, ... command, up to this count. */
 const TRIALS_MAX = 1024;
 
@@ -24,6 +26,8 @@ export class UserState {
   readonly #part: Codec<unknown>;
   readonly #settings: Settings;
   #hasWarned = false;
+  /** The methods whose last call was slow. */
+  readonly #slow = new Set<string>();
   /** How long the last snapshot() or restore() took with its codec. */
   #tookMs = 0;
   /** The number of commands applied since the state was empty. Set to TRIALS_MAX to end the test encodings. */
@@ -120,7 +124,7 @@ export class UserState {
     await nextFrame(frames, FrameKind.END);
     const { user } = this;
     if (!('restore' in user)) throw wrongSnapshotKindError('as a whole', 'restore()');
-    this.#timed('restore()', () => user.restore(this.#state.decode(bytes) as never));
+    this.#timed('restore()', () => user.restore(this.#state.decode(bytes) as never), bytes);
   }
 
   async #restoreParts(first: Frame, frames: AsyncGenerator<Frame>): Promise<void> {
@@ -141,18 +145,23 @@ export class UserState {
     let frame = first;
     while (frame.kind === FrameKind.PART) {
       const { bytes } = frame;
-      yield this.#timed('a part of restoreParts()', () => this.#part.decode(bytes));
+      yield this.#timed('a part of restoreParts()', () => this.#part.decode(bytes), bytes);
       frame = await nextFrame(frames);
     }
     if (frame.kind !== FrameKind.END) throw invalidSnapshotError();
     progress.isComplete = true;
   }
 
-  #timed<T>(what: string, run: () => T): T {
+  /** @param input The bytes that `run` decodes. Otherwise it returns those that it has encoded. */
+  #timed<T>(what: string, run: () => T, input?: Uint8Array): T {
     const from = this.#settings.now();
     const result = run();
     this.#tookMs = this.#settings.now() - from;
-    if (this.#tookMs > BLOCK_WARN_MS && !this.#hasWarned) this.#warn(what, this.#tookMs);
+    const wasSlow = this.#slow.delete(what);
+    if (this.#tookMs <= BLOCK_WARN_MS || this.#hasWarned) return result;
+    const bytes = input ?? (result instanceof Uint8Array ? result : null);
+    if (wasSlow || (bytes?.length ?? 0) >= SMALL_BYTES) this.#warn(what, this.#tookMs);
+    this.#slow.add(what);
     return result;
   }
 

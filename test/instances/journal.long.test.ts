@@ -248,6 +248,25 @@ describe('J3: checkpoints', () => {
     expect(await service.sumOn((await service.cluster(1))[0])).toBe(3);
   });
 
+  test('an emptied journal is logged as such, however long the next checkpoint takes', async () => {
+    const service = new JournaledService();
+    const [node] = await service.cluster(1);
+    await service.done(node.propose(1));
+    service.journal.records = [];
+    service.store.gate = () => new Promise(done => service.clock.after(3000, done));
+    await service.done(node.propose(2));
+    expect(service.errors).toEqual([expect.stringContaining('has lost data')]);
+  });
+
+  test('a checkpoint that fails while the journal works is not reported as a loss', async () => {
+    const service = new JournaledService({ everyMs: 1000 });
+    const [node] = await service.cluster(1);
+    service.store.gate = () => Promise.reject(new Error('no room'));
+    await service.done(node.propose(1));
+    await service.clock.advance(2000);
+    expect(service.errors[0]).toMatch(/The journal has all writes.*no room/);
+  });
+
   test('a backup in the place of the checkpoint is not continued', async () => {
     const service = new JournaledService();
     const [node] = await service.cluster(1);
@@ -505,6 +524,15 @@ describe('J7: silent instances', () => {
     expect(await service.msFor(survivor.lock('a', FOREVER))).toBeLessThanOrEqual(15_000);
   });
 
+  test('a replacement of two that are listed names the remedy', async () => {
+    const service = new JournaledService();
+    const nodes = await service.cluster(2);
+    for (const node of nodes) await service.silence(node);
+    const [next] = await service.group(1, {}, nodes[0].list);
+    await service.clock.advance(20_000);
+    expect(next.health().problem).toContain('kubectl delete pod --force');
+  });
+
   test('a voter stays in its cluster while the store is down', async () => {
     const service = new JournaledService();
     const nodes = await service.cluster(2);
@@ -530,6 +558,33 @@ describe('stores and clusters without a journal', () => {
     await service.done(next.propose(3));
     await killAll(service, [next]);
     expect(await service.sumOn((await service.cluster(1))[0])).toBe(5);
+  });
+
+  test('the first write after an upgrade is in the journal, without a pause or an alarm', async () => {
+    const service = new JournaledService();
+    const [old] = await service.cluster(1, { finishUpgrade: false });
+    const nodes = await service.cluster(2, {}, old.list);
+    await service.done(old.close());
+    await service.clock.until(() => nodes[0].clusterFormat === 7);
+    expect(await service.msFor(nodes[0].propose(1))).toBeLessThan(1000);
+    expect(service.errors).toEqual([]);
+    await killAll(service, nodes);
+    expect(await service.sumOn((await service.cluster(1))[0])).toBe(1);
+  });
+
+  test('a takeover stays slow while an instance may rely on a renewal from before the upgrade', async () => {
+    const service = new JournaledService();
+    const [old] = await service.cluster(1, { finishUpgrade: false });
+    const [next] = await service.cluster(2, {}, old.list);
+    await service.done(old.close());
+    await service.clock.until(() => next.clusterFormat === 7);
+    const from = service.clock.now();
+    // A longer TTL causes a renewal at once.
+    for (const ttlMs of [HOUR_MS, 2 * HOUR_MS])
+      await service.done(next.lock(`${ttlMs}`, { ttlMs }));
+    await service.clock.until(() => service.store.record.journal === next.cluster);
+    // The last long renewal was at most 2 s old, and lasts 7 s longer than a brief one.
+    expect(service.clock.now() - from).toBeGreaterThan(4500);
   });
 
   test('a store that cannot create the journal keeps the older rules, with one warning', async () => {

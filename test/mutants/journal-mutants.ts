@@ -66,6 +66,12 @@ export const JOURNAL_MUTANTS: readonly DirectedMutant[] = [
     [JOURNAL, 'only the checkpoint'],
   ),
   bug(
+    'quick-takeover-right-after-an-upgrade',
+    'J5: the lease allows a quick takeover while an instance relies on a renewal from before the journal',
+    [NEXT, '!reliesOnLongRenewal(state, settings)', 'true'],
+    [JOURNAL, 'takeover stays slow'],
+  ),
+  bug(
     'lost-lease-goes-unnoticed',
     'J3: an idle cluster does not save its state into an emptied store',
     ['instances/lease/core', 'isOwn && revision < seen.revision', 'false'],

@@ -234,12 +234,15 @@ export class JournalWriter {
       this.#checkpointIndex = 0;
       host.storeLostData();
     }
+    // The first journal after an upgrade has no fence to wait for, and the next renewal may be seconds away.
+    const isFirst = head?.sequence === 0 && this.#stored === 0 && host.isLeaseFresh();
     const step = nextStep({
-      ...{ cluster: host.cluster, head, hasRenewedSinceHead, quorumIndex: this.#quorumIndex },
+      ...{ cluster: host.cluster, head, quorumIndex: this.#quorumIndex },
+      hasRenewedSinceHead: hasRenewedSinceHead || isFirst,
       checkpointIndex: this.#checkpointIndex,
       hasEntry: index => host.entryAt(index) !== undefined,
     });
-    if (step.kind === 'load') this.#see(await host.store.head());
+    if (step.kind === 'load') this.#loaded(await host.store.head());
     else if (step.kind === 'checkpoint') await this.#saveCheckpoint();
     else if (step.kind === 'awaitRenewal') await pause(host.clock, RETRY * host.leaseMs);
     else if (step.kind === 'append') return this.#append(head!, step.after);
@@ -267,7 +270,7 @@ export class JournalWriter {
     const accounts = { covered: this.#accounts!.covered, bytes: this.bytes + size };
     const header = { sequence: head.sequence + 1, cluster, after, last, ...accounts };
     if (!(await store.append({ ...header, entries })))
-      throw new Error('the journal has a record that this leader has not written');
+      throw new Error('the journal has changed since this leader last read it');
     this.#accounts = { ...this.#accounts!, bytes: this.bytes + size };
     if (isComplete) this.#caughtUp();
     this.#see(header);
@@ -289,6 +292,12 @@ export class JournalWriter {
   #caughtUp(): void {
     this.#isOutage = false;
     this.problem = null;
+  }
+
+  /** The refusal of an append is no problem of a store that was emptied. That loss is reported by itself. */
+  #loaded(head: RecordHeader): void {
+    if (head.sequence === 0 && this.#stored > 0) this.problem = null;
+    this.#see(head);
   }
 
   #see(head: RecordHeader): void {

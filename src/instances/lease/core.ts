@@ -28,6 +28,7 @@ import {
   NO_TTL_WINDOW,
   newTenure,
   owns,
+  reliesOnLongRenewal,
   usesJournal,
 } from './state.ts';
 import { LeaseView } from './view.ts';
@@ -151,6 +152,7 @@ export class LeaseCore {
 
   #isJournalMisstated({ isJournalCurrent, mayRenew }: Member): boolean {
     const { seen } = this.#state;
+    if (isJournalCurrent && reliesOnLongRenewal(this.#state, this.#settings)) return false;
     return mayRenew && seen !== null && isJournalCurrent === !isJournaled(seen.record);
   }
 
@@ -251,7 +253,7 @@ export class LeaseCore {
       tenure.steppedInAt = time.elapsed;
     // Rule 3: a candidate may have begun to count at any time after the renewal was sent.
     const { freshMs } = isHeldBriefly(record) ? this.#withJournal : this.#settings;
-    this.#learn(sentAt.elapsed + freshMs, record.grantTtlMs);
+    this.#learn(Math.max(tenure.freshUntil, sentAt.elapsed + freshMs), record.grantTtlMs);
     this.#learnLockWait(sentAt.monotonic + record.lockWaitMs);
     if (role.kind === 'member' && role.leader === this.#settings.id) this.#countRenewal(role);
     if (before.state === 'running' && !owns(state, this.#settings, before))

@@ -18,6 +18,7 @@ import {
   type LeaseState,
   lockWaitMs,
   owns,
+  reliesOnLongRenewal,
   type Seen,
   takerOf,
   usesJournal,
@@ -67,7 +68,12 @@ export function nextRecord(
       // Rule 1: without a quorum the lease must expire, so that a successor can take it.
       if (!role.mayRenew) return null;
       const renew = (own: LeaseRecord) =>
-        renewed(state, settings, withHolders(state, role, withTtls(state, role, own)), role.token);
+        renewed(
+          state,
+          settings,
+          withHolders(state, settings, role, withTtls(state, role, own)),
+          role.token,
+        );
       if (isOwn) return renew(record);
       return contend(state, settings, seen, role.firstIndex, free =>
         renew({ ...heldBy(free, role.cluster, role.firstIndex), taker: '' }),
@@ -150,12 +156,14 @@ function started(record: LeaseRecord, { start }: Candidate): LeaseRecord {
 /** Only the leader knows whether the journal is complete. An instance that writes none relies on a renewal for longer. */
 function withHolders(
   state: LeaseState,
+  settings: LeaseSettings,
   { cluster, leader, holders, isJournalCurrent }: Member,
   record: LeaseRecord,
 ): LeaseRecord {
   if (holders === undefined) return { ...record, journal: undefined, holders };
   const isCurrent = isJournalCurrent ?? (isJournaled(record) && downMs(state, leader) === 0);
-  return { ...record, journal: isCurrent ? cluster : 0, holders };
+  const isBrief = isCurrent && !reliesOnLongRenewal(state, settings);
+  return { ...record, journal: isBrief ? cluster : 0, holders };
 }
 
 function renewed(

@@ -132,6 +132,14 @@ export function ageMs({ tenure, time }: LeaseState, { freshMs }: LeaseSettings):
   return freshMs - (tenure.freshUntil - time.elapsed);
 }
 
+/** Whether a renewal from before the journal began still lasts longer than a new one. Other instances may rely on it too. */
+export function reliesOnLongRenewal(
+  { tenure, time }: LeaseState,
+  { freshMs }: LeaseSettings,
+): boolean {
+  return tenure.freshUntil > time.elapsed + freshMs;
+}
+
 /** The time until the locks of earlier clusters have expired; null if that is not known. */
 export function lockWaitMs({ tenure: { locksFrom }, time }: LeaseState): number | null {
   return locksFrom === null ? null : Math.max(0, Math.ceil(locksFrom - time.monotonic));

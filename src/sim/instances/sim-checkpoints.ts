@@ -130,6 +130,16 @@ export class SimCheckpoints {
       loadJournal: after => call('unreadable', journal => journal.load(after)),
       appendJournal: record => call('unwritable', journal => journal.append(record)),
       pruneJournal: before => call('unwritable', journal => journal.prune(before)),
+      // It draws no delay, so that its frequent calls leave those of the other calls as they are.
+      hasCheckpoint: async () => {
+        if (
+          this.fault === 'down' ||
+          this.fault === 'unreadable' ||
+          this.unreachableBy.has(process.node)
+        )
+          throw new Error('the store is unreachable');
+        return this.newest !== null;
+      },
       sendMessage: (mailbox, data) => call('unwritable', journal => journal.send(mailbox, data)),
       takeMessages: mailbox => call('unwritable', journal => journal.take(mailbox)),
     };

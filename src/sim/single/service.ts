@@ -220,9 +220,12 @@ async function disturbStore(platform: Platform, chance: Prng): Promise<Outcome> 
   const { pods } = platform;
   const boundMs = SERVICE_OUTAGE_MS.storeDown;
   if (chance.chance(0.25)) {
-    checkpoints!.empty();
+    const losesAll = chance.chance(0.5);
+    if (losesAll) checkpoints!.empty();
+    else checkpoints!.newest = null;
     await platform.pass(2 * boundMs);
-    return { ...(await crashAll(platform)), what: 'the store was emptied before all vanished' };
+    const loss = losesAll ? 'the store was emptied' : 'the checkpoint was deleted';
+    return { ...(await crashAll(platform)), what: `${loss} before all vanished` };
   }
   checkpoints!.fault = chance.pick(['down', 'down', 'unwritable'] as const);
   await platform.pass(chance.pick([500, 3000, 15_000]));

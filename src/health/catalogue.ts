@@ -287,7 +287,8 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     only: 'library',
     severity: 'critical',
     impact: 'degraded',
-    meaning: 'Checkpoints fail, so the writes since the last one are lost if all instances stop.',
+    meaning:
+      'Checkpoints fail. Writes since the last one that no journal has are lost if all instances stop.',
     advice:
       'Check that the store is reachable and has room, and keep the instances running until then. Saving is retried automatically.',
   },

@@ -34,6 +34,8 @@ export interface MonitorOptions {
   counters(): Counters;
   /** @param message One escaped line with the problem's name, meaning, advice and command. */
   log(level: 'info' | 'warn' | 'error', message: string, problem: Problem | null): void;
+  /** Whether a problem is part of a step that ends by itself within seconds. It is then reported, but not logged. */
+  isExpected?(problem: Problem): boolean;
   readonly clock: MonitorClock;
 }
 
@@ -117,8 +119,9 @@ export class ClusterMonitor {
 
   /** Logs a problem that two samples in a row have found, so that an election or a quick restart logs nothing. */
   #logChanges(problems: readonly Problem[]): void {
-    const { log } = this.#options;
+    const { log, isExpected } = this.#options;
     const current = new Map(problems.map(problem => [problemTitle(problem), problem]));
+    const unexpected = [...current].filter(([, problem]) => !isExpected?.(problem));
     const now = this.#clock.now();
     for (const title of current.keys())
       if (this.#recurring.has(title)) this.#recurring.set(title, now);
@@ -132,13 +135,13 @@ export class ClusterMonitor {
     }
     // If a leader was found between the samples, they have seen two different elections.
     const hadLeader = this.#samples.at(-1)!.leaderChanges > 0;
-    for (const [title, problem] of current) {
+    for (const [title, problem] of unexpected) {
       if (!this.#seen.has(title) || this.#logged.has(title)) continue;
       if (hadLeader && (problem.name === 'NO_LEADER' || problem.name === 'NO_QUORUM')) continue;
       this.#logged.set(title, problem);
       log(problem.severity === 'critical' ? 'error' : 'warn', logLineOf(problem), problem);
     }
-    this.#seen = new Set(current.keys());
+    this.#seen = new Set(unexpected.map(([title]) => title));
   }
 
   /** Logs a new verdict after the problem that causes it. */

@@ -33,6 +33,8 @@ export interface CheckpointsHost {
   /** The id and format version of the cluster that the state comes from. */
   cluster(): { readonly cluster: number; readonly formats: number };
   holdsLease(): boolean;
+  /** Whether the journal has all that the state machine has applied. */
+  isStored(): boolean;
   raiseTokens(above: number): void;
   /** Called before the state at this index is saved. Returns the function to call if it was. */
   saving(index: LogIndex): () => void;
@@ -337,7 +339,9 @@ export class Checkpoints {
 
   #failed(why: string): void {
     this.#counts = { ...this.#counts, checkpointsFailed: this.#counts.checkpointsFailed + 1 };
-    this.problem = `a checkpoint was not saved, so later writes are lost if all instances stop: ${why}`;
+    this.problem = this.#host.isStored()
+      ? `a checkpoint was not saved. The journal has all writes, but it grows, and a new cluster takes no writes until it can save one: ${why}`
+      : `a checkpoint was not saved, so later writes are lost if all instances stop: ${why}`;
     this.#host.alarm(this.problem);
   }
 

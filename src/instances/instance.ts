@@ -155,6 +155,7 @@ export class Instance implements NodeReplica {
     const wait = {
       waitsFor: this.#waitsFor,
       ...(this.#store?.isStandby && { isStandby: true as const }),
+      ...(this.#store?.isTakingOver && { isTakingOver: true as const }),
     };
     const raft = { ...report.raft, leader: this.#store?.standby?.leader || report.raft.leader };
     return { ...report, raft, ...checkpoints, ...wait, state, error, alarms, problems };

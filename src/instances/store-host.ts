@@ -138,6 +138,12 @@ export class StoreHost {
     return wait?.code === 'lease' && wait.lease.reason === 'standby';
   }
 
+  /** Whether the instance waits for the lease of a holder that has stopped renewing it. */
+  get isTakingOver(): boolean {
+    const { wait } = this.#host.core();
+    return wait?.code === 'lease' && wait.lease.reason === 'takeover';
+  }
+
   get problems(): LocalProblem[] {
     const { settings, core } = this.#host;
     const lockWaitMs = this.#usesLease ? this.lease!.view.lockWaitMs : 0;
@@ -253,6 +259,7 @@ export class StoreHost {
         formats: Math.max(incarnation().membership.formats, core().stateFormats),
       }),
       holdsLease: () => this.lease?.view.standing === 'fresh',
+      isStored: () => core().isStored,
       raiseTokens: above => incarnation().raiseTokens(above),
       saving: index => this.journal?.checkpointBegins(index) ?? (() => {}),
     };

@@ -61,6 +61,9 @@ export function outdatedText(address: string, formats: number): string {
   return `the instance at ${address} is refused: its release of Kontiki can't read cluster format ${formats}. The upgrade is finished and can't be rolled back, so deploy the newer release there.`;
 }
 
+const UNLIST =
+  'If they are gone, remove them from the list: on Kubernetes, with kubectl delete pod --force';
+
 function refusingText(addresses: readonly string[]): string {
   if (addresses.length === 0) return '';
   return ` (without those that refuse connections: ${addresses.join(', ')})`;
@@ -88,13 +91,15 @@ export function waitText(
     case 'checkpoint':
       return `a new cluster starts from the checkpoint, which the instance at ${wait.address} can't load: ${wait.problem}`;
     case 'noAnswer':
-      return `a new cluster needs every listed instance, and there is no answer from ${names} (${wait.problem ?? 'request pending'})`;
+      if (wait.problem === null)
+        return `a new cluster needs every listed instance, and there is no answer from ${names} (request pending)`;
+      return `a new cluster needs every listed instance, and there is no answer from ${names} (${wait.problem}). ${UNLIST}`;
     case 'disagree':
       return `these instances see a different list of instances, or are waiting for a previous cluster: ${names}`;
     case 'voters':
       if (wait.addresses.length === 0)
         return 'its cluster has no leader, although the remaining voters answer. They may be overloaded';
-      return `its cluster has no leader. Silent voters (${names}) count as dead once they are unlisted for ${own.lostAfterMs} ms, or at once with a journal. If they are gone, remove them from the list: on Kubernetes, with kubectl delete pod --force`;
+      return `its cluster has no leader. Silent voters (${names}) count as dead once they are unlisted for ${own.lostAfterMs} ms, or at once with a journal. ${UNLIST}`;
     default:
       return unreachable(wait);
   }

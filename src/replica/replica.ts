@@ -32,6 +32,8 @@ export interface NodeReport extends DriverReport {
   readonly waitsFor: string | null;
   /** Set if it waits because a running cluster holds the lease. */
   readonly isStandby?: true;
+  /** Set if it waits for the lease of a cluster that has stopped renewing it. */
+  readonly isTakingOver?: true;
   /** The node was added or re-added and is catching up; it does not vote yet. */
   readonly isComing: boolean;
   /** The node lacks entries that were committed while it had no leader. */

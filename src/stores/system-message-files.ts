@@ -1,5 +1,5 @@
-// The mailboxes of the directory store: one file for each message, which belongs to whoever deletes it. A message need not
-// survive a crash of the machine, so nothing is synced.
+// The mailboxes of the directory store. Each message is a file, and only the process that deletes the file returns the
+// message. Messages need not survive a crash of the machine, so the files are not synced.
 
 import { randomBytes } from 'node:crypto';
 import { readFile, rename, rm, unlink, writeFile } from 'node:fs/promises';

@@ -107,6 +107,17 @@ test.each(['close', 'kill'] as const)(
   },
 );
 
+test('a standby that takes over from a silent holder logs no problem', async () => {
+  const { service, holder, standby } = await withStandby();
+  await service.clock.advance(3000);
+  await service.silence(holder);
+  await service.clock.advance(9000);
+  expect(standby.health().verdict).toBe('unavailable');
+  await service.clock.advance(20_000);
+  expect([standby.isLeader, service.errors]).toEqual([true, []]);
+  expect(service.warnings.filter(text => /^(problem|verdict)/.test(text))).toEqual([]);
+});
+
 test('a standby that discovery comes to list joins the cluster, and keeps its lock', async () => {
   const { service, holder, standby } = await withStandby();
   const lock = await service.done(standby.lock('a'));

@@ -48,6 +48,8 @@ export class NodeMonitor {
       clock: parts.clock,
       facts: scope => this.#facts(scope),
       counters: () => this.#counters(),
+      isExpected: ({ name }) =>
+        name === 'NOT_JOINED' && parts.replica.report().isTakingOver === true,
       log: (level, message, problem) => {
         // An ordinary start can take long enough to be logged, as when DNS lists a new instance late.
         const isJoining = level === 'error' && problem?.name === 'NOT_JOINED';

@@ -4,7 +4,7 @@
 
 import { cpSync, existsSync, mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { packageJson, root, run } from './lib.mjs';
+import { ensureBuilt, ensureInstalled, packageJson, root, run } from './lib.mjs';
 
 const [command = 'build'] = process.argv.slice(2);
 const site = join(root, 'site');
@@ -20,8 +20,18 @@ if (command !== 'preview') {
   cpSync(join(root, 'docs'), pages, { recursive: true });
   cpSync(join(root, 'ARCHITECTURE.md'), join(pages, 'architecture.md'));
   reference();
+  downloads();
 }
 run(tool('vitepress'), [command, site]);
+
+/** The playground and the alert rules, which the site serves as they are. */
+function downloads() {
+  ensureInstalled();
+  ensureBuilt();
+  cpSync(join(root, 'dist/ui'), join(pages, 'public/playground'), { recursive: true });
+  for (const name of ['alerts.yml', 'library-alerts.yml'])
+    cpSync(join(root, 'docs', name), join(pages, 'public', name));
+}
 
 /** One page for each name that a program can import. */
 function reference() {

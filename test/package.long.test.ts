@@ -32,7 +32,7 @@ const running: ChildProcess[] = [];
 const ended: Promise<unknown>[] = [];
 let tarball = '';
 const readme = readFileSync(join(root, 'README.md'), 'utf8');
-const programOf = (page: string) => samplesOf(page, 'js')[0]!;
+const programOf = (page: string, nth = 0) => samplesOf(page, 'js')[nth]!;
 
 beforeAll(async () => {
   const packed = await run(
@@ -126,7 +126,10 @@ test.each([
 });
 
 test('of three processes one works at a time, and another when it is killed', async () => {
-  const quick = programOf('docs/guide/locks.md').text.replace(/\}\);\n$/, '}, { ttlMs: 1000 });\n');
+  const quick = programOf('docs/guide/service.md', 2).text.replace(
+    /\}\);\n$/,
+    '}, { ttlMs: 1000 });\n',
+  );
   const file = program(await withFreePorts(quick), 'worker.mjs');
   const tokens: number[] = [];
   const heard = new Map<ChildProcess, number>();
@@ -152,9 +155,8 @@ test('of three processes one works at a time, and another when it is killed', as
 });
 
 test('what one process of the first steps sets, another one reads', async () => {
-  const steps = readFileSync(join(root, 'docs/guide/start.md'), 'utf8');
-  const [, text] = /```js\n(import .*?)```/s.exec(steps)!;
-  const file = program(await withFreePorts(text!), 'first/node.mjs');
+  const { text } = programOf('docs/guide/start.md');
+  const file = program(await withFreePorts(text), 'first/node.mjs');
   const [writer, reader] = ['1', '2', '3'].map(id => start(file, id));
   await heard(writer!, 'ready');
   writer!.stdin.write('colour blue\n');
@@ -254,8 +256,8 @@ test('a service that is bundled as CommonJS keeps its data on a disk, with and w
   expect(stdout).toBe('undefined\nkept\n');
 });
 
-test('the three processes of the README take turns with a lock', async () => {
-  const { text } = samplesOf('README.md', 'js')[1]!;
+test('the three processes of the example take turns with a lock', async () => {
+  const { text } = programOf('docs/guide/service.md', 1);
   const file = program(await withFreePorts(text), 'lock/lock.mjs');
   const tokens: number[] = [];
   const workers = new Set<string>();
@@ -337,7 +339,7 @@ test.each([
 
 test('it has each document that its README names', () => {
   const named = new Set(readme.match(/[\w./-]+\.md\b/g));
-  expect(named).toContain('docs/guide/locks.md');
+  expect(named).toContain('docs/guide/join.md');
   const installed = join(folder, 'node_modules/kontiki');
   expect([...named].filter(path => !existsSync(join(installed, path)))).toEqual([]);
 });

@@ -156,7 +156,6 @@ jobs:
       - run: |
           npm install --no-save
           npm run site
-          cp -r dist/ui site/.vitepress/dist/playground
         env:
           KONTIKI_SITE_BASE: ${{ steps.pages.outputs.base_path }}/
           KONTIKI_SOURCE_URL: ${{ github.server_url }}/${{ github.repository }}/blob/${{ github.ref_name }}

@@ -1,4 +1,4 @@
-// The rows of the table of problems in docs/operate/troubleshooting.md, from the catalogue.
+// The rows of the table of problems in docs/operate/health.md, from the catalogue.
 
 import type { Problem } from '../../src/console/api.ts';
 import { kindsWith, makeProblem, PROBLEM_NAMES } from '../../src/health/problems.ts';

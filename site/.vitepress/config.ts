@@ -1,15 +1,8 @@
 // The site of the docs. scripts/site.mjs puts its pages together in pages/.
 
-import { readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { defineConfig } from 'vitepress';
+import { page, sidebars } from './contents.ts';
 import { repositoryLinks } from './repository-links.ts';
-
-const pages = join(import.meta.dirname, '../pages');
-const page = (text: string, link: string) => ({ text, link });
-const decisions = readdirSync(join(pages, 'adr')).sort();
-
-const capital = (text: string) => text[0]!.toUpperCase() + text.slice(1);
 
 /** GitHub's anchors, which the docs link to. VitePress would turn punctuation into hyphens. */
 const slugify = (heading: string) =>
@@ -18,53 +11,60 @@ const slugify = (heading: string) =>
     .replace(/[^\p{L}\d _-]/gu, '')
     .replaceAll(' ', '-');
 
-/** The README's table of pages: a section for each row. */
-function sections() {
-  const readme = readFileSync(join(import.meta.dirname, '../../README.md'), 'utf8');
-  return [...readme.matchAll(/^\| ([\w ]+) \| (\[.*docs\/.*) \|$/gm)].map(([, title, cell]) => {
-    const links = [...cell!.matchAll(/\[([^\]]+)\]\(docs(\/[\w/-]+)\.md\)/g)];
-    return {
-      text: capital(title!),
-      items: links.map(([, text, link]) => page(capital(text!), link!)),
-    };
-  });
-}
+/** The playground is an application of its own, so the target keeps VitePress's router from handling the link. */
+const playground = (text: string) => ({ ...page(text, '/playground/'), target: '_self' });
+
+const CHINESE = {
+  label: '简体中文',
+  lang: 'zh-CN',
+  themeConfig: {
+    nav: [page('入门', '/zh/guide/join'), page('全部页面', '/contents'), playground('演练场')],
+    sidebar: [
+      {
+        text: '入门',
+        items: [
+          page('服务中的任务与锁', '/zh/guide/join'),
+          page('自定义状态机', '/zh/guide/start'),
+          page('服务器', '/zh/operate/server'),
+          page('学习 Raft', '/zh/guide/learn'),
+          page('全部页面（英文）', '/contents'),
+        ],
+      },
+    ],
+    outline: { label: '本页内容' },
+    docFooter: { prev: '上一页', next: '下一页' },
+    sidebarMenuLabel: '目录',
+  },
+};
 
 export default defineConfig({
   title: 'Kontiki',
   description: 'Raft for TypeScript: a library, a server and a playground',
   base: process.env['KONTIKI_SITE_BASE'] ?? '/',
   srcDir: 'pages',
+  srcExclude: ['public/**'],
   cleanUrls: true,
+  // One file for the sidebars, in place of a copy in each page.
+  metaChunk: true,
   markdown: {
     config: repositoryLinks,
     // Bare URLs in the docs are settings, such as the server's default address.
     linkify: false,
     anchor: { slugify },
   },
+  locales: { root: { label: 'English', lang: 'en' }, zh: CHINESE },
   themeConfig: {
     search: { provider: 'local' },
+    // Few pages are translated, so the language menu leads to the home page.
+    i18nRouting: false,
     nav: [
-      page('Start', '/guide/join'),
-      page('Embed', '/guide/locks'),
-      page('Operate', '/operate/production'),
-      page('API', '/api/'),
-      page('How it works', '/architecture'),
+      page('Service', '/guide/join'),
+      page('State machine', '/guide/start'),
+      page('Server', '/operate/server'),
+      page('Reference', '/reference/join-cluster'),
+      page('Internals', '/architecture'),
+      playground('Playground'),
     ],
-    sidebar: [
-      ...sections(),
-      {
-        text: 'API',
-        items: [page('All modules', '/api/'), page('Architecture', '/architecture')],
-      },
-      {
-        text: 'Decisions',
-        collapsed: true,
-        items: decisions.map(file => {
-          const [, heading] = /^# (.*)/.exec(readFileSync(join(pages, 'adr', file), 'utf8'))!;
-          return page(heading!.replaceAll('`', ''), `/adr/${file.replace(/\.md$/, '')}`);
-        }),
-      },
-    ],
+    sidebar: sidebars(),
   },
 });

@@ -18,6 +18,7 @@ function resolveLink(page: string, href: string): string | null {
   if (!existsSync(join(root, file))) throw new Error(`dead link in ${page}: ${href}`);
   if (file === 'ARCHITECTURE.md') return target.replace(file, '/architecture.md');
   if (/^docs\/.*\.md$/.test(file)) return target.slice('docs'.length);
+  if (/^docs\/[\w-]+\.yml$/.test(file)) return href;
   return sourceUrl ? `${sourceUrl}/${target}` : null;
 }
 

@@ -1,4 +1,4 @@
-// The sequence of the backups in a directory (docs/operate/backup.md). A backup's sort key is its name. If that would
+// The sequence of the backups in a directory (docs/reference/backups.md). A backup's sort key is its name. If that would
 // not sort last, as after a wrong clock, the key is the last name with a counter, and is stored as an empty marker file:
 //
 //     .order-v1+NAME+LAST_NAME+COUNTER

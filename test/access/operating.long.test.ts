@@ -55,7 +55,7 @@ test.runIf(hasEtcdctl() && hasEtcd())(
   'users and roles go to etcd and come back, with passwords of both',
   async () => {
     await using first = await ProcessCluster.start({ size: 1, flags: QUICK });
-    const setUp = commandsIn(samplesOf('docs/operate/permissions.md', 'sh'));
+    const setUp = commandsIn(samplesOf('docs/operate/security.md', 'sh'));
     for (const line of setUp) await new Etcdctl(...first.endpoints).ok(line.split(' ').slice(1));
     await using etcd = await moved(first, 'etcd');
     await new Etcdctl(...etcd.endpoints).ok([ROOT, 'user', 'add', 'late:comer']);

@@ -13,7 +13,7 @@ const root = as('root:secret');
 
 beforeAll(async () => {
   await server.start();
-  for (const line of commandsIn(samplesOf('docs/operate/permissions.md', 'sh')))
+  for (const line of commandsIn(samplesOf('docs/operate/security.md', 'sh')))
     await new Operator(server.url).ok(line.split(' ').slice(1));
 });
 

@@ -53,7 +53,6 @@ test.each<readonly [string, RegExp]>([
     'deploy/simulator/job.yaml',
     'docs/operate/kubernetes.md',
     'docs/operate/compose-and-systemd.md',
-    'README.md',
   ].map(file => [file, /kontiki:(\d+\.\d+\.\d+)/g] as const),
 ])('%s has the version of package.json', (file, form) => {
   const versions = new Set([...textOf(file).matchAll(form)].map(([, version]) => version));

@@ -2,7 +2,7 @@
 // simulation. The tests of this file follow each other, as the days of one cluster do.
 
 import { spawn } from 'node:child_process';
-import { chmodSync } from 'node:fs';
+import { chmodSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { RunningProgram, releasedSimulations, Sandbox } from '../programs/sandbox.ts';
@@ -22,9 +22,6 @@ const env: NodeJS.ProcessEnv = { PATH: `${sandbox.folder}:${process.env['PATH']}
 const running: RunningProgram[] = [];
 /** test/install.proof.test.ts installs, and this is a run of the tests. */
 const tried = new Set([...installCommands('a tarball'), 'npm test']);
-// The README repeats this install, which scripts/proof/server.ts runs.
-for (const line of commandsIn(samplesOf('docs/operate/kubernetes.md', 'sh').slice(0, 1)))
-  tried.add(line);
 
 script('kontiki', `exec "${process.execPath}" "${resolve('dist/cli/main.js')}" "$@"`);
 script('npx', 'exec "$@"');
@@ -49,7 +46,8 @@ function here(line: string): string {
   return line
     .replace('127.0.0.1:2379', '10.0.0.1:2379')
     .replace(/10\.0\.0\.(\d):(\d+)/g, (_, n, port) => `127.0.0.1:${ports[2 * n - (port % 2) - 1]}`)
-    .replace('/var/lib/kontiki', `data-${/--name (\w)/.exec(line)?.[1] ?? 'a'}`)
+    .replace('/mnt/backups', 'backups')
+    .replaceAll('/var/lib/kontiki', `data-${/--name (\w)/.exec(line)?.[1] ?? 'a'}`)
     .replace('/etc/kontiki/', '')
     .replace(/--minutes 1|--hours 2/, '--minutes 0.01 --seeds 1-1000')
     .replace(/--seeds 1-\d+/, '--seeds 1-2')
@@ -69,6 +67,33 @@ function asMember(line: string, i: number): string {
   return named.replaceAll(' http://10.0.0.1', ` http://10.0.0.${i + 1}`);
 }
 
+const SERVE = commandsOf('docs/operate/server.md').find(line => line.includes(' serve '))!;
+const members = new Map<string, RunningProgram>();
+
+async function serve(...lines: string[]): Promise<void> {
+  for (const line of lines) members.set(/--name (\w)/.exec(line)![1]!, start(line));
+  await Promise.all(running.slice(-lines.length).map(member => member.says('ready to serve')));
+}
+
+const onThree = (line: string) => [0, 1, 2].map(i => asMember(line, i));
+
+async function loseDisk(name: string): Promise<void> {
+  await members.get(name)?.kill();
+  rmSync(join(sandbox.folder, `data-${name}`), { recursive: true });
+}
+
+/** Repeats a command that fails for a moment, as during an election. */
+async function succeeds(line: string): Promise<void> {
+  await until(`${line} succeeds`, () =>
+    start(line)
+      .ended()
+      .then(
+        () => true,
+        () => false,
+      ),
+  );
+}
+
 async function watch(line: string): Promise<void> {
   const watcher = start(line);
   await until('the watch tells of a change', async () => {
@@ -78,11 +103,12 @@ async function watch(line: string): Promise<void> {
 }
 
 test(
-  'docs/operate/server.md: three members start, and the command line uses them',
+  'docs/operate/server.md: three members start, and clients use them',
   async () => {
-    const [secret, serve, variable, ...lines] = commandsOf('docs/operate/server.md');
+    const [put, status, etcdctl, secret, , variable, ...lines] =
+      commandsOf('docs/operate/server.md');
     await start(secret!).ended();
-    await Promise.all([0, 1, 2].map(i => start(asMember(serve!, i)).says('ready to serve')));
+    await serve(...onThree(SERVE));
     const [, name, value] = /^export (\w+)=(.*)/.exec(here(variable!))!;
     env[name!] = value;
     let said = '';
@@ -90,15 +116,8 @@ test(
       if (line.includes(' watch ')) await watch(line);
       else said += await start(line).ended();
     }
-    expect(said).toMatch(/hello, world.*backed up.*backed up.*healthy/s);
-  },
-  TEST_MS,
-);
+    expect(said).toMatch(/healthy.*hello, world.*backed up.*backed up/s);
 
-test(
-  'README.md: clients are served',
-  async () => {
-    const [put, status, etcdctl] = commandsOf('README.md').filter(line => !line.startsWith('npm'));
     expect(await start(put!).ended()).toBe('OK\n');
     expect(await start(status!).ended()).toContain('healthy');
     if (!hasProgram('etcdctl')) return void tried.add(etcdctl!);
@@ -108,36 +127,70 @@ test(
 );
 
 test(
-  'docs/operate/running.md: a member comes and goes, and another is replaced',
+  'docs/operate/running.md: a member comes and goes, and the history is compacted',
   async () => {
-    const [removeOld, addNew, add, serve, ...lines] = commandsOf('docs/operate/running.md');
-    // The last line scales down to the three members that are left.
+    const [add, serveNew, ...lines] = commandsOf('docs/operate/running.md');
     await start(add!).ended();
-    const member = start(serve!);
-    await member.says('ready to serve');
+    await serve(serveNew!);
     for (const line of lines) await start(line).ended();
-    await member.says('was removed');
-    await start(removeOld!).ended();
-    // The removed member may have been the leader.
-    const isAdded = () =>
-      start(addNew!)
-        .ended()
-        .then(Boolean, () => false);
-    await until('the new member is added', isAdded);
+    await members.get('d')!.says('was removed');
+    await loseDisk('d');
   },
   TEST_MS,
 );
 
 test(
-  "docs/operate/recovery.md: one member's data goes on alone",
+  "docs/operate/backup.md: yesterday's backup undoes a wrong write",
   async () => {
+    const [list, move, restore] = commandsOf('docs/operate/backup.md').filter(line =>
+      /\/mnt|\/var/.test(line),
+    );
+    const folder = join(sandbox.folder, 'backups');
+    const backups = () => readdirSync(folder).filter(name => /^kontiki-.*\.db$/.test(name));
     await stopAll();
-    const [ask, accept] = commandsOf('docs/operate/recovery.md');
+    mkdirSync(folder);
+    await serve(
+      ...onThree(`${SERVE} --backup-dir /mnt/backups --backup-schedule 2s --backup-keep 100`),
+    );
+    await until('a backup is made', () => backups().length > 0);
+    env['FILE'] = backups()[0];
+    await start('kontiki put greeting wrong').ended();
+    const count = backups().length;
+    await until('a backup has the wrong write', () => backups().length > count + 1);
+
+    await stopAll();
+    expect(await start(list!).ended()).toContain(env['FILE']);
+    for (const name of NAMES.slice(0, 3))
+      await start(move!.replaceAll('/var/lib/kontiki', `data-${name}`)).ended();
+    await serve(...onThree(restore!));
+    expect(await start('kontiki get greeting').ended()).toContain('hello');
+  },
+  TEST_MS,
+);
+
+test(
+  "docs/operate/recovery.md: a disk and a machine are replaced, and one member's data goes on alone",
+  async () => {
+    const [status, remove, add, serveNew, defrag, ask, accept] = commandsOf(
+      'docs/operate/recovery.md',
+    );
+    await loseDisk('b');
+    await serve(asMember(SERVE, 1));
+    await succeeds(status!);
+
+    await loseDisk('c');
+    await succeeds(remove!);
+    await succeeds(add!);
+    await serve(serveNew!);
+    await succeeds(status!);
+    await start(defrag!).ended();
+
+    await stopAll();
     const asking = start(ask!);
     await asking.ended().catch(() => {});
-    await asking.says('--accept-data-loss');
-    await start(accept!).ended();
-    await start(commandsOf('docs/operate/server.md')[1]!).says('ready to serve');
+    await asking.says('The last entry here is');
+    expect(await start(accept!).ended()).toContain('now a single-member cluster');
+    await serve(SERVE);
     expect(await start('kontiki get greeting').ended()).toContain('hello');
   },
   TEST_MS,

@@ -10,12 +10,13 @@ const COMMAND =
 const COMMENT = /^\s*(?:\/\/|\/\*\*|\* (?!\*))/;
 /** The places that show compatibility with etcd's tools, or move data to etcd, with a part of the line. */
 const COMPATIBILITY: Readonly<Record<string, RegExp>> = {
-  'README.md': /get greeting/,
-  'README.zh-CN.md': /get greeting/,
+  'docs/operate/server.md': /get greeting/,
+  'docs/zh/operate/server.md': /get greeting/,
   'src/cli/demo/demo-text.ts': /get greeting/,
-  'docs/operate/backup.md': /gives the same file|to-etcd/,
+  'docs/operate/backup.md': /gives the same file/,
+  'docs/operate/from-etcd.md': /to-etcd/,
   'docs/operate/permissions.md': /3\.4 sends no user/,
-  'docs/operate/running.md': /do the same/,
+  'docs/reference/membership.md': /do the same/,
   'docs/reference/etcd.md': /./,
   'docs/internals/test-coverage.md': /./,
 };
@@ -35,6 +36,6 @@ test('the manual, the deployment files and the messages need no command of etcdc
         .filter(line => COMMAND.test(line) && !COMMENT.test(line))
         .map(line => ({ file, line })),
   );
-  expect(found.map(({ file }) => file)).toContain('README.md');
+  expect(found.map(({ file }) => file)).toContain('docs/operate/server.md');
   expect(found.filter(({ file, line }) => !COMPATIBILITY[file]?.test(line))).toEqual([]);
 });

@@ -1,8 +1,8 @@
-import { existsSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { referencePages } from '../../scripts/docs/reference.ts';
-import { allSamples, commandsIn, PAGES, samplesOf, textOf } from './pages.ts';
+import { allSamples, commandsIn, originalOf, PAGES, samplesOf, textOf } from './pages.ts';
 
 const found = (page: string, form: RegExp) => [...textOf(page).matchAll(form)].map(m => m[1]!);
 
@@ -28,17 +28,49 @@ test.each(PAGES)('the links, files and scripts that %s names are there', page =>
   ]).toEqual([]);
 });
 
-test('the README leads to each page', () => {
-  const unlisted = PAGES.filter(page => !textOf('README.md').includes(`](${page})`));
+const linksOf = (text: string) =>
+  [...text.matchAll(/\]\((.+)\)/g)].map(([, link]) => join('docs', link!));
+const CONTENTS = textOf('docs/contents.md');
+
+test('the contents list each English page once', () => {
   // Released versions name these paths, so each of them points to its page.
   const pointers = ['docs/divergence.md', 'docs/etcd.md', 'docs/upgrade.md'];
-  expect(unlisted.sort()).toEqual(['README.md', 'docs/index.md', ...pointers].sort());
+  const listed = [...linksOf(CONTENTS), ...pointers, 'docs/index.md', 'docs/contents.md'];
+  const english = PAGES.filter(page => page.startsWith('docs/') && originalOf(page) === page);
+  expect(listed.sort()).toEqual([...english, 'ARCHITECTURE.md'].sort());
 });
 
-test('the Chinese README has the commands and programs of the English one', () => {
-  const codeOf = (page: string) => commandsIn(samplesOf(page, 'sh', 'js'));
-  expect(codeOf('README.zh-CN.md')).toEqual(codeOf('README.md'));
+test('among the paths, only the upgrade guide names older releases', () => {
+  const paths = linksOf(CONTENTS.split('\n## Reference\n')[0]!);
+  const release =
+    /\b(?:of|from|to|before|since|until|runs?|release|Kontiki) 0\.[1-5]\b(?![.\d]| [s%m])/;
+  expect(paths.filter(page => release.test(textOf(page)))).toEqual(['docs/operate/upgrade.md']);
 });
+
+test('the addresses that messages name are there', () => {
+  const ofReleases = [
+    'guide/checkpoints',
+    'guide/join',
+    'guide/stores',
+    'operate/divergence',
+    'operate/upgrade',
+  ];
+  const sources = readdirSync('src', { recursive: true, encoding: 'utf8' }).filter(file =>
+    file.endsWith('.ts'),
+  );
+  const named = sources.flatMap(file => found(`src/${file}`, /\b(docs\/[\w/-]+\.md(?:#[\w-]+)?)/g));
+  expect(named).toContain('docs/guide/instances.md#split-brain');
+  const addresses = [...named, ...ofReleases.map(name => `docs/${name}.md`)];
+  expect(addresses.filter(address => !leadsSomewhere('README.md', address))).toEqual([]);
+});
+
+test.each(PAGES.filter(page => originalOf(page) !== page))(
+  '%s has the commands, programs and outputs of the English page',
+  translation => {
+    const codeOf = (page: string) => commandsIn(samplesOf(page, 'sh', 'js', 'ts', 'text'));
+    expect(codeOf(translation)).toEqual(codeOf(originalOf(translation)));
+  },
+);
 
 test('the cron job of the README is the one that test/instances/examples.long.test.ts starts', () => {
   const firstProgramOf = (page: string) => samplesOf(page, 'js')[0]!.text;

@@ -2,7 +2,9 @@
 
 import { readdirSync, readFileSync } from 'node:fs';
 
-const SECTIONS = ['guide', 'operate', 'reference', 'internals'].map(name => `docs/${name}`);
+const SECTIONS = ['guide', 'operate', 'reference', 'internals', 'zh', 'zh/guide', 'zh/operate'].map(
+  name => `docs/${name}`,
+);
 
 export const PAGES = ['.', 'docs', ...SECTIONS].flatMap(folder => {
   const names = readdirSync(folder).filter(name => name.endsWith('.md'));
@@ -19,7 +21,8 @@ export const WITH_OWN_TESTS = [
   'reference/etcd',
   'guide/from-etcd3',
   'reference/gateway',
-  'operate/permissions',
+  'operate/security',
+  'operate/from-etcd',
   'operate/kubernetes',
   'operate/compose-and-systemd',
 ].map(name => `docs/${name}.md`);
@@ -32,18 +35,28 @@ export interface Sample {
   readonly prints: string | undefined;
 }
 
-const BLOCK = /^```(\w*)\n(.*?)^```$(?:\n\nIt prints\n\n```\n(.*?)^```$)?/gms;
+/** A block may be indented, as a step of a procedure. */
+const BLOCK = /^( *)```(\w*)\n(.*?)^\1```$(?:\n\nIt prints\n\n```\n(.*?)^```$)?/gms;
 
 export const textOf = (page: string) => readFileSync(page, 'utf8');
 
 export function samplesOf(page: string, ...languages: string[]): Sample[] {
   return [...textOf(page).matchAll(BLOCK)]
-    .map(([, language, text, prints]) => ({ page, language: language!, text: text!, prints }))
+    .map(([, indent, language, text, prints]) => ({
+      page,
+      language: language!,
+      text: text!.replace(new RegExp(`^${indent}`, 'gm'), ''),
+      prints,
+    }))
     .filter(({ language }) => languages.includes(language));
 }
 
+/** The English page of a Chinese one, or the page itself. */
+export const originalOf = (page: string) => page.replace(/zh\/|\.zh-CN/, '');
+
+/** Those of the English pages. A translation has the same ones. */
 export function allSamples(...languages: string[]): Sample[] {
-  const pages = PAGES.filter(page => !WITH_OWN_TESTS.includes(page));
+  const pages = PAGES.filter(page => !WITH_OWN_TESTS.includes(page) && originalOf(page) === page);
   return pages.flatMap(page => samplesOf(page, ...languages));
 }
 

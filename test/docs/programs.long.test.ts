@@ -9,9 +9,10 @@ import { allSamples, samplesOf } from './pages.ts';
 const sandbox = new Sandbox();
 afterAll(() => sandbox[Symbol.asyncDispose]());
 
-const samples = allSamples('js', 'ts')
-  .filter(({ page }) => page !== 'README.zh-CN.md')
-  .map((sample, i) => ({ ...sample, file: `sample-${i}/main.${sample.language}` }));
+const samples = allSamples('js', 'ts').map((sample, i) => ({
+  ...sample,
+  file: `sample-${i}/main.${sample.language}`,
+}));
 const fragments = samples.filter(({ text }) => !text.startsWith('import '));
 const services = samples.filter(({ text }) => text.includes('process.argv[2]'));
 const programs = samples.filter(one => !fragments.includes(one) && !services.includes(one));
@@ -39,9 +40,9 @@ test('each program of three processes is one that another test starts', () => {
   // test/package.long.test.ts, test/instances/examples.long.test.ts and test/chaos/service.long.test.ts
   const pages = [
     'README.md',
-    'README.md',
     'docs/guide/join.md',
-    'docs/guide/locks.md',
+    'docs/guide/service.md',
+    'docs/guide/service.md',
     'docs/guide/service.md',
     'docs/guide/start.md',
   ];

@@ -7,6 +7,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { EtcdClient, prefixRange } from '../../src/client/index.ts';
 import { runHere } from '../cli/program.ts';
+import { samplesOf } from '../docs/pages.ts';
 import { hasEtcd } from '../support/differential/has-etcd.ts';
 import { Etcdctl, hasEtcdctl } from '../support/process-etcdctl.ts';
 import { freePorts } from '../support/process-ports.ts';
@@ -114,15 +115,17 @@ test('members of different content refuse each other, and an empty one gives no 
   expect(readdirSync(source.directory).filter(name => name.endsWith('.part'))).toEqual([]);
 });
 
-test.runIf(hasTools)('the commands of docs/operate/backup.md work', async () => {
-  const page = readFileSync(new URL('../../docs/operate/backup.md', import.meta.url), 'utf8');
+test.runIf(hasTools)('the commands of backup.md and from-etcd.md work', async () => {
   const [clientPort, peerPort] = await freePorts(2);
   const ports: Record<string, unknown> = {
     2379: new URL(source.member(0).clientUrl).port,
     12379: clientPort,
     12380: peerPort,
   };
-  const blocks = [...page.matchAll(/```sh\n(.*?)```/gs)].map(([, block]) => block);
+  // test/docs/commands.long.test.ts restores a scheduled backup.
+  const blocks = ['backup', 'from-etcd']
+    .flatMap(page => samplesOf(`docs/operate/${page}.md`, 'sh').map(({ text }) => text))
+    .filter(text => text.includes(' snapshot '));
   const script = blocks
     .join('')
     .replace(/(?<=:)\d+/g, port => String(ports[port] ?? port))

@@ -35,7 +35,9 @@ type Node = KontikiNode<Counter>;
 const ALL = [1, 2, 3];
 const EVERY_SECOND = { cron: '* * * * * *', onError() {} };
 
-const ALERT = samplesOf('docs/guide/join.md', 'js').find(({ text }) => text.includes('health()'))!;
+const ALERT = samplesOf('docs/operate/production.md', 'js').find(({ text }) =>
+  text.includes('verdict'),
+)!;
 
 /** Runs the alert of the guide, which says nothing if all is well. */
 function inAlert(node: Node): string {

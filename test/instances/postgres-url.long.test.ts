@@ -170,7 +170,7 @@ describe.runIf(requirement('postgresql', INITDB !== undefined))(
         expect.stringContaining('the state of the environment "production"'),
       ]);
       expect(await use(open('?schema=production'), 'production')).toBe('production');
-      await poolOf().query(samplesOf('docs/reference/join-cluster.md', 'sql')[0]!.text);
+      await poolOf().query(samplesOf('docs/reference/older-releases.md', 'sql')[0]!.text);
       expect(await use(open('?schema=staging'), 'staging')).toBe('production');
     });
 

@@ -1,5 +1,6 @@
-// Regression seeds, each with its reason and the edit that takes the fix back. CI requires the seed to pass, and it or
-// one of the next 100 to fail with that edit. The plan is spelled out, because what a seed draws changes with the simulator.
+// Regression seeds, each with its reason and the edit that takes the fix back. CI requires each seed to pass. With that
+// edit, it or one of the next 100 must fail: CI checks this for three bugs, and the proof for all.
+// The plan is spelled out, because what a seed draws changes with the simulator.
 // A bug that is rarer than that gets a directed test (DIRECTED_REGRESSIONS in ../mutants/directed-mutants.ts).
 
 import { NAMED_PLANS } from '../../src/sim/faults/named-plans.ts';

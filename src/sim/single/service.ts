@@ -1,5 +1,5 @@
 // One fault in a healthy service of one, two, three or five instances, with the options that joinCluster() chooses for a
-// store. Nothing acknowledged may be lost, and the outage is bounded by "What a failure costs" in docs/guide/join.md.
+// store. Nothing acknowledged may be lost, and the outage is bounded by the table in docs/guide/failures.md.
 
 import { isHeld } from '../../coordination/locks/lock.ts';
 import { optionsWithStore } from '../../instances/with-store.ts';

@@ -1,5 +1,5 @@
 // The peer scope: a name for one deployment. A copy of the volumes and credentials has the original's cluster id,
-// replica ids and secret, so only a setting can tell the two apart (docs/operate/security.md).
+// replica ids and secret, so only a setting can tell the two apart (docs/reference/tls.md).
 
 import type { Hello } from '../../wire/handshake.ts';
 import type { Introduction } from '../../wire/introduction.ts';

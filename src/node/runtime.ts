@@ -354,6 +354,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
       joined: index => this.announcer.divergenceCheck.joined(index),
       leaderChanged: (leader, term) => {
         this.announcer.leaderChanged();
+        this.schedules.leaderChanged(leader !== 0 && leader !== this.driver.id);
         this.meter.leaderChanged(leader, term);
         this.#monitor.leaderChanged(leader);
         for (const [listener, inContext] of [...this.#leaderListeners]) {

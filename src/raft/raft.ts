@@ -55,7 +55,7 @@ import {
   handleSnapshotReply,
   handleSnapshotWritten,
 } from './snapshot.ts';
-import { skipTicks, tick } from './time.ts';
+import { quietTicks, skipTicks, tick } from './time.ts';
 import { RECEIVED, TRACE_VERSION, type TraceListener, type TraceState } from './trace.ts';
 import { handOverToBest, maybeHandOver, transferLeadership } from './transfer.ts';
 import {
@@ -209,6 +209,11 @@ export class Raft {
     const core = this.#core;
     const owes = core.role.kind === 'leader' && owesCommit(core, core.role);
     return owes ? core.log.commitIndex : 0;
+  }
+
+  /** @internal The number of ticks for which the driver may sleep, if it steps those that are due before any other input. */
+  get quietTicks(): number {
+    return quietTicks(this.#core);
   }
 
   get currentTerm(): Term {

@@ -19,6 +19,33 @@ export function tick(core: Core): void {
   campaign(core);
 }
 
+/** A margin for timers and messages that are a little late. */
+const SLACK_TICKS = 2;
+
+/**
+ * The number of ticks that a driver may step together, because only the last can have an effect. It is 1 unless the
+ * replica only waits for the next heartbeat. So a follower whose heartbeat is overdue gets each tick on time again, and a
+ * pause of its process brings it no closer to an election than if it had never slept.
+ */
+export function quietTicks(core: Core): number {
+  const { role, config } = core;
+  if (core.inflight.length > 0) return 1;
+  if (role.kind === 'leader') return quietLeaderTicks(core, role);
+  if (core.leader === NO_NODE) return 1;
+  const overdue = Math.min(
+    config.heartbeatTicks + SLACK_TICKS,
+    config.electionTicks - 1 - SLACK_TICKS,
+  );
+  return Math.max(1, overdue - core.ticksSinceContact);
+}
+
+function quietLeaderTicks(core: Core, role: LeaderRole): number {
+  const ticks = core.config.heartbeatTicks - role.heartbeatElapsed;
+  if (core.avoidsLeading || role.transferTarget !== NO_NODE) return 1;
+  for (const { transfer } of role.progress.values()) if (transfer !== null) return 1;
+  return hearsQuorum(core, role, ticks + SLACK_TICKS) ? ticks : 1;
+}
+
 /** Advances the clock by ticks that were missed while the process was paused, without firing any timeout. */
 export function skipTicks(core: Core, missed: number): void {
   core.tick += missed;
@@ -57,10 +84,10 @@ function stepDown(core: Core, why: string): void {
   core.becomeFollower(core.currentTerm, NO_NODE);
 }
 
-function hearsQuorum({ membership, config, id }: Core, role: LeaderRole): boolean {
+function hearsQuorum({ membership, config, id }: Core, role: LeaderRole, inTicks = 0): boolean {
   return quorumHolds(membership, peer => {
     if (peer === id) return true;
     const progress = role.progress.get(peer);
-    return progress !== undefined && progress.ticksSinceContact <= config.electionTicks;
+    return progress !== undefined && progress.ticksSinceContact + inTicks <= config.electionTicks;
   });
 }

@@ -41,6 +41,8 @@ interface ScheduleCache {
 
 /** The longest interval between scans, and so the longest delay before a new leader starts announcing due times. */
 const SCAN_MS_MAX = 500;
+/** The same while another node is known to lead. A leader change ends that wait. */
+const FOLLOWER_SCAN_MS = 5000;
 /** The shortest interval between scans, however many entries change the table. */
 const SCAN_MS_MIN = 20;
 export const CALENDARS_PER_TURN = 128;
@@ -61,6 +63,7 @@ export class DueTimeAnnouncer {
   #leader: LeaderProposer | null = null;
   #next: { readonly at: number; readonly timer: Timer } | null = null;
   #isScanning = false;
+  #isFollower = false;
   /** The wall-clock time of the last scan; null while there are no wake times. */
   #scannedAt: number | null = null;
   #nextRank = 0;
@@ -78,6 +81,11 @@ export class DueTimeAnnouncer {
   stop(): void {
     this.#next?.timer.cancel();
     this.#leader = null;
+  }
+
+  leaderChanged(isFollower: boolean): void {
+    this.#isFollower = isFollower;
+    this.#scanWithin(SCAN_MS_MIN);
   }
 
   /** Schedules a scan because this schedule has changed; null stands for the whole table. */
@@ -102,7 +110,8 @@ export class DueTimeAnnouncer {
     this.#isScanning = true;
     const inMs = (await this.#checkWoken()) - wallOf(this.#parts.clock);
     this.#isScanning = false;
-    this.#scanWithin(Math.min(Math.max(inMs, SCAN_MS_MIN), SCAN_MS_MAX));
+    const longestMs = this.#isFollower ? FOLLOWER_SCAN_MS : SCAN_MS_MAX;
+    this.#scanWithin(Math.min(Math.max(inMs, SCAN_MS_MIN), longestMs));
   }
 
   /** Proposes the due times that have passed. Resolves to the wall-clock time at which the next scan is needed. */

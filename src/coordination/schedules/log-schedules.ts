@@ -121,6 +121,11 @@ export class Schedules {
     this.#dueTimes.begin(leader);
   }
 
+  /** @param isFollower Whether another node leads now. */
+  leaderChanged(isFollower: boolean): void {
+    this.#dueTimes.leaderChanged(isFollower);
+  }
+
   /** Takes no more runs, and waits for those in progress that have a `drainMs`. The node stays open. */
   async drain(): Promise<void> {
     this.#takesRuns = false;

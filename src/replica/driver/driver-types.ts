@@ -59,6 +59,8 @@ export interface RaftCore {
   leadsNow(ticksPassed: number): boolean;
   readonly currentTerm: Term;
   readonly history?: History;
+  /** @internal The number of ticks for which the driver may sleep; 1 if it is missing. */
+  readonly quietTicks?: number;
 }
 
 export type CreateCore = (

@@ -9,7 +9,6 @@
 // Nothing on the path of one proposal allocates more than the proposal itself: no promise, timer
 // or closure. A write that fails stops the node for good (rule 5 of the contract).
 
-import type { Timer } from '../../base/clock.ts';
 import type { KontikiError, Outcome } from '../../base/errors.ts';
 import type { Input, Ready } from '../../raft/io.ts';
 import type { Message } from '../../raft/messages.ts';
@@ -68,7 +67,6 @@ export class Loop implements TransportEvents {
   readonly #ticks: Ticks;
   readonly #commitNotifier: CommitNotifier;
   readonly #runTurn = () => this.#turn();
-  readonly #runTick = () => this.#tick();
   readonly #leaderError = () =>
     leaderUnreachableError(
       this.#options.raft.id,
@@ -84,7 +82,6 @@ export class Loop implements TransportEvents {
   #again = false;
   #seenLeader: NodeId = NO_NODE;
   #seenLeading = false;
-  #tickTimer: Timer | null = null;
   #sweptAt = 0;
   /** The state machine is so far behind that results would come after their callers have timed out. */
   #isLate = false;
@@ -163,10 +160,11 @@ export class Loop implements TransportEvents {
     this.#transfer = new Transfer(core, 2 * electionMs);
     this.#termJumps = new TermJumpFilter(text => events.log?.('error', text));
     this.#diverged = new DivergedPeers(options);
-    this.#ticks = new Ticks(core, clock, {
-      tickMs,
-      electionMs,
-      heartbeatTicks: raft.heartbeatTicks,
+    const times = { tickMs, electionMs, heartbeatTicks: raft.heartbeatTicks };
+    this.#ticks = new Ticks(core, clock, times, {
+      onTimer: () => this.#tick(),
+      isIdle: () => tracker.count === 0 && this.#reads.count === 0 && !this.#intake.hasWork,
+      batchesTicks: () => options.batchesTicks?.() ?? false,
     });
     this.#commitNotifier = new CommitNotifier(core, clock, () => {
       if (this.#hasWork()) this.#schedule();
@@ -174,14 +172,14 @@ export class Loop implements TransportEvents {
   }
 
   run(): void {
-    const { clock, tickMs } = this.#options;
-    this.#tickTimer = clock.after(tickMs, this.#runTick);
+    this.#ticks.start();
     if (this.#options.awaitsEligibility) this.core.step({ kind: 'eligible', isEligible: false });
     else this.#campaignIfAlone();
     this.#schedule();
   }
 
   becomeEligible(): void {
+    this.#ticks.wake();
     this.core.step({ kind: 'eligible', isEligible: true });
     this.#campaignIfAlone();
   }
@@ -193,7 +191,7 @@ export class Loop implements TransportEvents {
   /** Nothing is sent or written afterwards, and all waiting calls fail. */
   halt(reason: (outcome: Outcome) => KontikiError): void {
     this.#halted = true;
-    this.#tickTimer?.cancel();
+    this.#ticks.stop();
     this.#commitNotifier.stop();
     this.#outgoing.drop();
     this.#persister.stop();
@@ -288,6 +286,7 @@ export class Loop implements TransportEvents {
 
   transferLeadership(to: NodeId, sink: ReadSink): void {
     try {
+      this.#ticks.wake();
       this.#transfer.begin(to, sink, this.#options.clock.now());
     } catch (error) {
       this.#failInternally(error);
@@ -299,6 +298,7 @@ export class Loop implements TransportEvents {
   step(input: Input): void {
     if (this.#halted) return;
     try {
+      this.#ticks.wake();
       this.core.step(input);
     } catch (error) {
       this.#failInternally(error);
@@ -328,6 +328,7 @@ export class Loop implements TransportEvents {
     if (this.#halted) return;
     try {
       if (this.#options.raft.leaseReads) this.#catchUpFor(messages);
+      else this.#ticks.wake();
       for (let i = 0; i < messages.length; i++) {
         const message = messages[i]!;
         if (this.#termJumps.rejects(message, this.core.currentTerm)) continue;
@@ -342,6 +343,7 @@ export class Loop implements TransportEvents {
       this.#failInternally(error);
     }
     if (this.#hasWork()) this.#schedule();
+    else this.#sleepOn();
   }
 
   #join(message: Message): void {
@@ -372,15 +374,25 @@ export class Loop implements TransportEvents {
 
   #tick(): void {
     if (this.#halted) return;
-    const { clock } = this.#options;
-    const now = clock.now();
+    const now = this.#options.clock.now();
     try {
       this.#ticks.catchUp(now);
-      const batchesTicks = this.#options.batchesTicks?.() ?? false;
-      this.#tickTimer = clock.after(this.#ticks.untilNext(now, batchesTicks), this.#runTick);
+      this.#ticks.plan(now);
       this.#intake.tick();
       if (now - this.#sweptAt >= SWEEP_MS) this.#sweep(now);
       if (this.#hasWork()) this.#schedule();
+    } catch (error) {
+      this.#failInternally(error);
+    }
+  }
+
+  /** Prolongs or ends the sleep after an input. Each heartbeat postpones a follower's timer, so the sweep is done here. */
+  #sleepOn(): void {
+    if (!this.#ticks.isAsleep) return;
+    const now = this.#options.clock.now();
+    try {
+      this.#ticks.plan(now);
+      if (now - this.#sweptAt >= SWEEP_MS) this.#sweep(now);
     } catch (error) {
       this.#failInternally(error);
     }
@@ -424,6 +436,7 @@ export class Loop implements TransportEvents {
     this.#again = false;
     let hasMore = false;
     try {
+      this.#ticks.wake();
       hasMore = this.#runRounds();
       this.#options.store.flush();
     } catch (error) {
@@ -431,6 +444,7 @@ export class Loop implements TransportEvents {
     }
     this.#inTurn = false;
     this.#commitNotifier.watch();
+    this.#sleepOn();
     if (hasMore || this.#again) this.#schedule();
   }
 

@@ -1,15 +1,26 @@
 // Gives the core one tick for each interval that has passed, however late the event loop is, and tells it when the
-// machine was suspended.
+// machine was suspended. An idle node sleeps through the ticks that have no effect, and steps them when it wakes.
 
-import type { Clock } from '../../base/clock.ts';
+import type { Clock, Timer } from '../../base/clock.ts';
 import type { Input } from '../../raft/io.ts';
 import type { RaftCore } from './driver-types.ts';
 import { SuspensionDetector } from './suspension.ts';
 
 /** After a pause of the event loop, more ticks at once would start elections on stale information. */
 const TICKS_AT_ONCE_MAX = 3;
+/** Node rounds its timers to milliseconds. One that fires before its tick is due costs a second wake-up. */
+const TIMER_EARLY_MS = 1;
 const TICK: Input = { kind: 'tick' };
 const SUSPENDED: Input = { kind: 'suspended' };
+
+interface TickHost {
+  /** Called by the timer. It must call catchUp() and then plan(). */
+  onTimer(): void;
+  /** Whether no call is waiting, so that none has to be retried or timed out. */
+  isIdle(): boolean;
+  /** Whether ticks may be late even while calls wait. */
+  batchesTicks(): boolean;
+}
 
 export class Ticks {
   readonly #core: RaftCore;
@@ -17,7 +28,12 @@ export class Ticks {
   readonly #tickMs: number;
   readonly #heartbeatTicks: number;
   readonly #suspension: SuspensionDetector;
+  readonly #host: TickHost;
   #tickedAt: number;
+  #timer: Timer | null = null;
+  /** The ticks from `#tickedAt` until the timer is due. */
+  #ahead = 1;
+  #isAsleep = false;
   #skipped = 0;
   #lateHeartbeats = 0;
 
@@ -29,7 +45,9 @@ export class Ticks {
       readonly electionMs: number;
       readonly heartbeatTicks: number;
     },
+    host: TickHost,
   ) {
+    this.#host = host;
     this.#core = core;
     this.#clock = clock;
     this.#tickMs = times.tickMs;
@@ -63,18 +81,52 @@ export class Ticks {
     return this.#lateHeartbeats;
   }
 
-  untilNext(now: number, batchesTicks = false): number {
-    const ticks = batchesTicks ? TICKS_AT_ONCE_MAX : 1;
-    return Math.max(this.#tickedAt + ticks * this.#tickMs - now, 0);
+  /** While this is true, call wake() before any input to the core, and plan() after it. */
+  get isAsleep(): boolean {
+    return this.#isAsleep;
   }
 
-  /** Steps the ticks that are due, up to TICKS_AT_ONCE_MAX, and reports the rest to the core as missed. */
+  start(): void {
+    this.#timer = this.#clock.after(this.#tickMs, this.#onTimer);
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+    this.#isAsleep = false;
+  }
+
+  /** Steps the ticks that have passed during the sleep. An input that resets a timeout must come after them. */
+  wake(): void {
+    if (this.#isAsleep) this.catchUp(this.#clock.now());
+  }
+
+  /** Sets the timer for the next tick that may have an effect. */
+  plan(now: number): void {
+    const awake = this.#host.batchesTicks() ? TICKS_AT_ONCE_MAX : 1;
+    const ahead = Math.max(awake, this.#host.isIdle() ? (this.#core.quietTicks ?? 1) : 1);
+    this.#isAsleep = ahead > awake;
+    if (this.#timer !== null && ahead === this.#ahead) return;
+    this.#ahead = ahead;
+    this.#timer?.cancel();
+    const inMs = Math.max(this.#tickedAt + ahead * this.#tickMs - now, 0);
+    const lateMs = this.#isAsleep ? Math.min(TIMER_EARLY_MS, this.#tickMs / 2) : 0;
+    this.#timer = this.#clock.after(inMs + lateMs, this.#onTimer);
+  }
+
+  readonly #onTimer = (): void => {
+    this.#timer = null;
+    this.#host.onTimer();
+  };
+
+  /** Steps the ticks that were slept through and up to TICKS_AT_ONCE_MAX more, and reports the rest to the core as missed. */
   catchUp(now: number): void {
     const due = Math.floor((now - this.#tickedAt) / this.#tickMs);
-    const ticks = Math.min(due, TICKS_AT_ONCE_MAX);
+    const slept = this.#isAsleep ? Math.max(this.#ahead - 1, 0) : 0;
+    const ticks = Math.min(due, slept + TICKS_AT_ONCE_MAX);
     const missed = due - ticks;
     this.#skipped += missed;
-    if (missed > 0 && due >= 2 * this.#heartbeatTicks && this.#core.isLeader)
+    this.#ahead -= due;
+    if (missed > 0 && due - slept >= 2 * this.#heartbeatTicks && this.#core.isLeader)
       this.#lateHeartbeats++;
     // Carry the remainder of a tick over. Dropping it at each pause would let leases outlive their duration.
     this.#tickedAt += due * this.#tickMs;

@@ -16,6 +16,7 @@ import type { Message } from '../../raft/messages.ts';
 import { NO_NODE, type NodeId } from '../../raft/types.ts';
 import type { PeerLink, Transport } from '../../transport/transport.ts';
 import type { NodeReport } from '../replica.ts';
+import { Piggyback } from './piggyback.ts';
 import { ProgressCheck } from './progress-check.ts';
 import {
   decodeStatusMessage,
@@ -57,9 +58,11 @@ export class PeerStatuses {
   /** The peers that have asked for all statuses since the last periodic round, with the time. */
   readonly #watchers = new Map<NodeId, number>();
   #shareTimer: Timer | null = null;
+  readonly #piggyback: Piggyback;
 
   constructor(parts: StatusParts) {
     this.#parts = parts;
+    this.#piggyback = new Piggyback(parts.transport, parts.clock);
   }
 
   /** The transport for the driver, which does not see status messages. */
@@ -75,7 +78,7 @@ export class PeerStatuses {
           },
         }),
       setPeers: peers => transport.setPeers(peers),
-      send: messages => transport.send(messages),
+      send: messages => this.#piggyback.send(messages),
       isUp: peer => transport.isUp(peer),
       links: () => transport.links(),
       close: () => transport.close(),
@@ -144,6 +147,7 @@ export class PeerStatuses {
   }
 
   stop(): void {
+    this.#piggyback.stop();
     this.#shareTimer?.cancel();
   }
 
@@ -153,14 +157,15 @@ export class PeerStatuses {
     const leader = this.#received.get(local.leader);
     // A leader of another release may share nothing.
     if (leader?.status.version === VERSION && clock.now() - leader.at < SHARED_MS) return;
-    this.#ask(local);
-    if (local.leader !== local.id || local.links.length === 0) return;
+    const isLeader = local.leader === local.id;
+    this.#ask(local, isLeader);
+    if (!isLeader || local.links.length === 0) return;
     this.#shareTimer?.cancel();
     this.#shareTimer = clock.after(SHARE_AFTER_MS, () => this.#share());
   }
 
   #share(): void {
-    const { id, clock, transport } = this.#parts;
+    const { id, clock } = this.#parts;
     const known = this.#toSend('none').filter(({ ageMs }) => ageMs < SHARED_MS);
     const peers = this.#answeringPeers(known[0]!.status);
     const statuses = peers.length > DIRECT_PEERS_MAX ? summaryOf(known) : known;
@@ -168,7 +173,7 @@ export class PeerStatuses {
     const isIdle = (peer: NodeId) =>
       clock.now() - (this.#watchers.get(peer) ?? -Infinity) > WATCHING_MS;
     const receivers = peers.length > DIRECT_PEERS_MAX ? peers.filter(isIdle) : peers;
-    if (receivers.length > 0) transport.send(receivers.map(to => ({ ...message, to })));
+    this.#piggyback.hold(receivers.map(to => ({ ...message, to })));
     this.#watchers.clear();
   }
 
@@ -181,30 +186,39 @@ export class PeerStatuses {
     return links.filter(({ to, state }) => state !== 'down' && canAnswer(to)).map(({ to }) => to);
   }
 
-  #ask(local: MemberStatus): void {
+  #ask(local: MemberStatus, withHeartbeat = false): void {
     const { id, leader } = local;
-    const { clock, transport } = this.#parts;
+    const { clock } = this.#parts;
     if (clock.now() - this.#askedAt < ASK_INTERVAL_MS) return;
     this.#askedAt = clock.now();
     const peers = this.#answeringPeers(local);
     const asked = peers.length > DIRECT_PEERS_MAX && peers.includes(leader) ? [leader] : peers;
     if (asked.length === 0) return;
-    transport.send(
+    this.#send(
       asked.map(to => encodeStatusMessage(id, to, { ask: to === leader ? 'all' : 'own' })),
+      withHeartbeat,
     );
+  }
+
+  #send(messages: readonly Message[], withHeartbeat: boolean): void {
+    if (withHeartbeat) this.#piggyback.hold(messages);
+    else this.#parts.transport.send(messages);
   }
 
   /** Returns the other messages. */
   #receive(messages: readonly Message[]): Message[] {
     for (const message of messages.filter(isStatusMessage)) {
       const content = decodeStatusMessage(message);
-      if (content !== null) this.#handle(message.from, content);
+      const withHeartbeat = messages.some(
+        one => one.kind === 'append' && one.from === message.from,
+      );
+      if (content !== null) this.#handle(message.from, content, withHeartbeat);
     }
     return messages.filter(message => !isStatusMessage(message));
   }
 
-  #handle(from: NodeId, content: StatusMessage): void {
-    const { id, transport } = this.#parts;
+  #handle(from: NodeId, content: StatusMessage, withHeartbeat: boolean): void {
+    const { id } = this.#parts;
     if ('statuses' in content) {
       for (const received of content.statuses) this.#keep(received);
       return;
@@ -212,7 +226,7 @@ export class PeerStatuses {
     const isAll = content.ask === 'all';
     if (isAll) this.#watchers.set(from, this.#parts.clock.now());
     const statuses = isAll ? this.#toSend('cluster') : [{ status: this.local(), ageMs: 0 }];
-    transport.send([encodeStatusMessage(id, from, { statuses })]);
+    this.#send([encodeStatusMessage(id, from, { statuses })], withHeartbeat);
   }
 
   #keep({ status, ageMs }: ReceivedStatus): void {

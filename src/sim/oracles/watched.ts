@@ -106,6 +106,10 @@ export class WatchedCore implements RaftCore {
     return this.#raft.isLeader;
   }
 
+  get quietTicks(): number {
+    return this.#raft.quietTicks;
+  }
+
   get untoldCommit(): LogIndex {
     return this.#raft.untoldCommit;
   }

@@ -3,6 +3,7 @@
 import { defineConfig } from 'vitepress';
 import { page, sidebars } from './contents.ts';
 import { repositoryLinks } from './repository-links.ts';
+import { tableLabels } from './table-labels.ts';
 
 /** GitHub's anchors, which the docs link to. VitePress would turn punctuation into hyphens. */
 const slugify = (heading: string) =>
@@ -47,7 +48,7 @@ export default defineConfig({
   // One file for the sidebars, in place of a copy in each page.
   metaChunk: true,
   markdown: {
-    config: repositoryLinks,
+    config: markdown => void markdown.use(repositoryLinks).use(tableLabels),
     // Bare URLs in the docs are settings, such as the server's default address.
     linkify: false,
     anchor: { slugify },

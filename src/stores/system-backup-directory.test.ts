@@ -169,6 +169,17 @@ test('a missing directory is an error until it is created', async () => {
   expect(await backupDirectory(dir).load()).toBeNull();
 });
 
+test('a save does not create the directory of a lease again', async () => {
+  const dir = directory();
+  mkdirSync(dir);
+  const store = backupDirectory(dir);
+  await store.loadLease();
+  renameSync(dir, `${dir}-unmounted`);
+  await expect(store.save(backup(5, 1000))).rejects.toThrow('does not exist');
+  renameSync(`${dir}-unmounted`, dir);
+  expect(await store.save(backup(5, 1000))).toBe(true);
+});
+
 test('a backup under another name is an error until it is renamed', async () => {
   const dir = directory();
   await backupDirectory(dir).save(backup(5, 1000));

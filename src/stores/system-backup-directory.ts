@@ -74,10 +74,18 @@ const DIRECTORIES = new WeakMap<CheckpointStore['save'], string>();
 export function backupDirectory(path: string): DirectoryStore {
   if (typeof path !== 'string' || path === '') throw wrongValue('path', path, "a directory's path");
   const dir = resolve(path);
+  let hasLease = false;
   const store: DirectoryStore = {
-    save: (backup, options = {}) => save(dir, backup, options),
+    async save(backup, options = {}) {
+      // The directory may be on a volume that is no longer mounted. A new one would get a second lease and journal.
+      if (hasLease) await readBackupDirectory(systemHost, dir);
+      return save(dir, backup, options);
+    },
     load: () => load(dir),
-    loadLease: options => loadLease(dir, options?.signal),
+    loadLease(options) {
+      hasLease = true;
+      return loadLease(dir, options?.signal);
+    },
     saveLease: (lease, options) => saveLease(dir, lease, options?.signal),
     saveAside: (checkpoint, options) => saveAside(dir, checkpoint, options?.signal),
     loadJournal: (after, options) => loadJournal(dir, after, options?.signal),

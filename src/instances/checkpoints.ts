@@ -73,7 +73,8 @@ export class Checkpoints {
   readonly #hasInterval: boolean;
   /** The callers of saveSoon(). */
   readonly #waiting = new Set<() => void>();
-  #isSaving = false;
+  /** The callers that the save in progress will end; null if there is none. */
+  #saving: Set<() => void> | null = null;
   #triedAt = Number.NEGATIVE_INFINITY;
   #saved = NOTHING_SAVED;
   #savedBytes = 0;
@@ -146,10 +147,10 @@ export class Checkpoints {
   ): void {
     // Only an instance that saves finds out when the store works again.
     if (duty === null) this.problem = null;
-    if (duty === null || this.#isSaving) return;
+    if (duty === null || this.#saving !== null) return;
     if (this.#waiting.size === 0 && !this.#isDue(isLeaving, journal)) return;
-    const waiting = [...this.#waiting];
-    this.#isSaving = true;
+    const waiting = new Set(this.#waiting);
+    this.#saving = waiting;
     void this.#saveState().then(async outcome => {
       for (const end of waiting) end();
       const isConflict = outcome === 'conflict' && duty === 'leader';
@@ -157,7 +158,7 @@ export class Checkpoints {
       // One conflict is usual when another leader of this cluster has just saved.
       if (this.#conflicts > 1) this.#failed(CONFLICT);
       const isResolved = isConflict && (await this.#outrankStored());
-      this.#isSaving = false;
+      this.#saving = null;
       if (!isResolved || this.#conflicts > 1) this.#triedAt = this.#host.clock.now();
     });
   }
@@ -167,16 +168,25 @@ export class Checkpoints {
     return this.problem === null ? this.nextSave() : null;
   }
 
+  /** Resolves after the save in progress, or after a few seconds. Null if there is none. */
+  runningSave(): Promise<void> | null {
+    return this.#saving && this.#waitIn(this.#saving);
+  }
+
   /** Resolves after the next attempt to save, or after a few seconds. */
   nextSave(): Promise<void> {
+    return this.#waitIn(this.#waiting);
+  }
+
+  #waitIn(callers: Set<() => void>): Promise<void> {
     return new Promise(resolve => {
       const end = () => {
         timer.cancel();
-        this.#waiting.delete(end);
+        callers.delete(end);
         resolve();
       };
       const timer = this.#host.clock.after(SAVE_SOON_MS_MAX, end);
-      this.#waiting.add(end);
+      callers.add(end);
     });
   }
 
@@ -220,7 +230,7 @@ export class Checkpoints {
   }
 
   stop(): void {
-    for (const end of this.#waiting) end();
+    for (const end of [...this.#waiting, ...(this.#saving ?? [])]) end();
     this.#stopped.abort(new Error('the instance has stopped'));
   }
 

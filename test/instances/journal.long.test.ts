@@ -362,8 +362,9 @@ describe('J4: an outage of the store', () => {
 
 describe('J5: the time of a takeover', () => {
   test.each([
-    ['crashes', 5000],
-    ['goes silent', 15_000],
+    // The rest of 5 and 15 seconds is for a real store and a busy machine.
+    ['crashes', 4000],
+    ['goes silent', 12_500],
   ])('the only instance %s, and stays listed', async (how, msMax) => {
     const service = new JournaledService();
     const [old] = await service.cluster(1);
@@ -373,6 +374,19 @@ describe('J5: the time of a takeover', () => {
     await (how === 'crashes' ? killAll(service, [old]) : service.silence(old));
     const [next] = await service.group(1, {}, old.list);
     expect(await service.msFor(next.lock('report', FOREVER))).toBeLessThanOrEqual(msMax);
+  });
+
+  test('the first write waits for one checkpoint', async () => {
+    const service = new JournaledService();
+    await killAll(service, await service.cluster(1));
+    service.store.gate = () => new Promise(done => service.clock.after(2000, done));
+    const [next] = await service.group(1);
+    // The save has begun when the writer learns that it needs one.
+    const { loadJournal } = next.store;
+    next.store.loadJournal = (...args) =>
+      new Promise(done => service.clock.after(20, () => done(loadJournal!(...args))));
+    await service.done(next.propose(1, { timeoutMs: 20_000 }));
+    expect(next.metrics().checkpoints).toBe(1);
   });
 
   test('a holder that only seems to have crashed reads nothing stale', async () => {

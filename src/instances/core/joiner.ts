@@ -295,6 +295,7 @@ export class Joiner {
     const half = draft.voters.map(({ id, birth, address }) => ({ id, birth, address }));
     this.#self.promise({ cluster: randomId(this.#self.settings.random), halves: [half] });
     this.#enter({ kind: 'proposing', draft, promises: 0 });
+    if (draft.hasJournal) this.#self.emit({ kind: 'tickWithin', ms: 0 });
   }
 
   #cancel(): void {

@@ -159,6 +159,12 @@ export class JournalHost {
   #createWriter(incarnation: Incarnation): JournalWriter {
     const { clock, store, lease, checkpoints, tickWithin } = this.#parts;
     const { driver } = incarnation.replica;
+    const saveAgain = async (): Promise<void> => {
+      checkpoints.forgetSaved();
+      if (checkpoints.problem !== null) await pause(clock, CHECKPOINT_RETRY_MS);
+      tickWithin(0);
+      await checkpoints.nextSave();
+    };
     return new JournalWriter({
       ...this.#parts,
       cluster: incarnation.cluster,
@@ -169,10 +175,8 @@ export class JournalHost {
       renewedAt: () => lease.view.renewedAt,
       isLeaseFresh: () => lease.view.standing === 'fresh',
       async saveCheckpoint() {
-        checkpoints.forgetSaved();
-        if (checkpoints.problem !== null) await pause(clock, CHECKPOINT_RETRY_MS);
-        tickWithin(0);
-        await checkpoints.nextSave();
+        // A save in progress usually serves the writer, as at a takeover. Otherwise the writer calls again.
+        await (checkpoints.runningSave() ?? saveAgain());
         if (checkpoints.problem !== null) throw new Error(checkpoints.problem);
       },
     });

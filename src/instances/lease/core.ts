@@ -55,6 +55,11 @@ export class LeaseCore {
     return usesJournal(this.#state, this.#given) ? this.#withJournal : this.#given;
   }
 
+  /** The wait after an evident crash is short, so its end should not be noticed late. */
+  get #pollMs(): number {
+    return this.#settings.pollMs / (isCrashEvident(this.#state.role) ? 3 : 1);
+  }
+
   /** Sets the time at which the next inputs happen and the view is read. */
   advanceTo(time: LeaseTime): void {
     this.#state.time = time;
@@ -91,6 +96,7 @@ export class LeaseCore {
     const { role, mustRelease, tenure } = this.#state;
     const { id, renewMs, askMs, retryMs } = this.#settings;
     if (role.kind === 'idle' || role.kind === 'last') return mustRelease ? retryMs : null;
+    if (isCrashEvident(role)) return Math.min(retryMs, this.#pollMs);
     if (this.#wantsCall || tenure.isLost) return retryMs;
     const dueMs = role.kind === 'member' && role.leader !== id ? askMs : renewMs;
     return Math.max(retryMs, dueMs - ageMs(this.#state, this.#settings));
@@ -101,6 +107,7 @@ export class LeaseCore {
     const before = state.role;
     const isFollower = role.kind === 'member' && role.leader !== this.#settings.id;
     state.role = role;
+    if (isCrashEvident(role) && !isCrashEvident(before)) state.nextCallAt = LONG_AGO;
     if (isFollower) state.tenure.ttlWindow = NO_TTL_WINDOW;
     if (role.kind === 'last') Object.assign(state, { mustRelease: true, nextCallAt: LONG_AGO });
     if (before.kind === 'candidate' && role.kind === 'member' && isSameCluster(before, role)) {
@@ -182,7 +189,7 @@ export class LeaseCore {
     const { role, time, tenure, seen: before } = state;
     const isOwn = owns(state, this.#settings, record);
     state.call = null;
-    state.nextCallAt = time.monotonic + this.#settings.pollMs;
+    state.nextCallAt = time.monotonic + this.#pollMs;
     // An outage lasts until a save works, or the store shows a rival.
     const isChallenged = this.#settings.isRequired && record.challenges.length > 0;
     const showsChange = state.failure?.isOfSave !== true || revision !== before?.revision;
@@ -386,6 +393,10 @@ export class LeaseCore {
 function clusterOf(role: LeaseRole): number | undefined {
   if (role.kind === 'idle' || role.kind === 'observer') return undefined;
   return (role.kind === 'candidate' ? role.start : role)?.cluster;
+}
+
+function isCrashEvident(role: LeaseRole): boolean {
+  return 'isCrashEvident' in role && role.isCrashEvident === true;
 }
 
 function isSameCluster(a: LeaseRole, b: LeaseRole): boolean {

@@ -41,10 +41,14 @@ export function nextRecord(
   switch (role.kind) {
     case 'idle':
       return isOwn ? { ...record, state: 'free', challenges: [] } : null;
-    case 'observer':
+    case 'observer': {
       if (isOwn) return { ...record, state: 'free', challenges: [] };
-      // The wait for a takeover then passes while the instances agree on a proposer.
-      return role.isCrashEvident && isHeldBriefly(record) ? withChallenge(record, 0) : null;
+      // The wait for a takeover then passes while the instances agree on a proposer. A quorum that is only late gets no
+      // challenge yet, because that would stop it from continuing without the store.
+      const isLate = record.holders?.length === 1 && seen.last - seen.since >= settings.askMs;
+      const isSuspect = role.isCrashEvident || isLate;
+      return isSuspect && isHeldBriefly(record) ? withChallenge(record, 0) : null;
+    }
     case 'last': {
       if (!isOwn) return null;
       // The writes and the locks that are still held are in the last checkpoint.

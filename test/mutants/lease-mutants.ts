@@ -61,7 +61,7 @@ export const LEASE_MUTANTS: readonly DirectedMutant[] = [
   bug(
     'lease-counts-from-the-answer',
     'lease, rule 3: a late answer of the store makes an expired lease fresh',
-    [CORE, 'this.#learn(sentAt.elapsed +', 'this.#learn(time.elapsed +'],
+    [CORE, 'sentAt.elapsed + freshMs', 'time.elapsed + freshMs'],
     [MODEL, 'with 1 of three'],
   ),
   bug(

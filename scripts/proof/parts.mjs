@@ -120,6 +120,7 @@ export function proofParts(isNight) {
       ),
       oneByOne('test/instances/lease-model.long.test.ts'),
     ),
+    replicas: part(30, SERVICES, proofs('instances/failures')),
     deployment: part(120, [...SERVICES, ...LAB], tsx('proof/deployment.ts')),
     frameworks: part(45, [...SERVICES, 'docs/guide/deployment.md'], tsx('proof/frameworks.ts')),
     chart: part(

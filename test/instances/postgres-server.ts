@@ -61,9 +61,9 @@ export class PostgresServer {
     await this.#serve(join(dirname(realpathSync(INITDB!)), 'postgres'), args, 5432);
   }
 
-  /** Resolves to its port. All its clients share one connection to each database. */
-  async startPooler(): Promise<number> {
-    const settings = `[databases]\n* = host=${this.host} user=kontiki\n[pgbouncer]\nunix_socket_dir = ${this.host}\nauth_type = any\npool_mode = transaction\ndefault_pool_size = 1\n`;
+  /** Resolves to its port. All its clients share that many connections to each database. */
+  async startPooler(connections = 1): Promise<number> {
+    const settings = `[databases]\n* = host=${this.host} user=kontiki\n[pgbouncer]\nunix_socket_dir = ${this.host}\nauth_type = any\npool_mode = transaction\ndefault_pool_size = ${connections}\n`;
     writeFileSync(join(this.host, 'pooler.ini'), settings);
     await this.#serve(PGBOUNCER!, ['pooler.ini'], 6432);
     return 6432;

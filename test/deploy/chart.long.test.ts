@@ -146,6 +146,9 @@ describe.runIf(hasProgram('helm'))('helm', () => {
   });
 });
 
-test('the Kubernetes page names every example', () => {
-  expect(EXAMPLES.filter(name => !textOf(PAGE).includes(`examples/${name}`))).toEqual([]);
+test('the pages on Kubernetes name every example', () => {
+  const text = [PAGE, 'docs/reference/helm.md', 'docs/reference/older-releases.md']
+    .map(textOf)
+    .join('');
+  expect(EXAMPLES.filter(name => !text.includes(`examples/${name}`))).toEqual([]);
 });

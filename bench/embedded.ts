@@ -1,6 +1,6 @@
-// createNode() beside a Raft library for Go: durable nodes, each a process, with the proposers in that of the leader.
+// createNode() beside a Raft library for Go, or the floor (embedded/floor.mjs): durable nodes, each a process, with the proposers in that of the leader.
 //
-//   npm run bench -- embedded [--peer hashicorp | etcd-raft | OTHER/dist/node/index.js] [--rounds 10] [--seconds 2] [--size 3]
+//   npm run bench -- embedded [--peer hashicorp | etcd-raft | floor | OTHER/dist/node/index.js] [--rounds 10] [--seconds 2] [--size 3]
 //                             [--rows strings,objects,sessions,maps]
 
 import { type ChildProcess, spawn } from 'node:child_process';
@@ -79,8 +79,13 @@ function chosenLoads(): Load[] {
 function side(library: string): () => Promise<Figures> {
   const node = [process.execPath, join(import.meta.dirname, 'embedded/node.mjs')];
   if (library.endsWith('.js')) return () => round(node, resolve(library));
+  if (library === 'floor')
+    return () =>
+      round([process.execPath, join(import.meta.dirname, 'embedded/floor.mjs')], library);
   if (!['hashicorp', 'etcd-raft'].includes(library)) {
-    console.error('--peer is hashicorp, etcd-raft, or the dist/node/index.js of another build.');
+    console.error(
+      '--peer is hashicorp, etcd-raft, floor, or the dist/node/index.js of another build.',
+    );
     process.exit(64);
   }
   const program = builtByGo('bench-embedded', 'bench/embedded', 'bench/embedded');

@@ -1,6 +1,6 @@
 // One-off jobs beside BullMQ and pg-boss, in paired rounds on fresh services of three processes.
 //
-//   npm run bench -- jobs [--peer bullmq | pg-boss | bullmq-tuned | pg-boss-tuned | instances | OTHER/dist/node/index.js]...
+//   npm run bench -- jobs [--peer bullmq | pg-boss | bullmq-tuned | pg-boss-tuned | instances | joined | OTHER/dist/node/index.js]...
 //                    [--rounds 3] [--rows lateness,crash,rest] [--warm-up-jobs 4000] [--seconds 60] [--wait 90]
 //
 // --seconds is the time at rest, and --wait the longest wait for the repeat after a crash. For profiles, see locks.ts.
@@ -44,6 +44,21 @@ console.log(`\nKontiki: ${ours.description}`);
 for (const [i, name] of values.peer.entries()) {
   const rounds = merged(results.map(byPeer => byPeer[i]!));
   console.log(`\n${name}: ${peers[i]!.description}\n\n${tableOf(name, rounds)}`);
+}
+printJoined();
+
+/** Compares joinCluster() with the other schedulers, from the same rounds. */
+function printJoined(): void {
+  const roundsOf = (peer: number) => merged(results.map(byPeer => byPeer[peer]!));
+  const joined = values.peer.indexOf('joined');
+  if (joined === -1) return;
+  for (const [i, name] of values.peer.entries()) {
+    if (!/^(bullmq|pg-boss)/.test(name)) continue;
+    const rounds = roundsOf(i).map(
+      ([, theirs], round): Pair => [roundsOf(joined)[round]![1], theirs],
+    );
+    console.log(`\nKontiki with joinCluster() and PostgreSQL\n\n${tableOf(name, rounds)}`);
+  }
 }
 
 function inTurn(row: Row): Promise<Pair[][]> {

@@ -3,15 +3,15 @@
 //
 //   npm run bench -- locks [--peer redlock-fsync | redlock | postgres | etcd | OTHER/dist/node/index.js]...
 //                    [--rounds 5] [--seconds 1] [--warm-up 18] [--rows rate,latency,handover]
-//                    [--at leader,follower,guest] [--retry-ms 10] [--etcd PROGRAM]
+//                    [--at leader,follower,guest,joined] [--retry-ms 10] [--etcd PROGRAM]
 //
 // With NODE_OPTIONS='--cpu-prof --cpu-prof-dir=DIR' each Node process writes a profile that is named after its process id.
 
 import { parseArgs } from 'node:util';
 import {
-  ROLES,
   type Role,
   startInstances,
+  startJoined,
   startNodes,
   THIS_BUILD,
   workerWith,
@@ -30,7 +30,15 @@ const ROWS = {
   latency: { title: 'lock and release, median ms', load: 'uncontended', callers: 1 },
   handover: { title: 'handover among 16, median ms', load: 'contended', callers: 16 },
 };
-const DURABILITY: Record<Role, string> = { leader: 'fsync', follower: 'fsync', guest: 'memory' };
+/** The places from which Kontiki is called. */
+const CALLERS = {
+  leader: { role: 'leader', durability: 'fsync', start: startNodes },
+  follower: { role: 'follower', durability: 'fsync', start: startNodes },
+  guest: { role: 'guest', durability: 'memory', start: startInstances },
+  joined: { role: 'leader', durability: 'PostgreSQL', start: startJoined },
+} satisfies Record<string, { role: Role; durability: string; start: typeof startNodes }>;
+type Caller = keyof typeof CALLERS;
+const PLACES = Object.keys(CALLERS) as Caller[];
 
 const { values } = parseArgs({
   options: {
@@ -39,7 +47,7 @@ const { values } = parseArgs({
     seconds: { type: 'string', default: '1' },
     'warm-up': { type: 'string', default: '18' },
     rows: { type: 'string', default: Object.keys(ROWS).join() },
-    at: { type: 'string', default: ROLES.join() },
+    at: { type: 'string', default: PLACES.join() },
     'retry-ms': { type: 'string', default: '10' },
     etcd: { type: 'string', default: 'etcd' },
   },
@@ -50,7 +58,7 @@ const seconds = positive('seconds', values.seconds);
 const warmUpSeconds = positive('warm-up', values['warm-up']);
 const settings = { retryMs: positive('retry-ms', values['retry-ms']), etcdProgram: values.etcd };
 const rows = chosen('rows', values.rows, ['rate', 'latency', 'handover']).map(name => ROWS[name]);
-const roles = chosen('at', values.at, ROLES);
+const places = chosen('at', values.at, PLACES);
 const sides = values.peer.map(sideOf);
 const testbeds: Testbed[] = [];
 
@@ -60,6 +68,7 @@ try {
   const rounds = await pairedRounds(count, started);
   console.log('\nKontiki, leader and follower: three nodes, fsync before each answer');
   console.log('Kontiki, guest: five instances, of which three vote; memory only');
+  console.log('Kontiki, joined: the leader of three processes of joinCluster() with PostgreSQL');
   for (const [i, name] of values.peer.entries())
     console.log(`\n${name}: ${sides[i]!.description}\n\n${tableOf(name, rounds[i]!)}`);
 } finally {
@@ -79,24 +88,25 @@ async function startPeer(name: string, peer: LockPeer): Promise<Round> {
   const testbed = newTestbed();
   const worker = await peer.start(testbed);
   await warmUp(name, worker);
-  return () => measure(testbed, worker, roles);
+  return () => measure(testbed, worker, places);
 }
 
 async function startKontiki(library: string): Promise<Round> {
-  const clusters = new Map<Role, { testbed: Testbed; workers: Worker[] }>();
-  for (const role of roles) {
-    const shared = role === 'follower' ? clusters.get('leader') : undefined;
+  const clusters = new Map<Caller, { testbed: Testbed; workers: Worker[] }>();
+  for (const place of places) {
+    const { role, start } = CALLERS[place];
+    const shared = place === 'follower' ? clusters.get('leader') : undefined;
     const testbed = shared?.testbed ?? newTestbed();
-    const start = role === 'guest' ? startInstances : startNodes;
     const workers = shared?.workers ?? (await start(testbed, library));
-    clusters.set(role, { testbed, workers });
-    await warmUp(`the ${role} of ${library}`, await workerWith(role, workers));
+    clusters.set(place, { testbed, workers });
+    await warmUp(`${place} of ${library}`, await workerWith(role, workers));
   }
   return async () => {
     const figures: Figures = {};
-    for (const [role, { testbed, workers }] of clusters) {
+    for (const [place, { testbed, workers }] of clusters) {
+      const { role } = CALLERS[place];
       const worker = await workerWith(role, workers);
-      Object.assign(figures, await measure(testbed, worker, [role]));
+      Object.assign(figures, await measure(testbed, worker, [place]));
       if ((await worker.call('role')) !== role)
         throw new Error(`the ${role} has changed its role; measure on a quieter machine`);
     }
@@ -121,7 +131,7 @@ async function warmUp(name: string, worker: Worker): Promise<void> {
 async function measure(
   testbed: Testbed,
   worker: Worker,
-  forRoles: readonly Role[],
+  forPlaces: readonly Caller[],
 ): Promise<Figures> {
   const figures: Figures = {};
   for (const row of rows) {
@@ -129,8 +139,8 @@ async function measure(
     const { count, rate, medianMs } = await worker.call<Result>(row.load, row.callers, seconds);
     const cpuUs = (1e6 * (testbed.cpuSeconds() - before)) / count;
     const figure = row === ROWS.rate ? { value: rate } : { value: medianMs, isLessBetter: true };
-    for (const role of forRoles)
-      figures[`${role} (${DURABILITY[role]}): ${row.title}`] = { ...figure, cpuUs };
+    for (const place of forPlaces)
+      figures[`${place} (${CALLERS[place].durability}): ${row.title}`] = { ...figure, cpuUs };
   }
   return figures;
 }

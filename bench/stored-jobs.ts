@@ -4,8 +4,7 @@
 //   npm run bench -- stored-jobs [--rounds 5] [--replicas 1]
 
 import { parseArgs } from 'node:util';
-import { freePorts } from '../test/support/process-ports.ts';
-import { THIS_BUILD, workerWith } from './peers/clusters.ts';
+import { startJoined, THIS_BUILD, workerWith } from './peers/clusters.ts';
 import { requirePostgres, startPostgres } from './peers/servers.ts';
 import { requireLinux, requireNode, requirePackage } from './peers/set-up.ts';
 import { Testbed } from './peers/testbed.ts';
@@ -34,12 +33,9 @@ console.log(`\n${tableOf('pg-boss', rounds!)}`);
 
 /** The callers are in the leader's process. */
 async function kontiki(testbed: Testbed): Promise<Worker> {
-  const { user, password, host, port } = { user: 'postgres', ...(await startPostgres(testbed)) };
-  const store = `postgres://${user}:${password}@${host}:${port}/postgres`;
-  const peers = (await freePorts(replicas)).map(own => `127.0.0.1:${own}`);
-  const start = (address: string) =>
-    testbed.startWorker('./jobs/joined.mjs', { library: THIS_BUILD, store, peers, address });
-  return workerWith('leader', await Promise.all(peers.map(start)));
+  const workers = await startJoined(testbed, THIS_BUILD, replicas);
+  await Promise.all(workers.map(worker => worker.call('startWork')));
+  return workerWith('leader', workers);
 }
 
 async function pgBoss(testbed: Testbed): Promise<Worker> {

@@ -3,12 +3,12 @@
 import { join } from 'node:path';
 import { freePorts } from '../../test/support/process-ports.ts';
 import { until } from '../../test/support/process-wait.ts';
+import { startPostgres } from './servers.ts';
 import type { Testbed } from './testbed.ts';
 import type { Worker } from './worker.ts';
 
 export const THIS_BUILD: string = join(import.meta.dirname, '../../dist/node/index.js');
-export const ROLES = ['leader', 'follower', 'guest'] as const;
-export type Role = (typeof ROLES)[number];
+export type Role = 'leader' | 'follower' | 'guest';
 
 /** Three nodes with disks. */
 export async function startNodes(testbed: Testbed, library: string): Promise<Worker[]> {
@@ -30,6 +30,16 @@ export async function startInstances(
   const start = (address: string) =>
     testbed.startWorker('./kontiki.mjs', { library, instances, address, voters: 3 });
   return Promise.all(instances.map(start));
+}
+
+/** As most services run it: joinCluster() with a PostgreSQL server of its own. */
+export async function startJoined(testbed: Testbed, library: string, count = 3): Promise<Worker[]> {
+  const { user, password, host, port } = await startPostgres(testbed);
+  const store = `postgres://${user}:${password}@${host}:${port}/postgres`;
+  const peers = await addresses(count);
+  const start = (address: string) =>
+    testbed.startWorker('./kontiki.mjs', { library, store, peers, address });
+  return Promise.all(peers.map(start));
 }
 
 export function workerWith(role: Role, workers: readonly Worker[]): Promise<Worker> {

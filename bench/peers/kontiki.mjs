@@ -1,15 +1,25 @@
-// The adapter of Kontiki: a node with a disk if it gets a directory, and an instance otherwise.
+// The adapter of Kontiki: a node with a disk if it gets a directory, joinCluster() if it gets a store, and an instance
+// otherwise.
 
 const UPSERTS_MAX = 1000;
 
-export async function open({ library, directory, ...options }) {
-  const { createNode, fileStorage, tcpTransport } = await import(library);
-  const node = await createNode({
+const SECRET = 'the secret of the benchmark, on loopback only';
+
+async function openNode({ library, directory, ...options }) {
+  const { createNode, fileStorage, joinCluster, tcpTransport } = await import(library);
+  if (options.store)
+    return joinCluster({ name: 'bench', secret: SECRET, handleSignals: false, ...options });
+  return createNode({
     ...options,
     ...(directory && { storage: fileStorage(directory) }),
     transport: tcpTransport(),
   });
+}
+
+export async function open(options) {
+  const node = await openNode(options);
   await node.ready;
+  const store = data => node.schedules.upsert(data.id, { handler: 'job', data, at: data.due });
   return {
     role() {
       if (node.isLeader) return 'leader';
@@ -19,10 +29,10 @@ export async function open({ library, directory, ...options }) {
     },
     lock: name => node.lock(name),
     work: run => void node.schedules.handle('job', ({ data }) => run(data)),
+    store,
     async add(jobs) {
-      const upsert = data => node.schedules.upsert(data.id, { handler: 'job', data, at: data.due });
       for (let i = 0; i < jobs.length; i += UPSERTS_MAX)
-        await Promise.all(jobs.slice(i, i + UPSERTS_MAX).map(upsert));
+        await Promise.all(jobs.slice(i, i + UPSERTS_MAX).map(store));
     },
   };
 }

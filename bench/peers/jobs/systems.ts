@@ -1,6 +1,6 @@
 // The job schedulers, each as a service of three processes with the server that it needs.
 
-import { startInstances, startNodes, THIS_BUILD, workerWith } from '../clusters.ts';
+import { startInstances, startJoined, startNodes, THIS_BUILD, workerWith } from '../clusters.ts';
 import { requirePostgres, requireRedis, startPostgres, startRedis } from '../servers.ts';
 import { requireNode, requirePackage } from '../set-up.ts';
 import type { Testbed } from '../testbed.ts';
@@ -20,6 +20,7 @@ export const JOB_PEERS: ReadonlyMap<string, () => JobSystem> = new Map([
   ['bullmq-tuned', () => bullmq({ concurrency: 100 })],
   ['pg-boss-tuned', () => pgBoss({ batchSize: 100, burstWhenBatchFull: true })],
   ['instances', instances],
+  ['joined', joined],
 ]);
 
 export function kontiki(library: string): JobSystem {
@@ -33,6 +34,13 @@ function instances(): JobSystem {
   return {
     description: 'Kontiki as three instances, memory only; defaults',
     start: testbed => startInstances(testbed, THIS_BUILD, 3).then(leaderFirst),
+  };
+}
+
+function joined(): JobSystem {
+  return {
+    description: `Kontiki as three processes of joinCluster() with ${requirePostgres()}, fsync before each answer; defaults`,
+    start: testbed => startJoined(testbed, THIS_BUILD).then(leaderFirst),
   };
 }
 

@@ -8,8 +8,9 @@ import { SuspensionDetector } from './suspension.ts';
 
 /** After a pause of the event loop, more ticks at once would start elections on stale information. */
 const TICKS_AT_ONCE_MAX = 3;
-/** Node rounds its timers to milliseconds. One that fires before its tick is due costs a second wake-up. */
+/** Node's timers fire up to this much too early, and one that does costs a second wake-up. */
 const TIMER_EARLY_MS = 1;
+const ROUNDING_MS = 0.01;
 const TICK: Input = { kind: 'tick' };
 const SUSPENDED: Input = { kind: 'suspended' };
 
@@ -34,6 +35,8 @@ export class Ticks {
   /** The ticks from `#tickedAt` until the timer is due. */
   #ahead = 1;
   #isAsleep = false;
+  /** Added to each sleep, once a timer of this clock has fired too early. */
+  #marginMs = 0;
   #skipped = 0;
   #lateHeartbeats = 0;
 
@@ -108,13 +111,18 @@ export class Ticks {
     if (this.#timer !== null && ahead === this.#ahead) return;
     this.#ahead = ahead;
     this.#timer?.cancel();
-    const inMs = Math.max(this.#tickedAt + ahead * this.#tickMs - now, 0);
-    const lateMs = this.#isAsleep ? Math.min(TIMER_EARLY_MS, this.#tickMs / 2) : 0;
-    this.#timer = this.#clock.after(inMs + lateMs, this.#onTimer);
+    const inMs = Math.max(this.#wakeAt - now, 0);
+    this.#timer = this.#clock.after(inMs + (this.#isAsleep ? this.#marginMs : 0), this.#onTimer);
+  }
+
+  get #wakeAt(): number {
+    return this.#tickedAt + this.#ahead * this.#tickMs;
   }
 
   readonly #onTimer = (): void => {
     this.#timer = null;
+    if (this.#clock.now() < this.#wakeAt - ROUNDING_MS)
+      this.#marginMs = Math.min(TIMER_EARLY_MS, this.#tickMs / 2);
     this.#host.onTimer();
   };
 

@@ -8,6 +8,8 @@ import { type Clock, type Timer, wallOf } from '../../base/clock.ts';
 
 /** The usable fraction of the TTL. Clock drift is far below the remaining 10%, which lets the holder stop its work. */
 const USABLE_TTL_FRACTION = 0.9;
+/** Rounding can leave a rest so small that a timer for it would never advance a virtual clock. */
+const TIMER_MS_MIN = 0.001;
 
 export interface Timestamp {
   readonly now: number;
@@ -46,7 +48,7 @@ export class LocalExpiry {
     this.#timer?.cancel();
     const leftMs = this.#leftMs;
     if (leftMs <= 0) this.#over();
-    else this.#timer = this.#clock.after(leftMs, () => this.watch());
+    else this.#timer = this.#clock.after(Math.max(leftMs, TIMER_MS_MIN), () => this.watch());
   }
 
   stopWatching(): void {

@@ -65,6 +65,7 @@ const table = {
     'etcd',
     'client',
   ],
+  sqlite: ['base', 'node', 'storage'],
   frameworks: ['base', 'node', 'entry', 'coordination', 'console', 'health'],
   testing: ['base', 'raft', 'replica', 'node', 'stores', 'sim'],
   cli: [

@@ -96,6 +96,7 @@ await buildCommonJsClient(dist);
 const commonJs = [
   'node/index',
   'testing/index',
+  'sqlite/index',
   ...['fastify', 'nest', 'console'].map(name => `frameworks/${name}`),
 ];
 await buildCommonJsLibrary(dist, commonJs, bundling);

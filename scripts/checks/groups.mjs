@@ -54,7 +54,7 @@ export const GROUPS = {
     inputs: [...SERVER, ...src('members transport tls')],
   },
   library: {
-    tests: ['test/instances/', 'test/health/', 'src/node/'],
+    tests: ['test/instances/', 'test/health/', 'test/sqlite/', 'src/node/'],
     inputs: LIBRARY,
   },
 };

@@ -94,6 +94,7 @@ export function proofParts(isNight) {
       sim('--plan', 'repair', '--stack', 'node', '--seeds', '1-1000'),
       proofs('chaos/disk-space'),
     ),
+    durable: part(30, SIMULATOR, sim('--plan', 'durable', '--stack', 'node', '--seeds', '4-400')),
     stored: part(30, SIMULATOR, sim('--plan', 'stored', '--stack', 'node', '--seeds', '4-500')),
     single: part(
       30,
@@ -145,6 +146,7 @@ export function proofParts(isNight) {
       { KONTIKI_SEED: '1-500' },
     ]),
     combinations: part(40, BOTH, [...vitest('test/combination'), { KONTIKI_COMBINATIONS: 'all' }]),
+    sqlite: part(15, [...REPLICA, ...LIBRARY], vitest('test/sqlite/processes')),
     limits: part(
       20,
       BOTH,

@@ -379,6 +379,14 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     advice:
       'If the change is intended, finish the deployment. Otherwise compare the states of the nodes, and test both versions with checkUpgrade().',
   },
+  MIGRATION_PENDING: {
+    only: 'library',
+    severity: 'warning',
+    meaning:
+      'A migration or a new command of the SQLite state machine has failed or waited for ten minutes. Calls that need it are refused.',
+    advice:
+      'Deploy the same program on every member, and start or remove those that are down. If a migration has failed, it has changed nothing: correct it or the data, and restart the nodes one by one.',
+  },
   SIZE_MISMATCH: {
     only: 'server',
     severity: 'warning',

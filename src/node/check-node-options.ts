@@ -1,8 +1,10 @@
 // Checks the options of createNode() and the methods of a state machine.
 
 import { checkNames, checkNumber, invalid, wrongValue } from '../base/check-options.ts';
+import type { KontikiError } from '../base/errors.ts';
 import { checkDuration } from '../coordination/schedules/definition.ts';
 import { type BackupSettings, checkBackupSettings } from './backups/options.ts';
+import { isDurable } from './machine/durable-state-machine.ts';
 import type { Versioned } from './machine/state-machine.ts';
 
 /** The required options, each with the hint for its error. */
@@ -24,6 +26,7 @@ const SWITCHES = [
   'finishUpgrade',
   'runJobs',
 ];
+const DURABLE_METHODS = ['open', 'commit', 'flush', 'exportState', 'importState', 'close'];
 const NAME_LENGTH_MAX = 255;
 const METHODS = { storage: 'open', transport: 'create' } as const;
 
@@ -37,6 +40,7 @@ export function checkNodeOptions(options: object, known: readonly string[]): voi
     if (value === undefined || value === null) throw invalid(`${name} is missing: ${wanted}.`);
   }
   checkMachine(values.machine as object);
+  if (!known.includes('storage') && isDurable(values.machine as object)) throw needsDiskError();
   for (const [name, method] of Object.entries(METHODS)) {
     if (!known.includes(name)) continue;
     const isMade = typeof (values[name] as Record<string, unknown>)[method] === 'function';
@@ -51,6 +55,12 @@ export function checkNodeOptions(options: object, known: readonly string[]): voi
   if (typeof (logger ?? {}) !== 'object')
     throw wrongValue('logger', logger, 'an object like console');
   checkJobOptions(values);
+}
+
+export function needsDiskError(): KontikiError {
+  return invalid(
+    'this state machine keeps its state on disk, so it needs createNode() with a fixed id, peers and storage: fileStorage(dir). Without disks, use objectMachine().',
+  );
 }
 
 function checkJobOptions({
@@ -69,7 +79,8 @@ export function checkMachine(machine: object): void {
   const has = (method: string) =>
     typeof (machine as Record<string, unknown>)[method] === 'function';
   const inParts = has('snapshotParts') || has('restoreParts');
-  const methods = inParts ? ['snapshotParts', 'restoreParts'] : ['snapshot', 'restore'];
+  const ofMemory = inParts ? ['snapshotParts', 'restoreParts'] : ['snapshot', 'restore'];
+  const methods = isDurable(machine) ? DURABLE_METHODS : ofMemory;
   const missing = ['apply', ...methods].find(method => !has(method));
   if (missing !== undefined) throw invalid(`the state machine has no ${missing}().`);
   const { commandVersion = 1, snapshotReadableFrom: from = 1 } = machine as Versioned<never>;

@@ -90,6 +90,7 @@ export type { Change } from './calls/changes.ts';
 export type { SessionClient, SessionOptions } from './calls/session-client.ts';
 export { DevCluster, type DevClusterOptions, devCluster } from './dev-cluster.ts';
 export type { CommandContext } from './machine/command-context.ts';
+export { DurableStateMachine } from './machine/durable-state-machine.ts';
 export type { TraceContext } from './machine/envelope.ts';
 export type { NoMachine } from './machine/no-machine.ts';
 export {

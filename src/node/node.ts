@@ -116,7 +116,7 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
    * periodically.
    */
   get ready(): Promise<void> {
-    return this.#runtime.replica.membership.ready;
+    return this.#runtime.ready ?? this.#runtime.replica.membership.ready;
   }
 
   /** The leader's id, or 0 if no leader is known. */

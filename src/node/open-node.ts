@@ -30,8 +30,11 @@ import type { Identity, LogStore } from '../storage/log-store.ts';
 import type { PeerAddress } from '../wire/introduction.ts';
 import { backupPartsOf } from './backups/location.ts';
 import type { BackupSettings } from './backups/options.ts';
-import { checkNodeOptions } from './check-node-options.ts';
+import { checkNodeOptions, needsDiskError } from './check-node-options.ts';
+import { type OpenedState, openState } from './durable/open-state.ts';
+import type { RecordLimits } from './durable/records.ts';
 import type { DevChecksParts } from './machine/dev-checks.ts';
+import { isDurable } from './machine/durable-state-machine.ts';
 import type { AnyStateMachine, Codecs } from './machine/state-machine.ts';
 import { KontikiNode } from './node.ts';
 import { type Channel, NO_CHANNEL } from './observed/meter.ts';
@@ -137,6 +140,8 @@ export interface Surroundings {
   readonly createCore?: CreateCore;
   /** @internal Lets the simulator delay and compare the snapshots of a node. */
   readonly observeMachine?: (machine: Machine) => void;
+  /** @internal Lets the simulator make a durable machine's images more often. */
+  readonly recordLimits?: RecordLimits;
   /** Enables the development checks of the state machine. */
   readonly devChecks?: DevChecksParts;
   readonly createCalendar: CreateCalendar;
@@ -169,18 +174,36 @@ export async function openNode<M extends AnyStateMachine>(
   surroundings: Surroundings,
 ): Promise<KontikiNode<M>> {
   checkOpenOptions(options);
+  const { machine, storage } = options;
+  const { machineDirectory = null } = storage;
+  const durable = isDurable(machine) ? machine : null;
+  if (durable && machineDirectory === null && !surroundings.devChecks) throw needsDiskError();
+  let durableState: OpenedState | undefined;
+  const openMachine = async () => {
+    durableState = await openState(durable!, machineDirectory, surroundings.recordLimits);
+  };
+  let node: KontikiNode<M>;
   try {
     const parts = await openReplica(
-      { ...options, ...backupPartsOf(options.backups, surroundings.clock) },
+      {
+        ...options,
+        ...backupPartsOf(options.backups, surroundings.clock),
+        ...(durable && { openMachine }),
+      },
       surroundings,
       logTo(options.logger),
     );
-    const node = await closingOnError(parts.store, () =>
-      createNodeOn(options, surroundings, (machine, events) => {
+    node = await closingOnError(parts.store, () =>
+      createNodeOn({ ...options, durableState }, surroundings, (machine, events) => {
         surroundings.observeMachine?.(machine);
         return new Replica(parts, machine, events);
       }),
     );
+  } catch (error) {
+    if (durableState !== undefined) await durable?.close();
+    throw startError(error);
+  }
+  try {
     await node.start();
     return node;
   } catch (error) {
@@ -194,7 +217,12 @@ export function checkOpenOptions(options: object): void {
 
 /** Opens the storage; the transport waits for start(). */
 export async function openReplica(
-  options: ReplicaOptions & Pick<OpenOptions<AnyStateMachine>, 'logger'> & BackupParts,
+  options: ReplicaOptions &
+    Pick<OpenOptions<AnyStateMachine>, 'logger'> &
+    BackupParts & {
+      /** Called while the directory is locked. Damage that it finds is repaired like that of the log. */
+      readonly openMachine?: () => Promise<void>;
+    },
   {
     clock,
     random,
@@ -226,7 +254,10 @@ export async function openReplica(
       openOwnOrUnused(options.storage, identity, { trailingEntries, log, lockWaitMs }),
     configuredIds: () => identity,
     measureSetAside: options.storage.measureSetAside?.bind(options.storage),
-    launch: opened => opened,
+    launch: opened =>
+      options.openMachine === undefined
+        ? opened
+        : closingOnError(opened, () => options.openMachine!().then(() => opened)),
   });
   return closingOnError(store, () => {
     const unlogged = options.logger?.warn === undefined && warn !== undefined && { warn };
@@ -303,7 +334,7 @@ function logOrWarn(
 
 /** @param createReplica Creates the replica that runs the state machine. */
 export function createNodeOn<M extends AnyStateMachine>(
-  options: Omit<OpenOptions<M>, 'peers' | 'storage'>,
+  options: Omit<OpenOptions<M>, 'peers' | 'storage'> & Pick<NodeParts<M>, 'durableState'>,
   { clock, random, devChecks, createCalendar, warn, channel, hostName }: Surroundings,
   createReplica: NodeParts<M>['createReplica'],
   advancesClock = true,
@@ -314,6 +345,7 @@ export function createNodeOn<M extends AnyStateMachine>(
   const failed = isHeard ? (text: string) => log('error', text) : warn;
   const user = {
     machine,
+    durableState: options.durableState,
     codecs,
     skipCommands,
     devChecks,
@@ -340,9 +372,9 @@ export function createNodeOn<M extends AnyStateMachine>(
 }
 
 /** Closes the store if `create` throws. Once the node exists, it is responsible for closing the store. */
-async function closingOnError<T>(store: LogStore, create: () => T): Promise<T> {
+async function closingOnError<T>(store: LogStore, create: () => T | Promise<T>): Promise<T> {
   try {
-    return create();
+    return await create();
   } catch (error) {
     await store.close();
     throw error;

@@ -4,6 +4,7 @@ import type { LogIndex, NodeId } from '../raft/types.ts';
 import type { DriverEvents } from '../replica/driver/driver-types.ts';
 import type { NodeReplica, ReplicaEvents } from '../replica/replica.ts';
 import type { BackupSettings } from './backups/options.ts';
+import type { OpenedState } from './durable/open-state.ts';
 import type { DevChecksParts } from './machine/dev-checks.ts';
 import type { AnyStateMachine, Codecs } from './machine/state-machine.ts';
 import type { TypedMachine } from './machine/typed-machine.ts';
@@ -13,6 +14,8 @@ export interface NodeParts<M extends AnyStateMachine> {
   readonly id: NodeId;
   readonly machine: M;
   readonly codecs: Codecs<M>;
+  /** @internal Set if `machine` is durable, and has been opened. */
+  readonly durableState?: OpenedState | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly createReplica: (machine: TypedMachine<M>, events: ReplicaEvents) => NodeReplica;

@@ -1,6 +1,7 @@
 // recoverCluster(): the library's disaster recovery from a single member after quorum is lost.
 
 import { LIBRARY_WORDING } from '../base/advice/wording.ts';
+import { invalid } from '../base/check-options.ts';
 import { randomId } from '../base/clock.ts';
 import { logTo } from '../base/log.ts';
 import { systemClock } from '../base/system-clock.ts';
@@ -17,13 +18,17 @@ import {
   type RecoveryParts,
 } from '../replica/lost-quorum.ts';
 import { configsIn } from '../replica/members/stored-configs.ts';
-import { damageOf, planSalvage, salvageStore } from '../replica/salvage.ts';
+import { type DatabaseState, damageOf, planSalvage, salvageStore } from '../replica/salvage.ts';
 import { peerList } from '../replica/settings.ts';
 import { checkIdentity } from '../storage/identity.ts';
 import type { LogStore } from '../storage/log-store.ts';
 import type { Inspection } from '../storage/salvage/inspect.ts';
+import { moveDatabase } from '../storage/salvage/rewrite.ts';
+import { DATABASE_DIR } from '../storage/set-aside.ts';
 import { backupPartsOf } from './backups/location.ts';
 import type { BackupSettings } from './backups/options.ts';
+import { inspectState } from './durable/inspect-state.ts';
+import { isDurable } from './machine/durable-state-machine.ts';
 import { internalCommandData } from './machine/envelope.ts';
 import { readImage, takeNames } from './machine/machine-image.ts';
 import type { AnyStateMachine } from './machine/state-machine.ts';
@@ -38,6 +43,8 @@ export interface RecoverOptions
   readonly acceptSecondCluster?: boolean;
   /** With the node's backup settings, `loss.newerBackup` names a backup that is newer than this data. */
   readonly backups?: BackupSettings | undefined;
+  /** Needed only if the state machine keeps its state on disk. */
+  readonly machine?: AnyStateMachine;
 }
 
 /**
@@ -74,37 +81,58 @@ export async function recoverCluster(
 type MemberData = Pick<RecoveryParts, 'store' | 'membership' | 'salvage' | 'possibleVoters'>;
 
 /** Reads the membership from the member's data. The `peers` option may be out of date, or list only this node. */
-async function openData(
-  { id, storage }: RecoverOptions,
-  request: StorageRequest,
-): Promise<MemberData> {
+async function openData(options: RecoverOptions, request: StorageRequest): Promise<MemberData> {
+  const { id, storage } = options;
   const inspection = await storage.inspect?.(request);
+  let database: DatabaseState | null = null;
   if (inspection !== undefined) {
-    const salvaged = await closingOnError(inspection, salvageIfDamaged(inspection, id));
+    database = await closingOnError(inspection, databaseIn(inspection, options));
+    const salvaged = await closingOnError(inspection, salvageIfDamaged(inspection, database, id));
     if (salvaged !== null) return salvaged;
     await inspection.close();
   }
   // An empty directory is refused later, but opening it writes an identity, which needs a replica id (`birth`).
   const identity = { clusterId: 0, nodeId: id, birth: randomId(Math.random) };
   const store = await storage.open(identity, request);
-  const book = await closingOnError(store, bookIn(store, store.newestSnapshot));
+  const book = database?.book ?? (await closingOnError(store, bookIn(store, store.newestSnapshot)));
   const configs = configsIn(store, { bookkeeping: name => [[name, book]] });
   return { store, membership: newestVersion(store, configs) };
 }
 
+/** Null for a state machine in memory. */
+async function databaseIn(
+  { disk }: Inspection,
+  { machine, storage }: RecoverOptions,
+): Promise<DatabaseState | null> {
+  const hasFiles = (await disk.list('')).includes(DATABASE_DIR);
+  if (!hasFiles || storage.machineDirectory === undefined) return null;
+  if (machine !== undefined && isDurable(machine))
+    return inspectState(machine, storage.machineDirectory);
+  throw invalid(
+    `${disk.describe(DATABASE_DIR)} holds the state of a durable state machine. Pass the same \`machine\` as to createNode().`,
+  );
+}
+
 /** Null if the data is not damaged. */
-async function salvageIfDamaged(inspection: Inspection, id: NodeId): Promise<MemberData | null> {
+async function salvageIfDamaged(
+  inspection: Inspection,
+  database: DatabaseState | null,
+  id: NodeId,
+): Promise<MemberData | null> {
   const bookOf = (meta: SnapshotMeta) => bookIn(inspection, meta);
-  const sources = { inspection, database: null, bookOf, ownId: () => id };
+  const sources = { inspection, database, bookOf, ownId: () => id };
   if (damageOf(sources).length === 0) return null;
   const { disk, log } = inspection;
   if (log.owner !== null) checkIdentity(disk, log.owner, { clusterId: 0, nodeId: id }, 'cluster');
   const plan = await planSalvage(sources);
   const { snapshot, entries } = plan.state;
-  const store = salvageStore(sources, plan, async added => ({
-    snapshot,
-    entries: [...entries, ...added],
-  }));
+  // Otherwise the next start rebuilds the database from the snapshot or the log.
+  const keepsDatabase = plan.salvage.source === 'database';
+  const kept = keepsDatabase ? sources : { ...sources, database: null };
+  const store = salvageStore(kept, plan, async added => {
+    if (database !== null && !keepsDatabase) await moveDatabase(disk, plan.kept);
+    return { snapshot, entries: [...entries, ...added] };
+  });
   const { membership, salvage, possibleVoters } = plan;
   return { store, membership, salvage, possibleVoters };
 }

@@ -16,7 +16,9 @@ import { CronWarnings } from '../coordination/schedules/cron-warnings.ts';
 import { Schedules } from '../coordination/schedules/log-schedules.ts';
 import { supports } from '../members/features.ts';
 import type { NodeId } from '../raft/types.ts';
+import type { Driver } from '../replica/driver/driver.ts';
 import type { DriverEvents } from '../replica/driver/driver-types.ts';
+import { startError } from '../replica/driver/errors.ts';
 import { handOver } from '../replica/hand-over.ts';
 import { withWaitReason } from '../replica/members/membership.ts';
 import type { NodeDriver, NodeReplica, ReplicaEvents } from '../replica/replica.ts';
@@ -28,6 +30,8 @@ import { FormatGate } from './calls/format-gate.ts';
 import { withRemoteReads } from './calls/remote-map.ts';
 import { encodeMapValue, leaderProposer, proposerFor, TypedDriver } from './calls/typed-driver.ts';
 import { Announcer } from './consistency/announcer.ts';
+import { DurableMachine } from './durable/durable-machine.ts';
+import { Migrator } from './durable/migrator.ts';
 import type { Stamp } from './machine/envelope.ts';
 import { StaggeredSnapshots, type StaggerHost } from './machine/staggered-snapshots.ts';
 import {
@@ -62,6 +66,10 @@ export class NodeRuntime<M extends AnyStateMachine> {
   readonly driver: NodeDriver;
   readonly commands: TypedDriver;
   readonly inspector: Inspector;
+  /** Null unless the node waits for more than its membership. */
+  readonly ready: Promise<void> | null;
+  readonly #durable: DurableMachine<M> | null;
+  readonly #migrator: Migrator | null;
   readonly #monitor: NodeMonitor;
   readonly clock: Clock;
   readonly replica: NodeReplica;
@@ -113,7 +121,10 @@ export class NodeRuntime<M extends AnyStateMachine> {
       },
       onKeyEvicted: (ageMs: number) => this.#keyEvicted(ageMs),
     };
-    this.machine = new TypedMachine(machine, codecs, settings);
+    const durable =
+      parts.durableState && new DurableMachine(machine, codecs, settings, parts.durableState);
+    this.#durable = durable ?? null;
+    this.machine = durable ?? new TypedMachine(machine, codecs, settings);
     this.timedBackups = this.#createTimedBackups(parts);
     this.replica = parts.createReplica(this.machine, this.#replicaEvents(log));
     this.driver = this.replica.driver;
@@ -122,7 +133,9 @@ export class NodeRuntime<M extends AnyStateMachine> {
       reader: this.replica.guest ?? this.driver,
       hasStamps: () => supports(this.replica.membership.formats, 'commandStamps'),
     });
-    this.commands = new TypedDriver(this.driver, result, clock, gate);
+    this.#migrator = this.#createMigrator(parts, gate);
+    this.ready = this.#migrator?.ready ?? null;
+    this.commands = new TypedDriver(this.driver, result, clock, this.#migrator ?? gate);
     const isBinary = () => supports(this.replica.membership.formats, 'binaryCommands');
     const propose = proposerFor(this.commands, sink => this.meter.timed(sink), isBinary);
     const canBatch = () => supports(this.replica.membership.formats, 'batchedRenewals');
@@ -160,9 +173,20 @@ export class NodeRuntime<M extends AnyStateMachine> {
   }
 
   async start(): Promise<void> {
+    if (this.#durable !== null) await this.#loadRecords(this.#durable);
     await this.replica.start();
     if (!this.#hasEnded) this.#beginTimers();
     await this.#recovered();
+  }
+
+  async #loadRecords(machine: DurableMachine<M>): Promise<void> {
+    const fail = (error: unknown) => (this.driver as Driver).fail(startError(error));
+    try {
+      await machine.load(fail);
+    } catch (error) {
+      fail(error);
+      throw await this.driver.closed;
+    }
   }
 
   /** Must not run on a node that failed during startup: nothing would stop the timers, so the process would hang. */
@@ -172,6 +196,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
     this.locks.begin(leader);
     this.schedules.begin(leader);
     this.timedBackups?.begin();
+    this.#migrator?.begin();
     this.#monitor.cluster.start();
   }
 
@@ -208,7 +233,8 @@ export class NodeRuntime<M extends AnyStateMachine> {
 
   read<T>(query: (machine: M) => T, options: CallOptions = {}): Promise<T> {
     this.replica.guest?.fetchState();
-    return this.readOn(this.driver, query, options);
+    const read = (options: CallOptions) => this.readOn(this.driver, query, options);
+    return this.#migrator === null ? read(options) : this.#migrator.read(read, options);
   }
 
   async readOn<T>(
@@ -249,7 +275,11 @@ export class NodeRuntime<M extends AnyStateMachine> {
 
   #serviceStatus(): ServiceStatus {
     const { problems = [], lastBackupAt = null } = this.timedBackups?.status ?? {};
-    return { problems: [...problems, ...this.announcer.versionProblems.problems], lastBackupAt };
+    const versions = [
+      ...this.announcer.versionProblems.problems,
+      ...(this.#migrator?.problems ?? []),
+    ];
+    return { problems: [...problems, ...versions], lastBackupAt };
   }
 
   onLeaderChange(listener: (change: LeaderChange) => void): () => void {
@@ -276,6 +306,8 @@ export class NodeRuntime<M extends AnyStateMachine> {
     this.timedBackups?.stop();
     this.#monitor.cluster.stop();
     await this.replica.kill();
+    // A killed process would release the files too.
+    await this.#durable?.close();
   }
 
   /**
@@ -317,6 +349,17 @@ export class NodeRuntime<M extends AnyStateMachine> {
     return new TimedBackups(host, backups, due);
   }
 
+  #createMigrator(
+    parts: Omit<NodeParts<AnyStateMachine>, 'machine' | 'codecs' | 'createReplica'>,
+    gate: FormatGate,
+  ): Migrator | null {
+    const [machine, { replica }] = [this.#durable, this];
+    if (machine?.schema == null) return null;
+    const isSupported = () => supports(replica.membership.formats, 'commandStamps');
+    const host = { ...parts, replica, gate, isSupported, stamp: () => this.stamp() };
+    return new Migrator(machine, machine.schema, host);
+  }
+
   #createInspector(log: Inspector['log']): Inspector {
     const reader = this.replica.guest ?? this.driver;
     return {
@@ -355,6 +398,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
       leaderChanged: (leader, term) => {
         this.announcer.leaderChanged();
         this.schedules.leaderChanged(leader !== 0 && leader !== this.driver.id);
+        this.#migrator?.leaderChanged();
         this.meter.leaderChanged(leader, term);
         this.#monitor.leaderChanged(leader);
         for (const [listener, inContext] of [...this.#leaderListeners]) {
@@ -384,6 +428,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
   #stopped(error: KontikiError | null): void {
     if (error === null) this.announcer.saveChecksums();
     this.announcer.stop();
+    this.#migrator?.stop(error);
     this.schedules.stop();
     this.timedBackups?.stop();
     this.#monitor.cluster.stop();

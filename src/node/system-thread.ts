@@ -18,6 +18,7 @@ import type { BackupLocation } from '../replica/backup-location.ts';
 import { startError } from '../replica/driver/errors.ts';
 import { ELECTION_MS, REQUEST_TIMEOUT_MS } from '../replica/settings.ts';
 import { backupPartsOf } from './backups/location.ts';
+import { isDurable } from './machine/durable-state-machine.ts';
 import type { AnyStateMachine } from './machine/state-machine.ts';
 import type { KontikiNode } from './node.ts';
 import { checkOpenOptions, createNodeOn, type OpenOptions } from './open-node.ts';
@@ -43,6 +44,8 @@ export async function openNodeInThread<M extends AnyStateMachine>(
   file = workerFile(),
 ): Promise<KontikiNode<M>> {
   checkOpenOptions(options);
+  if (isDurable(options.machine))
+    throw invalid("`thread` can't be used with a state machine that keeps its state on disk.");
   const {
     machine,
     codecs,

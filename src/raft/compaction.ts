@@ -4,10 +4,14 @@ import type { Core } from './core.ts';
 import type { LogIndex, SnapshotMeta } from './types.ts';
 
 /** Keeps trailing entries, so that a follower a little behind needs no snapshot. */
-export function compact(core: Core, meta: SnapshotMeta): void {
+export function compact(core: Core, meta: SnapshotMeta, obsoleteIndex: LogIndex = 0): void {
   const { log, config } = core;
   const { index } = meta.last;
-  const after = Math.max(log.base.index, index - config.trailingEntries);
+  const after = Math.max(
+    log.base.index,
+    index - config.trailingEntries,
+    Math.min(obsoleteIndex, index),
+  );
   const trailing = log.baseWithin(after, index, config.trailingBytesMax);
   // A follower that never catches up must not hold the log for ever.
   const { heldEntriesMax, heldBytesMax } = config;

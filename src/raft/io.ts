@@ -72,7 +72,12 @@ export type Input =
   | { readonly kind: 'persisted'; readonly ready: number }
   | { readonly kind: 'applied'; readonly index: LogIndex }
   /** The state machine's state at `meta.last` is safe: the log before it may be compacted. */
-  | { readonly kind: 'snapshotTaken'; readonly meta: SnapshotMeta }
+  | {
+      readonly kind: 'snapshotTaken';
+      readonly meta: SnapshotMeta;
+      /** No trailing entries are kept up to this index, except those that a responsive follower still needs. */
+      readonly obsoleteIndex?: LogIndex;
+    }
   /** Bytes for a `snapshotReads` request. */
   | {
       readonly kind: 'snapshotChunk';

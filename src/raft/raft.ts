@@ -297,7 +297,7 @@ export class Raft {
       case 'applied':
         return core.log.appliedTo(input.index);
       case 'snapshotTaken':
-        return compact(core, input.meta);
+        return compact(core, input.meta, input.obsoleteIndex);
       case 'snapshotChunk':
         return handleSnapshotChunk(core, input);
       case 'snapshotWritten':

@@ -27,6 +27,8 @@ export interface StorageKind {
    * thread.
    */
   readonly recipe?: unknown;
+  /** The directory for the files of a durable state machine. A repair sets it aside with the log. */
+  readonly machineDirectory?: string;
   /** Locks the store and reads whatever is intact. Without this method, damaged data can't be salvaged. */
   inspect?(request: StorageRequest): Promise<Inspection>;
   /** `identity` is for a new store; a store with data keeps its own cluster id and birth (replica id). */

@@ -1,10 +1,11 @@
 // The storage options of a node: files in a directory, or memory.
 
+import { resolve } from 'node:path';
 import { wrongValue } from '../base/check-options.ts';
 import { systemHost } from '../base/system-host.ts';
 import { MemoryDisk } from '../storage/memory/disk.ts';
 import { inspectDirectory } from '../storage/salvage/inspect.ts';
-import { openDamagedStore } from '../storage/set-aside.ts';
+import { DATABASE_DIR, openDamagedStore } from '../storage/set-aside.ts';
 import { NodeDisk } from '../storage/system/disk.ts';
 import { directoryStorage, openOn } from './directory-storage.ts';
 import type { StorageKind } from './kinds.ts';
@@ -12,7 +13,8 @@ import type { StorageKind } from './kinds.ts';
 /** Stores the node's data in a directory of its own, which is created if absent and locked while the node runs. */
 export function fileStorage(dir: string): StorageKind {
   if (typeof dir !== 'string' || dir === '') throw wrongValue('dir', dir, "a directory's path");
-  return { ...directoryStorage(systemHost, dir, () => new NodeDisk(dir)), recipe: dir };
+  const storage = directoryStorage(systemHost, dir, () => new NodeDisk(dir));
+  return { ...storage, recipe: dir, machineDirectory: resolve(dir, DATABASE_DIR) };
 }
 
 /**

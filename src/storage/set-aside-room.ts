@@ -2,7 +2,7 @@
 
 import type { Files } from '../base/files.ts';
 import { join } from '../base/path.ts';
-import { hasSetAside, type SetAsideRoom } from './set-aside.ts';
+import { DATABASE_DIR, hasSetAside, type SetAsideRoom } from './set-aside.ts';
 import { SNAPSHOT_DIR } from './snapshots/files.ts';
 
 /** The estimate is the smallest state among the folders, so that it refuses no repair that would fit. */
@@ -12,7 +12,7 @@ export function measureSetAside(files: Files, dir: string): SetAsideRoom {
     .filter(name => hasSetAside([name]))
     .map(name => join(dir, name));
   const stateBytes = (folder: string) =>
-    Math.max(...['db', SNAPSHOT_DIR].map(name => largestFileIn(files, join(folder, name))));
+    Math.max(...[DATABASE_DIR, SNAPSHOT_DIR].map(name => largestFileIn(files, join(folder, name))));
   const neededBytes = Math.min(...folders.map(stateBytes));
   return { folders, neededBytes, freeBytes: files.volumeOf(dir).freeBytes };
 }

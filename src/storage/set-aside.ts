@@ -26,12 +26,14 @@ import { SNAPSHOT_DIR } from './snapshots/files.ts';
 const SET_ASIDE = /^(?:damaged|removed)-(\d{1,9})$/;
 const README = 'README';
 export const UNVERIFIED = 'UNVERIFIED';
+/** The files of a state machine that keeps its state on disk. */
+export const DATABASE_DIR = 'db';
 const IDENTITY_BYTES_MAX = 4096;
 const MARKER_REASON =
   'STORAGE_LOST: this replica was replaced, and its files were being set aside when the node stopped.';
 
 /** The only files and directories that move. Anything else, such as a peer key or a user's file, stays in place. */
-const REPLICA_FILES = [LOG_DIR, SNAPSHOT_DIR, 'db', 'followed', 'diverged', 'answers'];
+const REPLICA_FILES = [LOG_DIR, SNAPSHOT_DIR, DATABASE_DIR, 'followed', 'diverged', 'answers'];
 
 /** A locked data directory that could not be opened. */
 export interface DamagedStore {

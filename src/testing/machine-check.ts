@@ -1,6 +1,7 @@
 // Tests a user's state machine under all the faults that the simulator can inject.
 
 import { warnOfUnknown } from '../base/check-options.ts';
+import { isDurable, notInMemoryError } from '../node/machine/durable-state-machine.ts';
 import type { AnyStateMachine } from '../node/machine/state-machine.ts';
 import { failureReport } from '../sim/report.ts';
 import type { Plan } from '../sim/types.ts';
@@ -28,6 +29,7 @@ export async function checkMachine<M extends AnyStateMachine>(
   const warn = (text: string) => process.emitWarning(text, 'KontikiWarning');
   warnOfUnknown(options, ['seeds', 'plan'], 'checkMachine()', warn);
   const { seeds = 50, plan = {} } = options;
+  if (isDurable(machine.create())) throw notInMemoryError();
   const file = callingFile();
   const command = (seed: number) => commandFor(seed, file);
   for (const seed of seedsOf(seeds)) {

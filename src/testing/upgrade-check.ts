@@ -7,6 +7,7 @@ import { KontikiError, messageOf } from '../base/errors.ts';
 import { type Codec, jsonCodec } from '../base/json-codec.ts';
 import { encodeCommand } from '../node/calls/typed-driver.ts';
 import { checkMachine } from '../node/check-node-options.ts';
+import { isDurable, notInMemoryError } from '../node/machine/durable-state-machine.ts';
 import { commandData, stampedData } from '../node/machine/envelope.ts';
 import { RefusedError, readReply, show } from '../node/machine/reply.ts';
 import {
@@ -140,6 +141,7 @@ class UpgradeRun {
   #create(version: Version, name: string, advice: string): Replica {
     const user = this.#upgrade[version]();
     checkMachine(user);
+    if (isDurable(user)) throw notInMemoryError();
     const machine = new TypedMachine(user, this.#upgrade.codecs);
     machine.commit(machine.applied, simulatedBookkeeping());
     return { version, machine, name, advice };
@@ -185,7 +187,7 @@ class UpgradeRun {
 
   #answer({ machine, name, advice }: Replica, entry: Entry): unknown {
     try {
-      const [reply] = machine.apply([entry]);
+      const [reply] = machine.apply([entry])!;
       machine.commit(entry, new Map());
       return readReply(reply!, this.#codec('result'));
     } catch (error) {

@@ -7,7 +7,9 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { createConsole } from '../../src/frameworks/console.ts';
 import type { BackupSettings } from '../../src/node/backups/options.ts';
 import { type KontikiNode, openMetrics, type ProblemName } from '../../src/node/index.ts';
+import { SharedStates } from '../../src/node/machine/dev-checks.ts';
 import { isStatusMessage } from '../../src/replica/status/status-message.ts';
+import { sqliteMachine } from '../../src/sqlite/index.ts';
 import { MemoryTransport } from '../../src/transport/memory-transport.ts';
 import { listen } from '../console/service.ts';
 import { samplesOf } from '../docs/pages.ts';
@@ -17,6 +19,7 @@ import { Ledger, OtherAnswer } from '../support/ledgers.ts';
 import { MemoryBackups } from '../support/memory-backups.ts';
 import { type Counter, NodeCluster, type Start } from '../support/node-cluster.ts';
 import { bootstrapInFormat } from '../support/older-format.ts';
+import { hasSqlite } from '../support/requirements.ts';
 import type { VirtualClock } from '../support/virtual-clock.ts';
 import {
   inConsole,
@@ -269,6 +272,27 @@ test('a node that is rolled back to an older state machine, which answers differ
   await observer.finds(await nodes(), 'healthy STATE_FROM_NEWER_VERSION');
   await cluster.run((await cluster.leader()).propose(1));
   await observer.finds(await nodes(), 'healthy STATE_FROM_NEWER_VERSION VERSIONS_DISAGREE');
+});
+
+test.skipIf(!hasSqlite())('a migration that waits for a node with the old program', async () => {
+  const migrations = ['CREATE TABLE a (v)'];
+  const machine = () =>
+    sqliteMachine({ migrations, commands: { nothing() {} } }) as never as Counter;
+  const options = {
+    get machine() {
+      return machine();
+    },
+  };
+  const { cluster, observer, start, nodes } = fixedNodes(options);
+  cluster.surroundings = { devChecks: { create: machine, states: new SharedStates() } };
+  await start(...ALL);
+  await nodes();
+  migrations.push('CREATE TABLE b (v)');
+  await cluster.stop(3);
+  await start(3);
+  await observer.finds(await nodes(), 'healthy');
+  await cluster.clock.advance(600_000);
+  await observer.finds(await nodes(), 'healthy MIGRATION_PENDING');
 });
 
 test('backups that fail, until any leader has made one', async () => {

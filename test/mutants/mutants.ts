@@ -3,6 +3,7 @@
 // a bundle is built (scripts/mutants.ts), so that the code itself knows nothing of them. The numbers
 // in `trap` are those of the collected traps of other systems and of the students' guide.
 
+import { DURABLE_MUTANTS } from './durable-mutants.ts';
 import { HISTORY_MUTANTS } from './history-mutants.ts';
 import { JOB_MUTANTS } from './job-mutants.ts';
 import { LOSS_MUTANTS } from './loss-mutants.ts';
@@ -623,6 +624,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...STARTUP_MUTANTS,
   ...NODE_MUTANTS,
   ...JOB_MUTANTS,
+  ...DURABLE_MUTANTS,
   ...STORE_MUTANTS,
   ...WATCH_MUTANTS,
 ];

@@ -40,6 +40,7 @@ import { encodeEmptyNodeStatus } from '../../src/members/empty-node-status.ts';
 import { type Lineage, parseLineage } from '../../src/members/lineage.ts';
 import type { BackupHeader } from '../../src/node/backups/format.ts';
 import { encodeChecksumFile } from '../../src/node/consistency/result-checksums.ts';
+import type { SchemaCommand } from '../../src/node/durable/schema.ts';
 import {
   binaryCommandData,
   fencedData,
@@ -79,6 +80,11 @@ const RESTORE_STATUSES: RestoreStatus[] = [
   { state: 'checking' },
   { state: 'unreadable' },
   { state: 'required' },
+];
+
+const SCHEMA_COMMANDS: SchemaCommand[] = [
+  { do: 'announce', node: 1, migrations: [2], commands: ['c'] },
+  { do: 'migrate', stamp: { time: 1, seed: 2 }, from: 3, migrations: ['sql'], commands: ['c'] },
 ];
 
 const INTERNAL_COMMANDS: InternalCommand[] = [
@@ -519,6 +525,7 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
   ],
   'command with a key': [keyedData(stampedData(bytes, { time: 1_800_000_000_000, seed: 5 }), 'k')],
   'idempotency keys': keyLines(),
+  'schema command': SCHEMA_COMMANDS.map(order => internalCommandData({ kind: 'schema', order })),
 };
 
 function keyLines(): string[] {

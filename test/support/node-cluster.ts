@@ -38,6 +38,7 @@ export class NodeCluster {
   readonly nodes = new Map<NodeId, KontikiNode<Counter>>();
   /** Every line of every node, as `id level text`. */
   readonly log: string[] = [];
+  surroundings: Partial<Surroundings> = {};
   readonly #disks = new Map<NodeId, MemoryDisk>();
   readonly #addresses = new Map<NodeId, string>();
   readonly #random: () => number;
@@ -58,7 +59,12 @@ export class NodeCluster {
     const settings = { ...this.settings(id, ids), join, rejoin, clusterId };
     const opening = this.open(
       { ...settings, ...SETTINGS, machine: new Counter(), ...options.options },
-      { clock: this.clock, random: this.#random, createCalendar: systemCalendar },
+      {
+        clock: this.clock,
+        random: this.#random,
+        createCalendar: systemCalendar,
+        ...this.surroundings,
+      },
     );
     const node = await this.run(opening, 40_000);
     this.nodes.set(id, node);

@@ -25,3 +25,11 @@ export function findProgram(...names: readonly string[]): string | undefined {
   const folders = (process.env['PATH'] ?? '').split(delimiter);
   return folders.flatMap(folder => names.map(name => join(folder, name))).find(existsSync);
 }
+
+/** Whether this Node can run `kontiki/sqlite`. Only long tests ask, because `npm test` must pass on the oldest Node. */
+export function hasSqlite(): boolean {
+  const sqlite = process.getBuiltinModule?.('node:sqlite') as
+    | { DatabaseSync: { prototype: object } }
+    | undefined;
+  return requirement('Node 24.16', 'serialize' in (sqlite?.DatabaseSync.prototype ?? {}));
+}

@@ -13,6 +13,7 @@ const STACKS_OF_PLAN: Readonly<Record<string, readonly Stack[]>> = {
   usual: STACKS,
   repair: ['kv', 'node'],
   stored: ['node'],
+  durable: ['node'],
   'single-node': ['node'],
 };
 

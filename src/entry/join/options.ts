@@ -3,6 +3,8 @@
 import { checkNames, invalid, wrongValue } from '../../base/check-options.ts';
 import type { Logger } from '../../base/log.ts';
 import type { InstanceOptions, InstanceSource } from '../../instances/options.ts';
+import { needsDiskError } from '../../node/check-node-options.ts';
+import { isDurable } from '../../node/machine/durable-state-machine.ts';
 import type { NoMachine } from '../../node/machine/no-machine.ts';
 import type { AnyStateMachine } from '../../node/machine/state-machine.ts';
 import type { MemberTls } from '../../replica/peer-options.ts';
@@ -80,6 +82,7 @@ export function checkJoinOptions(options: AnyJoinOptions): void {
   const { name, checkpoint = {} } = options;
   if (typeof name !== 'string' || !NAME.test(name))
     throw wrongValue('name', name, "the name of the service, such as 'orders'");
+  if (isDurable(options.machine)) throw needsDiskError();
   checkNames(checkpoint, ['leaseMs', 'everyMs', 'timeoutMs']);
   for (const option of SWITCHES) {
     const { [option]: value = false } = options;

@@ -7,8 +7,9 @@ import { TOKEN_MARGIN } from '../../members/token-margin.ts';
 import type { LogIndex } from '../../raft/types.ts';
 import type { BackupLocation, BackupParts } from '../../replica/backup-location.ts';
 import { CONFIG_DATA } from '../../replica/driver/apply/apply-batch.ts';
+import { SCHEMA } from '../durable/schema.ts';
 import { KEYS } from '../machine/key-table.ts';
-import { rewriteImage } from '../machine/machine-image.ts';
+import { DURABLE_STATE, rewriteImage } from '../machine/machine-image.ts';
 import { STATE_VERSION } from '../machine/state-version.ts';
 import { MAPS } from '../machine/typed-machine.ts';
 import { backupId, CATALOGS, describeBackup } from './catalog.ts';
@@ -18,7 +19,10 @@ import { loadFrom, withAdvice } from './store-calls.ts';
 import { TimeLimit } from './time-limit.ts';
 
 /** Locks, sessions and announced versions belong to the processes of the old cluster, and are dropped. */
-const RESTORED_NAMES: readonly string[] = [MAPS, SCHEDULES, STORED_SCHEDULES, STATE_VERSION, KEYS];
+const RESTORED_NAMES: readonly string[] = [
+  ...[MAPS, SCHEDULES, STORED_SCHEDULES, KEYS],
+  ...[STATE_VERSION, DURABLE_STATE, SCHEMA],
+];
 
 /** The replica's parts for the option `backups`. */
 export function backupPartsOf(settings: BackupSettings | undefined, clock: Clock): BackupParts {

@@ -15,7 +15,19 @@ export interface FormatGateParts {
   hasStamps(): boolean;
 }
 
-export class FormatGate {
+/** Holds a command back until the cluster can apply it. */
+export interface Gate {
+  admits(data: Uint8Array): boolean;
+  /** Waits for a command that was not admitted, or fails its sink. `send` gets the time that is left. */
+  catchUp(
+    data: Uint8Array,
+    sink: ProposalSink,
+    timeoutMs: number | undefined,
+    send: (ms: number) => void,
+  ): void;
+}
+
+export class FormatGate implements Gate {
   readonly #parts: FormatGateParts;
 
   constructor(parts: FormatGateParts) {
@@ -26,14 +38,19 @@ export class FormatGate {
     return !isStamped(data) || this.#parts.hasStamps();
   }
 
-  /** A node that has just started learns the format when it catches up. `send` gets the time that is left. */
-  catchUp(sink: ProposalSink, timeoutMs: number | undefined, send: (ms: number) => void): void {
+  /** A node that has just started learns the format when it catches up. */
+  catchUp(
+    _: Uint8Array,
+    sink: ProposalSink,
+    timeoutMs: number | undefined,
+    send: (ms: number) => void,
+  ): void {
     const { clock, reader, hasStamps, requestTimeoutMs } = this.#parts;
     const deadline = clock.now() + (timeoutMs ?? requestTimeoutMs);
     const ready = () => {
       if (hasStamps()) return send(Math.max(1, deadline - clock.now()));
       const text =
-        'idempotency keys and objectMachine() need cluster format 7. Update all nodes to Kontiki 0.6 or later, and finish the upgrade (docs/operate/upgrade.md).';
+        'idempotency keys, objectMachine() and sqliteMachine() need cluster format 7. Update all nodes to Kontiki 0.6 or later, and finish the upgrade (docs/operate/upgrade.md).';
       sink.failed(new KontikiError('VERSION_AHEAD', 'not-applied', text));
     };
     reader.read({ ready, failed: error => sink.failed(error) }, timeoutMs);

@@ -14,7 +14,7 @@ import { IGNORING_SINK } from '../../replica/driver/driver-types.ts';
 import { binaryCommandData, INTERNAL_PREFIX, internalCommandData } from '../machine/envelope.ts';
 import { readReply } from '../machine/reply.ts';
 import { jsonCodec } from '../machine/state-machine.ts';
-import type { FormatGate } from './format-gate.ts';
+import type { Gate } from './format-gate.ts';
 import { PendingBytes, pendingLimitError } from './pending-bytes.ts';
 import type { SessionTarget } from './session-client.ts';
 
@@ -28,9 +28,9 @@ export class TypedDriver implements SessionTarget {
   readonly #driver: ProposingDriver;
   readonly #result: Codec<unknown>;
   readonly #clock: Clock;
-  readonly #gate: FormatGate | undefined;
+  readonly #gate: Gate | undefined;
 
-  constructor(driver: ProposingDriver, result: Codec<unknown>, clock: Clock, gate?: FormatGate) {
+  constructor(driver: ProposingDriver, result: Codec<unknown>, clock: Clock, gate?: Gate) {
     this.#gate = gate;
     this.#driver = driver;
     this.#result = result;
@@ -39,7 +39,7 @@ export class TypedDriver implements SessionTarget {
 
   propose(data: Uint8Array, sink: ProposalSink, timeoutMs?: number): void {
     if (this.#gate?.admits(data) === false)
-      return this.#gate.catchUp(sink, timeoutMs, ms => this.propose(data, sink, ms));
+      return this.#gate.catchUp(data, sink, timeoutMs, ms => this.propose(data, sink, ms));
     const { pending } = this;
     if (pending.inSessions > 0 && !pending.hasRoomFor(data.length)) {
       // In a later turn, so that a caller who retries at once can't block the event loop.
@@ -52,7 +52,7 @@ export class TypedDriver implements SessionTarget {
 
   proposeInSession(id: SessionId, sequence: number, data: Uint8Array, sink: ProposalSink): void {
     if (this.#gate?.admits(data) === false)
-      return this.#gate.catchUp(sink, undefined, () =>
+      return this.#gate.catchUp(data, sink, undefined, () =>
         this.proposeInSession(id, sequence, data, sink),
       );
     this.#driver.proposeInSession(

@@ -18,6 +18,7 @@ import type { CoordinationCommand } from '../../coordination/host.ts';
 import type { Fence } from '../../coordination/locks/lock-table.ts';
 import type { LogIndex, NodeId } from '../../raft/types.ts';
 import { ByteReader, ByteWriter } from '../../wire/bytes.ts';
+import type { SchemaCommand } from '../durable/schema.ts';
 import { readLockCommand, writeLockCommand } from './lock-command-codec.ts';
 
 /** The first byte of an envelope. No JSON text starts with it. */
@@ -41,7 +42,10 @@ const KEY_LENGTH_MAX = 255;
 const header = new ByteWriter();
 const slab = new Slab();
 
-export type InternalCommand = Announcement | CoordinationCommand;
+export type InternalCommand =
+  | Announcement
+  | CoordinationCommand
+  | { readonly kind: 'schema'; readonly order: SchemaCommand };
 
 /** An internal command by which a node reports its version or takes part in the divergence check. */
 export type Announcement =
@@ -71,7 +75,7 @@ type Report<Kind extends string, Content> = Content & {
 };
 
 const KINDS: ReadonlySet<string> = new Set<InternalCommand['kind']>([
-  ...(['lock', 'map', 'schedule', 'version', 'mark', 'digest', 'answers'] as const),
+  ...(['lock', 'map', 'schedule', 'version', 'mark', 'digest', 'answers', 'schema'] as const),
 ]);
 
 /** The W3C Trace Context headers, in the form that OpenTelemetry's carriers use. */

@@ -25,7 +25,14 @@ type KeyRecord = readonly [key: string, checksum: number, at: number, reply: Uin
 /** A stored format: the table's clock, and the latest time of any proposer. */
 type Clocks = [clock: number, latest: number];
 
+/** Receives the calls that change a table. Making them again on a copy gives the same table. */
+export interface KeyObserver {
+  advanced(time: number): void;
+  inserted(key: string, checksum: number, reply: Uint8Array): void;
+}
+
 export class KeyTable {
+  observer: KeyObserver | null = null;
   readonly #byKey = new Map<string, KeyRecord>();
   /** Oldest first, from `#head` on. */
   #queue: KeyRecord[] = [];
@@ -37,6 +44,7 @@ export class KeyTable {
   /** Advances the clock to a proposer's time, and drops the keys that have expired. */
   advance(time: number): void {
     if (time <= this.#latest) return;
+    this.observer?.advanced(time);
     this.#clock += Math.min(time - this.#latest, STEP_MS_MAX);
     this.#latest = time;
     while (this.#byKey.size > 0 && this.#oldestAgeMs > LIFETIME_MS) this.#dropOldest();
@@ -56,8 +64,18 @@ export class KeyTable {
     reply: Uint8Array,
     onEvicted?: (ageMs: number) => void,
   ): void {
+    this.insert(key, crc32c(command), reply, onEvicted);
+  }
+
+  insert(
+    key: string,
+    checksum: number,
+    reply: Uint8Array,
+    onEvicted?: (ageMs: number) => void,
+  ): void {
+    this.observer?.inserted(key, checksum, reply);
     // The reply may be a view of a larger buffer.
-    this.#append([key, crc32c(command), this.#clock, new Uint8Array(reply)]);
+    this.#append([key, checksum, this.#clock, new Uint8Array(reply)]);
     while (this.#byKey.size > KEYS_MAX || (this.#bytes > KEYS_BYTES_MAX && this.#byKey.size > 1)) {
       onEvicted?.(this.#oldestAgeMs);
       this.#dropOldest();

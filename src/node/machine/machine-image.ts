@@ -20,6 +20,9 @@ const FRAME_HEADER_BYTES = 5;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
+/** An empty named value, which says that the parts are the bytes of a durable state machine's exportState(). */
+export const DURABLE_STATE = 'durable-state';
+
 export const FrameKind = { END: 0, NAME: 1, VALUE: 2, STATE: 3, PART: 4 } as const;
 export type FrameKind = (typeof FrameKind)[keyof typeof FrameKind];
 
@@ -40,10 +43,14 @@ export function* chain(...lists: Iterable<Frame>[]): Iterable<Frame> {
 }
 
 /** Encodes frames as chunks of at most 64 KiB. Each frame is pulled only after the previous one has been written. */
-export async function* writeImage(frames: Iterable<Frame>): AsyncGenerator<Uint8Array, void> {
+export async function* writeImage(
+  frames: Iterable<Frame>,
+  parts?: AsyncIterable<Uint8Array>,
+): AsyncGenerator<Uint8Array, void> {
   const pieces = new PieceWriter();
-
   for (const frame of frames) for (const piece of pieces.frame(frame)) yield piece;
+  if (parts !== undefined)
+    for await (const bytes of parts) yield* pieces.frame({ kind: FrameKind.PART, bytes });
   for (const piece of pieces.end()) yield piece;
 }
 
@@ -116,6 +123,11 @@ export async function takeNames(
 export function invalidSnapshotError(): KontikiError {
   const text = 'the snapshot is damaged, or belongs to a different kind of state machine.';
   return new KontikiError('STORAGE_CORRUPT', 'unknown', text);
+}
+
+export function otherKindError(clusters: string, own: string): KontikiError {
+  const text = `the cluster's state was kept ${clusters}, but this node keeps it ${own}. Start the node with the cluster's kind of state machine. To change the kind, propose the data to a new cluster.`;
+  return new KontikiError('STORAGE_MISMATCH', 'unknown', text);
 }
 
 function frameHeader(kind: FrameKind, length: number): Uint8Array {

@@ -23,7 +23,7 @@ type FieldsOf<Handler> = Handler extends (
     : Fields
   : never;
 
-type ReturnOf<Handler> = Handler extends (...all: never) => infer Result ? Result : never;
+export type ReturnOf<Handler> = Handler extends (...all: never) => infer Result ? Result : never;
 
 /** The union of the commands. The property `~result` exists only as a type, and gives propose() its result. */
 export type CommandsOf<Handlers> = {
@@ -95,7 +95,7 @@ export function objectMachine<State extends object, Handlers extends CommandHand
   return machine as ObjectMachine<State, Handlers>;
 }
 
-function checkFunctions(commands: unknown, others: Record<string, unknown>): void {
+export function checkFunctions(commands: unknown, others: Record<string, unknown>): void {
   if (typeof commands !== 'object' || commands === null || Object.keys(commands).length === 0)
     throw wrongValue('commands', commands, 'an object with a function for each type of command');
   const named = Object.entries(commands).map(([type, run]) => [`commands.${type}`, run] as const);

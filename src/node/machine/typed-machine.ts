@@ -1,5 +1,6 @@
 // Adapts a user's state machine to the driver: decodes commands, encodes results, applies internal commands, and writes
-// and restores snapshots. The state is in memory, so only the log and its snapshots survive a restart.
+// and restores snapshots. The state is in memory, so only the log and its snapshots survive a restart. The subclass in
+// durable/ keeps it on disk.
 
 import type { KontikiError } from '../../base/errors.ts';
 import type { Codec } from '../../base/json-codec.ts';
@@ -26,8 +27,10 @@ import { type Content, contentOf, type InternalCommand, type UserCommand } from 
 import { KEYS, KeyTable } from './key-table.ts';
 import {
   chain,
+  DURABLE_STATE,
   type Frame,
   nameFrames,
+  otherKindError,
   readImage,
   takeNames,
   writeImage,
@@ -103,9 +106,12 @@ const SAVED_SOON: ReadonlySet<string> = new Set(['end', 'finish', 'upsert', 'rem
 /** The prefix of the bookkeeping names that store each node's state machine version. The node id follows it. */
 const VERSION_PREFIX = 'versions/';
 export const MAPS = 'maps';
-const LAST_CHANGE = 'last-change';
+export const LAST_CHANGE = 'last-change';
 const LINES_PER_TURN = 32;
 const DEFAULT_SETTINGS: MachineSettings = { now: () => 0, log: () => {} };
+
+/** The named values of a snapshot: the bookkeeping and the tables. */
+export type Names = Map<string, Uint8Array>;
 
 export class TypedMachine<M extends AnyStateMachine> implements Machine {
   readonly user: M;
@@ -126,25 +132,25 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
   readonly schedules = new ScheduleTable();
   readonly #command: Codec<unknown>;
   readonly #result: Codec<unknown>;
-  readonly #settings: MachineSettings;
+  protected readonly settings: MachineSettings;
   readonly #skipped: ReadonlySet<LogIndex>;
   readonly #devChecks: DevChecks | null;
-  #names = new Bookkeeping();
-  #keys = new KeyTable();
+  protected names = new Bookkeeping();
+  protected keys = new KeyTable();
   /** A snapshot of the state before the first command; null if that state could not be encoded. */
   readonly #initial: readonly Frame[] | null;
   /** The reply for each command on which apply() crashed, by log index. */
   readonly #broken = new Map<LogIndex, Uint8Array>();
   #applied: LogId = ORIGIN;
-  #newerState: NewerState | null = null;
+  protected newerState: NewerState | null = null;
   /** The state is ahead of `applied`, or is being replaced. With `thread`, other code runs meanwhile. */
-  #isChanging = false;
+  protected isChanging = false;
   #whenSettled: { readonly index: LogIndex; readonly run: (isStopped: boolean) => void }[] = [];
   #isStopped = false;
 
   constructor(user: M, codecs: Codecs<M> = {}, settings: MachineSettings = DEFAULT_SETTINGS) {
     this.user = user;
-    this.#settings = settings;
+    this.settings = settings;
     this.#skipped = new Set(settings.skipCommands);
     this.#result = (codecs.result as Codec<unknown> | undefined) ?? jsonCodec;
     const part = (codecs.part as Codec<unknown> | undefined) ?? jsonCodec;
@@ -162,7 +168,7 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
 
   /** Whether the state is exactly that of `applied`. */
   get isSettled(): boolean {
-    return !this.#isChanging;
+    return !this.isChanging;
   }
 
   get durable(): LogId {
@@ -176,7 +182,7 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
 
   /** The state machine version that a node has announced; 1 if it has announced none. */
   versionAt(node: NodeId): number {
-    const announced = this.#names.encoded.get(`${VERSION_PREFIX}${node}`);
+    const announced = this.names.encoded.get(`${VERSION_PREFIX}${node}`);
     return announced === undefined ? 1 : Number(decoder.decode(announced));
   }
 
@@ -186,9 +192,9 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
   }
 
   /** Applies the entries, and returns their encoded replies (reply.ts). */
-  apply(commands: readonly Entry[]): Uint8Array[] {
+  apply(commands: readonly Entry[]): Uint8Array[] | null {
     const replies: Uint8Array[] = [];
-    this.#isChanging = true;
+    this.isChanging = true;
     for (let i = 0; i < commands.length; i++) {
       const entry = commands[i]!;
       const content = this.#read(entry);
@@ -196,21 +202,21 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
       replies.push(
         content.note === null
           ? this.#applyUserCommand(entry, content)
-          : this.#applyInternal(entry, content.note),
+          : this.applyInternalEntry(entry, content.note),
       );
     }
     return replies;
   }
 
   commit(last: LogId, names: BookkeepingChanges): void {
-    this.#names.change(names);
+    this.names.change(names);
     this.#applied = last;
     this.#settled();
   }
 
   /** Calls `run` as soon as the state is exactly that of `index` or a later one, or the node has stopped. */
   whenSettled(index: LogIndex, run: (isStopped: boolean) => void): void {
-    const isSettled = !this.#isChanging && this.#applied.index >= index;
+    const isSettled = !this.isChanging && this.#applied.index >= index;
     if (isSettled || this.#isStopped) run(this.#isStopped);
     else this.#whenSettled.push({ index, run });
   }
@@ -222,7 +228,7 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
   }
 
   #settled(): void {
-    this.#isChanging = false;
+    this.isChanging = false;
     if (this.#whenSettled.length === 0) return;
     for (const { index, run } of this.#whenSettled.splice(0)) this.whenSettled(index, run);
   }
@@ -237,50 +243,57 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
   }
 
   setLazily(name: string, encode: () => Uint8Array): void {
-    this.#names.setLazily(name, encode);
+    this.names.setLazily(name, encode);
   }
 
   bookkeeping(prefix: string): Iterable<[name: string, value: Uint8Array]> {
-    return this.#names.entries(prefix);
+    return this.names.entries(prefix);
   }
 
   snapshot(): { readonly last: LogId; content(): AsyncIterable<Uint8Array> } {
+    const names = this.captureNames();
+    const state = this.state.frames();
+    async function* content(): AsyncIterable<Uint8Array> {
+      yield* writeImage(chain(await names(), state));
+    }
+    return { last: this.#applied, content };
+  }
+
+  /** Copies the tables and the bookkeeping now. The returned function encodes the copy over several turns. */
+  protected captureNames(): () => Promise<Iterable<Frame>> {
     const tables = {
       [MAPS]: this.maps.lines(),
       [LOCKS]: this.locks.image(),
       [STORED_SCHEDULES]: this.schedules.stored.lines(),
-      [KEYS]: this.#keys.lines(),
+      [KEYS]: this.keys.lines(),
     };
-    this.schedules.save(this.#names.encoded);
+    this.schedules.save(this.names.encoded);
     const names = [...this.bookkeeping('')].filter(([name]) => !Object.hasOwn(tables, name));
-    const version = encodeStateVersion(this.user, this.#newerState);
+    const version = encodeStateVersion(this.user, this.newerState);
     if (version !== null && this.#supports('stateVersions')) names.push([STATE_VERSION, version]);
     if (this.lastChangeIndex !== null && this.#supports('lastChange'))
       names.push([LAST_CHANGE, jsonCodec.encode(this.lastChangeIndex)]);
-    const state = this.state.frames();
-    const content = () => this.#image(tables, chain(nameFrames(names), state));
-    return { last: this.#applied, content };
+    return async () => nameFrames([...(await this.#encodeTables(tables)), ...names]);
   }
 
   /** Goes by the cluster format in the applied state, which is that of the snapshot's readers too. */
   #supports(feature: Feature): boolean {
-    const book = this.#names.encoded.get(CONFIG_DATA);
+    const book = this.names.encoded.get(CONFIG_DATA);
     return book !== undefined && supports(formatsIn(book), feature);
   }
 
-  async *#image(
+  async #encodeTables(
     tables: Record<string, Iterable<string> | null>,
-    rest: Iterable<Frame>,
-  ): AsyncIterable<Uint8Array> {
+  ): Promise<[string, Uint8Array][]> {
     const encoded: [string, Uint8Array][] = [];
     for (const [name, lines] of Object.entries(tables)) {
-      if (lines !== null) encoded.push([name, await encodeLines(lines, this.#pace())]);
+      if (lines !== null) encoded.push([name, await encodeLines(lines, this.pace())]);
     }
-    yield* writeImage(chain(nameFrames(encoded), rest));
+    return encoded;
   }
 
-  #pace(): Pace {
-    const { now, endOfTurn = run => run() } = this.#settings;
+  protected pace(): Pace {
+    const { now, endOfTurn = run => run() } = this.settings;
     return new Pace({ now, endOfTurn }, LINES_PER_TURN);
   }
 
@@ -296,26 +309,49 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
   async #restoreFrames(last: LogId, frames: AsyncGenerator<Frame>): Promise<void> {
     const { names, frame } = await takeNames(frames);
     const newer = checkStateVersion(names.get(STATE_VERSION), this.user);
-    const maps = await decodeMaps(names.get(MAPS), this.#pace());
-    const keys = await KeyTable.decode(names.get(KEYS), this.#pace());
+    const loadTables = await this.decodeTables(names);
+    this.isChanging = true;
+    await this.restoreUserState(frame, frames, { last, names, newer });
+    loadTables(last.index);
+    this.loaded(last, newer);
+  }
+
+  protected restoreUserState(
+    first: Frame,
+    rest: AsyncGenerator<Frame>,
+    { names }: { readonly last: LogId; readonly names: Names; readonly newer: NewerState | null },
+  ): Promise<void> {
+    if (names.has(DURABLE_STATE)) throw otherKindError('on disk', 'in memory');
+    return this.state.restore(first, rest);
+  }
+
+  /** Decodes over several turns. The returned function replaces the tables and the bookkeeping at once. */
+  protected async decodeTables(all: Names): Promise<(index: LogIndex) => void> {
+    const names = new Map(all);
+    const maps = await decodeMaps(names.get(MAPS), this.pace());
+    const keys = await KeyTable.decode(names.get(KEYS), this.pace());
     const lastChange = names.get(LAST_CHANGE);
     for (const name of [MAPS, KEYS, LAST_CHANGE, STATE_VERSION]) names.delete(name);
-    this.#isChanging = true;
-    await this.state.restore(frame, frames);
-    this.#names = new Bookkeeping(names);
-    this.#keys = keys;
-    this.lastChangeIndex = lastChange === undefined ? null : Number(decoder.decode(lastChange));
-    this.locks.load(names);
-    this.maps.load(maps, last.index);
-    this.schedules.load(names);
+    return index => {
+      this.names = new Bookkeeping(names);
+      this.keys = keys;
+      this.lastChangeIndex = lastChange === undefined ? null : Number(decoder.decode(lastChange));
+      this.locks.load(names);
+      this.maps.load(maps, index);
+      this.schedules.load(names);
+    };
+  }
+
+  /** Called when the state and the tables have been replaced by those of `last`. */
+  protected loaded(last: LogId, newer: NewerState | null): void {
     this.#applied = last;
     this.sharedIndex = last.index;
     this.changedIndex = last.index;
     this.runEndedIndex = 0;
-    this.#newerState = newer;
-    this.#settings.onRestored?.(newer);
+    this.newerState = newer;
+    this.settings.onRestored?.(newer);
     this.#devChecks?.forget();
-    this.#settings.divergenceCheck?.restored(last.index);
+    this.settings.divergenceCheck?.restored(last.index);
     this.#settled();
   }
 
@@ -356,7 +392,12 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     }
   }
 
+  protected applyInternalEntry(entry: Entry, note: InternalCommand): Uint8Array {
+    return this.#applyInternal(entry, note);
+  }
+
   #applyInternal(entry: LogId, note: InternalCommand): Uint8Array {
+    if (note.kind === 'schema') throw otherKindError('in SQLite', 'in another state machine');
     if (GUEST_KINDS.has(note.kind)) this.#publishToGuests(entry, note);
     if (note.kind === 'lock') return coordinationReply(this.locks.apply(entry, note.order));
     if (note.kind === 'map') return coordinationReply(this.maps.apply(note.order, entry.index));
@@ -365,22 +406,19 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
       return coordinationReply(applyScheduleCommand(this, entry, note.order));
     }
     if (note.kind === 'version') {
-      this.#names.encoded.set(
-        `${VERSION_PREFIX}${note.node}`,
-        encoder.encode(String(note.version)),
-      );
+      this.names.encoded.set(`${VERSION_PREFIX}${note.node}`, encoder.encode(String(note.version)));
     }
-    this.#settings.divergenceCheck?.applyAnnouncement(entry.index, note);
+    this.settings.divergenceCheck?.applyAnnouncement(entry.index, note);
     return ANNOUNCEMENT_REPLY;
   }
 
   /** A retry gets the first reply, even if its proposer has lost a lock since. */
   #replyToRepeat(index: LogIndex, key: string, { command, stamp }: UserCommand): Uint8Array | null {
-    this.#keys.advance(stamp?.time ?? 0);
-    const first = this.#keys.find(key, command);
+    this.keys.advance(stamp?.time ?? 0);
+    const first = this.keys.find(key, command);
     if (first === null) return null;
     const reply = first === 'other' ? KEY_REUSED_REPLY : repeatedReply(first);
-    this.#settings.divergenceCheck?.recordResult(index, reply);
+    this.settings.divergenceCheck?.recordResult(index, reply);
     return reply;
   }
 
@@ -396,8 +434,8 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     const reply = known ?? this.#applyOne(entry, userCommand);
     if (tookEffect(reply)) this.lastChangeIndex = index;
     if (key !== undefined && !isSkipped)
-      this.#keys.add(key, userCommand.command, reply, this.#settings.onKeyEvicted);
-    this.#settings.divergenceCheck?.recordResult(index, reply);
+      this.keys.add(key, userCommand.command, reply, this.settings.onKeyEvicted);
+    this.settings.divergenceCheck?.recordResult(index, reply);
     if (this.#devChecks === null) this.state.testEncoding();
     else {
       const describe = () =>
@@ -408,15 +446,14 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
   }
 
   #applyOne({ index, term }: Entry, { command: data, trace, stamp }: UserCommand): Uint8Array {
-    const command = this.#decode(data, index);
+    const command = this.decode(data, index);
     const plain = trace === undefined ? { index, term } : { index, term, trace };
     const context: StampedContext = stamp === undefined ? plain : { ...plain, stamp };
     let result: unknown;
     try {
-      result = this.user.apply(command as never, context);
+      result = this.applyToUser(command, context);
     } catch (error) {
-      if (isApplyBug(error)) throw this.#handleApplyBug(error, index, command);
-      return refusalReply(error);
+      return this.replyToError(error, index, command);
     }
     if (!isPromise(result)) return resultReply(result, this.#result);
     // The promise's value is not used, but an unhandled rejection would end the process.
@@ -424,20 +461,30 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     throw promiseError(index, command);
   }
 
+  protected applyToUser(command: unknown, context: StampedContext): unknown {
+    return this.user.apply(command as never, context);
+  }
+
+  /** Returns the reply to a command for which apply() has thrown, or throws if that is no refusal. */
+  protected replyToError(error: unknown, index: LogIndex, command: unknown): Uint8Array {
+    if (isApplyBug(error)) throw this.#handleApplyBug(error, index, command);
+    return refusalReply(error);
+  }
+
   /** Handles a crash of apply(). The command may be half applied, so every node rebuilds its state without it. */
   #handleApplyBug(error: unknown, index: LogIndex, command: unknown): KontikiError {
     const text = applyBugMessage(error, index, command);
     if (this.#initial === null || !failsOnAllNodes(error)) return applyBugError(text, index, error);
     this.#broken.set(index, refusalReply(error));
-    this.#settings.divergenceCheck?.replayingUpTo(index);
-    this.#settings.log(
+    this.settings.divergenceCheck?.replayingUpTo(index);
+    this.settings.log(
       'error',
       `${text} The state is being rebuilt without this command, which takes as long as a restart. To refuse a command, throw an Error or your own subclass of it.`,
     );
     return new HalfAppliedError('MACHINE_FAILED', 'not-applied', text, { cause: error });
   }
 
-  #decode(data: Uint8Array, index: LogIndex): unknown {
+  decode(data: Uint8Array, index: LogIndex): unknown {
     try {
       return this.#command.decode(this.#command === jsonCodec ? data : detached(data));
     } catch (error) {

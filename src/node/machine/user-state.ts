@@ -3,6 +3,7 @@
 import { KontikiError, messageOf } from '../../base/errors.ts';
 import type { Codec } from '../../base/json-codec.ts';
 import type { Log } from '../../base/log.ts';
+import { isDurable } from './durable-state-machine.ts';
 import { type Frame, FrameKind, invalidSnapshotError, nextFrame } from './machine-image.ts';
 import { isNoMachine } from './no-machine.ts';
 import { encodingMs } from './snapshot-cost.ts';
@@ -47,6 +48,7 @@ export class UserState {
   /** Returns the current state as snapshot frames. */
   frames(): Iterable<Frame> {
     const { user } = this;
+    if (isDurable(user)) return [];
     if (!snapshotsInParts(user)) return [this.#stateFrame(user)];
     return this.#partFrames(
       encodeOrThrow('snapshotParts()', () => user.snapshotParts()[Symbol.iterator]()),

@@ -2,7 +2,7 @@
 // of a batch of commands and then commits the batch, which is all that became applicable in one turn. It deals only in
 // bytes and indexes.
 
-import type { Entry, LogId } from '../../raft/types.ts';
+import type { Entry, LogId, LogIndex } from '../../raft/types.ts';
 
 /**
  * The driver's own replicated bookkeeping, kept inside the machine's state and snapshots: names to
@@ -26,6 +26,11 @@ export interface Machine {
   /** Bytes of applied changes that wait in memory for the machine's own disk; none when left out. */
   readonly backlogBytes?: number;
   /**
+   * The commands up to this index were made for an earlier schema, which a later program may be unable to replay. The log
+   * is compacted to here at once, so that a new member gets a snapshot instead.
+   */
+  readonly obsoleteIndex?: LogIndex;
+  /**
    * Applies commands and returns one result each, in order. Deterministic: it uses only the state and the commands,
    * with no clock or randomness. It never throws for a command's content: a refusal is a result. An exception stops the
    * node; a `diskProblem` on the error (errors.ts) says that the machine's own disk failed.
@@ -46,7 +51,7 @@ export interface Machine {
   /** Only a machine whose apply() may return null needs it. */
   resume?(): unknown[] | null;
   /**
-   * For a machine in another thread: resolves when resume() can give the results; null when no batch is in flight. No
+   * For a machine in another thread, or one that has paused: resolves when resume() can give the results; null when no batch is in flight. No
    * command is refused because that thread is blocked for a while.
    */
   readonly working?: Promise<void> | null;

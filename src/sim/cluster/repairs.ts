@@ -42,6 +42,7 @@ export async function openObservedDamagedStore(
 export function finishRepair(member: Member): void {
   if (!member.isSettingAside) return;
   member.isSettingAside = false;
+  if (member.cell !== null) member.cell.bytes = null;
   member.disk.cancelLatentDamage();
   member.shadow.forgetDamage();
 }

@@ -90,6 +90,7 @@ export const NAMED_PLANS: Readonly<Record<string, (stack: Stack) => Partial<Plan
   repair: () => REPAIR,
   resize: () => RESIZE,
   stored: () => STORED,
+  durable: () => ({ ...STORED, durableMachine: true, operationsPerSecond: 10 }),
   production: () => ({ servers: true }),
   'single-node': () => ({ singleFault: true }),
   'single-service': () => ({ singleFault: true, classes: SINGLE_FAULTS.service }),

@@ -17,12 +17,14 @@ import { AddressedNetwork } from '../environment/addressed-network.ts';
 import { Prng } from '../time/prng.ts';
 import type { ClientParts, ClientPool } from './clients.ts';
 import { CoordinationWorkload } from './coordination.ts';
+import { DurableJournal } from './durable-journal.ts';
 import { Journal, JournalInParts, type JournalObserver } from './journal.ts';
 import { JournalModel } from './journal-model.ts';
 import { NodeClients } from './node-clients.ts';
 import { NodeReaders } from './node-readers.ts';
 import { plainCalendar } from './plain-calendar.ts';
 import { slowDownSnapshots } from './slow-snapshots.ts';
+import type { AnyJournal } from './task.ts';
 import type {
   Operation,
   OperatorAccess,
@@ -34,7 +36,10 @@ import type {
 /** Calls that were waiting for a retry have ended within this time after close(). */
 const CLOSED_MS = 200;
 
-export type JournalNode = KontikiNode<Journal | JournalInParts>;
+/** Small, so that a run writes many images, each over several commits. */
+const RECORD_LIMITS = { changesBytesMin: 2000, queuedBytesPerCommit: 4096 };
+
+export type JournalNode = KontikiNode<AnyJournal>;
 
 export class NodeWorkload implements Workload {
   readonly replies = jsonCodec as ReplyCodec;
@@ -101,15 +106,12 @@ export class NodeWorkload implements Workload {
     const { member, incarnation, raft, events, createCore, openStore, openDamaged, plan } = launch;
     const { process, clock } = incarnation;
     const { id } = member;
-    const Machine = Prng.stream(this.#surroundings.seed, 'parts').chance(0.5)
-      ? JournalInParts
-      : Journal;
-    const node = await openNode<Journal | JournalInParts>(
+    const node = await openNode<AnyJournal>(
       {
         ...this.#installations.of(member),
         id,
-        machine: new Machine(id, this.#watch(launch)),
-        storage: { open: openStore, openDamaged },
+        machine: this.#createJournal(launch),
+        storage: { open: openStore, openDamaged, machineDirectory: 'db' },
         autoRepair: plan.autoRepair === true,
         transport: {
           create: ({ clusterId, nodeId, address }) => {
@@ -122,6 +124,7 @@ export class NodeWorkload implements Workload {
       },
       {
         ...{ clock, random: raft.random, createCore, createCalendar: plainCalendar },
+        recordLimits: RECORD_LIMITS,
         observeMachine: machine =>
           slowDownSnapshots(machine, {
             ...{ node: id, clock, judge: this.#parts.judge, mayDelay: () => this.#mayBlock },
@@ -135,6 +138,17 @@ export class NodeWorkload implements Workload {
     const { seed } = this.#surroundings;
     this.#readers.attach(node, incarnation, Prng.stream(seed, 'reader', member.id, member.starts));
     this.#coordination.attach(node, incarnation, member.starts);
+  }
+
+  #createJournal(launch: Launch): AnyJournal {
+    const { id, cell, starts } = launch.member;
+    const { seed } = this.#surroundings;
+    const watch = this.#watch(launch);
+    if (cell !== null) {
+      const chance = Prng.stream(seed, 'durable journal', id, starts);
+      return new DurableJournal(id, watch, { ...launch.incarnation, cell, chance });
+    }
+    return new (Prng.stream(seed, 'parts').chance(0.5) ? JournalInParts : Journal)(id, watch);
   }
 
   #watch({ incarnation, events }: Launch): JournalObserver {

@@ -4,9 +4,11 @@ import { KontikiError } from '../../base/errors.ts';
 import type { KontikiNode } from '../../node/node.ts';
 import type { Incarnation } from '../cluster/member.ts';
 import type { Prng } from '../time/prng.ts';
+import type { DurableJournal } from './durable-journal.ts';
 import type { Journal, JournalInParts } from './journal.ts';
 
-export type Node = KontikiNode<Journal | JournalInParts>;
+export type AnyJournal = Journal | JournalInParts | DurableJournal;
+export type Node = KontikiNode<AnyJournal>;
 
 /** Short enough to cause contention. */
 const PAUSE_MS_MAX = 500;

@@ -11,6 +11,7 @@ import { LOG_DIR, segmentPath } from '../log/segment.ts';
 import { Wal } from '../log/wal.ts';
 import type { Identity } from '../log-store.ts';
 import { LOG_DEFAULTS } from '../open.ts';
+import { DATABASE_DIR } from '../set-aside.ts';
 import { nameOf, SNAPSHOT_DIR } from '../snapshots/files.ts';
 import { segmentNumbers } from './scan-log.ts';
 
@@ -48,6 +49,11 @@ export async function beginSalvage(disk: Disk, kept: Path): Promise<void> {
   }
   await disk.syncDir(kept);
   await replaceFile(disk, MARKER, UNFINISHED);
+}
+
+/** Moves a library's database to the old files. */
+export function moveDatabase(disk: Disk, kept: Path): Promise<void> {
+  return moveAll(disk, [DATABASE_DIR], { from: '', to: kept });
 }
 
 export interface SalvagedData {

@@ -103,6 +103,10 @@ const PROBLEMS: Record<ProblemName, Entry> = {
     '状态机的两个版本对同一条命令给出了不同的结果。',
     '如果这是有意的修改，请完成部署。否则请比较各节点的状态，并用 checkUpgrade() 测试这两个版本。',
   ],
+  MIGRATION_PENDING: [
+    'SQLite 状态机的一个迁移或新命令已失败，或已等待十分钟。依赖它的调用会被拒绝。',
+    '请在每个成员上部署同一个程序，并启动或移除已停止的成员。失败的迁移不会改变任何数据：请修正迁移或数据，然后逐个重启节点。',
+  ],
   SIZE_MISMATCH: [
     '集群的成员与声明的成员不一致。',
     '请启动缺少的成员，或修正声明的列表。在 Kubernetes 上请用 helm upgrade 而不是 kubectl scale 调整规模。',

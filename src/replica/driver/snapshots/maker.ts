@@ -111,6 +111,7 @@ export class SnapshotMaker {
 
   #isDue(index: LogIndex): boolean {
     if (this.#isWanted && index - this.#lastIndex >= RECENT_ENTRIES) return true;
+    if ((this.#machine.obsoleteIndex ?? 0) > this.#lastIndex) return true;
     const { snapshotCount, snapshotBytes } = this.#limits;
     if (index - this.#lastIndex >= snapshotCount) return true;
     const bytes = this.#store.logBytes - this.#compactedBytes;
@@ -191,7 +192,8 @@ export class SnapshotMaker {
     this.#lastIndex = meta.last.index;
     this.#isWanted = false;
     this.#applier.forgetBefore(meta.last.index);
-    this.#host.step({ kind: 'snapshotTaken', meta });
+    const { obsoleteIndex = 0 } = this.#machine;
+    this.#host.step({ kind: 'snapshotTaken', meta, ...(obsoleteIndex > 0 && { obsoleteIndex }) });
     await this.#store.compact(meta, this.#host.compactedIndex() + 1);
     this.#compactedBytes = this.#store.logBytes;
     this.#events.log?.('info', `log compacted up to index ${meta.last.index}`);

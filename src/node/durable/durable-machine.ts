@@ -1,0 +1,289 @@
+// Adapts a durable state machine to the driver. The node's own state goes into the machine's records (records.ts) with
+// each batch, so the machine's disk always holds the whole state of one log index.
+
+import { KontikiError, messageOf } from '../../base/errors.ts';
+import { type Entry, type LogId, type LogIndex, NO_DATA, ORIGIN } from '../../raft/types.ts';
+import type { BookkeepingChanges } from '../../replica/driver/machine.ts';
+import type { StampedContext } from '../machine/command-context.ts';
+import type { DurableStateMachine } from '../machine/durable-state-machine.ts';
+import { contentOf, type InternalCommand } from '../machine/envelope.ts';
+import {
+  DURABLE_STATE,
+  type Frame,
+  FrameKind,
+  invalidSnapshotError,
+  nameFrames,
+  nextFrame,
+  otherKindError,
+  readImage,
+  takeNames,
+  writeImage,
+} from '../machine/machine-image.ts';
+import { applyBugMessage, isApplyBug, refusalReply } from '../machine/reply.ts';
+import type { AnyStateMachine, Codecs } from '../machine/state-machine.ts';
+import {
+  checkStateVersion,
+  encodeStateVersion,
+  type NewerState,
+} from '../machine/state-version.ts';
+import {
+  LAST_CHANGE,
+  type MachineSettings,
+  type Names,
+  TypedMachine,
+} from '../machine/typed-machine.ts';
+import { ChangeEncoder, decodeChanges } from './changes.ts';
+import { diskError, isLocalFailure, type OpenedState } from './open-state.ts';
+import {
+  damagedRecordsError,
+  parseRecords,
+  RecordWriter,
+  recordsOfImage,
+  type StoredRecords,
+} from './records.ts';
+import { HAS_SCHEMA, type MachineSchema, SchemaTable } from './schema.ts';
+
+/** The internal commands of the divergence check, which change no replicated state. */
+const STATELESS_KINDS: ReadonlySet<InternalCommand['kind']> = new Set([
+  'mark',
+  'digest',
+  'answers',
+]);
+
+export class DurableMachine<M extends AnyStateMachine> extends TypedMachine<M> {
+  readonly schema: SchemaTable | null;
+  /** Called when the schema or an announcement may have changed, once the state is that of `applied`. */
+  onSchemaChanged: () => void = () => {};
+  readonly #disk: DurableStateMachine<never, unknown>;
+  readonly #opened: OpenedState;
+  readonly #changes = new ChangeEncoder();
+  /** Null while the state is in memory only. */
+  #writer: RecordWriter | null = null;
+  #durable: LogId = ORIGIN;
+  /** The batch that waits for the machine's pause to end. */
+  #waiting: readonly Entry[] | null = null;
+  #hasSchemaChanged = false;
+  #closed: Promise<void> | null = null;
+
+  constructor(user: M, codecs: Codecs<M>, settings: MachineSettings, opened: OpenedState) {
+    super(user, codecs, settings);
+    this.#disk = user as AnyStateMachine as DurableStateMachine<never, unknown>;
+    this.#opened = opened;
+    const { [HAS_SCHEMA]: schema } = user as { readonly [HAS_SCHEMA]?: MachineSchema };
+    const names = {
+      get: (name: string) => this.names.encoded.get(name),
+      set: (name: string, value: Uint8Array) => {
+        this.names.encoded.set(name, value);
+        this.#changes.named(name, value);
+        this.#hasSchemaChanged = true;
+      },
+    };
+    this.schema = schema === undefined ? null : new SchemaTable(schema, names);
+  }
+
+  override get durable(): LogId {
+    return this.#durable;
+  }
+
+  get obsoleteIndex(): LogIndex {
+    return this.schema?.applied.migratedAt ?? 0;
+  }
+
+  get working(): Promise<void> | null {
+    return this.#disk.paused?.catch(() => {}) ?? null;
+  }
+
+  /** Rebuilds the tables from the records. Call it once, before any other method. */
+  async load(onFailure: OpenedState['onFailure']): Promise<void> {
+    this.#opened.onFailure = onFailure;
+    const stored = this.#opened.records!;
+    this.#opened.records = null;
+    const newer = checkStateVersion(stored.version, this.user);
+    await this.replay(stored);
+    this.schema?.check(this.names.encoded);
+    this.lastChangeIndex = stored.lastChange;
+    this.#startWriter(stored, newer);
+    if (stored.last.index === 0) return;
+    this.loaded(stored.last, newer);
+    // After a crash of the process, the last batches may be in the operating system's cache only.
+    await this.flush();
+  }
+
+  override apply(commands: readonly Entry[]): Uint8Array[] | null {
+    this.#waiting = this.#disk.paused ? commands : null;
+    if (this.#waiting !== null) return null;
+    this.keys.observer = this.#changes;
+    return super.apply(commands);
+  }
+
+  resume(): Uint8Array[] | null {
+    return this.apply(this.#waiting!);
+  }
+
+  override setLazily(name: string, encode: () => Uint8Array): void {
+    const value = encode();
+    this.names.encoded.set(name, value);
+    this.#changes.named(name, value);
+  }
+
+  override commit(last: LogId, names: BookkeepingChanges): void {
+    for (const [name, value] of names) this.#changes.named(name, value);
+    const changes = this.#changes.take();
+    const records = this.#writer?.next({ last, lastChange: this.lastChangeIndex }, changes);
+    try {
+      this.#disk.commit(records ?? new Map());
+    } catch (error) {
+      throw diskError(error);
+    }
+    super.commit(last, names);
+    if (this.#writer?.isImageDue) this.#writeImage(this.#writer, last.index);
+    if (this.#hasSchemaChanged) this.#schemaChanged();
+  }
+
+  override async flush(): Promise<LogId> {
+    if (!this.#opened.isOnDisk) return ORIGIN;
+    const { applied } = this;
+    await this.#disk.flush().catch(error => Promise.reject(diskError(error)));
+    if (applied.index > this.#durable.index) this.#durable = applied;
+    return this.#durable;
+  }
+
+  override snapshot(): { readonly last: LogId; content(): AsyncIterable<Uint8Array> } {
+    this.names.encoded.set(DURABLE_STATE, NO_DATA);
+    const names = this.captureNames();
+    const parts = this.#disk.exportState()[Symbol.asyncIterator]();
+    async function* content(): AsyncIterable<Uint8Array> {
+      try {
+        yield* writeImage(await names(), { [Symbol.asyncIterator]: () => parts });
+      } finally {
+        await parts.return?.();
+      }
+    }
+    return { last: this.applied, content };
+  }
+
+  override close(): Promise<void> {
+    this.#closed ??= this.#disk.close();
+    return this.#closed;
+  }
+
+  protected override applyInternalEntry(entry: Entry, note: InternalCommand): Uint8Array {
+    if (note.kind === 'schema' && this.schema !== null) {
+      const reply = this.schema.apply(entry, note.order);
+      if (note.order.do === 'migrate')
+        this.settings.divergenceCheck?.recordResult(entry.index, reply);
+      return reply;
+    }
+    if (!STATELESS_KINDS.has(note.kind)) this.#changes.applied(entry);
+    return super.applyInternalEntry(entry, note);
+  }
+
+  protected override applyToUser(command: unknown, context: StampedContext): unknown {
+    this.schema?.checkEnabled(command);
+    return super.applyToUser(command, context);
+  }
+
+  /** A command is atomic, so even a bug in it needs no rebuild of the state. */
+  protected override replyToError(error: unknown, index: LogIndex, command: unknown): Uint8Array {
+    if (isLocalFailure(error)) throw diskError(error);
+    if (isApplyBug(error))
+      this.settings.log('error', `${applyBugMessage(error, index, command)} It was rolled back.`);
+    return refusalReply(error);
+  }
+
+  protected override async restoreUserState(
+    first: Frame,
+    rest: AsyncGenerator<Frame>,
+    { last, names, newer }: { last: LogId; names: Names; newer: NewerState | null },
+  ): Promise<void> {
+    if (!names.has(DURABLE_STATE)) throw otherKindError('in memory', 'on disk');
+    this.schema?.check(names);
+    const lastChange = JSON.parse(new TextDecoder().decode(names.get(LAST_CHANGE)) || 'null');
+    const image = await piecesOf(nameFrames([...names]));
+    const version = encodeStateVersion(this.user, newer);
+    const records = recordsOfImage({ last, lastChange }, version, image);
+    const progress = { isComplete: false };
+    await this.#disk.importState(partsOf(first, rest, progress), records).catch(error => {
+      throw diskError(error);
+    });
+    if (!progress.isComplete) {
+      const text = 'importState() resolved before it had read all bytes of the state.';
+      throw new KontikiError('MACHINE_FAILED', 'unknown', text);
+    }
+    this.#startWriter(parseRecords(records), newer);
+    if (this.#opened.isOnDisk) this.#durable = last;
+  }
+
+  protected override loaded(last: LogId, newer: NewerState | null): void {
+    this.schema?.load();
+    super.loaded(last, newer);
+    this.#schemaChanged();
+  }
+
+  #schemaChanged(): void {
+    this.#hasSchemaChanged = false;
+    this.onSchemaChanged();
+  }
+
+  #startWriter(stored: StoredRecords, newer: NewerState | null): void {
+    if (!this.#opened.isOnDisk) return;
+    this.#writer = new RecordWriter(
+      stored,
+      encodeStateVersion(this.user, newer),
+      this.#opened.limits,
+    );
+  }
+
+  /** Throws STORAGE_CORRUPT for records that can't be decoded. */
+  replay(stored: StoredRecords): Promise<void> {
+    return this.#replay(stored).catch(error => {
+      const isNewer = error instanceof KontikiError && error.code === 'STORAGE_VERSION';
+      throw isNewer ? error : damagedRecordsError(messageOf(error));
+    });
+  }
+
+  async #replay({ image, imageIndex, changes }: StoredRecords): Promise<void> {
+    if (image.length > 0) {
+      const { names } = await takeNames(readImage(streamOf(image)));
+      (await this.decodeTables(names))(imageIndex);
+    }
+    const pace = this.pace();
+    for (const [, bytes] of changes) {
+      decodeChanges(bytes, {
+        named: (name, value) => this.names.change(new Map([[name, value]])),
+        applied: entry => super.applyInternalEntry(entry as Entry, contentOf(entry.data).note!),
+        advanced: time => this.keys.advance(time),
+        inserted: (key, checksum, reply) => this.keys.insert(key, checksum, reply),
+      });
+      if (pace.isDue) await pace.turn();
+    }
+  }
+
+  /** A restore may replace the writer meanwhile. The old one then gets the image, and is never asked again. */
+  #writeImage(writer: RecordWriter, index: LogIndex): void {
+    const store = writer.beginImage(index);
+    const failed = (error: unknown) => this.#opened.onFailure(diskError(error));
+    this.captureNames()().then(piecesOf).then(store).catch(failed);
+  }
+}
+
+async function piecesOf(frames: Iterable<Frame>): Promise<Uint8Array[]> {
+  const pieces: Uint8Array[] = [];
+  for await (const piece of writeImage(frames)) pieces.push(piece);
+  return pieces;
+}
+
+async function* streamOf(pieces: readonly Uint8Array[]): AsyncGenerator<Uint8Array, void> {
+  yield* pieces;
+}
+
+async function* partsOf(
+  first: Frame,
+  rest: AsyncGenerator<Frame>,
+  progress: { isComplete: boolean },
+): AsyncGenerator<Uint8Array, void> {
+  let frame = first;
+  for (; frame.kind === FrameKind.PART; frame = await nextFrame(rest)) yield frame.bytes;
+  if (frame.kind !== FrameKind.END) throw invalidSnapshotError();
+  progress.isComplete = true;
+}

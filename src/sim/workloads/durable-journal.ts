@@ -1,0 +1,128 @@
+// The journal as a durable state machine. Its disk is the member's cell, which has the last flushed batch or a later one.
+
+import { concatBytes } from '../../base/bytes.ts';
+import type { Clock } from '../../base/clock.ts';
+import {
+  DurableStateMachine,
+  type RecordChanges,
+} from '../../node/machine/durable-state-machine.ts';
+import { type ApplyContext, jsonCodec } from '../../node/machine/state-machine.ts';
+import type { NodeId } from '../../raft/types.ts';
+import type { Prng } from '../time/prng.ts';
+import type { Process } from '../time/process.ts';
+import {
+  Journal,
+  type JournalCommand,
+  type JournalObserver,
+  type JournalState,
+  type Position,
+} from './journal.ts';
+import type { MachineCell } from './workload.ts';
+
+/** The shares of the batches after which the disk is written without a flush, and after which the machine pauses. */
+const WRITE_BACK_SHARE = 0.1;
+const PAUSE_SHARE = 0.02;
+const DISK_MS = [1, 20] as const;
+
+export interface JournalDisk {
+  readonly cell: MachineCell;
+  readonly process: Process;
+  readonly clock: Clock;
+  readonly chance: Prng;
+}
+
+type Stored = readonly [state: JournalState, records: Map<string, Uint8Array>];
+
+export class DurableJournal extends DurableStateMachine<JournalCommand, Position> {
+  readonly #journal: Journal;
+  #paused: Promise<void> | null = null;
+  readonly #disk: JournalDisk;
+  #committed: Stored;
+
+  constructor(node: NodeId, watch: JournalObserver, disk: JournalDisk) {
+    super();
+    this.#journal = new Journal(node, watch);
+    this.#disk = disk;
+    this.#committed = [this.#journal.snapshot(), new Map()];
+  }
+
+  get place(): Position {
+    return this.#journal.place;
+  }
+
+  override get paused(): Promise<void> | null {
+    return this.#paused;
+  }
+
+  apply(command: JournalCommand, context: ApplyContext): Position {
+    return this.#journal.apply(command, context);
+  }
+
+  async open(): Promise<ReadonlyMap<string, Uint8Array>> {
+    const { bytes } = this.#disk.cell;
+    if (bytes !== null) this.#load(jsonCodec.decode(bytes) as Stored);
+    return new Map(this.#committed[1]);
+  }
+
+  commit(changes: RecordChanges): void {
+    const [, records] = this.#committed;
+    for (const [name, value] of changes) {
+      if (value === null) records.delete(name);
+      else records.set(name, value);
+    }
+    this.#committed = [this.#journal.snapshot(), records];
+    if (this.#disk.chance.chance(WRITE_BACK_SHARE)) this.#write();
+    if (!this.#disk.chance.chance(PAUSE_SHARE)) return;
+    this.#paused = this.#wait().then(() => {
+      this.#paused = null;
+    });
+  }
+
+  async flush(): Promise<void> {
+    await this.#wait();
+    this.#write();
+  }
+
+  exportState(): AsyncIterable<Uint8Array> {
+    const bytes = jsonCodec.encode(this.#journal.snapshot());
+    return (async function* () {
+      yield bytes;
+    })();
+  }
+
+  async importState(
+    bytes: AsyncIterable<Uint8Array>,
+    records: ReadonlyMap<string, Uint8Array>,
+  ): Promise<void> {
+    const pieces: Uint8Array[] = [];
+    for await (const piece of bytes) pieces.push(piece);
+    await this.#wait();
+    this.#load([jsonCodec.decode(concatBytes(pieces)) as JournalState, new Map(records)]);
+    this.#write();
+  }
+
+  async close(): Promise<void> {}
+
+  #load(stored: Stored): void {
+    this.#committed = stored;
+    this.#journal.restore(stored[0]);
+  }
+
+  #write(): void {
+    const { cell, process } = this.#disk;
+    if (!process.isDead) cell.bytes = jsonCodec.encode(this.#committed);
+  }
+
+  /** The world runs a process's promises only when it is stirred, and takes a wait without I/O for a hang. */
+  async #wait(): Promise<void> {
+    const { process, clock, chance } = this.#disk;
+    process.diskOperations += 1;
+    await new Promise<void>(resolve =>
+      clock.after(chance.between(...DISK_MS), () => {
+        process.diskOperations -= 1;
+        process.stir();
+        resolve();
+      }),
+    );
+  }
+}

@@ -1,0 +1,71 @@
+// Runs SQL that waits for the disk in a worker thread, because every call of `node:sqlite` blocks its thread. The worker's
+// script is a string, so that bundlers need no second entry point.
+
+import { Worker } from 'node:worker_threads';
+import type { Row } from './database.ts';
+import type { Script } from './storage.ts';
+
+/** A checkpoint waits this long for readers. */
+const BUSY_MS = 100;
+
+const WORKER = `
+const { parentPort } = process.getBuiltinModule('node:worker_threads');
+const { DatabaseSync } = process.getBuiltinModule('node:sqlite');
+parentPort.on('message', ({ path, script }) => {
+  try {
+    const db = new DatabaseSync(path, { timeout: ${BUSY_MS} });
+    let rows;
+    try {
+      rows = script.map(([sql, ...values]) => db.prepare(sql).get(...values));
+    } finally {
+      db.close();
+    }
+    parentPort.postMessage({ first: rows[0] });
+  } catch ({ message, errcode }) {
+    parentPort.postMessage({ failure: { message, errcode } });
+  }
+});`;
+
+interface Answer {
+  readonly first?: Row;
+  readonly failure?: { readonly message: string; readonly errcode: number | undefined };
+}
+
+export class Background {
+  readonly #calls: { resolve(row: Row | undefined): void; reject(error: unknown): void }[] = [];
+  #worker: Worker | null = null;
+
+  /** Runs the statements on a connection of their own, and resolves to the first row of the first one. */
+  run(path: string, script: Script): Promise<Row | undefined> {
+    return new Promise((resolve, reject) => {
+      this.#worker ??= this.#start();
+      this.#worker.ref();
+      this.#calls.push({ resolve, reject });
+      this.#worker.postMessage({ path, script });
+    });
+  }
+
+  /** Call it when no script runs. */
+  async close(): Promise<void> {
+    await this.#worker?.terminate();
+  }
+
+  #start(): Worker {
+    // The service's preloads would run a second time.
+    const { NODE_OPTIONS: _, ...env } = process.env;
+    const worker = new Worker(WORKER, { eval: true, execArgv: [], env });
+    worker.on('message', ({ first, failure }: Answer) => {
+      const { resolve, reject } = this.#calls.shift()!;
+      if (this.#calls.length === 0) worker.unref();
+      if (failure === undefined) resolve(first);
+      else reject(Object.assign(new Error(failure.message), failure));
+    });
+    const ended = (error: unknown) => {
+      if (this.#worker === worker) this.#worker = null;
+      for (const { reject } of this.#calls.splice(0)) reject(error);
+    };
+    worker.on('error', ended);
+    worker.on('exit', () => ended(new Error("SQLite's thread has ended")));
+    return worker;
+  }
+}

@@ -1,0 +1,22 @@
+// The database as commands and reads see it: the part of `node:sqlite` that leaves no statement or transaction open.
+
+export type SqlValue = null | number | bigint | string | Uint8Array;
+
+/** Values for `?`, after an optional object with those for `:name`. */
+export type SqlParameters = SqlValue[] | [named: Readonly<Record<string, SqlValue>>, ...SqlValue[]];
+
+export type Row = Record<string, SqlValue>;
+
+export interface Statement<R = Row> {
+  /** Returns the first row. */
+  get(...parameters: SqlParameters): R | undefined;
+  all(...parameters: SqlParameters): R[];
+  run(...parameters: SqlParameters): { changes: number; lastInsertRowid: number };
+}
+
+export interface Database {
+  /** Returns one statement. Statements are cached by their text, so call this wherever you need one. */
+  prepare<R = Row>(sql: string): Statement<R>;
+  /** Runs any number of statements without parameters. */
+  exec(sql: string): void;
+}

@@ -1,0 +1,222 @@
+// A database in a directory. A commit goes to SQLite's WAL without a sync, because the Raft log has its commands. A crash
+// therefore loses only the newest transactions, and flush() syncs the WAL before the log is compacted.
+//
+// Only SQLite opens the database file: closing another descriptor of it would release SQLite's locks.
+
+import * as fs from 'node:fs';
+import { open, rm } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { promisify } from 'node:util';
+import { invalid } from '../base/check-options.ts';
+import { stoppedError } from '../base/errors.ts';
+import { hasPermissionModel } from '../base/system-permissions.ts';
+import { Background } from './background.ts';
+import { Checkpoints } from './checkpoints.ts';
+import { Connection } from './connection.ts';
+import { damagedError } from './failures.ts';
+import { FileExport } from './file-export.ts';
+import { sqlite } from './native.ts';
+import { type DatabaseStorage, replaceRecords, type StorageEvents } from './storage.ts';
+
+export const DATABASE_FILE = 'state.sqlite';
+const DAMAGED_FILE = 'DAMAGED';
+/** The prefix of the files that a start deletes. */
+const TEMPORARY = 'temporary-';
+/** `sqlite3` takes a lock for a moment when it opens the file. */
+const BUSY_MS = 250;
+const SYNC_EVERY_BYTES = 8 * 1024 * 1024;
+
+const WRITER_SETTINGS = `
+  PRAGMA journal_mode = WAL;
+  PRAGMA synchronous = NORMAL;
+  PRAGMA wal_autocheckpoint = 0;
+  PRAGMA cache_size = -32768;`;
+
+const fdatasync = promisify(fs.fdatasync);
+
+export class FileStorage implements DatabaseStorage {
+  readonly name: string;
+  /** Batches that share a transaction write each page once. */
+  readonly commitDelayMs = 20;
+  writer!: Connection;
+  #reader!: Connection;
+  #wal = -1;
+  #checkpoints!: Checkpoints;
+  readonly #directory: string;
+  readonly #events: StorageEvents;
+  readonly #background = new Background();
+  /** The copies that still read the database, and so keep its WAL from being emptied. */
+  readonly #exports = new Set<FileExport>();
+  /** The flushes and the import in progress. They never reject. */
+  readonly #work = new Set<Promise<unknown>>();
+  readonly #flushes = new Set<Promise<unknown>>();
+  #temporaryFiles = 0;
+  #isClosing = false;
+
+  constructor(directory: string, events: StorageEvents) {
+    if (hasPermissionModel())
+      throw invalid(
+        "kontiki/sqlite can't run under Node's permission model, which disables fsync.",
+      );
+    this.name = join(directory, DATABASE_FILE);
+    this.#directory = directory;
+    this.#events = events;
+    fs.mkdirSync(directory, { recursive: true, mode: 0o700 });
+    const names = fs.readdirSync(directory);
+    if (names.includes(DAMAGED_FILE))
+      throw damagedError(this.name, fs.readFileSync(join(directory, DAMAGED_FILE), 'utf8').trim());
+    for (const name of names.filter(name => name.startsWith(TEMPORARY)))
+      fs.rmSync(join(directory, name));
+    syncDirectory(dirname(directory));
+    this.#connect();
+  }
+
+  get paused(): Promise<void> | null {
+    return this.#checkpoints.paused;
+  }
+
+  read<T>(run: (connection: Connection) => T): T {
+    return run(this.#reader);
+  }
+
+  committed(): void {
+    if (this.#exports.size === 0 && !this.#isClosing) this.#checkpoints.startIfDue();
+  }
+
+  /** A transaction that has left the WAL is durable already, because a checkpoint syncs the database. */
+  flush(): Promise<void> {
+    return tracked(this.#flushes, fdatasync(this.#wal));
+  }
+
+  exportState(): AsyncIterable<Uint8Array> {
+    const copy = new FileExport(this.name, this.#temporaryFile(), this.#events);
+    this.#exports.add(copy);
+    void copy.copied.then(() => this.#exports.delete(copy));
+    return copy.content();
+  }
+
+  importState(
+    bytes: AsyncIterable<Uint8Array>,
+    records: ReadonlyMap<string, Uint8Array>,
+  ): Promise<void> {
+    return tracked(this.#work, this.#import(bytes, records));
+  }
+
+  markDamaged(reason: string): void {
+    try {
+      fs.writeFileSync(join(this.#directory, DAMAGED_FILE), `${reason}\n`);
+    } catch {
+      // The node stops again when it meets the damage again.
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#isClosing = true;
+    for (const copy of this.#exports) void copy.discard();
+    await Promise.all(this.#work);
+    await this.#whenIdle(() => this.#disconnect());
+    await this.#background.close();
+  }
+
+  async #import(
+    bytes: AsyncIterable<Uint8Array>,
+    records: ReadonlyMap<string, Uint8Array>,
+  ): Promise<void> {
+    const [incoming, old] = [this.#temporaryFile(), this.#temporaryFile()];
+    try {
+      await this.#receive(incoming, bytes);
+      await this.#background.run(incoming, replaceRecords(records));
+      await this.#whenIdle(() => this.#swap(incoming, old));
+    } finally {
+      for (const file of [incoming, old]) await rm(file, { force: true });
+    }
+  }
+
+  async #receive(path: string, bytes: AsyncIterable<Uint8Array>): Promise<void> {
+    const file = await open(path, 'wx', 0o600);
+    try {
+      let unsynced = 0;
+      for await (const piece of bytes) {
+        if (this.#isClosing) throw stoppedError('not-applied');
+        await file.writeFile(piece);
+        unsynced += piece.length;
+        // In small portions, so that the log's syncs do not wait behind a large one.
+        if (unsynced < SYNC_EVERY_BYTES) continue;
+        await file.datasync();
+        unsynced = 0;
+      }
+      await file.datasync();
+    } finally {
+      await file.close();
+    }
+  }
+
+  /** The old WAL must never lie beside the new database, not even after a power loss. A crash in between leaves none. */
+  #swap(incoming: string, old: string): void {
+    this.#disconnect();
+    fs.renameSync(this.name, old);
+    syncDirectory(this.#directory);
+    for (const end of ['-wal', '-shm']) fs.rmSync(this.name + end, { force: true });
+    syncDirectory(this.#directory);
+    fs.renameSync(incoming, this.name);
+    this.#connect();
+  }
+
+  /** Calls `run` when no other thread uses the files. */
+  async #whenIdle(run: () => void): Promise<void> {
+    for (;;) {
+      const copies = [...this.#exports].map(({ copied }) => copied);
+      const busy = [this.#checkpoints.running ?? [], copies, [...this.#flushes]].flat();
+      if (busy.length === 0) return run();
+      await Promise.all(busy);
+    }
+  }
+
+  #connect(): void {
+    const { DatabaseSync } = sqlite();
+    try {
+      this.writer = new Connection(new DatabaseSync(this.name, { timeout: BUSY_MS }));
+      this.writer.native.exec(WRITER_SETTINGS);
+      this.#events.connected(this.writer);
+      const options = { readOnly: true, timeout: BUSY_MS };
+      this.#reader = new Connection(new DatabaseSync(this.name, options));
+      this.#reader.native.exec('PRAGMA temp_store = MEMORY');
+      this.#wal = fs.openSync(`${this.name}-wal`, 'r+');
+      syncDirectory(this.#directory);
+    } catch (error) {
+      this.#disconnect();
+      throw error;
+    }
+    const walBytes = () => fs.fstatSync(this.#wal).size;
+    this.#checkpoints = new Checkpoints(this.name, this.#background, walBytes, this.#events);
+  }
+
+  /** The writer closes last, and so moves the WAL into the database. */
+  #disconnect(): void {
+    if (this.#wal >= 0) fs.closeSync(this.#wal);
+    this.#wal = -1;
+    this.#reader?.close();
+    this.writer?.close();
+  }
+
+  #temporaryFile(): string {
+    return join(this.#directory, `${TEMPORARY}${++this.#temporaryFiles}`);
+  }
+}
+
+function tracked<T>(all: Set<Promise<unknown>>, work: Promise<T>): Promise<T> {
+  const ended: Promise<unknown> = work.catch(() => {}).then(() => all.delete(ended));
+  all.add(ended);
+  return work;
+}
+
+/** Windows can't sync a directory, and does not need to. */
+function syncDirectory(directory: string): void {
+  if (process.platform === 'win32') return;
+  const descriptor = fs.openSync(directory, 'r');
+  try {
+    fs.fsyncSync(descriptor);
+  } finally {
+    fs.closeSync(descriptor);
+  }
+}

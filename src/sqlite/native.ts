@@ -1,0 +1,67 @@
+// Loads `node:sqlite` when it is first needed, so that older Nodes can import this package. The types are declared here
+// because those of Node 20 lack the module.
+
+import { invalid } from '../base/check-options.ts';
+import type { Row, SqlParameters, SqlValue } from './database.ts';
+
+export interface NativeStatement {
+  readonly sourceSQL: string;
+  get(...parameters: SqlParameters): Row | undefined;
+  all(...parameters: SqlParameters): Row[];
+  run(...parameters: SqlParameters): { changes: number; lastInsertRowid: number };
+  setReadBigInts(enabled: boolean): void;
+}
+
+/** SQLite's code of the action, two names that depend on it, and the name of the database. */
+export type Action = [
+  code: number,
+  first: string | null,
+  second: string | null,
+  schema: string | null,
+];
+
+export interface NativeDatabase {
+  readonly isOpen: boolean;
+  readonly isTransaction: boolean;
+  prepare(sql: string): NativeStatement;
+  exec(sql: string): void;
+  function(
+    name: string,
+    options: { varargs: boolean; useBigIntArguments: boolean },
+    run: (...values: SqlValue[]) => SqlValue,
+  ): void;
+  setAuthorizer(authorizer: (...action: Action) => number): void;
+  serialize(): Uint8Array;
+  deserialize(bytes: Uint8Array): void;
+  close(): void;
+}
+
+interface NativeModule {
+  readonly DatabaseSync: {
+    readonly prototype: Partial<NativeDatabase>;
+    new (path: string, options?: { readOnly?: boolean; timeout?: number }): NativeDatabase;
+  };
+  readonly constants: Readonly<Record<string, number>>;
+  backup(
+    source: NativeDatabase,
+    path: string,
+    options: { rate: number; progress(): void },
+  ): Promise<number>;
+}
+
+let loaded: NativeModule | undefined;
+
+export function sqlite(): NativeModule {
+  loaded ??= process.getBuiltinModule?.('node:sqlite') as NativeModule | undefined;
+  const { setAuthorizer, serialize } = loaded?.DatabaseSync.prototype ?? {};
+  if (setAuthorizer !== undefined && serialize !== undefined) return loaded!;
+  throw invalid(
+    `kontiki/sqlite needs the node:sqlite of Node 24.16, 26.1 or newer, but this is Node ${process.versions.node}. objectMachine() works on every supported Node.`,
+  );
+}
+
+/** SQLite's primary result code; null for any other error. */
+export function resultCodeOf(error: unknown): number | null {
+  const { errcode } = (error ?? {}) as { readonly errcode?: unknown };
+  return typeof errcode === 'number' ? errcode & 0xff : null;
+}

@@ -1,0 +1,233 @@
+// A durable state machine made of migrations and one function for each command.
+
+import { checkNames, invalid, wrongValue } from '../base/check-options.ts';
+import { KontikiError, messageOf } from '../base/errors.ts';
+import { HAS_SCHEMA, type MachineSchema, typeOf } from '../node/durable/schema.ts';
+import {
+  type CommandContext,
+  commandContext,
+  NEEDS_STAMPS,
+  type StampedContext,
+} from '../node/machine/command-context.ts';
+import { DurableStateMachine, type RecordChanges } from '../node/machine/durable-state-machine.ts';
+import { type CommandsOf, checkFunctions, type ReturnOf } from '../node/machine/object-machine.ts';
+import { RefusedError, show } from '../node/machine/reply.ts';
+import type { Versioned } from '../node/machine/state-machine.ts';
+import type { Database } from './database.ts';
+import { SQLITE_ERROR } from './failures.ts';
+import { resultCodeOf, sqlite } from './native.ts';
+import { Transactions } from './transactions.ts';
+
+export interface SqliteContext extends CommandContext {
+  /** The number of migrations that the database has. In a rolling update it is below that of the new program. */
+  readonly schemaVersion: number;
+}
+
+/** The functions of the commands, by their `type`. Each gets the database, its command and the context. */
+export type SqliteHandlers = Record<
+  string,
+  (db: Database, command: never, context: SqliteContext) => unknown
+>;
+
+export interface SqliteMachineOptions<Handlers>
+  extends Omit<Versioned<{ readonly type: string }>, 'snapshotReadableFrom'> {
+  /** SQL scripts that build the schema, in order. Each runs once, when all nodes have it. Only add to the end. */
+  readonly migrations: readonly string[];
+  /** One synchronous function for each type of command. Each is a transaction, and a throw rolls it back. */
+  readonly commands: Handlers;
+}
+
+export interface SqliteMachine<Handlers>
+  extends DurableStateMachine<CommandsOf<Handlers>, ReturnOf<Handlers[keyof Handlers]>> {
+  /** The database for read() and localRead(). It can't write. */
+  readonly db: Database;
+  /** The number of migrations that the database has. */
+  readonly schemaVersion: number;
+}
+
+/**
+ * Creates a state machine for one node, with its state in SQLite. `propose({ type: 'book', seat })` calls
+ * `commands.book(db, command, context)` on every node, and resolves to its result. Needs Node 24.16 or newer.
+ */
+export function sqliteMachine<Handlers extends SqliteHandlers>(
+  options: SqliteMachineOptions<Handlers>,
+): SqliteMachine<Handlers> {
+  checkNames(options, ['migrations', 'commands', 'commandVersion', 'versionOf']);
+  const { migrations, commands, versionOf = () => 1 } = options;
+  checkFunctions(commands, { versionOf });
+  if (!Array.isArray(migrations) || migrations.some(sql => typeof sql !== 'string'))
+    throw wrongValue('migrations', migrations, 'an array of SQL scripts');
+  sqlite();
+  return new Machine({ ...options, migrations: [...migrations] }) as SqliteMachine<Handlers>;
+}
+
+class Machine extends DurableStateMachine<{ readonly type: string }, unknown> {
+  readonly [NEEDS_STAMPS] = true;
+  readonly [HAS_SCHEMA]: MachineSchema;
+  readonly commandVersion: number;
+  /** The migrations decide which program can read a database. */
+  readonly snapshotReadableFrom = 1;
+  readonly #options: SqliteMachineOptions<SqliteHandlers>;
+  /** An empty database with all migrations. */
+  readonly #latest = new Transactions(null, { explain: () => null, failed() {} });
+  #open: Transactions | null = null;
+  #isInUse = false;
+
+  constructor(options: SqliteMachineOptions<SqliteHandlers>) {
+    super();
+    const { migrations, commands, commandVersion = 1 } = options;
+    this.#options = options;
+    this.commandVersion = commandVersion;
+    this[HAS_SCHEMA] = {
+      migrations,
+      commands: Object.keys(commands),
+      migrate: (scripts, context) => migrate(this.#database, scripts, context),
+      needsMigration: (command, context) => this.#needsMigration(command, context),
+    };
+    try {
+      migrate(this.#latest, migrations, ANY_CONTEXT);
+      this.#latest.endBatch(new Map());
+    } catch (error) {
+      throw invalid(`${messageOf(error)}.`);
+    }
+  }
+
+  get db(): Database {
+    return this.#database.readOnly;
+  }
+
+  get schemaVersion(): number {
+    return this.#database.schemaVersion;
+  }
+
+  override get paused(): Promise<void> | null {
+    return this.#database.paused;
+  }
+
+  /** Also keeps unknown commands out of the log: a node can't apply one that its program has dropped. */
+  versionOf(command: { readonly type: string }): number {
+    const { commands, versionOf } = this.#options;
+    if (this.#handlerOf(command) !== undefined) return versionOf?.(command) ?? 1;
+    const message = `there is no command of the type ${show(typeOf(command))}. The types are ${Object.keys(commands).join(', ')}.`;
+    throw new RefusedError({ name: 'Error', message, details: {} });
+  }
+
+  async open(
+    directory: string | null,
+    failed: (error: unknown) => void,
+  ): Promise<ReadonlyMap<string, Uint8Array>> {
+    if (this.#isInUse) throw invalid('each node needs its own sqliteMachine().');
+    const database = new Transactions(directory, { explain: this.#explain, failed });
+    this.#open = database;
+    this.#isInUse = true;
+    try {
+      return database.records();
+    } catch (error) {
+      await this.close();
+      throw error;
+    }
+  }
+
+  apply(command: { readonly type: string }, context: StampedContext): unknown {
+    const database = this.#database;
+    const handler = this.#handlerOf(command);
+    if (handler === undefined) {
+      const text = `the command at index ${context.index} has the type ${show(command.type)}, which this program lacks. No data is lost: start a version of the application that has it.`;
+      throw new KontikiError('VERSION_AHEAD', 'unknown', text);
+    }
+    const own = contextOf(context, database.schemaVersion);
+    return database.command(own, () => handler(database.writable, command as never, own));
+  }
+
+  commit(records: RecordChanges): void {
+    this.#database.endBatch(records);
+  }
+
+  flush(): Promise<void> {
+    return this.#database.flush();
+  }
+
+  exportState(): AsyncIterable<Uint8Array> {
+    return this.#database.exportState();
+  }
+
+  importState(
+    bytes: AsyncIterable<Uint8Array>,
+    records: ReadonlyMap<string, Uint8Array>,
+  ): Promise<void> {
+    return this.#database.importState(bytes, records);
+  }
+
+  async close(): Promise<void> {
+    if (!this.#isInUse) return;
+    this.#isInUse = false;
+    await this.#database.close();
+  }
+
+  get #database(): Transactions {
+    if (this.#open !== null) return this.#open;
+    throw invalid(
+      'the database is not open. Pass the machine to createNode(), and use node.read().',
+    );
+  }
+
+  #handlerOf(command: unknown): SqliteHandlers[string] | undefined {
+    const [type, { commands }] = [typeOf(command), this.#options];
+    const isKnown = typeof type === 'string' && Object.hasOwn(commands, type);
+    return isKnown ? commands[type]!.bind(commands) : undefined;
+  }
+
+  #needsMigration(command: unknown, context: StampedContext): boolean {
+    const database = this.#database;
+    if (database.schemaVersion >= this.#options.migrations.length) return false;
+    const own = contextOf(context, database.schemaVersion);
+    try {
+      database.tryOut(own, () =>
+        this.#handlerOf(command)?.(database.writable, command as never, own),
+      );
+      return false;
+    } catch (error) {
+      return error instanceof KontikiError && error.code === 'VERSION_AHEAD';
+    }
+  }
+
+  /** Nodes with the older program would not get this error, so it must not count as a refusal. */
+  readonly #explain = (sql: string, cause: unknown, context: CommandContext | null) => {
+    const { schemaVersion } = this.#database;
+    const isEarly = schemaVersion < this.#options.migrations.length;
+    const isOfCommand = context === null || 'schemaVersion' in context;
+    if (!isEarly || !isOfCommand || resultCodeOf(cause) !== SQLITE_ERROR) return null;
+    if (!this.#latest.compiles(sql) || this.#database.compiles(sql)) return null;
+    const what = `needs a migration after number ${schemaVersion}, which the cluster has not applied yet (${messageOf(cause)})`;
+    const text =
+      context === null
+        ? `the query ${what}.`
+        : `the command at index ${context.index} ${what}. No data is lost: start the previous version of the application. In the new one, let this command check context.schemaVersion, or give it a new type.`;
+    return new KontikiError('VERSION_AHEAD', context ? 'unknown' : 'not-applied', text, { cause });
+  };
+}
+
+const ANY_CONTEXT: StampedContext = { index: 1, term: 1, stamp: { time: 0, seed: 0 } };
+
+function contextOf(context: StampedContext, schemaVersion: number): SqliteContext {
+  return Object.assign(commandContext(context), { schemaVersion });
+}
+
+function migrate(
+  database: Transactions,
+  scripts: readonly string[],
+  context: StampedContext,
+): void {
+  const from = database.schemaVersion;
+  database.command(commandContext(context), () => {
+    for (const [i, sql] of scripts.entries()) {
+      try {
+        database.writable.exec(sql);
+      } catch (cause) {
+        const why = messageOf(cause).replace(/\.$/, '');
+        throw new Error(`migration ${from + i + 1} fails: ${why}`, { cause });
+      }
+    }
+    database.setSchemaVersion(from + scripts.length);
+  });
+}

@@ -1,0 +1,51 @@
+// The interface of the place where a database lives, a file or memory, and the SQL for the node's records in it.
+
+import { RECORDS_TABLE } from './allowed-sql.ts';
+import type { Connection } from './connection.ts';
+import type { SqlValue } from './database.ts';
+
+/** Both connections are replaced by importState(). No method is called while the writer has a transaction. */
+export interface DatabaseStorage {
+  /** The file, for messages. */
+  readonly name: string;
+  readonly writer: Connection;
+  /** While this is a promise, the writer must not be used. */
+  readonly paused: Promise<void> | null;
+  /** The longest time for which batches may share a transaction. */
+  readonly commitDelayMs: number;
+  /** Calls `run` with a connection that can't write. */
+  read<T>(run: (connection: Connection) => T): T;
+  /** Called after each transaction. */
+  committed(): void;
+  flush(): Promise<void>;
+  exportState(): AsyncIterable<Uint8Array>;
+  importState(
+    bytes: AsyncIterable<Uint8Array>,
+    records: ReadonlyMap<string, Uint8Array>,
+  ): Promise<void>;
+  /** Makes the next start refuse the database. */
+  markDamaged(reason: string): void;
+  close(): Promise<void>;
+}
+
+export interface StorageEvents {
+  /** Called for each new connection that writes. */
+  connected(writer: Connection): void;
+  /** Commits the writer's transaction, if it has one. */
+  settle(): void;
+  /** Background work has failed. */
+  failed(error: unknown): void;
+}
+
+export type Script = readonly (readonly [sql: string, ...values: SqlValue[]])[];
+
+export const CREATE_RECORDS = `CREATE TABLE IF NOT EXISTS ${RECORDS_TABLE} (name TEXT PRIMARY KEY, value BLOB NOT NULL)`;
+export const PUT_RECORD = `INSERT INTO ${RECORDS_TABLE} VALUES (?, ?) ON CONFLICT DO UPDATE SET value = excluded.value`;
+export const DELETE_RECORD = `DELETE FROM ${RECORDS_TABLE} WHERE name = ?`;
+export const ALL_RECORDS = `SELECT name, value FROM ${RECORDS_TABLE}`;
+
+/** Replaces the records of the node that has exported a database. */
+export function replaceRecords(records: ReadonlyMap<string, Uint8Array>): Script {
+  const puts = [...records].map(([name, value]) => [PUT_RECORD, name, value] as const);
+  return [['BEGIN'], [`DELETE FROM ${RECORDS_TABLE}`], ...puts, ['COMMIT']];
+}

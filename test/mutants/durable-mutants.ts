@@ -1,0 +1,53 @@
+// Planted bugs of durable state machines: the node's records, their images, and what counts as durable.
+
+import type { Mutant } from './mutant.ts';
+
+function planted(name: string, trap: string, file: string, find: string, replace: string): Mutant {
+  const edits = [{ file: `src/node/durable/${file}`, find, replace }];
+  return { name, trap, stack: 'node', plan: 'durable', edits };
+}
+
+export const DURABLE_MUTANTS: readonly Mutant[] = [
+  planted(
+    'durable-keys-not-recorded',
+    'idempotency keys reach the disk only with an image',
+    'durable-machine.ts',
+    '    this.keys.observer = this.#changes;\n',
+    '',
+  ),
+  planted(
+    'durable-sessions-not-recorded',
+    "a session's replies reach the disk only with an image",
+    'durable-machine.ts',
+    '    const value = encode();\n    this.names.encoded.set(name, value);\n    this.#changes.named(name, value);\n',
+    '    this.names.encoded.set(name, encode());\n',
+  ),
+  planted(
+    'durable-locks-not-recorded',
+    'lock commands are missing from the records',
+    'durable-machine.ts',
+    'if (!STATELESS_KINDS.has(note.kind))',
+    "if (!STATELESS_KINDS.has(note.kind) && note.kind !== 'lock')",
+  ),
+  planted(
+    'durable-without-flush',
+    'the log is compacted before the machine has flushed',
+    'durable-machine.ts',
+    'await this.#disk.flush().catch(error => Promise.reject(diskError(error)));',
+    '',
+  ),
+  planted(
+    'durable-changes-deleted-first',
+    'old changes are deleted before the image that replaces them is stored',
+    'records.ts',
+    '[...imageRecords(index, image), ...obsolete.map(deletion)]',
+    '[...obsolete.map(deletion), ...imageRecords(index, image)]',
+  ),
+  planted(
+    'durable-old-changes-replayed',
+    'changes that the image includes are applied again',
+    'records.ts',
+    '.filter(([index]) => index > imageIndex)',
+    '',
+  ),
+];

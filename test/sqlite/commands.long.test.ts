@@ -1,0 +1,204 @@
+// The rules for commands and reads of a SQLite state machine, on three nodes in virtual time.
+
+import { describe, expect, onTestFinished, test } from 'vitest';
+import {
+  createNode,
+  devCluster,
+  fileStorage,
+  joinCluster,
+  MemoryNetwork,
+  memoryStorage,
+  memoryTransport,
+  tcpTransport,
+} from '../../src/node/index.ts';
+import { type Database, type SqlValue, sqliteMachine } from '../../src/sqlite/index.ts';
+import { checkDurableMachine, checkMachine, testCluster } from '../../src/testing/index.ts';
+import { balances, bank, FIRST, HAS_SQLITE, TRANSFER } from './bank.ts';
+
+const SCHEMA = `
+  CREATE TABLE t (id INTEGER PRIMARY KEY, v UNIQUE, made DEFAULT CURRENT_TIMESTAMP);
+  CREATE TABLE child (parent REFERENCES t);
+  CREATE VIRTUAL TABLE search USING fts5(text)`;
+
+let leaked: Database;
+const anySql = () =>
+  sqliteMachine({
+    migrations: [SCHEMA],
+    commands: {
+      all: (db, { sql, values = [] }: { sql: string; values?: SqlValue[] }) =>
+        db.prepare(sql).all(...values),
+      run: (db, { sql }: { sql: string }) => db.prepare(sql).run(),
+      exec: (db, { sql }: { sql: string }) => db.exec(sql),
+      crash(db) {
+        leaked = db;
+        db.exec('INSERT INTO t (v) VALUES (1)');
+        return (null as never as { x: number }).x;
+      },
+    },
+  });
+
+async function start() {
+  const cluster = await testCluster(3, { machine: anySql, snapshotCount: 20, trailingEntries: 2 });
+  onTestFinished(() => cluster.close());
+  const all = (sql: string, ...values: SqlValue[]) => cluster.propose({ type: 'all', sql, values });
+  const exec = (sql: string) => cluster.propose({ type: 'exec', sql });
+  const everywhere = (sql: string) =>
+    cluster.run(Promise.all(cluster.nodes.map(n => n.read(({ db }) => db.prepare(sql).all()))));
+  return { cluster, all, exec, everywhere };
+}
+
+describe.skipIf(!HAS_SQLITE)('sqliteMachine()', { timeout: 120_000 }, () => {
+  test('a refused command is rolled back, and its neighbours in the batch stay', async () => {
+    await using cluster = await devCluster(3, { machine: bank });
+    for (const id of ['a', 'b']) await cluster.propose({ type: 'open', id, balance: 1 });
+    const leader = await cluster.leader();
+    const answers = await Promise.allSettled(
+      [TRANSFER, TRANSFER, { ...TRANSFER, from: 'b', to: 'a', amount: 2 }].map(command =>
+        leader.propose(command),
+      ),
+    );
+    expect(answers).toMatchObject([
+      { value: 0 },
+      { reason: { code: 'REFUSED', details: { errcode: 275 } } },
+      { value: 0 },
+    ]);
+    for (const node of cluster.nodes) expect(await node.read(balances)).toEqual({ a: 2, b: 0 });
+    const balance: number = await leader.propose(TRANSFER);
+    expect(balance).toBe(1);
+  });
+
+  test('a bug in a command is rolled back too, and its database is unusable afterwards', async () => {
+    const { cluster, everywhere } = await start();
+    await expect(cluster.propose({ type: 'crash' })).rejects.toMatchObject({ code: 'REFUSED' });
+    expect(await everywhere('SELECT * FROM t')).toEqual([[], [], []]);
+    expect(() => leaked.exec('DELETE FROM t')).toThrow(/only until the command returns/);
+    await expect(cluster.propose({ type: 'typo' } as never)).rejects.toThrow(
+      /no command of the type "typo". The types are all, run/,
+    );
+  });
+
+  test('time and random numbers are equal on all nodes, also in defaults and triggers', async () => {
+    const { cluster, all, exec, everywhere } = await start();
+    await exec(`CREATE TRIGGER stamp AFTER INSERT ON t BEGIN
+      UPDATE t SET v = hex(randomblob(8)) || random() || unixepoch('subsec') WHERE id = new.id; END`);
+    await cluster.tick(90_000);
+    await exec('INSERT INTO t DEFAULT VALUES; INSERT INTO t DEFAULT VALUES');
+    const [first, ...others] = await everywhere('SELECT * FROM t');
+    expect(others).toEqual([first, first]);
+    expect(first![0]!['made']).toMatch(/^2026-01-01 00:01:3\d$/);
+    expect(first![0]!['v']).not.toBe(first![1]!['v']);
+    const sql = `SELECT date() a, date(?, '+1 day') b, strftime('%Y') c, typeof(unixepoch()) d,
+      date(CAST('now' AS BLOB)) e, timediff('now', 'NOW') f, date('2000-02-28', '+1 day') g,
+      typeof(random()) h, current_date i, datetime(0, 'unixepoch') j, date(NULL) k`;
+    expect(Object.values((await all(sql, 'Now'))[0]!)).toEqual([
+      ...['2026-01-01', '2026-01-02', '2026', 'integer', '2026-01-01'],
+      ...['+0000-00-00 00:00:00.000', '2000-02-29', 'integer', '2026-01-01'],
+      ...['1970-01-01 00:00:00', null],
+    ]);
+  });
+
+  test('SQL that would differ between nodes or end the transaction is refused', async () => {
+    const { cluster, exec, all, everywhere } = await start();
+    const refusals: [string, RegExp][] = [
+      ['COMMIT', /each command is a transaction already/],
+      ['SAVEPOINT x', /transactions and savepoints/],
+      ['INSERT OR /**/ ROLLBACK INTO t (v) VALUES (1)', /use ABORT/],
+      ['CREATE TABLE u (v UNIQUE on conflict rollback)', /use ABORT/],
+      ["CREATE TRIGGER g BEFORE INSERT ON t BEGIN SELECT RAISE(ROLLBACK, 'x'); END", /use ABORT/],
+      ['CREATE TABLE u (p REFERENCES t DEFERRABLE INITIALLY DEFERRED)', /deferred foreign keys/],
+      ['PRAGMA defer_foreign_keys = ON', /PRAGMA defer_foreign_keys/],
+      ['SELECT * FROM pragma_page_count', /PRAGMA page_count/],
+      ["ATTACH ':memory:' AS other", /only one database/],
+      ['CREATE TEMP TABLE u (v)', /temporary tables/],
+      ['CREATE TABLE temp.u (v)', /temporary tables/],
+      ['CREATE VIRTUAL TABLE temp.u USING fts5(v)', /temporary tables/],
+      ['CREATE TEMP TRIGGER g AFTER INSERT ON main.t BEGIN SELECT 1; END', /temporary tables/],
+      ['SELECT * FROM _KONTIKI', /belongs to the node/],
+      ['DROP TABLE _kontiki', /belongs to the node/],
+      ['ALTER TABLE _kontiki RENAME TO mine', /belongs to the node/],
+      ['SELECT count(*) FROM dbstat', /dbstat/],
+      ['SELECT total_changes()', /differs between nodes/],
+      ['SELECT sqlite_version()', /differs between nodes/],
+      ["SELECT datetime('now', 'localtime')", /time zones differ/],
+      ['CREATE INDEX i ON t (date(made))', /non-deterministic functions/],
+      ['INSERT INTO child VALUES (7)', /FOREIGN KEY constraint failed/],
+    ];
+    for (const [sql, why] of refusals) {
+      const refusal = { code: 'REFUSED', message: expect.stringMatching(why) };
+      const error = await exec(`INSERT INTO t (v) VALUES (0); ${sql}`).catch(error => error);
+      expect(error, sql).toMatchObject(refusal);
+    }
+    await expect(all('SELECT 1; DELETE FROM t')).rejects.toThrow(/takes one statement/);
+    await all("INSERT INTO t (v) VALUES ('or rollback'); -- initially deferred");
+    expect(await everywhere('SELECT v FROM t')).toEqual(Array(3).fill([{ v: 'or rollback' }]));
+    expect(cluster.nodes.map(node => node.report().error)).toEqual([null, null, null]);
+  });
+
+  test('tables can be renamed, and full-text search works in commands and reads', async () => {
+    const { exec, everywhere } = await start();
+    await exec("ALTER TABLE t RENAME TO u; INSERT INTO search VALUES ('red fox'), ('blue whale')");
+    const found = await everywhere("SELECT text FROM search WHERE search MATCH 'fox'");
+    expect(found).toEqual(Array(3).fill([{ text: 'red fox' }]));
+  });
+
+  test("a command sees no row id of an earlier one, which a restarted node's connection lacks", async () => {
+    const { cluster, exec } = await start();
+    await exec('INSERT INTO t (id) VALUES (41)');
+    const result = await cluster.propose({ type: 'run', sql: 'UPDATE t SET v = 1' });
+    expect(result).toEqual({ changes: 1, lastInsertRowid: 0 });
+  });
+
+  test("a read can't write or begin a transaction", async () => {
+    const { cluster } = await start();
+    await expect(cluster.read(({ db }) => db.exec('INSERT INTO t (v) VALUES (1)'))).rejects.toThrow(
+      /a read can't write/,
+    );
+    await expect(cluster.read(({ db }) => db.exec('BEGIN'))).rejects.toThrow(/transactions/);
+    expect(await cluster.read(({ db }) => db.prepare('SELECT * FROM t').all())).toEqual([]);
+  });
+
+  test('in virtual time a node restarts, and catches up from a snapshot', async () => {
+    const { cluster, exec, everywhere } = await start();
+    await cluster.crash(3);
+    for (let i = 0; i < 50; i++) await exec(`INSERT INTO t (v) VALUES (${i})`);
+    await cluster.restart(3);
+    await cluster.crash(1);
+    await cluster.restart(1);
+    expect(await everywhere('SELECT count(*) n FROM t')).toEqual(Array(3).fill([{ n: 50 }]));
+  });
+
+  test('wrong options and set-ups without a disk are refused', async () => {
+    const commands = { nothing() {} };
+    expect(() => sqliteMachine({ migrations: [FIRST, 'CREATE TABEL x'], commands })).toThrow(
+      /migration 2 fails: near "TABEL": syntax error/,
+    );
+    expect(() => sqliteMachine({ migrations: FIRST as never, commands })).toThrow(/array of SQL/);
+    expect(() => sqliteMachine({ migrations: [], commands: { async a() {} } })).toThrow(/async/);
+    expect(() => bank().db).toThrow(/not open/);
+    const transport = memoryTransport(new MemoryNetwork({ schedule: setImmediate }));
+    const options = { id: 1, peers: { 1: 'a:1' }, machine: bank(), transport };
+    const noDisk = /needs createNode\(\) with a fixed id, peers and storage: fileStorage/;
+    await expect(createNode({ ...options, storage: memoryStorage() })).rejects.toThrow(noDisk);
+    await expect(joinCluster({ name: 'bank', machine: bank() })).rejects.toThrow(noDisk);
+    const inThread = { storage: fileStorage('unused'), transport: tcpTransport(), thread: true };
+    await expect(createNode({ ...options, ...inThread })).rejects.toThrow(/`thread` can't be used/);
+    await expect(checkMachine({ create: bank, command: () => TRANSFER })).rejects.toThrow(
+      /checkDurableMachine/,
+    );
+  });
+
+  test('it conforms to the interface of a durable machine', async () => {
+    const id = (random: () => number) => 'abcd'[Math.floor(4 * random())]!;
+    await checkDurableMachine(
+      {
+        create: bank,
+        command: random =>
+          random() < 0.2
+            ? ({ type: 'open', id: id(random), balance: 5 } as const)
+            : ({ type: 'transfer', from: id(random), to: id(random), amount: 2 } as const),
+        read: balances,
+      },
+      { seeds: 4 },
+    );
+  });
+});

@@ -1,0 +1,141 @@
+// Migrations and new commands of a SQLite state machine, in rolling updates on real files.
+
+import { describe, expect, test } from 'vitest';
+import { type Database, type SqliteContext, sqliteMachine } from '../../src/sqlite/index.ts';
+import { until } from '../support/process-wait.ts';
+import {
+  balances,
+  bank,
+  bankWithNotes,
+  COMMANDS,
+  FIRST,
+  FileCluster,
+  HAS_SQLITE,
+  SECOND,
+  TRANSFER,
+} from './bank.ts';
+
+const NOTE = { type: 'note', id: 'a', text: 'hello' } as const;
+const SOON = { timeoutMs: 1000 };
+const notes = ({ db }: { db: Database }) => db.prepare('SELECT note FROM accounts').all();
+
+/** A second version whose old command uses the new column. */
+const careless = (checksSchema = false) =>
+  sqliteMachine({
+    migrations: [FIRST, SECOND],
+    commands: {
+      ...COMMANDS,
+      transfer(db: Database, command: typeof TRANSFER, { schemaVersion }: SqliteContext) {
+        try {
+          if (!checksSchema || schemaVersion >= 2)
+            db.exec("SELECT 1; UPDATE accounts SET note = 'moved'");
+        } catch {
+          // Catching the error must not hide it.
+        }
+        return COMMANDS.transfer(db, command);
+      },
+    },
+  });
+
+async function filled(): Promise<FileCluster> {
+  const cluster = new FileCluster();
+  await cluster.startAll();
+  await cluster.fill(1);
+  return cluster;
+}
+
+describe.skipIf(!HAS_SQLITE)('migrations', { timeout: 180_000 }, () => {
+  test('a migration and its command wait for the last node, and then allow no rollback', async () => {
+    const cluster = await filled();
+    cluster.machine = bankWithNotes;
+    const first = await cluster.restart(1);
+    await cluster.restart(2);
+    const early = { code: 'VERSION_AHEAD', outcome: 'not-applied' };
+    const refusal = await first.propose(NOTE, SOON).catch(error => error);
+    expect(refusal).toMatchObject(early);
+    expect(refusal.message).toMatch(/node (2, )?3 has not started with the same migrations/);
+    await expect(first.read(notes, SOON)).rejects.toMatchObject(early);
+    expect(await first.propose(TRANSFER)).toBe(98);
+    expect(await first.read(({ schemaVersion }) => schemaVersion)).toBe(1);
+    const waiting = Promise.all([first.propose(NOTE), first.read(notes)]);
+    await cluster.restart(3);
+    expect((await waiting)[0]).toBe(1);
+    expect(await cluster.node(3).read(notes)).toEqual([{ note: 'hello' }, { note: null }]);
+    await cluster.stop(3);
+    cluster.machine = bank;
+    await expect(cluster.start(3)).rejects.toThrow(
+      /applied 2 migrations, but this program has only 1/,
+    );
+    cluster.machine = () => bankWithNotes(`${SECOND} NOT NULL DEFAULT ''`);
+    await expect(cluster.start(3)).rejects.toThrow(/migration 2 of this program differs/);
+    cluster.machine = () => bankWithNotes(`\r\n  ${SECOND.replaceAll(' ', '\t')}`);
+    expect(await (await cluster.start(3)).propose(NOTE)).toBe(1);
+  });
+
+  test('an update can be rolled back until the last node has it', async () => {
+    const cluster = await filled();
+    cluster.machine = bankWithNotes;
+    for (const id of [1, 2]) await cluster.restart(id);
+    cluster.machine = bank;
+    for (const id of [1, 2]) await cluster.restart(id);
+    expect(await cluster.node(1).propose(TRANSFER)).toBe(98);
+    expect(await cluster.node(3).read(({ schemaVersion }) => schemaVersion)).toBe(1);
+  });
+
+  test('a new command without a migration waits for all nodes too', async () => {
+    const cluster = await filled();
+    const commands = { ...COMMANDS, note: () => 7 };
+    cluster.machine = () => sqliteMachine({ migrations: [FIRST], commands });
+    for (const id of [1, 2]) await cluster.restart(id);
+    await expect(cluster.node(1).propose(NOTE, SOON)).rejects.toThrow(/VERSION_AHEAD/);
+    await cluster.restart(3);
+    expect(await cluster.node(1).propose(NOTE)).toBe(7);
+  });
+
+  test('a migration that fails on the data changes nothing, is reported, and can be corrected', async () => {
+    const cluster = await filled();
+    const failing = `${SECOND}; CREATE UNIQUE INDEX one ON accounts (length(id))`;
+    cluster.machine = () => bankWithNotes(failing);
+    for (const id of [1, 2, 3]) await cluster.restart(id);
+    const problem = await until('it is reported', () =>
+      cluster
+        .node(1)
+        .health()
+        .problems.find(({ name }) => name === 'MIGRATION_PENDING'),
+    );
+    expect(problem.detail).toMatch(/migration 2 fails: UNIQUE constraint failed/);
+    await expect(cluster.node(2).propose(NOTE, SOON)).rejects.toThrow(/migration 2 fails/);
+    expect(await cluster.node(2).propose(TRANSFER)).toBe(98);
+    cluster.machine = bankWithNotes;
+    for (const id of [1, 2, 3]) await cluster.restart(id);
+    expect(await cluster.node(2).propose(NOTE)).toBe(1);
+  });
+
+  test('an old command that needs the new schema stops the updated node, and no node diverges', async () => {
+    const cluster = await filled();
+    cluster.machine = careless;
+    const updated = await cluster.restart(1);
+    await expect(updated.propose(TRANSFER, SOON)).rejects.toMatchObject({ outcome: 'not-applied' });
+    await using session = cluster.node(2).session();
+    expect(await session.propose(TRANSFER)).toBe(98);
+    await expect(updated.closed).rejects.toThrow(/needs a migration after number 1.*schemaVersion/);
+    cluster.machine = () => careless(true);
+    expect(await (await cluster.restart(1)).read(balances)).toEqual({ a: 98, b: 102 });
+  });
+
+  test('after a stop of all nodes such a command waits, and a new member does not replay its old uses', async () => {
+    const cluster = await filled();
+    await cluster.node(3).read(balances);
+    await cluster.stop();
+    cluster.machine = careless;
+    const [first] = await Promise.all([cluster.start(1), cluster.start(2)]);
+    const waiting = first.propose(TRANSFER);
+    await first.read(balances);
+    await cluster.start(3);
+    expect(await waiting).toBe(98);
+    for (const id of [1, 2, 3]) await cluster.restart(id);
+    const added = await cluster.start(4, { join: true });
+    await (await cluster.leader()).members.add(4, { address: cluster.options(4).peers[4]! });
+    expect(await added.read(balances)).toEqual({ a: 98, b: 102 });
+  });
+});

@@ -61,15 +61,34 @@ export async function startPostgres(testbed: Testbed): Promise<Connection> {
   const init = '-D data -U postgres -A password --pwfile password -E UTF8 --no-locale --no-sync';
   const [code] = await once(testbed.spawn(INITDB!, init.split(' '), { ...USER, cwd }), 'exit');
   if (code !== 0) throw new Error('initdb has failed; see its error above');
-  const args = `-D data -h ${HOST} -p ${connection.port} --unix_socket_directories= --log_min_messages=panic`;
-  testbed.spawn(join(dirname(realpathSync(INITDB!)), 'postgres'), args.split(' '), {
-    ...USER,
-    cwd,
-  });
-  await until('PostgreSQL is ready', () =>
-    /^ready/m.test(readFileSync(join(cwd, 'data/postmaster.pid'), 'utf8')),
-  );
+  await runPostgres(testbed, 'data', connection.port, /^ready/m);
   return connection;
+}
+
+/** Starts a streaming replica of the server, in the folder `name`. */
+export async function startStandby(
+  testbed: Testbed,
+  { host, port, password }: Connection,
+  name: string,
+): Promise<void> {
+  const args = `-D ${name} -h ${host} -p ${port} -U postgres -R --checkpoint=fast --no-sync`;
+  const options = { ...USER, cwd: testbed.directory, env: { PGPASSWORD: password } };
+  const copy = testbed.spawn(programOf('pg_basebackup'), args.split(' '), options);
+  if ((await once(copy, 'exit'))[0] !== 0) throw new Error('pg_basebackup has failed');
+  await runPostgres(testbed, name, (await freePorts(1))[0]!, /^(ready|standby)/m);
+}
+
+async function runPostgres(testbed: Testbed, data: string, port: number, status: RegExp) {
+  const cwd = testbed.directory;
+  const args = `-D ${data} -h ${HOST} -p ${port} --unix_socket_directories= --log_min_messages=panic`;
+  testbed.spawn(programOf('postgres'), args.split(' '), { ...USER, cwd });
+  await until('PostgreSQL is ready', () =>
+    status.test(readFileSync(join(cwd, data, 'postmaster.pid'), 'utf8')),
+  );
+}
+
+function programOf(name: string): string {
+  return join(dirname(realpathSync(INITDB!)), name);
 }
 
 async function newConnection(): Promise<Connection> {

@@ -1,0 +1,50 @@
+// The schema and the load that all systems in the SQLite benchmark share.
+
+export const ACCOUNTS = 100_000;
+
+export const SCHEMA = `
+  CREATE TABLE accounts (id INTEGER PRIMARY KEY, balance INTEGER NOT NULL);
+  CREATE TABLE transfers (id INTEGER PRIMARY KEY, source INTEGER, target INTEGER, amount INTEGER);
+  CREATE TABLE files (data BLOB);
+  WITH RECURSIVE n (id) AS (SELECT 0 UNION ALL SELECT id + 1 FROM n WHERE id < ${ACCOUNTS - 1})
+  INSERT INTO accounts SELECT id, 1000000 FROM n`;
+
+/** Works on a connection of `node:sqlite` too. */
+export function transfer(db, { source, target, amount }) {
+  const take = db.prepare(
+    'UPDATE accounts SET balance = balance - ? WHERE id = ? AND balance >= ?',
+  );
+  if (take.run(amount, source, amount).changes === 0) throw new Error('not enough money');
+  db.prepare('UPDATE accounts SET balance = balance + ? WHERE id = ?').run(amount, target);
+  db.prepare('INSERT INTO transfers VALUES (NULL, ?, ?, ?)').run(source, target, amount);
+}
+
+/** The source has the lower id, so that PostgreSQL's row locks can't deadlock. */
+function nextTransfer() {
+  const [a, b] = [0, 0].map(() => Math.floor(Math.random() * ACCOUNTS));
+  return { source: Math.min(a, b), target: Math.max(a, b), amount: 1 };
+}
+
+/** Each caller waits for its answer before its next transfer. */
+export async function runTransfers(send, callers, isOver) {
+  const latencies = [];
+  const began = performance.now();
+  async function caller(_, number) {
+    while (!isOver()) {
+      const sent = performance.now();
+      await send(nextTransfer(), number);
+      latencies.push(performance.now() - sent);
+    }
+  }
+  await Promise.all(Array.from({ length: callers }, caller));
+  const { length: count } = latencies.sort((a, b) => a - b);
+  const rate = (1000 * count) / (performance.now() - began);
+  return { count, rate, median: latencies[count >> 1], p99: latencies[Math.floor(0.99 * count)] };
+}
+
+export function transfersFor(send) {
+  return ({ callers, seconds }) => {
+    const end = performance.now() + 1000 * seconds;
+    return runTransfers(send, callers, () => performance.now() > end);
+  };
+}

@@ -1,0 +1,41 @@
+// Three nodes with sqliteMachine(), each in its own process.
+
+import { join } from 'node:path';
+import { freePorts } from '../../../test/support/process-ports.ts';
+import { until } from '../../../test/support/process-wait.ts';
+import type { Testbed } from '../testbed.ts';
+import type { Worker } from '../worker.ts';
+
+const IDS = [1, 2, 3];
+
+export class SqliteNodes {
+  readonly workers = new Map<number, Worker>();
+  readonly #testbed: Testbed;
+  #peers: Record<number, string> = {};
+
+  constructor(testbed: Testbed) {
+    this.#testbed = testbed;
+  }
+
+  /** Resolves to the id of the leader. */
+  async startAll(): Promise<number> {
+    const ports = await freePorts(IDS.length);
+    this.#peers = Object.fromEntries(IDS.map((id, i) => [id, `127.0.0.1:${ports[i]}`]));
+    await Promise.all(IDS.map(async id => (await this.start(id)).call('ready')));
+    return until('a node leads', async () => {
+      for (const [id, worker] of this.workers) if (await worker.call('isLeader')) return id;
+      return null;
+    });
+  }
+
+  async start(id: number): Promise<Worker> {
+    const options = { id, peers: this.#peers, directory: this.directoryOf(id) };
+    const worker = await this.#testbed.startWorker('./sqlite/kontiki.mjs', options);
+    this.workers.set(id, worker);
+    return worker;
+  }
+
+  directoryOf(id: number): string {
+    return join(this.#testbed.directory, `node-${id}`);
+  }
+}

@@ -1,0 +1,17 @@
+// One SQLite file without replication, in WAL mode, with a sync at each commit.
+
+import { DatabaseSync } from 'node:sqlite';
+import { SCHEMA, transfer, transfersFor } from './bank.mjs';
+
+export function open({ file }) {
+  const native = new DatabaseSync(file);
+  native.exec(`PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; ${SCHEMA}`);
+  const statements = new Map();
+  const prepare = sql => statements.get(sql) ?? statements.set(sql, native.prepare(sql)).get(sql);
+  function send(command) {
+    prepare('BEGIN').run();
+    transfer({ prepare }, command);
+    prepare('COMMIT').run();
+  }
+  return { transfers: transfersFor(send) };
+}

@@ -24,6 +24,7 @@ import {
   peerList,
   REQUEST_TIMEOUT_MS,
   type Settings,
+  withShortLog,
 } from '../replica/settings.ts';
 import { isUnused, startMember } from '../replica/start.ts';
 import type { Identity, LogStore } from '../storage/log-store.ts';
@@ -241,7 +242,8 @@ export async function openReplica(
   const peers = peerList(options.peers, id);
   const isCluster = Number.isSafeInteger(clusterId) && clusterId > 0;
   if (!isCluster) throw wrongValue('clusterId', clusterId, 'a positive integer');
-  const settings = driverSettings(options, { id, voters: [], random });
+  const usual = driverSettings(options, { id, voters: [], random });
+  const settings = options.openMachine === undefined ? usual : withShortLog(usual);
   const driver = { ...settings, replies: REPLIES, ...(createCore && { createCore }) };
   const address = peers.find(peer => peer.id === id)!.address;
   const { trailingEntries } = driver.raft;

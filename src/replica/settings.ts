@@ -19,7 +19,7 @@ export interface Timing {
 }
 
 export interface Settings extends Timing {
-  /** A snapshot is made after this many applied commands. Default 100,000. */
+  /** A snapshot is made after this many applied commands. Default 100,000, or 20,000 for a state machine on disk. */
   readonly snapshotCount?: number;
   /** The number of log entries kept before a snapshot, for followers that lag slightly. Default 5000. */
   readonly trailingEntries?: number;
@@ -42,6 +42,7 @@ type DriverPart = Pick<DriverOptions, 'raft' | 'tickMs' | 'limits' | 'initialCon
 
 /** Election timeouts are randomized in ticks; several ticks per heartbeat make two nodes unlikely to pick the same. */
 const TICKS_PER_HEARTBEAT = 5;
+const SHORT_LOG_BYTES = 16 * 1024 * 1024;
 const HEARTBEAT_MS = 100;
 export const ELECTION_MS = 1000;
 export const REQUEST_TIMEOUT_MS = 5000;
@@ -81,6 +82,12 @@ export function driverSettings(
     trailingEntries: settings.trailingEntries ?? DEFAULTS.trailingEntries,
   };
   return { raft, tickMs, limits, initialConfig: votersOnly(identity.voters) };
+}
+
+/** For a durable machine. The log is in memory too, and compacting it costs such a machine only a flush. */
+export function withShortLog(settings: DriverPart): DriverPart {
+  const limits = { snapshotCount: 20_000, snapshotBytes: SHORT_LOG_BYTES, ...settings.limits };
+  return { ...settings, limits, raft: { ...settings.raft, trailingBytesMax: SHORT_LOG_BYTES } };
 }
 
 /** `{ 1: 'host:port', ... }` as a list; every key must be a node id. */

@@ -30,7 +30,7 @@ const WRITER_SETTINGS = `
   PRAGMA journal_mode = WAL;
   PRAGMA synchronous = NORMAL;
   PRAGMA wal_autocheckpoint = 0;
-  PRAGMA cache_size = -32768;`;
+  PRAGMA cache_size = -16384;`;
 
 const fdatasync = promisify(fs.fdatasync);
 

@@ -88,6 +88,22 @@ describe.skipIf(!HAS_SQLITE)('SQLite on disk', { timeout: 180_000 }, () => {
       expect(readdirSync(dirname(cluster.file(id))).join()).not.toMatch(/temporary/);
   });
 
+  test('a large copy for a follower does not make the log grow as large', async () => {
+    const cluster = new FileCluster({ trailingEntries: 1 }, [1]);
+    const [leader] = await cluster.startAll();
+    const map = leader!.map('large');
+    const compaction = async () => {
+      const before = leader!.report().raft.snapshotIndex;
+      for (let i = 0; i < 40; i++) await map.set('value', `${i}`.padEnd(500_000));
+      await until('the log is compacted', () => leader!.report().raft.snapshotIndex > before);
+    };
+    await leader!.propose({ type: 'store', bytes: 50e6 });
+    await compaction();
+    await cluster.start(2, { join: true });
+    await leader!.members.add(2, { address: cluster.options(2).peers[2]! });
+    await compaction();
+  });
+
   test('a backup has the state of its moment, and restores a cluster that has lost all disks', async () => {
     const cluster = new FileCluster();
     await cluster.startAll();

@@ -115,7 +115,9 @@ export class SnapshotMaker {
     const { snapshotCount, snapshotBytes } = this.#limits;
     if (index - this.#lastIndex >= snapshotCount) return true;
     const bytes = this.#store.logBytes - this.#compactedBytes;
-    return bytes >= Math.max(snapshotBytes, this.#imageBytes) && index > this.#lastIndex;
+    // A durable machine only has to flush, however large the last copy for a follower was.
+    const imageBytes = this.#logDependsOnFile ? this.#imageBytes : 0;
+    return bytes >= Math.max(snapshotBytes, imageBytes) && index > this.#lastIndex;
   }
 
   /** Records that a received snapshot was installed. */

@@ -7,6 +7,8 @@ import { LocalExpiry, type Timestamp } from './local-expiry.ts';
 /** The number of renewals per TTL. */
 export const RENEWALS_PER_TTL = 3;
 export const RETRY_MS = 50;
+/** As a fraction of the TTL. A renewal that starts at this age of the grant still has half the TTL to succeed. */
+const RENEWAL_AGE_MAX = 0.4;
 
 export interface Grantor {
   readonly clock: Clock;
@@ -60,7 +62,9 @@ export class RenewedGrant {
 
   granted(asked: Timestamp): void {
     this.#time.begin(asked, this.#ttlMs);
-    this.#renewAfter(this.#ttlMs / RENEWALS_PER_TTL);
+    // The time of a slow answer counts against the TTL.
+    const leftMs = RENEWAL_AGE_MAX * this.#ttlMs - (this.#grantor.clock.now() - asked.now);
+    this.#renewAfter(Math.min(this.#ttlMs / RENEWALS_PER_TTL, Math.max(RETRY_MS, leftMs)));
   }
 
   /** Marks the grant as in use. Returns false if its last confirmation is too old to rely on. */

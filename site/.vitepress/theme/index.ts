@@ -1,3 +1,5 @@
+import DefaultTheme from 'vitepress/theme';
+// After the default theme, so that these rules win.
 import './style.css';
 
-export { default } from 'vitepress/theme';
+export default DefaultTheme;

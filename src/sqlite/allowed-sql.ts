@@ -9,10 +9,10 @@ export const RECORDS_TABLE = '_kontiki';
 const OWN_TRANSACTION = 'each command is a transaction already, and a throw rolls it back';
 const DIFFERS = 'it differs between nodes';
 
-/** Full-text search uses the last two itself. */
+/** ALTER TABLE and full-text search use the last three themselves. */
 const PRAGMAS = new Set([
   ...['table_info', 'table_xinfo', 'index_list', 'index_info', 'index_xinfo'],
-  ...['foreign_key_list', 'foreign_key_check', 'data_version', 'page_size'],
+  ...['foreign_key_list', 'foreign_key_check', 'quick_check', 'data_version', 'page_size'],
 ]);
 const LOCAL_FUNCTIONS =
   /^(total_changes|load_extension|fts5_source_id|sqlite_(version|source_id|offset|compileoption_\w+))$/i;
@@ -48,6 +48,7 @@ export function deniedClauseIn(sql: string): string | null {
   return null;
 }
 
-export function isBlank(sql: string): boolean {
-  return /^[\s;]*$/.test(sql.replace(NO_KEYWORDS, match => (/^[-/]/.test(match) ? ' ' : match)));
+/** Removes the white space, comments and semicolons before the first statement. */
+export function trimStart(sql: string): string {
+  return sql.replace(/^(?:[\s;]+|--.*|\/\*[\s\S]*?(?:\*\/|$))*/, '');
 }

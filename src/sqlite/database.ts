@@ -3,7 +3,9 @@
 export type SqlValue = null | number | bigint | string | Uint8Array;
 
 /** Values for `?`, after an optional object with those for `:name`. */
-export type SqlParameters = SqlValue[] | [named: Readonly<Record<string, SqlValue>>, ...SqlValue[]];
+export type SqlParameters =
+  | (SqlValue | boolean)[]
+  | [named: Readonly<Record<string, SqlValue | boolean>>, ...(SqlValue | boolean)[]];
 
 export type Row = Record<string, SqlValue>;
 

@@ -7,7 +7,6 @@ import { resultCodeOf } from './native.ts';
 const SAME_ON_ALL_NODES = new Set(
   Object.values({ ERROR: 1, TOOBIG: 18, CONSTRAINT: 19, MISMATCH: 20, AUTH: 23, RANGE: 25 }),
 );
-export const SQLITE_ERROR = 1;
 export const SQLITE_READONLY = 8;
 
 const DAMAGED: readonly [ErrorCode, string] = [

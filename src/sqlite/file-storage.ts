@@ -63,8 +63,7 @@ export class FileStorage implements DatabaseStorage {
     this.#events = events;
     fs.mkdirSync(directory, { recursive: true, mode: 0o700 });
     const names = fs.readdirSync(directory);
-    if (names.includes(DAMAGED_FILE))
-      throw damagedError(this.name, fs.readFileSync(join(directory, DAMAGED_FILE), 'utf8').trim());
+    if (names.includes(DAMAGED_FILE)) this.#checkIntegrity();
     for (const name of names.filter(name => name.startsWith(TEMPORARY)))
       fs.rmSync(join(directory, name));
     syncDirectory(dirname(directory));
@@ -116,6 +115,18 @@ export class FileStorage implements DatabaseStorage {
     await Promise.all(this.#work);
     await this.#whenIdle(() => this.#disconnect());
     await this.#background.close();
+  }
+
+  /** Reads the whole database, so it runs only after SQLite has reported damage. */
+  #checkIntegrity(): void {
+    const db = new (sqlite().DatabaseSync)(this.name, { timeout: BUSY_MS });
+    try {
+      const [found] = Object.values(db.prepare('PRAGMA integrity_check(1)').get()!);
+      if (found !== 'ok') throw damagedError(this.name, String(found).replaceAll('\n', ' '));
+    } finally {
+      db.close();
+    }
+    fs.rmSync(join(this.#directory, DAMAGED_FILE));
   }
 
   async #import(

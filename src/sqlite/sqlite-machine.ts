@@ -14,8 +14,7 @@ import { type CommandsOf, checkFunctions, type ReturnOf } from '../node/machine/
 import { RefusedError, show } from '../node/machine/reply.ts';
 import type { Versioned } from '../node/machine/state-machine.ts';
 import type { Database } from './database.ts';
-import { SQLITE_ERROR } from './failures.ts';
-import { resultCodeOf, sqlite } from './native.ts';
+import { resultCodeOf, SQLITE_ERROR, sqlite } from './native.ts';
 import { Transactions } from './transactions.ts';
 
 export interface SqliteContext extends CommandContext {

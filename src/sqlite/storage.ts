@@ -23,7 +23,7 @@ export interface DatabaseStorage {
     bytes: AsyncIterable<Uint8Array>,
     records: ReadonlyMap<string, Uint8Array>,
   ): Promise<void>;
-  /** Makes the next start refuse the database. */
+  /** Makes the next start check the whole database. */
   markDamaged(reason: string): void;
   close(): Promise<void>;
 }

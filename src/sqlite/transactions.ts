@@ -23,6 +23,8 @@ import {
 
 /** Gives last_insert_rowid() and changes() the same value on all nodes, whatever their connections did before. */
 const RESET_COUNTERS = `REPLACE INTO temp.${RECORDS_TABLE}_reset (rowid) VALUES (0)`;
+/** After the largest id, SQLite picks ids at random, or reports a full disk with AUTOINCREMENT. */
+const HUGE_ROW_ID = 'SELECT 1 WHERE last_insert_rowid() >= 9223000000000000000';
 const SET_UP = `
   PRAGMA temp_store = MEMORY;
   PRAGMA foreign_keys = ON;
@@ -50,7 +52,7 @@ export class Transactions {
   #commitTimer: NodeJS.Timeout | null = null;
   /** A command that catches one of these errors has still failed. */
   #failure: unknown = null;
-  #lacksMigration: KontikiError | null = null;
+  #commandError: Error | null = null;
 
   constructor(directory: string | null, host: TransactionsHost) {
     this.#host = host;
@@ -169,8 +171,8 @@ export class Transactions {
     } catch (error) {
       outcome = { error };
     }
-    if (this.#lacksMigration !== null) outcome = { error: this.#lacksMigration };
-    this.#context = this.#lacksMigration = null;
+    if (this.#commandError !== null) outcome = { error: this.#commandError };
+    this.#context = this.#commandError = null;
     this.#own(writer => {
       if (isTrial || 'error' in outcome) writer.own('ROLLBACK TO command').run();
       writer.own('RELEASE command').run();
@@ -179,26 +181,34 @@ export class Transactions {
     return outcome.result;
   }
 
-  #write<T>(sql: string, run: (connection: Connection) => T): T {
+  #write<T>(sql: string, run: (connection: Connection, ran: () => void) => T): T {
     if (this.#context === null)
       throw invalid("a command's database can be used only until the command returns.");
     this.#check();
     const { writer } = this.#storage;
     try {
-      return run(writer);
+      return run(writer, this.#checkRowId);
     } catch (error) {
       if (isLocalError(error) || !writer.native.isTransaction) throw this.#fail(error);
-      this.#lacksMigration ??= this.#host.explain(sql, error, this.#context);
-      throw this.#lacksMigration ?? error;
+      this.#commandError ??= this.#host.explain(sql, error, this.#context);
+      throw this.#commandError ?? error;
     }
   }
 
-  #read<T>(sql: string, run: (connection: Connection) => T): T {
+  readonly #checkRowId = (): void => {
+    if (this.#storage.writer.own(HUGE_ROW_ID).get() === undefined) return;
+    this.#commandError ??= new Error(
+      'an INTEGER PRIMARY KEY must be below 9,223,000,000,000,000,000.',
+    );
+    throw this.#commandError;
+  };
+
+  #read<T>(sql: string, run: (connection: Connection, ran: () => void) => T): T {
     if (this.#context !== null)
       throw new Error('a command must use the database that it is given.');
     this.#settle();
     try {
-      return this.#storage.read(run);
+      return this.#storage.read(connection => run(connection, () => {}));
     } catch (error) {
       if (resultCodeOf(error) === SQLITE_READONLY)
         throw invalid("a read can't write to the database. Propose a command instead.");

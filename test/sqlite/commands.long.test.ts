@@ -121,6 +121,14 @@ describe.skipIf(!HAS_SQLITE)('sqliteMachine()', { timeout: 120_000 }, () => {
       ['SELECT sqlite_version()', /differs between nodes/],
       ["SELECT datetime('now', 'localtime')", /time zones differ/],
       ['CREATE INDEX i ON t (date(made))', /non-deterministic functions/],
+      [
+        "INSERT INTO t (id) VALUES ('9223372036854775807'); INSERT INTO t (v) VALUES (1)",
+        /must be below/,
+      ],
+      [
+        'CREATE TABLE u (p REFERENCES T ON DELETE CASCADE); DROP TABLE t',
+        /would delete or change the rows of u/,
+      ],
       ['INSERT INTO child VALUES (7)', /FOREIGN KEY constraint failed/],
     ];
     for (const [sql, why] of refusals) {
@@ -139,6 +147,43 @@ describe.skipIf(!HAS_SQLITE)('sqliteMachine()', { timeout: 120_000 }, () => {
     await exec("ALTER TABLE t RENAME TO u; INSERT INTO search VALUES ('red fox'), ('blue whale')");
     const found = await everywhere("SELECT text FROM search WHERE search MATCH 'fox'");
     expect(found).toEqual(Array(3).fill([{ text: 'red fox' }]));
+  });
+
+  test('columns with checks, ANALYZE and the rebuild of a parent table work', async () => {
+    const { exec, everywhere } = await start();
+    await exec(`CREATE TABLE s (id INTEGER PRIMARY KEY) STRICT; ALTER TABLE s ADD COLUMN b INT CHECK (b > 0);
+      CREATE TABLE c (p REFERENCES s ON DELETE CASCADE); INSERT INTO s VALUES (1, 1); INSERT INTO c VALUES (1);;
+      ANALYZE; -- Both tables are rebuilt.
+      CREATE TABLE s2 (id INTEGER PRIMARY KEY); CREATE TABLE c2 (p REFERENCES s2 ON DELETE CASCADE);
+      INSERT INTO s2 SELECT id FROM s; INSERT INTO c2 SELECT p FROM c; DROP TABLE c; DROP TABLE s;
+      ALTER TABLE s2 RENAME TO s; ALTER TABLE c2 RENAME TO c /* the end */`);
+    expect(await everywhere('SELECT p FROM c JOIN s ON p = id')).toEqual(Array(3).fill([{ p: 1 }]));
+  });
+
+  test('a full-text index that does not match its table fails the call, and stops no node', async () => {
+    const { cluster, exec, everywhere } = await start();
+    await exec(
+      "CREATE VIRTUAL TABLE f USING fts5(v, content='t'); INSERT INTO t (v) VALUES ('fox')",
+    );
+    const remove = "INSERT INTO f (f, rowid, v) VALUES ('delete', 1, 'fox')";
+    await expect(exec(remove)).rejects.toMatchObject({
+      code: 'REFUSED',
+      details: { errcode: 267 },
+    });
+    await exec("INSERT INTO f (f) VALUES ('rebuild'); DELETE FROM t");
+    await expect(everywhere("SELECT v FROM f WHERE f MATCH 'fox'")).rejects.toThrow(/missing row/);
+    await exec(remove);
+    expect(cluster.nodes.map(node => node.report().error)).toEqual([null, null, null]);
+  });
+
+  test('a parameter that SQLite has no type for is refused, and a boolean is a number', async () => {
+    const { all } = await start();
+    for (const value of [new Date(0), [], undefined])
+      await expect(all('SELECT ?, ?', value as never, 1)).rejects.toThrow(
+        /a parameter of SQL must be/,
+      );
+    const values = [{ a: true }, false] as never as SqlValue[];
+    expect(await all('SELECT :a a, ? b', ...values)).toEqual([{ a: 1, b: 0 }]);
   });
 
   test("a command sees no row id of an earlier one, which a restarted node's connection lacks", async () => {

@@ -2,7 +2,15 @@
 
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { closeSync, openSync, readdirSync, rmSync, statSync, writeSync } from 'node:fs';
+import {
+  closeSync,
+  openSync,
+  readdirSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+  writeSync,
+} from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { backupDirectory, objectMachine, recoverCluster } from '../../src/node/index.ts';
@@ -134,11 +142,19 @@ describe.skipIf(!HAS_SQLITE)('SQLite on disk', { timeout: 180_000 }, () => {
     await using session = cluster.node(1).session();
     expect(await session.propose(TRANSFER)).toBe(59);
     await expect(damaged.closed).rejects.toMatchObject({ code: 'STORAGE_CORRUPT' });
-    await expect(cluster.start(3)).rejects.toThrow(/is damaged: .* move its directory away/);
+    await expect(cluster.start(3)).rejects.toThrow(/STORAGE_CORRUPT.* move its directory away/);
     rmSync(dirname(cluster.file(3)), { recursive: true });
     const node = await cluster.start(3);
     await node.ready;
     expect(await until('it reads', () => node.read(balances))).toEqual({ a: 59, b: 141 });
+  });
+
+  test('a database that was reported as damaged opens again if it is intact', async () => {
+    const cluster = new FileCluster(OFTEN, [1]);
+    await cluster.startAll();
+    await cluster.fill(30);
+    writeFileSync(join(dirname(cluster.file(1)), 'DAMAGED'), '');
+    expect(await (await cluster.restart(1)).read(balances)).toEqual({ a: 70, b: 130 });
   });
 
   test('autoRepair replaces a node whose database is damaged', async () => {

@@ -72,6 +72,31 @@ describe.skipIf(!HAS_SQLITE)('migrations', { timeout: 180_000 }, () => {
     expect(await (await cluster.start(3)).propose(NOTE)).toBe(1);
   });
 
+  test('no call goes ahead of a migration that waits for no other node', async () => {
+    const cluster = new FileCluster({}, [1]);
+    await cluster.startAll();
+    await cluster.fill(0);
+    await cluster.stop();
+    cluster.machine = () => bankWithNotes('UPDATE accounts SET balance = 10 * balance');
+    const node = await cluster.start(1);
+    const [read, written] = [
+      node.read(({ schemaVersion }) => schemaVersion),
+      node.propose(TRANSFER),
+    ];
+    await node.ready;
+    expect(node.localRead(({ schemaVersion }) => schemaVersion)).toBe(2);
+    expect([await read, await written]).toEqual([2, 999]);
+  });
+
+  test('a new member gets a copy, and so never runs an edited command on old entries', async () => {
+    const cluster = await filled();
+    const commands = { ...COMMANDS, transfer: () => 0 };
+    cluster.machine = () => sqliteMachine({ migrations: [FIRST], commands });
+    const added = await cluster.start(4, { join: true });
+    await (await cluster.leader()).members.add(4, { address: cluster.options(4).peers[4]! });
+    expect(await added.read(balances)).toEqual({ a: 99, b: 101 });
+  });
+
   test('an update can be rolled back until the last node has it', async () => {
     const cluster = await filled();
     cluster.machine = bankWithNotes;

@@ -44,17 +44,19 @@ interface Waiter {
 }
 
 export class Migrator implements Gate {
-  /** Resolves when the node is ready, and its state has the first schema. */
+  /** Resolves when the node is ready, and has every migration that waits for no other node. */
   readonly ready: Promise<void>;
   readonly #machine: DurableMachine<AnyStateMachine>;
   readonly #schema: SchemaTable;
   readonly #host: MigratorHost;
   readonly #startedAt: number;
   readonly #waiting = new Set<Waiter>();
-  #firstSchema!: { resolve(): void; reject(error: KontikiError): void };
+  #settled!: { resolve(): void; reject(error: KontikiError): void };
   #state: 'new' | 'running' | 'stopped' = 'new';
   #timer: Timer | null = null;
   #isProposing = false;
+  /** A migration may be about to run, so no call goes ahead of it. */
+  #isImminent = true;
   /** The step that has failed in this process, as JSON. It would fail again until the operator has acted. */
   #failedStep = '';
   #reported: { readonly count: number; readonly failure?: string | undefined } | null = null;
@@ -64,11 +66,11 @@ export class Migrator implements Gate {
     this.#schema = schema;
     this.#host = host;
     this.#startedAt = host.clock.now();
-    const firstSchema = new Promise<void>((resolve, reject) => {
-      this.#firstSchema = { resolve, reject };
+    const settled = new Promise<void>((resolve, reject) => {
+      this.#settled = { resolve, reject };
     });
-    firstSchema.catch(() => {});
-    this.ready = host.replica.membership.ready.then(() => firstSchema);
+    settled.catch(() => {});
+    this.ready = host.replica.membership.ready.then(() => settled);
     this.ready.catch(() => {});
     machine.onSchemaChanged = () => this.#schemaChanged();
   }
@@ -85,7 +87,7 @@ export class Migrator implements Gate {
   stop(error: KontikiError | null): void {
     this.#state = 'stopped';
     this.#timer?.cancel();
-    this.#firstSchema.reject(endedError(error, 'not-applied'));
+    this.#settled.reject(endedError(error, 'not-applied'));
     for (const { sink } of this.#takeWaiting()) sink.failed(endedError(error, 'not-applied'));
   }
 
@@ -120,6 +122,9 @@ export class Migrator implements Gate {
   async read<T>(read: (options: CallOptions) => Promise<T>, options: CallOptions): Promise<T> {
     const { clock, requestTimeoutMs } = this.#host;
     const deadline = clock.now() + (options.timeoutMs ?? requestTimeoutMs);
+    const changed = () =>
+      call(options, 'not-applied', sink => this.#wait(deadline, sink, () => sink.ready()));
+    while (this.#isImminent && this.#state === 'running') await changed();
     for (let next = options; ; ) {
       const before = this.#schema.applied;
       try {
@@ -129,9 +134,7 @@ export class Migrator implements Gate {
         if (!isEarly || this.#state !== 'running') throw error;
         if (this.#schema.applied === before) {
           if (!this.#schema.isBehindProgram) throw error;
-          await call(options, 'not-applied', sink =>
-            this.#wait(deadline, sink, () => sink.ready()),
-          );
+          await changed();
         }
         next = { ...options, timeoutMs: Math.max(1, deadline - clock.now()) };
       }
@@ -142,6 +145,7 @@ export class Migrator implements Gate {
   #fits(data: Uint8Array): boolean {
     const content = contentOf(data);
     if (content.note !== null || this.#state === 'stopped') return true;
+    if (this.#isImminent) return false;
     const command = this.#machine.decode(content.command, 0);
     if (!this.#schema.isEnabled(command) || this.#machine.working !== null) return false;
     const context = { ...this.#machine.applied, stamp: content.stamp ?? this.#host.stamp() };
@@ -173,8 +177,22 @@ export class Migrator implements Gate {
 
   /** Called within the driver's turn, so the work is left to a timer. */
   #schemaChanged(): void {
-    if (!this.#schema.isEmpty) this.#firstSchema.resolve();
+    if (this.#state === 'running') this.#updateImminent();
     this.#checkAfter(0);
+  }
+
+  #updateImminent(): void {
+    const schema = this.#schema;
+    const step = schema.isBehindProgram ? schema.nextStep(this.#members()) : null;
+    const isDue = step !== null && step.migrations.length > 0 && !schema.hasFailed(step);
+    this.#isImminent = schema.isBehindProgram && (schema.isEmpty || !this.#isAnnounced || isDue);
+    if (!this.#isImminent) this.#settled.resolve();
+  }
+
+  get #isAnnounced(): boolean {
+    const { own } = this.#schema;
+    const announced = this.#schema.announcedBy(this.#host.id);
+    return announced !== null && includes(announced, own) && includes(own, announced);
   }
 
   #checkAfter(ms: number): void {
@@ -182,6 +200,7 @@ export class Migrator implements Gate {
     this.#timer?.cancel();
     this.#timer = this.#host.clock.after(ms, () => {
       this.#report();
+      this.#updateImminent();
       this.#retryWaiting();
       if (this.#proposeNext()) this.#checkAfter(RETRY_MS);
     });
@@ -191,8 +210,7 @@ export class Migrator implements Gate {
   #proposeNext(): boolean {
     const { id, replica, isSupported, stamp } = this.#host;
     const { own, isBehindProgram } = this.#schema;
-    const announced = this.#schema.announcedBy(id);
-    const isAnnounced = announced !== null && includes(announced, own) && includes(own, announced);
+    const isAnnounced = this.#isAnnounced;
     if (isAnnounced && !isBehindProgram) return false;
     if (this.#isProposing || replica.driver.leader === NO_NODE || !isSupported()) return true;
     const step = replica.driver.isLeader ? this.#schema.nextStep(this.#members()) : null;
@@ -226,8 +244,8 @@ export class Migrator implements Gate {
     this.#reported = { count: migrations.length, failure };
     if (migrations.length > (before?.count ?? Number.POSITIVE_INFINITY))
       this.#host.log('info', `the schema has reached migration ${migrations.length}`);
-    if (before !== null && failure !== undefined && failure !== before.failure)
-      this.#host.failed(`${this.#reason()}. It has changed nothing.`);
+    if (this.#schema.isBehindProgram && failure !== undefined && failure !== before?.failure)
+      this.#host.failed(`${failure}. It has changed nothing.`);
   }
 
   #members(): NodeId[] {

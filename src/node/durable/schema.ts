@@ -35,10 +35,12 @@ export interface Schema {
 
 /** A stored format. */
 interface AppliedSchema extends Schema {
-  /** The index of the last migration that followed an earlier one. */
+  /** The index of the last migration. */
   readonly migratedAt?: LogIndex;
   /** Why the last attempt to migrate has failed. */
   readonly failure?: string;
+  /** The checksum of all migrations of that attempt together. */
+  readonly failed?: number;
 }
 
 /** A stored format. `migrate` has the text of the migrations after the first `from`, and all types of commands. */
@@ -118,6 +120,11 @@ export class SchemaTable {
     return { from, migrations: this.machine.migrations.slice(from, count), commands };
   }
 
+  /** Whether the migrations of this step have failed before. */
+  hasFailed({ migrations }: Step): boolean {
+    return this.#applied.failed === checksumOf(migrations.join(';'));
+  }
+
   /** Throws if a state with this bookkeeping has a migration that the program lacks. */
   check(names: Pick<SchemaNames, 'get'>): void {
     this.#checkKnown(decode(names.get(SCHEMA)).migrations);
@@ -137,14 +144,18 @@ export class SchemaTable {
       this.#names.set(ANNOUNCED_PREFIX + node, jsonCodec.encode({ migrations, commands }));
       return ANNOUNCEMENT_REPLY;
     }
-    const { failure: _, ...before } = this.#applied;
+    const { failure: _, failed: __, ...before } = this.#applied;
     const { from, migrations, stamp } = command;
     if (from !== before.migrations.length) return ANNOUNCEMENT_REPLY;
     try {
       this.machine.migrate(migrations, { index, term, stamp });
     } catch (error) {
       if (isLocalFailure(error)) throw error;
-      this.#store({ ...before, failure: messageOf(error) });
+      this.#store({
+        ...before,
+        failure: messageOf(error),
+        failed: checksumOf(migrations.join(';')),
+      });
       return refusalReply(error);
     }
     // Only now, because a replay meets failed migrations that the program has corrected since.
@@ -152,7 +163,7 @@ export class SchemaTable {
     this.#checkKnown(checksums);
     this.#store({
       ...before,
-      ...(!this.isEmpty && migrations.length > 0 && { migratedAt: index }),
+      ...(migrations.length > 0 && { migratedAt: index }),
       migrations: checksums,
       commands: [...new Set([...before.commands, ...command.commands])],
     });
@@ -183,9 +194,9 @@ export function typeOf(command: unknown): unknown {
   return (command as { readonly type?: unknown } | null | undefined)?.type;
 }
 
-/** Ignores white space, which formatters and Git's line endings change. */
+/** Ignores white space, which formatters and Git's line endings change, and a last semicolon. */
 function checksumOf(migration: string): number {
-  return crc32c(encoder.encode(migration.replace(/\s+/g, '')));
+  return crc32c(encoder.encode(migration.replace(/\s+/g, '').replace(/;+$/, '')));
 }
 
 function commonCount(one: Schema, other: Pick<Schema, 'migrations'>): number {

@@ -33,6 +33,11 @@ test.each(KINDS)(
   },
 );
 
+test('the rollout that repairs a member is no outage', { timeout: 120_000 }, async () => {
+  const result = await simulate({ seed: 798730071, plan: PLANS.servers });
+  expect(result.ok, failureReport(result)).toBe(true);
+});
+
 test.each<[string, number, number, Partial<SingleFault>, boolean]>([
   ['a failover', 2400, 1, {}, true],
   ['a slow failover', 2600, 1, {}, false],

@@ -84,9 +84,13 @@ export function driverSettings(
   return { raft, tickMs, limits, initialConfig: votersOnly(identity.voters) };
 }
 
-/** For a durable machine. The log is in memory too, and compacting it costs such a machine only a flush. */
+/**
+ * For a durable machine. The log is in memory too, and compacting it costs such a machine only a flush. Its snapshots may
+ * have gigabytes, and the log grows for as long as one is being sent.
+ */
 export function withShortLog(settings: DriverPart): DriverPart {
-  const limits = { snapshotCount: 20_000, snapshotBytes: SHORT_LOG_BYTES, ...settings.limits };
+  const bytes = { snapshotBytes: SHORT_LOG_BYTES, snapshotChunkBytes: 1024 * 1024 };
+  const limits = { snapshotCount: 20_000, ...bytes, ...settings.limits };
   return { ...settings, limits, raft: { ...settings.raft, trailingBytesMax: SHORT_LOG_BYTES } };
 }
 

@@ -12,7 +12,7 @@ import type { StorageEvents } from './storage.ts';
 
 const PAGES_PER_STEP = 1024;
 const SYNC_EVERY_MS = 10;
-const PIECE_BYTES = 256 * 1024;
+const PIECE_BYTES = 1024 * 1024;
 
 /** Releases the copy of a backup that nobody has read. */
 const unread = new FinalizationRegistry<FileExport>(copy => void copy.discard());

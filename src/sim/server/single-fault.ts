@@ -30,8 +30,7 @@ export async function runSingleFault(target: FaultTarget, episodes: Episodes): P
   let [count, isOver] = [0, false];
   const write = async (pod: Pod): Promise<void> => {
     // The remedy for a fault may be a rollout. A pod that it restarts is no sign of an outage.
-    if (pod.member === null && isRollingOut())
-      writes.succeeded(pod.node);
+    if (pod.member === null && isRollingOut()) writes.succeeded(pod.node);
     const key = `${PREFIX}${++count}`;
     const outcome = await pod.root?.put(key, '');
     if (outcome === undefined || 'error' in outcome) return;

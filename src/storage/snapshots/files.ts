@@ -16,7 +16,7 @@ import { OwnSnapshotWriter, ReceivedSnapshotWriter, type SnapshotTarget } from '
 
 export const SNAPSHOT_DIR: Path = 'snapshots';
 const COMPLETE = /^(\d{16})-(\d{1,16})\.snap$/;
-const READ_BYTES = 256 * 1024;
+const READ_BYTES = 1024 * 1024;
 /** Enough to hold the header of most snapshot files. */
 const HEAD_BYTES = 512;
 

@@ -17,6 +17,8 @@ import {
 } from './format.ts';
 
 const SYNC_EVERY_BYTES = 8 * 1024 * 1024;
+/** A large snapshot is written in portions of this size: each write waits for a turn of a busy event loop. */
+const WRITE_BYTES = 1024 * 1024;
 const CHECK_SPACE_EVERY_BYTES = 1024 * 1024;
 
 /** The temporary file that a snapshot is written to, and the operations that finish or remove it. */
@@ -130,6 +132,7 @@ export class OwnSnapshotWriter implements SnapshotWriter {
   async #flushBlock(start: number): Promise<void> {
     this.#crc = endSnapshotBlock(this.#out, start, this.#crc);
     this.#block = null;
+    if (this.#contentBytes > WRITE_BYTES && this.#out.length < WRITE_BYTES) return;
     await this.#file.append(this.#out.view());
     this.#out.reset();
   }

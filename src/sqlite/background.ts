@@ -3,10 +3,7 @@
 
 import { Worker } from 'node:worker_threads';
 import type { Row } from './database.ts';
-import type { Script } from './storage.ts';
-
-/** A checkpoint waits this long for readers. */
-const BUSY_MS = 100;
+import { BUSY_MS, type Script } from './storage.ts';
 
 const WORKER = `
 const { parentPort } = process.getBuiltinModule('node:worker_threads');

@@ -8,7 +8,7 @@ import { KontikiError, messageOf } from '../base/errors.ts';
 import { spareBytesOf } from '../storage/disk.ts';
 import { isDamage } from './failures.ts';
 import { type NativeDatabase, sqlite } from './native.ts';
-import type { StorageEvents } from './storage.ts';
+import { BUSY_MS, type StorageEvents } from './storage.ts';
 
 const PAGES_PER_STEP = 1024;
 const SYNC_EVERY_MS = 10;
@@ -24,7 +24,7 @@ export class FileExport {
   #isDiscarded = false;
 
   constructor(path: string, target: string, events: StorageEvents) {
-    const source = new (sqlite().DatabaseSync)(path, { readOnly: true });
+    const source = new (sqlite().DatabaseSync)(path, { readOnly: true, timeout: BUSY_MS });
     try {
       source.exec('BEGIN');
       checkRoom(path, Number(source.prepare('PRAGMA page_count').get()!['page_count']), source);

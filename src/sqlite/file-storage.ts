@@ -16,14 +16,12 @@ import { Connection } from './connection.ts';
 import { damagedError } from './failures.ts';
 import { FileExport } from './file-export.ts';
 import { sqlite } from './native.ts';
-import { type DatabaseStorage, replaceRecords, type StorageEvents } from './storage.ts';
+import { BUSY_MS, type DatabaseStorage, replaceRecords, type StorageEvents } from './storage.ts';
 
 export const DATABASE_FILE = 'state.sqlite';
 const DAMAGED_FILE = 'DAMAGED';
 /** The prefix of the files that a start deletes. */
 const TEMPORARY = 'temporary-';
-/** `sqlite3` takes a lock for a moment when it opens the file. */
-const BUSY_MS = 250;
 const SYNC_EVERY_BYTES = 8 * 1024 * 1024;
 
 const WRITER_SETTINGS = `

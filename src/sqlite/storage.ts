@@ -37,6 +37,9 @@ export interface StorageEvents {
   failed(error: unknown): void;
 }
 
+/** The wait for a lock. Every connection, also that of `sqlite3`, takes one for a moment when it opens or closes. */
+export const BUSY_MS = 250;
+
 export type Script = readonly (readonly [sql: string, ...values: SqlValue[]])[];
 
 export const CREATE_RECORDS = `CREATE TABLE IF NOT EXISTS ${RECORDS_TABLE} (name TEXT PRIMARY KEY, value BLOB NOT NULL)`;

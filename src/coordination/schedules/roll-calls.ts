@@ -6,6 +6,8 @@ import type { ScheduleTable } from './schedule-table.ts';
 import { type LastRun, lockNameOf, type Schedule } from './state.ts';
 
 const ROLL_CALL_MS = 5000;
+/** A node that leads again continues its interval, or frequent elections would put off every roll call. */
+const AFTER_ELECTION_MS = 1000;
 
 export class RollCalls {
   readonly #table: ScheduleTable;
@@ -26,8 +28,14 @@ export class RollCalls {
   check(leader: LeaderProposer, now: number): void {
     const { term } = leader;
     const { round } = this.#table.workers;
-    // Workers get the whole interval to answer, counted from when the roll call was applied under this leader.
-    const isSame = term === this.#seen.term && round === this.#seen.round;
+    // Workers get the whole interval to answer, counted from when this node first saw the roll call as the leader.
+    const isSame = round === this.#seen.round && this.#seen.term !== 0;
+    if (isSame && term !== this.#seen.term)
+      this.#seen = {
+        term,
+        round,
+        at: Math.max(this.#seen.at, now - ROLL_CALL_MS + AFTER_ELECTION_MS),
+      };
     if (isSame && now - this.#seen.at < ROLL_CALL_MS) return;
     this.#seen = { term, round, at: now };
     if (isSame && this.#isNeeded())

@@ -146,7 +146,7 @@ export function proofParts(isNight) {
       { KONTIKI_SEED: '1-500' },
     ]),
     combinations: part(40, BOTH, [...vitest('test/combination'), { KONTIKI_COMBINATIONS: 'all' }]),
-    sqlite: part(15, [...REPLICA, ...LIBRARY], vitest('test/sqlite/processes')),
+    sqlite: part(15, [...REPLICA, ...LIBRARY], vitest('test/sqlite/processes.long.test.ts')),
     limits: part(
       20,
       BOTH,

@@ -2,11 +2,13 @@ import { expect, test } from 'vitest';
 import { LockTable } from '../locks/lock-table.ts';
 import { RollCalls } from './roll-calls.ts';
 import { ScheduleTable } from './schedule-table.ts';
+import type { Workers } from './workers.ts';
 
 /** The time of the first roll call among two new workers; `termAt` is null while another node leads. */
 function firstRollCall(termAt: (now: number) => number | null): number | null {
   const table = new ScheduleTable();
-  for (const node of [1, 2]) table.workers.add({ node, session: 1, host: 'h', runsMax: null });
+  for (const node of [1, 2])
+    (table.workers as Workers).add({ node, session: 1, host: 'h', runsMax: null });
   const calls = new RollCalls(table, new LockTable());
   let first: number | null = null;
   for (let now = 0; now < 60_000; now += 100) {

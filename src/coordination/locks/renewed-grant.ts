@@ -102,7 +102,7 @@ export class RenewedGrant {
     this.#grantor.changed?.();
   }
 
-  /** @param instead A release that is under way already, and never rejects. */
+  /** @param instead A release that is already in flight. It never rejects. */
   release(instead?: Promise<void>): Promise<void> {
     this.#stopTimers();
     this.#released ??= instead ?? this.#grantor.release(this.#ttlMs);

@@ -2,7 +2,14 @@
 
 import { denialOf, deniedClauseIn, RECORDS_TABLE, trimStart } from './allowed-sql.ts';
 import type { Database, SqlParameters, Statement } from './database.ts';
-import { type NativeDatabase, type NativeStatement, sqlite } from './native.ts';
+import {
+  type NativeDatabase,
+  type NativeStatement,
+  resultCodeOf,
+  SQLITE_ERROR,
+  sqlite,
+} from './native.ts';
+import { UserStatement } from './user-statement.ts';
 
 const STATEMENTS_MAX = 500;
 /** A table whose rows would change if the given one is dropped. */
@@ -10,29 +17,31 @@ const CHILD_OF = `SELECT t.name FROM sqlite_schema t, pragma_foreign_key_list(t.
   WHERE t.type = 'table' AND k."table" = ?1 COLLATE NOCASE AND t.name <> ?1
     AND k.on_delete NOT IN ('NO ACTION', 'RESTRICT')`;
 
-/** Runs one of the user's statements. `sql` is its text, and `run` calls `ran` after each statement. */
-export type Guard = <T>(sql: string, run: (connection: Connection, ran: () => void) => T) => T;
+/** Runs one of the user's statements. `sql` is its text. */
+export type Guard = <T>(sql: string, run: (connection: Connection) => T) => T;
 
 export class Connection {
   readonly native: NativeDatabase;
   readonly #own = new Map<string, NativeStatement>();
   /** The user's statements, oldest first. */
-  readonly #users = new Map<string, NativeStatement>();
+  readonly #users = new Map<string, UserStatement>();
   /** SQLite prepares a statement again after a change of the schema, so this is set while one runs too. */
-  #isUsers = false;
+  #current: UserStatement | null = null;
   #denial: string | null = null;
-  /** The table that the statement being prepared would drop. */
-  #dropped: string | null = null;
 
   constructor(native: NativeDatabase) {
     this.native = native;
     const { constants } = sqlite();
     native.setAuthorizer((...action) => {
-      if (!this.#isUsers) return constants['SQLITE_OK']!;
+      const statement = this.#current;
+      if (statement === null) return constants['SQLITE_OK']!;
+      statement.forgetCheck();
       const [code, table] = action;
       if (code === constants['SQLITE_ANALYZE'] && table === RECORDS_TABLE)
         return constants['SQLITE_IGNORE']!;
-      if (code === constants['SQLITE_DROP_TABLE']) this.#dropped = table;
+      if (code === constants['SQLITE_DROP_TABLE']) statement.dropped = table;
+      if (code === constants['SQLITE_INSERT'] || code === constants['SQLITE_UPDATE'])
+        statement.writes(table!);
       const denial = denialOf(action);
       this.#denial ??= denial;
       return constants[denial === null ? 'SQLITE_OK' : 'SQLITE_DENY']!;
@@ -49,18 +58,13 @@ export class Connection {
     return statement;
   }
 
-  /** @param ran Called after each statement. */
-  execAsUser(sql: string, ran: () => void): void {
+  execAsUser(sql: string): void {
     checkText(sql);
-    for (const statement of this.#statementsIn(sql)) {
-      this.#asUser(() => statement.run());
-      ran();
-    }
+    for (const statement of this.#statementsIn(sql)) this.#run(statement, one => one.run());
   }
 
   runAsUser<T>(sql: string, run: (statement: NativeStatement) => T): T {
-    const statement = this.#users.get(sql) ?? this.#prepare(sql);
-    return this.#asUser(() => run(statement));
+    return this.#run(this.#users.get(sql) ?? this.#prepare(sql), run);
   }
 
   compiles(sql: string): boolean {
@@ -76,26 +80,38 @@ export class Connection {
     if (this.native.isOpen) this.native.close();
   }
 
-  #prepare(sql: string): NativeStatement {
+  #run<T>(statement: UserStatement, run: (statement: NativeStatement) => T): T {
+    try {
+      return this.#asUser(statement, () => run(statement.native));
+    } catch (error) {
+      if (resultCodeOf(error) === SQLITE_ERROR) statement.forgetCheck();
+      throw error;
+    } finally {
+      // Also after an error, because OR FAIL keeps the earlier rows.
+      if (this.native.isTransaction) statement.checkRowIds(this.native);
+    }
+  }
+
+  #prepare(sql: string): UserStatement {
     checkText(sql);
     const [statement] = this.#statementsIn(sql);
     // SQLite would ignore the rest.
-    if (!statement || trimStart(trimStart(sql).slice(statement.sourceSQL.length)) !== '')
+    if (!statement || trimStart(trimStart(sql).slice(statement.native.sourceSQL.length)) !== '')
       throw new Error('prepare() takes one statement. Use exec() for several.');
-    if (this.#dropped !== null) return statement;
+    if (statement.dropped !== null) return statement;
     if (this.#users.size === STATEMENTS_MAX) this.#users.delete(this.#users.keys().next().value!);
     this.#users.set(sql, statement);
     return statement;
   }
 
   /** Prepares each statement only when it is needed, because it may use what an earlier one creates. */
-  *#statementsIn(sql: string): Iterable<NativeStatement> {
+  *#statementsIn(sql: string): Iterable<UserStatement> {
     for (let rest = trimStart(sql); rest !== ''; ) {
-      this.#dropped = null;
-      const statement = this.#asUser(() => this.native.prepare(rest));
-      if (this.#dropped !== null) this.#checkDrop(this.#dropped);
+      const statement = new UserStatement();
+      statement.native = this.#asUser(statement, () => this.native.prepare(rest));
+      if (statement.dropped !== null) this.#checkDrop(statement.dropped);
       yield statement;
-      rest = trimStart(rest.slice(statement.sourceSQL.length));
+      rest = trimStart(rest.slice(statement.native.sourceSQL.length));
     }
   }
 
@@ -108,16 +124,15 @@ export class Connection {
     );
   }
 
-  #asUser<T>(run: () => T): T {
-    const wasUsers = this.#isUsers;
-    this.#isUsers = true;
+  #asUser<T>(statement: UserStatement, run: () => T): T {
+    this.#current = statement;
     this.#denial = null;
     try {
       return run();
     } catch (error) {
       throw this.#denial === null ? error : deniedError(this.#denial);
     } finally {
-      this.#isUsers = wasUsers;
+      this.#current = null;
     }
   }
 }
@@ -125,20 +140,40 @@ export class Connection {
 /** The user's view of whichever connection the guard chooses. A statement is prepared when it runs. */
 export function guardedDatabase(guard: Guard): Database {
   const prepare = (sql: string): Statement => {
-    const use =
-      <Method extends 'get' | 'all' | 'run'>(method: Method) =>
-      (...given: SqlParameters) =>
-        guard(sql, (connection, ran) => {
-          const parameters = bindable(given);
-          const result = connection.runAsUser(sql, one => one[method](...parameters));
-          ran();
-          return result as ReturnType<Statement[Method]>;
-        });
-    return { get: use('get'), all: use('all'), run: use('run') };
+    const use = <T>(
+      given: SqlParameters,
+      run: (one: NativeStatement, parameters: SqlParameters) => T,
+    ): T =>
+      guard(sql, connection => {
+        const parameters = bindable(given);
+        return connection.runAsUser(sql, one => run(one, parameters));
+      });
+    return {
+      get: (...given) => use(given, (one, parameters) => one.get(...parameters)),
+      all: (...given) => use(given, (one, parameters) => one.all(...parameters)),
+      run: (...given) => use(given, runExactly),
+    };
   };
-  const exec = (sql: string): void =>
-    guard(sql, (connection, ran) => connection.execAsUser(sql, ran));
+  const exec = (sql: string): void => guard(sql, connection => connection.execAsUser(sql));
   return { prepare: prepare as Database['prepare'], exec };
+}
+
+/** By default `node:sqlite` rounds a row id above 2^53. */
+function runExactly(
+  statement: NativeStatement,
+  parameters: SqlParameters,
+): ReturnType<Statement['run']> {
+  statement.setReadBigInts(true);
+  try {
+    const { changes, lastInsertRowid } = statement.run(...parameters);
+    const id = Number(lastInsertRowid);
+    return {
+      changes: Number(changes),
+      lastInsertRowid: Number.isSafeInteger(id) ? id : lastInsertRowid,
+    };
+  } finally {
+    statement.setReadBigInts(false);
+  }
 }
 
 /** `node:sqlite` takes a Date in first place for named parameters, and its versions differ in what else they accept. */

@@ -13,7 +13,8 @@ export interface Statement<R = Row> {
   /** Returns the first row. */
   get(...parameters: SqlParameters): R | undefined;
   all(...parameters: SqlParameters): R[];
-  run(...parameters: SqlParameters): { changes: number; lastInsertRowid: number };
+  /** `lastInsertRowid` is a bigint only above 2^53. */
+  run(...parameters: SqlParameters): { changes: number; lastInsertRowid: number | bigint };
 }
 
 export interface Database {

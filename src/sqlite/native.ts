@@ -8,7 +8,7 @@ export interface NativeStatement {
   readonly sourceSQL: string;
   get(...parameters: SqlParameters): Row | undefined;
   all(...parameters: SqlParameters): Row[];
-  run(...parameters: SqlParameters): { changes: number; lastInsertRowid: number };
+  run(...parameters: SqlParameters): { changes: number | bigint; lastInsertRowid: number | bigint };
   setReadBigInts(enabled: boolean): void;
 }
 

@@ -20,11 +20,12 @@ import {
   DELETE_RECORD,
   PUT_RECORD,
 } from './storage.ts';
+import { RowIdError } from './user-statement.ts';
 
 /** Gives last_insert_rowid() and changes() the same value on all nodes, whatever their connections did before. */
 const RESET_COUNTERS = `REPLACE INTO temp.${RECORDS_TABLE}_reset (rowid) VALUES (0)`;
-/** After the largest id, SQLite picks ids at random, or reports a full disk with AUTOINCREMENT. */
-const HUGE_ROW_ID = 'SELECT 1 WHERE last_insert_rowid() >= 9223000000000000000';
+/** Has a row if the database has tables, but not that of the records. */
+const IS_FOREIGN = `SELECT count(*) FROM sqlite_schema HAVING max(name = '${RECORDS_TABLE}') = 0`;
 const SET_UP = `
   PRAGMA temp_store = MEMORY;
   PRAGMA foreign_keys = ON;
@@ -57,7 +58,7 @@ export class Transactions {
   constructor(directory: string | null, host: TransactionsHost) {
     this.#host = host;
     const events = {
-      connected: (writer: Connection) => this.#setUp(writer),
+      connected: (writer: Connection) => this.#setUp(writer, directory),
       settle: () => this.#settle(),
       failed: (error: unknown) => void this.#fail(error),
     };
@@ -152,7 +153,11 @@ export class Transactions {
     await this.#storage.close();
   }
 
-  #setUp(writer: Connection): void {
+  #setUp(writer: Connection, directory: string | null): void {
+    if (writer.own(IS_FOREIGN).get() !== undefined) {
+      const text = `${directory}/${DATABASE_FILE} is a database that no node has made, so the other nodes would lack its rows. Move it away, and propose its rows as commands.`;
+      throw new KontikiError('STORAGE_MISMATCH', 'not-applied', text);
+    }
     writer.native.exec(SET_UP);
     replaceFunctions(writer.native, () => this.#context);
     this.schemaVersion = Number(writer.own('PRAGMA user_version').get()!['user_version']);
@@ -174,41 +179,34 @@ export class Transactions {
     if (this.#commandError !== null) outcome = { error: this.#commandError };
     this.#context = this.#commandError = null;
     this.#own(writer => {
-      if (isTrial || 'error' in outcome) writer.own('ROLLBACK TO command').run();
+      if (isTrial || 'error' in outcome) rollBack(writer);
       writer.own('RELEASE command').run();
     });
     if ('error' in outcome) throw outcome.error;
     return outcome.result;
   }
 
-  #write<T>(sql: string, run: (connection: Connection, ran: () => void) => T): T {
+  #write<T>(sql: string, run: (connection: Connection) => T): T {
     if (this.#context === null)
       throw invalid("a command's database can be used only until the command returns.");
     this.#check();
     const { writer } = this.#storage;
     try {
-      return run(writer, this.#checkRowId);
+      return run(writer);
     } catch (error) {
       if (isLocalError(error) || !writer.native.isTransaction) throw this.#fail(error);
-      this.#commandError ??= this.#host.explain(sql, error, this.#context);
+      this.#commandError ??=
+        error instanceof RowIdError ? error : this.#host.explain(sql, error, this.#context);
       throw this.#commandError ?? error;
     }
   }
 
-  readonly #checkRowId = (): void => {
-    if (this.#storage.writer.own(HUGE_ROW_ID).get() === undefined) return;
-    this.#commandError ??= new Error(
-      'an INTEGER PRIMARY KEY must be below 9,223,000,000,000,000,000.',
-    );
-    throw this.#commandError;
-  };
-
-  #read<T>(sql: string, run: (connection: Connection, ran: () => void) => T): T {
+  #read<T>(sql: string, run: (connection: Connection) => T): T {
     if (this.#context !== null)
       throw new Error('a command must use the database that it is given.');
     this.#settle();
     try {
-      return this.#storage.read(connection => run(connection, () => {}));
+      return this.#storage.read(run);
     } catch (error) {
       if (resultCodeOf(error) === SQLITE_READONLY)
         throw invalid("a read can't write to the database. Propose a command instead.");
@@ -264,4 +262,17 @@ export class Transactions {
     queueMicrotask(() => this.#host.failed(this.#failure));
     return this.#failure;
   }
+}
+
+/**
+ * A rollback does not reach a full-text table that the command has created, whose buffered rows would then fail the next
+ * command. Another savepoint makes the table write them first.
+ */
+function rollBack(writer: Connection): void {
+  try {
+    writer.own('SAVEPOINT buffers').run();
+  } catch (error) {
+    if (isLocalError(error)) throw error;
+  }
+  writer.own('ROLLBACK TO command').run();
 }

@@ -142,6 +142,63 @@ describe.skipIf(!HAS_SQLITE)('sqliteMachine()', { timeout: 120_000 }, () => {
     expect(cluster.nodes.map(node => node.report().error)).toEqual([null, null, null]);
   });
 
+  test('no statement can leave a row id after which SQLite picks random ones', async () => {
+    const { cluster, exec, all } = await start();
+    const MAX = '9223372036854775807';
+    await exec(`CREATE TABLE "a""b" (id INTEGER PRIMARY KEY AUTOINCREMENT);
+      CREATE TABLE w (id INTEGER PRIMARY KEY) WITHOUT ROWID; CREATE TABLE p (k UNIQUE);
+      CREATE TABLE c (id INTEGER PRIMARY KEY REFERENCES p (k) ON UPDATE CASCADE);
+      INSERT INTO t (id) VALUES (1); INSERT INTO "a""b" VALUES (1);
+      INSERT INTO p VALUES (1); INSERT INTO c VALUES (1)`);
+    for (const sql of [
+      `UPDATE t SET id = ${MAX}`,
+      `UPDATE p SET rowid = ${MAX}`,
+      `UPDATE p SET k = ${MAX}`,
+      `INSERT INTO t (id) VALUES (1) ON CONFLICT DO UPDATE SET id = ${MAX}`,
+      `INSERT INTO t (id) VALUES (${MAX}), (NULL)`,
+      `INSERT OR FAIL INTO t (id) VALUES (${MAX}), (2), (2)`,
+      `INSERT INTO "a""b" VALUES (${MAX}), (NULL)`,
+      `UPDATE sqlite_sequence SET seq = ${MAX}`,
+      `INSERT INTO search (rowid) VALUES (${MAX})`,
+    ]) {
+      await expect(exec(sql), sql).rejects.toThrow(/must be below/);
+      await expect(all(sql), sql).rejects.toThrow(/must be below/);
+    }
+    // A cached statement follows the schema.
+    const insert = `REPLACE INTO w VALUES (${MAX})`;
+    await all(insert);
+    await exec('CREATE TRIGGER g AFTER INSERT ON w BEGIN INSERT INTO "a""b" VALUES (new.id); END');
+    await expect(all(insert)).rejects.toThrow(/must be below/);
+    await exec('DROP TRIGGER g; DROP TABLE "a""b"');
+    await all(insert);
+    await exec('DROP TABLE w');
+    await expect(all(insert)).rejects.toThrow(/no such table: w/);
+    expect(cluster.nodes.map(node => node.report().error)).toEqual([null, null, null]);
+  });
+
+  test('a row id above 2^53 is not rounded', async () => {
+    const { cluster } = await start();
+    const sql = 'INSERT INTO t (id) VALUES (1234567890123456789)';
+    const { lastInsertRowid } = await cluster.propose({ type: 'run', sql });
+    expect(lastInsertRowid).toBe(1234567890123456789n);
+  });
+
+  test.each(['fts5', 'fts4'])('a new %s table with rows can be rolled back', async module => {
+    const { cluster, exec, everywhere } = await start();
+    const create = `CREATE VIRTUAL TABLE f USING ${module}(v); INSERT INTO f VALUES ('fox')`;
+    const leader = await cluster.leader();
+    await expect(exec(`${create}; oops`)).rejects.toMatchObject({ code: 'REFUSED' });
+    const batch = [`${create}; INSERT INTO child VALUES (7)`, create].map(sql =>
+      leader.propose({ type: 'exec', sql }),
+    );
+    expect(await cluster.run(Promise.allSettled(batch))).toMatchObject([
+      { reason: { code: 'REFUSED' } },
+      { status: 'fulfilled' },
+    ]);
+    const found = await everywhere("SELECT v FROM f WHERE f MATCH 'fox'");
+    expect(found).toEqual(Array(3).fill([{ v: 'fox' }]));
+  });
+
   test('tables can be renamed, and full-text search works in commands and reads', async () => {
     const { exec, everywhere } = await start();
     await exec("ALTER TABLE t RENAME TO u; INSERT INTO search VALUES ('red fox'), ('blue whale')");

@@ -1,7 +1,10 @@
 // Migrations and new commands of a SQLite state machine, in rolling updates on real files.
 
+import { mkdirSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { type Database, type SqliteContext, sqliteMachine } from '../../src/sqlite/index.ts';
+import { sqlite } from '../../src/sqlite/native.ts';
 import { until } from '../support/process-wait.ts';
 import {
   balances,
@@ -132,8 +135,33 @@ describe.skipIf(!HAS_SQLITE)('migrations', { timeout: 180_000 }, () => {
     await expect(cluster.node(2).propose(NOTE, SOON)).rejects.toThrow(/migration 2 fails/);
     expect(await cluster.node(2).propose(TRANSFER)).toBe(98);
     cluster.machine = bankWithNotes;
+    cluster.log.length = 0;
     for (const id of [1, 2, 3]) await cluster.restart(id);
     expect(await cluster.node(2).propose(NOTE)).toBe(1);
+    expect(cluster.log.filter(line => /^1 migration 2 fails/.test(line))).toEqual([]);
+  });
+
+  test('a migration that fails after it has filled a full-text index stops no node', async () => {
+    const cluster = new FileCluster({}, [1]);
+    await cluster.startAll();
+    await cluster.fill(0);
+    await cluster.stop();
+    const failing = `CREATE VIRTUAL TABLE f USING fts5(id); INSERT INTO f SELECT id FROM accounts;
+      UPDATE accounts SET balance = -1`;
+    cluster.machine = () => bankWithNotes(failing);
+    const node = await cluster.start(1);
+    expect(await node.propose(TRANSFER)).toBe(99);
+    expect(cluster.log.join()).toMatch(/migration 2 fails: CHECK/);
+  });
+
+  test('a database that no node has made is refused, because the other nodes lack its rows', async () => {
+    const cluster = new FileCluster({}, [1]);
+    mkdirSync(dirname(cluster.file(1)), { recursive: true });
+    const mine = new (sqlite().DatabaseSync)(cluster.file(1));
+    mine.exec('CREATE TABLE mine (v)');
+    await expect(cluster.start(1)).rejects.toThrow(/STORAGE_MISMATCH.*no node has made/);
+    expect(mine.prepare('SELECT name FROM sqlite_schema').all()).toEqual([{ name: 'mine' }]);
+    mine.close();
   });
 
   test('an old command that needs the new schema stops the updated node, and no node diverges', async () => {

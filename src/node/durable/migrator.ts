@@ -239,12 +239,13 @@ export class Migrator implements Gate {
   }
 
   #report(): void {
-    const { migrations, failure } = this.#schema.applied;
+    const { migrations } = this.#schema.applied;
+    const failure = this.#schema.ownFailure;
     const before = this.#reported;
     this.#reported = { count: migrations.length, failure };
     if (migrations.length > (before?.count ?? Number.POSITIVE_INFINITY))
       this.#host.log('info', `the schema has reached migration ${migrations.length}`);
-    if (this.#schema.isBehindProgram && failure !== undefined && failure !== before?.failure)
+    if (failure !== undefined && failure !== before?.failure)
       this.#host.failed(`${failure}. It has changed nothing.`);
   }
 
@@ -253,12 +254,11 @@ export class Migrator implements Gate {
   }
 
   #reason(): string {
-    const { failure } = this.#schema.applied;
     const lacking = this.#schema.lacking(this.#members());
     if (!this.#host.isSupported()) return "the cluster's upgrade to Kontiki 0.6 is not finished";
     if (lacking.length > 0 && !this.#schema.isEmpty)
       return `node ${lacking.join(', ')} has not started with the same migrations and commands`;
-    return failure ?? 'the leader has not proposed it yet';
+    return this.#schema.ownFailure ?? 'the leader has not proposed it yet';
   }
 
   #timeoutError(): KontikiError {

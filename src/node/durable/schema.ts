@@ -121,8 +121,17 @@ export class SchemaTable {
   }
 
   /** Whether the migrations of this step have failed before. */
-  hasFailed({ migrations }: Step): boolean {
+  hasFailed({ migrations }: Pick<Step, 'migrations'>): boolean {
     return this.#applied.failed === checksumOf(migrations.join(';'));
+  }
+
+  /** Why the last attempt has failed, unless this program has corrected its migrations. */
+  get ownFailure(): string | undefined {
+    const { migrations, failure } = this.#applied;
+    if (failure === undefined) return undefined;
+    const pending = this.machine.migrations.slice(migrations.length);
+    const isOwn = pending.some((_, i) => this.hasFailed({ migrations: pending.slice(0, i + 1) }));
+    return isOwn ? failure : undefined;
   }
 
   /** Throws if a state with this bookkeeping has a migration that the program lacks. */

@@ -311,6 +311,7 @@ const COMBINED_COMMANDS: readonly CombinedCommand[] = [
   { do: 'dueMany', commands: [{ do: 'due', name: 's', term: 1, from: 2, until: 4, times: [3] }] },
   { do: 'take', name: 's', id: '1/a', ttlMs: 1000, due: 3, attempts: 0, node: 1, start },
   { do: 'finish', name: 's', token: 2, due: 3, end: 'failed', error: 'e', report },
+  { do: 'untake', name: 's', id: '1/a' },
 ];
 
 const BINARY_LOCK_COMMANDS: readonly InternalCommand[] = [

@@ -63,6 +63,18 @@ test('after its lock has expired, a take is not renewed and its run can not fini
   expect([apply(TAKE), apply(finishOf(3)), tokens()]).toEqual([0, false, [3, 0]]);
 });
 
+test('an untake gives back the run and the lock of its own take only, and a delayed take then begins nothing', () => {
+  const untake = { do: 'untake', name: 's', id: TAKE.id } as const;
+  apply(TAKE);
+  apply({ ...untake, id: '2/b' });
+  expect([tokens(), tables.locks.isEmpty]).toEqual([[3, 0], false]);
+  apply(untake);
+  expect([apply(TAKE), tokens(), tables.locks.isEmpty]).toEqual([0, [0, 0], true]);
+  const token = apply({ ...TAKE, id: '1/c' }) as number;
+  apply(untake);
+  expect([tokens(), tables.locks.holder('schedules/s')?.token]).toEqual([[token, 0], token]);
+});
+
 test('a finish releases the lock of a schedule that was removed', () => {
   apply(TAKE);
   apply({ do: 'remove', name: 's' });

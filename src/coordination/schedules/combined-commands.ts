@@ -11,6 +11,7 @@ import { currentRun, lockNameOf, type RunStart } from './state.ts';
 export type CombinedCommand =
   | { readonly do: 'dueMany'; readonly commands: readonly DueCommand[] }
   | TakeCommand
+  | UntakeCommand
   /** An `end` that also releases the schedule's lock. */
   | (Omit<EndCommand, 'do'> & { readonly do: 'finish' });
 
@@ -28,12 +29,22 @@ export interface TakeCommand extends Pick<LockClaim, 'id' | 'ttlMs'> {
   readonly start: RunStart;
 }
 
+/** Gives back the run and the lock of a `take`, if it has got them. Its node may never have learned the token. */
+interface UntakeCommand extends Pick<TakeCommand, 'name' | 'id'> {
+  readonly do: 'untake';
+}
+
 interface Tables {
   readonly locks: LockTable;
   readonly schedules: ScheduleTable;
 }
 
-const KINDS: ReadonlySet<string> = new Set<CombinedCommand['do']>(['dueMany', 'take', 'finish']);
+const KINDS: ReadonlySet<string> = new Set<CombinedCommand['do']>([
+  'dueMany',
+  'take',
+  'untake',
+  'finish',
+]);
 
 export function isCombined({ kind, order }: { kind: string; order?: object }): boolean {
   return kind === 'schedule' && KINDS.has((order as CombinedCommand).do);
@@ -53,6 +64,8 @@ export function applyScheduleCommand(
       return true;
     case 'take':
       return take(tables, entry, command);
+    case 'untake':
+      return untake(tables, entry, command);
     case 'finish':
       return finish(tables, entry, { ...command, do: 'end' });
     default:
@@ -67,10 +80,20 @@ function take({ locks, schedules }: Tables, entry: LogId, command: TakeCommand):
     return locks.apply(entry, { do: 'renew', name: lock, id }) as number;
   const run = currentRun(schedules.get(name));
   if (run?.token !== 0 || run.due !== command.due || run.attempt !== command.attempts) return 0;
+  // A delayed copy must not begin a run that was given back.
+  if (run.taken?.request === id) return 0;
   const claim = { do: 'claim', name: lock, id, ttlMs, host: start.host } as const;
   const token = locks.apply(entry, claim) as number;
   schedules.apply(entry, { do: 'begin', name, token, node, start, request: id }, () => true);
   return token;
+}
+
+function untake({ locks, schedules }: Tables, entry: LogId, { name, id }: UntakeCommand): boolean {
+  const taken = schedules.get(name)?.runs[0]?.taken;
+  if (taken?.request === id)
+    schedules.apply(entry, { do: 'unbegun', name, token: taken.token }, () => true);
+  locks.apply(entry, { do: 'release', name: lockNameOf(name), id });
+  return true;
 }
 
 function finish({ locks, schedules }: Tables, entry: LogId, end: EndCommand): boolean {

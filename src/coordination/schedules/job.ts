@@ -178,14 +178,13 @@ export class Job {
     if (!this.#wantsLock(this.#schedule) || !taker.mayTake(name, ttlMs) || !slots.take(this))
       return null;
     this.#isRunning = true;
-    const lock = await taker.take(name, ttlMs, () => this.#isOpen);
+    const mayRetry = () => this.#isOpen;
+    const lock = await taker.take(name, ttlMs, mayRetry);
     if (isHeld(lock)) {
       const finish: Finish = end => taker.finish(lock, end, ttlMs);
       return withLock(lock, this.runner.signal, held => this.#runAll(held, ttlMs, finish));
     }
-    const token = taker.tokenOf(name, lock);
-    if (token !== null) await this.runner.giveBack(token, ttlMs);
-    await lock.release();
+    await taker.untake(name, lock, ttlMs, mayRetry);
     this.#isRunning = false;
     // Another node may have the run, and waiting for its lock needs no slot.
     this.serve();

@@ -40,10 +40,15 @@ export class RunTaker {
     return locks.take(lockNameOf(name), ttlMs, claim, mayRetry);
   }
 
-  /** The token under which take() has begun a run, even if the lock has expired since; null if it has begun none. */
-  tokenOf(name: string, { id }: TakenLock): number | null {
-    const taken = this.#parts.table.get(name)?.runs[0]?.taken;
-    return taken?.request === id ? taken.token : null;
+  /** Undoes a take() whose lock is not held. It may have begun the run even so, which would count as a crash. */
+  untake(name: string, lock: TakenLock, ttlMs: number, mayRetry: () => boolean): Promise<void> {
+    const { clock, propose } = this.#parts;
+    const attempt = () => propose<boolean>({ do: 'untake', name, id: lock.id }, ttlMs);
+    const untaken = (async () => {
+      while ((await proposeWithin(clock, ttlMs, attempt)) === null && mayRetry());
+    })();
+    lock.releasedBy(untaken);
+    return untaken;
   }
 
   /** Commits the end of the run and releases the lock. Resolves as proposeWithin() does. */

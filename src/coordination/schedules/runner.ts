@@ -136,7 +136,7 @@ export class Runner {
   }
 
   /** A claim that is not given back counts as a crash. This needs no lock, so it outlasts an outage of any length. */
-  async giveBack(token: number, ttlMs: number): Promise<void> {
+  async #giveBack(token: number, ttlMs: number): Promise<void> {
     const command = { do: 'unbegun', name: this.#parts.name, token } as const;
     while ((await this.#propose(command, ttlMs)) === null && !this.isStopping);
   }
@@ -177,7 +177,7 @@ export class Runner {
     const mayBegin = isTaken && !this.isStopping && !lock.signal.aborted && isHeld(lock);
     if (mayBegin && run !== undefined && run.isCancelled !== true && this.isFor(table.get(name)))
       return this.#adopt(run, table.get(name)!);
-    if (isTaken === null || table.wasTaken(held)) await this.giveBack(lock.token, ttlMs);
+    if (isTaken === null || table.wasTaken(held)) await this.#giveBack(lock.token, ttlMs);
     return null;
   }
 

@@ -2,10 +2,12 @@
 
 import { afterEach, expect, test, vi } from 'vitest';
 import { NodeCluster } from '../../../test/support/node-cluster.ts';
+import { bootstrapInFormat } from '../../../test/support/older-format.ts';
 import type { ScheduleOptions } from '../../coordination/schedules/definition.ts';
 import { RunTaker } from '../../coordination/schedules/run-taker.ts';
 import { Runner } from '../../coordination/schedules/runner.ts';
 
+const IDS = [1, 2, 3];
 const TTL_MS = 1000;
 let cluster: NodeCluster;
 
@@ -15,9 +17,14 @@ afterEach(async () => {
 });
 
 /** Only one follower has the function. It is isolated during each of its first claims. */
-async function start(crashed: NonNullable<ScheduleOptions['crashed']>, outages: number) {
+async function start(
+  crashed: NonNullable<ScheduleOptions['crashed']>,
+  outages: number,
+  formats = 7,
+) {
+  bootstrapInFormat(formats);
   cluster = new NodeCluster();
-  await cluster.found(1, 2, 3);
+  for (const id of IDS) await cluster.start(id, { with: IDS, options: { finishUpgrade: false } });
   const { clock, network } = cluster;
   const leader = await cluster.leader();
   const follower = cluster.node((leader.id % 3) + 1);
@@ -39,13 +46,14 @@ async function start(crashed: NonNullable<ScheduleOptions['crashed']>, outages: 
     if (finish === undefined) onClaim();
     return runNext.apply(this, args);
   });
+  const claimed = (claim: number) => clock.until(() => claims === claim);
   const outage = async (claim: number) => {
-    await clock.until(() => claims === claim);
+    await claimed(claim);
     await clock.advance(5 * TTL_MS);
     const [info] = await cluster.run(leader.schedules.list());
     expect([info!.running?.node, attempts]).toEqual([follower.id, []]);
   };
-  return { follower, handle, attempts, outage };
+  return { leader, follower, handle, attempts, options, claimed, outage };
 }
 
 test.each([
@@ -66,4 +74,22 @@ test.each(['stop', 'close'])('%s() does not wait for the end of the outage', asy
   await outage(1);
   const ended = call === 'stop' ? handle.stop() : follower.close();
   await expect(cluster.run(ended, 2.2 * TTL_MS)).resolves.toBeUndefined();
+});
+
+test.each([
+  [6, 'stop'],
+  [6, 'close'],
+  [7, 'stop'],
+  [7, 'close'],
+])('in format %i, %s() gives back a run whose claim has no answer', async (formats, call) => {
+  const { leader, follower, handle, attempts, options, claimed } = await start('skip', 1, formats);
+  await claimed(1);
+  await cluster.clock.advance(10);
+  const ended = call === 'stop' ? handle.stop() : follower.close();
+  await cluster.clock.advance(TTL_MS / 2);
+  cluster.network.healAll();
+  await cluster.run(ended);
+  leader.schedule('job', options, run => attempts.push(run.attempt));
+  await cluster.clock.advance(10 * TTL_MS);
+  expect(attempts).toEqual([1]);
 });

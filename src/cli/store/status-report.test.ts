@@ -138,7 +138,7 @@ describe('the problems', () => {
 describe('the sentence', () => {
   test('a healthy cluster says how many it can lose', () => {
     expect(formatStatus(HEALTHY, assess(HEALTHY), NO_STYLE)).toBe(
-      `● HEALTHY  writes ok · reads ok · can lose 1 of 3     term 14 · revision 88,412 · seen by 10.0.0.1:2379
+      `● HEALTHY  writes ok · reads ok · can lose 1 of 3     term 14 · revision 88412 · seen by 10.0.0.1:2379
 
 MEMBER  ROLE      STATE  APPLIED  LAG  TOOK  DB       VERSION  ENDPOINT
 a       leader    ok     102,931  0    1 ms  212 MiB  3.6.14   10.0.0.1:2379
@@ -151,7 +151,7 @@ c       follower  ok     102,377  554  1 ms  212 MiB  3.6.14   10.0.0.3:2379
 
   test('a degraded one names who does not answer, why, and what one more failure means', () => {
     expect(formatStatus(DEGRADED, assess(DEGRADED), NO_STYLE)).toBe(
-      `◐ DEGRADED  writes ok · reads ok · can lose 0 more     term 14 · revision 88,412 · seen by 10.0.0.1:2379
+      `◐ DEGRADED  writes ok · reads ok · can lose 0 more     term 14 · revision 88412 · seen by 10.0.0.1:2379
   c does not answer (connection refused).
   One more failure stops writes.
 

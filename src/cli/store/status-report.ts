@@ -130,7 +130,8 @@ export function healthLabel(health: ClusterHealth, style: Style): string {
 /** Formats the summary line, the reasons and the member table for a terminal. */
 export function formatStatus(view: ClusterView, assessment: Assessment, style: Style): string {
   const { health, term, revision, reasons, notices } = assessment;
-  const where = `term ${formatCount(term)} · revision ${formatCount(revision)} · seen by ${view.seenBy}`;
+  // The revision has no commas, because it is copied into `compact` and `--rev`.
+  const where = `term ${formatCount(term)} · revision ${revision} · seen by ${view.seenBy}`;
   const lines = [`${healthLabel(health, style)}  ${abilities(assessment)}     ${style.dim(where)}`];
   for (const reason of reasons) lines.push(`  ${reason}`);
   for (const notice of notices) lines.push(`  ${style.yellow('Warning')}  ${notice}`);

@@ -46,6 +46,8 @@ const FOLLOWER_SCAN_MS = 5000;
 /** The shortest interval between scans, however many entries change the table. */
 const SCAN_MS_MIN = 20;
 export const CALENDARS_PER_TURN = 128;
+/** The most due times in one log entry. A node can yield to its event loop only between entries. */
+const DUE_TIMES_PER_ENTRY = 32;
 /** The most proposals in flight. Further schedules wait for a later scan. */
 const PROPOSALS_MAX = 1024;
 /** Wake times before all real ones. Proposals in flight come first, so that they count towards the limit. */
@@ -195,12 +197,16 @@ export class DueTimeAnnouncer {
     );
   }
 
-  /** The due times that were announced in one turn of the event loop share a log entry. */
+  /** The due times that were announced in one turn of the event loop share log entries. */
   #proposeAnnounced(): void {
-    const commands = this.#announced.splice(0);
-    if (commands.length > 1 && this.#parts.canCombine())
-      this.#leader?.propose({ kind: 'schedule', order: { do: 'dueMany', commands } });
-    else for (const order of commands) this.#leader?.propose({ kind: 'schedule', order });
+    while (this.#announced.length > 0) {
+      const commands = this.#announced.splice(
+        0,
+        this.#parts.canCombine() ? DUE_TIMES_PER_ENTRY : 1,
+      );
+      const order = commands.length > 1 ? ({ do: 'dueMany', commands } as const) : commands[0]!;
+      this.#leader?.propose({ kind: 'schedule', order });
+    }
   }
 
   /** Null when this node can't parse the schedule, which a node with a newer release has stored. */

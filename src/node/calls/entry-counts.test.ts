@@ -34,7 +34,7 @@ async function entriesOf(work: () => Promise<unknown>): Promise<{ do: string; by
 }
 
 test.each([
-  [7, { dueMany: 2, take: 100, finish: 100 }],
+  [7, { dueMany: 4, take: 100, finish: 100 }],
   [6, { due: 100, claim: 100, begin: 100, end: 100, release: 100 }],
 ])(
   'in format %i, 100 jobs that are due together take these entries: %o',

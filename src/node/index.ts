@@ -113,9 +113,9 @@ export {
 } from './machine/state-machine.ts';
 export { KontikiNode, type ProposeOptions } from './node.ts';
 export type { Health, HealthWithVerdict } from './observed/health.ts';
+export type { LeaderChange } from './observed/leader-listeners.ts';
 export type { LeaderEvent, ProposeEvent } from './observed/meter.ts';
 export { type Metrics, OPEN_METRICS_TYPE, openMetrics } from './observed/metrics.ts';
 export type { RunEndEvent, RunStartEvent, ScheduleMetrics } from './observed/schedule-meter.ts';
 export { type RecoverOptions, recoverCluster } from './recover-cluster.ts';
-export type { LeaderChange } from './runtime.ts';
 export { Readiness, type ReadinessOptions, readiness } from './system-readiness.ts';

@@ -50,10 +50,11 @@ import type {
 } from './machine/state-machine.ts';
 import type { HealthWithVerdict } from './observed/health.ts';
 import type { Inspector } from './observed/inspector.ts';
+import type { LeaderChange } from './observed/leader-listeners.ts';
 import { type Metrics, metricsOf } from './observed/metrics.ts';
 import type { ScheduleMetrics } from './observed/schedule-meter.ts';
 import type { NodeParts } from './parts.ts';
-import { type LeaderChange, NodeRuntime } from './runtime.ts';
+import { NodeRuntime } from './runtime.ts';
 
 export interface ProposeOptions extends CallOptions {
   /**
@@ -163,7 +164,8 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
   get locks(): LockControl {
     const reader = this.#runtime.replica.guest ?? this.driver;
     return {
-      list: () => this.#runtime.readOn(reader, () => listLocks(this.#runtime.machine.locks), {}),
+      list: () =>
+        this.#runtime.access.readOn(reader, () => listLocks(this.#runtime.machine.locks), {}),
     };
   }
 
@@ -201,7 +203,7 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
 
   /** Returns the replicated map with this name, shared by all nodes. Meant for settings and other small values. */
   map<T>(name: string): SharedMap<T> {
-    return this.#runtime.map(name);
+    return this.#runtime.access.map(name);
   }
 
   /**
@@ -210,7 +212,7 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
    */
   read<T>(query: (machine: M) => T, options: CallOptions = {}): Promise<T> {
     warnOfUnknown(options, READ_OPTIONS, 'read()', this.#runtime.warn);
-    return this.#runtime.read(query, options);
+    return this.#runtime.access.read(query, options);
   }
 
   /**
@@ -284,7 +286,7 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
 
   /** Calls the listener on every leader change. Returns a function that unsubscribes it. */
   onLeaderChange(listener: (change: LeaderChange) => void): () => void {
-    return this.#runtime.onLeaderChange(listener);
+    return this.#runtime.leaderListeners.add(listener);
   }
 
   /** Transfers leadership, and resolves once `to` is the leader. Call this on the current leader. */

@@ -2,33 +2,27 @@
 // class connects, starts and stops them; KontikiNode is the application's interface to it.
 
 import { type CallOptions, call } from '../base/call.ts';
-import type { Clock, InContext, Random } from '../base/clock.ts';
-import { contextOf, wallOf } from '../base/clock.ts';
-import { type KontikiError, messageOf } from '../base/errors.ts';
+import type { Clock, Random } from '../base/clock.ts';
+import { wallOf } from '../base/clock.ts';
+import type { KontikiError } from '../base/errors.ts';
 import type { Codec } from '../base/json-codec.ts';
 import type { ServiceStatus } from '../base/member-status.ts';
-import type { Propose } from '../coordination/host.ts';
 import { listLocks } from '../coordination/locks/lock-list.ts';
 import { Locks } from '../coordination/locks/log-locks.ts';
-import { logMap } from '../coordination/maps/log-map.ts';
-import { SharedMap } from '../coordination/maps/shared-map.ts';
 import { CronWarnings } from '../coordination/schedules/cron-warnings.ts';
 import { Schedules } from '../coordination/schedules/log-schedules.ts';
 import { supports } from '../members/features.ts';
-import type { NodeId } from '../raft/types.ts';
 import type { Driver } from '../replica/driver/driver.ts';
-import type { DriverEvents } from '../replica/driver/driver-types.ts';
 import { startError } from '../replica/driver/errors.ts';
 import { handOver } from '../replica/hand-over.ts';
-import { withWaitReason } from '../replica/members/membership.ts';
 import type { NodeDriver, NodeReplica, ReplicaEvents } from '../replica/replica.ts';
 import { type Backup, type BackupCallOptions, dueTimes } from './backups/options.ts';
 import { takeBackup } from './backups/take-backup.ts';
 import { LAST_BACKUP, TimedBackups } from './backups/timed-backups.ts';
 import { ChangeFeed } from './calls/change-feed.ts';
 import { FormatGate } from './calls/format-gate.ts';
-import { withRemoteReads } from './calls/remote-map.ts';
-import { encodeMapValue, leaderProposer, proposerFor, TypedDriver } from './calls/typed-driver.ts';
+import { StateAccess } from './calls/state-access.ts';
+import { leaderProposer, proposerFor, TypedDriver } from './calls/typed-driver.ts';
 import { Announcer } from './consistency/announcer.ts';
 import { DurableMachine } from './durable/durable-machine.ts';
 import { Migrator } from './durable/migrator.ts';
@@ -44,16 +38,11 @@ import type { NewerState } from './machine/state-version.ts';
 import { TypedMachine } from './machine/typed-machine.ts';
 import { type HealthWithVerdict, healthOf, withVerdict } from './observed/health.ts';
 import type { Inspector } from './observed/inspector.ts';
+import { LeaderListeners } from './observed/leader-listeners.ts';
 import { Meter } from './observed/meter.ts';
 import { NodeMonitor } from './observed/node-monitor.ts';
 import { ScheduleMeter } from './observed/schedule-meter.ts';
 import type { NodeParts } from './parts.ts';
-
-export interface LeaderChange {
-  /** The leader's id, or 0 if no leader is known. */
-  readonly leader: NodeId;
-  readonly term: number;
-}
 
 /** Keeps locks and schedules from advancing the replicated clock when the replica does that itself. */
 const FOLLOWER = { isLeader: false, term: 0, propose() {} };
@@ -88,9 +77,10 @@ export class NodeRuntime<M extends AnyStateMachine> {
   #hasEvictedKey = false;
   readonly command: Codec<unknown>;
   readonly changes: ChangeFeed<CommandOf<M>, ResultOf<M>>;
+  readonly access: StateAccess<M>;
+  readonly leaderListeners: LeaderListeners;
   #closing: Promise<void> | null = null;
   #hasEnded = false;
-  readonly #leaderListeners = new Map<(change: LeaderChange) => void, InContext>();
 
   constructor(parts: NodeParts<M>) {
     const { machine, codecs, clock } = parts;
@@ -104,6 +94,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
     const result = (codecs.result as Codec<unknown> | undefined) ?? jsonCodec;
     this.changes = new ChangeFeed(this.command, result);
     const { log, skipCommands, devChecks } = parts;
+    this.leaderListeners = new LeaderListeners(clock, log);
     const now = () => clock.now();
     const version = machine.commandVersion ?? 1;
     this.announcer = new Announcer({ ...parts, version });
@@ -126,7 +117,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
     this.#durable = durable ?? null;
     this.machine = durable ?? new TypedMachine(machine, codecs, settings);
     this.timedBackups = this.#createTimedBackups(parts);
-    this.replica = parts.createReplica(this.machine, this.#replicaEvents(log));
+    this.replica = parts.createReplica(this.machine, this.#replicaEvents());
     this.driver = this.replica.driver;
     const gate = new FormatGate({
       ...parts,
@@ -138,6 +129,12 @@ export class NodeRuntime<M extends AnyStateMachine> {
     this.commands = new TypedDriver(this.driver, result, clock, this.#migrator ?? gate);
     const isBinary = () => supports(this.replica.membership.formats, 'binaryCommands');
     const propose = proposerFor(this.commands, sink => this.meter.timed(sink), isBinary);
+    this.access = new StateAccess({
+      ...{ clock, propose, machine: this.machine, replica: this.replica },
+      migrator: this.#migrator,
+      logError: this.#logError,
+      hasEnded: () => this.#hasEnded,
+    });
     const canBatch = () => supports(this.replica.membership.formats, 'batchedRenewals');
     const host = () =>
       supports(this.replica.membership.formats, 'nodeNames') ? parts.name : undefined;
@@ -145,7 +142,8 @@ export class NodeRuntime<M extends AnyStateMachine> {
     const { locks, schedules: table } = this.machine;
     this.locks = new Locks({ ...parts, propose, canBatch, host, delay, table: locks });
     this.scheduleMeter = new ScheduleMeter(parts, table);
-    const read = <R>(query: () => R) => this.readOn(this.replica.guest ?? this.driver, query, {});
+    const read = <R>(query: () => R) =>
+      this.access.readOn(this.replica.guest ?? this.driver, query, {});
     this.schedules = new Schedules({
       ...parts,
       propose,
@@ -213,55 +211,8 @@ export class NodeRuntime<M extends AnyStateMachine> {
     );
   }
 
-  map<T>(name: string): SharedMap<T> {
-    const write = proposerFor(this.commands, sink => this.meter.timed(sink));
-    const propose: Propose = (command, options) =>
-      withWaitReason(this.replica.membership, write(command, options));
-    const host = { table: this.machine.maps, propose, clock: this.clock };
-    const read = <R>(query: () => R, options: CallOptions) => this.read(query, options);
-    const isFetching = () => !this.#hasEnded && this.replica.guest?.fetchState() === true;
-    const store = logMap(
-      { ...host, encode: encodeMapValue, read, isFetching, warn: this.#logError },
-      name,
-    );
-    const { client } = this.replica;
-    return new SharedMap<T>(
-      client ? withRemoteReads(store, { ...host, ...client }, name) : store,
-      name,
-    );
-  }
-
-  read<T>(query: (machine: M) => T, options: CallOptions = {}): Promise<T> {
-    this.replica.guest?.fetchState();
-    const read = (options: CallOptions) => this.readOn(this.driver, query, options);
-    return this.#migrator === null ? read(options) : this.#migrator.read(read, options);
-  }
-
-  async readOn<T>(
-    reader: Pick<NodeDriver, 'read'>,
-    query: (machine: M) => T,
-    options: CallOptions,
-  ): Promise<T> {
-    const inContext = contextOf(this.clock);
-    const answer = call<T>(options, 'not-applied', sink => {
-      const ready = () => {
-        try {
-          sink.applied(
-            inContext(() => query(this.machine.user)),
-            0,
-            0,
-          );
-        } catch (error) {
-          sink.failed(error);
-        }
-      };
-      reader.read({ ready, failed: error => sink.failed(error) }, options.timeoutMs);
-    });
-    return withWaitReason(this.replica.membership, answer);
-  }
-
   backup(options: BackupCallOptions = {}): Promise<Backup> {
-    const read = <R>(query: () => R, options: CallOptions) => this.read(query, options);
+    const read = <R>(query: () => R, options: CallOptions) => this.access.read(query, options);
     const parts = { machine: this.machine, replica: this.replica, clock: this.clock };
     return takeBackup({ ...parts, read, warn: this.#logError }, options);
   }
@@ -280,11 +231,6 @@ export class NodeRuntime<M extends AnyStateMachine> {
       ...(this.#migrator?.problems ?? []),
     ];
     return { problems: [...problems, ...versions], lastBackupAt };
-  }
-
-  onLeaderChange(listener: (change: LeaderChange) => void): () => void {
-    this.#leaderListeners.set(listener, contextOf(this.clock));
-    return () => this.#leaderListeners.delete(listener);
   }
 
   get isClosing(): boolean {
@@ -341,10 +287,10 @@ export class NodeRuntime<M extends AnyStateMachine> {
     const host = {
       ...{ clock, log, failed, maps: this.machine.maps },
       isLeader: () => this.driver.isLeader,
-      catchUp: () => this.read(() => null),
+      catchUp: () => this.access.read(() => null),
       backup: () => this.backup(),
       lineage: () => this.replica.membership.lineage,
-      record: (key: string, value: number) => this.map(LAST_BACKUP.map).set(key, value),
+      record: (key: string, value: number) => this.access.map(LAST_BACKUP.map).set(key, value),
     };
     return new TimedBackups(host, backups, due);
   }
@@ -370,7 +316,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
       appliedIndex: () => this.machine.applied.index,
       statuses: () => this.replica.statuses.all(),
       clusterReport: () => this.#monitor.cluster.report(),
-      syncTables: timeoutMs => this.readOn(reader, () => {}, { timeoutMs }),
+      syncTables: timeoutMs => this.access.readOn(reader, () => {}, { timeoutMs }),
       locks: () => listLocks(this.machine.locks),
       schedules: () => this.schedules.search,
       scheduleCount: () => this.machine.schedules.size,
@@ -387,12 +333,12 @@ export class NodeRuntime<M extends AnyStateMachine> {
         this.replica.report().raft.config.voters.length > 2,
       isLeader: () => this.driver.isLeader,
       handOver: () => handOver(this.driver),
-      catchUp: () => this.read(() => null),
+      catchUp: () => this.access.read(() => null),
       lock: (name, options) => this.locks.lock(name, options),
     };
   }
 
-  #replicaEvents(log: NonNullable<DriverEvents['log']>): ReplicaEvents {
+  #replicaEvents(): ReplicaEvents {
     return {
       joined: index => this.announcer.divergenceCheck.joined(index),
       leaderChanged: (leader, term) => {
@@ -401,13 +347,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
         this.#migrator?.leaderChanged();
         this.meter.leaderChanged(leader, term);
         this.#monitor.leaderChanged(leader);
-        for (const [listener, inContext] of [...this.#leaderListeners]) {
-          try {
-            inContext(() => listener({ leader, term }));
-          } catch (error) {
-            log('error', `a listener of onLeaderChange() threw: ${messageOf(error)}`);
-          }
-        }
+        this.leaderListeners.notify(leader, term);
       },
       applied: (commands, results) => {
         this.announcer.applied();

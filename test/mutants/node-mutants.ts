@@ -46,7 +46,7 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     stack: 'node',
     edits: [
       {
-        file: 'src/node/runtime.ts',
+        file: 'src/node/calls/state-access.ts',
         find: '          sink.failed(error);',
         replace: '          throw error;',
       },

@@ -159,6 +159,8 @@ export class Checkpoints {
       if (this.#conflicts > 1) this.#failed(CONFLICT);
       const isResolved = isConflict && (await this.#outrankStored());
       this.#saving = null;
+      // runningSave() may have been called while the conflict was examined.
+      for (const end of waiting) end();
       if (!isResolved || this.#conflicts > 1) this.#triedAt = this.#host.clock.now();
     });
   }

@@ -19,12 +19,12 @@ import { type NodeReport, Replica, type ReplicaParts } from '../replica/replica.
 import {
   COMPARE_MS,
   driverSettings,
+  durableSettings,
   ELECTION_MS,
   LOCK_WAIT_MS,
   peerList,
   REQUEST_TIMEOUT_MS,
   type Settings,
-  withShortLog,
 } from '../replica/settings.ts';
 import { isUnused, startMember } from '../replica/start.ts';
 import type { Identity, LogStore } from '../storage/log-store.ts';
@@ -243,7 +243,7 @@ export async function openReplica(
   const isCluster = Number.isSafeInteger(clusterId) && clusterId > 0;
   if (!isCluster) throw wrongValue('clusterId', clusterId, 'a positive integer');
   const usual = driverSettings(options, { id, voters: [], random });
-  const settings = options.openMachine === undefined ? usual : withShortLog(usual);
+  const settings = options.openMachine === undefined ? usual : durableSettings(usual, options);
   const driver = { ...settings, replies: REPLIES, ...(createCore && { createCore }) };
   const address = peers.find(peer => peer.id === id)!.address;
   const { trailingEntries } = driver.raft;

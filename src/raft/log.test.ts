@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'vitest';
-import { Log } from './log.ts';
+import { seededRandom } from '../../test/support/virtual-clock.ts';
+import { entryBytes, Log } from './log.ts';
 import type { Configuration, Entry, SnapshotMeta } from './types.ts';
 import { NO_DATA } from './types.ts';
 
@@ -116,5 +117,61 @@ describe('Log', () => {
     assert.equal(log.lastIndexAtMost(3, 5), 4);
     assert.equal(log.lastIndexAtMost(1, 5), 2);
     assert.equal(log.lastIndexAtMost(0, 5), 0);
+  });
+});
+
+describe('the entries before a snapshot', () => {
+  function applyAll(log: Log): readonly Entry[] {
+    const unstable = log.takeUnstable();
+    log.stableTo(log.last);
+    log.commitTo(log.lastIndex);
+    assert.deepEqual(log.takeCommitted(), unstable);
+    log.appliedTo(log.lastIndex);
+    return unstable;
+  }
+
+  test('share their memory', () => {
+    const log = logWith([]);
+    log.append(Array.from({ length: 1000 }, (_, i) => entry(i + 1, 1, { data: Uint8Array.of(i) })));
+    applyAll(log);
+    log.compact(snapshot(1, 1000), 0);
+    assert.ok(new Set(log.slice(1, 1000, 1e6).map(({ data }) => data.buffer)).size < 50);
+  });
+
+  test.each([1, 2, 3, 4, 5])('stay as they were appended, with seed %i', seed => {
+    const random = seededRandom(seed);
+    const below = (n: number) => Math.floor(random() * n);
+    const log = logWith([]);
+    const all: Entry[] = [];
+    let term = 1;
+    const next = (index: number): Entry => {
+      if (below(20) === 0) term += 1;
+      if (below(200) === 0) return entry(index, term, { config });
+      const data = new Uint8Array(below(200) === 0 ? 40_000 : below(5)).fill(index);
+      const kind = below(10) === 0 ? 'openSession' : 'command';
+      return entry(index, term, { kind, data, session: below(2 ** 53), sequence: below(9) });
+    };
+    for (let round = 0; round < 40; round++) {
+      const fresh = Array.from({ length: 32 * below(3) + below(3) }, (_, i) =>
+        next(all.length + i + 1),
+      );
+      log.append([...fresh, next(all.length + fresh.length + 1)]);
+      all.push(...fresh);
+      log.truncate(all.length + 1);
+      assert.deepEqual(applyAll(log), fresh);
+      const index = all.length - below(2) * below(all.length);
+      const at = snapshot(all[index - 1]?.term ?? 0, index);
+      log.compact(at, below(2) * below(index + 1));
+
+      const base = log.base.index;
+      assert.deepEqual(log.last, { term: all.at(-1)?.term ?? 0, index: all.length });
+      assert.deepEqual(log.slice(base + 1, Infinity, Infinity), all.slice(base));
+      const tail = all.slice(base + below(all.length - base));
+      const bytes = tail.reduce((sum, one) => sum + entryBytes(one), 0);
+      assert.equal(log.baseWithin(base, all.length, bytes), all.length - tail.length);
+      assert.deepEqual([log.entry(base), log.entry(all.length + 1)], [undefined, undefined]);
+    }
+    log.restore(snapshot(term, all.length + 10));
+    assert.deepEqual([log.lastIndex, log.entry(all.length)], [all.length + 10, undefined]);
   });
 });

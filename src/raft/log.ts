@@ -9,6 +9,7 @@
 
 import { assert } from './assert.ts';
 import { Marks } from './marks.ts';
+import { PackedEntries } from './packed-entries.ts';
 import type {
   Configuration,
   Entry,
@@ -35,6 +36,9 @@ export interface PlacedConfig {
 export class Log {
   /** The position right before the first entry held; its entry is compacted away. */
   #base: LogId;
+  /** The first entries after the base. They are all within the snapshot. */
+  #packed = new PackedEntries();
+  /** The others. */
   #entries: Entry[];
   /** The newest durable snapshot, which is sent to a follower that is behind the base. */
   #snapshot: SnapshotMeta;
@@ -87,11 +91,16 @@ export class Log {
 
   get lastTerm(): Term {
     const held = this.#entries.length;
-    return held === 0 ? this.#base.term : this.#entries[held - 1]!.term;
+    return held === 0 ? this.term(this.lastIndex)! : this.#entries[held - 1]!.term;
   }
 
   get lastIndex(): LogIndex {
-    return this.#base.index + this.#entries.length;
+    return this.#packedIndex + this.#entries.length;
+  }
+
+  /** The index before `#entries`. */
+  get #packedIndex(): LogIndex {
+    return this.#base.index + this.#packed.length;
   }
 
   get stableIndex(): LogIndex {
@@ -145,7 +154,8 @@ export class Log {
   }
 
   entry(index: LogIndex): Entry | undefined {
-    return this.#entries[index - this.#base.index - 1];
+    const position = index - this.#packedIndex - 1;
+    return position < 0 ? this.#packed.at(index - this.#base.index - 1) : this.#entries[position];
   }
 
   matches(id: LogId): boolean {
@@ -162,22 +172,25 @@ export class Log {
   /** Entries from `from` on, at least one if there is one, within the bounds. */
   slice(from: LogIndex, entriesMax: number, bytesMax: number): Entry[] {
     assert(from > this.#base.index, 'only entries in memory are read');
-    const begin = from - this.#base.index - 1;
-    let end = begin;
-    let bytes = 0;
-    while (end < this.#entries.length && end - begin < entriesMax) {
-      bytes += entryBytes(this.#entries[end]!);
-      if (bytes > bytesMax && end > begin) break;
-      end += 1;
+    const entries: Entry[] = [];
+    const { lastIndex } = this;
+    for (let index = from, bytes = 0; index <= lastIndex && entries.length < entriesMax; index++) {
+      const entry = this.entry(index)!;
+      bytes += entryBytes(entry);
+      if (bytes > bytesMax && index > from) break;
+      entries.push(entry);
     }
-    return this.#entries.slice(begin, end);
+    return entries;
   }
 
   /** The lowest index, at least `from`, such that the entries after it up to `to` fit into `bytesMax`. */
   baseWithin(from: LogIndex, to: LogIndex, bytesMax: number): LogIndex {
     let base = to;
     for (let bytes = 0; base > from; base--) {
-      bytes += entryBytes(this.entry(base)!);
+      const isPacked = base <= this.#packedIndex;
+      if (isPacked)
+        bytes += this.#packed.lengthAt(base - this.#base.index - 1) + ENTRY_OVERHEAD_BYTES;
+      else bytes += entryBytes(this.entry(base)!);
       if (bytes > bytesMax) break;
     }
     return base;
@@ -196,8 +209,8 @@ export class Log {
   /** Removes the entry at `index` and all after it. */
   truncate(index: LogIndex): void {
     assert(index > this.#commitIndex, 'committed entries are never truncated');
-    assert(index > this.#base.index, 'only entries in memory are truncated');
-    this.#entries.length = index - this.#base.index - 1;
+    assert(index > this.#packedIndex, 'only entries in memory are truncated');
+    this.#entries.length = index - this.#packedIndex - 1;
     this.#marks.truncate(index);
     this.#stableIndex = Math.min(this.#stableIndex, index - 1);
     this.#handedIndex = Math.min(this.#handedIndex, index - 1);
@@ -212,7 +225,7 @@ export class Log {
   /** Entries not handed out to storage yet; the cursor moves past them. */
   takeUnstable(): readonly Entry[] {
     if (this.#handedIndex === this.lastIndex) return NO_ENTRIES;
-    const entries = this.#entries.slice(this.#handedIndex - this.#base.index);
+    const entries = this.#entries.slice(this.#handedIndex - this.#packedIndex);
     this.#handedIndex = this.lastIndex;
     return entries;
   }
@@ -238,9 +251,9 @@ export class Log {
     if (this.lacksState) return NO_ENTRIES;
     const upTo = Math.min(this.#commitIndex, this.#stableIndex);
     if (upTo <= this.#applyingIndex) return NO_ENTRIES;
-    const first = this.#applyingIndex - this.#base.index;
+    const first = this.#applyingIndex - this.#packedIndex;
     this.#applyingIndex = upTo;
-    return this.#entries.slice(first, upTo - this.#base.index);
+    return this.#entries.slice(first, upTo - this.#packedIndex);
   }
 
   hasCommitted(): boolean {
@@ -261,6 +274,8 @@ export class Log {
     assert(this.matches(meta.last), 'the snapshot ends at an entry of this log');
     this.#snapshot = meta;
     if (base > this.#base.index) this.#dropUpTo({ index: base, term: this.term(base)! });
+    const covered = this.#entries.slice(0, Math.max(0, meta.last.index - this.#packedIndex));
+    this.#entries.splice(0, this.#packed.append(covered));
   }
 
   /** IS6, IS7: a leader's snapshot takes the place of the log up to its last entry. */
@@ -273,6 +288,7 @@ export class Log {
       : [];
     this.#snapshot = meta;
     this.#base = meta.last;
+    this.#packed = new PackedEntries();
     this.#entries = suffix;
     this.#configs = configsOf(meta, suffix);
     this.#marks = new Marks({ snapshot: meta, entries: suffix });
@@ -301,7 +317,8 @@ export class Log {
   }
 
   #dropUpTo(base: LogId): void {
-    this.#entries = this.#entries.slice(base.index - this.#base.index);
+    this.#entries = this.#entries.slice(Math.max(0, base.index - this.#packedIndex));
+    this.#packed.drop(base.index - this.#base.index);
     this.#base = base;
     while (this.#configs.length > 1 && this.#configs[1]!.index <= base.index) this.#configs.shift();
   }

@@ -19,9 +19,9 @@ export interface Timing {
 }
 
 export interface Settings extends Timing {
-  /** A snapshot is made after this many applied commands. Default 100,000, or 20,000 for a state machine on disk. */
+  /** A snapshot is made after this many applied commands. Default 100,000, or 5000 for a state machine on disk. */
   readonly snapshotCount?: number;
-  /** The number of log entries kept before a snapshot, for followers that lag slightly. Default 5000. */
+  /** The number of log entries kept before a snapshot, for followers that lag slightly. Default 5000, or 100,000 for a state machine on disk. */
   readonly trailingEntries?: number;
   /**
    * Serves linearizable reads from the leader's lease, without contacting the others. This assumes that clocks run at
@@ -42,7 +42,7 @@ type DriverPart = Pick<DriverOptions, 'raft' | 'tickMs' | 'limits' | 'initialCon
 
 /** Election timeouts are randomized in ticks; several ticks per heartbeat make two nodes unlikely to pick the same. */
 const TICKS_PER_HEARTBEAT = 5;
-const SHORT_LOG_BYTES = 16 * 1024 * 1024;
+const MIB = 1024 * 1024;
 const HEARTBEAT_MS = 100;
 export const ELECTION_MS = 1000;
 export const REQUEST_TIMEOUT_MS = 5000;
@@ -85,13 +85,26 @@ export function driverSettings(
 }
 
 /**
- * For a durable machine. The log is in memory too, and compacting it costs such a machine only a flush. Its snapshots may
- * have gigabytes, and the log grows for as long as one is being sent.
+ * For a durable machine. Compacting the log costs it only a flush, and makes the entries take less memory. A snapshot may
+ * have gigabytes, so more entries are kept to avoid one. After one, a follower takes entries only as fast as it applies them.
  */
-export function withShortLog(settings: DriverPart): DriverPart {
-  const bytes = { snapshotBytes: SHORT_LOG_BYTES, snapshotChunkBytes: 1024 * 1024 };
-  const limits = { snapshotCount: 20_000, ...bytes, ...settings.limits };
-  return { ...settings, limits, raft: { ...settings.raft, trailingBytesMax: SHORT_LOG_BYTES } };
+export function durableSettings(usual: DriverPart, given: Settings): DriverPart {
+  const limits: Partial<DriverLimits> = {
+    snapshotCount: 5000,
+    snapshotBytes: 8 * MIB,
+    snapshotChunkBytes: MIB,
+    applyBacklogEntriesMax: 10_000,
+    ...usual.limits,
+  };
+  const raft: RaftConfig = {
+    ...usual.raft,
+    trailingEntries: given.trailingEntries ?? 100_000,
+    trailingBytesMax: 12 * MIB,
+    // A follower stores a whole window in one turn of its event loop.
+    inflightBytesMax: MIB / 2,
+    appendBytesMax: MIB / 4,
+  };
+  return { ...usual, limits, raft };
 }
 
 /** `{ 1: 'host:port', ... }` as a list; every key must be a node id. */

@@ -289,8 +289,8 @@ export const MUTANTS: readonly Mutant[] = [
     'apply-twice',
     'trap 29: entries are applied again',
     'log.ts',
-    'const first = this.#applyingIndex - this.#base.index;',
-    'const first = Math.max(0, this.#applyingIndex - this.#base.index - 1);',
+    'const first = this.#applyingIndex - this.#packedIndex;',
+    'const first = Math.max(0, this.#applyingIndex - this.#packedIndex - 1);',
   ),
   raft(
     'learners-counted',

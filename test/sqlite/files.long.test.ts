@@ -54,6 +54,26 @@ describe.skipIf(!HAS_SQLITE)('SQLite on disk', { timeout: 180_000 }, () => {
     expect(snapshotsOf(cluster, 1)).toEqual([]);
   });
 
+  test('a follower that has missed 15,000 commands needs no copy of the database', async () => {
+    const cluster = new FileCluster();
+    await cluster.startAll();
+    await cluster.fill(0);
+    const leader = await cluster.leader();
+    const id = (leader.id % 3) + 1;
+    await cluster.stop(id);
+    const back = { ...TRANSFER, from: 'b', to: 'a' };
+    await using session = leader.session();
+    for (let round = 0; round < 150; round++) {
+      const commands = Array.from({ length: 100 }, (_, i) => (i % 2 === 0 ? TRANSFER : back));
+      await Promise.all(commands.map(command => session.propose(command)));
+    }
+    expect(leader.report().raft.snapshotIndex).toBeGreaterThan(6000);
+    const follower = await cluster.start(id);
+    const { appliedIndex } = leader.report().raft;
+    await until('it catches up', () => follower.report().raft.appliedIndex >= appliedIndex);
+    expect(cluster.log.filter(line => line.includes("the leader's snapshot"))).toEqual([]);
+  });
+
   test("the node's records and the WAL stay bounded", async () => {
     const cluster = new FileCluster({}, [1]);
     const [node] = await cluster.startAll();

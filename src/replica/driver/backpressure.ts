@@ -13,11 +13,11 @@ export class Backpressure {
     return this.#limit !== null;
   }
 
-  /** Starts backpressure when the backlog exceeds the limit, and ends it when the backlog is below half of that. */
-  measure(backlogBytes: number, bytesMax: number, lastIndex: () => LogIndex): void {
+  /** @param share The backlog as a share of its limit. Backpressure starts above 1, and ends below a half. */
+  measure(share: number, lastIndex: () => LogIndex): void {
     if (this.#limit === null) {
-      if (backlogBytes > bytesMax) this.#limit = lastIndex();
-    } else if (backlogBytes < bytesMax / 2) this.#limit = null;
+      if (share > 1) this.#limit = lastIndex();
+    } else if (share < 0.5) this.#limit = null;
   }
 
   /** Caps an outgoing ack at the backpressure limit. Later entries are acknowledged when the backlog drains. */

@@ -335,30 +335,33 @@ describe('a session', () => {
 describe('a state machine that does not keep up', () => {
   const VALUE = 'v'.repeat(1000);
 
-  test('on a follower: it takes no more than it has room for, and the others go on', async () => {
-    const limits = { snapshotCount: 1000, applyBacklogBytesMax: 100_000 };
-    const raft = { inflightBytesMax: 50_000, heldEntriesMax: 100 };
-    const cluster = await DriverCluster.start(3, { trailing: 100, limits, raft });
-    const leader = await cluster.awaitLeader();
-    const [stuck] = cluster.followers();
-    await cluster.write(leader, 'first');
-    const machine = stuck!.machine as unknown as { backlogBytes: number; flush: unknown };
-    const { flush } = machine;
-    machine.backlogBytes = 1e12;
-    let wake = () => {};
-    machine.flush = () => new Promise<void>(resolve => (wake = resolve));
-    for (let i = 0; i < 900; i++) {
-      const { error } = await cluster.write(leader, VALUE);
-      expect(error).toBeNull();
-    }
-    const { last, appliedIndex } = stuck!.driver.report().raft;
-    expect((last.index - appliedIndex) * 1000).toBeLessThan(250_000);
-    expect(stuck!.driver.leader).toBe(leader.id);
-    Object.assign(machine, { backlogBytes: 0, flush });
-    wake();
-    await cluster.clock.until(() => stuck!.driver.appliedIndex === leader.driver.appliedIndex);
-    await cluster.stop();
-  });
+  test.each([{ applyBacklogBytesMax: 100_000 }, { applyBacklogEntriesMax: 100 }])(
+    'on a follower: it takes no more than %o, and the others go on',
+    async room => {
+      const limits = { snapshotCount: 1000, ...room };
+      const raft = { inflightBytesMax: 50_000, heldEntriesMax: 100 };
+      const cluster = await DriverCluster.start(3, { trailing: 100, limits, raft });
+      const leader = await cluster.awaitLeader();
+      const [stuck] = cluster.followers();
+      await cluster.write(leader, 'first');
+      const machine = stuck!.machine as unknown as { backlogBytes: number; flush: unknown };
+      const { flush } = machine;
+      machine.backlogBytes = 1e12;
+      let wake = () => {};
+      machine.flush = () => new Promise<void>(resolve => (wake = resolve));
+      for (let i = 0; i < 900; i++) {
+        const { error } = await cluster.write(leader, VALUE);
+        expect(error).toBeNull();
+      }
+      const { last, appliedIndex } = stuck!.driver.report().raft;
+      expect((last.index - appliedIndex) * 1000).toBeLessThan(250_000);
+      expect(stuck!.driver.leader).toBe(leader.id);
+      Object.assign(machine, { backlogBytes: 0, flush });
+      wake();
+      await cluster.clock.until(() => stuck!.driver.appliedIndex === leader.driver.appliedIndex);
+      await cluster.stop();
+    },
+  );
 
   test('on the leader: what would be answered too late is refused, and taken again afterwards', async () => {
     const cluster = await DriverCluster.start(1, { limits: { requestTimeoutMs: 1000 } });

@@ -89,8 +89,9 @@ export interface DriverLimits {
   /** After this much time spent applying in one turn, the rest waits for the next turn. */
   readonly applySliceMs: number;
   readonly applyEntriesMax: number;
-  /** A node with more than this many bytes committed but not applied accepts no more from its peers. */
+  /** A node with more than this many bytes or entries committed but not applied accepts no more from its peers. */
   readonly applyBacklogBytesMax: number;
+  readonly applyBacklogEntriesMax: number;
   /** Applying pauses while more than this many bytes wait in memory for the machine's own disk. */
   readonly machineBacklogBytesMax: number;
   /** Must be equal on all nodes: they evict the same session at the same log index. */
@@ -107,6 +108,7 @@ export const LIMITS: DriverLimits = {
   applySliceMs: 2,
   applyEntriesMax: 128,
   applyBacklogBytesMax: 128 * 1024 * 1024,
+  applyBacklogEntriesMax: Number.POSITIVE_INFINITY,
   machineBacklogBytesMax: 512 * 1024 * 1024,
   sessionsMax: 1024,
 };

@@ -476,8 +476,9 @@ export class Loop implements TransportEvents {
     const isElsewhere = this.#options.machine.working !== undefined;
     this.#isLate = !isElsewhere && this.#applier.lagMs(now) > limits.requestTimeoutMs / 4;
     const bytesMax = Math.min(limits.applyBacklogBytesMax, raft.heldBytesMax);
-    const { backlogBytes } = this.#applier;
-    this.#backpressure.measure(backlogBytes, bytesMax, () => this.core.report().last.index);
+    const { backlog, backlogBytes } = this.#applier;
+    const share = Math.max(backlogBytes / bytesMax, backlog / limits.applyBacklogEntriesMax);
+    this.#backpressure.measure(share, () => this.core.report().last.index);
   }
 
   /** Reports a leader change to the proposal tracker, the transfer and the event handler. */

@@ -2,8 +2,9 @@ import { describe, expect, test } from 'vitest';
 import { applyBatch } from '../../test/support/apply-batch.ts';
 import { command } from '../../test/support/scripted-core.ts';
 import type { LogLevel } from '../base/log.ts';
+import type { MachineSettings } from './machine/machine-settings.ts';
 import type { Codecs, StateMachineInParts } from './machine/state-machine.ts';
-import { type MachineSettings, TypedMachine } from './machine/typed-machine.ts';
+import { TypedMachine } from './machine/typed-machine.ts';
 
 type Item = readonly [name: string, count: number];
 const PART_ITEMS = 100;

@@ -26,7 +26,7 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     name: 'keys-not-restored',
     trap: 'a node that restores a snapshot forgets the idempotency keys',
     stack: 'node',
-    edits: [{ file: 'src/node/machine/typed-machine.ts', find: 'this.keys = keys;', replace: '' }],
+    edits: [{ file: 'src/node/machine/node-tables.ts', find: 'this.keys = keys;', replace: '' }],
   },
   {
     name: 'resumes-across-a-snapshot',

@@ -11,7 +11,7 @@ import {
   internalCommandData,
   internalCommandOf,
 } from '../../node/machine/envelope.ts';
-import type { GuestCommand } from '../../node/machine/typed-machine.ts';
+import type { GuestCommand } from '../../node/machine/node-tables.ts';
 import { ByteReader, ByteWriter, WireError } from '../../wire/bytes.ts';
 import { readShortText, writeShortText } from '../../wire/short-text.ts';
 import type { GuestMessage } from './messages.ts';

@@ -5,7 +5,7 @@ import { KontikiError } from '../../base/errors.ts';
 import { isCombined } from '../../coordination/schedules/combined-commands.ts';
 import type { MembershipVersion } from '../../members/address-book.ts';
 import { type Feature, supports } from '../../members/features.ts';
-import type { GuestCommand } from '../../node/machine/typed-machine.ts';
+import type { GuestCommand } from '../../node/machine/node-tables.ts';
 import type { LogIndex, NodeId } from '../../raft/types.ts';
 import type { Driver } from '../../replica/driver/driver.ts';
 import type { ProposalSink } from '../../replica/driver/driver-types.ts';

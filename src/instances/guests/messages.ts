@@ -4,7 +4,7 @@
 import type { ErrorCode, Outcome } from '../../base/errors.ts';
 import { jsonCodec } from '../../base/json-codec.ts';
 import type { MembershipVersion } from '../../members/address-book.ts';
-import type { GuestCommand } from '../../node/machine/typed-machine.ts';
+import type { GuestCommand } from '../../node/machine/node-tables.ts';
 import type { ForwardProposals, Message } from '../../raft/messages.ts';
 import { type LogIndex, NO_DATA, type NodeId, type Term } from '../../raft/types.ts';
 import { isStatusMessage } from '../../replica/status/status-message.ts';

@@ -19,6 +19,8 @@ import {
   takeNames,
   writeImage,
 } from '../machine/machine-image.ts';
+import type { MachineSettings } from '../machine/machine-settings.ts';
+import { LAST_CHANGE, type Names } from '../machine/node-tables.ts';
 import { applyBugMessage, isApplyBug, refusalReply } from '../machine/reply.ts';
 import type { AnyStateMachine, Codecs } from '../machine/state-machine.ts';
 import {
@@ -26,12 +28,7 @@ import {
   encodeStateVersion,
   type NewerState,
 } from '../machine/state-version.ts';
-import {
-  LAST_CHANGE,
-  type MachineSettings,
-  type Names,
-  TypedMachine,
-} from '../machine/typed-machine.ts';
+import { TypedMachine } from '../machine/typed-machine.ts';
 import { ChangeEncoder, decodeChanges } from './changes.ts';
 import { diskError, isLocalFailure, type OpenedState } from './open-state.ts';
 import {

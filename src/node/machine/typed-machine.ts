@@ -1,45 +1,29 @@
-// Adapts a user's state machine to the driver: decodes commands, encodes results, applies internal commands, and writes
-// and restores snapshots. The state is in memory, so only the log and its snapshots survive a restart. The subclass in
-// durable/ keeps it on disk.
+// Adapts a user's state machine to the driver: decodes commands, encodes results, and writes and restores snapshots. The
+// state is in memory, so only the log and its snapshots survive a restart. The subclass in durable/ keeps it on disk.
 
 import type { KontikiError } from '../../base/errors.ts';
 import type { Codec } from '../../base/json-codec.ts';
-import { Pace } from '../../base/pace.ts';
-import { LOCKS, LockTable } from '../../coordination/locks/lock-table.ts';
-import { decodeMaps, encodeLines } from '../../coordination/maps/map-image.ts';
-import { MapTable } from '../../coordination/maps/map-table.ts';
-import { applyScheduleCommand } from '../../coordination/schedules/combined-commands.ts';
-import { ScheduleTable } from '../../coordination/schedules/schedule-table.ts';
-import { STORED_SCHEDULES } from '../../coordination/schedules/stored/image.ts';
-import { formatsIn } from '../../members/address-book.ts';
-import { type Feature, supports } from '../../members/features.ts';
-import type { Entry, LogId, LogIndex, NodeId } from '../../raft/types.ts';
+import type { Entry, LogId, LogIndex } from '../../raft/types.ts';
 import { ORIGIN } from '../../raft/types.ts';
-import { CONFIG_DATA } from '../../replica/driver/apply/apply-batch.ts';
-import type { DriverEvents } from '../../replica/driver/driver-types.ts';
 import { HalfAppliedError } from '../../replica/driver/errors.ts';
 import type { BookkeepingChanges, Machine } from '../../replica/driver/machine.ts';
-import type { DivergenceCheck } from '../consistency/divergence-check.ts';
-import { Bookkeeping } from './bookkeeping.ts';
 import type { StampedContext } from './command-context.ts';
-import { DevChecks, type DevChecksParts } from './dev-checks.ts';
+import { DevChecks } from './dev-checks.ts';
 import { type Content, contentOf, type InternalCommand, type UserCommand } from './envelope.ts';
-import { KEYS, KeyTable } from './key-table.ts';
 import {
   chain,
   DURABLE_STATE,
   type Frame,
-  nameFrames,
   otherKindError,
   readImage,
   takeNames,
   writeImage,
 } from './machine-image.ts';
+import type { MachineSettings } from './machine-settings.ts';
+import { type Names, NodeTables } from './node-tables.ts';
 import {
-  ANNOUNCEMENT_REPLY,
   applyBugError,
   applyBugMessage,
-  coordinationReply,
   failsOnAllNodes,
   isApplyBug,
   isPromise,
@@ -64,36 +48,6 @@ import {
 } from './state-version.ts';
 import { UserState } from './user-state.ts';
 
-const encoder = new TextEncoder();
-const decoder = new TextDecoder();
-
-/** The settings and services that a node passes to its TypedMachine. */
-export interface MachineSettings {
-  /** Times the user's methods, to warn when they block the event loop. */
-  now(): number;
-  /** Yields to the event loop during long work. */
-  readonly endOfTurn?: (run: () => void) => void;
-  readonly log: NonNullable<DriverEvents['log']>;
-  /** The indexes of commands to skip because apply() failed on them; see OpenOptions. */
-  readonly skipCommands?: readonly LogIndex[];
-  /** Enables the development checks (dev-checks.ts). */
-  readonly devChecks?: DevChecksParts | undefined;
-  /** Called after each restore, with null unless the state comes from a newer version of the state machine. */
-  readonly onRestored?: (newer: NewerState | null) => void;
-  /** Called with the age of an idempotency key that is dropped for room. */
-  readonly onKeyEvicted?: (ageMs: number) => void;
-  readonly divergenceCheck?: Pick<
-    DivergenceCheck,
-    'recordResult' | 'applyAnnouncement' | 'restored' | 'replayingUpTo'
-  >;
-}
-
-/** A lock or schedule command. Guests receive these too, to update their copies of the tables. */
-export interface GuestCommand extends LogId {
-  readonly note: InternalCommand;
-}
-
-const GUEST_KINDS: ReadonlySet<InternalCommand['kind']> = new Set(['lock', 'schedule']);
 const KEEP_ALIVES: ReadonlySet<string> = new Set([
   'renew',
   'renewMany',
@@ -101,42 +55,18 @@ const KEEP_ALIVES: ReadonlySet<string> = new Set([
   'rollCall',
   'present',
 ]);
-/** The schedule commands that bring the next checkpoint forward, because their loss would repeat or drop a run. */
-const SAVED_SOON: ReadonlySet<string> = new Set(['end', 'finish', 'upsert', 'remove']);
-/** The prefix of the bookkeeping names that store each node's state machine version. The node id follows it. */
-const VERSION_PREFIX = 'versions/';
-export const MAPS = 'maps';
-export const LAST_CHANGE = 'last-change';
-const LINES_PER_TURN = 32;
 const DEFAULT_SETTINGS: MachineSettings = { now: () => 0, log: () => {} };
 
-/** The named values of a snapshot: the bookkeeping and the tables. */
-export type Names = Map<string, Uint8Array>;
-
-export class TypedMachine<M extends AnyStateMachine> implements Machine {
+export class TypedMachine<M extends AnyStateMachine> extends NodeTables implements Machine {
   readonly user: M;
   readonly state: UserState;
   isReadyForSnapshot: () => boolean = () => true;
-  /** Called with each lock or schedule command, and the previous value of `sharedIndex`. */
-  onShared: ((note: GuestCommand, after: LogIndex) => void) | null = null;
-  /** The index of the last lock or schedule command, or of a later restored snapshot. */
-  sharedIndex: LogIndex = 0;
-  /** The last index that changed more than the expiry times of locks, and the last of a command in SAVED_SOON. */
+  /** The last index that changed more than the expiry times of locks. */
   changedIndex: LogIndex = 0;
-  runEndedIndex: LogIndex = 0;
-  /** The last command that took effect in the user's state; null after a snapshot that does not say. */
-  lastChangeIndex: LogIndex | null = 0;
-  /** The coordination tables. They are replicated and snapshotted, but hidden from the user's state machine. */
-  readonly locks = new LockTable();
-  readonly maps = new MapTable();
-  readonly schedules = new ScheduleTable();
   readonly #command: Codec<unknown>;
   readonly #result: Codec<unknown>;
-  protected readonly settings: MachineSettings;
   readonly #skipped: ReadonlySet<LogIndex>;
   readonly #devChecks: DevChecks | null;
-  protected names = new Bookkeeping();
-  protected keys = new KeyTable();
   /** A snapshot of the state before the first command; null if that state could not be encoded. */
   readonly #initial: readonly Frame[] | null;
   /** The reply for each command on which apply() crashed, by log index. */
@@ -149,8 +79,8 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
   #isStopped = false;
 
   constructor(user: M, codecs: Codecs<M> = {}, settings: MachineSettings = DEFAULT_SETTINGS) {
+    super(settings);
     this.user = user;
-    this.settings = settings;
     this.#skipped = new Set(settings.skipCommands);
     this.#result = (codecs.result as Codec<unknown> | undefined) ?? jsonCodec;
     const part = (codecs.part as Codec<unknown> | undefined) ?? jsonCodec;
@@ -178,12 +108,6 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
   /** The highest command version that the user's state machine supports. */
   get version(): number {
     return this.user.commandVersion ?? 1;
-  }
-
-  /** The state machine version that a node has announced; 1 if it has announced none. */
-  versionAt(node: NodeId): number {
-    const announced = this.names.encoded.get(`${VERSION_PREFIX}${node}`);
-    return announced === undefined ? 1 : Number(decoder.decode(announced));
   }
 
   /** Formats an encoded command for a message. */
@@ -242,14 +166,6 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     return ORIGIN;
   }
 
-  setLazily(name: string, encode: () => Uint8Array): void {
-    this.names.setLazily(name, encode);
-  }
-
-  bookkeeping(prefix: string): Iterable<[name: string, value: Uint8Array]> {
-    return this.names.entries(prefix);
-  }
-
   snapshot(): { readonly last: LogId; content(): AsyncIterable<Uint8Array> } {
     const names = this.captureNames();
     const state = this.state.frames();
@@ -259,42 +175,8 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     return { last: this.#applied, content };
   }
 
-  /** Copies the tables and the bookkeeping now. The returned function encodes the copy over several turns. */
   protected captureNames(): () => Promise<Iterable<Frame>> {
-    const tables = {
-      [MAPS]: this.maps.lines(),
-      [LOCKS]: this.locks.image(),
-      [STORED_SCHEDULES]: this.schedules.stored.lines(),
-      [KEYS]: this.keys.lines(),
-    };
-    this.schedules.save(this.names.encoded);
-    const names = [...this.bookkeeping('')].filter(([name]) => !Object.hasOwn(tables, name));
-    const version = encodeStateVersion(this.user, this.newerState);
-    if (version !== null && this.#supports('stateVersions')) names.push([STATE_VERSION, version]);
-    if (this.lastChangeIndex !== null && this.#supports('lastChange'))
-      names.push([LAST_CHANGE, jsonCodec.encode(this.lastChangeIndex)]);
-    return async () => nameFrames([...(await this.#encodeTables(tables)), ...names]);
-  }
-
-  /** Goes by the cluster format in the applied state, which is that of the snapshot's readers too. */
-  #supports(feature: Feature): boolean {
-    const book = this.names.encoded.get(CONFIG_DATA);
-    return book !== undefined && supports(formatsIn(book), feature);
-  }
-
-  async #encodeTables(
-    tables: Record<string, Iterable<string> | null>,
-  ): Promise<[string, Uint8Array][]> {
-    const encoded: [string, Uint8Array][] = [];
-    for (const [name, lines] of Object.entries(tables)) {
-      if (lines !== null) encoded.push([name, await encodeLines(lines, this.pace())]);
-    }
-    return encoded;
-  }
-
-  protected pace(): Pace {
-    const { now, endOfTurn = run => run() } = this.settings;
-    return new Pace({ now, endOfTurn }, LINES_PER_TURN);
+    return this.captureTables(encodeStateVersion(this.user, this.newerState));
   }
 
   async restore(last: LogId, content: AsyncIterable<Uint8Array>): Promise<void> {
@@ -325,23 +207,6 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     return this.state.restore(first, rest);
   }
 
-  /** Decodes over several turns. The returned function replaces the tables and the bookkeeping at once. */
-  protected async decodeTables(all: Names): Promise<(index: LogIndex) => void> {
-    const names = new Map(all);
-    const maps = await decodeMaps(names.get(MAPS), this.pace());
-    const keys = await KeyTable.decode(names.get(KEYS), this.pace());
-    const lastChange = names.get(LAST_CHANGE);
-    for (const name of [MAPS, KEYS, LAST_CHANGE, STATE_VERSION]) names.delete(name);
-    return index => {
-      this.names = new Bookkeeping(names);
-      this.keys = keys;
-      this.lastChangeIndex = lastChange === undefined ? null : Number(decoder.decode(lastChange));
-      this.locks.load(names);
-      this.maps.load(maps, index);
-      this.schedules.load(names);
-    };
-  }
-
   /** Called when the state and the tables have been replaced by those of `last`. */
   protected loaded(last: LogId, newer: NewerState | null): void {
     this.#applied = last;
@@ -357,59 +222,12 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
 
   async close(): Promise<void> {}
 
-  sharedImage(): Uint8Array {
-    const names = new Map<string, Uint8Array>();
-    const locks = this.locks.image();
-    if (locks !== null) names.set(LOCKS, encoder.encode([...locks].join('\n')));
-    const stored = this.schedules.stored.lines();
-    if (stored !== null) names.set(STORED_SCHEDULES, encoder.encode([...stored].join('\n')));
-    this.schedules.save(names);
-    return jsonCodec.encode(names);
-  }
-
-  /** Loads a guest's lock and schedule tables. Only valid while the state machine has applied nothing. */
-  loadShared(index: LogIndex, image: Uint8Array): void {
-    const names = jsonCodec.decode(image) as Map<string, Uint8Array>;
-    this.sharedIndex = index;
-    this.locks.load(names);
-    this.schedules.load(names);
-  }
-
-  applyShared(shared: GuestCommand): void {
-    this.#applyInternal(shared, shared.note);
-  }
-
-  #publishToGuests({ index, term }: LogId, note: InternalCommand): void {
-    this.onShared?.({ index, term, note }, this.sharedIndex);
-    this.sharedIndex = index;
-  }
-
   #read({ index, data }: Entry): Content {
     try {
       return contentOf(data);
     } catch (error) {
       throw undecodableError(error, index);
     }
-  }
-
-  protected applyInternalEntry(entry: Entry, note: InternalCommand): Uint8Array {
-    return this.#applyInternal(entry, note);
-  }
-
-  #applyInternal(entry: LogId, note: InternalCommand): Uint8Array {
-    if (note.kind === 'schema') throw otherKindError('in SQLite', 'in another state machine');
-    if (GUEST_KINDS.has(note.kind)) this.#publishToGuests(entry, note);
-    if (note.kind === 'lock') return coordinationReply(this.locks.apply(entry, note.order));
-    if (note.kind === 'map') return coordinationReply(this.maps.apply(note.order, entry.index));
-    if (note.kind === 'schedule') {
-      if (SAVED_SOON.has(note.order.do)) this.runEndedIndex = entry.index;
-      return coordinationReply(applyScheduleCommand(this, entry, note.order));
-    }
-    if (note.kind === 'version') {
-      this.names.encoded.set(`${VERSION_PREFIX}${note.node}`, encoder.encode(String(note.version)));
-    }
-    this.settings.divergenceCheck?.applyAnnouncement(entry.index, note);
-    return ANNOUNCEMENT_REPLY;
   }
 
   /** A retry gets the first reply, even if its proposer has lost a lock since. */

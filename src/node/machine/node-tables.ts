@@ -1,0 +1,179 @@
+// The replicated state that a node keeps beside the user's: locks, maps, schedules, idempotency keys and bookkeeping.
+// It applies the internal commands, and is saved as the named values of a snapshot.
+
+import { Pace } from '../../base/pace.ts';
+import { LOCKS, LockTable } from '../../coordination/locks/lock-table.ts';
+import { decodeMaps, encodeLines } from '../../coordination/maps/map-image.ts';
+import { MapTable } from '../../coordination/maps/map-table.ts';
+import { applyScheduleCommand } from '../../coordination/schedules/combined-commands.ts';
+import { ScheduleTable } from '../../coordination/schedules/schedule-table.ts';
+import { STORED_SCHEDULES } from '../../coordination/schedules/stored/image.ts';
+import { formatsIn } from '../../members/address-book.ts';
+import { type Feature, supports } from '../../members/features.ts';
+import type { Entry, LogId, LogIndex, NodeId } from '../../raft/types.ts';
+import { CONFIG_DATA } from '../../replica/driver/apply/apply-batch.ts';
+import { Bookkeeping } from './bookkeeping.ts';
+import type { InternalCommand } from './envelope.ts';
+import { KEYS, KeyTable } from './key-table.ts';
+import { type Frame, nameFrames, otherKindError } from './machine-image.ts';
+import type { MachineSettings } from './machine-settings.ts';
+import { ANNOUNCEMENT_REPLY, coordinationReply } from './reply.ts';
+import { jsonCodec } from './state-machine.ts';
+import { STATE_VERSION } from './state-version.ts';
+
+const encoder = new TextEncoder();
+const decoder = new TextDecoder();
+
+/** A lock or schedule command. Guests receive these too, to update their copies of the tables. */
+export interface GuestCommand extends LogId {
+  readonly note: InternalCommand;
+}
+
+const GUEST_KINDS: ReadonlySet<InternalCommand['kind']> = new Set(['lock', 'schedule']);
+/** The schedule commands that bring the next checkpoint forward, because their loss would repeat or drop a run. */
+const SAVED_SOON: ReadonlySet<string> = new Set(['end', 'finish', 'upsert', 'remove']);
+/** The prefix of the bookkeeping names that store each node's state machine version. The node id follows it. */
+const VERSION_PREFIX = 'versions/';
+export const MAPS = 'maps';
+export const LAST_CHANGE = 'last-change';
+const LINES_PER_TURN = 32;
+
+/** The named values of a snapshot: the bookkeeping and the tables. */
+export type Names = Map<string, Uint8Array>;
+
+export class NodeTables {
+  /** Called with each lock or schedule command, and the previous value of `sharedIndex`. */
+  onShared: ((note: GuestCommand, after: LogIndex) => void) | null = null;
+  /** The index of the last lock or schedule command, or of a later restored snapshot. */
+  sharedIndex: LogIndex = 0;
+  /** The index of the last command in SAVED_SOON. */
+  runEndedIndex: LogIndex = 0;
+  /** The last command that took effect in the user's state; null after a snapshot that does not say. */
+  lastChangeIndex: LogIndex | null = 0;
+  /** The coordination tables. They are replicated and snapshotted, but hidden from the user's state machine. */
+  readonly locks = new LockTable();
+  readonly maps = new MapTable();
+  readonly schedules = new ScheduleTable();
+  protected readonly settings: MachineSettings;
+  protected names = new Bookkeeping();
+  protected keys = new KeyTable();
+
+  constructor(settings: MachineSettings) {
+    this.settings = settings;
+  }
+
+  /** The state machine version that a node has announced; 1 if it has announced none. */
+  versionAt(node: NodeId): number {
+    const announced = this.names.encoded.get(`${VERSION_PREFIX}${node}`);
+    return announced === undefined ? 1 : Number(decoder.decode(announced));
+  }
+
+  setLazily(name: string, encode: () => Uint8Array): void {
+    this.names.setLazily(name, encode);
+  }
+
+  bookkeeping(prefix: string): Iterable<[name: string, value: Uint8Array]> {
+    return this.names.entries(prefix);
+  }
+
+  /** Copies the tables and the bookkeeping now. The returned function encodes the copy over several turns. */
+  protected captureTables(version: Uint8Array | null): () => Promise<Iterable<Frame>> {
+    const tables = {
+      [MAPS]: this.maps.lines(),
+      [LOCKS]: this.locks.image(),
+      [STORED_SCHEDULES]: this.schedules.stored.lines(),
+      [KEYS]: this.keys.lines(),
+    };
+    this.schedules.save(this.names.encoded);
+    const names = [...this.bookkeeping('')].filter(([name]) => !Object.hasOwn(tables, name));
+    if (version !== null && this.#supports('stateVersions')) names.push([STATE_VERSION, version]);
+    if (this.lastChangeIndex !== null && this.#supports('lastChange'))
+      names.push([LAST_CHANGE, jsonCodec.encode(this.lastChangeIndex)]);
+    return async () => nameFrames([...(await this.#encodeTables(tables)), ...names]);
+  }
+
+  /** Goes by the cluster format in the applied state, which is that of the snapshot's readers too. */
+  #supports(feature: Feature): boolean {
+    const book = this.names.encoded.get(CONFIG_DATA);
+    return book !== undefined && supports(formatsIn(book), feature);
+  }
+
+  async #encodeTables(
+    tables: Record<string, Iterable<string> | null>,
+  ): Promise<[string, Uint8Array][]> {
+    const encoded: [string, Uint8Array][] = [];
+    for (const [name, lines] of Object.entries(tables)) {
+      if (lines !== null) encoded.push([name, await encodeLines(lines, this.pace())]);
+    }
+    return encoded;
+  }
+
+  protected pace(): Pace {
+    const { now, endOfTurn = run => run() } = this.settings;
+    return new Pace({ now, endOfTurn }, LINES_PER_TURN);
+  }
+
+  /** Decodes over several turns. The returned function replaces the tables and the bookkeeping at once. */
+  protected async decodeTables(all: Names): Promise<(index: LogIndex) => void> {
+    const names = new Map(all);
+    const maps = await decodeMaps(names.get(MAPS), this.pace());
+    const keys = await KeyTable.decode(names.get(KEYS), this.pace());
+    const lastChange = names.get(LAST_CHANGE);
+    for (const name of [MAPS, KEYS, LAST_CHANGE, STATE_VERSION]) names.delete(name);
+    return index => {
+      this.names = new Bookkeeping(names);
+      this.keys = keys;
+      this.lastChangeIndex = lastChange === undefined ? null : Number(decoder.decode(lastChange));
+      this.locks.load(names);
+      this.maps.load(maps, index);
+      this.schedules.load(names);
+    };
+  }
+
+  sharedImage(): Uint8Array {
+    const names = new Map<string, Uint8Array>();
+    const locks = this.locks.image();
+    if (locks !== null) names.set(LOCKS, encoder.encode([...locks].join('\n')));
+    const stored = this.schedules.stored.lines();
+    if (stored !== null) names.set(STORED_SCHEDULES, encoder.encode([...stored].join('\n')));
+    this.schedules.save(names);
+    return jsonCodec.encode(names);
+  }
+
+  /** Loads a guest's lock and schedule tables. Only valid while the state machine has applied nothing. */
+  loadShared(index: LogIndex, image: Uint8Array): void {
+    const names = jsonCodec.decode(image) as Map<string, Uint8Array>;
+    this.sharedIndex = index;
+    this.locks.load(names);
+    this.schedules.load(names);
+  }
+
+  applyShared(shared: GuestCommand): void {
+    this.#applyInternal(shared, shared.note);
+  }
+
+  #publishToGuests({ index, term }: LogId, note: InternalCommand): void {
+    this.onShared?.({ index, term, note }, this.sharedIndex);
+    this.sharedIndex = index;
+  }
+
+  protected applyInternalEntry(entry: Entry, note: InternalCommand): Uint8Array {
+    return this.#applyInternal(entry, note);
+  }
+
+  #applyInternal(entry: LogId, note: InternalCommand): Uint8Array {
+    if (note.kind === 'schema') throw otherKindError('in SQLite', 'in another state machine');
+    if (GUEST_KINDS.has(note.kind)) this.#publishToGuests(entry, note);
+    if (note.kind === 'lock') return coordinationReply(this.locks.apply(entry, note.order));
+    if (note.kind === 'map') return coordinationReply(this.maps.apply(note.order, entry.index));
+    if (note.kind === 'schedule') {
+      if (SAVED_SOON.has(note.order.do)) this.runEndedIndex = entry.index;
+      return coordinationReply(applyScheduleCommand(this, entry, note.order));
+    }
+    if (note.kind === 'version') {
+      this.names.encoded.set(`${VERSION_PREFIX}${note.node}`, encoder.encode(String(note.version)));
+    }
+    this.settings.divergenceCheck?.applyAnnouncement(entry.index, note);
+    return ANNOUNCEMENT_REPLY;
+  }
+}

@@ -95,6 +95,11 @@ export function proofParts(isNight) {
       proofs('chaos/disk-space'),
     ),
     durable: part(30, SIMULATOR, sim('--plan', 'durable', '--stack', 'node', '--seeds', '4-400')),
+    migrations: part(
+      30,
+      SIMULATOR,
+      sim('--plan', 'migrations', '--stack', 'node', '--seeds', '4-200'),
+    ),
     stored: part(30, SIMULATOR, sim('--plan', 'stored', '--stack', 'node', '--seeds', '4-500')),
     single: part(
       30,

@@ -211,6 +211,8 @@ export interface Plan {
   readonly autoRepair?: boolean;
   /** Nodes of the stack `node` create and run stored schedules. No seed draws this. */
   readonly storedSchedules?: boolean;
+  /** The durable machines of the stack `node` get migrations in rolling updates. No seed draws this. */
+  readonly migrations?: boolean;
   /** Runs whole servers on a simulated platform, whatever the stack. */
   readonly servers?: boolean;
   /**

@@ -1,10 +1,14 @@
-// Planted bugs of durable state machines: the node's records, their images, and what counts as durable.
+// Planted bugs of durable state machines: the node's records, their images, what counts as durable, and migrations.
 
 import type { Mutant } from './mutant.ts';
 
 function planted(name: string, trap: string, file: string, find: string, replace: string): Mutant {
   const edits = [{ file: `src/node/durable/${file}`, find, replace }];
   return { name, trap, stack: 'node', plan: 'durable', edits };
+}
+
+function inMigrations(...parts: Parameters<typeof planted>): Mutant {
+  return { ...planted(...parts), plan: 'migrations' };
 }
 
 export const DURABLE_MUTANTS: readonly Mutant[] = [
@@ -50,4 +54,41 @@ export const DURABLE_MUTANTS: readonly Mutant[] = [
     '.filter(([index]) => index > imageIndex)',
     '',
   ),
+  inMigrations(
+    'migration-waits-for-nobody',
+    'the leader proposes a migration that another member lacks',
+    'migrator.ts',
+    'this.#schema.nextStep(this.#members()) : null;\n    const text',
+    'this.#schema.nextStep([]) : null;\n    const text',
+  ),
+  inMigrations(
+    'migration-applied-twice',
+    'a migration that two leaders have proposed runs twice',
+    'schema.ts',
+    'if (from !== before.migrations.length) return ANNOUNCEMENT_REPLY;',
+    '',
+  ),
+  inMigrations(
+    'schema-not-recorded',
+    'the applied schema reaches the disk only with an image',
+    'durable-machine.ts',
+    '        this.#changes.named(name, value);\n        this.#hasSchemaChanged',
+    '        this.#hasSchemaChanged',
+  ),
+  inMigrations(
+    'no-compaction-after-migration',
+    'a migration makes no compaction due',
+    'durable-machine.ts',
+    'return this.schema?.applied.migratedAt ?? 0;',
+    'return 0;',
+  ),
+  {
+    name: 'log-before-migration-trails',
+    trap: 'the trailing entries reach before a migration, and a new member replays them',
+    stack: 'node',
+    scene: ['test/sqlite/migrations.long.test.ts', 'new member gets a copy'],
+    edits: [
+      { file: 'src/raft/compaction.ts', find: 'Math.min(obsoleteIndex, index),', replace: '' },
+    ],
+  },
 ];

@@ -624,4 +624,13 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     undo: [{ file: 'src/raft/read-index.ts', find: ' && !hasWaited', replace: '' }],
     plan: { theme: 'lease', leaseReads: true, durationMs: 2000, nodes: 3 },
   },
+  {
+    bug: 'BXX',
+    seed: 58,
+    stack: 'node',
+    why: 'a read that had waited for a migration got its whole timeout again',
+    broken: 'intime',
+    undo: [{ file: 'src/node/durable/migrator.ts', find: '      next = remaining();\n', replace: '' }],
+    plan: { migrations: true, durableMachine: true, durationMs: 20_000, operationsPerSecond: 5 },
+  },
 ];

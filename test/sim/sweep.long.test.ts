@@ -10,7 +10,7 @@ import {
 
 /** What speaks only when something is broken, and what other stacks look at. */
 const ELSEWHERE =
-  /^(A-24 undecided|history|caughtUp|repair|A-30|A-3[2-37-9]|A-4[0-5]|A-51|A-53|corruption|own|once|answer|intime|changes|stopped|holder|due|map|founding|handOver|settles|declared|flapping|reportedLoss|chosenBackup|resized|restored|snapshotIsolated|noLoss|outage)$/;
+  /^(A-24 undecided|history|caughtUp|repair|A-30|A-3[2-37-9]|A-4[0-5]|A-51|A-53|corruption|own|once|answer|intime|changes|schema|stopped|holder|due|map|founding|handOver|settles|declared|flapping|reportedLoss|chosenBackup|resized|restored|snapshotIsolated|noLoss|outage)$/;
 const OF_SERVERS = [
   'access',
   'released',
@@ -91,6 +91,17 @@ describe('a sweep', () => {
     const summary = await sweep({ first: 1, last: 3, stack: 'node', ...options });
     expect(summary.failures).toEqual([]);
     expect(summary.checks.due).toBeGreaterThan(100);
+  });
+
+  test('3 seeds with migrations in rolling updates break nothing', {
+    timeout: 120_000,
+  }, async () => {
+    const options = { createWorkload: workloadFor('node'), plan: NAMED_PLANS.migrations!('node') };
+    const summary = await sweep({ first: 1, last: 3, stack: 'node', ...options });
+    expect(summary.failures).toEqual([]);
+    // The first of each run creates the schema.
+    expect(summary.marks['migrated']).toBeGreaterThan(3);
+    expect(summary.checks.schema).toBeGreaterThan(100);
   });
 
   test('every kind of state changes while a snapshot is written', {

@@ -14,6 +14,7 @@ const STACKS_OF_PLAN: Readonly<Record<string, readonly Stack[]>> = {
   repair: ['kv', 'node'],
   stored: ['node'],
   durable: ['node'],
+  migrations: ['node'],
   'single-node': ['node'],
 };
 

@@ -26,6 +26,7 @@ const OPTIONAL = {
   marksLeaderships: true,
   autoRepair: true,
   storedSchedules: true,
+  migrations: true,
   servers: true,
   singleFault: true,
 };

@@ -124,8 +124,13 @@ export class Migrator implements Gate {
     const deadline = clock.now() + (options.timeoutMs ?? requestTimeoutMs);
     const changed = () =>
       call(options, 'not-applied', sink => this.#wait(deadline, sink, () => sink.ready()));
-    while (this.#isImminent && this.#state === 'running') await changed();
-    for (let next = options; ; ) {
+    const remaining = () => ({ ...options, timeoutMs: Math.max(1, deadline - clock.now()) });
+    let next = options;
+    while (this.#isImminent && this.#state === 'running') {
+      await changed();
+      next = remaining();
+    }
+    for (; ; next = remaining()) {
       const before = this.#schema.applied;
       try {
         return await read(next);
@@ -136,7 +141,6 @@ export class Migrator implements Gate {
           if (!this.#schema.isBehindProgram) throw error;
           await changed();
         }
-        next = { ...options, timeoutMs: Math.max(1, deadline - clock.now()) };
       }
     }
   }

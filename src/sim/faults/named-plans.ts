@@ -91,6 +91,12 @@ export const NAMED_PLANS: Readonly<Record<string, (stack: Stack) => Partial<Plan
   resize: () => RESIZE,
   stored: () => STORED,
   durable: () => ({ ...STORED, durableMachine: true, operationsPerSecond: 10 }),
+  migrations: () => ({
+    migrations: true,
+    durableMachine: true,
+    durationMs: 20_000,
+    operationsPerSecond: 5,
+  }),
   production: () => ({ servers: true }),
   'single-node': () => ({ singleFault: true }),
   'single-service': () => ({ singleFault: true, classes: SINGLE_FAULTS.service }),

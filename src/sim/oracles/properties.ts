@@ -72,6 +72,8 @@ export const PROPERTIES = {
   released: 'a server holds no memory for a connection whose calls have ended',
   intime: 'every call of a node ends within its time limit',
   changes: 'changes() delivers each command once and in order, or reports a gap',
+  schema:
+    'all nodes migrate at the same entry, and apply a command only on a schema that it supports',
   stopped: 'a node that says that it has stopped has ended',
   holder: 'a lock, an election and a job have one holder at a time, with the largest token',
   due: 'each due time of a schedule is run as its options say',

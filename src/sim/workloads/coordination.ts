@@ -34,6 +34,8 @@ export class CoordinationWorkload {
   readonly #isOn: boolean;
   readonly #missed: 'run-once' | 'skip' | 'run-all';
   readonly #crashed: 'run-again' | 'skip';
+  /** The type of its commands, if the journal has a schema. */
+  typed: Pick<JournalCommand, 'type'> = {};
   #nextOperation = FIRST_OPERATION;
   /** Services may block their event loops now. */
   readonly #mayBlock: () => boolean;
@@ -147,6 +149,6 @@ export class CoordinationWorkload {
 
   #command({ name, token }: Fence): JournalCommand {
     const operation = this.#nextOperation++;
-    return { operation, text: `under ${name}`, fence: { name, token } };
+    return { ...this.typed, operation, text: `under ${name}`, fence: { name, token } };
   }
 }

@@ -31,9 +31,12 @@ export interface JournalDisk {
   readonly chance: Prng;
 }
 
-type Stored = readonly [state: JournalState, records: Map<string, Uint8Array>];
+type State = JournalState & { readonly schemaVersion?: number };
+type Stored = readonly [state: State, records: Map<string, Uint8Array>];
 
 export class DurableJournal extends DurableStateMachine<JournalCommand, Position> {
+  /** The number of migrations, in a subclass that has them. */
+  protected schemaVersion = 0;
   readonly #journal: Journal;
   #paused: Promise<void> | null = null;
   readonly #disk: JournalDisk;
@@ -70,7 +73,7 @@ export class DurableJournal extends DurableStateMachine<JournalCommand, Position
       if (value === null) records.delete(name);
       else records.set(name, value);
     }
-    this.#committed = [this.#journal.snapshot(), records];
+    this.#committed = [this.#state(), records];
     if (this.#disk.chance.chance(WRITE_BACK_SHARE)) this.#write();
     if (!this.#disk.chance.chance(PAUSE_SHARE)) return;
     this.#paused = this.#wait().then(() => {
@@ -84,7 +87,7 @@ export class DurableJournal extends DurableStateMachine<JournalCommand, Position
   }
 
   exportState(): AsyncIterable<Uint8Array> {
-    const bytes = jsonCodec.encode(this.#journal.snapshot());
+    const bytes = jsonCodec.encode(this.#state());
     return (async function* () {
       yield bytes;
     })();
@@ -97,15 +100,22 @@ export class DurableJournal extends DurableStateMachine<JournalCommand, Position
     const pieces: Uint8Array[] = [];
     for await (const piece of bytes) pieces.push(piece);
     await this.#wait();
-    this.#load([jsonCodec.decode(concatBytes(pieces)) as JournalState, new Map(records)]);
+    this.#load([jsonCodec.decode(concatBytes(pieces)) as State, new Map(records)]);
     this.#write();
   }
 
   async close(): Promise<void> {}
 
+  #state(): State {
+    const { schemaVersion } = this;
+    return { ...this.#journal.snapshot(), ...(schemaVersion > 0 && { schemaVersion }) };
+  }
+
   #load(stored: Stored): void {
+    const { schemaVersion = 0, ...state } = stored[0];
     this.#committed = stored;
-    this.#journal.restore(stored[0]);
+    this.schemaVersion = schemaVersion;
+    this.#journal.restore(state);
   }
 
   #write(): void {

@@ -11,6 +11,8 @@ import type { NodeId } from '../../raft/types.ts';
 import { mix32 } from '../time/prng.ts';
 
 export interface JournalCommand {
+  /** Only for a journal with a schema. */
+  readonly type?: string;
   /** The client's number of the operation. */
   readonly operation: number;
   readonly text: string;

@@ -152,7 +152,8 @@ export class NodeClients implements ClientPool {
   #drawAction({ number, member, incarnation }: Call): UserAction {
     const { plan, seed } = this.#parts;
     const chance = Prng.stream(seed, 'deed', number);
-    const command = { operation: number, text: `text ${number}${ballast(plan, seed, number)}` };
+    const text = `text ${number}${ballast(plan, seed, number)}`;
+    const command = { ...this.#workload.typeAt(member, number), operation: number, text };
     const session = () => this.#session(incarnation, this.#workload.nodeOf(member)!);
     if (chance.chance(plan.readShare)) {
       const place = (machine: { readonly place: Position }) => machine.place;

@@ -18,11 +18,13 @@ import { Prng } from '../time/prng.ts';
 import type { ClientParts, ClientPool } from './clients.ts';
 import { CoordinationWorkload } from './coordination.ts';
 import { DurableJournal } from './durable-journal.ts';
-import { Journal, JournalInParts, type JournalObserver } from './journal.ts';
+import { Journal, type JournalCommand, JournalInParts, type JournalObserver } from './journal.ts';
 import { JournalModel } from './journal-model.ts';
+import { MigratingJournal } from './migrating-journal.ts';
 import { NodeClients } from './node-clients.ts';
 import { NodeReaders } from './node-readers.ts';
 import { plainCalendar } from './plain-calendar.ts';
+import { FIRST_TYPE, Rollouts } from './rollouts.ts';
 import { slowDownSnapshots } from './slow-snapshots.ts';
 import type { AnyJournal } from './task.ts';
 import type {
@@ -57,6 +59,7 @@ export class NodeWorkload implements Workload {
   readonly #readers: NodeReaders;
   readonly #coordination: CoordinationWorkload;
   #clients: NodeClients | null = null;
+  #rollouts: Rollouts | null = null;
   readonly #nodes = new Map<Incarnation, JournalNode>();
 
   constructor(parts: WorkloadParts) {
@@ -83,6 +86,9 @@ export class NodeWorkload implements Workload {
     this.#installations = new NodeConfigs(surroundings);
     if (surroundings.plan.storedSchedules) this.#coordination.addStoredJobs(this.#parts.judge);
     if (surroundings.plan.classes.includes('founders')) this.#mistakeFounder(surroundings);
+    if (!surroundings.plan.migrations || !surroundings.plan.durableMachine) return;
+    this.#rollouts = new Rollouts(surroundings, this.#parts.judge);
+    this.#coordination.typed = { type: FIRST_TYPE };
   }
 
   /** Gives one initial member a wrong peer list, which the operator corrects later. */
@@ -102,7 +108,19 @@ export class NodeWorkload implements Workload {
     throw new Error('nodes of this stack create their state machine in launch()');
   }
 
-  async launch(launch: Launch): Promise<void> {
+  launch(launch: Launch): Promise<void> {
+    const opened = this.#open(launch);
+    if (this.#rollouts === null) return opened;
+    return opened.catch(error => {
+      if (!this.#recovers(launch, error)) throw error;
+    });
+  }
+
+  #recovers({ member, incarnation }: Launch, error: unknown): boolean {
+    return member.incarnation === incarnation && this.#rollouts?.recovers(member, error) === true;
+  }
+
+  async #open(launch: Launch): Promise<void> {
     const { member, incarnation, raft, events, createCore, openStore, openDamaged, plan } = launch;
     const { process, clock } = incarnation;
     const { id } = member;
@@ -125,16 +143,20 @@ export class NodeWorkload implements Workload {
       {
         ...{ clock, random: raft.random, createCore, createCalendar: plainCalendar },
         recordLimits: RECORD_LIMITS,
-        observeMachine: machine =>
+        observeMachine: machine => {
+          if (!process.isDead) this.#rollouts?.opened(member, machine);
           slowDownSnapshots(machine, {
             ...{ node: id, clock, judge: this.#parts.judge, mayDelay: () => this.#mayBlock },
             chance: Prng.stream(this.#parts.seed, 'slow snapshots', id, member.starts),
-          }),
+          });
+        },
       },
     );
     this.#nodes.set(incarnation, node);
     incarnation.driver = node.driver as Driver;
-    node.closed.catch(error => events.stopped(error));
+    node.closed.catch(error => {
+      if (!this.#recovers(launch, error)) events.stopped(error);
+    });
     const { seed } = this.#surroundings;
     this.#readers.attach(node, incarnation, Prng.stream(seed, 'reader', member.id, member.starts));
     this.#coordination.attach(node, incarnation, member.starts);
@@ -146,7 +168,11 @@ export class NodeWorkload implements Workload {
     const watch = this.#watch(launch);
     if (cell !== null) {
       const chance = Prng.stream(seed, 'durable journal', id, starts);
-      return new DurableJournal(id, watch, { ...launch.incarnation, cell, chance });
+      const disk = { ...launch.incarnation, cell, chance };
+      if (this.#rollouts === null) return new DurableJournal(id, watch, disk);
+      const release = this.#rollouts.deploy(launch.member);
+      const observer = { ...watch, ...this.#rollouts.observer(launch.member, release) };
+      return new MigratingJournal(id, observer, disk, release);
     }
     return new (Prng.stream(seed, 'parts').chance(0.5) ? JournalInParts : Journal)(id, watch);
   }
@@ -195,6 +221,12 @@ export class NodeWorkload implements Workload {
     return this.#installations.known(id).requestTimeoutMs!;
   }
 
+  /** The type of an operation that is called at this member, if the journal has a schema. */
+  typeAt(member: Member, number: number): Pick<JournalCommand, 'type'> {
+    if (this.#rollouts === null) return {};
+    return { type: this.#rollouts.drawType(member, Prng.stream(this.#parts.seed, 'type', number)) };
+  }
+
   createClients(parts: ClientParts): ClientPool {
     this.#clients = new NodeClients(parts, this);
     return this.#clients;
@@ -219,7 +251,7 @@ export class NodeWorkload implements Workload {
   }
 
   next(number: number, _client: number, _chance: Prng): Operation {
-    const input = { operation: number, text: `text ${number}` };
+    const input = { ...this.#coordination.typed, operation: number, text: `text ${number}` };
     return { number, isRead: false, data: jsonCodec.encode(input), input };
   }
 
@@ -233,7 +265,8 @@ export class NodeWorkload implements Workload {
   failed(): void {}
   unknown(): void {}
 
-  caughtUp(): boolean {
+  caughtUp(nodes: ReadonlySet<NodeId>): boolean {
+    if (this.#rollouts?.hasFinished(nodes) === false) return false;
     return this.#coordination.isUpToDate(this.#surroundings.world.nowMs);
   }
 

@@ -625,7 +625,7 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     plan: { theme: 'lease', leaseReads: true, durationMs: 2000, nodes: 3 },
   },
   {
-    bug: 'BXX',
+    bug: 'B264',
     seed: 58,
     stack: 'node',
     why: 'a read that had waited for a migration got its whole timeout again',

@@ -55,7 +55,7 @@ async function startFollower(): Promise<void> {
 async function underLoad(work: () => Promise<void>): Promise<number> {
   await leader.call('beginLoad', CALLERS);
   await work();
-  return (await leader.call<{ rate: number }>('endLoad')).rate;
+  return leader.call<number>('endLoad');
 }
 
 /** The highest of each figure among the nodes. Memory is the anonymous part of the resident set. */

@@ -25,26 +25,28 @@ function nextTransfer() {
   return { source: Math.min(a, b), target: Math.max(a, b), amount: 1 };
 }
 
-/** Each caller waits for its answer before its next transfer. */
-export async function runTransfers(send, callers, isOver) {
-  const latencies = [];
+/** Resolves to the transfers a second. Each caller waits for its answer before its next transfer. */
+export async function runTransfers(send, callers, isOver, latencies) {
   const began = performance.now();
+  let count = 0;
   async function caller(_, number) {
     while (!isOver()) {
       const sent = performance.now();
       await send(nextTransfer(), number);
-      latencies.push(performance.now() - sent);
+      latencies?.push(performance.now() - sent);
+      count += 1;
     }
   }
   await Promise.all(Array.from({ length: callers }, caller));
-  const { length: count } = latencies.sort((a, b) => a - b);
-  const rate = (1000 * count) / (performance.now() - began);
-  return { count, rate, median: latencies[count >> 1], p99: latencies[Math.floor(0.99 * count)] };
+  return (1000 * count) / (performance.now() - began);
 }
 
 export function transfersFor(send) {
-  return ({ callers, seconds }) => {
+  return async ({ callers, seconds }) => {
     const end = performance.now() + 1000 * seconds;
-    return runTransfers(send, callers, () => performance.now() > end);
+    const latencies = [];
+    const rate = await runTransfers(send, callers, () => performance.now() > end, latencies);
+    const { length: count } = latencies.sort((a, b) => a - b);
+    return { count, rate, median: latencies[count >> 1], p99: latencies[Math.floor(0.99 * count)] };
   };
 }

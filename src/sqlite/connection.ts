@@ -36,12 +36,12 @@ export class Connection {
       const statement = this.#current;
       if (statement === null) return constants['SQLITE_OK']!;
       statement.forgetCheck();
-      const [code, table] = action;
+      const [code, table, column] = action;
       if (code === constants['SQLITE_ANALYZE'] && table === RECORDS_TABLE)
         return constants['SQLITE_IGNORE']!;
       if (code === constants['SQLITE_DROP_TABLE']) statement.dropped = table;
       if (code === constants['SQLITE_INSERT'] || code === constants['SQLITE_UPDATE'])
-        statement.writes(table!);
+        statement.writes(table!, column);
       const denial = denialOf(action);
       this.#denial ??= denial;
       return constants[denial === null ? 'SQLITE_OK' : 'SQLITE_DENY']!;

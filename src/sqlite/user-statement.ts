@@ -7,6 +7,9 @@ import type { NativeDatabase, NativeStatement } from './native.ts';
 const ROW_ID_LIMIT = '9223000000000000000';
 /** Virtual tables are left to last_insert_rowid(). */
 const HAS_ROW_IDS = `SELECT 1 FROM pragma_table_list(?) WHERE schema = 'main' AND type = 'table' AND NOT wr`;
+/** A column whose update changes no row id. */
+const IS_PLAIN_COLUMN = `SELECT 1 FROM pragma_table_info(?1)
+  WHERE name = ?2 AND NOT pk AND name <> 'ROWID' AND ?1 <> 'sqlite_sequence'`;
 
 export class RowIdError extends Error {
   constructor() {
@@ -18,23 +21,33 @@ export class UserStatement {
   native!: NativeStatement;
   /** The table that it would drop. */
   dropped: string | null = null;
-  /** The tables that it has been compiled to insert into or update, also through triggers and foreign keys. */
-  readonly #written = new Set<string>();
-  #check: NativeStatement | null = null;
+  /** The tables and columns that it has been compiled to write, also through triggers and foreign keys. */
+  readonly #written = new Map<string, Set<string | null>>();
+  /** Null if it can't set a row id, and undefined until that is known. */
+  #check: NativeStatement | null | undefined;
 
-  writes(table: string): void {
-    this.#written.add(table);
+  /** @param column Null for an insert. */
+  writes(table: string, column: string | null): void {
+    this.#written.set(table, (this.#written.get(table) ?? new Set<string | null>()).add(column));
   }
 
   /** Call it when the tables may have changed since the last check. */
   forgetCheck(): void {
-    this.#check = null;
+    this.#check = undefined;
   }
 
   checkRowIds(db: NativeDatabase): void {
     if (this.#written.size === 0) return;
-    this.#check ??= db.prepare(checkOf(db, [...this.#written]));
-    if (this.#check.get() !== undefined) throw new RowIdError();
+    if (this.#check === undefined) this.#check = this.#prepareCheck(db);
+    if (this.#check?.get() !== undefined) throw new RowIdError();
+  }
+
+  #prepareCheck(db: NativeDatabase): NativeStatement | null {
+    const isPlain = db.prepare(IS_PLAIN_COLUMN);
+    const tables = [...this.#written]
+      .filter(([table, columns]) => [...columns].some(column => !isPlain.get(table, column)))
+      .map(([table]) => table);
+    return tables.length === 0 ? null : db.prepare(checkOf(db, tables));
   }
 }
 

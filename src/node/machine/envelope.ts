@@ -218,7 +218,7 @@ export function internalCommandOf(data: Uint8Array): InternalCommand | null {
   return isInternal(data) ? contentOf(data).note : null;
 }
 
-function isInternal(data: Uint8Array): boolean {
+export function isInternal(data: Uint8Array): boolean {
   return data[0] === ENVELOPE && (data[1] === INTERNAL || data[1] === LOCK);
 }
 

@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { applyBatch } from '../../../test/support/apply-batch.ts';
 import { command } from '../../../test/support/scripted-core.ts';
 import { jsonCodec } from '../../base/json-codec.ts';
+import { internalCommandData } from './envelope.ts';
 import { readReply } from './reply.ts';
 import { TypedMachine } from './typed-machine.ts';
 
@@ -51,6 +52,13 @@ describe('a typed machine', () => {
     const machine = new TypedMachine(new Ledger());
     expect(apply(machine, 3, [5, -9, 1])).toEqual([5, null, 6]);
     expect(machine.applied).toEqual({ term: 1, index: 3 });
+  });
+
+  test("tells its own commands from the user's", () => {
+    const machine = new TypedMachine(new Ledger());
+    const mark = { ...deposit(1, 0), data: internalCommandData({ kind: 'mark' }) };
+    expect(machine.isInternal([mark])).toBe(true);
+    expect(machine.isInternal([mark, deposit(2, 5)])).toBe(false);
   });
 
   test('hands out a command without the network frame that it came in', () => {

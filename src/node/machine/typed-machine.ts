@@ -9,7 +9,13 @@ import { HalfAppliedError } from '../../replica/driver/errors.ts';
 import type { BookkeepingChanges, Machine } from '../../replica/driver/machine.ts';
 import type { StampedContext } from './command-context.ts';
 import { DevChecks } from './dev-checks.ts';
-import { type Content, contentOf, type InternalCommand, type UserCommand } from './envelope.ts';
+import {
+  type Content,
+  contentOf,
+  type InternalCommand,
+  isInternal,
+  type UserCommand,
+} from './envelope.ts';
 import {
   chain,
   DURABLE_STATE,
@@ -130,6 +136,10 @@ export class TypedMachine<M extends AnyStateMachine> extends NodeTables implemen
       );
     }
     return replies;
+  }
+
+  isInternal(commands: readonly Entry[]): boolean {
+    return commands.every(({ data }) => isInternal(data));
   }
 
   commit(last: LogId, names: BookkeepingChanges): void {

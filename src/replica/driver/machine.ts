@@ -48,6 +48,8 @@ export interface Machine {
    * reset or restored, gets all commands again, and must then skip the one that broke it.
    */
   reset?(): Promise<void>;
+  /** Whether none of the commands is the user's, so that no advice about their cost applies. */
+  isInternal?(commands: readonly Entry[]): boolean;
   /** Only a machine whose apply() may return null needs it. */
   resume?(): unknown[] | null;
   /**

@@ -276,7 +276,8 @@ export class Applier {
     const from = this.#clock.now();
     try {
       results = this.#callMachine(slice.commands);
-      this.#batchSize.recordDuration(slice.commands.length, this.#clock.now() - from);
+      const isInternal = this.#machine.isInternal?.(slice.commands);
+      this.#batchSize.recordDuration(slice.commands.length, this.#clock.now() - from, isInternal);
     } catch (error) {
       this.#rebuildAfter(error, entries);
       return true;

@@ -41,3 +41,10 @@ test('The second command that computes for long is reported, with its CPU time',
     expect.stringMatching(/held the event loop for 25 ms/),
   ]);
 });
+
+test("The node's own slow commands shrink the batch, but are not blamed on apply()", () => {
+  const warnings: string[] = [];
+  const size = new BatchSize(LIMITS, (_level, text) => warnings.push(text));
+  size.recordDuration(1, 30, true);
+  expect([size.max, warnings]).toEqual([1, []]);
+});

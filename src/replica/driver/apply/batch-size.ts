@@ -31,7 +31,7 @@ export class BatchSize {
     if (this.#phase === 'measuring') this.#cpuAtBegin = this.#clock.cpu?.() ?? 0;
   }
 
-  recordDuration(commands: number, ms: number): void {
+  recordDuration(commands: number, ms: number, isInternal = false): void {
     if (commands === 0) return;
     const { applyEntriesMax, applySliceMs } = this.#limits;
     if (ms <= BLOCKING_MS_MAX) {
@@ -39,7 +39,7 @@ export class BatchSize {
       return;
     }
     this.max = Math.max(1, Math.floor((commands * applySliceMs) / ms));
-    if (ms > BLOCKING_MS_MAX * commands) this.#examineSlowBatch(commands, ms);
+    if (ms > BLOCKING_MS_MAX * commands && !isInternal) this.#examineSlowBatch(commands, ms);
   }
 
   /** On a busy machine the elapsed time includes the wait for a CPU, which smaller commands would not shorten. */

@@ -19,7 +19,7 @@ export interface Timing {
 }
 
 export interface Settings extends Timing {
-  /** A snapshot is made after this many applied commands. Default 100,000, or 5000 for a state machine on disk. */
+  /** A snapshot is made after this many applied commands. Default 100,000, or 10,000 for a state machine on disk. */
   readonly snapshotCount?: number;
   /** The number of log entries kept before a snapshot, for followers that lag slightly. Default 5000, or 100,000 for a state machine on disk. */
   readonly trailingEntries?: number;
@@ -90,7 +90,7 @@ export function driverSettings(
  */
 export function durableSettings(usual: DriverPart, given: Settings): DriverPart {
   const limits: Partial<DriverLimits> = {
-    snapshotCount: 5000,
+    snapshotCount: 10_000,
     snapshotBytes: 8 * MIB,
     snapshotChunkBytes: MIB,
     applyBacklogEntriesMax: 10_000,

@@ -630,7 +630,9 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     stack: 'node',
     why: 'a read that had waited for a migration got its whole timeout again',
     broken: 'intime',
-    undo: [{ file: 'src/node/durable/migrator.ts', find: '      next = remaining();\n', replace: '' }],
+    undo: [
+      { file: 'src/node/durable/migrator.ts', find: '      next = remaining();\n', replace: '' },
+    ],
     plan: { migrations: true, durableMachine: true, durationMs: 20_000, operationsPerSecond: 5 },
   },
 ];

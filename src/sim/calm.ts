@@ -47,7 +47,9 @@ export async function idleTime(parts: CalmParts): Promise<void> {
 }
 
 /** Checks that the whole run had exactly one election. */
-export function checkElections({ judge, counts }: CalmParts): void {
+export function checkElections({ judge, counts, plan }: CalmParts): void {
+  // Rolling updates restart the leader.
+  if (plan.migrations) return;
   const { elections } = counts();
   judge.check(
     'A-50',

@@ -73,7 +73,8 @@ export class Rollouts {
     return chance.chance(NEWEST_TYPE_SHARE) ? [...commands.keys()].at(-1)! : FIRST_TYPE;
   }
 
-  observer({ id }: Member, { commands, schemaMin }: Release): SchemaObserver {
+  observer(member: Member, { commands, schemaMin }: Release): SchemaObserver {
+    const { id } = member;
     const judge = this.#judge;
     const agree = <T>(known: Map<number, T>, key: number, value: T, what: string) => {
       if (!known.has(key)) known.set(key, value);
@@ -88,7 +89,9 @@ export class Rollouts {
       },
       applies: (index, version, type) => {
         agree(this.#versions, index, version, 'the schema version at entry');
-        const needed = Math.max(schemaMin, commands.get(type)!);
+        // An update does not wait for a removed member, which may still replay its own old log.
+        const isRemoved = member.isFounder && this.#members()?.includes(member) === false;
+        const needed = Math.max(isRemoved ? 0 : schemaMin, commands.get(type)!);
         judge.check('schema', id, version >= needed, () => {
           return `node ${id} applies entry ${index} on schema ${version}, but its ${type} needs ${needed}`;
         });

@@ -7,14 +7,14 @@ import { pause } from '../base/clock.ts';
 import { KontikiError } from '../base/errors.ts';
 import { systemClock } from '../base/system-clock.ts';
 import { clockInContext } from '../base/system-context.ts';
-import type { LogIndex, NodeId, SessionId } from '../raft/types.ts';
-import type { ProposalSink } from '../replica/driver/driver-types.ts';
+import type { LogIndex, NodeId } from '../raft/types.ts';
 import type { StorageKind } from '../replica/kinds.ts';
 import type { Settings } from '../replica/settings.ts';
 import { fileStorage, memoryStorage } from '../replica/system-storage.ts';
 import { memoryTransport } from '../replica/system-transport.ts';
 import { MemoryNetwork, memoryAddress } from '../transport/memory.ts';
-import { SessionClient, type SessionTarget } from './calls/session-client.ts';
+import { SessionClient } from './calls/session-client.ts';
+import { Failover } from './dev-failover.ts';
 import { SharedStates } from './machine/dev-checks.ts';
 import { type NoMachine, noMachine } from './machine/no-machine.ts';
 import type {
@@ -103,6 +103,7 @@ export class DevCluster<M extends AnyStateMachine = NoMachine> {
   readonly #storage = new Map<NodeId, StorageKind>();
   readonly #states = new SharedStates();
   readonly #nodes = new Map<NodeId, KontikiNode<M>>();
+  readonly #failover: Failover<M>;
   readonly #session: SessionClient<CommandOf<M>, ResultOf<M>>;
 
   /** @param process Supplies the nodes' clock and random source. */
@@ -118,12 +119,13 @@ export class DevCluster<M extends AnyStateMachine = NoMachine> {
       this.#storage.set(id, dir === undefined ? memoryStorage() : fileStorage(join(dir, `${id}`)));
     }
     const encode = (command: CommandOf<M>) => this.#anyNode().encode(command);
-    const target = new FailoverTarget(
-      () => this.#anyNode().commands,
-      () => this.#brokenMachine(),
-    );
+    this.#failover = new Failover(clock, {
+      pick: () => this.#anyNode(),
+      isCutOff: node => this.#isCutOff(node),
+      problem: () => this.#brokenMachine(),
+    });
     const timeoutMs = this.#requestTimeoutMs;
-    this.#session = new SessionClient(target, clock, encode, { timeoutMs });
+    this.#session = new SessionClient(this.#failover, clock, encode, { timeoutMs });
   }
 
   async start(): Promise<void> {
@@ -135,7 +137,7 @@ export class DevCluster<M extends AnyStateMachine = NoMachine> {
     }
   }
 
-  /** The running nodes. */
+  /** The nodes, except those that kill() has stopped. */
   get nodes(): KontikiNode<M>[] {
     return [...this.#nodes.values()];
   }
@@ -165,17 +167,17 @@ export class DevCluster<M extends AnyStateMachine = NoMachine> {
     }
   }
 
-  /** Proposes a command in a session, through any running node. It is applied exactly once, even across a failover. */
+  /** Proposes a command through a node of the majority. It is applied exactly once, even across a failover. */
   propose<Type extends string = string>(
     command: OfType<CommandOf<M>, Type>,
   ): Promise<ResultFor<CommandOf<M>, ResultOf<M>, Type>> {
     return this.#session.propose<Type>(command);
   }
 
-  /** Performs a linearizable read through any running node; see KontikiNode.read(). */
+  /** Performs a linearizable read through a node of the majority; see KontikiNode.read(). */
   async read<T>(query: (machine: M) => T, options: CallOptions = {}): Promise<T> {
     try {
-      return await this.#anyNode().read(query, options);
+      return await this.#failover.read(query, options, this.#requestTimeoutMs);
     } catch (error) {
       throw this.#brokenMachine() ?? error;
     }
@@ -189,12 +191,15 @@ export class DevCluster<M extends AnyStateMachine = NoMachine> {
     await running.kill();
   }
 
-  /** Restarts a stopped node from its storage. */
+  /** Restarts a killed, closed or failed node from its storage. */
   async restart(id: NodeId): Promise<KontikiNode<M>> {
     const storage = this.#storage.get(id);
     if (storage === undefined) throw invalid(`the cluster has no node ${id}.`);
-    const running = this.#nodes.get(id);
-    if (running !== undefined) return running;
+    const previous = this.#nodes.get(id);
+    if (previous !== undefined) {
+      if (!previous.isClosing) return previous;
+      await previous.close();
+    }
     const { machine, dir, ...settings } = this.#options;
     const transport = memoryTransport(this.network);
     const where = { id, peers: this.#peers, storage, transport, machine: machine() };
@@ -224,10 +229,18 @@ export class DevCluster<M extends AnyStateMachine = NoMachine> {
   }
 
   #anyNode(): KontikiNode<M> {
-    const [first] = this.nodes;
-    const node = this.nodes.find(({ leader }) => leader !== 0) ?? first;
+    const usable = this.nodes.filter(node => !node.isClosing && !this.#isCutOff(node));
+    const node = usable.find(({ leader }) => leader !== 0) ?? usable[0] ?? this.nodes[0];
     if (node !== undefined) return node;
     throw new KontikiError('STOPPED', 'not-applied', 'no node is running: restart() one.');
+  }
+
+  /** Whether the network separates this node from the newest leader, in either direction. */
+  #isCutOff({ id }: KontikiNode<M>): boolean {
+    const leader = this.#newestLeader()?.id ?? id;
+    const isDown = (from: NodeId, to: NodeId) =>
+      this.network.isCut(from, to) || this.network.isStalled(from, to, 'messages');
+    return leader !== id && (isDown(id, leader) || isDown(leader, id));
   }
 
   /**
@@ -239,65 +252,9 @@ export class DevCluster<M extends AnyStateMachine = NoMachine> {
   }
 
   #noLeader(): KontikiError {
-    const running = [...this.#nodes.keys()].join(', ') || 'none';
-    const text = `no leader within ${this.#requestTimeoutMs} ms, with nodes ${running} of ${this.#storage.size} running. A majority must be running.`;
+    const ids = this.nodes.filter(node => !node.isClosing).map(({ id }) => id);
+    const running = ids.join(', ') || 'none';
+    const text = `no leader within ${this.#requestTimeoutMs} ms, with nodes ${running} of ${this.#storage.size} running. A majority must be running and connected.`;
     return new KontikiError('NO_LEADER', 'not-applied', text);
   }
-}
-
-/** Moves a session on to another node when its node is killed. */
-class FailoverTarget implements SessionTarget {
-  readonly #pick: () => SessionTarget;
-  readonly #broken: () => KontikiError | null;
-
-  /**
-   * @param pick Returns a running node, or throws a KontikiError if there is none.
-   * @param broken Returns the error that keeps all nodes from answering, if one is known.
-   */
-  constructor(pick: () => SessionTarget, broken: () => KontikiError | null) {
-    this.#pick = pick;
-    this.#broken = broken;
-  }
-
-  get problem(): KontikiError | null {
-    return this.#broken();
-  }
-
-  openSession(sink: ProposalSink): void {
-    this.#withNode(sink, node => node.openSession(this.#withFailover(sink)));
-  }
-
-  proposeInSession(id: SessionId, sequence: number, data: Uint8Array, sink: ProposalSink): void {
-    this.#withNode(sink, node =>
-      node.proposeInSession(id, sequence, data, this.#withFailover(sink)),
-    );
-  }
-
-  closeSession(id: SessionId, sink: ProposalSink): void {
-    this.#withNode(sink, node => node.closeSession(id, sink));
-  }
-
-  /** Reports errors through the sink: sessions retry from a timer, where nobody would catch an exception. */
-  #withNode(sink: ProposalSink, ask: (node: SessionTarget) => void): void {
-    let node: SessionTarget;
-    try {
-      node = this.#pick();
-    } catch (error) {
-      return sink.failed(error as KontikiError);
-    }
-    ask(node);
-  }
-
-  #withFailover(sink: ProposalSink): ProposalSink {
-    return {
-      applied: (result, index, term) => sink.applied(result, index, term),
-      failed: error => sink.failed(this.#broken() ?? asTransient(error)),
-    };
-  }
-}
-
-function asTransient(error: KontikiError): KontikiError {
-  if (error.code !== 'STOPPED') return error;
-  const text = 'the node that was handling the command stopped.';
-  return new KontikiError('LEADER_CHANGED', error.outcome, text, { cause: error });
 }

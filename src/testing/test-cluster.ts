@@ -83,7 +83,7 @@ export class TestCluster<M extends AnyStateMachine = NoMachine> {
     return new Date(this.#clock.wall());
   }
 
-  /** The running nodes. Their calls complete only while time advances: `cluster.run(node.lock('a'))`. */
+  /** The nodes that crash() has not stopped. Their calls complete only while time advances: `cluster.run(node.lock('a'))`. */
   get nodes(): KontikiNode<M>[] {
     return this.#cluster.nodes;
   }
@@ -98,14 +98,14 @@ export class TestCluster<M extends AnyStateMachine = NoMachine> {
     return this.run(this.#cluster.leader());
   }
 
-  /** Proposes a command through any running node. It is applied exactly once. */
+  /** Proposes a command through a node of the majority. It is applied exactly once. */
   propose<Type extends string = string>(
     command: OfType<CommandOf<M>, Type>,
   ): Promise<ResultFor<CommandOf<M>, ResultOf<M>, Type>> {
     return this.run(this.#cluster.propose<Type>(command));
   }
 
-  /** Performs a linearizable read through any running node. */
+  /** Performs a linearizable read through a node of the majority. */
   read<T>(query: (machine: M) => T): Promise<T> {
     return this.run(this.#cluster.read(query));
   }

@@ -24,7 +24,7 @@ const INTEGRATION = [
   'src/node/{user-code,dev-cluster,calls/schedule-runs}.test.ts',
   'src/kv/{mvcc/store-model,mvcc/range-cache,lmdb/bounds}.test.ts',
   'src/kv/{long-commands,lmdb/damage,lmdb/structure,watch/model,mvcc/compaction}.test.ts',
-  'src/node/{context,calls/schedules,join/join-cluster}.test.ts',
+  'src/{node/context,node/calls/schedules,entry/join/join-cluster}.test.ts',
   'src/{cli/locks/keep-alive,check/revisions/revision,frameworks/frameworks}.test.ts',
   'test/etcd/{lease,lock,bad-input,range-stream}.test.ts',
   'test/{codecs,testing,conformance/certificates,health/service}.test.ts',

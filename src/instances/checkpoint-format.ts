@@ -1,8 +1,11 @@
 // A checkpoint in memory, and what its header tells the instance's core.
 
 import type { BackupHeader } from '../node/backups/format.ts';
-import { FORMATS_PREVIOUS, WIRE_VERSION } from '../wire/message.ts';
+import { WIRE_VERSION } from '../wire/message.ts';
 import type { CheckpointInfo } from './core/io.ts';
+
+/** The last cluster format without a journal, which no backup has. */
+const FORMATS_OF_BACKUP = 6;
 
 export interface Checkpoint {
   readonly header: BackupHeader;
@@ -12,7 +15,7 @@ export interface Checkpoint {
 
 /** A backup has neither a generation nor a format version, and can serve as the first checkpoint. */
 export function infoOf(header: BackupHeader): CheckpointInfo {
-  const { index, token, time, generation = 0, formats = FORMATS_PREVIOUS } = header;
+  const { index, token, time, generation = 0, formats = FORMATS_OF_BACKUP } = header;
   if (formats > WIRE_VERSION)
     throw new Error(`it has cluster format ${formats}, which needs a newer release of Kontiki`);
   // The cluster may have given out tokens after the save, but fewer than one per microsecond.

@@ -287,7 +287,7 @@ describe.runIf(hasPrograms)('with a store', OPTIONS, () => {
       const last = replicas.at(-1)!;
       await until(
         'the upgrade is finished',
-        async () => (await last.call('format')) === 7,
+        async () => (await last.call('format')) === 8,
         WAIT_MS,
       );
       await last.msUntil('locked', Date.now() + 1000);

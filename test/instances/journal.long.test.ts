@@ -4,6 +4,7 @@ import { buffer } from 'node:stream/consumers';
 import { describe, expect, test } from 'vitest';
 import { isHeld } from '../../src/coordination/locks/lock.ts';
 import { decodeRecord } from '../../src/instances/journal/record.ts';
+import { bootstrapInFormat } from '../support/older-format.ts';
 import { JournaledService, type Replica } from './leased-service.ts';
 import { Sum } from './virtual-service.ts';
 
@@ -562,6 +563,7 @@ describe('J7: silent instances', () => {
 
 describe('stores and clusters without a journal', () => {
   test('the journal begins when the upgrade is finished', async () => {
+    bootstrapInFormat(6);
     const service = new JournaledService();
     const [old] = await service.cluster(1, { finishUpgrade: false });
     const [next] = await service.cluster(1, {}, old.list);
@@ -575,11 +577,12 @@ describe('stores and clusters without a journal', () => {
   });
 
   test('the first write after an upgrade is in the journal, without a pause or an alarm', async () => {
+    bootstrapInFormat(6);
     const service = new JournaledService();
     const [old] = await service.cluster(1, { finishUpgrade: false });
     const nodes = await service.cluster(2, {}, old.list);
     await service.done(old.close());
-    await service.clock.until(() => nodes[0].clusterFormat === 7);
+    await service.clock.until(() => nodes[0].clusterFormat >= 7);
     expect(await service.msFor(nodes[0].propose(1))).toBeLessThan(1000);
     expect(service.errors).toEqual([]);
     await killAll(service, nodes);
@@ -587,11 +590,12 @@ describe('stores and clusters without a journal', () => {
   });
 
   test('a takeover stays slow while an instance may rely on a renewal from before the upgrade', async () => {
+    bootstrapInFormat(6);
     const service = new JournaledService();
     const [old] = await service.cluster(1, { finishUpgrade: false });
     const [next] = await service.cluster(2, {}, old.list);
     await service.done(old.close());
-    await service.clock.until(() => next.clusterFormat === 7);
+    await service.clock.until(() => next.clusterFormat >= 7);
     const from = service.clock.now();
     // A longer TTL causes a renewal at once.
     for (const ttlMs of [HOUR_MS, 2 * HOUR_MS])

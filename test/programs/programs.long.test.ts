@@ -90,6 +90,10 @@ const PRINTS: Readonly<Record<string, RegExp>> = {
   'examples/sim-own-machine.ts': /all replicas agree\.\nGenerousBank: (?!undefined)/,
   'checkers-1.ts': /read/,
   'console-1.js': /^40[13]\n200\n$/,
+  'machine/main.js': /^Ada\n$/,
+  'seats/main.js': /id: '7A', owner: 'Ada'/,
+  'sqlite-2/main.ts': /^/,
+  'sqlite-3/main.js': /^/,
   'fenced.ts': /number\n\[ 'A-17' \]/,
   'members.ts': /\[ 1, 3, 4, 5 \]/,
 };

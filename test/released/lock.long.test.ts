@@ -50,6 +50,7 @@ describe.skipIf(!hasHistory())('the lock of a data directory', () => {
     ['today', '9cc92a9'],
     ['today', 'de3bbbd'],
     ['today', '2d14de7'],
+    ['today', '949c39d'],
     ['today', 'today without LMDB'],
     ['today without LMDB', '18599c6'],
     ['today without LMDB', 'today without flock'],

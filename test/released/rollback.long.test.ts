@@ -1,4 +1,4 @@
-// A cluster of release 0.3, 0.4 or 0.5 is updated to today's build and rolled back, one member at a time, and then updated
+// A cluster of release 0.3 to 0.6 is updated to today's build and rolled back, one member at a time, and then updated
 // for good.
 
 import { join } from 'node:path';
@@ -67,7 +67,7 @@ class Service {
     expect(formats()).toEqual([format]);
     await this.#deploy(release, all);
     await this.#deploy(present, all);
-    await expect.poll(formats, { timeout: 30_000 }).toEqual([7]);
+    await expect.poll(formats, { timeout: 30_000 }).toEqual([8]);
     await this.useEveryFeature();
   }
 
@@ -99,13 +99,13 @@ class Service {
 test('servers lose no acknowledged write', { timeout: 300_000 }, () =>
   underLoad('02e9781', async ({ before, now, client }) => {
     for (const member of MEMBERS) await change(before, now, member);
-    expect(await client.upgrade()).toMatchObject({ formats: 4, newest: 7 });
+    expect(await client.upgrade()).toMatchObject({ formats: 4, newest: 8 });
     for (const member of MEMBERS) await change(now, before, member);
     for (const member of MEMBERS) await change(before, now, member);
     await until('the upgrade is finished', () =>
       client.upgrade({ finish: true }).catch(() => null),
     );
-    expect(await client.upgrade()).toMatchObject({ formats: 7 });
+    expect(await client.upgrade()).toMatchObject({ formats: 8 });
   }),
 );
 
@@ -113,6 +113,7 @@ describe.each([
   ['0.3', older, 4],
   ['0.4', await load('de3bbbd'), 5],
   ['0.5', await load('2d14de7'), 6],
+  ['0.6', await load('949c39d'), 7],
 ])('from %s', { timeout: 600_000 }, (_, release, format) => {
   test('nodes with fixed ids keep their state', async () => {
     await using service = await Service.of(3, await nodeStarter(), release);
@@ -159,7 +160,7 @@ test('instances of 0.3 are refused after the upgrade, and start no cluster of th
   await until('all three are reported', () => errors.length >= 3);
   await pause(2 * WOULD_FINISH_MS);
   expect(late.map(node => node.health().isReady)).toEqual([false, false, false]);
-  expect(errors).toEqual(late.map(() => expect.stringContaining("can't read cluster format 7")));
+  expect(errors).toEqual(late.map(() => expect.stringContaining("can't read cluster format 8")));
   await service.useEveryFeature();
   expect(service.nodes[0]!.members.list()).toHaveLength(3);
 });

@@ -81,17 +81,18 @@ test.skipIf(!hasHistory())(
 test.skipIf(!hasHistory()).each([
   ['de3bbbd', 5],
   ['2d14de7', 6],
+  ['949c39d', 7],
 ] as const)(
   'members of %s are updated and rolled back, until the upgrade is finished',
   (commit, formats) =>
     underLoad(commit, async ({ before, now, client }) => {
       for (const member of MEMBERS) await change(before, now, member);
-      expect(await client.upgrade()).toMatchObject({ formats, newest: 7 });
+      expect(await client.upgrade()).toMatchObject({ formats, newest: 8 });
       for (const member of MEMBERS) await change(now, before, member);
       for (const member of MEMBERS) await change(before, now, member);
       await finish(client);
       const identity = `${now.member(0).dataDir}/member/identity`;
-      await until('it is marked', () => readFileSync(identity, 'utf8').includes('format 7\n'));
+      await until('it is marked', () => readFileSync(identity, 'utf8').includes('format 8\n'));
       await now.member(0).terminate();
       await refusesTheData(before, 0, 'newer Kontiki');
       await now.restart(0);

@@ -6,6 +6,7 @@ import { Store } from '../instances/memory-store.ts';
 import { Service } from '../instances/virtual-service.ts';
 import { MemoryBackups } from '../support/memory-backups.ts';
 import { Counter, NodeCluster, type Start } from '../support/node-cluster.ts';
+import { bootstrapInFormat } from '../support/older-format.ts';
 
 const ALL = [1, 2, 3];
 const GONE = { code: 'READER_TOO_SLOW', message: expect.stringContaining('no longer has') };
@@ -117,6 +118,7 @@ describe('an idempotency key', () => {
   });
 
   test('waits for the end of an upgrade', async () => {
+    bootstrapInFormat(6);
     const cluster = await new Cluster({ finishUpgrade: false }).up(...ALL);
     await expect(cluster.add(1, 5, 'a')).rejects.toMatchObject({
       code: 'VERSION_AHEAD',

@@ -11,7 +11,7 @@ const root = join(import.meta.dirname, '..', '..');
 const SOURCES_BYTES_MAX = 64 * 1024 * 1024;
 
 /** `18599c6` wrote databases of format 1, the later ones of format 2. */
-export const RELEASED = ['18599c6', '9cc92a9', '02e9781', 'de3bbbd', '2d14de7'] as const;
+export const RELEASED = ['18599c6', '9cc92a9', '02e9781', 'de3bbbd', '2d14de7', '949c39d'] as const;
 export type Released = (typeof RELEASED)[number];
 
 /** False in a copy of the project without its history. */

@@ -16,7 +16,8 @@ interface PackedBlock {
   readonly data: Uint8Array;
 }
 
-type Block = PackedBlock | readonly Entry[];
+/** A block that is not packed has holes in the place of dropped entries. */
+type Block = PackedBlock | (Entry | undefined)[];
 
 export class PackedEntries {
   length = 0;
@@ -65,6 +66,9 @@ export class PackedEntries {
     this.length -= dropped;
     this.#blocks.splice(0, Math.floor((this.#dropped + dropped) / BLOCK_ENTRIES));
     this.#dropped = (this.#dropped + dropped) % BLOCK_ENTRIES;
+    // A packed block is small, but the entries of any other can have any size.
+    const [first] = this.#blocks;
+    if (Array.isArray(first)) first.fill(undefined, 0, this.#dropped);
   }
 
   #blockAt(position: number): Block {
@@ -76,7 +80,7 @@ function startOf({ numbers }: PackedBlock, i: number): number {
   return i === 0 ? 0 : numbers[NUMBERS * i - 1]!;
 }
 
-function pack(entries: readonly Entry[]): Block {
+function pack(entries: Entry[]): Block {
   const bytes = entries.reduce((sum, { data }) => sum + data.length, 0);
   if (bytes > BLOCK_BYTES_MAX || entries.some(({ config }) => config !== null)) return entries;
   const numbers = new Float64Array(NUMBERS * entries.length);

@@ -289,6 +289,15 @@ describe('segments', () => {
     expect(again.recovered!.entries.at(-1)!.index).toBe(20);
   });
 
+  test('stay after a compaction although the core has moved on to a snapshot that the log lacks', async () => {
+    const { disk, store } = await begun();
+    for (let i = 1; i <= 20; i++) await append(store, { entries: entries(i, i, 1, 2000) });
+    await store.compact(snapshotAt(5, 1), 101);
+    disk.crash({ unsynced: 'lost' });
+    const again = await open(disk);
+    expect(digest(again.recovered!.entries.slice(-15))).toBe(digest(entries(6, 20, 1, 2000)));
+  });
+
   test('all go once a snapshot has replaced what they hold', async () => {
     const { disk, store } = await begun();
     for (let i = 1; i <= 20; i++) await append(store, { entries: entries(i, i, 1, 2000) });

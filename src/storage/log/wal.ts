@@ -8,6 +8,7 @@
 // second sync that succeeds would prove nothing.
 
 import type { Stopwatch } from '../../base/stopwatch.ts';
+import { assert } from '../../raft/assert.ts';
 import type { Entry, HardState, LogIndex, SnapshotMeta } from '../../raft/types.ts';
 import { ByteWriter } from '../../wire/bytes.ts';
 import { ENTRIES_PER_RUN_MAX, ENTRY_OVERHEAD_BYTES } from '../../wire/entry.ts';
@@ -169,8 +170,10 @@ export class Wal {
       writeCompactRecord(writer, meta);
       shape.compact(meta);
     });
-    const trailingFrom = this.#written!.base.last.index - this.#options.trailingEntries + 1;
-    await this.#removeBefore(Math.max(from, trailingFrom));
+    const neededFrom = this.#written!.base.last.index + 1;
+    const trailingFrom = neededFrom - this.#options.trailingEntries;
+    // `from` may follow a received snapshot whose installation is not durable yet.
+    await this.#removeBefore(Math.min(neededFrom, Math.max(from, trailingFrom)));
   }
 
   /** Removes the segments that end at or before the newest durable compaction. */
@@ -181,6 +184,10 @@ export class Wal {
 
   async #removeBefore(keepFrom: LogIndex): Promise<void> {
     try {
+      assert(
+        keepFrom <= this.#written!.base.last.index + 1,
+        'only durably compacted entries are removed',
+      );
       await this.#segments.removeBefore(keepFrom);
     } catch (error) {
       this.#fail(asStorageError(error));
@@ -319,6 +326,8 @@ export class Wal {
   }
 
   #write(pending: Pending): void {
+    assert(!this.#writing, 'one write is in flight at a time');
+    assert(this.#failure === null, 'nothing is written after a failure');
     const active = this.#segments.active!;
     const { writer } = pending;
     // Sealing adds padding; the queue counted the bytes before it.

@@ -3,6 +3,7 @@
 
 import { type Clock, pause, type Timer } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
+import { AssertionError, assert } from '../../raft/assert.ts';
 import type { Entry, LogIndex } from '../../raft/types.ts';
 import { PROBLEM_LENGTH_MAX } from '../core/status.ts';
 import type { KeptState } from '../kept-state.ts';
@@ -61,6 +62,8 @@ export class JournalWriter {
   #activity: 'idle' | 'calling' | 'checkpoint' | 'stopped' = 'idle';
   #patience: Timer | null = null;
   #delayed: Timer | null = null;
+  /** An assertion that has failed in the background. commitLimit() throws it, which stops the replica. */
+  #bug: AssertionError | null = null;
 
   constructor(host: WriterHost) {
     this.#host = host;
@@ -93,6 +96,7 @@ export class JournalWriter {
 
   /** J1. Called by the Raft core, so it must not call the driver. */
   commitLimit(quorumIndex: LogIndex): LogIndex {
+    if (this.#bug !== null) throw this.#bug;
     const { machine, entryAt } = this.#host;
     const { index: applied } = machine.applied;
     this.#quorumIndex = Math.max(this.#quorumIndex, quorumIndex);
@@ -158,6 +162,10 @@ export class JournalWriter {
   }
 
   #await(index: LogIndex): void {
+    assert(
+      index > this.#stored && index <= this.#quorumIndex,
+      'an entry waits for the store only if a quorum has it and the store does not',
+    );
     this.#endWait();
     this.#awaited = index;
     this.#startPatience();
@@ -210,6 +218,7 @@ export class JournalWriter {
       try {
         if (!(await this.#step())) break;
       } catch (error) {
+        if (error instanceof AssertionError) this.#bug = error;
         // An append may have taken effect, or may still. The compare-and-set of the next one settles that.
         this.#head = null;
         this.problem = messageOf(error).slice(0, PROBLEM_LENGTH_MAX);
@@ -266,6 +275,9 @@ export class JournalWriter {
     const { cluster, store } = this.#host;
     const { entries, size } = this.#entriesAfter(after);
     const last = after + entries.length;
+    const stored = storedIndex(head, cluster);
+    assert(last > stored, 'a record extends the journal');
+    assert(after <= Math.max(stored, this.#checkpointIndex), 'a checkpoint covers each gap (J3)');
     const isComplete = last >= this.#quorumIndex;
     const accounts = { covered: this.#accounts!.covered, bytes: this.bytes + size };
     const header = { sequence: head.sequence + 1, cluster, after, last, ...accounts };

@@ -1,6 +1,7 @@
 // Rules 1 and 3 of the contract (raft/io.ts): a Ready's state is durable before any message that depends on it leaves
 // the node. Readys overlap, and finish in order.
 
+import { assert } from '../../raft/assert.ts';
 import type { Ready } from '../../raft/io.ts';
 import type { Message } from '../../raft/messages.ts';
 import type { LogStore } from '../../storage/log-store.ts';
@@ -99,6 +100,7 @@ export class Persister {
   }
 
   #finish(number: number, afterPersist: readonly Message[], wrote: boolean): void {
+    assert(number > this.#persistedReady, 'Readys become durable in order');
     this.#persistedReady = number;
     this.#host.persisted(number, afterPersist, wrote);
   }

@@ -3,6 +3,7 @@
 
 import type { Clock } from '../../../base/clock.ts';
 import { KontikiError } from '../../../base/errors.ts';
+import { assert } from '../../../raft/assert.ts';
 import { Marks } from '../../../raft/marks.ts';
 import type { Entry, LogId, LogIndex, PersistentState, SnapshotMeta } from '../../../raft/types.ts';
 import type { LogStore } from '../../../storage/log-store.ts';
@@ -268,6 +269,10 @@ export class Applier {
 
   /** Applies one batch. Returns false if the machine needs more turns for it. */
   #applyBatch(entries: readonly Entry[]): boolean {
+    assert(
+      entries[0]!.index === this.#machine.applied.index + 1,
+      'a batch continues the applied entries',
+    );
     const slice = new ApplyBatch(this.#sessions, this.#replies);
     slice.admit(entries);
     this.#tracker.applyingTo(entries[entries.length - 1]!.index);
@@ -363,6 +368,7 @@ export class Applier {
       this.#probe = null;
     }
     this.#commit({ term, index }, slice, results);
+    assert(this.#machine.durable.index <= index, 'only applied entries are flushed');
     this.#recordConfigsAndMarks(entries);
     if (commands.length > 0) this.#events.applied?.(commands, results);
     this.#answer(entries, slice, results);

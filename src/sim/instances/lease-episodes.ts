@@ -118,7 +118,15 @@ async function pauseAtGrant(
 
 function disturbStore(platform: Platform, chance: Prng): void {
   const { checkpoints, lease, watch, judge } = platform.parts;
-  const fault = chance.pick(['slow', 'down', 'unwritable', 'holder', 'some'] as const);
+  const fault = chance.pick([
+    'slow',
+    'flaky',
+    'flaky',
+    'down',
+    'unwritable',
+    'holder',
+    'some',
+  ] as const);
   judge.happened('checkpointFault');
   // Without the option, a failing store leaves the instances with the guarantees that they have without a lease.
   if (lease !== 'required') watch.expectedFailure = 'split';

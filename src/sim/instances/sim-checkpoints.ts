@@ -1,4 +1,5 @@
-// A simulated checkpoint store. A slow save takes effect late, even after its process has died or given up on it.
+// A simulated checkpoint store. A call may take effect although it fails, and even after its process has died or given
+// up on it.
 
 import { onAbort } from '../../base/abort.ts';
 import { decodeLease, type LeaseRecord, NO_LEASE } from '../../instances/lease/record.ts';
@@ -13,7 +14,15 @@ import type { Process } from '../time/process.ts';
 import type { World } from '../time/world.ts';
 import { MemoryJournal } from './memory-journal.ts';
 
-export const CHECKPOINT_FAULTS = ['slow', 'unwritable', 'unreadable', 'damaged', 'down'] as const;
+/** A `flaky` store performs every call, and reports many of them as failed. */
+export const CHECKPOINT_FAULTS = [
+  'slow',
+  'flaky',
+  'unwritable',
+  'unreadable',
+  'damaged',
+  'down',
+] as const;
 
 type CheckpointFault = (typeof CHECKPOINT_FAULTS)[number];
 
@@ -25,6 +34,8 @@ interface Stored {
 }
 
 const DELAY_MS_MAX = { usual: 100, slow: 20_000 };
+/** The share of a flaky store's calls that fail. */
+const FLAKY_SHARE = 0.3;
 
 export class SimCheckpoints {
   fault: CheckpointFault | null = null;
@@ -130,24 +141,19 @@ export class SimCheckpoints {
       loadJournal: after => call('unreadable', journal => journal.load(after)),
       appendJournal: record => call('unwritable', journal => journal.append(record)),
       pruneJournal: before => call('unwritable', journal => journal.prune(before)),
-      // It draws no delay, so that its frequent calls leave those of the other calls as they are.
-      hasCheckpoint: async () => {
-        if (
-          this.fault === 'down' ||
-          this.fault === 'unreadable' ||
-          this.unreachableBy.has(process.node)
-        )
-          throw new Error('the store is unreachable');
-        return this.newest !== null;
-      },
+      hasCheckpoint: () => call('unreadable', () => this.newest !== null),
       sendMessage: (mailbox, data) => call('unwritable', journal => journal.send(mailbox, data)),
       takeMessages: mailbox => call('unwritable', journal => journal.take(mailbox)),
     };
   }
 
-  /** The operation takes effect at some time before its answer arrives. */
+  #isUnreachableBy({ node }: Process): boolean {
+    return this.fault === 'down' || this.unreachableBy.has(node);
+  }
+
+  /** The operation takes effect at some time before its answer arrives, but an error may arrive before that. */
   #later<T>(process: Process, operate: () => T): Promise<T> {
-    if (this.fault === 'down' || this.unreachableBy.has(process.node)) {
+    if (this.#isUnreachableBy(process)) {
       const hangs = this.#chance.chance(0.5);
       return hangs ? new Promise(() => {}) : Promise.reject(new Error('the store is unreachable'));
     }
@@ -157,10 +163,17 @@ export class SimCheckpoints {
     );
     const us = Math.ceil(ms * 1000);
     const thereUs = this.#chance.between(1, us);
-    return new Promise(resolve => {
+    return new Promise((resolve, reject) => {
+      const fail = () =>
+        process.enter(() => reject(new Error('the connection to the store was lost')));
+      if (this.fault === 'flaky' && this.#chance.chance(FLAKY_SHARE))
+        this.#world.after(this.#chance.below(us), 'check', null, fail);
       this.#world.after(thereUs, 'check', null, () => {
         const result = operate();
-        this.#world.after(us - thereUs, 'check', null, () => process.enter(() => resolve(result)));
+        this.#world.after(us - thereUs, 'check', null, () => {
+          if (this.#isUnreachableBy(process)) fail();
+          else process.enter(() => resolve(result));
+        });
       });
     });
   }

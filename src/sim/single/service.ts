@@ -227,7 +227,7 @@ async function disturbStore(platform: Platform, chance: Prng): Promise<Outcome> 
     const loss = losesAll ? 'the store was emptied' : 'the checkpoint was deleted';
     return { ...(await crashAll(platform)), what: `${loss} before all vanished` };
   }
-  checkpoints!.fault = chance.pick(['down', 'down', 'unwritable'] as const);
+  checkpoints!.fault = chance.pick(['down', 'down', 'flaky', 'unwritable'] as const);
   await platform.pass(chance.pick([500, 3000, 15_000]));
   checkpoints!.heal();
   const outcome = { what: 'the store was down', boundMs, pods };

@@ -22,6 +22,8 @@ import type { MachineCell } from './workload.ts';
 /** The shares of the batches after which the disk is written without a flush, and after which the machine pauses. */
 const WRITE_BACK_SHARE = 0.1;
 const PAUSE_SHARE = 0.02;
+/** The share of the imports during which a crash leaves an empty state. */
+const EMPTIED_SHARE = 0.5;
 const DISK_MS = [1, 20] as const;
 
 export interface JournalDisk {
@@ -34,6 +36,11 @@ export interface JournalDisk {
 type State = JournalState & { readonly schemaVersion?: number };
 type Stored = readonly [state: State, records: Map<string, Uint8Array>];
 
+interface Image {
+  readonly number: number;
+  readonly bytes: Uint8Array | null;
+}
+
 export class DurableJournal extends DurableStateMachine<JournalCommand, Position> {
   /** The number of migrations, in a subclass that has them. */
   protected schemaVersion = 0;
@@ -41,6 +48,9 @@ export class DurableJournal extends DurableStateMachine<JournalCommand, Position
   #paused: Promise<void> | null = null;
   readonly #disk: JournalDisk;
   #committed: Stored;
+  /** The numbers of the last image that was taken of the state, and of the image on the disk. */
+  #taken = 0;
+  #written = 0;
 
   constructor(node: NodeId, watch: JournalObserver, disk: JournalDisk) {
     super();
@@ -74,22 +84,27 @@ export class DurableJournal extends DurableStateMachine<JournalCommand, Position
       else records.set(name, value);
     }
     this.#committed = [this.#state(), records];
-    if (this.#disk.chance.chance(WRITE_BACK_SHARE)) this.#write();
+    if (this.#disk.chance.chance(WRITE_BACK_SHARE)) this.#write(this.#image());
     if (!this.#disk.chance.chance(PAUSE_SHARE)) return;
     this.#paused = this.#wait().then(() => {
       this.#paused = null;
     });
   }
 
+  /** Saves no batch that is committed while it waits. */
   async flush(): Promise<void> {
+    const image = this.#image();
     await this.#wait();
-    this.#write();
+    this.#write(image);
   }
 
   exportState(): AsyncIterable<Uint8Array> {
     const bytes = jsonCodec.encode(this.#state());
+    const wait = () => this.#wait();
     return (async function* () {
-      yield bytes;
+      yield bytes.subarray(0, bytes.length >> 1);
+      await wait();
+      yield bytes.subarray(bytes.length >> 1);
     })();
   }
 
@@ -99,9 +114,11 @@ export class DurableJournal extends DurableStateMachine<JournalCommand, Position
   ): Promise<void> {
     const pieces: Uint8Array[] = [];
     for await (const piece of bytes) pieces.push(piece);
+    if (this.#disk.chance.chance(EMPTIED_SHARE))
+      this.#write({ number: ++this.#taken, bytes: null });
     await this.#wait();
     this.#load([jsonCodec.decode(concatBytes(pieces)) as State, new Map(records)]);
-    this.#write();
+    this.#write(this.#image());
   }
 
   async close(): Promise<void> {}
@@ -118,9 +135,15 @@ export class DurableJournal extends DurableStateMachine<JournalCommand, Position
     this.#journal.restore(state);
   }
 
-  #write(): void {
+  #image(): Image {
+    return { number: ++this.#taken, bytes: jsonCodec.encode(this.#committed) };
+  }
+
+  #write({ number, bytes }: Image): void {
     const { cell, process } = this.#disk;
-    if (!process.isDead) cell.bytes = jsonCodec.encode(this.#committed);
+    if (process.isDead || number < this.#written) return;
+    this.#written = number;
+    cell.bytes = bytes;
   }
 
   /** The world runs a process's promises only when it is stirred, and takes a wait without I/O for a hang. */

@@ -1,8 +1,9 @@
 // One connection to SQLite. It runs the node's own statements freely, and the user's under the rules of allowed-sql.ts.
 
 import { denialOf, deniedClauseIn, RECORDS_TABLE, trimStart } from './allowed-sql.ts';
-import type { Database, SqlParameters, Statement } from './database.ts';
+import type { Database, SqlParameters, SqlValue, Statement } from './database.ts';
 import {
+  allRows,
   type NativeDatabase,
   type NativeStatement,
   resultCodeOf,
@@ -58,9 +59,15 @@ export class Connection {
     return statement;
   }
 
+  /** Uses get(), because Node 26 throws from run() while the connection's last row id is above 2^53. */
+  runOwn(sql: string, ...values: SqlValue[]): void {
+    this.own(sql).get(...values);
+  }
+
   execAsUser(sql: string): void {
     checkText(sql);
-    for (const statement of this.#statementsIn(sql)) this.#run(statement, one => one.run());
+    for (const statement of this.#statementsIn(sql))
+      this.#run(statement, one => runExactly(one, []));
   }
 
   runAsUser<T>(sql: string, run: (statement: NativeStatement) => T): T {
@@ -150,7 +157,7 @@ export function guardedDatabase(guard: Guard): Database {
       });
     return {
       get: (...given) => use(given, (one, parameters) => one.get(...parameters)),
-      all: (...given) => use(given, (one, parameters) => one.all(...parameters)),
+      all: (...given) => use(given, allRows),
       run: (...given) => use(given, runExactly),
     };
   };
@@ -158,7 +165,7 @@ export function guardedDatabase(guard: Guard): Database {
   return { prepare: prepare as Database['prepare'], exec };
 }
 
-/** By default `node:sqlite` rounds a row id above 2^53. */
+/** By default `node:sqlite` rounds a row id above 2^53, or throws. */
 function runExactly(
   statement: NativeStatement,
   parameters: SqlParameters,

@@ -8,6 +8,7 @@ export interface NativeStatement {
   readonly sourceSQL: string;
   get(...parameters: SqlParameters): Row | undefined;
   all(...parameters: SqlParameters): Row[];
+  iterate(...parameters: SqlParameters): IterableIterator<Row>;
   run(...parameters: SqlParameters): { changes: number | bigint; lastInsertRowid: number | bigint };
   setReadBigInts(enabled: boolean): void;
 }
@@ -58,6 +59,35 @@ export function sqlite(): NativeModule {
   throw invalid(
     `kontiki/sqlite needs the node:sqlite of Node 24.16, 26.1 or newer, but this is Node ${process.versions.node}. objectMachine() works on every supported Node.`,
   );
+}
+
+let hasStaleColumns: boolean | undefined;
+
+/**
+ * In Node 24.16, all() counts the columns before SQLite prepares the statement again for a changed schema. So `SELECT *`
+ * would depend on what a node has cached. iterate() is right there, but slower.
+ */
+export function allRows(statement: NativeStatement, parameters: SqlParameters): Row[] {
+  hasStaleColumns ??= missesNewColumn();
+  if (!hasStaleColumns) return statement.all(...parameters);
+  const rows = statement.iterate(...parameters);
+  try {
+    return [...rows];
+  } finally {
+    rows.return?.();
+  }
+}
+
+function missesNewColumn(): boolean {
+  const db = new (sqlite().DatabaseSync)(':memory:');
+  try {
+    db.exec('CREATE TABLE t AS SELECT 1 AS a');
+    const statement = db.prepare('SELECT * FROM t');
+    db.exec('ALTER TABLE t ADD b');
+    return !('b' in statement.all()[0]!);
+  } finally {
+    db.close();
+  }
 }
 
 export const SQLITE_ERROR = 1;

@@ -165,9 +165,9 @@ export class Transactions {
 
   #inSavepoint<T>(context: CommandContext, run: () => T, isTrial: boolean): T {
     this.#own(writer => {
-      if (!writer.native.isTransaction) writer.own('BEGIN IMMEDIATE').run();
-      writer.own(RESET_COUNTERS).run();
-      writer.own('SAVEPOINT command').run();
+      if (!writer.native.isTransaction) writer.runOwn('BEGIN IMMEDIATE');
+      writer.runOwn(RESET_COUNTERS);
+      writer.runOwn('SAVEPOINT command');
     });
     this.#context = context;
     let outcome: { readonly result: T } | { readonly error: unknown };
@@ -180,7 +180,7 @@ export class Transactions {
     this.#context = this.#commandError = null;
     this.#own(writer => {
       if (isTrial || 'error' in outcome) rollBack(writer);
-      writer.own('RELEASE command').run();
+      writer.runOwn('RELEASE command');
     });
     if ('error' in outcome) throw outcome.error;
     return outcome.result;
@@ -225,13 +225,13 @@ export class Transactions {
     // Only a batch that has stopped the node is still open when other code runs.
     if (this.#isMidBatch) throw stoppedError('not-applied');
     this.#own(writer => {
-      if (!writer.native.isTransaction) writer.own('BEGIN IMMEDIATE').run();
+      if (!writer.native.isTransaction) writer.runOwn('BEGIN IMMEDIATE');
       for (const [name, value] of this.#records) {
-        if (value === null) writer.own(DELETE_RECORD).run(name);
-        else writer.own(PUT_RECORD).run(name, value);
+        if (value === null) writer.runOwn(DELETE_RECORD, name);
+        else writer.runOwn(PUT_RECORD, name, value);
       }
       this.#records.clear();
-      writer.own('COMMIT').run();
+      writer.runOwn('COMMIT');
       this.#storage.committed();
     });
   }
@@ -270,9 +270,9 @@ export class Transactions {
  */
 function rollBack(writer: Connection): void {
   try {
-    writer.own('SAVEPOINT buffers').run();
+    writer.runOwn('SAVEPOINT buffers');
   } catch (error) {
     if (isLocalError(error)) throw error;
   }
-  writer.own('ROLLBACK TO command').run();
+  writer.runOwn('ROLLBACK TO command');
 }

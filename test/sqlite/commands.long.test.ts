@@ -48,6 +48,29 @@ async function start() {
 }
 
 describe.skipIf(!HAS_SQLITE)('sqliteMachine()', { timeout: 120_000 }, () => {
+  test('a 64-bit row id is stored by every kind of call', async () => {
+    const { cluster, all, exec, everywhere } = await start();
+    const insert = (last: number) => `INSERT INTO t (id) VALUES (123456789012345678${last})`;
+    await all(insert(1));
+    await exec(`${insert(2)}; SELECT id FROM t`);
+    await cluster.propose({ type: 'run', sql: insert(3) });
+    await expect(exec(`${insert(4)}; ${insert(4)}`)).rejects.toThrow('UNIQUE');
+    await expect(all(`${insert(5)} RETURNING id`)).rejects.toMatchObject({ code: 'REFUSED' });
+    expect((await everywhere('SELECT count(*) AS n FROM t')).flat()).toEqual(
+      Array(3).fill({ n: 3 }),
+    );
+  });
+
+  test('a cached SELECT * has the columns of the present schema', async () => {
+    const { all, exec } = await start();
+    await exec('CREATE TABLE u AS SELECT 1 AS a');
+    expect(await all('SELECT * FROM u')).toEqual([{ a: 1 }]);
+    await exec('ALTER TABLE u ADD b DEFAULT 2');
+    expect(await all('SELECT * FROM u')).toEqual([{ a: 1, b: 2 }]);
+    await exec('ALTER TABLE u DROP a');
+    expect(await all('SELECT * FROM u')).toEqual([{ b: 2 }]);
+  });
+
   test('a refused command is rolled back, and its neighbours in the batch stay', async () => {
     await using cluster = await devCluster(3, { machine: bank });
     for (const id of ['a', 'b']) await cluster.propose({ type: 'open', id, balance: 1 });

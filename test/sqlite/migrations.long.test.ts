@@ -48,6 +48,18 @@ async function filled(): Promise<FileCluster> {
 }
 
 describe.skipIf(!HAS_SQLITE)('migrations', { timeout: 180_000 }, () => {
+  test('the first read after a migration has the new column', async () => {
+    const cluster = await filled();
+    const rows = ({ db }: { db: Database }) => [
+      ...db.prepare('SELECT * FROM accounts LIMIT 1').all(),
+      db.prepare('SELECT * FROM accounts').get(),
+    ];
+    cluster.machine = bankWithNotes;
+    for (const id of [1, 2, 3]) await (await cluster.restart(id)).read(rows);
+    await cluster.node(1).session().propose(NOTE);
+    expect(await cluster.node(1).read(rows)).toMatchObject([{ note: 'hello' }, { note: 'hello' }]);
+  });
+
   test('a migration and its command wait for the last node, and then allow no rollback', async () => {
     const cluster = await filled();
     cluster.machine = bankWithNotes;

@@ -115,6 +115,14 @@ test('the results of other machines keep their types, also in generic code', () 
   ]).toBeArray();
 });
 
+test('a test double of propose() can narrow its command', () => {
+  type Command = { type: 'add'; n: number } | { type: 'reset' };
+  const double: Pick<KontikiNode<StateMachine<Command, number, number>>, 'propose'> = {
+    propose: async command => (command.type === 'add' ? command.n : 0),
+  };
+  expectTypeOf(double.propose({ type: 'reset' })).toEqualTypeOf<Promise<number>>();
+});
+
 test("the plugin adds its decorations to Fastify's types", () => {
   expectTypeOf<FastifyInstance['kontiki']>().toEqualTypeOf<KontikiNode<AnyStateMachine>>();
   expectTypeOf<FastifyInstance['kontikiReadiness']>().toEqualTypeOf<Readiness>();

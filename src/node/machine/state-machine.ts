@@ -81,8 +81,10 @@ export type AnyStateMachine =
   | StateMachineInParts<never, unknown, unknown>;
 export type CommandOf<M extends AnyStateMachine> = Parameters<M['apply']>[0];
 export type ResultOf<M extends AnyStateMachine> = ReturnType<M['apply']>;
-/** A command, from which the compiler can infer its `type`. */
-export type OfType<Command, Type> = Command | (Command & { readonly type: Type });
+/** A command, from which the compiler can infer its `type` if it is one of an objectMachine(). */
+export type OfType<Command, Type> =
+  | Command
+  | ('~result' extends keyof Command ? Command & { readonly type: Type } : never);
 /** The result of the commands of this type if they are those of an objectMachine(), and `Result` otherwise. */
 export type ResultFor<Command, Result, Type> = string extends keyof Command
   ? Result

@@ -36,7 +36,7 @@ const modules = new Map(vitest.state.getTestModules().map(one => [one.relativeMo
 const hasPassed = file =>
   modules.get(file)?.state() === 'passed' && vitest.state.getUnhandledErrors().length === 0;
 
-for (const group of groups) console.error(`${group.name.padEnd(10)} ${outcomeOf(group)}`);
+for (const group of groups) console.error(`${group.name.padEnd(12)} ${outcomeOf(group)}`);
 if (isRecorded) record();
 await vitest.exit();
 

@@ -1,15 +1,44 @@
 // The inputs by which CI chooses its groups of long tests, and the proof lists its stale parts.
 
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { GROUPS, groupsOf, readTable } from '../scripts/checks/groups.mjs';
+import { GROUPS, groupOf, groupsOf, readTable } from '../scripts/checks/groups.mjs';
 import { projectFiles, unmatched } from '../scripts/checks/inputs.mjs';
 import { hashOfPart, proofParts } from '../scripts/proof/parts.mjs';
 import { isStale } from '../scripts/proof/record.mjs';
+import { DIRECTED_MUTANTS } from './mutants/directed-mutants.ts';
+import { IDENTITY_MUTANTS } from './mutants/identity-mutants.ts';
+import { MUTANTS } from './mutants/mutants.ts';
+import { KEPT_SEEDS } from './sim/seeds.ts';
 import { removeDirectory, temporaryDirectory } from './support/process-ports.ts';
 import { hasHistory } from './support/released.ts';
+
+test('a change of a file with a planted bug makes the long test due that catches the bug', () => {
+  const seeds = 'test/sim/kept-seeds.long.test.ts';
+  const storm = 'test/scenarios/identity-storm.long.test.ts';
+  const guarded = [
+    ...[...MUTANTS, ...DIRECTED_MUTANTS].map(({ scene, edits }) => ({
+      by: scene?.[0] ?? seeds,
+      edits,
+    })),
+    ...KEPT_SEEDS.map(({ undo = [] }) => ({ by: seeds, edits: undo })),
+    ...IDENTITY_MUTANTS.map(({ edits }) => ({ by: storm, edits })),
+  ].filter(({ by }) => by.endsWith('.long.test.ts'));
+  const skipped = guarded.flatMap(({ by, edits }) => {
+    const inputs = GROUPS[groupOf(by) ?? '']?.inputs ?? [''];
+    const ignored = edits.filter(({ file }) => !inputs.some(path => file.startsWith(path)));
+    return ignored.map(({ file }) => `${by} ignores ${file}`);
+  });
+  expect(guarded.length).toBeGreaterThan(50);
+  expect(skipped).toEqual([]);
+});
+
+test('the tests of stored data are in no group, so they always run', () => {
+  const tests = readdirSync(join(import.meta.dirname, 'samples'));
+  expect(tests.filter(name => groupOf(`test/samples/${name}`) !== undefined)).toEqual([]);
+});
 
 describe.runIf(hasHistory())('in a repository', () => {
   const groups = { own: { tests: ['test/own/'], inputs: ['src/own/'] } };

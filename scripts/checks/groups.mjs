@@ -1,5 +1,5 @@
 // The groups of long tests that CI runs only when their inputs have changed, and the record of their last pass.
-// A long test that is in no group always runs.
+// A long test that is in no group always runs, as those of test/samples do.
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,7 +9,7 @@ import { hashOfInputs } from './inputs.mjs';
 
 /**
  * `tests` and `inputs` are the beginnings of paths. A test belongs to the first group that matches it. The inputs are the
- * subject of the tests, not all code that they execute: the proof runs every group, and finds the rest.
+ * code that the tests guard. test/check-inputs.test.ts checks them against the planted bugs.
  * @type {Record<string, { tests: readonly string[], inputs: readonly string[] }>}
  */
 export const GROUPS = {
@@ -33,29 +33,55 @@ export const GROUPS = {
     tests: ['test/playground/', 'test/console/'],
     inputs: ['ui/', ...src('raft console health etcd/console'), 'src/frameworks/console'],
   },
-  releases: {
-    tests: ['test/released/', 'test/programs/', 'test/samples/', 'test/etcd/catch-up.'],
-    inputs: [
-      ...['test/samples/', 'test/programs/', 'test/surface/'],
-      ...src('wire members storage stores instances kv/lmdb kv/commands'),
-      ...src('node/backups etcd/backup etcd/startup'),
-    ],
+  programs: {
+    tests: ['test/programs/programs.'],
+    inputs: ['test/programs/', ...BUILD, ...REPLICA, ...LIBRARY, ...src('testing check')],
+  },
+  commands: {
+    tests: ['test/programs/'],
+    inputs: ['test/programs/', ...src('base cli client etcd/config sim')],
+  },
+  'old-nodes': {
+    tests: ['library.', 'locks-and-jobs.', 'rollback.'].map(name => `test/released/${name}`),
+    inputs: [...REPLICA, ...src('node instances stores entry coordination')],
+  },
+  'old-servers': {
+    tests: ['test/released/', 'test/etcd/catch-up.'],
+    inputs: [...REPLICA, ...src('etcd kv api cli/serve node/thread')],
+  },
+  sweeps: {
+    tests: ['test/sim/sweep.', 'test/cli/sim.', 'test/mutants/'],
+    inputs: ['test/mutants/', ...REPLICA, ...src('sim check cli/sim')],
   },
   simulator: {
-    tests: ['src/sim/', 'test/sim/', 'test/mutants/', 'test/cli/sim.'],
-    inputs: ['test/mutants/', ...src('sim check cli/sim raft members replica instances/core')],
+    tests: ['src/sim/', 'test/sim/'],
+    inputs: [
+      ...['test/mutants/', ...REPLICA],
+      ...src('sim check node instances stores coordination health etcd kv api'),
+    ],
   },
-  replicas: {
-    tests: ['test/chaos/', 'test/combination/', 'test/scenarios/', 'test/lab/'],
-    inputs: [...REPLICA, ...src('kv/lmdb etcd/startup etcd/corruption node/backups node/thread')],
+  scenarios: {
+    tests: ['test/scenarios/', 'test/lab/', 'test/chaos/service.', 'test/chaos/thread-start.'],
+    inputs: [...REPLICA, ...src('node entry coordination kv etcd/startup')],
+  },
+  chaos: {
+    tests: ['test/chaos/', 'test/combination/'],
+    inputs: [
+      ...REPLICA,
+      ...src('kv etcd/startup etcd/corruption etcd/member node/backups node/thread'),
+    ],
   },
   server: {
     tests: ['test/etcd/', 'test/access/', 'test/cli/', 'test/client/'],
-    inputs: [...SERVER, ...src('members transport tls')],
+    inputs: [...REPLICA, ...SERVER],
+  },
+  'other-nodes': {
+    tests: ['test/sqlite-on-other-nodes.'],
+    inputs: ['test/sqlite/', ...src('sqlite node/durable')],
   },
   library: {
     tests: ['test/instances/', 'test/health/', 'test/sqlite/', 'src/node/'],
-    inputs: LIBRARY,
+    inputs: [...REPLICA, ...LIBRARY, ...src('testing')],
   },
 };
 
@@ -63,15 +89,21 @@ export const PASSED_FILE = join(root, '.ci', 'passed.json');
 export const DURATIONS_FILE = join(root, '.ci', 'durations.json');
 
 /**
+ * @param {string} test
+ * @returns {string | undefined} undefined for a test that always runs
+ */
+export function groupOf(test, groups = GROUPS) {
+  return Object.keys(groups).find(name => groups[name].tests.some(path => test.startsWith(path)));
+}
+
+/**
  * @param {readonly string[]} longTests
  * @param {Record<string, unknown>} passed the hash of each group at its last pass
  * @returns {{ name: string, files: string[], hash: string | null, isDue: boolean }[]}
  */
 export function groupsOf(longTests, passed, groups = GROUPS, directory = root) {
-  const groupOf = file =>
-    Object.keys(groups).find(name => groups[name].tests.some(path => file.startsWith(path)));
   return Object.entries(groups).map(([name, { inputs }]) => {
-    const files = longTests.filter(file => groupOf(file) === name);
+    const files = longTests.filter(file => groupOf(file, groups) === name);
     const hash = hashOfInputs({ paths: inputs, programs: files }, directory);
     return { name, files, hash, isDue: hash === null || hash !== passed[name] };
   });

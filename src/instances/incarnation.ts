@@ -68,6 +68,7 @@ export class Incarnation {
   readonly #calls: GuestCalls;
   readonly #hasSnapshot = (): boolean => this.#view.founded !== 0;
   #lastReported = { leader: NO_NODE, term: 0 };
+  #hasCaughtUp = false;
   #hasStopped = false;
 
   static async open(
@@ -147,6 +148,7 @@ export class Incarnation {
       entryBytesMax: raft.entryBytesMax,
       guest: this.#guest,
       birth: this.#own.birth,
+      isCatchingUp: () => !this.#hasCaughtUp && this.replica.driver.isLate,
       hasState: this.#hasSnapshot,
     });
   }
@@ -247,6 +249,7 @@ export class Incarnation {
   tick(): void {
     const { driver } = this.replica;
     this.reportAdmission();
+    this.#hasCaughtUp ||= this.#hasSnapshot() && !driver.isLate && !this.replica.report().isBehind;
     this.#clientLinks.dropDisconnected();
     if (this.#clientLinks.clients.size === 0) this.#clientServer.release();
     this.#guestServer.tick();

@@ -199,8 +199,9 @@ export class Instance implements NodeReplica {
 
   /** A replica that stops does not notify its peers, and its log is in memory, so the others see a crash. */
   kill(): Promise<void> {
+    const finished = this.#finish(null);
     this.#store?.stop();
-    return this.#finish(null);
+    return finished;
   }
 
   #createStoreHost(checkpoint: CheckpointSettings): StoreHost {

@@ -267,10 +267,17 @@ export class StoreHost {
   }
 
   #openJournal(leaseMs: number, isWritten: boolean): JournalStore {
-    const { checkpoint, clock, warn, incarnation } = this.#host;
-    return new JournalStore(checkpoint.store, clock, leaseMs, () => {
-      if (isWritten) warn(JOURNAL_UNAVAILABLE);
-      incarnation().commitGate?.limitRose();
+    const { checkpoint, clock, warn, log, incarnation, tickWithin } = this.#host;
+    return new JournalStore(checkpoint.store, clock, leaseMs, {
+      isExpected: () => this.lease!.view.needsJournal,
+      changed: () => {
+        if (!isWritten) return;
+        if (this.#journalStore!.isAvailable) log('info', 'the checkpoint store has a journal now.');
+        else warn(JOURNAL_UNAVAILABLE);
+        this.journal!.stop();
+        incarnation().commitGate?.limitRose();
+        tickWithin(0);
+      },
     });
   }
 

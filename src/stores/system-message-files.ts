@@ -6,6 +6,7 @@ import { readFile, rename, rm, unlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { hasCode } from '../base/files.ts';
 import { checkMailbox, MESSAGE_KEPT_MS } from './common.ts';
+import { notPerformed } from './not-performed.ts';
 import { listSubdirectory, subdirectory } from './system-lease-files.ts';
 
 const FOLDER = '.messages';
@@ -22,10 +23,11 @@ export async function sendMessage(
 ): Promise<void> {
   checkMailbox(mailbox);
   signal?.throwIfAborted();
-  const folder = await subdirectory(dir, FOLDER);
+  const unsent = (error: unknown) => Promise.reject(notPerformed(error));
+  const folder = await subdirectory(dir, FOLDER).catch(unsent);
   lastTime = Math.max(lastTime + 1, Date.now() * 1000);
   const name = `${String(lastTime).padStart(16, '0')}-${randomBytes(8).toString('hex')}-${mailbox}`;
-  await writeFile(join(folder, `.${name}`), data, { flag: 'wx', mode: 0o600 });
+  await writeFile(join(folder, `.${name}`), data, { flag: 'wx', mode: 0o600 }).catch(unsent);
   await rename(join(folder, `.${name}`), join(folder, name));
 }
 

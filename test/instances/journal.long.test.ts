@@ -605,15 +605,15 @@ describe('stores and clusters without a journal', () => {
     expect(service.clock.now() - from).toBeGreaterThan(4500);
   });
 
-  test('a store that cannot create the journal keeps the older rules, with one warning', async () => {
+  test('a store that cannot create the journal keeps the older rules, and the verdict says so', async () => {
     const service = new JournaledService();
     const store = service.store.connect();
     service.store.journal = null;
     const [node] = await service.cluster(1, { checkpoint: { store, requireLease: true } });
     await service.done(node.propose(1));
     await service.clock.advance(15_000);
-    expect(service.warnings).toEqual([expect.stringContaining("can't create its journal")]);
-    expect([node.health().verdict, service.store.record.journal]).toEqual(['healthy', undefined]);
+    expect(service.warnings).toContainEqual(expect.stringContaining("can't create its journal"));
+    expect([node.health().verdict, service.store.record.journal]).toEqual(['degraded', undefined]);
     await killAll(service, [node]);
     expect(await service.sumOn((await service.cluster(1))[0])).toBe(1);
   });

@@ -27,6 +27,8 @@ export class StoreWithLease extends Store {
   /** The clusters whose state was saved aside. */
   readonly aside: number[] = [];
   fault: Fault = null;
+  /** Awaited before each call reaches the store. */
+  delay: (() => Promise<void>) | null = null;
   /** Null for a store without the methods of the journal. */
   journal: MemoryJournal | null = null;
 
@@ -39,6 +41,7 @@ export class StoreWithLease extends Store {
     const reach = async (writes: boolean) => {
       const fault = connection.fault ?? this.fault;
       connection.calls += 1;
+      if (this.delay !== null) await this.delay();
       if (fault === 'hanging') await new Promise(() => {});
       if (fault === 'down' || (fault === 'read-only' && writes)) throw new Error(`it is ${fault}`);
     };

@@ -1,6 +1,7 @@
 // Instances within one process, in virtual time.
 
 import { onTestFinished } from 'vitest';
+import { pause } from '../../src/base/clock.ts';
 import { systemCalendar } from '../../src/coordination/system-calendar.ts';
 import { openClient } from '../../src/instances/clients/open-client.ts';
 import { openInstance } from '../../src/instances/open-instance.ts';
@@ -80,6 +81,10 @@ export class Service {
     const node = await openClient({ ...options, ...more }, system);
     onTestFinished(() => this.done(node.kill()));
     return node;
+  }
+
+  pause(ms: number): Promise<void> {
+    return pause(this.clock, ms);
   }
 
   async done<T>(work: Promise<T>): Promise<T> {

@@ -195,7 +195,7 @@ export const INSTANCE_MUTANTS: readonly DirectedMutant[] = [
     trap: 'a guest reports a call that the leader may have made as not applied',
     edits: [
       {
-        file: 'src/instances/guests/guest-calls.ts',
+        file: 'src/instances/pending-calls.ts',
         find: "isHarmless ? 'not-applied' : 'unknown'",
         replace: "'not-applied'",
       },

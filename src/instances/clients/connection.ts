@@ -78,6 +78,7 @@ export class Connection {
       driver: { ...callerOf(call => this.send(call)), whenApplied() {} },
       birth: 1,
       hasState: () => false,
+      isCatchingUp: () => false,
       exposed() {},
     });
     this.#use(0);

@@ -10,8 +10,8 @@ import { KontikiError, type Outcome, stoppedError } from '../../base/errors.ts';
 import { supports } from '../../members/features.ts';
 import { type LogIndex, NO_NODE, type NodeId } from '../../raft/types.ts';
 import type { Driver } from '../../replica/driver/driver.ts';
-import { LIMITS } from '../../replica/driver/driver-types.ts';
 import { refusalError } from '../../replica/driver/errors.ts';
+import { type ErrorFor, type Pending, PendingCalls } from '../pending-calls.ts';
 import type { Guest } from './guest.ts';
 import { type Answer, type Applied, GUEST_MESSAGE_BYTES_MAX, type GuestLinks } from './messages.ts';
 import { type Caller, callerOf, type PendingCall, perform } from './requests.ts';
@@ -25,45 +25,51 @@ export interface CallsParts {
   readonly requestTimeoutMs: number;
   readonly entryBytesMax: number;
   hasState(): boolean;
+  /** The new replica applies the cluster's past, and would refuse a write as overloaded. */
+  isCatchingUp(): boolean;
   /** A caller is about to get the result of this entry, before the replica has the state. */
   exposed(index: LogIndex): void;
 }
 
-interface Pending extends PendingCall {
-  readonly id: string;
-  readonly until: number;
-  timer: Timer;
-  to: NodeId;
-}
+/** With the leader that the call was sent to. */
+type Call = Pending<NodeId>;
 
 /** A leader that has transferred leadership still answers. If it is silent this long after the change, it is gone. */
 const LAST_ANSWER_MS = 300;
-const TIMER_MS_MAX = 2 ** 31 - 1;
+const CATCH_UP_POLL_MS = 20;
 const RETRY_ADVICE = 'Check `outcome` before retrying, or use a session, which retries safely.';
 
 export class GuestCalls {
   readonly #parts: CallsParts;
   readonly #queue = callerOf(pendingCall => this.take(pendingCall));
-  readonly #all = new Map<string, Pending>();
-  readonly #unsent = new Set<Pending>();
-  readonly #sent = new Set<Pending>();
-  readonly #answered = new Map<Pending, Applied>();
-  #count = 0;
-  #bytes = 0;
+  readonly #all: PendingCalls<NodeId>;
+  /** Ids include the replica id (`birth`), because an answer to an earlier incarnation may still be in flight. */
+  readonly #idPrefix: string;
+  readonly #unsent = new Set<Call>();
+  readonly #sent = new Set<Call>();
+  readonly #answered = new Map<Call, Applied>();
+  #poll: Timer | null = null;
   #hasStopped = false;
 
   constructor(parts: CallsParts) {
     this.#parts = parts;
+    this.#idPrefix = `${parts.birth}/`;
+    this.#all = new PendingCalls({
+      ...parts,
+      pendingBytesMax: GUEST_MESSAGE_BYTES_MAX,
+      expired: call => this.#expire(call),
+    });
   }
 
   /** The target for the next call, chosen so that the call is ordered after all earlier ones. */
   get caller(): Caller {
-    const isDirect = this.#parts.hasState() && this.#unsent.size + this.#sent.size === 0;
+    const { hasState, isCatchingUp } = this.#parts;
+    const isDirect = hasState() && !isCatchingUp() && this.#unsent.size + this.#sent.size === 0;
     return isDirect || this.#hasStopped ? this.#parts.driver : this.#queue;
   }
 
   get pending(): { readonly proposals: number; readonly reads: number } {
-    const reads = [...this.#all.values()].filter(({ request }) => request.do === 'read').length;
+    const reads = [...this.#all].filter(({ request }) => request.do === 'read').length;
     return { proposals: this.#all.size - reads, reads };
   }
 
@@ -74,7 +80,8 @@ export class GuestCalls {
   }
 
   answer(answer: Answer, data: Uint8Array): void {
-    const call = this.#all.get(answer.id);
+    if (!answer.id.startsWith(this.#idPrefix)) return;
+    const call = this.#all.get(Number(answer.id.slice(this.#idPrefix.length)));
     if (call === undefined || !this.#sent.delete(call)) return;
     if (answer.kind === 'applied') this.#deliver(call, { result: data, ...answer });
     else this.#fail(call, () => new KontikiError(answer.code, answer.outcome, answer.text));
@@ -82,48 +89,30 @@ export class GuestCalls {
   }
 
   linkLost(peer: NodeId): void {
-    for (const call of [...this.#sent]) if (call.to === peer) this.#giveUp(call);
+    for (const call of [...this.#sent]) if (call.route === peer) this.#giveUp(call);
   }
 
   leaderChanged(leader: NodeId): void {
-    const { clock } = this.#parts;
-    for (const call of this.#sent) {
-      if (call.to === leader || call.until < clock.now() + LAST_ANSWER_MS) continue;
-      call.timer.cancel();
-      call.timer = clock.after(LAST_ANSWER_MS, () => this.#giveUp(call));
-    }
+    for (const call of this.#sent)
+      if (call.route !== leader)
+        this.#all.giveUpWithin(call, LAST_ANSWER_MS, () => this.#giveUp(call));
   }
 
   /** Called when a client has moved to another cluster. Unsent calls go there, unless `isBound` to the old one. */
   clusterChanged(isBound: (call: PendingCall) => boolean): void {
-    for (const call of [...this.#all.values()])
-      if (call.to !== NO_NODE || isBound(call)) this.#giveUp(call);
+    for (const call of [...this.#all]) if (call.isSent || isBound(call)) this.#giveUp(call);
   }
 
   stop(): void {
     this.#hasStopped = true;
-    for (const call of this.#all.values()) this.#fail(call, stoppedError);
+    this.#poll?.cancel();
+    for (const call of this.#all) this.#fail(call, stoppedError);
   }
 
   /** Queues a call. Not valid after stop(). */
   take(pendingCall: PendingCall): void {
-    const { clock, birth, requestTimeoutMs, entryBytesMax } = this.#parts;
-    const { data, sink, timeoutMs = requestTimeoutMs } = pendingCall;
-    if (data.length > entryBytesMax) return sink.failed(refusalError('tooLarge'));
-    if (this.#all.size >= LIMITS.pendingMax || this.#bytes + data.length > GUEST_MESSAGE_BYTES_MAX)
-      return sink.failed(refusalError('overloaded'));
-    const timer = clock.after(Math.min(timeoutMs, TIMER_MS_MAX), () => this.#expire(call));
-    // The id includes the replica id (`birth`), because an answer to an earlier incarnation may still be in flight.
-    const id = `${birth}/${++this.#count}`;
-    const call: Pending = {
-      ...pendingCall,
-      id,
-      until: clock.now() + timeoutMs,
-      timer,
-      to: NO_NODE,
-    };
-    this.#bytes += data.length;
-    this.#all.set(id, call);
+    const call = this.#all.admit(pendingCall, NO_NODE);
+    if (call === null) return;
     this.#unsent.add(call);
     this.#dispatch();
   }
@@ -134,39 +123,45 @@ export class GuestCalls {
       links,
       hasState,
     } = this.#parts;
-    if (hasState() && this.#sent.size === 0)
-      for (const call of this.#unsent) this.#handToReplica(call);
+    if (hasState() && this.#sent.size === 0) this.#handToReplica();
     else if (leader !== NO_NODE && links.isUp(leader))
       for (const call of this.#unsent) this.#send(call, leader);
   }
 
-  #handToReplica(call: Pending): void {
-    this.#forget(call);
-    perform(this.#parts.driver, { ...call, timeoutMs: this.#leftMs(call) });
+  #handToReplica(): void {
+    const { clock, driver, isCatchingUp } = this.#parts;
+    if (this.#unsent.size > 0 && isCatchingUp()) {
+      this.#poll ??= clock.after(CATCH_UP_POLL_MS, () => {
+        this.#poll = null;
+        this.#dispatch();
+      });
+      return;
+    }
+    for (const call of this.#unsent) {
+      this.#forget(call);
+      perform(driver, { ...call, timeoutMs: this.#all.leftMs(call) });
+    }
   }
 
-  #send(call: Pending, leader: NodeId): void {
+  #send(call: Call, leader: NodeId): void {
     const { id, request, data } = call;
-    call.to = leader;
+    call.route = leader;
+    call.isSent = true;
     this.#unsent.delete(call);
     this.#sent.add(call);
     this.#parts.links.post(
       [leader],
-      { kind: 'call', id, request, timeoutMs: this.#leftMs(call) },
+      { kind: 'call', id: this.#idPrefix + id, request, timeoutMs: this.#all.leftMs(call) },
       data,
       supports(this.#parts.guest.page?.formats ?? 0, 'binaryCommands'),
     );
-  }
-
-  #leftMs({ until }: Pending): number {
-    return Math.max(1, until - this.#parts.clock.now());
   }
 
   /**
    * Completes a call once its effects are visible locally. A snapshot rolls the tables back, so once the replica has
    * the state, the call waits for the replica to reach the answer's index.
    */
-  #deliver(call: Pending, answer: Applied): void {
+  #deliver(call: Call, answer: Applied): void {
     const { guest, driver, hasState } = this.#parts;
     const { result, index, term, sharedIndex } = answer;
     const ready = () => void (this.#forget(call) && call.sink.applied(result, index, term));
@@ -179,33 +174,35 @@ export class GuestCalls {
     } else this.#answered.set(call, answer);
   }
 
-  #expire(call: Pending): void {
+  #expire(call: Call): void {
     const late = (outcome: Outcome) =>
       new KontikiError('TIMEOUT', outcome, `the leader did not answer in time. ${RETRY_ADVICE}`);
-    this.#fail(call, call.to === NO_NODE ? () => refusalError('noLeader') : late);
+    const unsent = () => refusalError(this.#parts.isCatchingUp() ? 'overloaded' : 'noLeader');
+    this.#fail(call, call.isSent ? late : unsent);
     this.#dispatch();
   }
 
   /** Fails a call whose leader is gone. A read changes nothing, so it is retried with the next leader. */
-  #giveUp(call: Pending): void {
+  #giveUp(call: Call): void {
     const text = `the leader that was handling the call has stopped or is unreachable. ${RETRY_ADVICE}`;
     if (call.request.do !== 'read')
       this.#fail(call, outcome => new KontikiError('LEADER_CHANGED', outcome, text));
-    else if (this.#forget(call)) this.take({ ...call, timeoutMs: this.#leftMs(call) });
+    else if (this.#forget(call)) this.take({ ...call, timeoutMs: this.#all.leftMs(call) });
     this.#dispatch();
   }
 
-  #fail(call: Pending, error: (outcome: Outcome) => KontikiError): void {
-    const isHarmless = call.to === NO_NODE || call.request.do === 'read';
-    if (this.#forget(call)) call.sink.failed(error(isHarmless ? 'not-applied' : 'unknown'));
+  #fail(call: Call, errorFor: ErrorFor): void {
+    this.#leaveStage(call);
+    this.#all.fail(call, errorFor);
   }
 
   /** Returns false if the call had already ended. */
-  #forget(call: Pending): boolean {
-    if (!this.#all.delete(call.id)) return false;
+  #forget(call: Call): boolean {
+    this.#leaveStage(call);
+    return this.#all.end(call);
+  }
+
+  #leaveStage(call: Call): void {
     for (const stage of [this.#unsent, this.#sent, this.#answered]) stage.delete(call);
-    this.#bytes -= call.data.length;
-    call.timer.cancel();
-    return true;
   }
 }

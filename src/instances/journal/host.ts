@@ -11,7 +11,7 @@ import type { Incarnation } from '../incarnation.ts';
 import type { KeptState } from '../kept-state.ts';
 import type { LeaseHost } from '../lease/host.ts';
 import type { JournalStore } from './store.ts';
-import { aheadText, blockedText } from './texts.ts';
+import { aheadText, blockedText, JOURNAL_UNAVAILABLE } from './texts.ts';
 import { JournalWriter } from './writer.ts';
 
 export interface JournalHostParts {
@@ -70,6 +70,7 @@ export class JournalHost {
   }
 
   get problems(): LocalProblem[] {
+    if (!this.#parts.store.isAvailable) return localProblem('JOURNAL_FAILING', JOURNAL_UNAVAILABLE);
     const writer = this.#wasLeader ? this.#writer : null;
     if (writer?.isAheadOfStore) return localProblem('JOURNAL_FAILING', aheadText(writer.problem));
     return localProblem('JOURNAL_FAILING', this.obstacle, 'impaired');
@@ -85,14 +86,16 @@ export class JournalHost {
   }
 
   tick(): void {
-    const { clock, incarnation, lease, alarm } = this.#parts;
+    const { clock, incarnation, lease, store, alarm } = this.#parts;
     const { driver } = incarnation().replica;
     const isLeader = leads(incarnation());
     if (!isLeader) this.#writer?.stepDown();
     // Until another leader works under a fresh lease, this instance remembers whether it is ahead of the store.
     if (!isLeader && driver.leader !== NO_NODE && lease.view.standing === 'fresh') this.stop();
     this.#wasLeader = isLeader;
-    if (!isLeader) return;
+    // A follower must know of the journal before it leads, when the store may be failing.
+    if (!store.isAvailable || this.#isUsedBy(incarnation())) void store.probe();
+    if (!isLeader || !store.isAvailable) return;
     // After an upgrade, the first record must not wait for the first write.
     if (this.#writer === null) this.commitLimit(incarnation(), driver.appliedIndex);
     this.#writer?.tick();
@@ -174,6 +177,8 @@ export class JournalHost {
       limitRose: () => incarnation.commitGate!.limitRose(),
       renewedAt: () => lease.view.renewedAt,
       isLeaseFresh: () => lease.view.standing === 'fresh',
+      isLeaseFailing: () => lease.view.storeProblem !== null,
+      leaseAnsweredAt: () => lease.view.answeredAt,
       async saveCheckpoint() {
         // A save in progress usually serves the writer, as at a takeover. Otherwise the writer calls again.
         await (checkpoints.runningSave() ?? saveAgain());

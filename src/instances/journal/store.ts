@@ -4,23 +4,48 @@ import type { Clock } from '../../base/clock.ts';
 import type { CheckpointStore, JournalRecord } from '../../stores/checkpoint-options.ts';
 import { StoreCalls } from '../store-calls.ts';
 import { type DecodedRecord, decodeRecord, EMPTY_HEAD, encodeRecord } from './record.ts';
+import { JOURNAL_WITHDRAWN } from './texts.ts';
 
 /** A call gets more time for its data, as over a slow link. */
 const BYTES_PER_MS = 1000;
 const PAGE_MS = 10_000;
 
-export class JournalStore {
-  /** False once the store has said that it can't keep a journal. */
-  isAvailable = true;
-  readonly #store: CheckpointStore;
-  readonly #calls: StoreCalls;
-  readonly #unavailable: () => void;
+export interface JournalWatcher {
+  /** Whether the lease says that the store has a journal. */
+  isExpected(): boolean;
+  /** Called when `isAvailable` has changed. */
+  changed(): void;
+}
 
-  /** @param unavailable Called once, when `isAvailable` becomes false. */
-  constructor(store: CheckpointStore, clock: Clock, leaseMs: number, unavailable: () => void) {
+export class JournalStore {
+  readonly #store: CheckpointStore;
+  readonly #clock: Clock;
+  readonly #leaseMs: number;
+  readonly #calls: StoreCalls;
+  readonly #watcher: JournalWatcher;
+  /** `present` is final: a journal that can no longer be read is an outage of the store. */
+  #journal: 'unknown' | 'absent' | 'present' = 'unknown';
+  #nextProbeAt = 0;
+
+  constructor(store: CheckpointStore, clock: Clock, leaseMs: number, watcher: JournalWatcher) {
     this.#store = store;
+    this.#clock = clock;
+    this.#leaseMs = leaseMs;
     this.#calls = new StoreCalls(clock, leaseMs);
-    this.#unavailable = unavailable;
+    this.#watcher = watcher;
+  }
+
+  /** False while the store says that it can't keep a journal. */
+  get isAvailable(): boolean {
+    return this.#journal !== 'absent';
+  }
+
+  /** Called regularly. Asks for the journal until the store has shown one. */
+  async probe(): Promise<void> {
+    if (this.#journal === 'present' || this.#clock.now() < this.#nextProbeAt) return;
+    this.#nextProbeAt = Number.POSITIVE_INFINITY;
+    await this.head().catch(() => {});
+    this.#nextProbeAt = this.#clock.now() + this.#leaseMs / 2;
   }
 
   async head(): Promise<DecodedRecord> {
@@ -72,11 +97,11 @@ export class JournalStore {
 
   async #page(after: number | 'last', moreMs: number): Promise<DecodedRecord[]> {
     const load = (signal: AbortSignal) => this.#store.loadJournal!(after, { signal });
-    const records = this.isAvailable ? await this.#calls.limited(load, moreMs) : null;
+    const records = await this.#calls.limited(load, moreMs);
     if (records === null) {
-      const isNews = this.isAvailable;
-      this.isAvailable = false;
-      if (isNews) this.#unavailable();
+      if (this.#journal === 'present' || (this.isAvailable && this.#watcher.isExpected()))
+        throw new Error(JOURNAL_WITHDRAWN);
+      this.#found('absent');
       return [];
     }
     // A missing `return` must not pass for an empty journal.
@@ -84,7 +109,14 @@ export class JournalStore {
       throw new Error(
         'loadJournal() must return an array of { sequence: number, data: Uint8Array }, in order',
       );
+    this.#found('present');
     return records.map(decodeRecord);
+  }
+
+  #found(journal: 'absent' | 'present'): void {
+    const wasAvailable = this.isAvailable;
+    this.#journal = journal;
+    if (this.isAvailable !== wasAvailable) this.#watcher.changed();
   }
 }
 

@@ -28,19 +28,26 @@ export interface WriterHost {
   /** The monotonic time at which the last successful renewal of the lease was sent. */
   renewedAt(): number;
   isLeaseFresh(): boolean;
+  isLeaseFailing(): boolean;
+  /** The monotonic time of the store's last answer to a call for the lease. */
+  leaseAnsweredAt(): number;
   /** Resolves after an attempt or a few seconds, and rejects while saves fail. */
   saveCheckpoint(): Promise<void>;
   /** The journal lacks records that this leader has seen in it. */
   storeLostData(): void;
 }
 
-/** As fractions of `leaseMs`: how long a quorum waits for the store, and how long keep-alives wait for an append. */
-const PATIENCE = 0.12;
+/** As fractions of `leaseMs`: how long a quorum waits for a store that fails or is silent, and how long keep-alives wait for an append. */
+const PATIENCE = 0.14;
 const KEEP_ALIVE_DELAY = { usual: 0.5, inherited: 0.1 };
+/** The wait for a store that works is reported after this long. */
+const SLOW = 0.5;
 const RETRY = 0.025;
 const RECORD_MAX = { entries: 4096, bytes: 1024 * 1024 };
 /** Roughly what a row or file costs beside its entries. */
 const RECORD_OVERHEAD_BYTES = 200;
+
+class AppendRefused extends Error {}
 
 export class JournalWriter {
   /** Why the last call has failed; null once one has worked. */
@@ -52,6 +59,9 @@ export class JournalWriter {
   #quorumIndex: LogIndex = 0;
   /** The first entry that waits for the store. It waits no longer once `stored` has reached it. */
   #awaited: LogIndex = 0;
+  #awaitedAt = 0;
+  /** A call has failed or timed out since the journal last caught up. A refused append is an answer. */
+  #hasFailed = false;
   /** J4: the quorum continues without the store. */
   #isOutage = false;
   /** The last index that was committed in an outage. */
@@ -86,7 +96,18 @@ export class JournalWriter {
 
   /** Whether a call has waited for the store for long. */
   get isBlocked(): boolean {
-    return this.#awaited > this.#stored && this.#patience === null && !this.#isOutage;
+    const { clock, leaseMs } = this.#host;
+    if (this.#awaited <= this.#stored || this.#isOutage) return false;
+    return this.#patience === null || clock.now() - this.#awaitedAt >= SLOW * leaseMs;
+  }
+
+  /** J4: a store that is only slow is waited for. */
+  get #isStoreDown(): boolean {
+    const { clock, leaseMs, isLeaseFresh, isLeaseFailing, leaseAnsweredAt } = this.#host;
+    if (this.#hasFailed || isLeaseFailing()) return true;
+    // A large checkpoint takes long in a store that works.
+    if (this.#activity === 'checkpoint' && isLeaseFresh()) return false;
+    return clock.now() - Math.max(this.#headSeenAt, leaseAnsweredAt()) >= PATIENCE * leaseMs - 1;
   }
 
   /** The size of the journal since the last checkpoint. */
@@ -116,7 +137,7 @@ export class JournalWriter {
 
   /** Called regularly on the leader. */
   tick(): void {
-    if (this.isBlocked) this.#continueIfQuorum();
+    if (this.isBlocked && this.#patience === null) this.#continueIfQuorum();
     if (!this.isCurrent || this.#awaited > this.#stored) this.#appendSoon();
   }
 
@@ -125,8 +146,7 @@ export class JournalWriter {
     this.#endWait();
     this.#head = null;
     this.#checkpointIndex = 0;
-    this.#isOutage = false;
-    this.problem = null;
+    this.#caughtUp();
   }
 
   /** Called when the store has lost data. The next append begins with a look at the journal. */
@@ -168,6 +188,7 @@ export class JournalWriter {
     );
     this.#endWait();
     this.#awaited = index;
+    this.#awaitedAt = this.#host.clock.now();
     this.#startPatience();
     this.#appendSoon();
   }
@@ -178,12 +199,10 @@ export class JournalWriter {
     this.#awaited = 0;
   }
 
-  #startPatience(): void {
-    const { clock, leaseMs, isLeaseFresh } = this.#host;
-    this.#patience = afterRunning(clock, PATIENCE * leaseMs, () => {
-      // A large checkpoint takes long in a store that works.
-      if (this.#activity === 'checkpoint' && this.problem === null && isLeaseFresh())
-        return this.#startPatience();
+  #startPatience(fraction = PATIENCE): void {
+    const { clock, leaseMs } = this.#host;
+    this.#patience = afterRunning(clock, fraction * leaseMs, () => {
+      if (!this.#isStoreDown) return this.#startPatience(RETRY);
       this.#patience = null;
       this.#continueIfQuorum();
     });
@@ -222,6 +241,7 @@ export class JournalWriter {
         // An append may have taken effect, or may still. The compare-and-set of the next one settles that.
         this.#head = null;
         this.problem = messageOf(error).slice(0, PROBLEM_LENGTH_MAX);
+        this.#hasFailed ||= !(error instanceof AppendRefused);
         if (this.#isRunning) await pause(clock, RETRY * leaseMs);
       }
     }
@@ -282,7 +302,7 @@ export class JournalWriter {
     const accounts = { covered: this.#accounts!.covered, bytes: this.bytes + size };
     const header = { sequence: head.sequence + 1, cluster, after, last, ...accounts };
     if (!(await store.append({ ...header, entries })))
-      throw new Error('the journal has changed since this leader last read it');
+      throw new AppendRefused('the journal has changed since this leader last read it');
     this.#accounts = { ...this.#accounts!, bytes: this.bytes + size };
     if (isComplete) this.#caughtUp();
     this.#see(header);
@@ -303,6 +323,7 @@ export class JournalWriter {
 
   #caughtUp(): void {
     this.#isOutage = false;
+    this.#hasFailed = false;
     this.problem = null;
   }
 

@@ -2,11 +2,11 @@
 // call passes twice: before it is sent, so that it can fail as `not-applied`, and with its result, because the process
 // may have been paused in between.
 
-import type { Clock, Timer } from '../../base/clock.ts';
+import type { Clock } from '../../base/clock.ts';
 import { KontikiError, type Outcome, stoppedError } from '../../base/errors.ts';
-import { LIMITS, type ProposalSink } from '../../replica/driver/driver-types.ts';
-import { refusalError } from '../../replica/driver/errors.ts';
+import type { ProposalSink } from '../../replica/driver/driver-types.ts';
 import { type Caller, callerOf, type PendingCall, perform } from '../guests/requests.ts';
+import { PendingCalls } from '../pending-calls.ts';
 import { leaseError } from './texts.ts';
 
 export interface GateHost {
@@ -22,23 +22,20 @@ export interface GateHost {
   isStandby(): boolean;
 }
 
-interface Held {
-  readonly sink: ProposalSink;
-  readonly outcome: Outcome;
-  readonly timer: Timer;
-  proceed(): void;
-}
+type Proceed = (leftMs: number) => void;
 
 /** A standby may stay one for days, so its calls do not wait for their timeout. The delay slows down retry loops. */
 const STANDBY_MS = 200;
 
 export class LeaseGate {
   readonly #host: GateHost;
-  /** In the order of arrival. */
-  readonly #held = new Set<Held>();
+  readonly #held: PendingCalls<Proceed>;
 
   constructor(host: GateHost) {
     this.#host = host;
+    const error = (outcome: Outcome) =>
+      leaseError(outcome, host.problem() ?? 'its cluster has no leader');
+    this.#held = new PendingCalls({ ...host, expired: call => this.#held.fail(call, error) });
   }
 
   /** Returns a caller whose calls pass this gate on their way to `target` and back. */
@@ -50,45 +47,39 @@ export class LeaseGate {
   advance(): void {
     for (const held of this.#held) {
       if (!this.#host.isOpen()) return;
-      this.#remove(held);
-      held.proceed();
+      this.#held.end(held);
+      held.route(this.#held.leftMs(held));
     }
   }
 
   /** Called when the replica has stopped. The next cluster's lease says nothing about its results. */
   failAll(): void {
-    for (const held of [...this.#held]) this.#fail(held, stoppedError(held.outcome));
+    for (const held of [...this.#held]) this.#held.fail(held, stoppedError);
   }
 
   #take(call: PendingCall, target: () => Caller): void {
     const host = this.#host;
-    const { sink, request, timeoutMs = host.requestTimeoutMs } = call;
+    const { sink, timeoutMs = host.requestTimeoutMs } = call;
     const until = host.clock.now() + timeoutMs;
-    const outcome = request.do === 'read' ? 'not-applied' : 'unknown';
     const gated: ProposalSink = {
       applied: (result, index, term) => {
         if (this.#isFree) sink.applied(result, index, term);
-        else this.#hold(sink, outcome, until, () => sink.applied(result, index, term));
+        else this.#holdResult(call, until, () => sink.applied(result, index, term));
       },
       failed: error => sink.failed(this.#explained(error)),
     };
     const send = (ms: number) => perform(target(), { ...call, sink: gated, timeoutMs: ms });
     if (this.#isFree) send(host.isStandby() ? Math.min(timeoutMs, STANDBY_MS) : timeoutMs);
-    else if (this.#held.size >= LIMITS.pendingMax) sink.failed(refusalError('overloaded'));
-    else this.#hold(sink, 'not-applied', until, () => send(Math.max(1, until - host.clock.now())));
+    else this.#held.admit(call, send);
   }
 
   get #isFree(): boolean {
     return this.#held.size === 0 && this.#host.isOpen();
   }
 
-  #hold(sink: ProposalSink, outcome: Outcome, until: number, proceed: () => void): void {
-    const { clock, problem } = this.#host;
-    const timer = clock.after(Math.max(0, until - clock.now()), () =>
-      this.#fail(held, leaseError(outcome, problem() ?? 'its cluster has no leader')),
-    );
-    const held: Held = { sink, outcome, timer, proceed };
-    this.#held.add(held);
+  #holdResult(call: PendingCall, until: number, deliver: Proceed): void {
+    const timeoutMs = Math.max(0, until - this.#host.clock.now());
+    this.#held.add({ ...call, timeoutMs }, deliver).isSent = true;
   }
 
   #explained(error: KontikiError): KontikiError {
@@ -97,14 +88,5 @@ export class LeaseGate {
     const isUnsent = error.code === 'NO_LEADER' && error.outcome === 'not-applied';
     const problem = isUnsent ? this.#host.problem() : null;
     return problem === null ? error : leaseError('not-applied', problem);
-  }
-
-  #fail(held: Held, error: KontikiError): void {
-    if (this.#remove(held)) held.sink.failed(error);
-  }
-
-  #remove(held: Held): boolean {
-    held.timer.cancel();
-    return this.#held.delete(held);
   }
 }

@@ -107,6 +107,11 @@ export class LeaseView {
     return (tenure.isHolderAlive && isOnTime) || isElsewhere ? [] : holders;
   }
 
+  /** Monotonic: when the store has last shown the record. */
+  get answeredAt(): number {
+    return this.#state.seen?.last ?? 0;
+  }
+
   get renewedAt(): number {
     return this.#state.tenure.renewedAt;
   }

@@ -29,7 +29,7 @@ export interface FollowerHost {
 }
 
 const POLL_MS = 100;
-const RETRY_MS = 1000;
+const RETRY_MS = { load: 1000, page: 250 };
 /** A journal that was emptied has no later records, so a follower that gets none looks at the last one. */
 const HEAD_CHECK_MS = 2000;
 
@@ -73,7 +73,8 @@ export class Follower {
       return ms;
     } catch (error) {
       this.problem = messageOf(error);
-      if (!(error instanceof KontikiError) || error.code !== 'MACHINE_FAILED') return RETRY_MS;
+      if (!(error instanceof KontikiError) || error.code !== 'MACHINE_FAILED')
+        return this.#sequence === null ? RETRY_MS.load : RETRY_MS.page;
       this.#poller.stop();
       this.#host.failed(error);
       return null;
@@ -82,7 +83,7 @@ export class Follower {
 
   async #load(): Promise<number> {
     const { clock, machine, journal, readCheckpoint, discarding, loaded } = this.#host;
-    if (clock.now() - this.#loadedAt < RETRY_MS) return POLL_MS;
+    if (clock.now() - this.#loadedAt < RETRY_MS.load) return POLL_MS;
     const stored = await loadState(journal, readCheckpoint, 0);
     const { checkpoint, info, head } = stored;
     this.#loadedAt = clock.now();

@@ -16,7 +16,8 @@ export function answersMailbox(standby: NodeId): string {
 export interface StandbyCall {
   readonly id: number;
   readonly request: Request;
-  readonly timeoutMs: number;
+  /** Release 0.6 sends null for a call without a time limit. */
+  readonly timeoutMs: number | null;
 }
 
 export interface CallsHeader {

@@ -38,7 +38,11 @@ const FORGET_MS = 6000;
 /** A call is dropped this long after its timeout. The margin covers clocks that differ. */
 const EXPIRY_MARGIN_MS = 60_000;
 
+/** Answers are sent again while the store fails. A standby ignores a second copy. */
+const RESEND = { everyMs: 200, forMs: 30_000 };
+
 interface Outgoing {
+  readonly at: number;
   readonly item: StandbyAnswer;
   readonly data: Uint8Array;
 }
@@ -53,6 +57,7 @@ export class StandbyServer {
   #since: number | null = null;
   #busyAt = Number.NEGATIVE_INFINITY;
   #inFlight = 0;
+  #isSendFailing = false;
 
   constructor(host: StandbyServerHost) {
     this.#host = host;
@@ -65,9 +70,9 @@ export class StandbyServer {
     return [...this.#standbys].map(([id, { version }]) => [id, version]);
   }
 
-  /** Whether a call was taken that has not been answered. */
+  /** Whether a call was taken that has not been answered, and the store takes answers. */
   get isBusy(): boolean {
-    return this.#inFlight > 0;
+    return this.#inFlight > 0 && !this.#isSendFailing;
   }
 
   tick(): void {
@@ -107,7 +112,8 @@ export class StandbyServer {
   #execute({ header: { from, version, sentAt, items }, data }: Message<CallsHeader>): void {
     const { clock, caller } = this.#host;
     this.#standbys.set(from, { version, heardAt: clock.now() });
-    items.forEach(({ id, request, timeoutMs }, i) => {
+    items.forEach(({ id, request, timeoutMs: given }, i) => {
+      const timeoutMs = given ?? Number.POSITIVE_INFINITY;
       if (wallOf(clock) > sentAt + timeoutMs + EXPIRY_MARGIN_MS) return;
       const sink = this.#sinkFor(from, id);
       this.#inFlight += 1;
@@ -138,7 +144,7 @@ export class StandbyServer {
   #sinkFor(standby: NodeId, id: number): ProposalSink {
     const answer = (item: StandbyAnswer, data: Uint8Array = NO_DATA) => {
       if (!this.#unsent.has(standby)) this.#unsent.set(standby, []);
-      this.#unsent.get(standby)!.push({ item, data });
+      this.#unsent.get(standby)!.push({ item, data, at: this.#host.clock.now() });
       this.#sending.within(0);
     };
     return {
@@ -154,17 +160,27 @@ export class StandbyServer {
   }
 
   async #send(): Promise<number | null> {
-    const { id: from, mailboxes, lockWaitMs } = this.#host;
-    for (const [standby, queue] of [...this.#unsent]) {
-      const batch = takeBatch(queue);
-      if (queue.length === 0) this.#unsent.delete(standby);
-      const header = { from, lockWaitMs: lockWaitMs(), items: batch.map(({ item }) => item) };
-      // The calls time out if their answers are lost.
-      await mailboxes
-        .send(answersMailbox(standby), { header, data: batch.map(({ data }) => data) })
-        .catch(() => {});
-      this.#inFlight -= batch.length;
-    }
-    return this.#unsent.size > 0 ? 0 : null;
+    const results = await Promise.all([...this.#unsent.keys()].map(id => this.#sendTo(id)));
+    this.#isSendFailing = results.includes(false);
+    if (this.#unsent.size === 0) return null;
+    return this.#isSendFailing ? RESEND.everyMs : 0;
+  }
+
+  async #sendTo(standby: NodeId): Promise<boolean> {
+    const { id: from, clock, mailboxes, lockWaitMs } = this.#host;
+    const queue = this.#unsent.get(standby)!;
+    const batch = takeBatch(queue);
+    const header = { from, lockWaitMs: lockWaitMs(), items: batch.map(({ item }) => item) };
+    const isSent = await mailboxes
+      .send(answersMailbox(standby), { header, data: batch.map(({ data }) => data) })
+      .then(
+        () => true,
+        () => false,
+      );
+    const again = isSent ? [] : batch.filter(({ at }) => clock.now() - at < RESEND.forMs);
+    queue.unshift(...again);
+    if (queue.length === 0) this.#unsent.delete(standby);
+    this.#inFlight -= batch.length - again.length;
+    return isSent;
   }
 }

@@ -12,7 +12,7 @@ import { StandbyCalls, type StandbyCallsHost } from './calls.ts';
 import { Follower, type FollowerHost } from './follower.ts';
 
 export interface StandbyHost
-  extends Omit<StandbyCallsHost, 'hasApplied' | 'wantsJournal'>,
+  extends Omit<StandbyCallsHost, 'hasApplied' | 'journalProblem' | 'wantsJournal'>,
     Pick<FollowerHost, 'machine' | 'journal' | 'readCheckpoint'> {
   readonly events: ReplicaEvents;
   /** Whether the application may read the state. */
@@ -43,6 +43,7 @@ export class Standby {
       ...host,
       hasApplied: index =>
         host.hasState() && host.machine.isSettled && host.machine.applied.index >= index,
+      journalProblem: () => this.problem,
       wantsJournal: () => this.#follower?.hurry(),
     });
   }

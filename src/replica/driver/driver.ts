@@ -121,6 +121,11 @@ export class Driver {
     return this.#running?.lacksState ?? false;
   }
 
+  /** Whether the state machine lags so far behind that proposals are refused. */
+  get isLate(): boolean {
+    return this.#running?.isLate ?? false;
+  }
+
   /** The current term; 0 before start(). */
   get term(): number {
     return this.#loop?.core.currentTerm ?? 0;

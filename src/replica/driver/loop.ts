@@ -468,6 +468,10 @@ export class Loop implements TransportEvents {
     return true;
   }
 
+  get isLate(): boolean {
+    return this.#isLate;
+  }
+
   /** Measures how far the state machine lags behind the commits. */
   #measureLag(now: number): void {
     const { limits, raft } = this.#options;

@@ -102,6 +102,10 @@ export class StoreHost {
       store,
       durationMs: leaseMs,
       core: () => host.core().lease!,
+      loading: () => {
+        this.standby?.poll();
+        this.standbyServer?.poll();
+      },
       send: (to, message) => host.incarnation().post(to, message),
       changed: () => host.tickWithin(host.core().lease!.view.isLost ? LOST_LEASE_MS : 0),
     });

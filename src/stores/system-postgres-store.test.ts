@@ -1,6 +1,7 @@
 // Cases that need no database. test/instances/postgres.long.test.ts has the others.
 
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { wasNotPerformed } from './not-performed.ts';
 import { postgresStore } from './system-postgres-store.ts';
 
 function setUp(replica = 'false') {
@@ -16,8 +17,9 @@ test('a silent connection is replaced only after the lock timeout of its aborted
   const { connection, pool, store } = setUp();
   connection.query.mockReturnValueOnce(new Promise(() => {}));
   const caller = new AbortController();
-  const [first, second] = [store.loadLease(caller), store.loadLease()];
+  const first = store.loadLease(caller);
   await vi.advanceTimersByTimeAsync(1);
+  const second = store.loadLease();
   caller.abort(new Error('too late'));
   await expect(first).rejects.toThrow('too late');
   await vi.advanceTimersByTimeAsync(2000);
@@ -40,4 +42,20 @@ test('wrong arguments are refused', async () => {
   await expect(postgresStore({ connect: async () => undefined as never }).load()).rejects.toThrow(
     'not a Client',
   );
+});
+
+test('only a message that never got to a connection counts as not performed', async () => {
+  const { connection, pool, store } = setUp();
+  const caller = new AbortController();
+  const send = () => store.sendMessage!('calls', Uint8Array.of(1), caller).catch(wasNotPerformed);
+  pool.connect.mockRejectedValueOnce(new Error('refused'));
+  connection.query.mockRejectedValueOnce(new Error('reset'));
+  expect([await send(), await send()]).toEqual([true, false]);
+  pool.connect.mockImplementationOnce(async () => {
+    caller.abort(new Error('the pool was full for too long'));
+    return connection;
+  });
+  expect(await send()).toBe(true);
+  await store.loadLease();
+  expect(connection.query).toHaveBeenCalledTimes(2);
 });

@@ -1,5 +1,5 @@
 // A checkpoint store in PostgreSQL. The lease and the journal have their own queue of calls, so they never wait for a
-// checkpoint. No setting or lock outlasts a transaction, which is what a pooler in transaction mode requires.
+// checkpoint. No setting or lock outlasts a call, which is what a pooler in transaction mode requires.
 
 import { buffer } from 'node:stream/consumers';
 import { checkNames, invalid, wrongValue } from '../base/check-options.ts';
@@ -14,13 +14,16 @@ import type {
 } from './checkpoint-options.ts';
 import { ASIDE_KEPT, checkLease, type JournalMethods } from './common.ts';
 import { withIdentity } from './store-identity.ts';
-import { JOURNAL_TABLES, journalMethods, UNLOGGED_TABLES } from './system-postgres-journal.ts';
+import { batchResults, batchSql, type Statement } from './system-postgres-batch.ts';
+import { JOURNAL_TABLES, journalMethods, type TableAccess } from './system-postgres-journal.ts';
+import { MESSAGE_TABLES, messageMethods } from './system-postgres-messages.ts';
 import {
   ConnectionQueue,
   type PostgresPool,
   type Query,
   type Row,
 } from './system-postgres-queue.ts';
+import { Rounds } from './system-postgres-rounds.ts';
 
 export interface PostgresStoreOptions {
   /** The key of this service's rows. Services and environments that share the tables need different keys. Default `default`. */
@@ -54,9 +57,12 @@ const TABLES = {
   kontiki_leases: 'service text PRIMARY KEY, revision bigint NOT NULL, value text NOT NULL',
   kontiki_aside: `service text, ${STATE}, saved_at timestamptz NOT NULL DEFAULT now(), PRIMARY KEY (service, generation, log_index)`,
   ...JOURNAL_TABLES,
+  ...MESSAGE_TABLES,
 };
 const LEASE_LOCK_MS = 2000;
 const CHECKPOINT_LOCK_MS = 10_000;
+/** Replaces the role's statement_timeout, which suits the application's queries. The caller's signal ends a call earlier. */
+const STATEMENT_MS = 600_000;
 const ANSWER_MS = 1000;
 /** `pg` receives each value as one string of hex digits, and a string has at most 512 MiB. */
 const SLICE_BYTES = 16 * 1024 * 1024;
@@ -126,11 +132,16 @@ function databaseOf(settings: Readonly<Record<string, unknown>>): string[] {
 class Tables {
   readonly #leaseCalls: ConnectionQueue;
   readonly #checkpointCalls: ConnectionQueue;
+  readonly #rounds = new Rounds((take, signal) =>
+    this.#onConnection(this.#leaseCalls, query => this.#send(query, take()), signal),
+  );
   readonly #service: string;
   readonly #prefix: string;
   readonly #locator: TableLocator | null;
   /** The locator's choice. It is the search path of each transaction, so that it applies to every table. */
   #schema: string | null = null;
+  /** A load of the lease has made the locator look again, and has not finished. On a slow link that takes two calls. */
+  #isLookingAgain = false;
 
   constructor(pool: PostgresPool, service: string, prefix: string, locator: TableLocator | null) {
     this.#leaseCalls = new ConnectionQueue(pool, LEASE_LOCK_MS + ANSWER_MS);
@@ -182,11 +193,13 @@ class Tables {
   async loadLease(signal?: AbortSignal): Promise<StoredLease | null> {
     const sql = `SELECT revision::text, value FROM ${this.#prefix}kontiki_leases WHERE service = ${literal(this.#service)}`;
     let [row] = await this.#leaseStatement(sql, signal);
-    if (row === undefined && this.#locator !== null) {
+    if (row === undefined && this.#locator !== null && !this.#isLookingAgain) {
+      this.#isLookingAgain = true;
       // An operator may have moved the rows, or another process may have begun elsewhere.
       this.#locator.forget();
       [row] = await this.#leaseStatement(sql, signal);
     }
+    this.#isLookingAgain = false;
     return row === undefined
       ? null
       : { revision: Number(row['revision']), value: String(row['value']) };
@@ -207,23 +220,37 @@ class Tables {
   }
 
   journalMethods(): JournalMethods {
-    return journalMethods({
+    const access: TableAccess = {
       prefix: this.#prefix,
       service: literal(this.#service),
-      run: (sql, signal) => this.#leaseStatement(sql, signal),
-      slowly: (sql, signal) => this.#transaction(query => query(sql), signal),
-    });
+      run: (statement, signal) => this.#shortCall(statement, signal),
+      slowly: (sql, signal) =>
+        this.#checkpointCall(query => ask(query, CHECKPOINT_LOCK_MS, this.#schema, sql), signal),
+    };
+    return { ...journalMethods(access), ...messageMethods(access) };
   }
 
   async #rowOf(checkpoint: InstanceCheckpoint): Promise<unknown[]> {
     return [this.#service, checkpoint.generation, checkpoint.index, await buffer(checkpoint)];
   }
 
-  /** One message is one transaction, so a process that pauses can't hold a lock on the lease. */
   #leaseStatement(sql: string, signal?: AbortSignal): Promise<Row[]> {
-    const work = async (query: Query): Promise<Row[]> =>
-      fromPrimary(await query(`${settings(LEASE_LOCK_MS, this.#schema)}; ${sql}`));
-    return this.#run(this.#leaseCalls, work, signal);
+    return this.#shortCall({ subject: 'lease', sql }, signal);
+  }
+
+  #shortCall(statement: Statement, signal?: AbortSignal): Promise<Row[]> {
+    return this.#withTables(this.#leaseCalls, () => this.#rounds.run(statement, signal), signal);
+  }
+
+  /** The transaction ends within its one message, so a process that pauses can't hold a lock. */
+  async #send(query: Query, statements: readonly Statement[]): Promise<(Row[] | Error)[]> {
+    const [first] = statements;
+    if (statements.length === 1 && !first!.hasData)
+      return [
+        await ask(query, LEASE_LOCK_MS, this.#schema, `${first!.before ?? ''} ${first!.sql}`),
+      ];
+    const sql = batchSql(settings(LEASE_LOCK_MS, this.#schema), statements);
+    return batchResults(fromPrimary(await query(sql)));
   }
 
   /** For statements with parameters. The server ends the transaction of a process that pauses. */
@@ -235,42 +262,49 @@ class Tables {
       await query('COMMIT');
       return rows;
     };
-    return this.#run(this.#checkpointCalls, work, signal);
+    return this.#checkpointCall(work, signal);
   }
 
-  async #run(
+  #checkpointCall(work: (query: Query) => Promise<Row[]>, signal?: AbortSignal): Promise<Row[]> {
+    const queue = this.#checkpointCalls;
+    return this.#withTables(queue, () => this.#onConnection(queue, work, signal), signal);
+  }
+
+  /** Creates the tables if the call misses one, and repeats the call. */
+  async #withTables(
     queue: ConnectionQueue,
-    work: (query: Query) => Promise<Row[]>,
+    call: () => Promise<Row[]>,
     signal?: AbortSignal,
   ): Promise<Row[]> {
-    const run = <T>(next: (query: Query) => Promise<T>): Promise<T> =>
-      queue.run(async query => {
-        await this.#locate(query);
-        return next(query);
-      }, signal);
     try {
-      return await run(work);
+      return await call();
     } catch (error) {
       if (!hasCode(error, UNDEFINED_TABLE)) throw error;
     }
     this.#locator?.forget();
-    await run(query => this.#create(query));
+    await this.#onConnection(queue, query => this.#create(query), signal);
     // The locator has not seen the new tables.
     this.#locator?.forget();
-    return run(work);
+    return call();
   }
 
-  async #locate(query: Query): Promise<void> {
-    if (this.#locator === null) return;
-    const ask = async (sql: string): Promise<Row[]> =>
-      fromPrimary(await query(`${settings(LEASE_LOCK_MS, null)}; ${sql}`));
-    this.#schema = await this.#locator.locate(ask, Object.keys(TABLES));
+  #onConnection<T>(
+    queue: ConnectionQueue,
+    work: (query: Query) => Promise<T>,
+    signal?: AbortSignal,
+  ): Promise<T> {
+    return queue.run(async query => {
+      const survey = (sql: string) => ask(query, LEASE_LOCK_MS, null, sql);
+      if (this.#locator !== null)
+        this.#schema = await this.#locator.locate(survey, Object.keys(TABLES));
+      return work(query);
+    }, signal);
   }
 
   async #create(query: Query): Promise<void> {
     const tables = Object.entries(TABLES).map(([table, columns]) => {
       const name = this.#prefix + table;
-      const kind = UNLOGGED_TABLES.includes(table) ? 'UNLOGGED TABLE' : 'TABLE';
+      const kind = table in MESSAGE_TABLES ? 'UNLOGGED TABLE' : 'TABLE';
       return { name, sql: `CREATE ${kind} IF NOT EXISTS ${name} (${columns});` };
     });
     // IF NOT EXISTS alone would hide a table that is in a later schema of the search path.
@@ -289,10 +323,21 @@ class Tables {
   }
 }
 
+/** Runs statements in one message. */
+async function ask(
+  query: Query,
+  lockMs: number,
+  schema: string | null,
+  sql: string,
+): Promise<Row[]> {
+  return fromPrimary(await query(`${settings(lockMs, schema)}; ${sql}`));
+}
+
 /** Overrides the defaults under which a lost comparison is an error, or a crash undoes a commit. Returns one row. */
 function settings(lockMs: number, schema: string | null): string {
   const path = schema === null ? '' : `SET LOCAL search_path = ${identifier(schema)};`;
-  return `SET TRANSACTION ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = ${lockMs}; ${path}
+  return `SET TRANSACTION ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = ${lockMs};
+    SET LOCAL statement_timeout = ${STATEMENT_MS}; ${path}
     SELECT pg_is_in_recovery()::text AS replica,
       CASE current_setting('synchronous_commit') WHEN 'off' THEN set_config('synchronous_commit', 'on', true) END`;
 }

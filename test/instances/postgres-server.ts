@@ -41,6 +41,7 @@ const run = promisify(execFile);
 export class PostgresServer {
   readonly dir = temporaryDirectory();
   readonly host = join(this.dir, 'run');
+  log = '';
   readonly #running: { child: ChildProcess; ended: Promise<unknown> }[] = [];
 
   async start(): Promise<void> {
@@ -93,7 +94,12 @@ export class PostgresServer {
   }
 
   async #serve(program: string, args: readonly string[], port: number): Promise<void> {
-    const child = spawn(program, args, { ...USER, cwd: this.host, stdio: 'ignore' });
+    const child = spawn(program, args, {
+      ...USER,
+      cwd: this.host,
+      stdio: ['ignore', 'ignore', 'pipe'],
+    });
+    child.stderr.on('data', text => void (this.log += text));
     endWithThisProcess(child);
     this.#running.push({ child, ended: once(child, 'exit') });
     const pool = this.pool({ port });

@@ -3,9 +3,10 @@
 import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { verifyBackup } from '../../src/node/backups/format.ts';
 import { createNode, localInstances, postgresStore, tcpTransport } from '../../src/node/index.ts';
+import { wasNotPerformed } from '../../src/stores/not-performed.ts';
 import { sampleCheckpoint } from '../../src/testing/sample-checkpoint.ts';
 import { checkStore } from '../../src/testing/store-check.ts';
 import { samplesOf } from '../docs/pages.ts';
@@ -16,6 +17,7 @@ import { INITDB, PGBOUNCER, type Pool, PostgresServer } from './postgres-server.
 const PAGE = 'docs/guide/stores.md';
 const [CREATE, RESTORE] = samplesOf(PAGE, 'sql').map(({ text }) => text);
 const LEASE = { revision: 1, value: '{}' };
+const DATA = Buffer.from('the data of a job');
 const OVER_ANY = {
   replacesUpTo: { generation: 99, index: 0 },
   keep: 2,
@@ -58,6 +60,23 @@ describe.runIf(requirement('postgresql', INITDB !== undefined))(
       };
       const blocked = () => backends('pid', "wait_event_type = 'Lock'");
       return { admin, pool, store: postgresStore(pool), backends, blocked, lock };
+    }
+
+    /** A connection shows its own counts, and resets them only between transactions. So this store stays in one. */
+    async function counting(pool: Pool, service = 'default') {
+      const connection = await pool.connect();
+      onTestFinished(() => connection.release(true));
+      await connection.query('BEGIN');
+      const query = (text: string) => connection.query(text.replace('COMMIT;', ''));
+      const held = { query, on() {}, off() {}, release() {} };
+      const rowsRead = async (table: string) => {
+        const count = (name: string) => `pg_stat_get_xact_tuples_returned('${name}'::regclass)`;
+        const result = await query(
+          `SELECT (${count(table)} + ${count(`${table}_pkey`)})::int AS read`,
+        );
+        return (result as { rows: { read: number }[] }).rows[0]!.read;
+      };
+      return { counted: postgresStore({ connect: async () => held }, { service }), rowsRead };
     }
 
     test('the store conforms, whatever the defaults of the connection are', async () => {
@@ -171,28 +190,75 @@ describe.runIf(requirement('postgresql', INITDB !== undefined))(
           "INSERT INTO kontiki_journal SELECT $1, i, repeat('x', 300)::bytea FROM generate_series(1, 5000) i",
           [service],
         );
-        // A connection shows its own counts, and resets them only between transactions.
-        const connection = await pool.connect();
-        onTestFinished(() => connection.release(true));
-        await connection.query('BEGIN');
-        const { query, on, off } = connection;
-        const held = {
-          query: query.bind(connection),
-          on: on.bind(connection),
-          off: off.bind(connection),
-          release() {},
-        };
-        const counted = postgresStore({ connect: async () => held }, { service });
+        const { counted, rowsRead } = await counting(pool, service);
         const record = { sequence: 5001, data: Uint8Array.of(1) };
         expect(await counted.appendJournal!(record, OVER_ANY)).toBe(true);
         for (const after of ['last', 5000] as const)
           expect(await counted.loadJournal!(after, OVER_ANY)).toHaveLength(1);
-        const sql =
-          "SELECT (seq_tup_read + idx_tup_fetch)::int AS read FROM pg_stat_xact_user_tables WHERE relname = 'kontiki_journal'";
-        const { rows } = (await connection.query(sql)) as { rows: { read: number }[] };
-        expect(rows[0]!.read).toBeLessThan(20);
+        expect(await rowsRead('kontiki_journal')).toBeLessThan(20);
       },
     );
+
+    test('a poll passes over old dead rows, and finds the messages of 0.6', async () => {
+      const { admin, pool, store, lock } = await setUp({ max: 1 });
+      await store.sendMessage!('calls', DATA, OVER_ANY);
+      // This transaction keeps the dead rows.
+      await lock('kontiki_aside; SELECT txid_current()');
+      const insert = (id: string) =>
+        `INSERT INTO kontiki_messages SELECT 'default', 'calls', ${id}::uuid, now(), ''`;
+      await admin.query(`${insert("lpad(to_hex(i), 32, '0')")} FROM generate_series(1, 3000) i`);
+      await admin.query("DELETE FROM kontiki_messages WHERE data = ''");
+      const { counted, rowsRead } = await counting(pool);
+      expect(await counted.takeMessages!('calls', OVER_ANY)).toHaveLength(1);
+      await admin.query(insert(`'${crypto.randomUUID()}'`));
+      const before = await rowsRead('kontiki_messages');
+      expect(await counted.takeMessages!('calls', OVER_ANY)).toHaveLength(1);
+      expect([before > 3000, (await rowsRead('kontiki_messages')) - before < 20]).toEqual([
+        true,
+        true,
+      ]);
+    });
+
+    test('calls share a round trip, fail by themselves, and leave no data in the log', async () => {
+      const { admin, pool, store } = await setUp();
+      await store.loadLease();
+      await admin.query(
+        'ALTER TABLE kontiki_messages ADD CHECK (false); ALTER TABLE kontiki_journal ADD CHECK (sequence = 1)',
+      );
+      const connect = vi.spyOn(pool, 'connect');
+      const results = await Promise.all([
+        store.sendMessage!('calls', DATA, OVER_ANY).catch(wasNotPerformed),
+        store.appendJournal!({ sequence: 1, data: DATA }, OVER_ANY),
+        store.saveLease(LEASE),
+        store.takeMessages!('calls', OVER_ANY),
+      ]);
+      expect([results, connect.mock.calls.length]).toEqual([[true, true, true, []], 1]);
+      await expect(
+        store.appendJournal!({ sequence: 2, data: DATA }, OVER_ANY),
+      ).rejects.toMatchObject({ code: '23514' });
+      await admin.query('SELECT logged_last').catch(() => {});
+      await expect.poll(() => server.log).toContain('logged_last');
+      for (const form of ['base64', 'hex'] as const)
+        expect(server.log).not.toContain(DATA.toString(form));
+    });
+
+    test('a role that has lost its rights gets errors, and not a store without a journal', async () => {
+      const { admin, pool, store } = await setUp({ user: 'revoked' });
+      await admin.query(
+        `CREATE ROLE revoked LOGIN; GRANT USAGE ON SCHEMA public TO revoked; ${CREATE!.replace('TO app', 'TO revoked')}`,
+      );
+      await store.loadJournal!('last', OVER_ANY);
+      await admin.query('REVOKE ALL ON ALL TABLES IN SCHEMA public FROM revoked');
+      for (const one of [store, postgresStore(pool)])
+        await expect(one.loadJournal!('last', OVER_ANY)).rejects.toThrow('permission denied');
+    });
+
+    test("a checkpoint may take longer than the role's statement_timeout", async () => {
+      const { admin, store } = await setUp({ options: '-c statement_timeout=1000' });
+      await store.load();
+      await admin.query("ALTER TABLE kontiki_checkpoints ADD CHECK (pg_sleep(1.2)::text = '')");
+      expect(await store.save(sampleCheckpoint(1, 1), OVER_ANY)).toBe(true);
+    });
 
     test('locked tables take two connections, however many calls are aborted', async () => {
       const { pool, store, blocked, lock } = await setUp();

@@ -20,6 +20,8 @@ export interface LeaseHostParts {
   send(to: readonly NodeId[], message: LeaseMessage): void;
   /** A permission has changed. */
   changed(): void;
+  /** The lease is being read. A store may answer other calls of this turn in the same round trip. */
+  loading(): void;
   storeLostData(): void;
   readonly log: Log;
   alarm(text: string): void;
@@ -124,6 +126,7 @@ export class LeaseHost {
       void this.#store.perform(effect).then(input => this.step(input));
     else if (effect.isJournaled) this.#parts.log('warn', takeoverText(effect));
     else this.#parts.alarm(takeoverText(effect));
+    if (effect.kind === 'load') this.#parts.loading();
   }
 
   #tickWithin(ms: number | null): void {

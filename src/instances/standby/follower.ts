@@ -4,6 +4,7 @@ import type { Clock } from '../../base/clock.ts';
 import { KontikiError, messageOf } from '../../base/errors.ts';
 import type { Entry, LogIndex } from '../../raft/types.ts';
 import { HalfAppliedError, machineError } from '../../replica/driver/errors.ts';
+import type { RecordHeader } from '../journal/record.ts';
 import { entriesOf, replay } from '../journal/replay.ts';
 import { continuationOf } from '../journal/rules.ts';
 import type { JournalStore } from '../journal/store.ts';
@@ -29,6 +30,8 @@ export interface FollowerHost {
 }
 
 const POLL_MS = 100;
+/** Without news, the journal is read together with the lease, or else at this interval. */
+const IDLE = { afterMs: 2000, pollMs: 450 };
 const RETRY_MS = { load: 1000, page: 250 };
 /** A journal that was emptied has no later records, so a follower that gets none looks at the last one. */
 const HEAD_CHECK_MS = 2000;
@@ -44,6 +47,7 @@ export class Follower {
   /** The last record that the state includes; null if the state has to be loaded. */
   #sequence: number | null = null;
   #checkedAt = 0;
+  #changedAt = Number.NEGATIVE_INFINITY;
   #loadedAt = Number.NEGATIVE_INFINITY;
   /** Set while the state machine is being changed. */
   #changing: Promise<unknown> | null = null;
@@ -57,6 +61,10 @@ export class Follower {
 
   hurry(): void {
     if (this.problem === null) this.#poller.within(0);
+  }
+
+  poll(): void {
+    if (this.problem === null && this.#sequence !== null) this.#poller.now();
   }
 
   /** Resolves when the state machine is free. It does not wait for the store. */
@@ -123,8 +131,16 @@ export class Follower {
 
   async #follow(sequence: number): Promise<number> {
     const { clock, machine, journal, applied } = this.#host;
-    const page = await journal.page(sequence);
-    if (page.length === 0) return this.#checkHead(sequence);
+    const isCheckDue = clock.now() - this.#checkedAt >= HEAD_CHECK_MS;
+    const [page, head] = await Promise.all([
+      journal.page(sequence), // The last record may be too large for the time limit of this call.
+      isCheckDue ? journal.head().catch(() => null) : null,
+    ]);
+    if (page.length === 0) {
+      if (head !== null) this.#checkHead(head, sequence);
+      return clock.now() - this.#changedAt < IDLE.afterMs ? POLL_MS : IDLE.pollMs;
+    }
+    this.#changedAt = clock.now();
     if (this.#isStopped) return POLL_MS;
     const { records, obstacle } = continuationOf(
       { cluster: this.cluster, index: machine.applied.index },
@@ -144,16 +160,12 @@ export class Follower {
     return this.#sequence === null ? 0 : POLL_MS;
   }
 
-  async #checkHead(sequence: number): Promise<number> {
-    const { clock, journal } = this.#host;
-    if (clock.now() - this.#checkedAt < HEAD_CHECK_MS) return POLL_MS;
-    const head = await journal.head();
+  #checkHead(head: RecordHeader, sequence: number): void {
     const isEmptied =
       head.sequence < sequence ||
       (head.sequence === sequence && head.last > this.#host.machine.applied.index);
-    this.#checkedAt = clock.now();
+    this.#checkedAt = this.#host.clock.now();
     if (isEmptied) this.#sequence = 0;
-    return POLL_MS;
   }
 
   async #change(work: () => Promise<void>): Promise<void> {

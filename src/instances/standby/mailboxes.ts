@@ -76,9 +76,11 @@ export class Poller {
     this.#arm();
   }
 
-  /** Resolves when no run is in progress. */
-  async idle(): Promise<void> {
-    await this.#running;
+  /** Runs in this turn, unless a run is in progress. */
+  now(): void {
+    if (this.#running !== null || this.#isStopped) return;
+    this.#timer?.cancel();
+    this.#run();
   }
 
   stop(): void {
@@ -89,13 +91,15 @@ export class Poller {
   #arm(): void {
     if (this.#running !== null || this.#isStopped || this.#at === Number.POSITIVE_INFINITY) return;
     this.#timer?.cancel();
-    this.#timer = this.#clock.after(Math.max(0, this.#at - this.#clock.now()), () => {
-      this.#at = Number.POSITIVE_INFINITY;
-      this.#running = this.#work().then(ms => {
-        this.#running = null;
-        if (ms !== null) this.#at = Math.min(this.#at, this.#clock.now() + ms);
-        this.#arm();
-      });
+    this.#timer = this.#clock.after(Math.max(0, this.#at - this.#clock.now()), () => this.#run());
+  }
+
+  #run(): void {
+    this.#at = Number.POSITIVE_INFINITY;
+    this.#running = this.#work().then(ms => {
+      this.#running = null;
+      if (ms !== null) this.#at = Math.min(this.#at, this.#clock.now() + ms);
+      this.#arm();
     });
   }
 }

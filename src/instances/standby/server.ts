@@ -30,9 +30,12 @@ export interface StandbyServerHost {
   lowestVersion(): number;
 }
 
-/** The intervals at which the leader looks for calls: after a call, while it has standbys, and otherwise. */
-const POLL_MS = { busy: 20, standbys: 100, none: 2000 };
+/** The intervals at which the leader looks for calls: after a write, after any call, with idle standbys, and without any. */
+const POLL_MS = { busy: 20, active: 100, standbys: 260, none: 2000 };
 const BUSY_MS = 300;
+const ACTIVE_MS = 5000;
+/** Two reads of one standby within this time are more than its heartbeats. */
+const HEARTBEAT_GAP_MS = 1000;
 /** A standby makes a call every two seconds. */
 const FORGET_MS = 6000;
 /** A call is dropped this long after its timeout. The margin covers clocks that differ. */
@@ -56,6 +59,7 @@ export class StandbyServer {
   /** When this instance began to serve, if it does. Standbys of the previous leader may be waiting. */
   #since: number | null = null;
   #busyAt = Number.NEGATIVE_INFINITY;
+  #activeAt = Number.NEGATIVE_INFINITY;
   #inFlight = 0;
   #isSendFailing = false;
 
@@ -86,6 +90,11 @@ export class StandbyServer {
     }
   }
 
+  /** Looks for calls now, if there are standbys. */
+  poll(): void {
+    if (this.#since !== null && this.#standbys.size > 0) this.#taking.now();
+  }
+
   stop(): void {
     this.#taking.stop();
     this.#sending.stop();
@@ -105,12 +114,15 @@ export class StandbyServer {
     for (const message of messages) this.#execute(message);
     const now = clock.now();
     if (now - this.#busyAt < BUSY_MS) return POLL_MS.busy;
-    const hasStandbys = this.#standbys.size > 0 || now - (this.#since ?? now) < FORGET_MS / 2;
-    return hasStandbys ? POLL_MS.standbys : POLL_MS.none;
+    const isNew = now - (this.#since ?? now) < FORGET_MS / 2;
+    if (isNew || now - Math.max(this.#activeAt, this.#busyAt) < ACTIVE_MS) return POLL_MS.active;
+    return this.#standbys.size > 0 ? POLL_MS.standbys : POLL_MS.none;
   }
 
   #execute({ header: { from, version, sentAt, items }, data }: Message<CallsHeader>): void {
     const { clock, caller } = this.#host;
+    const heardAt = this.#standbys.get(from)?.heardAt ?? clock.now();
+    if (clock.now() - heardAt < HEARTBEAT_GAP_MS) this.#activeAt = clock.now();
     this.#standbys.set(from, { version, heardAt: clock.now() });
     items.forEach(({ id, request, timeoutMs: given }, i) => {
       const timeoutMs = given ?? Number.POSITIVE_INFINITY;

@@ -85,7 +85,14 @@ export class Standby {
     this.#calls.advance();
     if (this.caller === null || clock.now() - this.#heartbeatAt < HEARTBEAT_MS) return;
     this.#heartbeatAt = clock.now();
-    this.caller.read({ ready: changed, failed() {} });
+    if (this.leader === NO_NODE) this.caller.read({ ready: changed, failed() {} });
+    else this.#calls.sendHeartbeat();
+  }
+
+  /** Reads the journal and the awaited answers now. */
+  poll(): void {
+    this.#follower?.poll();
+    this.#calls.poll();
   }
 
   /** Resolves when the state machine is free for a replica. Calls that were sent still get their answers. */

@@ -1,0 +1,56 @@
+// The SQL that runs several calls in one message and one transaction. Each call succeeds or fails by itself.
+//
+// A message of several statements can't have parameters, and PostgreSQL logs the text of a message that fails. So a block
+// catches the errors and returns them as values. The calls reach it as a constant, which pg_stat_statements leaves out.
+
+import { notPerformed } from './not-performed.ts';
+import type { Row } from './system-postgres-queue.ts';
+
+/** In the order in which they take locks, which is the same in all processes. */
+export const SUBJECTS = ['lease', 'journal', 'messages'] as const;
+
+/** Its text is ASCII without backslashes. */
+export interface Statement {
+  readonly subject: (typeof SUBJECTS)[number];
+  /** Statements that run first, each with a semicolon. They may return rows only if `hasData`. */
+  readonly before?: string;
+  /** Returns columns of text. */
+  readonly sql: string;
+  /** The text contains the application's data. */
+  readonly hasData?: boolean;
+}
+
+type Result = Row[] | null | { readonly code: string; readonly message: string };
+
+/** After one call has waited for a lock in vain, the others do not wait as well. */
+const BLOCK = `DO $$ DECLARE statement text; result json; results json[] := '{}'; BEGIN
+  FOREACH statement IN ARRAY current_setting('kontiki.calls')::text[] LOOP
+    BEGIN EXECUTE statement INTO result;
+    EXCEPTION WHEN OTHERS OR query_canceled THEN
+      result := json_build_object('code', SQLSTATE, 'message', SQLERRM);
+      IF SQLSTATE IN ('55P03', '57014') THEN SET LOCAL lock_timeout = 1; END IF;
+    END;
+    results := array_append(results, result);
+  END LOOP;
+  PERFORM set_config('kontiki.results', to_json(results)::text, false);
+END $$`;
+
+/** The results are sent after the commit: a process that pauses before it has read a large one must hold no lock. */
+export function batchSql(settings: string, statements: readonly Statement[]): string {
+  const calls = statements.map(({ before = '', sql }) => {
+    const text = `${before} WITH result AS (${sql}) SELECT json_agg(result) FROM result`;
+    return `'${text.replaceAll("'", "''")}'`;
+  });
+  return `BEGIN; ${settings}; SELECT set_config('kontiki.calls', ARRAY[${calls.join(', ')}]::text, true) IS NULL;
+    ${BLOCK}; COMMIT; SELECT current_setting('kontiki.results') AS results; RESET kontiki.results`;
+}
+
+/** The rows or the error of each statement. */
+export function batchResults(rows: readonly Row[]): (Row[] | Error)[] {
+  const results: Result[] = JSON.parse(String(rows.at(-1)?.['results']));
+  return results.map(result =>
+    result === null || Array.isArray(result)
+      ? (result ?? [])
+      : notPerformed(Object.assign(new Error(result.message), { code: result.code })),
+  );
+}

@@ -635,4 +635,19 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     ],
     plan: { migrations: true, durableMachine: true, durationMs: 20_000, operationsPerSecond: 5 },
   },
+  {
+    bug: 'B266',
+    seed: 798757113,
+    stack: 'node',
+    why: 'a node with a hanging disk kept renewing a lock request of whose grant it could not learn',
+    broken: 'outage',
+    undo: [
+      {
+        file: 'src/coordination/locks/lock-request.ts',
+        find: "error.code !== 'TIMEOUT'",
+        replace: 'true',
+      },
+    ],
+    plan: { singleFault: true, classes: ['slowDisk'] },
+  },
 ];

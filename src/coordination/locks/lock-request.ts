@@ -1,13 +1,26 @@
 // One request for a lock, on the requesting node: it joins the lock's replicated wait queue and renews its position.
+//
+// A node whose disk hangs, or that receives nothing, can still send commands. If it kept repeating claims and renewals,
+// its request would stay at the head of the queue without ever learning of it. So after a timeout a waiter sends
+// probes, which renew nothing, until one is answered.
 
 import { type Clock, pause } from '../../base/clock.ts';
 import { KontikiError, TRANSIENT_CODES } from '../../base/errors.ts';
 import type { LockDelay } from '../../base/lock-delay.ts';
 import { lockLostMessage } from './lock.ts';
-import type { LockClaim, LockCommand, LockTable } from './lock-table.ts';
+import {
+  CLOCK_STEP_MS_MAX,
+  type LockClaim,
+  type LockCommand,
+  type LockTable,
+} from './lock-table.ts';
 import { type Grantor, RENEWALS_PER_TTL, RETRY_MS, RenewedGrant } from './renewed-grant.ts';
 
+export type Renewable = Pick<LockRequest, 'name' | 'id' | 'token' | 'ttlMs'>;
+
 export interface LockRequestHost {
+  /** Whether the node's last claim or renewal has timed out. Its requests set this, and a new one then begins with a probe. */
+  hasTimedOut?: boolean;
   /** Null if a lock with this TTL may be granted now. */
   readonly delay?: ((ttlMs: number) => LockDelay | null) | undefined;
   readonly clock: Clock;
@@ -17,7 +30,7 @@ export interface LockRequestHost {
   /** Proposes a lock command, and resolves to the request's fencing token. */
   propose(command: LockCommand, timeoutMs: number): Promise<number>;
   /** Resolves to whether the lock request is still queued or granted. */
-  renew(request: LockRequest): Promise<boolean>;
+  renew(request: Renewable): Promise<boolean>;
   ended(id: string): void;
 }
 
@@ -29,6 +42,8 @@ export type ProposeClaim = (claim: LockClaim, timeoutMs: number) => Promise<numb
  * cluster overloaded, so each timeout doubles the next one, up to this factor.
  */
 const BACKOFF_MAX = 16;
+/** A probe is the renewal of a request that does not exist. */
+const NO_REQUEST = { id: '', token: 0 };
 
 export class LockRequest {
   readonly name: string;
@@ -40,6 +55,7 @@ export class LockRequest {
   readonly #host: LockRequestHost;
   #lastError: unknown = null;
   #backoff = 1;
+  #mustProbe: boolean;
   #delay: LockDelay | null = null;
   #wake: () => void = () => {};
 
@@ -48,6 +64,7 @@ export class LockRequest {
     this.name = name;
     this.id = id;
     this.ttlMs = ttlMs;
+    this.#mustProbe = host.hasTimedOut === true;
     this.grant = new RenewedGrant(this.#grantor(), ttlMs);
   }
 
@@ -123,13 +140,21 @@ export class LockRequest {
     mayWait: () => boolean,
     propose: ProposeClaim = this.#host.propose,
   ): Promise<void> {
-    const asked = this.grant.timestamp;
+    const timeoutMs = this.#backoff * this.#timeoutMs;
     try {
-      this.token = await propose(this.#claim(), this.#backoff * this.#timeoutMs);
+      if (this.#mustProbe) {
+        await this.#host.propose({ do: 'renew', name: this.name, id: NO_REQUEST.id }, timeoutMs);
+        this.#checkTurn();
+      }
+      const asked = this.grant.timestamp;
+      this.token = await propose(this.#claim(), timeoutMs);
+      this.#answered();
+      // Only the backoff has kept such a late answer from being a timeout.
+      this.#mustProbe = this.#backoff > 1 && this.#host.clock.now() - asked.now > this.#timeoutMs;
       this.#backoff = 1;
-      this.#lastError = null;
       this.grant.granted(asked);
     } catch (error) {
+      this.#recordTimeout(error);
       if (!isTransient(error) || !mayWait()) throw error;
       this.#lastError = error;
       if (error.code === 'TIMEOUT') this.#backoff = Math.min(2 * this.#backoff, BACKOFF_MAX);
@@ -147,14 +172,44 @@ export class LockRequest {
 
   async #renew(): Promise<number> {
     try {
+      if (this.#mustProbe && !this.grant.isHeld) {
+        await this.#host.renew({ ...NO_REQUEST, name: this.name, ttlMs: this.ttlMs });
+        this.#checkTurn();
+      }
       if (!(await this.#host.renew(this))) this.token = 0;
-      this.#lastError = null;
+      this.#answered();
       return this.token === 0 ? 0 : this.ttlMs;
     } catch (error) {
+      this.#recordTimeout(error);
       // Report 'not-applied': the caller of lock() holds no lock, whether or not the renewal was applied.
       this.#lastError = timeoutError(error);
       throw error;
     }
+  }
+
+  #answered(): void {
+    this.#lastError = null;
+    this.#mustProbe = false;
+    this.#host.hasTimedOut = false;
+  }
+
+  #recordTimeout(error: unknown): void {
+    if (!isTransient(error) || error.code !== 'TIMEOUT') return;
+    this.#mustProbe = true;
+    this.#host.hasTimedOut = true;
+  }
+
+  /**
+   * Called after a probe; throws if the request has ended. A request that has already kept others waiting ends here, because
+   * its next renewal may time out too. lock() then joins the queue again.
+   */
+  #checkTurn(): void {
+    const { clock, queues } = this.#host.table;
+    const [first, second] = queues.get(this.name) ?? [];
+    const isUnused = first?.id === this.id && !this.grant.isHeld && this.#delay === null;
+    if (isUnused && second !== undefined && clock - (first.since ?? clock) > CLOCK_STEP_MS_MAX)
+      this.fail(this.#lostError('was not confirmed in time'));
+    if (this.grant.error !== null) throw this.grant.error;
   }
 
   /** Retries the release for one TTL, after which the request has expired anyway. */

@@ -3,7 +3,7 @@
 import type { Clock, Timer } from '../../base/clock.ts';
 import { KontikiError } from '../../base/errors.ts';
 import type { Propose } from '../host.ts';
-import type { LockRequest } from './lock-request.ts';
+import type { Renewable } from './lock-request.ts';
 import { RENEWALS_PER_TTL } from './renewed-grant.ts';
 
 /** A larger batch would take more than a few milliseconds to apply. */
@@ -19,7 +19,7 @@ export interface RenewalParts {
 }
 
 interface Waiting {
-  readonly request: LockRequest;
+  readonly request: Renewable;
   resolve(isQueued: boolean): void;
   reject(error: unknown): void;
 }
@@ -35,7 +35,7 @@ export class Renewals {
   }
 
   /** Resolves to whether the lock request is still queued or granted. */
-  renew(request: LockRequest): Promise<boolean> {
+  renew(request: Renewable): Promise<boolean> {
     if (!this.#parts.canBatch()) return this.#renewAlone(request);
     return new Promise((resolve, reject) => {
       if (this.#waiting.push({ request, resolve, reject }) === BATCH_SIZE_MAX) this.#send();
@@ -48,7 +48,7 @@ export class Renewals {
     this.#next = null;
   }
 
-  async #renewAlone({ name, id, token, ttlMs }: LockRequest): Promise<boolean> {
+  async #renewAlone({ name, id, token, ttlMs }: Renewable): Promise<boolean> {
     const order = { do: 'renew', name, id } as const;
     const options = { timeoutMs: ttlMs / RENEWALS_PER_TTL };
     return (await this.#parts.propose({ kind: 'lock', order }, options)) === token;

@@ -163,6 +163,7 @@ class Simulation {
     return new SingleNodeFault({
       ...{ seed, world: this.#world, plan: this.#plan, judge: this.#judge },
       ...{ cluster: this.#cluster, network: this.#network, faults: this.#faults },
+      applied: this.#applied,
       ...{ clients: this.#clients, workload: this.#workload as NodeWorkload },
     }).run(only?.faults?.includes(1) !== false);
   }

@@ -41,6 +41,13 @@ export const DURABLE_MUTANTS: readonly Mutant[] = [
     '',
   ),
   planted(
+    'flush-covers-later-batches',
+    'batches that were committed during a flush count as durable',
+    'durable-machine.ts',
+    'if (applied.index > this.#durable.index) this.#durable = applied;',
+    'this.#durable = this.applied;',
+  ),
+  planted(
     'durable-changes-deleted-first',
     'old changes are deleted before the image that replaces them is stored',
     'records.ts',

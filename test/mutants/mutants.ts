@@ -48,28 +48,28 @@ export const MUTANTS: readonly Mutant[] = [
   ),
   raft(
     'vote-any-log',
-    'guide 10: no up-to-date check',
+    'guide: no up-to-date check',
     'election.ts',
     'const upToDate = core.log.isUpToDate(m.last);',
     'const upToDate = true;',
   ),
   raft(
     'vote-by-length',
-    'guide 10: longer log wins over newer term',
+    'guide: longer log wins over newer term',
     'log.ts',
     'if (candidate.term !== own.term) return candidate.term > own.term;',
     '',
   ),
   raft(
     'vote-before-durable',
-    'trap 10: vote told before it is stored',
+    'vote told before it is stored',
     'election.ts',
     '  if (core.isVoteDurable) core.send(reply);\n  else core.sendAfterPersist(reply);',
     '  core.send(reply);',
   ),
   raft(
     'own-vote-before-durable',
-    'trap 10: own vote counted before it is stored',
+    'own vote counted before it is stored',
     'core.ts',
     'return this.durable.currentTerm === this.currentTerm && this.durable.votedFor === this.votedFor;',
     'return true;',
@@ -83,7 +83,7 @@ export const MUTANTS: readonly Mutant[] = [
   ),
   raft(
     'old-vote-replies',
-    'guide 16: replies of an older term are counted',
+    'guide: replies of an older term are counted',
     'raft.ts',
     'if (m.term >= core.currentTerm) this.#receiveCurrent(m);',
     'this.#receiveCurrent(m);',
@@ -97,7 +97,7 @@ export const MUTANTS: readonly Mutant[] = [
   ),
   raft(
     'term-not-adopted',
-    'guide 5: a higher term is not adopted',
+    'guide: a higher term is not adopted',
     'raft.ts',
     'core.adoptTerm(m.term);\n    return true;',
     'return true;',
@@ -118,7 +118,7 @@ export const MUTANTS: readonly Mutant[] = [
   ),
   raft(
     'hard-state-not-written',
-    'trap 10: the vote is never persisted (PySyncObj 202)',
+    'the vote is never persisted (PySyncObj 202)',
     'raft.ts',
     'if (!voteChanged && handed.commitIndex === next.commitIndex) return null;',
     'if (handed.commitIndex === next.commitIndex) return null;',
@@ -151,14 +151,14 @@ export const MUTANTS: readonly Mutant[] = [
   // ---- appending
   raft(
     'no-consistency-check',
-    'guide 7: prev is not checked',
+    'guide: prev is not checked',
     'replication.ts',
     'if (!log.matches(m.prev)) {',
     'if (m.prev.index > log.lastIndex) {',
   ),
   raft(
     'heartbeat-not-checked',
-    'guide 1, 8: heartbeats skip the check',
+    'guide: heartbeats skip the check',
     'replication.ts',
     'if (!log.matches(m.prev)) {',
     'if (m.entries.length > 0 && !log.matches(m.prev)) {',
@@ -172,7 +172,7 @@ export const MUTANTS: readonly Mutant[] = [
   ),
   raft(
     'truncate-always',
-    'trap 12, guide 2: truncation without a conflict',
+    'guide: truncation without a conflict',
     'replication.ts',
     'while (fresh < entries.length && log.matches(entries[fresh]!)) fresh += 1;',
     'while (fresh < entries.length && entries[fresh]!.index <= log.commitIndex) fresh += 1;',
@@ -186,7 +186,7 @@ export const MUTANTS: readonly Mutant[] = [
   ),
   raft(
     'commit-leader-index',
-    'trap 13, guide 9: leaderCommit without min(last new)',
+    'guide: leaderCommit without min(last new)',
     'replication.ts',
     'const commit = Math.min(m.leaderCommit, lastNew);',
     'const commit = Math.min(m.leaderCommit, core.log.lastIndex);',
@@ -207,21 +207,21 @@ export const MUTANTS: readonly Mutant[] = [
   ),
   raft(
     'ack-whole-log',
-    'guide 15: match from the log, not from the request',
+    'guide: match from the log, not from the request',
     'replication.ts',
     'const lastNew = m.prev.index + m.entries.length;',
     'const lastNew = log.lastIndex;',
   ),
   raft(
     'match-from-next',
-    'guide 15: match from what was sent',
+    'guide: match from what was sent',
     'replication.ts',
     '  progress.maybeAdvance(m.match);\n',
     '  progress.maybeAdvance(progress.nextIndex - 1);\n',
   ),
   mutant(
     'aba-confirmation',
-    'trap 15: confirmation of a rewritten index',
+    'confirmation of a rewritten index',
     {
       file: 'src/raft/log.ts',
       find: 'if (id.index <= this.#stableIndex || !this.matches(id)) return;',
@@ -258,7 +258,7 @@ export const MUTANTS: readonly Mutant[] = [
   ),
   raft(
     'window-leaks',
-    'trap 35: appends under way are not all taken off the window',
+    'appends under way are not all taken off the window',
     'progress.ts',
     'if (append.last > match) break;',
     'if (append.last >= match) break;',
@@ -266,14 +266,14 @@ export const MUTANTS: readonly Mutant[] = [
   // ---- committing and applying
   raft(
     'commit-old-terms',
-    'trap 11, LogCabin 44: Figure 8',
+    'LogCabin 44: Figure 8',
     'replication.ts',
     'if (log.term(n) !== core.currentTerm) {',
     'if (log.term(n) === undefined) {',
   ),
   raft(
     'self-ack-before-fsync',
-    'trap 14, etcd 14370: own match counted before the own fsync',
+    'etcd 14370: own match counted before the own fsync',
     'replication.ts',
     'id === core.id ? core.log.stableIndex : ',
     'id === core.id ? core.log.lastIndex : ',
@@ -287,7 +287,7 @@ export const MUTANTS: readonly Mutant[] = [
   ),
   raft(
     'apply-twice',
-    'trap 29: entries are applied again',
+    'entries are applied again',
     'log.ts',
     'const first = this.#applyingIndex - this.#packedIndex;',
     'const first = Math.max(0, this.#applyingIndex - this.#packedIndex - 1);',
@@ -310,7 +310,7 @@ export const MUTANTS: readonly Mutant[] = [
   // ---- reads
   raft(
     'read-before-term-commit',
-    'trap 16, etcd 7331: ReadIndex before the first commit of the term',
+    'etcd 7331: ReadIndex before the first commit of the term',
     'read-index.ts',
     'if (core.log.commitIndex < role.termStart) {',
     'if (core.log.commitIndex < 0) {',
@@ -324,7 +324,7 @@ export const MUTANTS: readonly Mutant[] = [
   ),
   raft(
     'read-old-round',
-    'trap 17: an older confirmation counts',
+    'an older confirmation counts',
     'read-index.ts',
     'if (round > confirmed) break;',
     'if (round > confirmed + 3) break;',
@@ -338,7 +338,7 @@ export const MUTANTS: readonly Mutant[] = [
   ),
   raft(
     'lease-for-ever',
-    'trap 19, Consul (Jepsen 2014): a lease without an end',
+    'Consul (Jepsen 2014): a lease without an end',
     'lease.ts',
     'return core.tick < until - 1;',
     'return true;',
@@ -360,7 +360,7 @@ export const MUTANTS: readonly Mutant[] = [
   ),
   raft(
     'lease-promise-ignored',
-    'trap 8, trap 19: voters do not wait for the end of the lease (TiKV 964)',
+    'voters do not wait for the end of the lease (TiKV 964)',
     'election.ts',
     'if (!checkQuorum) return false;',
     'return false;',
@@ -382,14 +382,14 @@ export const MUTANTS: readonly Mutant[] = [
   // ---- membership
   raft(
     'change-before-term-commit',
-    'trap 1: the single-server bug of 2015 (Ongaro, raft-dev)',
+    'the single-server bug of 2015 (Ongaro, raft-dev)',
     'membership.ts',
     "if (core.log.commitIndex < role.termStart) return 'notReady';",
     '',
   ),
   raft(
     'two-changes-at-once',
-    'trap 1: a second change before the first is committed',
+    'a second change before the first is committed',
     'membership.ts',
     "if (core.log.configIndex > core.log.commitIndex) return 'changeInProgress';",
     '',
@@ -410,7 +410,7 @@ export const MUTANTS: readonly Mutant[] = [
   ),
   raft(
     'joint-never-left',
-    'trap 3: stuck in the joint configuration',
+    'stuck in the joint configuration',
     'membership.ts',
     'if (!isJoint(membership) || !committed) return false;',
     'return !committed && false;',
@@ -432,7 +432,7 @@ export const MUTANTS: readonly Mutant[] = [
   ),
   raft(
     'learner-never-votes',
-    'trap 6: a learner whose promotion it has not heard of refuses its vote',
+    'a learner whose promotion it has not heard of refuses its vote',
     'election.ts',
     '  const free = canVoteFor(core, m);\n',
     '  const free = canVoteFor(core, m) && core.isVoter;\n',
@@ -447,7 +447,7 @@ export const MUTANTS: readonly Mutant[] = [
   ),
   mutant(
     'old-snapshot-installed',
-    'trap 22, etcd 18055: an older snapshot takes the state back',
+    'etcd 18055: an older snapshot takes the state back',
     {
       file: 'src/raft/log.ts',
       find: 'return index > this.#commitIndex || (this.lacksState && index >= this.#snapshot.last.index);',
@@ -461,7 +461,7 @@ export const MUTANTS: readonly Mutant[] = [
   ),
   raft(
     'snapshot-config-lost',
-    'trap 23: the configuration is not in the snapshot',
+    'the configuration is not in the snapshot',
     'log.ts',
     'this.#configs = configsOf(meta, suffix);',
     'this.#configs = configsOf({ ...meta, config: this.#configs[0]!.config }, suffix);',
@@ -470,7 +470,7 @@ export const MUTANTS: readonly Mutant[] = [
   // ---- driver and disk
   mutant(
     'fsync-error-ignored',
-    'trap 27: fsyncgate (PostgreSQL 2018)',
+    'fsyncgate (PostgreSQL 2018)',
     {
       file: 'src/replica/driver/persister.ts',
       find: 'if (error !== null) return this.#failed(error);',
@@ -482,43 +482,35 @@ export const MUTANTS: readonly Mutant[] = [
       replace: '',
     },
   ),
-  mutant(
-    'after-persist-at-once',
-    'trap 18 of the pains: the driver sends before it has persisted',
-    {
-      file: 'src/replica/driver/persister.ts',
-      find: '    this.#store.append({ hardState, entries, snapshot }, error => this.#written(pending, error));',
-      replace:
-        '    this.#finish(pending.number, pending.afterPersist, true);\n    this.#store.append({ hardState, entries, snapshot }, error => error && this.#written(pending, error));',
-    },
-  ),
-  mutant(
-    'error-says-not-applied',
-    'trap 33: an error is taken for "not committed" (RedisRaft 23)',
-    {
-      file: 'src/replica/driver/proposals.ts',
-      find: "const text = 'the command was not committed in time, but may still be committed later.';\n  return new KontikiError('TIMEOUT', 'unknown',",
-      replace:
-        "const text = 'the command was not committed in time, but may still be committed later.';\n  return new KontikiError('TIMEOUT', 'not-applied',",
-    },
-  ),
-  mutant('leader-change-says-not-applied', 'trap 33: an error is taken for "not committed"', {
+  mutant('after-persist-at-once', 'the driver sends before it has persisted', {
+    file: 'src/replica/driver/persister.ts',
+    find: '    this.#store.append({ hardState, entries, snapshot }, error => this.#written(pending, error));',
+    replace:
+      '    this.#finish(pending.number, pending.afterPersist, true);\n    this.#store.append({ hardState, entries, snapshot }, error => error && this.#written(pending, error));',
+  }),
+  mutant('error-says-not-applied', 'an error is taken for "not committed" (RedisRaft 23)', {
+    file: 'src/replica/driver/proposals.ts',
+    find: "const text = 'the command was not committed in time, but may still be committed later.';\n  return new KontikiError('TIMEOUT', 'unknown',",
+    replace:
+      "const text = 'the command was not committed in time, but may still be committed later.';\n  return new KontikiError('TIMEOUT', 'not-applied',",
+  }),
+  mutant('leader-change-says-not-applied', 'an error is taken for "not committed"', {
     file: 'src/replica/driver/proposals.ts',
     find: "const text = 'the leader changed before it answered the command.';\n  return new KontikiError('LEADER_CHANGED', 'unknown',",
     replace:
       "const text = 'the leader changed before it answered the command.';\n  return new KontikiError('LEADER_CHANGED', 'not-applied',",
   }),
-  mutant('wrong-client-answered', 'guide 18: the index is reused by another leader', {
+  mutant('wrong-client-answered', 'guide: the index is reused by another leader', {
     file: 'src/replica/driver/proposals.ts',
     find: 'if (batch.term === term) return sink;',
     replace: 'if (batch.term > 0) return sink;',
   }),
-  mutant('session-forgets', 'guide 20: a repeat is taken for a new command', {
+  mutant('session-forgets', 'guide: a repeat is taken for a new command', {
     file: 'src/replica/driver/apply/sessions.ts',
     find: 'if (known !== undefined) return known;',
     replace: '',
   }),
-  mutant('sessions-not-stored', 'guide 19, trap 23: the session table is not part of the state', {
+  mutant('sessions-not-stored', 'guide: the session table is not part of the state', {
     file: 'src/replica/driver/apply/sessions.ts',
     find: 'const { lastUse, highest, slots } = session;',
     replace: 'const { lastUse, highest, slots } = { ...session, slots: [] as Slot[] };',
@@ -553,12 +545,12 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'await writeAndSync(segment.file, from, bytes);',
     replace: 'await segment.file.sync();',
   }),
-  mutant('log-checksum-ignored', 'trap 25: a damaged batch is believed', {
+  mutant('log-checksum-ignored', 'a damaged batch is believed', {
     file: 'src/storage/log/batch.ts',
     find: 'return bodyCrc(bytes, at, free, total) === header.bodyCrc ? payload : null;',
     replace: 'return payload;',
   }),
-  mutant('damage-is-cut', 'trap 25: acknowledged data is cut like a torn tail (NATS 7549)', {
+  mutant('damage-is-cut', 'acknowledged data is cut like a torn tail (NATS 7549)', {
     file: 'src/storage/log/recovery.ts',
     find: 'if (isStamped(bytes, 0, total)) {',
     replace: 'if (total < 0) {',
@@ -569,23 +561,23 @@ export const MUTANTS: readonly Mutant[] = [
     replace:
       'this.#appliedIndex = Math.min(state.entries.at(-1)?.index ?? 0, machine.applied.index + 1);',
   }),
-  mutant('read-number-reused', 'trap 17, etcd 20418: a repeated question keeps its number', {
+  mutant('read-number-reused', 'etcd 20418: a repeated question keeps its number', {
     file: 'src/replica/driver/reads.ts',
     find: 'this.#number = this.#nextNumber++;',
     replace: 'this.#number = overdue ? this.#number : this.#nextNumber++;',
   }),
-  mutant('proposal-sent-twice', 'trap 34: a proposal is handed on again on behalf of its client', {
+  mutant('proposal-sent-twice', 'a proposal is handed on again on behalf of its client', {
     file: 'src/raft/proposals.ts',
     find: "    core.send({ kind: 'forward', from, to, term, batch, proposals });\n",
     replace:
       "    core.send({ kind: 'forward', from, to, term, batch, proposals });\n    core.send({ kind: 'forward', from, to, term, batch, proposals });\n",
   }),
-  mutant('segment-name-not-synced', 'trap 28, NATS 6888: a new file is forgotten by a power loss', {
+  mutant('segment-name-not-synced', 'NATS 6888: a new file is forgotten by a power loss', {
     file: 'src/storage/log/log-segments.ts',
     find: '      await file.sync();\n      await this.#disk.syncDir(LOG_DIR);\n',
     replace: '      await file.sync();\n',
   }),
-  mutant('snapshot-name-not-synced', 'trap 24, trap 28: rename without a sync of the directory', {
+  mutant('snapshot-name-not-synced', 'rename without a sync of the directory', {
     file: 'src/storage/snapshots/files.ts',
     find: '    await this.#disk.rename(pathOf(name), pathOf(final));\n    await this.#disk.syncDir(SNAPSHOT_DIR);\n',
     replace: '    await this.#disk.rename(pathOf(name), pathOf(final));\n',

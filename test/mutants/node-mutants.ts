@@ -29,6 +29,44 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     edits: [{ file: 'src/node/machine/node-tables.ts', find: 'this.keys = keys;', replace: '' }],
   },
   {
+    name: 'key-forgets-a-refusal',
+    trap: 'the retry of a refused command is applied again',
+    stack: 'node',
+    edits: [
+      {
+        file: 'src/node/machine/typed-machine.ts',
+        find: 'key !== undefined && !isSkipped',
+        replace: 'key !== undefined && tookEffect(reply)',
+      },
+    ],
+  },
+  {
+    name: 'standby-denies-a-stored-call',
+    trap: 'a standby answers `not-applied` when the store fails a call that it has performed',
+    stack: 'node',
+    plan: 'instances',
+    edits: [
+      {
+        file: 'src/instances/standby/calls.ts',
+        find: 'outcome => standbyError(outcome, `the store fails',
+        replace: "() => standbyError('not-applied', `the store fails",
+      },
+    ],
+  },
+  {
+    name: 'late-finish-frees-the-next-holder',
+    trap: 'a run that ends after its lock has expired releases the lock of the next run',
+    stack: 'node',
+    scene: ['src/coordination/schedules/combined-commands.test.ts', 'delayed copies'],
+    edits: [
+      {
+        file: 'src/coordination/schedules/combined-commands.ts',
+        find: 'holder?.token === end.token',
+        replace: 'holder !== undefined',
+      },
+    ],
+  },
+  {
     name: 'resumes-across-a-snapshot',
     trap: 'changes({ after }) resumes although the changes in a snapshot are missing',
     stack: 'node',

@@ -122,7 +122,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   ),
   kv(
     'counters-not-restored',
-    'trap 23: the revision is not taken from the snapshot',
+    'the revision is not taken from the snapshot',
     'kv-machine.ts',
     'this.store.reload();',
     '',

@@ -1,8 +1,13 @@
 // Compares the state machines of all nodes: the state after each index, the commands of sessions, and the commands that
 // a client was told would never be applied.
 
+import { KontikiError } from '../../base/errors.ts';
 import type { Entry, LogIndex, NodeId } from '../../raft/types.ts';
 import type { Judge } from '../oracles/judge.ts';
+
+export function isNotApplied(error: unknown): error is KontikiError {
+  return error instanceof KontikiError && error.outcome === 'not-applied';
+}
 
 export class AppliedTable {
   readonly #judge: Judge;
@@ -55,6 +60,21 @@ export class AppliedTable {
   /** The entry that carried out a client's operation, if any did so far. */
   indexOf(operation: number): LogIndex | undefined {
     return this.#operations.get(operation);
+  }
+
+  /** Records the refusal if the operation's only call fails with `not-applied`. Returns the call. */
+  observe<T>(operation: number, call: Promise<T>): Promise<T> {
+    call.catch(error => this.failed(operation, error));
+    return call;
+  }
+
+  failed(operation: number, error: unknown): void {
+    if (isNotApplied(error)) this.refused(operation, error.message);
+  }
+
+  /** Another call may apply an operation that was refused so far. */
+  retried(operation: number): void {
+    this.#refused.delete(operation);
   }
 
   /** A client was told for certain that this attempt is not and will not be applied. */

@@ -2,6 +2,7 @@
 // that survive a power loss, and completes each operation as a simulation event. It is separate from storage's memory
 // disk so that a log write costs only one callback.
 
+import { assert } from '../../raft/assert.ts';
 import type { Disk, DiskFile, DiskLock, Done, Path } from '../../storage/disk.ts';
 import { StorageError } from '../../storage/log-store.ts';
 import { type Loss, type MemoryInode, SECTOR_BYTES } from '../../storage/memory/inode.ts';
@@ -243,7 +244,8 @@ export class SimDisk implements Disk {
   ): void {
     if (owner !== this.#process || this.#halted) return;
     const { world } = owner;
-    world.digest(digestOf(bytes));
+    const digest = digestOf(bytes);
+    world.digest(digest);
     const dies = this.#countAndCheckDeath();
     if (dies && (this.mood.dieBefore ?? this.#chance.chance(0.5))) return;
     const error = this.growthError(LOG, file, offset + bytes.length);
@@ -255,6 +257,8 @@ export class SimDisk implements Disk {
     owner.logWrites += 1;
     const fails = error === null && this.#takeSyncFailure();
     world.after(this.#durationUs(this.#syncUs()), 'written', owner, () => {
+      // A real disk may read the buffer at any time until now.
+      assert(digestOf(bytes) === digest, 'a buffer is not reused while it is being written');
       owner.logWrites -= 1;
       if (owner.calls > 0) owner.stirred = true;
       if (error !== null || fails) {

@@ -5,6 +5,7 @@ import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
 import { openInstance } from '../../instances/open-instance.ts';
 import type { InstanceOptions } from '../../instances/options.ts';
+import type { ApplyContext } from '../../node/machine/state-machine.ts';
 import type { KontikiNode } from '../../node/node.ts';
 import { majority } from '../../raft/quorum.ts';
 import type { TransportRequest } from '../../replica/kinds.ts';
@@ -59,10 +60,18 @@ export const LONG_TTL_MS = 14_000;
 const READ_EVERY_MS = 700;
 export const CHECKPOINT_MS = { everyMs: 2000, timeoutMs: 5000 };
 
+/** Refuses negative operations. Each answer has the entry's index, so that a second application shows. */
 export class Writes {
   all: number[] = [];
-  apply(operation: number): void {
+  readonly #applied: (operation: number, index: number) => void;
+  constructor(applied: (operation: number, index: number) => void = () => {}) {
+    this.#applied = applied;
+  }
+  apply(operation: number, { index }: ApplyContext): number {
+    if (operation < 0) throw new Error(`refused at entry ${index}`);
     this.all.push(operation);
+    this.#applied(operation, index);
+    return index;
   }
   snapshot(): number[] {
     return this.all;
@@ -141,6 +150,7 @@ export class Pod {
     this.node = node;
     if (this.#parts.application === undefined) this.#use(node);
     else void this.#parts.application.run(this, node, this.#clock);
+    void this.#parts.watch.keyed.run(this.#parts.seed, node, this.#clock);
     await node.closed;
     this.kill();
   }
@@ -180,12 +190,14 @@ export class Pod {
   }
 
   #open(): Promise<KontikiNode<Writes>> {
-    const { listing, logger, application } = this.#parts;
+    const { listing, logger, application, watch } = this.#parts;
     const options = {
       ...(application?.options(this) ?? this.#drawnOptions()),
       instances: () => listing.seenBy(this.address),
       transport: { create: (request: TransportRequest) => this.#connect(request) },
-      machine: new Writes(),
+      machine: new Writes((operation, index) =>
+        watch.applied.command(this.id, { session: 0, sequence: 0, index }, operation),
+      ),
       zone: this.zone,
       ...(logger && { logger }),
     };
@@ -244,7 +256,7 @@ export class Pod {
           recordAnswer(this.#parts, node);
           watch.wrote(operation, mustBeStored(this.#parts, node));
         },
-        () => {},
+        error => watch.applied.failed(operation, error),
       );
       await this.#takeTurn(node).catch(() => {});
     }
@@ -268,7 +280,7 @@ export class Pod {
     watch.operationsOutside += Number(node.cluster === 0);
     node.propose(operation).then(
       () => watch.wrote(operation, mustBeStored(this.#parts, node)),
-      () => {},
+      error => watch.applied.failed(operation, error),
     );
     // A guest stays one.
     if (node.instances.some(({ id, isGuest }) => id === this.id && isGuest)) return;

@@ -72,6 +72,7 @@ export class Script {
     const session = node.session();
     void this.#repeat(4000, () => this.#takeTurn(node));
     void this.#repeat(6000, () => this.#write(session));
+    void this.#parts.watch.keyed.run(this.#parts.seed, node, this.#clock);
     // Reads overlap, so that one that waits for a silent leader does not hold up the next.
     void this.#repeat(700, async () => void this.#count(node).catch(() => {}));
     for await (const { value = 0 } of node.map<number>('map').watch()) this.watched = value;
@@ -90,7 +91,7 @@ export class Script {
     const { watch } = this.#parts;
     const { era } = watch;
     const operation = ++watch.counts.operations;
-    await session.propose(operation);
+    await watch.applied.observe(operation, session.propose(operation));
     // A client that was paused may get the answer of a cluster that has been lost since.
     if (watch.era === era) watch.wrote(operation);
   }

@@ -3,7 +3,9 @@
 import { isHeld, type Lock } from '../../coordination/locks/lock.ts';
 import type { ScheduledRun } from '../../coordination/schedules/definition.ts';
 import type { NodeId } from '../../raft/types.ts';
+import { AppliedTable } from '../cluster/applied.ts';
 import type { Judge } from '../oracles/judge.ts';
+import { KeyedWrites } from './keyed-writes.ts';
 
 export const DUE_EVERY_MS = 4000;
 
@@ -26,6 +28,10 @@ export class ServiceInvariants {
   era = 0;
   /** The highest value of the clients' counter that was acknowledged or read in this era. */
   counter = 0;
+  /** No expected failure excuses the loss of an idempotency key. */
+  keepsAllKeys = false;
+  readonly applied: AppliedTable;
+  readonly keyed: KeyedWrites;
   readonly #increments = new Set<number>();
   readonly #judge: Judge;
   readonly #holders = new Map<NodeId, Lock>();
@@ -41,6 +47,10 @@ export class ServiceInvariants {
 
   constructor(judge: Judge) {
     this.#judge = judge;
+    this.applied = new AppliedTable(judge);
+    this.keyed = new KeyedWrites({ judge, applied: this.applied }, () =>
+      this.keepsAllKeys || this.expectedFailure === null ? this.era : null,
+    );
   }
 
   /** @param clusters those that have a leader now. */

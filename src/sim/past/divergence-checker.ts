@@ -4,6 +4,7 @@
 import type { KontikiError } from '../../base/errors.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { LogIndex, NodeId, Term } from '../../raft/types.ts';
+import { AppliedTable } from '../cluster/applied.ts';
 import type { Judge } from '../oracles/judge.ts';
 
 /** The error codes with which a node may stop after any disk was tampered with. */
@@ -13,6 +14,8 @@ const REFUSALS: readonly string[] = [
 ];
 
 export class DivergenceChecker {
+  /** Today's outcomes only: a disk that is put back may have an entry that was replaced since. */
+  applied: AppliedTable;
   readonly #judge: Judge;
   readonly #ledTerms = new Set<Term>();
   readonly #committed = new Map<LogIndex, Term>();
@@ -25,6 +28,7 @@ export class DivergenceChecker {
 
   constructor(judge: Judge) {
     this.#judge = judge;
+    this.applied = new AppliedTable(judge);
   }
 
   get counts(): { readonly elections: number; readonly committed: number } {
@@ -85,6 +89,7 @@ export class DivergenceChecker {
     }
     this.#reads.clear();
     this.#readsInTerm.clear();
+    this.applied = new AppliedTable(this.#judge);
   }
 }
 

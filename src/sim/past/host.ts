@@ -35,8 +35,6 @@ export interface HostParts {
   readonly onTrace: (event: TraceEvent) => void;
 }
 
-/** Disables the comparison of states, which assumes a single history. */
-const NO_TABLE = { state() {}, command() {} };
 const KEY = 0;
 
 export class Host {
@@ -87,7 +85,12 @@ export class Host {
 
   write(operation: number): void {
     const command = { kind: APPEND, operation, key: KEY, value: operation, from: 0 } as const;
-    const sink = { ...IGNORING_SINK, applied: () => void (this.#parts.counts.acknowledged += 1) };
+    const { applied } = this.#parts.watch;
+    const sink = {
+      ...IGNORING_SINK,
+      applied: () => void (this.#parts.counts.acknowledged += 1),
+      failed: (error: KontikiError) => applied.failed(operation, error),
+    };
     this.#process?.enter(() => this.#node?.driver.propose(encodeRegisterCommand(command), sink));
   }
 
@@ -103,7 +106,10 @@ export class Host {
     const { snapshotCount, requestTimeoutMs, tickMs } = plan;
     const identity = { clusterId: CLUSTER_ID, nodeId: this.id };
     const store = await openLogStore({ disk: this.disk, identity, options: plan });
-    const machine = new RegisterMachine(process, NO_TABLE, this.cell);
+    const { applied } = this.#parts.watch;
+    // States are not compared, because that assumes a single history.
+    const table = { state() {}, command: applied.command.bind(applied) };
+    const machine = new RegisterMachine(process, table, this.cell);
     const random = () => this.#chance.float();
     const voters = Array.from({ length: plan.nodes }, (_, i) => i + 1);
     this.#transport = network.transport(process);

@@ -5,6 +5,7 @@ import { textOf } from '../../base/bytes.ts';
 import { OutageOracle, PROBE_MS } from '../single/outage.ts';
 import { LEADER_SHARE } from '../single/plan.ts';
 import { Prng } from '../time/prng.ts';
+import { isDefinite } from './clients/caller.ts';
 import { sleep, unexpected } from './context.ts';
 import type { Episodes } from './faults/episodes.ts';
 import type { FaultTarget } from './faults/fault.ts';
@@ -25,6 +26,7 @@ export async function runSingleFault(target: FaultTarget, episodes: Episodes): P
     pods.map(({ node }) => node),
   );
   const acknowledged: string[] = [];
+  const refused: string[] = [];
   const { autoRepair } = pods[0]!.config;
   const isRollingOut = () => pods.some(({ config }) => config.autoRepair !== autoRepair);
   let [count, isOver] = [0, false];
@@ -33,7 +35,11 @@ export async function runSingleFault(target: FaultTarget, episodes: Episodes): P
     if (pod.member === null && isRollingOut()) writes.succeeded(pod.node);
     const key = `${PREFIX}${++count}`;
     const outcome = await pod.root?.put(key, '');
-    if (outcome === undefined || 'error' in outcome) return;
+    if (outcome === undefined) return;
+    if ('error' in outcome) {
+      if (isDefinite(outcome.error)) refused.push(key);
+      return;
+    }
     acknowledged.push(key);
     writes.succeeded(pod.node);
   };
@@ -62,15 +68,26 @@ export async function runSingleFault(target: FaultTarget, episodes: Episodes): P
   judge.check('noLoss', 0, !target.lineage.hasFormerClusters, () => {
     return `one ${name} has replaced the cluster`;
   });
-  for (const pod of pods) await checkKept(pod, [...acknowledged]);
+  for (const pod of pods) await checkKept(pod, [...acknowledged], refused);
 }
 
-async function checkKept(pod: Pod, keys: readonly string[]): Promise<void> {
+async function checkKept(
+  pod: Pod,
+  keys: readonly string[],
+  refused: readonly string[],
+): Promise<void> {
   const { judge } = pod.deployment.context;
   const outcome = await pod.root?.range(PREFIX, { keysOnly: true });
   if (outcome === undefined || 'error' in outcome)
     return judge.fail('heals', pod.node, `${pod.name} fails a read: ${outcome?.error.message}`);
   const found = new Set(outcome.response.kvs.map(({ key }) => textOf(key)));
+  const applied = refused.find(key => found.has(key));
+  judge.check(
+    'A-25',
+    pod.node,
+    applied === undefined,
+    () => `${pod.name} has ${applied}, whose write was refused`,
+  );
   const lost = keys.filter(key => !found.has(key));
   judge.check('noLoss', pod.node, lost.length === 0, () => {
     return `${pod.name} lacks ${lost.length} acknowledged writes, such as ${lost[0]}`;

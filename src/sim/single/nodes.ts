@@ -2,6 +2,7 @@
 // end each must read all that was acknowledged.
 
 import { KontikiError } from '../../base/errors.ts';
+import type { AppliedTable } from '../cluster/applied.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { Incarnation, Member } from '../cluster/member.ts';
 import type { SimNetwork } from '../environment/sim-network.ts';
@@ -20,6 +21,7 @@ export interface SingleNodeParts {
   readonly seed: number;
   readonly plan: Plan;
   readonly judge: Judge;
+  readonly applied: AppliedTable;
   readonly cluster: Cluster;
   readonly network: SimNetwork;
   readonly faults: Faults;
@@ -137,12 +139,15 @@ export class SingleNodeFault {
   }
 
   async #callFor(ms: number, writes: OutageOracle, locks: OutageOracle): Promise<void> {
-    const { world, judge, cluster, clients, workload } = this.#parts;
+    const { world, judge, cluster, clients, workload, applied } = this.#parts;
     for (const end = world.nowMs + ms; world.nowMs < end && judge.violation === null; ) {
       for (const member of cluster.running()) {
         this.#call(member, async node => {
           const [operation, floor] = [clients.takeNumber(), workload.model.seen];
-          const place = await node.propose({ operation, text: 'probe' });
+          const place = await applied.observe(
+            operation,
+            node.propose({ operation, text: 'probe' }),
+          );
           workload.model.wrote(member.id, operation, place, floor);
           writes.succeeded(member.id);
         });

@@ -6,6 +6,7 @@ import { messageOf } from '../../base/errors.ts';
 import type { Lock } from '../../coordination/locks/lock.ts';
 import type { KontikiNode } from '../../node/node.ts';
 import type { NodeId } from '../../raft/types.ts';
+import { isNotApplied } from '../cluster/applied.ts';
 import type { Pod, Writes } from '../instances/pod.ts';
 import type { World } from '../time/world.ts';
 
@@ -15,7 +16,7 @@ const DAY_MS = 86_400_000;
 
 export class ServiceCalls {
   readonly counts = { operations: 0, acknowledged: 0 };
-  /** For each job whose last call was acknowledged: whether it must exist. */
+  /** For each job whose last call was acknowledged or answered `not-applied`: whether it must exist. */
   readonly jobs = new Map<string, boolean>();
   readonly heldLocks = new Map<NodeId, Lock>();
   /** The times at which each instance has completed a request, and those of the runs. */
@@ -51,13 +52,16 @@ export class ServiceCalls {
       handler: 'mail',
       at: Math.floor(wallOf(clock)) + DAY_MS,
     });
+    stored.catch(error => isNotApplied(error) && this.jobs.set(name, false));
     const locked = node.lock(name, { waitMs: 5000 }).then(lock => void lock.release());
     await Promise.all([stored.then(() => this.jobs.set(name, true)), locked]);
     this.counts.acknowledged += 1;
     this.served.get(node.id)!.push(this.#world.nowMs);
     if (number % 4 !== 0) return;
     this.jobs.delete(name);
-    await node.schedules.remove(name);
+    const removed = node.schedules.remove(name);
+    removed.catch(error => isNotApplied(error) && this.jobs.set(name, true));
+    await removed;
     this.jobs.set(name, false);
   }
 }

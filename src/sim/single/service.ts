@@ -67,6 +67,7 @@ export async function runSingleServiceFault(
   });
   const { judge, watch } = platform.parts;
   watch.expectedFailure = 'takeover';
+  watch.keepsAllKeys = true;
   const [name] = plan.classes;
   const pods = platform.start(name === 'isolatedReplicas' ? Math.max(2, plan.nodes) : plan.nodes);
   if (name === 'isolatedReplicas') isolate(platform, pods);

@@ -43,6 +43,15 @@ export class CoordinationModel {
     this.#newest.set(name, Math.max(newest, token));
   }
 
+  /** A holder must stop relying on its lock before the cluster frees it. */
+  lostUnnoticed(node: NodeId, { name, token }: Fence): void {
+    this.#judge.fail(
+      'holder',
+      node,
+      `the cluster has freed lock ${name}, but token ${token} still passes check() on node ${node}`,
+    );
+  }
+
   /** A command that was bound to a lock is applied somewhere. */
   applied(node: NodeId, index: LogIndex, { name, token }: Fence): void {
     const entries = this.#entries.get(name) ?? [];

@@ -1,8 +1,10 @@
 // Background work on each node: taking locks, leader elections, scheduled jobs and a counter in a shared map.
 // coordination-model.ts checks the results.
 
+import { KontikiError } from '../../base/errors.ts';
 import type { Fence } from '../../coordination/locks/lock-table.ts';
 import type { ScheduledRun } from '../../coordination/schedules/definition.ts';
+import type { AppliedTable } from '../cluster/applied.ts';
 import type { Incarnation } from '../cluster/member.ts';
 import type { Judge } from '../oracles/judge.ts';
 import { Prng } from '../time/prng.ts';
@@ -11,6 +13,7 @@ import { JobWorkload } from './jobs.ts';
 import type { JournalCommand } from './journal.ts';
 import { StoredJobWorkload } from './stored-jobs.ts';
 import { type Node, Task } from './task.ts';
+import type { WorkloadParts } from './workload.ts';
 
 type Held = Pick<ScheduledRun, 'name' | 'token' | 'signal' | 'check'>;
 
@@ -30,6 +33,7 @@ export class CoordinationWorkload {
   readonly model: CoordinationModel;
   readonly #jobs: JobWorkload;
   #storedJobs: StoredJobWorkload | null = null;
+  readonly #applied: AppliedTable;
   readonly #seed: number;
   readonly #isOn: boolean;
   readonly #missed: 'run-once' | 'skip' | 'run-all';
@@ -40,7 +44,8 @@ export class CoordinationWorkload {
   /** Services may block their event loops now. */
   readonly #mayBlock: () => boolean;
 
-  constructor(seed: number, judge: Judge, mayBlock: () => boolean) {
+  constructor({ seed, judge, applied }: WorkloadParts, mayBlock: () => boolean) {
+    this.#applied = applied;
     this.#mayBlock = mayBlock;
     const chance = Prng.stream(seed, 'duties');
     this.#seed = seed;
@@ -137,7 +142,20 @@ export class CoordinationWorkload {
         held.check();
         this.model.holds(node.id, held);
       }
-      if (isBound) await node.propose(this.#command(held), { lock: held });
+      if (isBound) await this.#proposeUnder(node, held);
+    }
+  }
+
+  async #proposeUnder(node: Node, held: Held): Promise<void> {
+    const command = this.#command(held);
+    try {
+      await this.#applied.observe(command.operation, node.propose(command, { lock: held }));
+    } catch (error) {
+      if (error instanceof KontikiError && error.code === 'LOCK_LOST') {
+        held.check();
+        this.model.lostUnnoticed(node.id, held);
+      }
+      throw error;
     }
   }
 

@@ -58,7 +58,8 @@ abstract class JournalBase {
   }
 
   apply(command: JournalCommand, context: ApplyContext): Position {
-    if (command.slip === 'refuse') throw new Error(`no to operation ${command.operation}`);
+    if (command.slip === 'refuse')
+      throw new Error(`no to operation ${command.operation} at entry ${context.index}`);
     const { count, hash, texts } = this.state;
     const kept = [...texts, command.text].slice(-TEXTS_KEPT);
     this.state = { count: count + 1, hash: mix32(hash, command.operation), texts: kept };

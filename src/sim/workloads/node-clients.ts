@@ -4,6 +4,7 @@
 import { type ErrorCode, KontikiError } from '../../base/errors.ts';
 import type { SessionClient } from '../../node/calls/session-client.ts';
 import type { Incarnation, Member } from '../cluster/member.ts';
+import { KeyedOutcome } from '../oracles/keyed-outcome.ts';
 import { Prng } from '../time/prng.ts';
 import type { Plan } from '../types.ts';
 import { type ClientCounts, type ClientParts, type ClientPool, flood } from './clients.ts';
@@ -25,10 +26,13 @@ interface UserAction {
 interface KeyedCall {
   readonly command: JournalCommand;
   readonly floor: number;
+  readonly outcome: KeyedOutcome;
 }
 
 /** The share of writes with an idempotency key. Half of them retry one of the last few, at any node. */
 const KEYED_SHARE = 0.2;
+/** The share of those that the state machine refuses. */
+const KEYED_REFUSED_SHARE = 0.25;
 const RETRIED_MAX = 20;
 const SWEEP_US = 250_000;
 const PAUSE_US = 50_000;
@@ -171,11 +175,20 @@ export class NodeClients implements ClientPool {
 
   #drawKeyed(command: JournalCommand, chance: Prng): UserAction {
     const earlier = chance.chance(0.5) ? chance.pick(this.#keyed.slice(-RETRIED_MAX)) : undefined;
-    const first = earlier ?? { command, floor: this.#workload.model.seen };
+    const first = earlier ?? {
+      command: chance.chance(KEYED_REFUSED_SHARE)
+        ? { ...command, slip: 'refuse' as const }
+        : command,
+      floor: this.#workload.model.seen,
+      outcome: new KeyedOutcome(this.#parts, command.operation),
+    };
     if (earlier === undefined) this.#keyed.push(first);
     else this.#parts.judge.mark('keyRetried');
-    const key = `key ${first.command.operation}`;
-    return { kind: 'keyed', first, run: node => node.propose(first.command, { key }) };
+    return {
+      kind: 'keyed',
+      first,
+      run: node => first.outcome.call(node.id, options => node.propose(first.command, options)),
+    };
   }
 
   #session(incarnation: Incarnation, node: JournalNode): Session {
@@ -217,11 +230,9 @@ export class NodeClients implements ClientPool {
     judge.check('answer', id, isOurs, () => `a ${kind} was refused with ${textOf(error)}`);
     if (!isOurs) return;
     if (error.code === 'STOPPED') this.#mustHaveEnded(call);
-    if (error.code === 'KEY_REUSED')
-      judge.fail('answer', id, 'a retry was taken for another command');
     if (error.outcome === 'not-applied') {
       this.counts.failed += 1;
-      // A retry may still apply a command that has a key.
+      // KeyedOutcome checks the commands that have a key.
       if (kind !== 'read' && kind !== 'keyed') applied.refused(call.number, error.message);
     } else this.counts.unknown += 1;
   }

@@ -66,7 +66,7 @@ export class NodeWorkload implements Workload {
     this.#parts = parts;
     this.model = new JournalModel(parts.judge, parts.applied);
     this.#readers = new NodeReaders(parts.judge, this.model);
-    this.#coordination = new CoordinationWorkload(parts.seed, parts.judge, () => this.#mayBlock);
+    this.#coordination = new CoordinationWorkload(parts, () => this.#mayBlock);
   }
 
   get isBusy(): boolean {

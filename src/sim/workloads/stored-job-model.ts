@@ -22,6 +22,8 @@ interface OneOff {
   readonly times: number[];
   /** Earlier versions were replaced before they were due. */
   firstVersion: number;
+  /** The version whose upsert was answered `not-applied`. */
+  refusedVersion?: number;
   attemptsLeft: number;
   /** The latest due time whose function has returned. */
   doneDue: number;
@@ -57,6 +59,10 @@ export class StoredJobModel {
     if (now < job.times[0]!) job.firstVersion = version;
   }
 
+  refused({ id, version }: JobData): void {
+    this.#jobs.get(id)!.refusedVersion = version;
+  }
+
   /** If the job was due, a node may have claimed an attempt before the removal. */
   removed(id: string, now: number): void {
     const job = this.#jobs.get(id)!;
@@ -80,6 +86,12 @@ export class StoredJobModel {
     if (id === RECURRING) this.#recurringDue = Math.max(this.#recurringDue, due.getTime());
     const job = this.#jobs.get(id);
     if (job === undefined) return;
+    this.#judge.check(
+      'A-25',
+      node,
+      data.version !== job.refusedVersion,
+      () => `${name} has the data of a refused upsert`,
+    );
     const version = job.times.indexOf(due.getTime());
     this.#check(node, version >= job.firstVersion, `${name} begins although the job was moved`);
     this.#check(node, data.version >= version, `${name} has the data of an earlier upsert`);

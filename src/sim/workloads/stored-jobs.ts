@@ -1,6 +1,7 @@
 // Stored schedules, in the plan `stored`: each node creates one-off jobs, moves or removes some of them, and now and
 // then stops its handler. stored-job-model.ts checks the results.
 
+import { isNotApplied } from '../cluster/applied.ts';
 import type { Judge } from '../oracles/judge.ts';
 import { type JobData, type JobRun, RECURRING, StoredJobModel } from './stored-job-model.ts';
 import type { Task } from './task.ts';
@@ -62,13 +63,17 @@ export class StoredJobWorkload {
       await task.pause(Math.max(0, at - task.now - chance.pick([-200, 0, 2, 500])));
     if (next === 'move') await this.#upsert(task, id, at + 1 + chance.below(1500));
     if (next !== 'remove') return this.model.settled(id);
-    await node.schedules.remove(id);
+    const removed = node.schedules.remove(id);
+    removed.catch(error => isNotApplied(error) && this.model.settled(id));
+    await removed;
     this.model.removed(id, task.now);
   }
 
   async #upsert(task: Task, id: string, at: number): Promise<void> {
     const data = { id, version: this.model.proposed(id, at) };
-    await task.node.schedules.upsert(id, { handler: HANDLER, at, data });
+    const stored = task.node.schedules.upsert(id, { handler: HANDLER, at, data });
+    stored.catch(error => isNotApplied(error) && this.model.refused(data));
+    await stored;
     this.model.stored(data, task.now);
   }
 }

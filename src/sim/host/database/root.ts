@@ -141,20 +141,24 @@ export class SimRoot implements Root {
   }
 
   #commit(state: State): void {
-    this.#writePages(pagesOf(state) + copiedPages(this.#state, state));
+    this.#writePages(state);
     this.#state = state;
     if (this.#process.isDead) return;
     this.#content.newest = state;
     if (this.#options.isDurable) this.#content.durable = state;
   }
 
-  #writePages(pages: number): void {
+  #writePages(state: State): void {
+    const pages = pagesOf(state) + copiedPages(this.#state, state);
     const file = this.#file;
     try {
       file.resize(Math.max(file.size, PAGE_BYTES * pages));
       if (this.#options.isDurable) file.syncNow();
     } catch (error) {
       if (!hasCode(error, 'EIO', 'ENOSPC')) throw error;
+      // A transaction whose sync has failed may be on the disk nevertheless.
+      if (hasCode(error, 'EIO') && this.#process.world.events % 2 === 1)
+        Object.assign(this.#content, { newest: state, durable: state });
       // LMDB reports only the numeric errno.
       throw Object.assign(new Error(error.message), {
         code: ERRNO[error.code as keyof typeof ERRNO],

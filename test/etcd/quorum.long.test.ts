@@ -3,6 +3,7 @@
 // the others come back everything goes on.
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { methods } from '../../src/api/methods.ts';
 import { EtcdClient } from '../../src/client/client.ts';
 import { ClientError } from '../../src/client/client-error.ts';
 import { when } from '../../src/client/operations.ts';
@@ -115,6 +116,25 @@ describe('a member whose two peers are gone', () => {
     const from = performance.now();
     const answer = await raw.call('/etcdserverpb.KV/Put', put, { hasleader: 'true' });
     raw.close();
+    expect(answer).toEqual({ code: 14, text: 'etcdserver: no leader' });
+    onQuietMachine(() => expect(performance.now() - from).toBeLessThan(MARGIN_MS));
+  });
+
+  test.concurrent.each([
+    methods.store.openSession,
+    methods.lease.grant,
+    methods.lease.revoke,
+    methods.lease.leases,
+    methods.lock.lock,
+    methods.election.campaign,
+    methods.auth.roleAdd,
+    methods.auth.userList,
+  ])('$path does not wait either, if the client asks for a leader', async ({ path }) => {
+    const raw = new RawClient(cluster.member(alone).endpoint);
+    const from = performance.now();
+    const answer = await raw
+      .call(path, new Uint8Array(), { hasleader: 'true' })
+      .finally(() => raw.close());
     expect(answer).toEqual({ code: 14, text: 'etcdserver: no leader' });
     onQuietMachine(() => expect(performance.now() - from).toBeLessThan(MARGIN_MS));
   });

@@ -23,6 +23,7 @@ import { HealthService } from './health-service.ts';
 import { KvService } from './kv-service.ts';
 import { LeaseKeeper } from './lease-keeper.ts';
 import { LeaseService } from './lease-service.ts';
+import { failIfNoLeader } from './linearizable-reads.ts';
 import { LockService } from './lock-service.ts';
 import { MaintenanceService } from './maintenance-service.ts';
 import { afterCatchUp, permitted, whenCurrent } from './permitted.ts';
@@ -33,6 +34,23 @@ import { WatchService } from './watch-service.ts';
 
 /** Used instead of a permission check for calls that are open to unauthenticated clients. */
 const ANYBODY = null;
+
+/**
+ * These calls always need a leader. If the client sends `hasleader`, a member without a leader refuses them at once, so
+ * that the client can try another member. Services with calls that may be local check the header themselves.
+ */
+const NEED_LEADER: ReadonlySet<string> = new Set(
+  [
+    methods.store.openSession,
+    methods.lease.grant,
+    methods.lease.revoke,
+    ...Object.values(methods.lock),
+    ...Object.values(methods.election),
+    ...Object.values(methods.auth).filter(
+      method => method !== methods.auth.status && method !== methods.auth.authenticate,
+    ),
+  ].map(({ path }) => path),
+);
 
 export interface Services {
   readonly handlers: Handlers;
@@ -88,7 +106,7 @@ class Routes {
   }
 
   unary({ path }: Method, check: PermissionCheck | null, handle: Handle<UnaryCall>): void {
-    this.handlers[path] = { kind: 'unary', handle: this.#admitted(check, handle) };
+    this.handlers[path] = { kind: 'unary', handle: this.#admitted(path, check, handle) };
   }
 
   /** Registers an async handler. Only for infrequent calls, because promises cost allocations. */
@@ -101,7 +119,7 @@ class Routes {
   }
 
   stream({ path }: Method, check: PermissionCheck | null, handle: Handle<StreamCall>): void {
-    this.handlers[path] = { kind: 'serverStream', handle: this.#admitted(check, handle) };
+    this.handlers[path] = { kind: 'serverStream', handle: this.#admitted(path, check, handle) };
   }
 
   /** Such a stream checks each of its messages, by permittedMessages(). */
@@ -109,9 +127,17 @@ class Routes {
     this.handlers[path] = { kind: 'bidi', handle };
   }
 
-  #admitted<C extends ServerCall>(check: PermissionCheck | null, handle: Handle<C>): Handle<C> {
+  #admitted<C extends ServerCall>(
+    path: string,
+    check: PermissionCheck | null,
+    handle: Handle<C>,
+  ): Handle<C> {
     const member = this.#member;
-    const checked = check === ANYBODY ? handle : permitted(member, check, handle);
+    const withLeader: Handle<C> = (call, message) => {
+      if (!failIfNoLeader(member, call)) handle(call, message);
+    };
+    const served = NEED_LEADER.has(path) ? withLeader : handle;
+    const checked = check === ANYBODY ? served : permitted(member, check, served);
     return scheduled(member, this.#isEarly ? checked : afterCatchUp(member, checked));
   }
 }

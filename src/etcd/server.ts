@@ -36,9 +36,14 @@ export type EtcdServer = RunningServer;
 
 export const EtcdServer = {
   /** Rejects with a ConfigError or a KontikiError. */
-  start(config: ServerConfig, logger: Logger, options: OpenOptions = {}): Promise<EtcdServer> {
+  start(
+    config: ServerConfig,
+    logger: Logger,
+    options: OpenOptions = {},
+    host = systemServerHost,
+  ): Promise<EtcdServer> {
     const frontend = () => socketFrontend(config, logger);
-    return startServer({ host: systemServerHost, config, logger, frontend }, options);
+    return startServer({ host, config, logger, frontend }, options);
   },
 };
 

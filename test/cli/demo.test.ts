@@ -3,25 +3,14 @@
 import { existsSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { takenPort } from '../../src/cli/terminal/ports.ts';
-import { freePorts } from '../support/process-ports.ts';
-import { Program, runHere, runProgram, succeeds } from './program.ts';
+import { freeBasePort, Program, runHere, runProgram, succeeds } from './program.ts';
 
 const PORTS = 6;
 let basePort: number;
 let demo: Program;
 
-/** So many ports side by side. */
-async function freeBase(): Promise<number> {
-  for (;;) {
-    const [base] = await freePorts(1);
-    const ports = Array.from({ length: PORTS }, (_, i) => base! + i);
-    if ((await takenPort(ports)) === null) return base!;
-  }
-}
-
 beforeAll(async () => {
-  basePort = await freeBase();
+  basePort = await freeBasePort(PORTS);
   demo = new Program(['demo', '--base-port', String(basePort)]);
   await demo.said(/Stop {3}with SIGTERM/);
 });

@@ -7,6 +7,8 @@ import { dirname, join } from 'node:path';
 import type { Readable, Writable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import { runCli } from '../../src/cli/app.ts';
+import { takenPort } from '../../src/cli/terminal/ports.ts';
+import { freePorts } from '../support/process-ports.ts';
 import { until } from '../support/process-wait.ts';
 
 const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
@@ -96,6 +98,15 @@ export class Program {
   async end(): Promise<void> {
     if (this.#isRunning) this.#child.kill('SIGKILL');
     await this.#finished;
+  }
+}
+
+/** The first of `count` consecutive free ports, for the demo's --base-port. */
+export async function freeBasePort(count: number): Promise<number> {
+  for (;;) {
+    const [base] = await freePorts(1);
+    const ports = Array.from({ length: count }, (_, i) => base! + i);
+    if ((await takenPort(ports)) === null) return base!;
   }
 }
 

@@ -123,6 +123,10 @@ export class RunningProgram {
     return this.#child.signalCode;
   }
 
+  get isRunning(): boolean {
+    return this.#child.exitCode === null && this.signal === null;
+  }
+
   type(text: string): void {
     this.#child.stdin.write(text);
   }

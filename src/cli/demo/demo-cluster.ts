@@ -1,5 +1,5 @@
 // The nodes of a demo: real servers with real files and sockets, all in this process, each of which
-// can be killed and started again.
+// can be killed, started again and cut off.
 
 import { rmSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -7,7 +7,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CONFIG_DEFAULTS, type ServerConfig } from '../../etcd/config/config.ts';
 import type { Logger } from '../../etcd/config/logger.ts';
+import type { ServerHost } from '../../etcd/host.ts';
 import { EtcdServer } from '../../etcd/server.ts';
+import type { NodeDriver } from '../../replica/replica.ts';
+import { DemoNetwork } from './demo-network.ts';
 import type { NodePorts } from './demo-ports.ts';
 
 /** Short election timeouts are safe here: all nodes share one event loop and there is no network latency. */
@@ -20,12 +23,14 @@ export class DemoNode {
   readonly peerAddress: string;
   readonly #config: ServerConfig;
   readonly #logger: Logger;
+  readonly #host: ServerHost;
   #server: EtcdServer | null = null;
 
-  constructor(name: string, config: ServerConfig, logger: Logger) {
+  constructor(name: string, config: ServerConfig, logger: Logger, host: ServerHost) {
     this.name = name;
     this.#config = config;
     this.#logger = logger;
+    this.#host = host;
     this.clientUrl = config.listenClientUrls[0]!;
     this.peerAddress = config.listenPeerUrls[0]!.replace('http://', '');
   }
@@ -34,19 +39,23 @@ export class DemoNode {
     return this.#server;
   }
 
+  get driver(): NodeDriver | null {
+    return this.#server?.member.driver ?? null;
+  }
+
   get role(): 'leader' | 'follower' | 'killed' {
     if (this.#server === null) return 'killed';
     return this.#server.member.driver.isLeader ? 'leader' : 'follower';
   }
 
   get term(): number {
-    return this.#server?.member.driver.report().raft.currentTerm ?? 0;
+    return this.driver?.report().raft.currentTerm ?? 0;
   }
 
   /** Starts the server. `failed` is called if it later stops with an error. */
   async start(failed: (why: string) => void): Promise<void> {
     if (this.#server !== null) return;
-    const server = await EtcdServer.start(this.#config, this.#logger);
+    const server = await EtcdServer.start(this.#config, this.#logger, {}, this.#host);
     this.#server = server;
     void server.closed.then(error => {
       if (error === null) return;
@@ -71,11 +80,13 @@ export class DemoNode {
 export class DemoCluster {
   readonly dir: string;
   readonly nodes: readonly DemoNode[];
+  readonly network: DemoNetwork;
   readonly #removeAtExit: () => void;
 
-  private constructor(dir: string, nodes: readonly DemoNode[]) {
+  private constructor(dir: string, nodes: readonly DemoNode[], network: DemoNetwork) {
     this.dir = dir;
     this.nodes = nodes;
+    this.network = network;
     // Remove the files even if the process exits without calling stop().
     this.#removeAtExit = () => rmSync(dir, { recursive: true, force: true });
     process.once('exit', this.#removeAtExit);
@@ -89,8 +100,9 @@ export class DemoCluster {
   ): Promise<DemoCluster> {
     const dir = await mkdtemp(join(tmpdir(), 'kontiki-demo-'));
     const configs = demoConfigs(ports, dir);
-    const nodes = configs.map(config => new DemoNode(config.name, config, logger));
-    const cluster = new DemoCluster(dir, nodes);
+    const network = new DemoNetwork();
+    const nodes = configs.map(config => new DemoNode(config.name, config, logger, network.host));
+    const cluster = new DemoCluster(dir, nodes, network);
     const starts = await Promise.allSettled(
       nodes.map(node => node.start(why => failed(node, why))),
     );
@@ -116,6 +128,7 @@ export class DemoCluster {
   }
 
   async stop(): Promise<void> {
+    this.network.cutOff.clear();
     // Stop the nodes one at a time, so that a leader can transfer leadership to a running node.
     for (const node of this.nodes) await node.stop();
     await rm(this.dir, { recursive: true, force: true });

@@ -27,7 +27,7 @@ export interface BannerFacts {
   readonly hasKeys: boolean;
 }
 
-export const KEYS = 'k kill leader · r restart · o playground · h help · q quit';
+export const KEYS = 'k kill leader · r restart · p partition/heal · o playground · h help · q quit';
 
 export function banner(facts: BannerFacts, style: Style): string {
   const { version, dir, nodes, takenPort } = facts;
@@ -84,6 +84,7 @@ export function eventLine(time: Date, key: string, text: string): string {
 export const HELP_LINES = [
   'k  kills the leader as a crash would: nothing is flushed or handed over',
   'r  restarts the node that was killed first; it reads its files and catches up',
+  'p  cuts the leader off with a minority and puts demo/side on both sides; p again heals the network',
   'o  opens the playground: Raft step by step, in your browser',
   'h  shows this help',
   'q  stops all nodes and removes their data',

@@ -14,6 +14,7 @@ import { CliError, reporting } from '../terminal/report.ts';
 import { StopSignals } from '../terminal/signals.ts';
 import { styleFor } from '../terminal/style.ts';
 import { DemoCluster, type DemoNode } from './demo-cluster.ts';
+import { DemoPartition } from './demo-partition.ts';
 import { type DemoPorts, demoPorts } from './demo-ports.ts';
 import { banner, eventLine, HELP_LINES } from './demo-text.ts';
 import { openBrowser, servePage } from './page-server.ts';
@@ -68,6 +69,7 @@ class Demo {
   readonly #context: CliContext;
   readonly #cluster: DemoCluster;
   readonly #playground: string | null;
+  readonly #partition: DemoPartition;
   readonly #killed: DemoNode[] = [];
   readonly #timers = new Set<NodeJS.Timeout>();
   #stopKeys: () => void = () => {};
@@ -82,6 +84,7 @@ class Demo {
     this.#context = context;
     this.#cluster = cluster;
     this.#playground = playground;
+    this.#partition = new DemoPartition(cluster, (text, key) => this.#printEvent(text, key));
   }
 
   /** Resolves when the user or --seconds ends it. */
@@ -90,7 +93,7 @@ class Demo {
     if (this.#closed) return;
     const hasKeys = this.#context.stdin.isTTY === true;
     this.#printBanner(ports, electedMs, hasKeys);
-    this.#timers.add(setInterval(() => this.#reportLeaderChange(), POLL_MS));
+    this.#timers.add(setInterval(() => this.#poll(), POLL_MS));
     await new Promise<void>(resolve => {
       if (hasKeys) this.#stopKeys = readKeys(key => this.#press(key, resolve));
       if (seconds !== undefined) this.#timers.add(setTimeout(resolve, seconds * 1000));
@@ -142,7 +145,13 @@ class Demo {
   }
 
   #printEvent(text: string, key = ''): void {
+    if (this.#closed) return;
     this.#context.process.stdout.write(`${eventLine(new Date(), key, text)}\n`);
+  }
+
+  #poll(): void {
+    this.#reportLeaderChange();
+    this.#partition.poll();
   }
 
   /** Prints a line if the leader or term has changed. */
@@ -154,8 +163,9 @@ class Demo {
     }
     const { term } = leader;
     if (leader === this.#leader && term === this.#term) return;
-    const after =
-      this.#leader === null ? ` after ${ms(performance.now() - this.#leaderlessAt)}` : '';
+    // A leader that is cut off steps down late, which would make the election look short.
+    const isTimed = this.#leader === null && !this.#partition.awaitsNewLeader;
+    const after = isTimed ? ` after ${ms(performance.now() - this.#leaderlessAt)}` : '';
     this.#leader = leader;
     this.#term = term;
     this.#printEvent(`${leader.name} is leader of term ${term}${after}`);
@@ -170,12 +180,16 @@ class Demo {
     if (key === 'q') return quit();
     if (key === 'o') this.#openPlayground();
     if (key === 'h') for (const line of HELP_LINES) this.#printEvent(line);
-    if (key !== 'k' && key !== 'r') return;
-    // Ignore the key while a kill or restart is in progress.
-    if (this.#busy) return;
+    const work = {
+      k: () => this.#kill(),
+      r: () => this.#restart(),
+      p: () => this.#partition.toggle(),
+    }[key];
+    // Ignore the key while another one's work is in progress.
+    if (work === undefined || this.#busy) return;
     this.#busy = true;
-    const work = key === 'k' ? this.#kill() : this.#restart();
-    work
+    work()
+      .then(() => this.#reportLostMajority())
       .catch((error: unknown) => this.#printEvent(`failed: ${String(error)}`, key))
       .finally(() => {
         this.#busy = false;
@@ -196,8 +210,15 @@ class Demo {
     this.#markLeaderless();
     this.#printEvent(`killed ${leader.name} (leader, term ${term})`, 'k');
     await leader.kill();
+  }
+
+  #reportLostMajority(): void {
     if (this.#cluster.canLose < 0) {
       this.#printEvent('no majority is left: writes wait until you restart a node with r');
+    } else if (this.#partition.blocksMajority) {
+      this.#printEvent(
+        'neither side has a majority: writes wait until you heal the network with p',
+      );
     }
   }
 

@@ -3,6 +3,7 @@
 import { defineConfig } from 'vitepress';
 import { page, sidebars } from './contents.ts';
 import { repositoryLinks } from './repository-links.ts';
+import { tokenize } from './search.ts';
 import { tableLabels } from './table-labels.ts';
 
 /** GitHub's anchors, which the docs link to. VitePress would turn punctuation into hyphens. */
@@ -19,7 +20,11 @@ const CHINESE = {
   label: '简体中文',
   lang: 'zh-CN',
   themeConfig: {
-    nav: [page('入门', '/zh/guide/join'), page('全部页面', '/contents'), playground('演练场')],
+    nav: [
+      page('入门', '/zh/guide/join'),
+      page('全部页面（英文）', '/contents'),
+      playground('演练场'),
+    ],
     sidebar: [
       {
         text: '入门',
@@ -35,6 +40,17 @@ const CHINESE = {
     outline: { label: '本页内容' },
     docFooter: { prev: '上一页', next: '下一页' },
     sidebarMenuLabel: '目录',
+  },
+};
+
+const CHINESE_SEARCH = {
+  button: { buttonText: '搜索', buttonAriaLabel: '搜索' },
+  modal: {
+    displayDetails: '显示详情',
+    resetButtonTitle: '清除',
+    backButtonTitle: '关闭搜索',
+    noResultsText: '中文页面中没有找到',
+    footer: { selectText: '选择', navigateText: '切换', closeText: '关闭' },
   },
 };
 
@@ -55,7 +71,13 @@ export default defineConfig({
   },
   locales: { root: { label: 'English', lang: 'en' }, zh: CHINESE },
   themeConfig: {
-    search: { provider: 'local' },
+    search: {
+      provider: 'local',
+      options: {
+        miniSearch: { options: { tokenize } },
+        locales: { zh: { translations: CHINESE_SEARCH } },
+      },
+    },
     // Few pages are translated, so the language menu leads to the home page.
     i18nRouting: false,
     nav: [

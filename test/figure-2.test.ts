@@ -48,4 +48,11 @@ describe('The map from the paper to the code', () => {
     assert.ok(name, `the row of ${id} names no function`);
     assert.ok(code.includes(`${name}(`), `${name} of ${id} is not in src/raft`);
   });
+
+  test('each name is in the file that the map links to', () => {
+    const links = [...map.matchAll(/`(#?\w+)` in \[.+?\]\(\.\.\/\.\.\/(.+?)\)/g)];
+    assert.ok(links.length > RULES.length);
+    for (const [, name, file] of links)
+      assert.ok(readFileSync(file!, 'utf8').includes(name!), `${name} is not in ${file}`);
+  });
 });

@@ -8,6 +8,7 @@ import { ANSWER_BYTES_MAX } from '../../src/kv/mvcc/response-budget.ts';
 import { DEFAULTS } from '../../src/raft/config.ts';
 import { LIMITS } from '../../src/replica/driver/driver-types.ts';
 import { alternativesOf, membersOf, type Row } from './comments.ts';
+import { pagesWithFigures } from './figures.ts';
 import { bytes, count, libraryLimits, serverAndToolLimits } from './fixed-limits.ts';
 import { problemRows } from './problem-rows.ts';
 
@@ -70,6 +71,7 @@ export function referencePages(): [file: string, text: string][] {
       '## Limits',
       table(['what', 'limit', 'beyond it'], limits()),
     ]),
+    ...pagesWithFigures(),
   ];
 }
 

@@ -20,8 +20,8 @@ const sandbox = new Sandbox();
 const ports = await freePorts(2 * NAMES.length);
 const env: NodeJS.ProcessEnv = { PATH: `${sandbox.folder}:${process.env['PATH']}` };
 const running: RunningProgram[] = [];
-/** test/install.proof.test.ts installs, and this is a run of the tests. */
-const tried = new Set([...installCommands('a tarball'), 'npm test']);
+/** test/install.proof.test.ts installs, readme.long.test.ts starts the demo, and this is a run of the tests. */
+const tried = new Set([...installCommands('a tarball'), 'npm start', 'npm test']);
 
 script('kontiki', `exec "${process.execPath}" "${resolve('dist/cli/main.js')}" "$@"`);
 script('npx', 'exec "$@"');
@@ -212,16 +212,13 @@ test.each(sampledInCi(SIMULATIONS, line => !RELEASED_SIMULATIONS.includes(line))
   TEST_MS,
 );
 
-test.each([
-  ['npm start', 'Leader elected'],
-  ['npm run playground', 'http://127.0.0.1'],
-])(
-  'README.md: %s',
-  async (line, words) => {
+test(
+  'README.md: npm run playground',
+  async () => {
     // In a group of its own, so that all of it gets the signal, as after Ctrl-C.
-    const child = spawn('sh', ['-c', here(line)], { env, detached: true });
+    const child = spawn('sh', ['-c', here('npm run playground')], { env, detached: true });
     const program = new RunningProgram(child);
-    await program.says(words).finally(() => process.kill(-child.pid!, 'SIGINT'));
+    await program.says('http://127.0.0.1').finally(() => process.kill(-child.pid!, 'SIGINT'));
     await program.ended().catch(() => {});
   },
   TEST_MS,

@@ -64,20 +64,29 @@ test('the addresses that messages name are there', () => {
   expect(addresses.filter(address => !leadsSomewhere('README.md', address))).toEqual([]);
 });
 
-test.each(PAGES.filter(page => originalOf(page) !== page))(
+const TRANSLATIONS = PAGES.filter(page => originalOf(page) !== page);
+
+test.each(TRANSLATIONS)('%s marks its links to English pages', page => {
+  const unmarked = found(page, /(?<!English)\]\(([^)#]+\.md)[^)]*\)(?!（英文）)/g);
+  expect(unmarked.filter(link => !TRANSLATIONS.includes(join(dirname(page), link)))).toEqual([]);
+});
+
+test.each(TRANSLATIONS)(
   '%s has the commands, programs and outputs of the English page',
   translation => {
-    const codeOf = (page: string) => commandsIn(samplesOf(page, 'sh', 'js', 'ts', 'text'));
+    const codeOf = (page: string) =>
+      commandsIn(samplesOf(page, 'sh', 'js', 'ts', 'text', 'console'));
     expect(codeOf(translation)).toEqual(codeOf(originalOf(translation)));
   },
 );
 
 test('the cron job of the README is the one that test/instances/examples.long.test.ts starts', () => {
-  const firstProgramOf = (page: string) => samplesOf(page, 'js')[0]!.text;
-  expect(firstProgramOf('README.md')).toBe(firstProgramOf('docs/guide/join.md'));
+  expect(samplesOf('README.md', 'js')[1]!.text).toBe(
+    samplesOf('docs/guide/join.md', 'js')[0]!.text,
+  );
 });
 
-test('the tables of errors and options are those of the sources (npm run generate -- docs)', () => {
+test('the tables of errors, options and figures are those of the sources (npm run generate -- docs)', () => {
   for (const [file, text] of referencePages()) expect(textOf(file)).toBe(text);
 });
 

@@ -1,6 +1,7 @@
 // Each program of the manual runs with the built package, as it is printed there.
 
 import { spawnSync } from 'node:child_process';
+import { resolve } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { Sandbox } from '../programs/sandbox.ts';
 import { freePorts } from '../support/process-ports.ts';
@@ -15,7 +16,10 @@ const samples = allSamples('js', 'ts').map((sample, i) => ({
 }));
 const fragments = samples.filter(({ text }) => !text.startsWith('import '));
 const services = samples.filter(({ text }) => text.includes('process.argv[2]'));
-const programs = samples.filter(one => !fragments.includes(one) && !services.includes(one));
+/** readme.long.test.ts runs those of the README. */
+const programs = samples.filter(
+  one => one.page !== 'README.md' && !fragments.includes(one) && !services.includes(one),
+);
 for (const { file, text } of programs) sandbox.write(file, text);
 
 test.each(programs)(
@@ -26,6 +30,11 @@ test.each(programs)(
   },
   60_000,
 );
+
+test('the service on Start() and ApplyMsg prints what the learning page says', async () => {
+  const output = await sandbox.start(resolve('examples/lab-kv.mjs')).ended();
+  expect(output).toBe(samplesOf('docs/guide/learn.md', 'text').at(-1)!.text);
+});
 
 test('the programs compile with the tsconfig.json of the manual', () => {
   const config = JSON.parse(samplesOf('docs/guide/install.md', 'json')[0]!.text);

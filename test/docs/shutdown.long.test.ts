@@ -18,7 +18,7 @@ test.each(['SIGTERM', 'SIGINT'] as const)(
   "the README's cron job, pasted into an HTTP service, finishes its run and exits on %s",
   async signal => {
     await using sandbox = new Sandbox();
-    sandbox.write('job.mjs', samplesOf('README.md', 'js')[0]!.text + SERVICE);
+    sandbox.write('job.mjs', samplesOf('README.md', 'js')[1]!.text + SERVICE);
     const env = { KONTIKI_ONE_MACHINE: 'true', KONTIKI_PEERS: './peers' };
     const service = sandbox.start('job.mjs', ['a'], env);
     await service.says('run started');

@@ -82,7 +82,7 @@ export const zh: Words = {
   roles: {
     leader: '领导者',
     follower: '跟随者',
-    candidate: '候选者',
+    candidate: '候选人',
     learner: '学习者',
     guest: '访客',
   },

@@ -1,0 +1,59 @@
+// Measured figures are recorded in bench/README.md only. This copies the main ones into the summary and the READMEs.
+
+import { readFileSync } from 'node:fs';
+
+const SOURCE = 'bench/README.md';
+const PAGES = ['docs/reference/performance.md', 'README.md', 'README.zh-CN.md'];
+
+/** For a row of the source, the labels of its copies, in the order of PAGES. */
+const COPIES: Readonly<Record<string, readonly string[]>> = {
+  'puts a second, 64 clients': [
+    'puts a second, 64 clients',
+    'server puts, 64 clients',
+    '服务器写入，64 个客户端',
+  ],
+  'puts a second, 1 client': ['puts a second, 1 client'],
+  'gets a second, 256 clients': ['gets a second, 256 clients'],
+  'SIGKILL of the leader to the next write, ms': ['from killing the leader'],
+  'resident memory of the leader after that, MB': ['memory of the leader'],
+  'objects a second, 64 in flight': ['commands a second, 64', 'commands, 64', '命令，64'],
+  'objects a second, 1 in flight': ['commands a second, 1 ', 'commands, 1 ', '命令，1 '],
+  '64 callers': ['SQLite transfers a second, 64'],
+  '1 caller': ['SQLite transfers a second, 1 '],
+  'leader: locks a second, 256 names': ['locks a second, 256', 'locks, 256', '加锁，256'],
+  'leader: lock and release, median ms': ['one lock and release'],
+  '`joined`: locks a second': [
+    'locks a second through',
+    'the same without disks',
+    '同上，不带磁盘',
+  ],
+  '64 callers: jobs a second': ['jobs stored a second with PostgreSQL, 64'],
+  '1 caller: jobs a second': ['jobs stored a second with PostgreSQL, 1 '],
+  '1,000 due together, first time: median lateness, ms': ['median delay of 1,000 jobs'],
+  'through `joinCluster()` with PostgreSQL: first time, median, ms': ['the same through'],
+};
+
+/** The whole text of each page, by its file. */
+export function pagesWithFigures(): [file: string, text: string][] {
+  const source = readFileSync(SOURCE, 'utf8');
+  return PAGES.map((file, i) => {
+    let text = readFileSync(file, 'utf8');
+    for (const [name, labels] of Object.entries(COPIES)) {
+      if (labels[i] === undefined) continue;
+      const [, value, , ratio] = rowOf(source, `${name} |`, SOURCE).split(' | ');
+      const row = rowOf(text, labels[i], file);
+      const [label, withUnit, , ...rest] = row.split(' | ');
+      text = text.replace(
+        row,
+        [label, withUnit!.replace(/^\S+/, value!), ratio, ...rest].join(' | '),
+      );
+    }
+    return [file, text];
+  });
+}
+
+function rowOf(text: string, start: string, file: string): string {
+  const rows = text.split('\n').filter(line => line.startsWith(`| ${start}`));
+  if (rows.length !== 1) throw new Error(`${rows.length} rows of ${file} begin with "${start}"`);
+  return rows[0]!;
+}

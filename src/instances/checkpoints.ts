@@ -258,7 +258,7 @@ export class Checkpoints {
     }
     if (isLeaving) intervalMs = Math.min(intervalMs, LEAVING_EVERY_MS);
     // A takeover repeats the runs that the checkpoint lacks.
-    if (machine.runEndedIndex > saved.index && this.problem === null)
+    if (machine.tables.runEndedIndex > saved.index && this.problem === null)
       intervalMs = Math.min(intervalMs, this.#afterRunMs);
     return clock.now() - this.#triedAt >= intervalMs;
   }

@@ -214,7 +214,10 @@ export class Incarnation {
       membership: this.newestMembership,
       firstIndex: this.firstIndex,
       hasLeader: isLeader || (this.leader !== NO_NODE && transport.isUp(this.leader)),
-      copy: { index, token: this.#state.locks.tokenAt(Math.max(index, this.#state.sharedIndex)) },
+      copy: {
+        index,
+        token: this.#state.locks.tokenAt(Math.max(index, this.#state.tables.sharedIndex)),
+      },
       followers: isLeader ? followersOf(this.#parts, driver.report(), silence) : null,
     };
   }

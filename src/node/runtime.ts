@@ -24,7 +24,6 @@ import { FormatGate } from './calls/format-gate.ts';
 import { StateAccess } from './calls/state-access.ts';
 import { leaderProposer, proposerFor, TypedDriver } from './calls/typed-driver.ts';
 import { Announcer } from './consistency/announcer.ts';
-import { DurableMachine } from './durable/durable-machine.ts';
 import { Migrator } from './durable/migrator.ts';
 import type { Stamp } from './machine/envelope.ts';
 import { StaggeredSnapshots, type StaggerHost } from './machine/staggered-snapshots.ts';
@@ -57,7 +56,6 @@ export class NodeRuntime<M extends AnyStateMachine> {
   readonly inspector: Inspector;
   /** Null unless the node waits for more than its membership. */
   readonly ready: Promise<void> | null;
-  readonly #durable: DurableMachine<M> | null;
   readonly #migrator: Migrator | null;
   readonly #monitor: NodeMonitor;
   readonly clock: Clock;
@@ -108,14 +106,11 @@ export class NodeRuntime<M extends AnyStateMachine> {
       divergenceCheck,
       onRestored: (newer: NewerState | null) => {
         versionProblems.restored(newer);
-        this.changes.loaded(this.machine.applied.index, this.machine.lastChangeIndex);
+        this.changes.loaded(this.machine.applied.index, this.machine.tables.lastChangeIndex);
       },
       onKeyEvicted: (ageMs: number) => this.#keyEvicted(ageMs),
     };
-    const durable =
-      parts.durableState && new DurableMachine(machine, codecs, settings, parts.durableState);
-    this.#durable = durable ?? null;
-    this.machine = durable ?? new TypedMachine(machine, codecs, settings);
+    this.machine = new TypedMachine(machine, codecs, settings, parts.durableState);
     this.timedBackups = this.#createTimedBackups(parts);
     this.replica = parts.createReplica(this.machine, this.#replicaEvents());
     this.driver = this.replica.driver;
@@ -171,16 +166,16 @@ export class NodeRuntime<M extends AnyStateMachine> {
   }
 
   async start(): Promise<void> {
-    if (this.#durable !== null) await this.#loadRecords(this.#durable);
+    if (this.machine.backend !== null) await this.#loadRecords();
     await this.replica.start();
     if (!this.#hasEnded) this.#beginTimers();
     await this.#recovered();
   }
 
-  async #loadRecords(machine: DurableMachine<M>): Promise<void> {
+  async #loadRecords(): Promise<void> {
     const fail = (error: unknown) => (this.driver as Driver).fail(startError(error));
     try {
-      await machine.load(fail);
+      await this.machine.load(fail);
     } catch (error) {
       fail(error);
       throw await this.driver.closed;
@@ -253,7 +248,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
     this.#monitor.cluster.stop();
     await this.replica.kill();
     // A killed process would release the files too.
-    await this.#durable?.close();
+    await this.machine.backend?.close();
   }
 
   /**
@@ -299,11 +294,12 @@ export class NodeRuntime<M extends AnyStateMachine> {
     parts: Omit<NodeParts<AnyStateMachine>, 'machine' | 'codecs' | 'createReplica'>,
     gate: FormatGate,
   ): Migrator | null {
-    const [machine, { replica }] = [this.#durable, this];
-    if (machine?.schema == null) return null;
+    const { machine, replica } = this;
+    const schema = machine.backend?.schema;
+    if (!schema) return null;
     const isSupported = () => supports(replica.membership.formats, 'commandStamps');
     const host = { ...parts, replica, gate, isSupported, stamp: () => this.stamp() };
-    return new Migrator(machine, machine.schema, host);
+    return new Migrator(machine, schema, host);
   }
 
   #createInspector(log: Inspector['log']): Inspector {
@@ -355,7 +351,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
       },
       restored: meta => {
         this.#staggeredSnapshots.endTurn();
-        this.changes.restored(meta.last.index, this.machine.lastChangeIndex);
+        this.changes.restored(meta.last.index, this.machine.tables.lastChangeIndex);
       },
       displaced: (why, keepsLocks) => {
         this.locks.forfeit(why, keepsLocks);

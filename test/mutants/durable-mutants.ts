@@ -1,9 +1,10 @@
 // Planted bugs of durable state machines: the node's records, their images, what counts as durable, and migrations.
 
+import { posix } from 'node:path';
 import type { Mutant } from './mutant.ts';
 
 function planted(name: string, trap: string, file: string, find: string, replace: string): Mutant {
-  const edits = [{ file: `src/node/durable/${file}`, find, replace }];
+  const edits = [{ file: posix.join('src/node/durable', file), find, replace }];
   return { name, trap, stack: 'node', plan: 'durable', edits };
 }
 
@@ -16,22 +17,22 @@ export const DURABLE_MUTANTS: readonly Mutant[] = [
     'durable-keys-not-recorded',
     'idempotency keys reach the disk only with an image',
     'durable-machine.ts',
-    '    this.keys.observer = this.#changes;\n',
+    '    this.#tables.keys.observer = this.#changes;\n',
     '',
   ),
   planted(
     'durable-sessions-not-recorded',
     "a session's replies reach the disk only with an image",
-    'durable-machine.ts',
-    '    const value = encode();\n    this.names.encoded.set(name, value);\n    this.#changes.named(name, value);\n',
-    '    this.names.encoded.set(name, encode());\n',
+    '../machine/typed-machine.ts',
+    'this.backend.setName(name, encode());',
+    'this.tables.names.encoded.set(name, encode());',
   ),
   planted(
     'durable-locks-not-recorded',
     'lock commands are missing from the records',
     'durable-machine.ts',
-    'if (!STATELESS_KINDS.has(note.kind))',
-    "if (!STATELESS_KINDS.has(note.kind) && note.kind !== 'lock')",
+    'if (traitsOf(note).isRecorded)',
+    "if (traitsOf(note).isRecorded && note.kind !== 'lock')",
   ),
   planted(
     'durable-without-flush',
@@ -79,8 +80,8 @@ export const DURABLE_MUTANTS: readonly Mutant[] = [
     'schema-not-recorded',
     'the applied schema reaches the disk only with an image',
     'durable-machine.ts',
-    '        this.#changes.named(name, value);\n        this.#hasSchemaChanged',
-    '        this.#hasSchemaChanged',
+    'this.setName(name, value);',
+    'tables.names.encoded.set(name, value);',
   ),
   inMigrations(
     'no-compaction-after-migration',

@@ -52,7 +52,7 @@ export class GuestServer {
 
   constructor(parts: GuestServerParts) {
     this.#parts = parts;
-    parts.state.onShared = (note, after) => this.#collect(note, after);
+    parts.state.tables.onShared = (note, after) => this.#collect(note, after);
   }
 
   /** The time since the guest's last heartbeat, counted from this leader's election at the earliest. */
@@ -117,7 +117,7 @@ export class GuestServer {
       state,
       founded,
     } = this.#parts;
-    const unsent = this.#unsent ?? { after: state.sharedIndex, notes: [] };
+    const unsent = this.#unsent ?? { after: state.tables.sharedIndex, notes: [] };
     this.#unsent = null;
     if (!this.#isLeader) return;
     const page = this.#parts.page();
@@ -130,7 +130,7 @@ export class GuestServer {
     const hasCombined = older.length > 0 && unsent.notes.some(({ note }) => isCombined(note));
     this.#post(
       older,
-      hasCombined ? { ...update, after: state.sharedIndex, notes: [] } : update,
+      hasCombined ? { ...update, after: state.tables.sharedIndex, notes: [] } : update,
       false,
     );
     this.#lastSent = { at: clock.now(), term, pageIndex: page.index };
@@ -163,9 +163,9 @@ export class GuestServer {
 
   #sendTables(guest: NodeId): void {
     const { links, state } = this.#parts;
-    const image = state.sharedImage();
+    const image = state.tables.sharedImage();
     if (image.length > GUEST_MESSAGE_BYTES_MAX) links.post([guest], { kind: 'tooLarge' });
-    else links.post([guest], { kind: 'tables', index: state.sharedIndex }, image);
+    else links.post([guest], { kind: 'tables', index: state.tables.sharedIndex }, image);
   }
 
   answer(
@@ -174,7 +174,11 @@ export class GuestServer {
     result: unknown,
   ): void {
     const { links, state } = this.#parts;
-    const guestMessage = { kind: 'applied', ...call, sharedIndex: state.sharedIndex } as const;
+    const guestMessage = {
+      kind: 'applied',
+      ...call,
+      sharedIndex: state.tables.sharedIndex,
+    } as const;
     if (!(result instanceof Uint8Array)) return links.post([guest], { ...guestMessage, result });
     if (result.length <= GUEST_MESSAGE_BYTES_MAX)
       return links.post([guest], guestMessage, result, this.#supports(guest, 'binaryCommands'));

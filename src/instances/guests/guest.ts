@@ -76,7 +76,7 @@ export class Guest {
     this.#hasGap = false;
     this.#askedAt = NEVER;
     this.#parts.exposed(index);
-    this.#parts.state.loadShared(index, image);
+    this.#parts.state.tables.loadShared(index, image);
   }
 
   get #isEmpty(): boolean {
@@ -99,7 +99,7 @@ export class Guest {
       if (note.index <= this.index) continue;
       this.index = note.index;
       this.#parts.exposed(note.index);
-      this.#parts.state.applyShared(note);
+      this.#parts.state.tables.applyShared(note);
     }
   }
 }

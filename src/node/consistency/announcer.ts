@@ -135,7 +135,7 @@ export class Announcer {
     if (this.#replica?.versions !== undefined) return this.#replica.versions();
     const { voters, outgoing, learners } = driver.report().raft.config;
     return new Map(
-      [...voters, ...outgoing, ...learners].map(id => [id, this.#machine!.versionAt(id)]),
+      [...voters, ...outgoing, ...learners].map(id => [id, this.#machine!.tables.versionAt(id)]),
     );
   }
 
@@ -170,7 +170,7 @@ export class Announcer {
     if (this.#replica?.versions !== undefined) return;
     const { id: node, version } = this.#parts;
     if (this.#driver === null || this.#driver.leader === NO_NODE) return;
-    if (this.#machine!.versionAt(node) !== version)
+    if (this.#machine!.tables.versionAt(node) !== version)
       this.#announce({ kind: 'version', node, version });
   }
 

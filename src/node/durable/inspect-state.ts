@@ -5,7 +5,7 @@ import { NO_DATA, ORIGIN } from '../../raft/types.ts';
 import { storedBook } from '../../replica/members/stored-configs.ts';
 import type { DatabaseState } from '../../replica/salvage.ts';
 import type { DurableStateMachine } from '../machine/durable-state-machine.ts';
-import { DurableMachine } from './durable-machine.ts';
+import { TypedMachine } from '../machine/typed-machine.ts';
 import { openState } from './open-state.ts';
 
 export async function inspectState(
@@ -14,8 +14,8 @@ export async function inspectState(
 ): Promise<DatabaseState> {
   try {
     const opened = await openState(user, directory);
-    const machine = new DurableMachine(user, {}, { now: () => 0, log() {} }, opened);
-    await machine.replay(opened.records!).finally(() => machine.close());
+    const machine = new TypedMachine(user, {}, { now: () => 0, log() {} }, opened);
+    await machine.backend!.replay(opened.records!).finally(() => machine.close());
     return { applied: opened.records!.last, book: storedBook(machine), damage: null };
   } catch (error) {
     if (!(error instanceof KontikiError) || error.code !== 'STORAGE_CORRUPT') throw error;

@@ -14,7 +14,7 @@ import type { NodeReplica } from '../../replica/replica.ts';
 import type { Gate } from '../calls/format-gate.ts';
 import { contentOf, internalCommandData, type Stamp } from '../machine/envelope.ts';
 import type { AnyStateMachine } from '../machine/state-machine.ts';
-import type { DurableMachine } from './durable-machine.ts';
+import type { TypedMachine } from '../machine/typed-machine.ts';
 import { includes, type SchemaCommand, type SchemaTable } from './schema.ts';
 
 const RETRY_MS = 500;
@@ -46,7 +46,7 @@ interface Waiter {
 export class Migrator implements Gate {
   /** Resolves when the node is ready, and has every migration that waits for no other node. */
   readonly ready: Promise<void>;
-  readonly #machine: DurableMachine<AnyStateMachine>;
+  readonly #machine: TypedMachine<AnyStateMachine>;
   readonly #schema: SchemaTable;
   readonly #host: MigratorHost;
   readonly #startedAt: number;
@@ -61,7 +61,7 @@ export class Migrator implements Gate {
   #failedStep = '';
   #reported: { readonly count: number; readonly failure?: string | undefined } | null = null;
 
-  constructor(machine: DurableMachine<AnyStateMachine>, schema: SchemaTable, host: MigratorHost) {
+  constructor(machine: TypedMachine<AnyStateMachine>, schema: SchemaTable, host: MigratorHost) {
     this.#machine = machine;
     this.#schema = schema;
     this.#host = host;
@@ -72,7 +72,7 @@ export class Migrator implements Gate {
     settled.catch(() => {});
     this.ready = host.replica.membership.ready.then(() => settled);
     this.ready.catch(() => {});
-    machine.onSchemaChanged = () => this.#schemaChanged();
+    machine.backend!.onSchemaChanged = () => this.#schemaChanged();
   }
 
   begin(): void {

@@ -36,7 +36,7 @@ const DELETION_BYTES = 2048;
 
 export interface Position {
   readonly last: LogId;
-  /** See TypedMachine.lastChangeIndex. */
+  /** See NodeTables.lastChangeIndex. */
   readonly lastChange: LogIndex | null;
 }
 

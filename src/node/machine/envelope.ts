@@ -19,6 +19,7 @@ import type { Fence } from '../../coordination/locks/lock-table.ts';
 import type { LogIndex, NodeId } from '../../raft/types.ts';
 import { ByteReader, ByteWriter } from '../../wire/bytes.ts';
 import type { SchemaCommand } from '../durable/schema.ts';
+import { isKnownKind } from './internal-commands.ts';
 import { readLockCommand, writeLockCommand } from './lock-command-codec.ts';
 
 /** The first byte of an envelope. No JSON text starts with it. */
@@ -73,10 +74,6 @@ type Report<Kind extends string, Content> = Content & {
   readonly version: number;
   readonly mark: LogIndex;
 };
-
-const KINDS: ReadonlySet<string> = new Set<InternalCommand['kind']>([
-  ...(['lock', 'map', 'schedule', 'version', 'mark', 'digest', 'answers', 'schema'] as const),
-]);
 
 /** The W3C Trace Context headers, in the form that OpenTelemetry's carriers use. */
 export interface TraceContext {
@@ -197,7 +194,7 @@ export function contentOf(data: Uint8Array): Content {
 
 function decodeInternalCommand(bytes: Uint8Array): InternalCommand {
   const note = jsonCodec.decode(bytes) as InternalCommand;
-  if (!KINDS.has(note.kind)) throw newerCommand(`the kind '${note.kind}'`);
+  if (!isKnownKind(note.kind)) throw newerCommand(`the kind '${note.kind}'`);
   return note;
 }
 

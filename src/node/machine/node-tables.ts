@@ -10,10 +10,11 @@ import { ScheduleTable } from '../../coordination/schedules/schedule-table.ts';
 import { STORED_SCHEDULES } from '../../coordination/schedules/stored/image.ts';
 import { formatsIn } from '../../members/address-book.ts';
 import { type Feature, supports } from '../../members/features.ts';
-import type { Entry, LogId, LogIndex, NodeId } from '../../raft/types.ts';
+import type { LogId, LogIndex, NodeId } from '../../raft/types.ts';
 import { CONFIG_DATA } from '../../replica/driver/apply/apply-batch.ts';
 import { Bookkeeping } from './bookkeeping.ts';
 import type { InternalCommand } from './envelope.ts';
+import { traitsOf } from './internal-commands.ts';
 import { KEYS, KeyTable } from './key-table.ts';
 import { type Frame, nameFrames, otherKindError } from './machine-image.ts';
 import type { MachineSettings } from './machine-settings.ts';
@@ -29,9 +30,6 @@ export interface GuestCommand extends LogId {
   readonly note: InternalCommand;
 }
 
-const GUEST_KINDS: ReadonlySet<InternalCommand['kind']> = new Set(['lock', 'schedule']);
-/** The schedule commands that bring the next checkpoint forward, because their loss would repeat or drop a run. */
-const SAVED_SOON: ReadonlySet<string> = new Set(['end', 'finish', 'upsert', 'remove']);
 /** The prefix of the bookkeeping names that store each node's state machine version. The node id follows it. */
 const VERSION_PREFIX = 'versions/';
 export const MAPS = 'maps';
@@ -41,12 +39,15 @@ const LINES_PER_TURN = 32;
 /** The named values of a snapshot: the bookkeeping and the tables. */
 export type Names = Map<string, Uint8Array>;
 
+/** NodeTables.capture(), with the version of the state. */
+export type CaptureNames = () => () => Promise<Iterable<Frame>>;
+
 export class NodeTables {
   /** Called with each lock or schedule command, and the previous value of `sharedIndex`. */
   onShared: ((note: GuestCommand, after: LogIndex) => void) | null = null;
   /** The index of the last lock or schedule command, or of a later restored snapshot. */
   sharedIndex: LogIndex = 0;
-  /** The index of the last command in SAVED_SOON. */
+  /** The index of the last command that brings the next checkpoint forward. */
   runEndedIndex: LogIndex = 0;
   /** The last command that took effect in the user's state; null after a snapshot that does not say. */
   lastChangeIndex: LogIndex | null = 0;
@@ -54,12 +55,12 @@ export class NodeTables {
   readonly locks = new LockTable();
   readonly maps = new MapTable();
   readonly schedules = new ScheduleTable();
-  protected readonly settings: MachineSettings;
-  protected names = new Bookkeeping();
-  protected keys = new KeyTable();
+  readonly #settings: MachineSettings;
+  names = new Bookkeeping();
+  keys = new KeyTable();
 
   constructor(settings: MachineSettings) {
-    this.settings = settings;
+    this.#settings = settings;
   }
 
   /** The state machine version that a node has announced; 1 if it has announced none. */
@@ -68,16 +69,8 @@ export class NodeTables {
     return announced === undefined ? 1 : Number(decoder.decode(announced));
   }
 
-  setLazily(name: string, encode: () => Uint8Array): void {
-    this.names.setLazily(name, encode);
-  }
-
-  bookkeeping(prefix: string): Iterable<[name: string, value: Uint8Array]> {
-    return this.names.entries(prefix);
-  }
-
   /** Copies the tables and the bookkeeping now. The returned function encodes the copy over several turns. */
-  protected captureTables(version: Uint8Array | null): () => Promise<Iterable<Frame>> {
+  capture(version: Uint8Array | null): () => Promise<Iterable<Frame>> {
     const tables = {
       [MAPS]: this.maps.lines(),
       [LOCKS]: this.locks.image(),
@@ -85,15 +78,15 @@ export class NodeTables {
       [KEYS]: this.keys.lines(),
     };
     this.schedules.save(this.names.encoded);
-    const names = [...this.bookkeeping('')].filter(([name]) => !Object.hasOwn(tables, name));
-    if (version !== null && this.#supports('stateVersions')) names.push([STATE_VERSION, version]);
-    if (this.lastChangeIndex !== null && this.#supports('lastChange'))
+    const names = [...this.names.entries('')].filter(([name]) => !Object.hasOwn(tables, name));
+    if (version !== null && this.supports('stateVersions')) names.push([STATE_VERSION, version]);
+    if (this.lastChangeIndex !== null && this.supports('lastChange'))
       names.push([LAST_CHANGE, jsonCodec.encode(this.lastChangeIndex)]);
     return async () => nameFrames([...(await this.#encodeTables(tables)), ...names]);
   }
 
   /** Goes by the cluster format in the applied state, which is that of the snapshot's readers too. */
-  #supports(feature: Feature): boolean {
+  supports(feature: Feature): boolean {
     const book = this.names.encoded.get(CONFIG_DATA);
     return book !== undefined && supports(formatsIn(book), feature);
   }
@@ -108,13 +101,13 @@ export class NodeTables {
     return encoded;
   }
 
-  protected pace(): Pace {
-    const { now, endOfTurn = run => run() } = this.settings;
+  pace(): Pace {
+    const { now, endOfTurn = run => run() } = this.#settings;
     return new Pace({ now, endOfTurn }, LINES_PER_TURN);
   }
 
   /** Decodes over several turns. The returned function replaces the tables and the bookkeeping at once. */
-  protected async decodeTables(all: Names): Promise<(index: LogIndex) => void> {
+  async decode(all: Names): Promise<(index: LogIndex) => void> {
     const names = new Map(all);
     const maps = await decodeMaps(names.get(MAPS), this.pace());
     const keys = await KeyTable.decode(names.get(KEYS), this.pace());
@@ -149,7 +142,7 @@ export class NodeTables {
   }
 
   applyShared(shared: GuestCommand): void {
-    this.#applyInternal(shared, shared.note);
+    this.apply(shared, shared.note);
   }
 
   #publishToGuests({ index, term }: LogId, note: InternalCommand): void {
@@ -157,23 +150,29 @@ export class NodeTables {
     this.sharedIndex = index;
   }
 
-  protected applyInternalEntry(entry: Entry, note: InternalCommand): Uint8Array {
-    return this.#applyInternal(entry, note);
-  }
-
-  #applyInternal(entry: LogId, note: InternalCommand): Uint8Array {
-    if (note.kind === 'schema') throw otherKindError('in SQLite', 'in another state machine');
-    if (GUEST_KINDS.has(note.kind)) this.#publishToGuests(entry, note);
-    if (note.kind === 'lock') return coordinationReply(this.locks.apply(entry, note.order));
-    if (note.kind === 'map') return coordinationReply(this.maps.apply(note.order, entry.index));
-    if (note.kind === 'schedule') {
-      if (SAVED_SOON.has(note.order.do)) this.runEndedIndex = entry.index;
-      return coordinationReply(applyScheduleCommand(this, entry, note.order));
+  /** Returns the reply. */
+  apply(entry: LogId, note: InternalCommand): Uint8Array {
+    const { isForGuests, checkpoint } = traitsOf(note);
+    if (isForGuests) this.#publishToGuests(entry, note);
+    if (checkpoint === 'soon') this.runEndedIndex = entry.index;
+    switch (note.kind) {
+      case 'schema':
+        throw otherKindError('in SQLite', 'in another state machine');
+      case 'lock':
+        return coordinationReply(this.locks.apply(entry, note.order));
+      case 'map':
+        return coordinationReply(this.maps.apply(note.order, entry.index));
+      case 'schedule':
+        return coordinationReply(applyScheduleCommand(this, entry, note.order));
+      case 'version':
+        this.names.encoded.set(
+          `${VERSION_PREFIX}${note.node}`,
+          encoder.encode(String(note.version)),
+        );
+        return ANNOUNCEMENT_REPLY;
+      default:
+        this.#settings.divergenceCheck?.applyAnnouncement(entry.index, note);
+        return ANNOUNCEMENT_REPLY;
     }
-    if (note.kind === 'version') {
-      this.names.encoded.set(`${VERSION_PREFIX}${note.node}`, encoder.encode(String(note.version)));
-    }
-    this.settings.divergenceCheck?.applyAnnouncement(entry.index, note);
-    return ANNOUNCEMENT_REPLY;
   }
 }

@@ -56,7 +56,7 @@ export interface Machine {
    * For a machine in another thread, or one that has paused: resolves when resume() can give the results; null when no batch is in flight. No
    * command is refused because that thread is blocked for a while.
    */
-  readonly working?: Promise<void> | null;
+  readonly working?: Promise<void> | null | undefined;
   /**
    * Follows the results of apply() or resume() in the same turn: from now on the state includes
    * everything up to `last`. The commands' changes, the names and the index reach the machine's disk

@@ -2,8 +2,8 @@
 // release adds a command, and a migration that works, one that fails, or none. Some updates are rolled back on the way.
 
 import { KontikiError } from '../../base/errors.ts';
-import type { DurableMachine } from '../../node/durable/durable-machine.ts';
 import type { SchemaTable } from '../../node/durable/schema.ts';
+import type { TypedMachine } from '../../node/machine/typed-machine.ts';
 import { membersOf } from '../../raft/quorum.ts';
 import type { LogIndex, NodeId } from '../../raft/types.ts';
 import type { Machine } from '../../replica/driver/machine.ts';
@@ -64,7 +64,7 @@ export class Rollouts {
   }
 
   opened({ id }: Member, machine: Machine): void {
-    this.#deployed.get(id)!.schema = (machine as DurableMachine<MigratingJournal>).schema;
+    this.#deployed.get(id)!.schema = (machine as TypedMachine<MigratingJournal>).backend!.schema;
   }
 
   /** The type of a command that this member's program proposes. */

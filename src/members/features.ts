@@ -51,6 +51,8 @@ const FIRST_FORMAT = {
   combinedRunCommands: 7,
   /** The binary form of lock commands, and of the messages between guests and their leader. */
   binaryCommands: 7,
+  /** Schedules: the end of a run that is recorded after its lock has expired. */
+  lateRunEnds: 8,
 } as const;
 
 export type Feature = keyof typeof FIRST_FORMAT;

@@ -151,6 +151,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
       isLeader: () => this.driver.isLeader,
       isUpgraded: () => supports(this.replica.membership.formats, 'jobRuns'),
       hasFormat6: () => supports(this.replica.membership.formats, 'extendedSchedules'),
+      canEndLate: () => supports(this.replica.membership.formats, 'lateRunEnds'),
       canCombine: () => supports(this.replica.membership.formats, 'combinedRunCommands'),
     });
     this.#monitor = new NodeMonitor({

@@ -102,3 +102,50 @@ test('a call without a time limit ends if its message is lost', async () => {
   await service.clock.advance(30_000);
   await expect(service.done(call)).rejects.toMatchObject({ code: 'TIMEOUT', outcome: 'unknown' });
 });
+
+/** Starts a job on the first node that takes four seconds. Returns the attempts that have finished. */
+async function startJob(service: JournaledService, nodes: readonly Replica[]) {
+  const attempts: number[] = [];
+  let hasBegun = false;
+  for (const { schedules } of nodes) {
+    schedules.handle('mail', async ({ attempt }) => {
+      hasBegun = true;
+      await service.pause(attempt === 1 ? 4000 : 20_000);
+      attempts.push(attempt);
+    });
+    if (!hasBegun)
+      await service.done(schedules.upsert('one', { handler: 'mail', at: service.clock.wall() }));
+    await service.clock.until(() => hasBegun);
+  }
+  return attempts;
+}
+
+test.each([
+  ['down', 12_000],
+  ['down', 45_000],
+  ['hanging', 20_000],
+] as const)(
+  'a run that finishes while the store is %s for %i ms is recorded late',
+  async (fault, ms) => {
+    const service = new JournaledService();
+    const [node] = await service.cluster(1);
+    const attempts = await startJob(service, [node]);
+    service.store.fault = fault;
+    await service.clock.advance(ms);
+    service.store.fault = null;
+    await service.clock.advance(30_000);
+    expect([attempts, await service.done(node.schedules.list())]).toEqual([[1], []]);
+  },
+);
+
+test('a late result does not end the attempt that another process has begun', async () => {
+  const { service, holder, standby } = await withStandby();
+  const attempts = await startJob(service, [standby, holder]);
+  standby.store.fault = 'down';
+  await service.clock.advance(18_000);
+  standby.store.fault = null;
+  await service.clock.advance(3000);
+  expect(await service.done(holder.schedules.list())).toHaveLength(1);
+  await service.clock.advance(20_000);
+  expect([attempts, await service.done(holder.schedules.list())]).toEqual([[1, 2], []]);
+});

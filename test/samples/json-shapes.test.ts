@@ -527,6 +527,12 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
   'command with a key': [keyedData(stampedData(bytes, { time: 1_800_000_000_000, seed: 5 }), 'k')],
   'idempotency keys': keyLines(),
   'schema command': SCHEMA_COMMANDS.map(order => internalCommandData({ kind: 'schema', order })),
+  'late end of a run': [
+    internalCommandData({
+      kind: 'schedule',
+      order: { do: 'end', name: 's', token: 2, due: 8, end: 'done', isLate: true },
+    }),
+  ],
 };
 
 function keyLines(): string[] {

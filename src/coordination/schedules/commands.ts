@@ -103,6 +103,8 @@ export interface EndCommand extends RunFence {
   readonly error?: string;
   /** Needs cluster format 5. */
   readonly report?: AttemptReport;
+  /** The run ended under its lock, which may have expired since. Valid until another attempt begins. Needs cluster format 8. */
+  readonly isLate?: true;
 }
 
 export interface AttemptReport {

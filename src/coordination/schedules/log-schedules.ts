@@ -39,7 +39,10 @@ import {
   type UpsertOptions,
 } from './stored/options.ts';
 
-interface SchedulesParts extends OrphanParts, RegistrarParts, Pick<RunParts, 'saveStart'> {
+interface SchedulesParts
+  extends OrphanParts,
+    RegistrarParts,
+    Pick<RunParts, 'saveStart' | 'canEndLate'> {
   readonly runJobs?: boolean;
   readonly drainMs?: number | undefined;
   readonly locks: Locks;
@@ -248,6 +251,7 @@ export class Schedules {
       table,
       observer,
       saveStart: this.#parts.saveStart,
+      canEndLate: this.#parts.canEndLate,
       warn,
       failed,
       isUpgraded,

@@ -33,6 +33,8 @@ export interface RunParts {
   readonly failed: (text: string) => void;
   /** Whether the commands and fields of cluster format 5 may be used. */
   isUpgraded(): boolean;
+  /** Whether the end of a run may be recorded after its lock has expired. Default: no. */
+  readonly canEndLate?: (() => boolean) | undefined;
   /** Creates the reason for aborting a run's signal, in the host's error class. */
   error(code: 'TIMEOUT' | 'ABORTED', text: string): Error;
   propose(command: ScheduleCommand, timeoutMs: number): Promise<boolean>;

@@ -230,6 +230,7 @@ export class Runner {
       if (await finish(end)) return 'release';
     } else if (await this.#propose(end, ttlMs))
       return result.outcome === 'done' || result.outcome === 'failed' ? 'continue' : 'release';
+    if (wasHeld && (await this.#endLate(end, ttlMs))) return 'release';
     // A stored schedule may have been removed and created again during the run.
     const hasExpired = claimed.stored === undefined || !wasHeld || table.wasTaken(end);
     if (table.get(name) !== undefined && hasExpired) {
@@ -238,6 +239,15 @@ export class Runner {
       );
     }
     return 'release';
+  }
+
+  /** Records a run that has finished during an outage. Like #giveBack(), this needs no lock. It ends with the drain. */
+  async #endLate(end: EndCommand, ttlMs: number): Promise<boolean> {
+    const { canEndLate, table } = this.#parts;
+    let isEnded: boolean | null = null;
+    while (isEnded === null && !this.signal.aborted && canEndLate?.() && table.runUnder(end))
+      isEnded = await this.#propose({ ...end, isLate: true }, ttlMs);
+    return isEnded === true;
   }
 
   async #observe(execution: Execution): Promise<RunResult & { readonly durationMs: number }> {

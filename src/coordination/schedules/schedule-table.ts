@@ -133,7 +133,10 @@ export class ScheduleTable {
     if (command.do === 'register') return !isStored && this.#register(command);
     if (schedule === undefined) return false;
     if (command.do === 'due' && command.term !== term) return false;
-    if (command.do === 'begin' || command.do === 'end') {
+    if (command.do === 'end' && command.isLate) {
+      if (!queue.endsCurrentAttempt(schedule, command))
+        return queue.isRecorded(schedule.history, command);
+    } else if (command.do === 'begin' || command.do === 'end') {
       if (!isHeld({ name: lockNameOf(command.name), token: command.token })) return false;
     }
     const result = this.#change(schedule, command);

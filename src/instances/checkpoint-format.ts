@@ -1,6 +1,10 @@
 // A checkpoint in memory, and what its header tells the instance's core.
 
-import type { BackupHeader } from '../node/backups/format.ts';
+import type { Clock } from '../base/clock.ts';
+import { type BackupHeader, BackupReader } from '../node/backups/format.ts';
+import { loadFrom } from '../node/backups/store-calls.ts';
+import type { TimeLimit } from '../node/backups/time-limit.ts';
+import { type CheckpointStore, checkService } from '../stores/checkpoint-options.ts';
 import { WIRE_VERSION } from '../wire/message.ts';
 import type { CheckpointInfo } from './core/io.ts';
 
@@ -11,6 +15,29 @@ export interface Checkpoint {
   readonly header: BackupHeader;
   /** Empty if the state is not needed. */
   readonly image: readonly Uint8Array[];
+}
+
+/** Reads and verifies the newest checkpoint, and ends `limit`. */
+export async function readCheckpoint(
+  { store, clock, service }: { store: CheckpointStore; clock: Clock; service: string },
+  limit: TimeLimit,
+  needsImage: (header: BackupHeader) => boolean,
+): Promise<Checkpoint | null> {
+  let reader: BackupReader | undefined;
+  try {
+    const bytes = await loadFrom(store, limit, clock);
+    if (bytes === null) return null;
+    reader = new BackupReader(bytes);
+    const header = await reader.header();
+    checkService(header.service, service);
+    const image: Uint8Array[] = [];
+    if (needsImage({ ...header, ...infoOf(header) }))
+      for await (const block of reader.image()) image.push(block.slice());
+    return { header, image };
+  } finally {
+    await reader?.close();
+    limit.end();
+  }
 }
 
 /** A backup has neither a generation nor a format version, and can serve as the first checkpoint. */

@@ -6,8 +6,8 @@ import { messageOf } from '../base/errors.ts';
 import type { Log } from '../base/log.ts';
 import { paced } from '../base/pace.ts';
 import { TOKEN_MARGIN } from '../members/token-margin.ts';
-import { type BackupHeader, BackupReader, writeBackup } from '../node/backups/format.ts';
-import { loadFrom, saveWhole } from '../node/backups/store-calls.ts';
+import { type BackupHeader, writeBackup } from '../node/backups/format.ts';
+import { saveWhole } from '../node/backups/store-calls.ts';
 import { TimeLimit } from '../node/backups/time-limit.ts';
 import type { LogIndex } from '../raft/types.ts';
 import type { CheckpointCounts } from '../replica/replica.ts';
@@ -15,10 +15,9 @@ import {
   CHECKPOINT_DEFAULTS,
   type CheckpointSettings,
   type CheckpointVersion,
-  checkService,
   type InstanceCheckpoint,
 } from '../stores/checkpoint-options.ts';
-import { type Checkpoint, infoOf, streamOf } from './checkpoint-format.ts';
+import { type Checkpoint, infoOf, readCheckpoint, streamOf } from './checkpoint-format.ts';
 import type { BootstrapPlan, SaveOutcome } from './core/io.ts';
 import type { KeptState } from './kept-state.ts';
 
@@ -100,24 +99,12 @@ export class Checkpoints {
     return this.#counts.checkpoints > 0 && this.problem === null && this.#conflicts === 0;
   }
 
-  /** Reads and verifies the newest checkpoint. */
-  async read(needsImage: (header: BackupHeader) => boolean): Promise<Checkpoint | null> {
-    const limit = this.#limit();
-    let reader: BackupReader | undefined;
-    try {
-      const bytes = await loadFrom(this.#settings.store, limit, this.#host.clock);
-      if (bytes === null) return null;
-      reader = new BackupReader(bytes);
-      const header = await reader.header();
-      checkService(header.service, this.#host.service);
-      const image: Uint8Array[] = [];
-      if (needsImage({ ...header, ...infoOf(header) }))
-        for await (const block of reader.image()) image.push(block.slice());
-      return { header, image };
-    } finally {
-      await reader?.close();
-      limit.end();
-    }
+  read(needsImage: (header: BackupHeader) => boolean): Promise<Checkpoint | null> {
+    return readCheckpoint(
+      { ...this.#host, store: this.#settings.store },
+      this.#limit(),
+      needsImage,
+    );
   }
 
   /** Saves the first state of a new cluster under its generation. Never rejects. */

@@ -2,10 +2,11 @@
 
 import { messageOf } from '../base/errors.ts';
 import type { Log } from '../base/log.ts';
+import type { BackupHeader } from '../node/backups/format.ts';
 import { withAdvice } from '../node/backups/store-calls.ts';
 import type { LogIndex } from '../raft/types.ts';
 import type { CheckpointVersion } from '../stores/checkpoint-options.ts';
-import { streamOf } from './checkpoint-format.ts';
+import { infoOf, streamOf } from './checkpoint-format.ts';
 import type { Checkpoints } from './checkpoints.ts';
 import type { BootstrapPlan, CheckpointLoaded, SaveOutcome } from './core/io.ts';
 import { PROBLEM_LENGTH_MAX } from './core/status.ts';
@@ -27,6 +28,8 @@ export interface FirstStateHost extends Omit<RestoreHost, 'discarding'> {
   readonly writesJournal: boolean;
   /** The lease says that the last cluster has left writes in the journal. */
   needsJournal(): boolean;
+  /** Describes the state of this standby, if its cluster has stopped in an orderly way. */
+  handedOver(): BackupHeader | null;
   readonly log: Log;
   alarm(text: string): void;
   /** The new cluster lacks writes of the journal, because there is no checkpoint at all. */
@@ -48,7 +51,9 @@ export class FirstState {
     const { journal, checkpoints, writesJournal, needsJournal, isStopped, alarm } = this.#host;
     const load = ++this.#loads;
     try {
-      const loaded = await loadState(journal, needsImage => checkpoints.read(needsImage), ownIndex);
+      const loaded =
+        (await this.#followedState()) ??
+        (await loadState(journal, needsImage => checkpoints.read(needsImage), ownIndex));
       const isReadable = journal?.isAvailable === true;
       if (!isReadable && needsJournal()) throw new Error(JOURNAL_UNREADABLE);
       if (load === this.#loads) this.#loaded = loaded;
@@ -62,6 +67,22 @@ export class FirstState {
       this.#problem = problem;
       return { found: null, problem };
     }
+  }
+
+  /** A standby that has applied the whole journal needs nothing from the store. The fence fails if a record is added. */
+  async #followedState(): Promise<StoredState | null> {
+    const { journal, handedOver } = this.#host;
+    if (handedOver() === null) return null;
+    const head = await journal!.head();
+    const header = handedOver();
+    if (header?.cluster !== head.cluster || header.index !== head.last) return null;
+    return {
+      checkpoint: { header, image: [] },
+      info: infoOf(header),
+      entries: [],
+      head,
+      gap: null,
+    };
   }
 
   /** Succeeds only if the store has nothing newer than what was loaded. Never rejects. */

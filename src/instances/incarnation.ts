@@ -83,10 +83,15 @@ export class Incarnation {
       wrapValidator: (keeper: Doorkeeper) => withStatus(keeper, host),
       removed: host.removed,
     };
-    return new Incarnation({ ...parts, owner }, machine, host);
+    return new Incarnation({ ...parts, owner }, machine, host, plan);
   }
 
-  private constructor(parts: ReplicaParts, state: KeptState, host: IncarnationHost) {
+  private constructor(
+    parts: ReplicaParts,
+    state: KeptState,
+    host: IncarnationHost,
+    plan: BootstrapPlan | null,
+  ) {
     const { clock, requestTimeoutMs } = parts;
     const { raft, tickMs } = parts.driver;
     this.#parts = parts;
@@ -94,6 +99,7 @@ export class Incarnation {
     this.#own = host.status();
     this.#state = state;
     this.#view = viewOf(state, {
+      isLoaded: plan?.source === 'checkpoint',
       restoring: host.restoring,
       restored: firstIndex => host.stateChanged({ kind: 'restored', firstIndex }),
     });

@@ -40,6 +40,7 @@ import {
   STATE_PARTIAL,
   STORED_RESTART_REASONS,
   splitBrainText,
+  standbyLoadingText,
   waitText,
 } from './texts.ts';
 
@@ -258,6 +259,8 @@ export class Instance implements NodeReplica {
     const { source, settings } = this.#parts;
     if (this.#store?.standby?.leader) return STANDBY_SERVED;
     if (wait === null) return null;
+    if (this.#store?.standbyKind === 'loading')
+      return standbyLoadingText(this.#store.standby!.problem);
     return source.problem ?? waitText(wait, { ...settings, address: status.address });
   }
 
@@ -318,6 +321,7 @@ export class Instance implements NodeReplica {
         return this.#parts.alarm(outdatedText(effect.address, effect.formats));
       case 'left':
         // The instance stays until it has answered the calls of standbys that it has taken.
+        this.#store?.standbyServer?.stopTaking();
         if (this.#store?.standbyServer?.isBusy) return this.#tickWithin(BUSY_POLL_MS);
         return void this.#finish(null, !effect.isRemoved || this.#core.savesForLeader);
       default:
@@ -356,7 +360,7 @@ export class Instance implements NodeReplica {
     const hasJoined =
       this.#core.status.founded !== 0 && isListed && store?.mayAcknowledge !== false;
     if (hasJoined || store?.standby?.leader) this.#settleReady.resolve();
-    this.#progress.waiting(this.#waitsFor, store?.isStandby === true);
+    this.#progress.waiting(this.#waitsFor, store?.standbyKind ?? null);
     if (isListed) this.#progress.role(membership, id);
   }
 
@@ -456,7 +460,10 @@ export class Instance implements NodeReplica {
     this.#switchIncarnation(() => this.#startIncarnation(null));
     const why = (isStored && STORED_RESTART_REASONS[reason]) || RESTART_REASONS[reason];
     events.displaced?.(`was lost because ${why}`, isStored);
-    const text = `${why}. This instance ${isStored ? 'keeps' : 'gives up'} its locks and joins a cluster again.`;
+    const locks = isStored
+      ? 'keeps those of its locks that have not expired,'
+      : 'gives up its locks';
+    const text = `${why}. This instance ${locks} and joins a cluster again.`;
     if (reason === 'refused' || reason === 'stopped') log('info', text);
     else if (isStored) log('warn', text);
     else alarm(text);

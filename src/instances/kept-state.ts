@@ -29,13 +29,18 @@ const FOUNDED = 'founded';
 const SEGMENT_BYTES = 256 * 1024;
 
 export interface StateViewHost {
+  /** The first snapshot is one of this very state, which has just come from the store. */
+  readonly isLoaded: boolean;
   /** Resolves when nothing else changes the state; null if nothing does. */
   restoring(): Promise<void> | null;
   /** Called with the cluster's first index whenever a snapshot has replaced the state. */
   restored(firstIndex: LogIndex): void;
 }
 
-export function viewOf(state: KeptState, { restoring, restored }: StateViewHost): StateView {
+export function viewOf(
+  state: KeptState,
+  { isLoaded, restoring, restored }: StateViewHost,
+): StateView {
   let restoringTo: LogId | null = null;
   const view: StateView = {
     founded: 0,
@@ -50,8 +55,10 @@ export function viewOf(state: KeptState, { restoring, restored }: StateViewHost)
     async restore(last, content) {
       const released = restoring();
       if (released !== null) await released;
-      restoringTo = last;
-      await state.restore(last, content);
+      const isPresent = isLoaded && view.founded === 0 && state.applied.index === last.index;
+      restoringTo = isPresent ? state.applied : last;
+      if (isPresent) state.restoreInPlace();
+      else await state.restore(last, content);
       const [kept] = state.bookkeeping(FOUNDED);
       view.founded = Number(new TextDecoder().decode(kept?.[1]));
       restored(view.founded);

@@ -6,6 +6,9 @@ import type { MembershipVersion } from '../members/address-book.ts';
 import type { NodeId } from '../raft/types.ts';
 import { roleText } from './texts.ts';
 
+/** `loading`: it is about to be served. `unserved`: its calls fail. */
+export type StandbyKind = 'loading' | 'served' | 'unserved';
+
 const REMIND_MS = 10_000;
 
 export class ProgressLog {
@@ -13,7 +16,7 @@ export class ProgressLog {
   readonly #log: Log;
   #remindAt: number;
   #role = '';
-  #wasStandby = false;
+  #standby: StandbyKind | null = null;
 
   constructor(clock: Clock, log: Log) {
     this.#clock = clock;
@@ -28,12 +31,13 @@ export class ProgressLog {
   }
 
   /** A standby may be one by design, so it says that only once. */
-  waiting(waitsFor: string | null, isStandby: boolean): void {
-    if (isStandby) {
-      if (!this.#wasStandby) this.#log('warn', `${waitsFor}.`);
+  waiting(waitsFor: string | null, standby: StandbyKind | null): void {
+    if (standby === 'served' || standby === 'unserved') {
+      if (standby !== this.#standby)
+        this.#log(standby === 'served' ? 'info' : 'warn', `${waitsFor}.`);
       this.#remindAt = this.#clock.now() + REMIND_MS;
     }
-    this.#wasStandby = isStandby;
+    this.#standby = standby;
     if (waitsFor !== null && this.#clock.now() < this.#remindAt) return;
     this.#remindAt = this.#clock.now() + REMIND_MS;
     if (waitsFor !== null)

@@ -21,7 +21,10 @@ import { JOURNAL_MISSING, JOURNAL_UNAVAILABLE, STORE_LOST_DATA } from './journal
 import type { KeptState } from './kept-state.ts';
 import { LeaseGate } from './lease/gate.ts';
 import { LeaseHost } from './lease/host.ts';
+import { LeaseStore } from './lease/store.ts';
 import { LEASE_EXPIRED, LEASE_UNUSED, leaseWaitText, lockWaitText } from './lease/texts.ts';
+import type { StandbyKind } from './progress-log.ts';
+import { hasSuccessor } from './standby/hand-over.ts';
 import { Mailboxes } from './standby/mailboxes.ts';
 import { StandbyServer } from './standby/server.ts';
 import { Standby } from './standby/standby.ts';
@@ -66,6 +69,8 @@ export class StoreHost {
   readonly #journalStore: JournalStore | null;
   readonly #mailboxes: Mailboxes | null = null;
   #loss: { readonly at: number; readonly text: string } | null = null;
+  /** When the replica stopped, it had standbys, and the journal had all its writes. */
+  #canHandOver = false;
   #isStopped = false;
 
   constructor(host: StoreHostParts) {
@@ -93,6 +98,8 @@ export class StoreHost {
     this.firstState = new FirstState({
       ...{ ...common, journal, writesJournal },
       needsJournal: () => this.lease?.view.needsJournal === true,
+      handedOver: () =>
+        (this.standby?.cluster === this.lease?.handedOverBy && this.standby?.header) || null,
       checkpointWasLost: text => this.#reportLoss(text),
       isStopped: () => this.#isStopped,
     });
@@ -140,6 +147,12 @@ export class StoreHost {
     const wait = core.status.promisedCluster === 0 ? core.wait : null;
     if (this.standby?.leader) return true;
     return wait?.code === 'lease' && wait.lease.reason === 'standby';
+  }
+
+  get standbyKind(): StandbyKind | null {
+    if (!this.isStandby) return null;
+    if (this.standby?.leader) return 'served';
+    return this.#canFollow && !this.lease!.view.isHeldWithoutJournal ? 'loading' : 'unserved';
   }
 
   /** Whether the instance waits for the lease of a holder that has stopped renewing it. */
@@ -216,23 +229,38 @@ export class StoreHost {
 
   /** Called when the replica stops, or the instance ends. */
   replicaStopped(): void {
+    this.#canHandOver =
+      !!this.standbyServer?.versions.length &&
+      this.journal!.fact === 'current' &&
+      this.lease!.view.needsJournal;
     this.gate?.failAll();
     this.journal?.stop();
   }
 
   /**
-   * Called once the replica has stopped. Rule 1: only the last instance releases the lease, after its final save.
+   * Called once the replica has stopped. Rule 1: only the last instance releases the lease, once the store has its state.
    * @param mayBeLast No other instance may have the state.
    */
   async close(mayBeLast: boolean): Promise<void> {
-    const { core, incarnation, machine } = this.#host;
+    const { core, incarnation, machine, clock, checkpoint, settings } = this.#host;
     const { cluster, isOnlyVoter } = incarnation();
+    const maySave = mayBeLast && core().maySaveState;
+    const isLast = maySave && isOnlyVoter && this.lease?.view.standing !== undefined;
+    const last = {
+      kind: 'last',
+      cluster,
+      token: machine.locks.tokenAt(machine.applied.index),
+    } as const;
     this.standby?.stop();
-    const isSaved =
-      mayBeLast && core().maySaveState && (await this.checkpoints.saveLast()) === 'saved';
-    const isLast = isSaved && isOnlyVoter && this.lease?.view.standing !== undefined;
-    const token = machine.locks.tokenAt(machine.applied.index);
-    await this.lease?.close(isLast ? { kind: 'last', cluster, token } : { kind: 'idle' });
+    if (isLast && this.#canHandOver) {
+      await this.lease!.close({ ...last, leavesJournal: true });
+      const leases = new LeaseStore(checkpoint.store, clock, settings.lease!.durationMs);
+      // A service that has stopped leaves a checkpoint, so that its next release replays no commands.
+      if (!(await hasSuccessor(leases, clock, cluster))) await this.checkpoints.saveLast();
+    } else {
+      const isSaved = maySave && (await this.checkpoints.saveLast()) === 'saved';
+      await this.lease?.close(isLast && isSaved ? last : { kind: 'idle' });
+    }
     await this.checkpoints.close();
     this.stop();
   }
@@ -307,7 +335,7 @@ export class StoreHost {
       isServing: () =>
         isRunning() &&
         incarnation().replica.driver.isLeader &&
-        !core().status.isLeaving &&
+        (!core().status.isLeaving || incarnation().isOnlyVoter) &&
         this.journal!.fact === 'current' &&
         this.lease!.view.standing === 'fresh',
       neededIndex: () => this.journal!.neededIndex,

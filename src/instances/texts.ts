@@ -25,7 +25,11 @@ export const STORED_RESTART_REASONS: Readonly<Partial<Record<RestartReason, stri
 };
 
 export const STANDBY_SERVED =
-  "this instance is a standby: it can't reach the holder of the lease, so its calls go through the checkpoint store and take longer. For quicker calls, instances must list each other and reach each other's peer port";
+  "this instance is a standby: another instance holds the lease, and calls go to it through the checkpoint store. For quicker calls, instances must list each other and reach each other's peer port";
+
+export function standbyLoadingText(problem: string | null): string {
+  return `this instance is a standby, and needs the state and an answer of the leader from the checkpoint store: ${problem ?? 'they have not arrived yet'}`;
+}
 
 export const STATE_LOST =
   'only guests survived the previous cluster, so the new cluster starts with an empty state machine and empty maps. ' +

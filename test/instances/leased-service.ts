@@ -96,6 +96,15 @@ export class JournaledService extends LeasedService {
     );
   }
 
+  /** A client on a machine of its own, which has only the store. */
+  storeClient(more: Options = {}): Promise<Node> {
+    const register = { places: () => [], enter: async () => {}, leave: async () => {} };
+    const instances = Object.assign(() => [], { register });
+    return this.done(
+      this.client({ instances, checkpoint: { store: this.store.connect() }, ...more }),
+    );
+  }
+
   /** Ends an instance as a failure of its machine does. */
   async silence(node: Replica): Promise<void> {
     this.silent.add(node.address);

@@ -14,6 +14,7 @@ const ROUTES: Record<string, (service: JournaledService, leader: Replica) => Pro
   follower: async (service, { list }) => (await service.cluster(1, { voters }, list))[0],
   guest: async (service, { list }) => (await service.cluster(1, ONE_VOTER, list))[0],
   client: service => service.done(service.client()),
+  'client with only a store': service => service.storeClient(),
   standby: async service => (await service.cluster(1))[0],
 };
 

@@ -1,6 +1,6 @@
 // Instances that share a store with a journal and cannot reach each other, in virtual time.
 
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { isHeld } from '../../src/coordination/locks/lock.ts';
 import type { InstanceOptions } from '../../src/instances/options.ts';
 import { JournaledService } from './leased-service.ts';
@@ -186,4 +186,37 @@ test('a holder without standbys makes few calls', async () => {
   const { calls } = holder.store;
   await service.clock.advance(60_000);
   expect(holder.store.calls - calls).toBeLessThanOrEqual(60 * 2 + 30 + 24 + 3);
+});
+
+test('an orderly handover loads no checkpoint, saves one, and logs no warning', async () => {
+  const machine = new Sum();
+  const { service, holder, standby } = await withStandby({}, { machine });
+  const restore = vi.spyOn(machine, 'restore');
+  const lock = await service.done(standby.lock('a'));
+  await service.done(holder.propose(2));
+  const [load, save] = [vi.spyOn(service.store, 'load'), vi.spyOn(service.store, 'save')];
+  await service.done(holder.close());
+  expect(await service.done(standby.propose(4))).toBe(7);
+  expect([load.mock.calls.length, save.mock.calls.length, isHeld(lock)]).toEqual([0, 1, true]);
+  expect(restore).not.toHaveBeenCalled();
+  await service.done(standby.close());
+  expect([service.warnings, service.errors]).toEqual([[], []]);
+});
+
+test('a standby that lacks the end of the journal loads it at a handover', async () => {
+  const { service, holder, standby } = await withStandby();
+  const load = standby.store.loadJournal!;
+  standby.store.loadJournal = async (after, call) =>
+    after === 'last' || after === 0 ? load(after, call) : [];
+  await service.done(holder.propose(2));
+  await service.done(holder.close());
+  await service.clock.advance(2000);
+  expect(await service.sumOn(standby)).toBe(3);
+});
+
+test('a holder that stops together with its standby leaves a checkpoint of all writes', async () => {
+  const { service, holder, standby } = await withStandby();
+  await service.done(Promise.all([holder.close(), standby.close()]));
+  service.journal.records = [];
+  expect(await service.sumOn((await service.cluster(1))[0])).toBe(1);
 });

@@ -160,6 +160,11 @@ export class ScheduleTable {
     this.#stored.load(names.get(STORED_SCHEDULES), stored =>
       this.#workers.load(decode<WorkersImage>(WORKERS), [...this.#schedules.values(), ...stored]),
     );
+    this.announceLoad();
+  }
+
+  /** Makes the listeners look at the whole table again. */
+  announceLoad(): void {
     this.#revision += 1;
     this.moved(null);
     this.onHandlersChanged();

@@ -22,12 +22,9 @@ export async function openPlanned(
 ): Promise<KontikiNode<AnyStateMachine>> {
   const { options } = plan;
   const { name, secret, tls, zone, role, runJobs = true, drainMs = DRAIN_MS } = options;
-  // A client needs the store only to find its peers, and may have neither the volume nor the package pg.
-  const store = role === 'client' && plan.peers !== 'store' ? undefined : options.store;
   const warn = (text: string): void => logTo(logger)('warn', text);
   for (const text of plan.warnings ?? []) warn(text);
-  const keepsRollback = options.finishUpgrade === false;
-  const opened = store === undefined ? null : openStore(store, name, { warn, keepsRollback });
+  const opened = storeOf(plan, warn);
   const peers = peersOf(plan, opened);
   const node = await createNode({
     ...nodeOptionsOf(options),
@@ -48,6 +45,20 @@ export async function openPlanned(
   allowReloads(node, logger);
   announce(summaryOf(plan, peers, opened));
   return node;
+}
+
+function storeOf({ options, peers }: Plan, warn: (text: string) => void): OpenedStore | null {
+  const { store, name, role, finishUpgrade } = options;
+  if (store === undefined) return null;
+  const open = () => openStore(store, name, { warn, keepsRollback: finishUpgrade === false });
+  if (role !== 'client' || peers === 'store') return open();
+  if (typeof peers === 'object' && peers.kind !== 'directory') return null;
+  try {
+    return open();
+  } catch {
+    // A client with peers may have neither the volume nor the package pg.
+    return null;
+  }
 }
 
 function allowReloads(node: KontikiNode<AnyStateMachine>, logger: Logger): void {
@@ -88,6 +99,7 @@ function summaryOf(
   const { name, role, secret, tls, runJobs } = options;
   const parts = [peers.description];
   if (tls !== undefined || secret !== undefined) parts.push(tls ? 'mutual TLS' : 'with a secret');
+  if (role === 'client' && store !== null) parts.push('or else through the store');
   if (role === 'client') return `joining ${JSON.stringify(name)} as a client: ${parts.join('; ')}`;
   if (store !== null) {
     parts.push(`state and lease in ${store.location ?? "the application's store"}`);

@@ -100,3 +100,10 @@ test("a store of the application's own does not choose the peers", () => {
   expect(() => plan(DEPLOYED, options)).toThrow('two environments');
   expect(plan({ ...DEPLOYED, KONTIKI_ONE_MACHINE: '1' }, options).peers).toBe('machine');
 });
+
+test('a variable behind a byte order mark is named in a warning or refusal, without its value', () => {
+  const variables = { '\ufeffKONTIKI_STORE': 'hunter2' };
+  const text = /^(?!.*hunter2).*KONTIKI_STORE is not set.*byte order mark/;
+  expect(plan(variables).warnings).toEqual([expect.stringMatching(text)]);
+  expect(() => plan({ ...variables, NODE_ENV: 'production' })).toThrow(text);
+});

@@ -1,6 +1,7 @@
 // Decides the set-up of joinCluster() from its options and the platform, without I/O.
 
 import { invalid } from '../../base/check-options.ts';
+import { KontikiError } from '../../base/errors.ts';
 import { hostedPlatform } from '../../instances/system-instance-checks.ts';
 import { identityOf } from '../../stores/store-identity.ts';
 import { hostOf, isLoopback } from '../../transport/address.ts';
@@ -40,7 +41,7 @@ export function planJoin(given: AnyJoinOptions, platform: Platform): Plan {
   const { variables, exists = () => false } = platform;
   const { options, warnings } = withVariables(given, variables, exists);
   if (options.isolated === true) return isolatedPlan(options);
-  const peers = peersOf(options, platform);
+  const peers = withWarnings(warnings, () => peersOf(options, platform));
   if (options.role === 'client') return { options, peers, warnings };
   const serverless = serverlessText(variables);
   const stop = options.drainMs === undefined ? (shortStopOf(variables) ?? undefined) : undefined;
@@ -51,6 +52,16 @@ export function planJoin(given: AnyJoinOptions, platform: Platform): Plan {
     stop,
     caution: throttlingText(variables) ?? undefined,
   };
+}
+
+/** A variable that was misread may be the cause of a refusal. */
+function withWarnings<T>(warnings: readonly string[], decide: () => T): T {
+  try {
+    return decide();
+  } catch (error) {
+    if (warnings.length === 0 || !(error instanceof KontikiError)) throw error;
+    throw invalid(`${warnings.join(' ')} The set-up is refused: ${error.text}`);
+  }
 }
 
 function peersOf(options: AnyJoinOptions, platform: Platform): Plan['peers'] {

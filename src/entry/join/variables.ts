@@ -18,7 +18,7 @@ export function withVariables(
   variables: Variables,
   exists: (path: string) => boolean,
 ): WithVariables {
-  const warnings: string[] = [];
+  const warnings = byteOrderMarkWarnings(variables);
   /** `isLiteral` says whether 0.5 could use the value with its quotes and comment. */
   const text = (name: string, isLiteral = (_: string): boolean => false): string | undefined => {
     const literal = variables[name]?.trim() ?? '';
@@ -48,6 +48,15 @@ export function withVariables(
     isolated: given.isolated ?? flag('KONTIKI_ISOLATED'),
   };
   return { options, warnings };
+}
+
+/** `node --env-file` keeps a file's byte order mark in the name of its first variable. */
+function byteOrderMarkWarnings(variables: Variables): string[] {
+  return Object.keys(variables).flatMap(key => {
+    const name = /^\ufeff(?:export )?(\w+)$/.exec(key)?.[1];
+    if (name === undefined || variables[name] !== undefined) return [];
+    return `${name} is not set, because its .env file begins with a byte order mark. Save the file as UTF-8 without BOM.`;
+  });
 }
 
 function secretOf(secret: string | undefined, file: string | undefined): AnyJoinOptions['secret'] {

@@ -1,7 +1,6 @@
 // Executes the calls of clients on a member. A guest checks the lease itself. A client does not know the lease, so its
 // calls pass this member's gate.
 
-import { KontikiError } from '../../base/errors.ts';
 import type { NodeId } from '../../raft/types.ts';
 import type { ProposalSink } from '../../replica/driver/driver-types.ts';
 import type { GuestServer } from '../guests/guest-server.ts';
@@ -10,6 +9,7 @@ import { type Caller, perform } from '../guests/requests.ts';
 import type { KeptState } from '../kept-state.ts';
 import type { LeaseGate } from '../lease/gate.ts';
 import { MapReader } from './map-reader.ts';
+import { mapTooLargeError } from './texts.ts';
 
 export interface ClientLease {
   readonly gate: LeaseGate | null;
@@ -27,9 +27,6 @@ interface ClientServerParts {
   readonly lease: ClientLease | null;
   readonly replies: Pick<GuestServer, 'answer' | 'refuse'>;
 }
-
-const MAP_TOO_LARGE =
-  'the map is larger than 32 MiB, which is too large to be sent to a client. Read single keys, or use a member.';
 
 export class ClientServer {
   readonly #parts: ClientServerParts;
@@ -50,8 +47,7 @@ export class ClientServer {
     const sink: ProposalSink = {
       applied: (result, index, term) => {
         const entries = query && this.#maps.read(query);
-        if (entries === null)
-          return sink.failed(new KontikiError('TOO_LARGE', 'not-applied', MAP_TOO_LARGE));
+        if (entries === null) return sink.failed(mapTooLargeError());
         const lockTerms = lease?.lockTerms;
         replies.answer(
           client,

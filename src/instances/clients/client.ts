@@ -20,6 +20,7 @@ import { callerOf } from '../guests/requests.ts';
 import { membershipFacade } from '../membership-facade.ts';
 import { type ClientParts, Connection } from './connection.ts';
 
+const THROUGH_STORE = "this client's calls go through the checkpoint store";
 const NO_LOG = {
   role: 'follower',
   votedFor: NO_NODE,
@@ -81,7 +82,7 @@ export class Client implements NodeReplica {
       () => this.#connection,
       ready,
       () => null,
-      () => firstFormat('clients'),
+      () => this.#connection.storeRoute?.formats ?? firstFormat('clients'),
     );
     this.driver = this.#createDriver();
     this.guest = { read: this.#caller.read, fetchState: () => false, pastIndex: () => 0 };
@@ -109,10 +110,14 @@ export class Client implements NodeReplica {
       pendingReads: pending.reads,
       links: transport.links(),
       waitsFor: this.#end === null ? problem : null,
+      ...(this.#connection.storeRoute?.leader &&
+        this.#end === null && { isStandby: true, waitsFor: THROUGH_STORE }),
     };
   }
 
   versions(): ReadonlyMap<NodeId, number> | null {
+    // The leader checks the commands that come through the store.
+    if (this.#connection.storeRoute !== null) return new Map();
     const all = [...membersAndGuests(this.#connection.membership)];
     if (all.length === 0) return null;
     return new Map(all.map(([id, { instance }]) => [id, instance?.version ?? 1]));

@@ -3,6 +3,8 @@
 //
 //   searching --a listed instance has a leader--> linked to the voters --the leader's tables--> served
 //       ^------------------- the leader is silent; if another cluster is found, locks are revoked ---'
+//
+// If a leader answers through the store before any instance does, the client keeps that route instead (store-route.ts).
 
 import type { Clock, Timer } from '../../base/clock.ts';
 import { endedError, KontikiError } from '../../base/errors.ts';
@@ -13,6 +15,7 @@ import { isVersionedCommand } from '../../node/machine/envelope.ts';
 import { NO_NODE, type NodeId, type Term } from '../../raft/types.ts';
 import { internalError } from '../../replica/driver/errors.ts';
 import type { ReplicaEvents } from '../../replica/replica.ts';
+import type { CheckpointSettings } from '../../stores/checkpoint-options.ts';
 import type { GuardedTransport } from '../../transport/transport.ts';
 import { promisedVoterSet, votersOf } from '../core/status.ts';
 import type { Discovery } from '../discovery.ts';
@@ -24,6 +27,7 @@ import type { KeptState } from '../kept-state.ts';
 import { CLIENTS_MAX } from './client-links.ts';
 import { ClusterSearch } from './cluster-search.ts';
 import { LockPermit } from './lock-permit.ts';
+import { StoreRoute } from './store-route.ts';
 import { tablesTooLargeError } from './texts.ts';
 import { VoterLinks } from './voter-links.ts';
 
@@ -39,6 +43,8 @@ export interface ClientParts {
   readonly entryBytesMax: number;
   /** A leader that is silent for this long no longer counts as the leader. */
   readonly silentMs: number;
+  /** Set if calls may go through the store. */
+  readonly checkpoint?: CheckpointSettings | undefined;
   readonly log: Log;
 }
 
@@ -60,6 +66,8 @@ export class Connection {
   /** Both are replaced with the cluster. */
   #guest!: Guest;
   #permit!: LockPermit;
+  /** Null without a store, and once an instance has served the client. */
+  #store: StoreRoute | null = null;
   #timer: Timer | null = null;
   /** Counted in ticks, so that a script that blocks its event loop gets no warning for that time. */
   #untilWarningMs = WARN_MS.first;
@@ -84,7 +92,13 @@ export class Connection {
     this.#use(0);
   }
 
+  /** Null unless the calls go through the store. */
+  get storeRoute(): StoreRoute | null {
+    return this.#store?.isUsed ? this.#store : null;
+  }
+
   get leader(): NodeId {
+    if (this.storeRoute !== null && this.#end === null) return this.storeRoute.leader;
     const { leader } = this.#guest;
     return this.#end === null && this.#links.isUp(leader) ? leader : NO_NODE;
   }
@@ -103,7 +117,7 @@ export class Connection {
   }
 
   get cluster(): number {
-    return this.membership.cluster;
+    return (this.storeRoute ?? this.membership).cluster;
   }
 
   get membership(): MembershipVersion {
@@ -119,14 +133,14 @@ export class Connection {
     if (this.leader !== NO_NODE) return null;
     if (this.#links.isClusterFull)
       return `the cluster already has ${CLIENTS_MAX} clients, which is the limit. Close some of them`;
-    return `this client reaches no working cluster: ${this.#search.problem}`;
+    return `this client reaches no working cluster: ${this.#store?.problem ?? this.#search.problem}`;
   }
 
   async start(): Promise<void> {
     await this.#links.start({
       received: (from, message, data) => {
         try {
-          if (this.#end === null) this.#received(from, message, data);
+          if (this.#end === null && this.storeRoute === null) this.#received(from, message, data);
         } catch (error) {
           this.#owner.failed(internalError(error));
         }
@@ -137,12 +151,22 @@ export class Connection {
         this.#steer();
       },
     });
+    const { checkpoint } = this.#parts;
+    const failed = (text: string) =>
+      this.#owner.failed(new KontikiError('MACHINE_FAILED', 'not-applied', text));
+    if (checkpoint !== undefined)
+      this.#store = new StoreRoute({
+        ...this.#parts,
+        checkpoint,
+        failed,
+        changed: () => this.#advance(),
+      });
     this.#tick();
   }
 
   send({ sink, ...call }: PendingCall): void {
     if (this.#end !== null) return sink.failed(endedError(this.#end.error, 'not-applied'));
-    this.#calls.take({
+    (this.storeRoute ?? this.#calls).take({
       ...call,
       sink: {
         applied: (result, index, term) => sink.applied(result, index, term),
@@ -152,7 +176,7 @@ export class Connection {
   }
 
   lockDelay(ttlMs: number): LockDelay | null {
-    return this.#permit.delay(ttlMs);
+    return this.storeRoute ? this.storeRoute.lockDelay() : this.#permit.delay(ttlMs);
   }
 
   close(error: KontikiError | null): Promise<void> {
@@ -162,6 +186,7 @@ export class Connection {
     this.#parts.source.stop();
     this.#parts.events.stopped(error);
     this.#calls.stop();
+    this.#store?.stop();
     return this.#links.close();
   }
 
@@ -174,6 +199,7 @@ export class Connection {
   #tick(): void {
     const { clock, log } = this.#parts;
     this.#timer = clock.after(TICK_MS, () => this.#tick());
+    this.#store?.tick();
     this.#steer();
     this.#untilWarningMs = this.leader === NO_NODE ? this.#untilWarningMs - TICK_MS : WARN_MS.first;
     if (this.#untilWarningMs > 0) return;
@@ -184,6 +210,7 @@ export class Connection {
   /** Chooses the cluster, and the voters to link to. */
   #steer(): void {
     if (this.#end !== null) return;
+    if (this.storeRoute !== null) return this.#advance();
     if (this.leader === NO_NODE) this.#search.run();
     else this.#search.stop();
     const found = this.#search.best(this.#links.cluster);
@@ -248,8 +275,22 @@ export class Connection {
 
   #advance(): void {
     if (this.#end !== null) return;
+    this.#chooseRoute();
     this.#reportLeader();
     this.#calls.advance();
+  }
+
+  #chooseRoute(): void {
+    const store = this.#store;
+    if (store === null || store.isUsed) return;
+    if (this.leader !== NO_NODE) {
+      this.#store = null;
+      store.stop();
+    } else if (store.leader !== NO_NODE) {
+      this.#search.stop();
+      store.use();
+      this.#calls.handOver(call => store.take(call));
+    }
   }
 
   #reportLeader(): void {

@@ -8,6 +8,7 @@ import type { KontikiNode } from '../../node/node.ts';
 import { createNodeOn, type Surroundings } from '../../node/open-node.ts';
 import { startError } from '../../replica/driver/errors.ts';
 import { driverSettings, ELECTION_MS, REQUEST_TIMEOUT_MS } from '../../replica/settings.ts';
+import { hasJournal } from '../../stores/checkpoint-options.ts';
 import { clientAddress } from '../../transport/address.ts';
 import { Discovery } from '../discovery.ts';
 import { HEARTBEATS_PER_ELECTION } from '../open-instance.ts';
@@ -28,9 +29,14 @@ export async function openClient<M extends AnyStateMachine>(
     const timing = { heartbeatMs: electionMs / HEARTBEATS_PER_ELECTION, ...options };
     const { entryBytesMax } = driverSettings(timing, { id, voters: [], random }).raft;
     const request = { clusterId: 1, nodeId: id, address: clientAddress(id), log };
+    const source = new Discovery(options.instances, clock, log);
+    const store = options.checkpoint?.store;
+    // A directory lists only the instances of this machine, and the service may run elsewhere.
+    const mayUseStore =
+      source.register && store?.loadLease && store.sendMessage && hasJournal(store);
     const parts = {
-      ...{ id, service, clock, log, entryBytesMax },
-      source: new Discovery(options.instances, clock, log),
+      ...{ id, service, clock, log, entryBytesMax, source },
+      checkpoint: mayUseStore ? options.checkpoint : undefined,
       transport: new PeerPort(options.transport).create(request),
       requestTimeoutMs: options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS,
       silentMs: 2 * Math.max(electionMs, ELECTION_MS),

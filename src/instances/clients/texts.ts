@@ -12,6 +12,12 @@ export function tablesTooLargeError(): KontikiError {
   return new KontikiError('TOO_LARGE', 'not-applied', text);
 }
 
+export function mapTooLargeError(): KontikiError {
+  const text =
+    'the map is larger than 32 MiB, which is too large to be sent to a client. Read single keys, or use a member.';
+  return new KontikiError('TOO_LARGE', 'not-applied', text);
+}
+
 /** The likely reason why an instance that answers does not serve a client. */
 export function instanceProblem(status: InstanceStatus, formats: number): string {
   const { founded, leaseWait, checkpointProblem, lease = 'fresh' } = status;

@@ -103,6 +103,14 @@ export class GuestCalls {
     for (const call of [...this.#all]) if (call.isSent || isBound(call)) this.#giveUp(call);
   }
 
+  /** Moves the unsent calls to another route, in order. */
+  handOver(send: (call: PendingCall) => void): void {
+    for (const call of this.#unsent) {
+      this.#forget(call);
+      send({ ...call, timeoutMs: this.#all.leftMs(call) });
+    }
+  }
+
   stop(): void {
     this.#hasStopped = true;
     this.#poll?.cancel();
@@ -137,10 +145,7 @@ export class GuestCalls {
       });
       return;
     }
-    for (const call of this.#unsent) {
-      this.#forget(call);
-      perform(driver, { ...call, timeoutMs: this.#all.leftMs(call) });
-    }
+    this.handOver(call => perform(driver, call));
   }
 
   #send(call: Call, leader: NodeId): void {

@@ -8,6 +8,7 @@ import type { NodeId } from '../../raft/types.ts';
 import type { CheckpointStore } from '../../stores/checkpoint-options.ts';
 import type { LeaseCore } from './core.ts';
 import type { LeaseEffect, LeaseInput, LeaseMessage, LeaseRole } from './io.ts';
+import { isJournaled } from './record.ts';
 import { LeaseStore } from './store.ts';
 import { leaseError, leaseWaitText, lockWaitError, outageText, takeoverText } from './texts.ts';
 import type { LeaseView } from './view.ts';
@@ -34,6 +35,8 @@ const LOCK_RETRY_MS = 20;
 const RELEASE_MS_MAX = 5000;
 
 export class LeaseHost {
+  /** The cluster that was last seen to release the lease with its state in the journal; otherwise 0. */
+  handedOverBy = 0;
   readonly #parts: LeaseHostParts;
   readonly #store: LeaseStore;
   #next: { readonly at: number; readonly timer: Timer } | null = null;
@@ -80,6 +83,9 @@ export class LeaseHost {
     if (this.#isStopped) return;
     const core = this.sync();
     core.step(input);
+    const record = input.kind === 'loaded' && input.record !== 'damaged' ? input.record : null;
+    if (record !== null && record.state !== 'bootstrapping')
+      this.handedOverBy = record.state === 'free' && isJournaled(record) ? record.cluster : 0;
     if (input.kind !== 'tick') core.step({ kind: 'tick' });
     for (const effect of core.ready()) this.#perform(effect);
     this.#tickWithin(core.tickWithinMs);

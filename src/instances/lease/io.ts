@@ -119,8 +119,13 @@ export type LeaseRole =
   | Observer
   | Candidate
   | Member
-  /** The only voter of the cluster has stopped its replica and saved the state. */
-  | { readonly kind: 'last'; readonly cluster: number; readonly token: number };
+  /** The only voter of the cluster has stopped its replica and saved the state, or leaves it in the journal. */
+  | {
+      readonly kind: 'last';
+      readonly cluster: number;
+      readonly token: number;
+      readonly leavesJournal?: boolean;
+    };
 
 /** Sent as JSON between the instances of one cluster: the field names must not change. */
 export type LeaseMessage =

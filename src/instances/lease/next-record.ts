@@ -51,8 +51,8 @@ export function nextRecord(
     }
     case 'last': {
       if (!isOwn) return null;
-      // The writes and the locks that are still held are in the last checkpoint.
-      const journal = record.journal === undefined ? undefined : 0;
+      // The writes and the locks that are still held are in the last checkpoint, or else in the journal.
+      const journal = record.journal === undefined || role.leavesJournal ? record.journal : 0;
       return { ...renewed(state, settings, record, role.token), state: 'free', journal };
     }
     case 'candidate':

@@ -6,7 +6,7 @@ import type { CheckpointStore } from '../../stores/checkpoint-options.ts';
 import { PROBLEM_LENGTH_MAX } from '../core/status.ts';
 import { StoreCalls } from '../store-calls.ts';
 import type { LeaseEffect, LeaseInput } from './io.ts';
-import { decodeLease, encodeLease } from './record.ts';
+import { decodeLease, encodeLease, type LeaseRecord } from './record.ts';
 
 type StoreCall = LeaseEffect & { readonly kind: 'load' | 'save' };
 
@@ -26,6 +26,12 @@ export class LeaseStore {
     } catch (error) {
       return { kind: 'failed', problem: messageOf(error).slice(0, PROBLEM_LENGTH_MAX) };
     }
+  }
+
+  /** Null if there is no intact record, or the store fails. */
+  async read(): Promise<LeaseRecord | null> {
+    const result = await this.perform({ kind: 'load' });
+    return result.kind === 'loaded' && result.record !== 'damaged' ? result.record : null;
   }
 
   stop(): void {

@@ -2,7 +2,10 @@
 
 import type { Clock } from '../../base/clock.ts';
 import { KontikiError, messageOf } from '../../base/errors.ts';
+import { formatsIn } from '../../members/address-book.ts';
+import type { BackupHeader } from '../../node/backups/format.ts';
 import type { Entry, LogIndex } from '../../raft/types.ts';
+import { CONFIG_DATA } from '../../replica/driver/apply/apply-batch.ts';
 import { HalfAppliedError, machineError } from '../../replica/driver/errors.ts';
 import type { RecordHeader } from '../journal/record.ts';
 import { entriesOf, replay } from '../journal/replay.ts';
@@ -46,6 +49,7 @@ export class Follower {
   readonly #poller: Poller;
   /** The last record that the state includes; null if the state has to be loaded. */
   #sequence: number | null = null;
+  #header: BackupHeader | null = null;
   #checkedAt = 0;
   #changedAt = Number.NEGATIVE_INFINITY;
   #loadedAt = Number.NEGATIVE_INFINITY;
@@ -57,6 +61,17 @@ export class Follower {
     this.#host = host;
     this.#poller = new Poller(host.clock, () => this.#poll());
     this.#poller.within(0);
+  }
+
+  /** The header that a checkpoint of the present state would have; null while that state is being loaded or changed. */
+  get header(): BackupHeader | null {
+    const { machine } = this.#host;
+    const loaded = this.#header;
+    if (loaded === null || !this.#sequence || !machine.isSettled) return null;
+    const { index } = machine.applied;
+    const [config] = machine.bookkeeping(CONFIG_DATA);
+    const formats = Math.max(loaded.formats ?? 0, config ? formatsIn(config[1]) : 0);
+    return { ...loaded, index, token: machine.locks.tokenAt(index), formats };
   }
 
   hurry(): void {
@@ -123,6 +138,7 @@ export class Follower {
       });
       if (how.isReplaced || this.cluster === 0) this.pastIndex = machine.applied.index;
       this.cluster = cluster;
+      this.#header = checkpoint.header;
       this.#sequence = head.sequence;
       loaded(info!.formats, how);
     });

@@ -9,6 +9,9 @@ import type { Request } from '../guests/requests.ts';
 /** Whichever instance leads takes these, so a call outlasts a takeover. */
 export const CALLS_MAILBOX = 'calls';
 
+/** The version that a client sends. It applies no commands, so it must hold none back. */
+export const CLIENT_VERSION = Number.MAX_SAFE_INTEGER;
+
 export function answersMailbox(standby: NodeId): string {
   return `answers-${standby}`;
 }

@@ -11,6 +11,7 @@ import {
   answersMailbox,
   CALLS_MAILBOX,
   type CallsHeader,
+  CLIENT_VERSION,
   type Message,
   type StandbyAnswer,
 } from './messages.ts';
@@ -21,7 +22,7 @@ export interface StandbyServerHost {
   readonly mailboxes: Mailboxes;
   /** Checks the lease for each call. */
   readonly caller: Caller;
-  /** Whether this instance leads a cluster with a journal, and stays. */
+  /** Whether this instance leads a cluster with a journal, and is not handing over to another voter. */
   isServing(): boolean;
   /** The index up to which a standby must apply the journal to have the leader's present state. */
   neededIndex(): LogIndex;
@@ -69,9 +70,11 @@ export class StandbyServer {
     this.#sending = new Poller(host.clock, () => this.#send());
   }
 
-  /** The `commandVersion` of each standby. */
+  /** The `commandVersion` of each standby, without clients. */
   get versions(): [NodeId, number][] {
-    return [...this.#standbys].map(([id, { version }]) => [id, version]);
+    return [...this.#standbys]
+      .filter(([, { version }]) => version !== CLIENT_VERSION)
+      .map(([id, { version }]) => [id, version]);
   }
 
   /** Whether a call was taken that has not been answered, and the store takes answers. */
@@ -93,6 +96,11 @@ export class StandbyServer {
   /** Looks for calls now, if there are standbys. */
   poll(): void {
     if (this.#since !== null && this.#standbys.size > 0) this.#taking.now();
+  }
+
+  /** Later calls stay in the store, for the next leader. */
+  stopTaking(): void {
+    this.#taking.stop();
   }
 
   stop(): void {

@@ -57,6 +57,10 @@ export class Standby {
     return this.#follower?.cluster ?? 0;
   }
 
+  get header(): Follower['header'] {
+    return this.#follower?.header ?? null;
+  }
+
   get pastIndex(): LogIndex | undefined {
     return this.#follower?.pastIndex;
   }

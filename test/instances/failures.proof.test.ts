@@ -275,6 +275,47 @@ describe.runIf(hasPrograms)('with a store', OPTIONS, () => {
   });
 
   test.runIf(hasHistory())(
+    'a rolling update from 0.6 with standbys, its rollback, and the final update',
+    async () => {
+      await using service = await Service.on('PgBouncer');
+      const older = await buildReleased('949c39d', 'node/index');
+      const start = async (options: object, library?: string) =>
+        working(await service.start(options, library));
+      const replicas = [await start({}, older), await start({}, older)];
+      const rollOut = async (options: object, library?: string) => {
+        for (const old of replicas.splice(0)) {
+          replicas.push(await start(options, library));
+          await old.end('SIGTERM');
+          await replicas.at(-1)!.msUntil('locked', Date.now());
+        }
+        expect(await service.lostWrites(replicas[0]!)).toEqual([]);
+        service.print(`a rollout: ${service.all('failed').length} orders have failed so far`);
+      };
+      await rollOut({ finishUpgrade: false });
+      await rollOut({}, older);
+      await rollOut({});
+    },
+  );
+
+  test('an idle service makes few round trips', async () => {
+    await using service = await Service.on('PostgreSQL');
+    const replicas: ServiceReplica[] = [];
+    for (const [what, perDayMax] of [
+      ['one replica', 0.33e6],
+      ['with a standby', 0.95e6],
+    ] as const) {
+      replicas.push(await service.start({ runJobs: false }));
+      await replicas.at(-1)!.msUntil('ready');
+      await pause(8000);
+      const counts = await Promise.all(replicas.map(one => one.call<number>('roundTrips', 30_000)));
+      const perDay = (counts.reduce((a, b) => a + b) / 30_000) * DAY_MS;
+      service.print(`idle, ${what}: ${(perDay / 1e6).toFixed(2)} million round trips a day`);
+      expect(perDay).toBeLessThan(perDayMax);
+    }
+    expect(service.all('log')).toEqual([]);
+  });
+
+  test.runIf(hasHistory())(
     'an upgrade from 0.5, a crash, and a rollback that comes too late',
     async () => {
       await using service = await Service.on('a directory');

@@ -1,6 +1,8 @@
 // One replica of a service, for `replicas.ts`. It runs a job each second, and reports its events to the parent process.
 
 import { randomUUID } from 'node:crypto';
+import { createRequire } from 'node:module';
+import { mock } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 
@@ -48,6 +50,14 @@ const calls = {
   voters: () => node.instances.filter(({ votes }) => votes).length,
   checkpoints: () => node.metrics().checkpoints,
   format: () => node.clusterFormat,
+  /** The messages to PostgreSQL in the next `ms`. */
+  async roundTrips(ms) {
+    const { prototype } = createRequire(`${process.cwd()}/`)('pg').Client;
+    const query = mock.method(prototype, 'query').mock;
+    await pause(ms);
+    query.restore();
+    return query.callCount();
+  },
   async remindMany(count) {
     for (let done = 0; done < count; done += 100)
       await Promise.all(Array.from({ length: 100 }, () => remind(`reminder/${randomUUID()}`)));

@@ -124,6 +124,8 @@ function disturbStore(platform: Platform, chance: Prng): void {
     'flaky',
     'down',
     'unwritable',
+    'restarting',
+    'forbidden',
     'holder',
     'some',
   ] as const);

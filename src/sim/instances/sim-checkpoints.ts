@@ -9,12 +9,16 @@ import {
   isNewer,
   type StoredLease,
 } from '../../stores/checkpoint-options.ts';
+import { notPerformed } from '../../stores/not-performed.ts';
 import type { Prng } from '../time/prng.ts';
 import type { Process } from '../time/process.ts';
 import type { World } from '../time/world.ts';
 import { MemoryJournal } from './memory-journal.ts';
 
-/** A `flaky` store performs every call, and reports many of them as failed. */
+/**
+ * A `flaky` store performs every call, and reports many of them as failed. A `restarting` one refuses new calls, and says
+ * that it has not performed them. So does a `forbidden` one, which also claims that it can't keep a journal.
+ */
 export const CHECKPOINT_FAULTS = [
   'slow',
   'flaky',
@@ -22,6 +26,8 @@ export const CHECKPOINT_FAULTS = [
   'unreadable',
   'damaged',
   'down',
+  'restarting',
+  'forbidden',
 ] as const;
 
 type CheckpointFault = (typeof CHECKPOINT_FAULTS)[number];
@@ -39,6 +45,8 @@ const FLAKY_SHARE = 0.3;
 
 export class SimCheckpoints {
   fault: CheckpointFault | null = null;
+  /** Added to each call. */
+  latencyMs = 0;
   /** Null for a store without the methods of the journal. */
   journal: MemoryJournal | null = null;
   newest: Stored | null = null;
@@ -77,6 +85,7 @@ export class SimCheckpoints {
   heal(): void {
     if (this.wasFaulty(0)) this.#healedAt = this.#world.nowMs;
     this.fault = null;
+    this.latencyMs = 0;
     this.unreachableBy.clear();
   }
 
@@ -138,7 +147,10 @@ export class SimCheckpoints {
       return this.#later(process, () => operate(this.journal!));
     };
     return {
-      loadJournal: after => call('unreadable', journal => journal.load(after)),
+      loadJournal: after =>
+        this.fault === 'forbidden'
+          ? Promise.resolve(null)
+          : call('unreadable', journal => journal.load(after)),
       appendJournal: record => call('unwritable', journal => journal.append(record)),
       pruneJournal: before => call('unwritable', journal => journal.prune(before)),
       hasCheckpoint: () => call('unreadable', () => this.newest !== null),
@@ -153,6 +165,8 @@ export class SimCheckpoints {
 
   /** The operation takes effect at some time before its answer arrives, but an error may arrive before that. */
   #later<T>(process: Process, operate: () => T): Promise<T> {
+    if (this.fault === 'restarting' || this.fault === 'forbidden')
+      return Promise.reject(notPerformed(new Error(`the store is ${this.fault}`)));
     if (this.#isUnreachableBy(process)) {
       const hangs = this.#chance.chance(0.5);
       return hangs ? new Promise(() => {}) : Promise.reject(new Error('the store is unreachable'));
@@ -161,7 +175,7 @@ export class SimCheckpoints {
       1,
       this.fault === 'slow' ? DELAY_MS_MAX.slow : this.#delayMsMax,
     );
-    const us = Math.ceil(ms * 1000);
+    const us = Math.ceil((ms + this.latencyMs) * 1000);
     const thereUs = this.#chance.between(1, us);
     return new Promise((resolve, reject) => {
       const fail = () =>

@@ -12,26 +12,14 @@ import { Prng } from '../time/prng.ts';
 import { World } from '../time/world.ts';
 import type { FaultClass, Plan, SimResult, SimulateOptions } from '../types.ts';
 import { CALL_EVERY_MS, JOB, longestGap, ServiceCalls } from './service-calls.ts';
+import { crashAll, type Fault, type Outcome, SERVICE_OUTAGE_MS } from './service-fault.ts';
+import { disturbStandbys, disturbStore } from './store-faults.ts';
 
-export const SERVICE_OUTAGE_MS = { evidentCrash: 5000, silence: 15_000, storeDown: 3000 } as const;
 /** A store call takes up to this long. */
 const STORE_MS_MAX = 5;
 /** Until the next run is due, another instance takes it over, and the lock of the dead one has expired. */
 const JOB_MS = 1000 + 1000 + JOB.ttlMs + 1000;
 const AFTERWARDS_MS = 4000;
-
-interface Outcome {
-  readonly what: string;
-  readonly boundMs: number;
-  /** The instances that must serve again, each within the bound from its start or the fault. */
-  readonly pods: readonly Pod[];
-  readonly keepsLocks?: boolean;
-  readonly failsNoCall?: boolean;
-  /** If set, the outage is measured from this time instead of the fault. */
-  readonly fromMs?: number;
-}
-
-type Fault = (platform: Platform, chance: Prng) => Promise<Outcome>;
 
 const FAULTS: Partial<Record<FaultClass, Fault>> = {
   vanish: crashOne,
@@ -40,7 +28,8 @@ const FAULTS: Partial<Record<FaultClass, Fault>> = {
   rollOut: crashLoop,
   scale: stopOne,
   checkpointFault: disturbStore,
-  isolatedReplicas: endHolder,
+  isolatedReplicas: (platform, chance) =>
+    chance.pick([endHolder, disturbStandbys])(platform, chance),
 };
 
 export async function runSingleServiceFault(
@@ -167,17 +156,6 @@ async function crashOne(platform: Platform, chance: Prng): Promise<Outcome> {
   return { what: 'one crashed', boundMs: SERVICE_OUTAGE_MS.evidentCrash, pods, keepsLocks: true };
 }
 
-/** All pods are deleted by force, and their successors have other addresses. */
-async function crashAll(platform: Platform): Promise<Outcome> {
-  const { pods } = platform;
-  for (const pod of pods) pod.kill();
-  return {
-    what: 'all vanished',
-    boundMs: SERVICE_OUTAGE_MS.silence,
-    pods: platform.start(pods.length),
-  };
-}
-
 /** Its machine freezes, or is cut off from the others and perhaps from the store. It stays listed. */
 async function silenceOne(platform: Platform, chance: Prng): Promise<Outcome> {
   const [victim, ...others] = chance.shuffle(platform.pods);
@@ -214,27 +192,6 @@ async function stopOne(platform: Platform, chance: Prng): Promise<Outcome> {
   if (others.length === 0) await platform.until('the exit', () => platform.isEmpty);
   const pods = others.length > 0 ? others : platform.start();
   return { what: 'one stopped', boundMs: SERVICE_OUTAGE_MS.storeDown, pods, keepsLocks: true };
-}
-
-async function disturbStore(platform: Platform, chance: Prng): Promise<Outcome> {
-  const { checkpoints, world } = platform.parts;
-  const { pods } = platform;
-  const boundMs = SERVICE_OUTAGE_MS.storeDown;
-  if (chance.chance(0.25)) {
-    const losesAll = chance.chance(0.5);
-    if (losesAll) checkpoints!.empty();
-    else checkpoints!.newest = null;
-    await platform.pass(2 * boundMs);
-    const loss = losesAll ? 'the store was emptied' : 'the checkpoint was deleted';
-    return { ...(await crashAll(platform)), what: `${loss} before all vanished` };
-  }
-  checkpoints!.fault = chance.pick(['down', 'down', 'flaky', 'unwritable'] as const);
-  await platform.pass(chance.pick([500, 3000, 15_000]));
-  checkpoints!.heal();
-  const outcome = { what: 'the store was down', boundMs, pods };
-  return pods.length > 1
-    ? { ...outcome, keepsLocks: true, failsNoCall: true }
-    : { ...outcome, fromMs: world.nowMs };
 }
 
 /** No instance reaches another, and the one with the lease ends. */

@@ -6,6 +6,7 @@ import { bug } from './instance-mutants.ts';
 const JOURNAL = 'test/instances/journal.long.test.ts';
 const MODEL = ['test/instances/journal-model.long.test.ts', 'of 2 instances'] as const;
 const STANDBY = 'test/instances/standby.long.test.ts';
+const FAILING = 'test/instances/failing-store.long.test.ts';
 const WRITER = 'instances/journal/writer';
 const RULES = 'instances/journal/rules';
 const KEEP_ALIVES = 'instances/journal/keep-alives';
@@ -134,6 +135,30 @@ export const JOURNAL_MUTANTS: readonly DirectedMutant[] = [
     'a standby reads a state that lacks an acknowledged write',
     ['instances/standby/calls', 'this.#host.hasApplied(answer.needs)', 'true'],
     [STANDBY, 'every call works'],
+  ),
+  bug(
+    'refusal-ends-the-journal',
+    'one refused read turns the journal off',
+    ['instances/journal/store', 'throw new Error(JOURNAL_WITHDRAWN)', ''],
+    [FAILING, 'refused for two seconds'],
+  ),
+  bug(
+    'slow-store-is-down',
+    'J4: a quorum acknowledges ahead of a store that works',
+    [WRITER, '!this.#isStoreDown', 'false'],
+    [FAILING, 'appends take 2400'],
+  ),
+  bug(
+    'standby-sends-a-write-again',
+    'a write is applied twice because its message was stored and reported as failed',
+    ['instances/standby/calls', 'wasNotPerformed(error)', 'true'],
+    [FAILING, 'message was stored'],
+  ),
+  bug(
+    'handover-from-an-old-state',
+    'a standby takes over without the end of the journal',
+    ['instances/first-state', 'header.index !== head.last', 'false'],
+    [STANDBY, 'lacks the end'],
   ),
   bug(
     'blind-instance-takes-over',

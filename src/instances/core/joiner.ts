@@ -313,6 +313,9 @@ export class Joiner {
     if (promises > Math.max(stage.promises, 1)) this.#stalledMs = 0;
     stage.promises = Math.max(stage.promises, promises);
     if (draft.participants.every(hasPromised)) return this.#plan(draft, facts);
+    // A voter that has begun another incarnation will never promise.
+    if (draft.voters.some(voter => !self.isSelf(voter) && self.peers.isSuperseded(voter)))
+      return this.#cancel();
     if (this.#stalledMs < self.attemptTimeoutMs) return;
     self.timeouts += 1;
     this.#cancel();

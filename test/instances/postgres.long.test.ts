@@ -15,7 +15,7 @@ import { requirement } from '../support/requirements.ts';
 import { INITDB, PGBOUNCER, type Pool, PostgresServer } from './postgres-server.ts';
 
 const PAGE = 'docs/guide/stores.md';
-const [CREATE, RESTORE] = samplesOf(PAGE, 'sql').map(({ text }) => text);
+const [CREATE, RESTORE, CLEAR] = samplesOf(PAGE, 'sql').map(({ text }) => text);
 const LEASE = { revision: 1, value: '{}' };
 const DATA = Buffer.from('the data of a job');
 const OVER_ANY = {
@@ -293,13 +293,15 @@ describe.runIf(requirement('postgresql', INITDB !== undefined))(
       expect([await store.loadLease(), await store.load()]).toEqual([LEASE, null]);
     });
 
-    test('ten states are kept aside, and the SQL of the manual restores the last', async () => {
+    test('ten states are kept aside, and the SQL of the manual restores the last or clears all', async () => {
       const { admin, store } = await setUp();
       await store.save(sampleCheckpoint(2, 50), OVER_ANY);
       for (let index = 1; index <= 12; index++) await store.saveAside(sampleCheckpoint(1, index));
       expect((await admin.query('SELECT 1 FROM kontiki_aside')).rows).toHaveLength(10);
       await admin.query(RESTORE!);
       expect(await verifyBackup((await store.load())!)).toMatchObject({ index: 12 });
+      await admin.query(CLEAR!);
+      expect(await store.load()).toBeNull();
     });
 
     test('KONTIKI_STORE takes a URL once pg is installed, and its password is not logged', async () => {

@@ -25,7 +25,7 @@ export const LEASE_MUTANTS: readonly DirectedMutant[] = [
   bug(
     'any-voter-releases',
     'lease, rule 1: an instance that is cut off frees the lease of a working cluster',
-    ['instances/store-host', 'isSaved && isOnlyVoter', 'isSaved'],
+    ['instances/store-host', 'maySave && isOnlyVoter', 'maySave'],
     [LEASE, 'stops while cut off'],
   ),
   bug(

@@ -48,8 +48,8 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'src/instances/standby/calls.ts',
-        find: 'outcome => standbyError(outcome, `the store fails',
-        replace: "() => standbyError('not-applied', `the store fails",
+        find: 'outcome => standbyError(outcome, why)',
+        replace: "() => standbyError('not-applied', why)",
       },
     ],
   },

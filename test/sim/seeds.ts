@@ -650,4 +650,10 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     ],
     plan: { singleFault: true, classes: ['slowDisk'] },
   },
+  {
+    bug: 'B270',
+    seed: 798759449,
+    why: 'a bootstrap waited for the promise of a voter that had restarted',
+    plan: NAMED_PLANS['single-service']!('core'),
+  },
 ];

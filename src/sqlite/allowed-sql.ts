@@ -38,9 +38,17 @@ export function denialOf([action, first, second, schema]: Action): string | null
   return names.includes('dbstat') ? `dbstat: ${DIFFERS}` : null;
 }
 
+export function keywordsIn(sql: string): string {
+  return sql.replace(NO_KEYWORDS, ' ');
+}
+
+export function quoted(name: string): string {
+  return `"${name.replaceAll('"', '""')}"`;
+}
+
 /** Like denialOf(), for the clauses that the authorizer does not see. */
 export function deniedClauseIn(sql: string): string | null {
-  const words = sql.replace(NO_KEYWORDS, ' ');
+  const words = keywordsIn(sql);
   if (/\b(OR\s+|CONFLICT\s+|RAISE\s*\(\s*)ROLLBACK\b/i.test(words))
     return `ROLLBACK: use ABORT, because ${OWN_TRANSACTION}`;
   if (/\bINITIALLY\s+DEFERRED\b/i.test(words))

@@ -10,7 +10,12 @@ import {
   SQLITE_ERROR,
   sqlite,
 } from './native.ts';
-import { UserStatement } from './user-statement.ts';
+import {
+  guardSequences,
+  isFromSequenceGuard,
+  RowIdError,
+  UserStatement,
+} from './user-statement.ts';
 
 const STATEMENTS_MAX = 500;
 /** A table whose rows would change if the given one is dropped. */
@@ -41,6 +46,7 @@ export class Connection {
       if (code === constants['SQLITE_ANALYZE'] && table === RECORDS_TABLE)
         return constants['SQLITE_IGNORE']!;
       if (code === constants['SQLITE_DROP_TABLE']) statement.dropped = table;
+      if (code === constants['SQLITE_CREATE_TABLE']) statement.createsTable = true;
       if (code === constants['SQLITE_INSERT'] || code === constants['SQLITE_UPDATE'])
         statement.writes(table!, column);
       const denial = denialOf(action);
@@ -89,10 +95,12 @@ export class Connection {
 
   #run<T>(statement: UserStatement, run: (statement: NativeStatement) => T): T {
     try {
-      return this.#asUser(statement, () => run(statement.native));
+      const result = this.#asUser(statement, () => run(statement.native));
+      if (statement.createsTable && this.native.isTransaction) guardSequences(this.native);
+      return result;
     } catch (error) {
       if (resultCodeOf(error) === SQLITE_ERROR) statement.forgetCheck();
-      throw error;
+      throw isFromSequenceGuard(error) ? new RowIdError() : error;
     } finally {
       // Also after an error, because OR FAIL keeps the earlier rows.
       if (this.native.isTransaction) statement.checkRowIds(this.native);

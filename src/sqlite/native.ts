@@ -94,9 +94,12 @@ export const SQLITE_ERROR = 1;
 /** A full-text index that does not match its content table. That is a mistake in the user's SQL, and no damage. */
 const CORRUPT_VIRTUAL_TABLE = 267;
 
+/** A statement that writes to an R*Tree while it reads it. No other connection is involved. */
+const LOCKED_VIRTUAL_TABLE = 518;
+
 /** SQLite's primary result code; null for any other error. */
 export function resultCodeOf(error: unknown): number | null {
   const { errcode } = (error ?? {}) as { readonly errcode?: unknown };
-  if (errcode === CORRUPT_VIRTUAL_TABLE) return SQLITE_ERROR;
+  if (errcode === CORRUPT_VIRTUAL_TABLE || errcode === LOCKED_VIRTUAL_TABLE) return SQLITE_ERROR;
   return typeof errcode === 'number' ? errcode & 0xff : null;
 }

@@ -1,5 +1,6 @@
 // A durable state machine made of migrations and one function for each command.
 
+import { types } from 'node:util';
 import { checkNames, invalid, wrongValue } from '../base/check-options.ts';
 import { KontikiError, messageOf } from '../base/errors.ts';
 import { HAS_SCHEMA, type MachineSchema, typeOf } from '../node/durable/schema.ts';
@@ -11,7 +12,7 @@ import {
 } from '../node/machine/command-context.ts';
 import { DurableStateMachine, type RecordChanges } from '../node/machine/durable-state-machine.ts';
 import { type CommandsOf, checkFunctions, type ReturnOf } from '../node/machine/object-machine.ts';
-import { RefusedError, show } from '../node/machine/reply.ts';
+import { isPromise, RefusedError, show } from '../node/machine/reply.ts';
 import type { Versioned } from '../node/machine/state-machine.ts';
 import type { Database } from './database.ts';
 import { resultCodeOf, SQLITE_ERROR, sqlite } from './native.ts';
@@ -135,7 +136,9 @@ class Machine extends DurableStateMachine<{ readonly type: string }, unknown> {
       throw new KontikiError('VERSION_AHEAD', 'unknown', text);
     }
     const own = contextOf(context, database.schemaVersion);
-    return database.command(own, () => handler(database.writable, command as never, own));
+    return database.command(own, () =>
+      synchronous(handler(database.writable, command as never, own)),
+    );
   }
 
   commit(records: RecordChanges): void {
@@ -182,7 +185,7 @@ class Machine extends DurableStateMachine<{ readonly type: string }, unknown> {
     const own = contextOf(context, database.schemaVersion);
     try {
       database.tryOut(own, () =>
-        this.#handlerOf(command)?.(database.writable, command as never, own),
+        synchronous(this.#handlerOf(command)?.(database.writable, command as never, own)),
       );
       return false;
     } catch (error) {
@@ -207,6 +210,16 @@ class Machine extends DurableStateMachine<{ readonly type: string }, unknown> {
 }
 
 const ANY_CONTEXT: StampedContext = { index: 1, term: 1, stamp: { time: 0, seed: 0 } };
+
+/** Never calls then() of an ORM's query, which would run it. */
+function synchronous(result: unknown): unknown {
+  if (!isPromise(result)) return result;
+  // An unhandled rejection would end the process.
+  if (types.isPromise(result)) result.catch(() => {});
+  throw new TypeError(
+    'the command returned a promise or a query that has not run, but must be synchronous. End the query with run(), get() or all()',
+  );
+}
 
 function contextOf(context: StampedContext, schemaVersion: number): SqliteContext {
   return Object.assign(commandContext(context), { schemaVersion });

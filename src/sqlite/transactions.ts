@@ -20,7 +20,7 @@ import {
   DELETE_RECORD,
   PUT_RECORD,
 } from './storage.ts';
-import { RowIdError } from './user-statement.ts';
+import { guardSequences, RowIdError } from './user-statement.ts';
 
 /** Gives last_insert_rowid() and changes() the same value on all nodes, whatever their connections did before. */
 const RESET_COUNTERS = `REPLACE INTO temp.${RECORDS_TABLE}_reset (rowid) VALUES (0)`;
@@ -159,6 +159,7 @@ export class Transactions {
       throw new KontikiError('STORAGE_MISMATCH', 'not-applied', text);
     }
     writer.native.exec(SET_UP);
+    guardSequences(writer.native);
     replaceFunctions(writer.native, () => this.#context);
     this.schemaVersion = Number(writer.own('PRAGMA user_version').get()!['user_version']);
   }

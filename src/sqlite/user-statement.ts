@@ -1,6 +1,7 @@
 // A prepared statement of the user, with the check of the row ids that it writes. After the largest row id, SQLite picks
 // ids at random, so that nodes would differ. With AUTOINCREMENT it reports a full disk instead, which would stop them all.
 
+import { keywordsIn, quoted } from './allowed-sql.ts';
 import type { NativeDatabase, NativeStatement } from './native.ts';
 
 /** Leaves room for the rows that one statement can add after it. */
@@ -11,9 +12,41 @@ const HAS_ROW_IDS = `SELECT 1 FROM pragma_table_list(?) WHERE schema = 'main' AN
 const IS_PLAIN_COLUMN = `SELECT 1 FROM pragma_table_info(?1)
   WHERE name = ?2 AND NOT pk AND name <> 'ROWID' AND ?1 <> 'sqlite_sequence'`;
 
+const ROW_ID_MAX = '9223372036854775807';
+const ROW_ID_TEXT = 'an INTEGER PRIMARY KEY must be below 9,223,000,000,000,000,000.';
+const UNGUARDED_TABLES = `SELECT name, sql FROM sqlite_schema WHERE type = 'table' AND sql LIKE '%AUTOINCREMENT%'
+  AND name NOT IN (SELECT tbl_name FROM sqlite_temp_schema WHERE type = 'trigger')`;
+
+let triggers = 0;
+
+/**
+ * Gives each table with AUTOINCREMENT a temporary trigger, which refuses a row before SQLite runs out of ids. A check after
+ * the statement would be too late, because that error ends the whole transaction.
+ */
+export function guardSequences(db: NativeDatabase): void {
+  for (const { name, sql } of db.prepare(UNGUARDED_TABLES).all() as {
+    name: string;
+    sql: string;
+  }[]) {
+    if (!/\bAUTOINCREMENT\b/i.test(keywordsIn(sql)) || !db.prepare(HAS_ROW_IDS).get(name)) continue;
+    // An upsert could exhaust a sequence in 0.6. The id is -1 while SQLite has yet to choose it.
+    const exhausted = `SELECT 1 FROM sqlite_sequence WHERE name = '${name.replaceAll("'", "''")}' AND seq = ${ROW_ID_MAX}`;
+    const orExhausted = db.prepare(exhausted).get()
+      ? `OR (NEW._rowid_ = -1 AND EXISTS (${exhausted}))`
+      : '';
+    db.exec(`CREATE TEMP TRIGGER "row id limit ${++triggers}" BEFORE INSERT ON main.${quoted(name)}
+      WHEN NEW._rowid_ >= ${ROW_ID_LIMIT} ${orExhausted} BEGIN SELECT RAISE(ABORT, '${ROW_ID_TEXT}'); END`);
+  }
+}
+
+/** A trigger can raise nothing but a text. */
+export function isFromSequenceGuard(error: unknown): boolean {
+  return (error as Error | null)?.message === ROW_ID_TEXT;
+}
+
 export class RowIdError extends Error {
   constructor() {
-    super('an INTEGER PRIMARY KEY must be below 9,223,000,000,000,000,000.');
+    super(ROW_ID_TEXT);
   }
 }
 
@@ -21,6 +54,7 @@ export class UserStatement {
   native!: NativeStatement;
   /** The table that it would drop. */
   dropped: string | null = null;
+  createsTable = false;
   /** The tables and columns that it has been compiled to write, also through triggers and foreign keys. */
   readonly #written = new Map<string, Set<string | null>>();
   /** Null if it can't set a row id, and undefined until that is known. */
@@ -60,5 +94,5 @@ function checkOf(db: NativeDatabase, tables: readonly string[]): string {
 
 function largestIdIn(table: string): string {
   const id = table === 'sqlite_sequence' ? 'CAST(seq AS INTEGER)' : '_rowid_';
-  return `(SELECT max(${id}) FROM main."${table.replaceAll('"', '""')}")`;
+  return `(SELECT max(${id}) FROM main.${quoted(table)})`;
 }

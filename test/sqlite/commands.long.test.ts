@@ -29,6 +29,9 @@ const anySql = () =>
         db.prepare(sql).all(...values),
       run: (db, { sql }: { sql: string }) => db.prepare(sql).run(),
       exec: (db, { sql }: { sql: string }) => db.exec(sql),
+      // biome-ignore lint/suspicious/noThenProperty: the query of an ORM has it.
+      lazy: db => ({ before: db.exec('INSERT INTO t (v) VALUES (1)'), then: expect.unreachable }),
+      promise: db => Promise.reject(db.exec('INSERT INTO t (v) VALUES (1)')),
       crash(db) {
         leaked = db;
         db.exec('INSERT INTO t (v) VALUES (1)');
@@ -59,6 +62,29 @@ describe.skipIf(!HAS_SQLITE)('sqliteMachine()', { timeout: 120_000 }, () => {
     expect((await everywhere('SELECT count(*) AS n FROM t')).flat()).toEqual(
       Array(3).fill({ n: 3 }),
     );
+  });
+
+  test.each(['lazy', 'promise'] as const)('a %s result is refused and rolled back', async type => {
+    const { cluster, everywhere } = await start();
+    await expect(cluster.propose({ type })).rejects.toThrow('must be synchronous');
+    expect(await everywhere('SELECT * FROM t')).toEqual([[], [], []]);
+  });
+
+  test.each([
+    `INSERT INTO tags VALUES ('9223372036854775807', 'red') ON CONFLICT DO NOTHING`,
+    `INSERT OR IGNORE INTO tags VALUES (9223372036854775807, 'a'), (NULL, 'b')`,
+    'UPDATE slots SET ends = (SELECT ends FROM slots WHERE id = 2) WHERE id = 1',
+  ])('%s is refused, and the nodes go on', async sql => {
+    const { exec, everywhere } = await start();
+    await exec(`CREATE TABLE draft (id INTEGER PRIMARY KEY AUTOINCREMENT, name UNIQUE, unused);
+      ALTER TABLE draft RENAME TO tags; ALTER TABLE tags DROP unused; INSERT INTO tags (name) VALUES ('red');
+      CREATE VIRTUAL TABLE slots USING rtree(id, begins, ends); INSERT INTO slots VALUES (1, 1, 2), (2, 3, 4)`);
+    await expect(exec(sql)).rejects.toMatchObject({ code: 'REFUSED' });
+    await exec(`INSERT INTO tags (name) VALUES ('blue'); ALTER TABLE tags RENAME id TO number`);
+    expect((await everywhere('SELECT max(number) AS n FROM tags')).flat()).toEqual(
+      Array(3).fill({ n: 2 }),
+    );
+    await exec('DROP TABLE tags');
   });
 
   test('a cached SELECT * has the columns of the present schema', async () => {

@@ -28,7 +28,7 @@ const INTEGRATION = [
   'src/{cli/locks/keep-alive,check/revisions/revision,frameworks/frameworks}.test.ts',
   'test/etcd/{lease,lock,bad-input,range-stream}.test.ts',
   'test/{codecs,testing,conformance/certificates,health/service}.test.ts',
-  'test/scenarios/{backups,divergence,persistence}.test.ts',
+  'test/scenarios/{backups,deploys,divergence,persistence}.test.ts',
 ];
 const LONG = ['src/**/*.long.test.ts', 'test/**/*.long.test.ts'];
 /** Their load would starve the processes of other tests, so they get the machine for themselves. */

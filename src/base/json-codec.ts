@@ -11,6 +11,8 @@ import { packedUtf8Of, textOfUtf8, utf8Of } from './utf8.ts';
 
 /** Deep enough for data, and far below the stack limit of any node that decodes it. */
 const DEPTH_MAX = 500;
+/** A state needs room for the deepest command, wherever it stores it. */
+export const STATE_DEPTH_MAX = 2 * DEPTH_MAX;
 /** A multiple of 3, so that the parts can be joined. */
 const BASE64_BYTES_AT_ONCE = 6144;
 const NO_BYTES = new Uint8Array(0);
@@ -44,6 +46,30 @@ export const jsonCodec: Codec<unknown> = {
   },
 };
 
+/** As jsonCodec, for a state: whatever a caller could send in a command can also be saved. */
+export const stateCodec: Codec<unknown> = {
+  encode(value) {
+    if (value === undefined) return NO_BYTES;
+    return utf8Of(JSON.stringify(toJson(value, new EncodeState(Number.POSITIVE_INFINITY, true))));
+  },
+  decode: jsonCodec.decode,
+};
+
+/**
+ * `users[name] = user` replaces the prototype if the name is `__proto__`. Returns a plain copy of such an object, with that
+ * value as its own property, and any other object as it is.
+ */
+export function withAssignedPrototype(value: object): object {
+  const prototype = Object.getPrototypeOf(value) as Fields | null;
+  if (prototype === Object.prototype || prototype === null || isPlain(value)) return value;
+  const isClass =
+    Object.hasOwn(prototype, 'constructor') && typeof prototype['constructor'] === 'function';
+  const isIterator = typeof prototype['next'] === 'function';
+  return isClass || isIterator
+    ? value
+    : Object.fromEntries([...Object.entries(value), ['__proto__', prototype]]);
+}
+
 /** What jsonCodec.encode() returns, as text. For `bytesMax`, see packedJsonOf(). */
 export function jsonTextOf(value: unknown, bytesMax = Number.POSITIVE_INFINITY): string {
   if (value === undefined) return '';
@@ -70,9 +96,11 @@ class EncodeState {
   readonly within: object[] = [];
   /** A lower bound of the size of the JSON so far. */
   bytes = 0;
+  readonly isState: boolean;
   readonly #bytesMax: number;
 
-  constructor(bytesMax: number) {
+  constructor(bytesMax: number, isState = false) {
+    this.isState = isState;
     this.#bytesMax = bytesMax;
   }
 
@@ -118,8 +146,7 @@ function toJson(value: unknown, walk: EncodeState): unknown {
 
 function objectToJson(value: object, walk: EncodeState): unknown {
   if (walk.within.includes(value)) throw unsupportedValue(value, walk.within, 'a part of itself');
-  if (walk.within.length === DEPTH_MAX)
-    throw new TypeError(`it is nested more than ${DEPTH_MAX} deep`);
+  if (walk.within.length === (walk.isState ? STATE_DEPTH_MAX : DEPTH_MAX)) throw tooDeep(walk);
   walk.within.push(value);
   let json: unknown;
   if (Array.isArray(value)) json = listToJson(value, walk);
@@ -166,6 +193,8 @@ function fieldsToJson(fields: Fields, walk: EncodeState): Fields {
 }
 
 function kindToJson(value: object, walk: EncodeState): Fields {
+  const assigned = walk.isState ? withAssignedPrototype(value) : value;
+  if (assigned !== value) return fieldsToJson(assigned as Fields, walk);
   switch (kindOf(value)) {
     case 'Map':
       return { $map: pairsToJson(value as Map<unknown, unknown>, walk) };
@@ -318,6 +347,16 @@ function unsupportedValue(value: unknown, within: readonly object[], what: strin
   const text = place === '' ? `it is ${what}` : `${place} is ${what}`;
   const next = 'Use plain data, Map, Set, Date, BigInt and Uint8Array, or a codec of your own';
   return new TypeError(`${text}, which can't be kept. ${next}`);
+}
+
+function tooDeep({ isState, within }: EncodeState): TypeError {
+  const place = isState
+    ? within
+        .slice(1, 4)
+        .map((step, i) => stepTo(within[i]!, step))
+        .join('')
+    : 'it';
+  return new TypeError(`${place} is nested more than ${within.length} deep`);
 }
 
 function stepTo(parent: object, child: unknown): string {

@@ -379,6 +379,50 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     advice:
       'If the change is intended, finish the deployment. Otherwise compare the states of the nodes, and test both versions with checkUpgrade().',
   },
+  STATE_DIFFERS: {
+    only: 'library',
+    severity: 'critical',
+    impact: 'impaired',
+    meaning:
+      "The node's state or results differ from those of other nodes, so answers may be wrong.",
+    advice:
+      'Run the same deterministic program on all nodes. Then call node.repair({ keep: ID }) with a node whose state is right. With joinCluster(), restart the other replicas instead.',
+  },
+  MACHINE_STALLED: {
+    only: 'library',
+    severity: 'critical',
+    impact: 'degraded',
+    meaning:
+      "The node's program can't apply a command. It serves no calls, but keeps voting while the quorum needs it.",
+    advice:
+      'Deploy a program that can apply the command, such as the previous release. If the command waits for a migration, finishing the deployment helps too.',
+  },
+  REPLAY_DIFFERS: {
+    only: 'library',
+    severity: 'warning',
+    impact: 'degraded',
+    meaning:
+      'At its start the node replayed old commands with other results than their callers got.',
+    advice:
+      'Check the data, and use node.repair() if another node still has the right state. To accept this state, restart the node. Await close() before each deploy, so that new code replays nothing.',
+  },
+  STATE_UNSAVABLE: {
+    only: 'library',
+    severity: 'critical',
+    impact: 'degraded',
+    meaning:
+      "The node can't save its state. Nothing is lost, because the log or journal keeps every command.",
+    advice:
+      "Correct what the detail names. For a value that can't be encoded, deploy a release whose command stores plain data there.",
+  },
+  KEYS_FORGOTTEN: {
+    only: 'library',
+    severity: 'warning',
+    meaning:
+      'The table of idempotency keys is full, and has dropped keys early within the last hour. A later retry is applied again.',
+    advice:
+      'Use keys only for commands that need them, and return smaller results. Or keep the keys in your own state.',
+  },
   MIGRATION_PENDING: {
     only: 'library',
     severity: 'warning',

@@ -53,6 +53,10 @@ const FIRST_FORMAT = {
   binaryCommands: 7,
   /** Schedules: the end of a run that is recorded after its lock has expired. */
   lateRunEnds: 8,
+  /** The commands and the table that compare and repair states, and voters that stall instead of stopping. */
+  stateComparison: 8,
+  /** The snapshot of close() with the recent changes, and the fields of an objectMachine()'s initial state. */
+  closingSnapshots: 8,
 } as const;
 
 export type Feature = keyof typeof FIRST_FORMAT;

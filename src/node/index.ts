@@ -88,6 +88,7 @@ export type {
 export type { ChangesOptions } from './calls/change-feed.ts';
 export type { Change } from './calls/changes.ts';
 export type { SessionClient, SessionOptions } from './calls/session-client.ts';
+export type { RepairOptions } from './consistency/repair-state.ts';
 export { DevCluster, type DevClusterOptions, devCluster } from './dev-cluster.ts';
 export type { CommandContext } from './machine/command-context.ts';
 export { DurableStateMachine } from './machine/durable-state-machine.ts';

@@ -30,6 +30,7 @@ import { SessionClient, type SessionOptions } from './calls/session-client.ts';
 import { statelessError } from './calls/stateless-error.ts';
 import { encodeCommand, type TypedDriver } from './calls/typed-driver.ts';
 import { versionGate } from './calls/version-gate.ts';
+import type { RepairOptions } from './consistency/repair-state.ts';
 import { needsStamps } from './machine/command-context.ts';
 import {
   commandData,
@@ -223,6 +224,7 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
     if (this.#runtime.replica.client) throw statelessError();
     if (this.#runtime.replica.guest?.fetchState())
       throw guestError(this.#runtime.replica.membership.waitsFor);
+    this.#runtime.consistency.checkServes();
     return query(this.#runtime.machine.user);
   }
 
@@ -232,6 +234,15 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
    */
   backup(options: BackupCallOptions = {}): Promise<Backup> {
     return this.#runtime.backup(options);
+  }
+
+  /**
+   * Ends a difference between the nodes' states while the cluster serves. Every node but `keep` saves its own state as a
+   * backup in its data directory, and fetches that of `keep`. Resolves when all connected nodes have it; the others follow when
+   * they return. `timeoutMs` defaults to ten minutes. It and `signal` end only the wait.
+   */
+  repair(options: RepairOptions): Promise<void> {
+    return this.#runtime.consistency.repair(options);
   }
 
   /** Opens a client session, whose commands are applied exactly once however often they are retried. */
@@ -270,7 +281,11 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
     return metricsOf(
       this.report(),
       this.#runtime.meter,
-      this.#runtime.locks.counts,
+      {
+        ...this.#runtime.locks.counts,
+        keysForgotten: this.#runtime.forgottenKeys.count,
+        statePassSeconds: this.#runtime.consistency.comparer.passSeconds,
+      },
       this.#runtime.timedBackups?.counts,
     );
   }
@@ -349,7 +364,7 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
   /**
    * Shuts the node down gracefully. It first waits for scheduled runs in progress, as long as their `drainMs` allows,
    * and keeps working meanwhile. Then pending calls fail with STOPPED. A leader transfers leadership, so that the others
-   * need not wait for an election timeout. Resolves when all resources are closed.
+   * need not wait for an election timeout. The node saves a snapshot, so that the next start replays no command. Resolves when all resources are closed.
    */
   close(): Promise<void> {
     return this.#runtime.close();

@@ -40,7 +40,7 @@ import type { AnyStateMachine, Codecs } from './machine/state-machine.ts';
 import { KontikiNode } from './node.ts';
 import { type Channel, NO_CHANNEL } from './observed/meter.ts';
 import { processStatusOf } from './observed/process-status.ts';
-import type { NodeParts } from './parts.ts';
+import type { NodeParts, SideFiles } from './parts.ts';
 import { adaptToTransport } from './plain-transport.ts';
 
 export interface OpenOptions<M extends AnyStateMachine> extends Settings {
@@ -143,6 +143,8 @@ export interface Surroundings {
   readonly observeMachine?: (machine: Machine) => void;
   /** @internal Lets the simulator make a durable machine's images more often. */
   readonly recordLimits?: RecordLimits;
+  /** @internal */
+  readonly sideFiles?: (storage: StorageKind) => SideFiles | undefined;
   /** Enables the development checks of the state machine. */
   readonly devChecks?: DevChecksParts;
   readonly createCalendar: CreateCalendar;
@@ -197,7 +199,8 @@ export async function openNode<M extends AnyStateMachine>(
     node = await closingOnError(parts.store, () =>
       createNodeOn({ ...options, durableState }, surroundings, (machine, events) => {
         surroundings.observeMachine?.(machine);
-        return new Replica(parts, machine, events);
+        // In development, a failure should end the test at once.
+        return new Replica({ ...parts, stalls: !surroundings.devChecks }, machine, events);
       }),
     );
   } catch (error) {
@@ -336,8 +339,9 @@ function logOrWarn(
 
 /** @param createReplica Creates the replica that runs the state machine. */
 export function createNodeOn<M extends AnyStateMachine>(
-  options: Omit<OpenOptions<M>, 'peers' | 'storage'> & Pick<NodeParts<M>, 'durableState'>,
-  { clock, random, devChecks, createCalendar, warn, channel, hostName }: Surroundings,
+  options: Omit<OpenOptions<M>, 'peers' | 'storage'> &
+    Pick<NodeParts<M>, 'durableState'> & { readonly storage?: StorageKind },
+  { clock, random, devChecks, createCalendar, warn, channel, hostName, sideFiles }: Surroundings,
   createReplica: NodeParts<M>['createReplica'],
   advancesClock = true,
 ): KontikiNode<M> {
@@ -348,6 +352,7 @@ export function createNodeOn<M extends AnyStateMachine>(
   const user = {
     machine,
     durableState: options.durableState,
+    sideFiles: options.storage && sideFiles?.(options.storage),
     codecs,
     skipCommands,
     devChecks,

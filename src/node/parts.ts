@@ -3,12 +3,20 @@ import type { CreateCalendar } from '../coordination/schedules/calendar.ts';
 import type { LogIndex, NodeId } from '../raft/types.ts';
 import type { DriverEvents } from '../replica/driver/driver-types.ts';
 import type { NodeReplica, ReplicaEvents } from '../replica/replica.ts';
-import type { BackupSettings } from './backups/options.ts';
+import type { Backup, BackupSettings } from './backups/options.ts';
 import type { OpenedState } from './durable/open-state.ts';
+import type { ProgressFile } from './machine/apply-progress.ts';
 import type { DevChecksParts } from './machine/dev-checks.ts';
 import type { AnyStateMachine, Codecs } from './machine/state-machine.ts';
 import type { TypedMachine } from './machine/typed-machine.ts';
 import type { Channel } from './observed/meter.ts';
+
+/** The files of a node besides its log and its state. */
+export interface SideFiles {
+  readonly progress?: ProgressFile;
+  /** Durably saves a state that is about to be replaced, and resolves to the path. */
+  setAside(capture: () => Promise<Backup>): Promise<string>;
+}
 
 export interface NodeParts<M extends AnyStateMachine> {
   readonly id: NodeId;
@@ -16,6 +24,8 @@ export interface NodeParts<M extends AnyStateMachine> {
   readonly codecs: Codecs<M>;
   /** @internal Set if `machine` is durable, and has been opened. */
   readonly durableState?: OpenedState | undefined;
+  /** @internal Missing without a directory. */
+  readonly sideFiles?: SideFiles | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly createReplica: (machine: TypedMachine<M>, events: ReplicaEvents) => NodeReplica;

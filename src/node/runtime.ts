@@ -23,7 +23,8 @@ import { ChangeFeed } from './calls/change-feed.ts';
 import { FormatGate } from './calls/format-gate.ts';
 import { StateAccess } from './calls/state-access.ts';
 import { leaderProposer, proposerFor, TypedDriver } from './calls/typed-driver.ts';
-import { Announcer } from './consistency/announcer.ts';
+import type { Announcer } from './consistency/announcer.ts';
+import { Consistency } from './consistency/consistency.ts';
 import { Migrator } from './durable/migrator.ts';
 import type { Stamp } from './machine/envelope.ts';
 import { StaggeredSnapshots, type StaggerHost } from './machine/staggered-snapshots.ts';
@@ -35,6 +36,7 @@ import {
 } from './machine/state-machine.ts';
 import type { NewerState } from './machine/state-version.ts';
 import { TypedMachine } from './machine/typed-machine.ts';
+import { ForgottenKeys } from './observed/forgotten-keys.ts';
 import { type HealthWithVerdict, healthOf, withVerdict } from './observed/health.ts';
 import type { Inspector } from './observed/inspector.ts';
 import { LeaderListeners } from './observed/leader-listeners.ts';
@@ -45,9 +47,6 @@ import type { NodeParts } from './parts.ts';
 
 /** Keeps locks and schedules from advancing the replicated clock when the replica does that itself. */
 const FOLLOWER = { isLeader: false, term: 0, propose() {} };
-
-/** A warning is logged, once, if an idempotency key is dropped at a younger age. */
-const EARLY_EVICTION_MS = 3_600_000;
 
 export class NodeRuntime<M extends AnyStateMachine> {
   readonly machine: TypedMachine<M>;
@@ -72,7 +71,9 @@ export class NodeRuntime<M extends AnyStateMachine> {
   /** Logs a warning, or emits it as a process warning if there is no logger. */
   readonly warn: (text: string) => void;
   readonly #random: Random;
-  #hasEvictedKey = false;
+  readonly consistency: Consistency;
+  readonly forgottenKeys: ForgottenKeys;
+  #savesState = false;
   readonly command: Codec<unknown>;
   readonly changes: ChangeFeed<CommandOf<M>, ResultOf<M>>;
   readonly access: StateAccess<M>;
@@ -95,25 +96,45 @@ export class NodeRuntime<M extends AnyStateMachine> {
     this.leaderListeners = new LeaderListeners(clock, log);
     const now = () => clock.now();
     const version = machine.commandVersion ?? 1;
-    this.announcer = new Announcer({ ...parts, version });
-    const { divergenceCheck, versionProblems } = this.announcer;
+    this.consistency = new Consistency(parts, version);
+    this.announcer = this.consistency.announcer;
+    this.forgottenKeys = new ForgottenKeys(clock, parts.warn);
+    const { versionProblems } = this.announcer;
     const settings = {
       now,
       endOfTurn: (run: () => void) => clock.endOfTurn(run),
       log,
       skipCommands,
       devChecks,
-      divergenceCheck,
-      onRestored: (newer: NewerState | null) => {
+      ...this.consistency.machineSettings,
+      recentChanges: () =>
+        this.#savesState && !parts.durableState ? this.changes.encodeHistory() : null,
+      onRestored: (newer: NewerState | null, history?: Uint8Array) => {
         versionProblems.restored(newer);
-        this.changes.loaded(this.machine.applied.index, this.machine.tables.lastChangeIndex);
+        this.changes.loaded(
+          this.machine.applied.index,
+          this.machine.tables.lastChangeIndex,
+          history,
+        );
       },
-      onKeyEvicted: (ageMs: number) => this.#keyEvicted(ageMs),
+      onKeyEvicted: (ageMs: number) => this.forgottenKeys.evicted(ageMs),
     };
     this.machine = new TypedMachine(machine, codecs, settings, parts.durableState);
     this.timedBackups = this.#createTimedBackups(parts);
     this.replica = parts.createReplica(this.machine, this.#replicaEvents());
     this.driver = this.replica.driver;
+    this.consistency.attach({
+      ...{ machine: this.machine, replica: this.replica },
+      serviceStatus: () => this.#serviceStatus(),
+      serviceChanged: refusal => {
+        if (refusal === null) {
+          log('info', 'this node serves calls again');
+          return this.schedules.redefineAll();
+        }
+        this.warn(`this node still votes, but serves no calls, because ${refusal}.`);
+        this.locks.forfeit('its node is out of service');
+      },
+    });
     const gate = new FormatGate({
       ...parts,
       reader: this.replica.guest ?? this.driver,
@@ -170,7 +191,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
     if (this.machine.backend !== null) await this.#loadRecords();
     await this.replica.start();
     if (!this.#hasEnded) this.#beginTimers();
-    await this.#recovered();
+    await this.consistency.started(this.#recovered());
   }
 
   async #loadRecords(): Promise<void> {
@@ -185,7 +206,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
 
   /** Must not run on a node that failed during startup: nothing would stop the timers, so the process would hang. */
   #beginTimers(): void {
-    this.announcer.begin(this.driver, this.machine, this.replica);
+    this.consistency.begin();
     const leader = this.#advancesClock ? leaderProposer(this.driver) : FOLLOWER;
     this.locks.begin(leader);
     this.schedules.begin(leader);
@@ -199,15 +220,8 @@ export class NodeRuntime<M extends AnyStateMachine> {
     return { time, seed: Math.floor(this.#random() * 2 ** 32) };
   }
 
-  #keyEvicted(ageMs: number): void {
-    if (this.#hasEvictedKey || ageMs >= EARLY_EVICTION_MS) return;
-    this.#hasEvictedKey = true;
-    this.warn(
-      `the table of idempotency keys is full, and forgets keys after ${Math.round(ageMs / 1000)} s. A later retry is applied again. Use keys only for commands that need them, and return smaller results.`,
-    );
-  }
-
-  backup(options: BackupCallOptions = {}): Promise<Backup> {
+  async backup(options: BackupCallOptions = {}): Promise<Backup> {
+    this.consistency.checkGivesCopies();
     const read = <R>(query: () => R, options: CallOptions) => this.access.read(query, options);
     const parts = { machine: this.machine, replica: this.replica, clock: this.clock };
     return takeBackup({ ...parts, read, warn: this.#logError }, options);
@@ -216,17 +230,23 @@ export class NodeRuntime<M extends AnyStateMachine> {
   health(): HealthWithVerdict {
     const alarms = this.#serviceStatus().problems.map(({ detail }) => detail);
     const instances = () => this.replica.membership.instances ?? [];
-    const own = healthOf(this.replica.report(), [...this.schedules.alarms, ...alarms], instances);
+    const own = healthOf(
+      this.replica.report(),
+      [...this.schedules.alarms, ...alarms],
+      instances,
+      this.consistency.faults?.refusal,
+    );
     return withVerdict(own, () => this.#monitor.cluster.report('none'));
   }
 
   #serviceStatus(): ServiceStatus {
     const { problems = [], lastBackupAt = null } = this.timedBackups?.status ?? {};
-    const versions = [
-      ...this.announcer.versionProblems.problems,
+    const ofMachine = [
+      ...this.consistency.problems,
+      ...this.forgottenKeys.problems,
       ...(this.#migrator?.problems ?? []),
     ];
-    return { problems: [...problems, ...versions], lastBackupAt };
+    return { problems: [...problems, ...ofMachine], lastBackupAt };
   }
 
   get isClosing(): boolean {
@@ -238,13 +258,14 @@ export class NodeRuntime<M extends AnyStateMachine> {
     this.#closing ??= this.schedules.close(closeLocks).then(() => {
       // Save now: a replica's thread closes its files before the service's thread learns that it has stopped.
       this.announcer.saveChecksums();
-      return this.replica.close();
+      this.#savesState = !this.#hasEnded && this.consistency.canSaveState();
+      return this.replica.close(this.#savesState);
     });
     await this.#closing;
   }
 
   async kill(): Promise<void> {
-    this.announcer.stop();
+    this.consistency.stop();
     this.timedBackups?.stop();
     this.#monitor.cluster.stop();
     await this.replica.kill();
@@ -350,7 +371,9 @@ export class NodeRuntime<M extends AnyStateMachine> {
         this.announcer.applied();
         this.changes.publish(commands, results, this.replica.guest?.pastIndex() ?? 0);
       },
+      stalled: (error, index) => this.consistency.stalled(error, index),
       restored: meta => {
+        this.consistency.restored(meta.last.index);
         this.#staggeredSnapshots.endTurn();
         this.changes.restored(meta.last.index, this.machine.tables.lastChangeIndex);
       },
@@ -364,7 +387,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
 
   #stopped(error: KontikiError | null): void {
     if (error === null) this.announcer.saveChecksums();
-    this.announcer.stop();
+    this.consistency.stop();
     this.#migrator?.stop(error);
     this.schedules.stop();
     this.timedBackups?.stop();

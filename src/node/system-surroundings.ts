@@ -8,6 +8,7 @@ import { clockInContext } from '../base/system-context.ts';
 import { processFacts } from '../base/system-memory.ts';
 import { systemCalendar } from '../coordination/system-calendar.ts';
 import type { Surroundings } from './open-node.ts';
+import { sideFilesIn } from './system-side-files.ts';
 
 export const systemSurroundings: Surroundings = {
   clock: systemClock,
@@ -16,6 +17,7 @@ export const systemSurroundings: Surroundings = {
   hostName: hostname(),
   processFacts,
   channel,
+  sideFiles: ({ recipe }) => (typeof recipe === 'string' ? sideFilesIn(recipe) : undefined),
   warn: text => process.emitWarning(escapeControls(text), 'KontikiWarning'),
 };
 

@@ -63,6 +63,11 @@ export type Input =
    * that the other voters lack. It still votes and follows.
    */
   | { readonly kind: 'quarantine'; readonly isQuarantined: boolean }
+  /**
+   * Asks the leader for a snapshot that reaches `index`, as if the state were lost; 0 withdraws the request. The host must
+   * apply nothing from `index` on meanwhile. The committed entries after the snapshot are handed out again.
+   */
+  | { readonly kind: 'wantSnapshot'; readonly index: LogIndex }
   | { readonly kind: 'transfer'; readonly to: NodeId }
   /** `read` must be a new number at each attempt; a retry under an old number could get an old answer. */
   | { readonly kind: 'readIndex'; readonly read: number }

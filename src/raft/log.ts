@@ -34,6 +34,8 @@ export interface PlacedConfig {
 }
 
 export class Log {
+  /** The host asks for a snapshot that reaches this index; 0 if it asks for none. */
+  wantedIndex: LogIndex = 0;
   /** The position right before the first entry held; its entry is compacted away. */
   #base: LogId;
   /** The first entries after the base. They are all within the snapshot. */
@@ -119,16 +121,19 @@ export class Log {
     return this.#appliedIndex;
   }
 
-  /**
-   * Whether the state machine is behind the log's snapshot, and that snapshot is lost. Only a leader's snapshot can
-   * restore it.
-   */
+  /** Whether the state is lost or unwanted. Only a leader's snapshot can restore it. */
   get lacksState(): boolean {
+    return this.#isStateLost || this.wantedIndex > 0;
+  }
+
+  /** Whether the state machine is behind the log's snapshot, and that snapshot is lost. */
+  get #isStateLost(): boolean {
     return this.#applyingIndex < this.#snapshot.last.index;
   }
 
-  /** Whether a leader's snapshot is useful: it is beyond the commit index, or replaces a lost state. */
+  /** Whether a leader's snapshot is useful: it is beyond the commit index, or replaces a lost or unwanted state. */
   canUse({ index }: LogId): boolean {
+    if (index < this.wantedIndex) return false;
     return index > this.#commitIndex || (this.lacksState && index >= this.#snapshot.last.index);
   }
 
@@ -248,7 +253,7 @@ export class Log {
 
   /** Committed entries to apply next. Only durable ones: a crash can't leave the state ahead. */
   takeCommitted(): readonly Entry[] {
-    if (this.lacksState) return NO_ENTRIES;
+    if (this.#isStateLost) return NO_ENTRIES;
     const upTo = Math.min(this.#commitIndex, this.#stableIndex);
     if (upTo <= this.#applyingIndex) return NO_ENTRIES;
     const first = this.#applyingIndex - this.#packedIndex;
@@ -257,7 +262,7 @@ export class Log {
   }
 
   hasCommitted(): boolean {
-    if (this.lacksState) return false;
+    if (this.#isStateLost) return false;
     return Math.min(this.#commitIndex, this.#stableIndex) > this.#applyingIndex;
   }
 
@@ -293,6 +298,7 @@ export class Log {
     this.#configs = configsOf(meta, suffix);
     this.#marks = new Marks({ snapshot: meta, entries: suffix });
     this.#applyingIndex = meta.last.index;
+    this.wantedIndex = 0;
     // The snapshot only replaces a lost state, so the log's cursors stay as they are.
     if (meta.last.index <= this.#commitIndex) return;
     // The suffix is given to storage again, which skips the entries that it has. Only storage knows which those are,

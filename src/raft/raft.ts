@@ -278,6 +278,9 @@ export class Raft {
         return useMark(core, input.value);
       case 'quarantine':
         return core.quarantine(input.isQuarantined);
+      case 'wantSnapshot':
+        core.log.wantedIndex = input.index;
+        return;
       case 'eligible':
         core.isEligible = input.isEligible;
         return;

@@ -1,6 +1,8 @@
 // One replica: the driver, which runs the Raft core, and the membership, which runs the members' core. Library,
 // server and simulator all run this class, each with its own state machine.
 
+import { call } from '../base/call.ts';
+import { pause } from '../base/clock.ts';
 import type { KontikiError } from '../base/errors.ts';
 import type { LockDelay } from '../base/lock-delay.ts';
 import type { LocalProblem, ProcessStatus } from '../base/member-status.ts';
@@ -15,6 +17,7 @@ import type {
   DriverOptions,
   DriverReport,
   ProposalSink,
+  Restriction,
 } from './driver/driver-types.ts';
 import type { Machine } from './driver/machine.ts';
 import { handOver } from './hand-over.ts';
@@ -123,11 +126,23 @@ export interface MapQuery {
   readonly after?: string;
 }
 
+/** The calls by which a node with a fixed id takes its replica out of service. */
+export interface ServiceControl {
+  /** The replica id. */
+  readonly birth: number;
+  restrict(restriction: Restriction): void;
+  /** Proposes an internal command, also while calls are refused. */
+  announce(data: Uint8Array): Promise<unknown>;
+  fail(error: KontikiError): void;
+}
+
 /** A replica, wherever it runs. */
 export interface NodeReplica extends ChecksumFile {
   readonly driver: NodeDriver;
   readonly membership: NodeMembership;
   readonly statuses: Pick<PeerStatuses, 'all'>;
+  /** Missing on an instance. */
+  readonly control?: ServiceControl;
   /** Set only on an instance, which may be a guest without the state. */
   readonly guest?: GuestAccess;
   /** Set only on a client, which never has the state. */
@@ -144,8 +159,8 @@ export interface NodeReplica extends ChecksumFile {
   /** Recovers from storage and starts the replica. */
   start(): Promise<void>;
   report(): NodeReport;
-  /** Stops the replica. A leader transfers leadership first. */
-  close(): Promise<void>;
+  /** Stops the replica. A leader transfers leadership first. `savesState` is for a replica with `control`. */
+  close(savesState?: boolean): Promise<void>;
   /** Simulates a crash. */
   kill(): Promise<void>;
 }
@@ -158,6 +173,7 @@ export interface ReplicaEvents {
   applied(commands: readonly Entry[], replies: readonly unknown[]): void;
   /** The state was replaced by a snapshot. */
   restored(meta: SnapshotMeta): void;
+  stalled?(error: KontikiError, index: LogIndex): void;
   /** An instance has dropped out of its cluster, and is trying to join one again. */
   displaced?(why: string, keepsLocks: boolean): void;
   /** Called once, at the end; null after close(). */
@@ -172,6 +188,8 @@ export interface ReplicaParts
    * members, so it says nothing about one that missed the bootstrap. Default: true.
    */
   hasRunBefore?(): boolean;
+  /** Whether the owner handles the event `stalled`. */
+  readonly stalls?: boolean;
   /** Supplies the facts about this process for its status. */
   describe?(report: NodeReport): Partial<ProcessStatus>;
   /** The report that the status is made from. Default: the replica's own. */
@@ -184,6 +202,7 @@ type Events = Omit<DriverEvents, 'log'>;
 export class Replica implements NodeReplica {
   readonly driver: Driver;
   readonly membership: Membership;
+  readonly control: ServiceControl;
   readonly barrier: ReadBarrier;
   readonly statuses: PeerStatuses;
   readonly #parts: ReplicaParts;
@@ -206,10 +225,18 @@ export class Replica implements NodeReplica {
     if (parts.describe !== undefined) this.statuses.describe(parts.describe);
     const { transport } = this.statuses;
     const inner = { store, transport, clock, machine, events: this.#driverEvents() };
-    const driver = new Driver({ ...parts.driver, ...inner, awaitsEligibility: true });
+    const mayStall = () =>
+      parts.stalls === true && supports(this.membership.formats, 'stateComparison');
+    const driver = new Driver({ ...parts.driver, ...inner, mayStall, awaitsEligibility: true });
     const { birth = 0, clusterId } = store.identity;
     const self = { id: driver.id, birth: parts.birthOf?.(driver.id) ?? birth, clusterId };
     this.driver = driver;
+    this.control = {
+      birth: self.birth,
+      restrict: restriction => driver.restrict(restriction),
+      announce: data => call({}, 'unknown', sink => driver.announce(data, sink)),
+      fail: error => driver.fail(error),
+    };
     // A node that has set its files aside was a member, so it must never bootstrap another cluster.
     const afterRepair = store.hasSetAside === true && { join: true, returns: true };
     this.membership = new Membership({ ...parts, ...self, ...afterRepair, driver }, machine);
@@ -259,9 +286,25 @@ export class Replica implements NodeReplica {
     store.keepNote?.('answers', text).catch(failed);
   }
 
-  async close(): Promise<void> {
+  async close(savesState = false): Promise<void> {
     await handOver(this.driver);
+    if (savesState) {
+      this.driver.beginClose();
+      await this.#applyOwnEntries();
+      await this.driver.takeLastSnapshot();
+    }
     await this.driver.stop();
+  }
+
+  /** If the other voters have stalled, this program may be the last one that can apply the entries in flight. */
+  async #applyOwnEntries(): Promise<void> {
+    const { clock, driver: options } = this.#parts;
+    for (let i = 0; i < options.raft.electionTicks && this.driver.isLeader; i++) {
+      const { raft, links, pendingProposals } = this.driver.report();
+      const isDone = pendingProposals === 0 && raft.appliedIndex === raft.last.index;
+      if (isDone || links.every(({ state }) => state !== 'connected')) return;
+      await pause(clock, options.tickMs);
+    }
   }
 
   async kill(): Promise<void> {

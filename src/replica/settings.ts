@@ -30,7 +30,7 @@ export interface Settings extends Timing {
    */
   readonly leaseReads?: boolean;
   /**
-   * How often the nodes compare the results of their state machines, to detect nondeterminism. Each check costs one log
+   * How often the nodes compare the results and states of their state machines, to detect nondeterminism. Each check costs one log
    * entry per node. Default 10,000.
    */
   readonly compareMs?: number;

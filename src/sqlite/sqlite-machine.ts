@@ -3,6 +3,7 @@
 import { types } from 'node:util';
 import { checkNames, invalid, wrongValue } from '../base/check-options.ts';
 import { KontikiError, messageOf } from '../base/errors.ts';
+import { SCANNER, type StateScanner } from '../node/consistency/state-scanner.ts';
 import { HAS_SCHEMA, type MachineSchema, typeOf } from '../node/durable/schema.ts';
 import {
   type CommandContext,
@@ -64,6 +65,10 @@ export function sqliteMachine<Handlers extends SqliteHandlers>(
 class Machine extends DurableStateMachine<{ readonly type: string }, unknown> {
   readonly [NEEDS_STAMPS] = true;
   readonly [HAS_SCHEMA]: MachineSchema;
+  readonly [SCANNER]: StateScanner = {
+    engine: `SQLite ${process.versions['sqlite']}`,
+    scan: (cursor, share) => this.#database.scan(cursor, share),
+  };
   readonly commandVersion: number;
   /** The migrations decide which program can read a database. */
   readonly snapshotReadableFrom = 1;

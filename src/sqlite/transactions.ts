@@ -3,6 +3,7 @@
 
 import { invalid } from '../base/check-options.ts';
 import { KontikiError, messageOf, stoppedError } from '../base/errors.ts';
+import type { Slice } from '../node/consistency/state-scanner.ts';
 import type { CommandContext } from '../node/machine/command-context.ts';
 import type { RecordChanges } from '../node/machine/durable-state-machine.ts';
 import { RECORDS_TABLE } from './allowed-sql.ts';
@@ -13,6 +14,7 @@ import { DATABASE_FILE, FileStorage } from './file-storage.ts';
 import { replaceFunctions } from './functions.ts';
 import { MemoryStorage } from './memory-storage.ts';
 import { resultCodeOf } from './native.ts';
+import { scanRows } from './scan.ts';
 import {
   ALL_RECORDS,
   CREATE_RECORDS,
@@ -91,6 +93,15 @@ export class Transactions {
       this.#inSavepoint(context, run, true);
     } finally {
       if (this.#commitTimer === null) this.#settle();
+    }
+  }
+
+  /** Sees the open transaction. Damage stops the node, as it does in any read. */
+  scan(cursor: unknown, share?: number): Slice {
+    try {
+      return scanRows(this.#storage.writer.native, cursor, share);
+    } catch (error) {
+      throw isLocalError(error) ? this.#fail(error) : error;
     }
   }
 

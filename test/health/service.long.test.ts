@@ -8,6 +8,7 @@ import { createConsole } from '../../src/frameworks/console.ts';
 import type { BackupSettings } from '../../src/node/backups/options.ts';
 import { type KontikiNode, openMetrics, type ProblemName } from '../../src/node/index.ts';
 import { SharedStates } from '../../src/node/machine/dev-checks.ts';
+import { objectMachine } from '../../src/node/machine/object-machine.ts';
 import { isStatusMessage } from '../../src/replica/status/status-message.ts';
 import { sqliteMachine } from '../../src/sqlite/index.ts';
 import { MemoryTransport } from '../../src/transport/memory-transport.ts';
@@ -293,6 +294,46 @@ test.skipIf(!hasSqlite())('a migration that waits for a node with the old progra
   await observer.finds(await nodes(), 'healthy');
   await cluster.clock.advance(600_000);
   await observer.finds(await nodes(), 'healthy MIGRATION_PENDING');
+});
+
+test("the mistakes of a state machine's program", async () => {
+  const program = { commandVersion: 2, result: 1 };
+  const options = {
+    snapshotCount: 1000,
+    get machine() {
+      const { commandVersion, result } = program;
+      return objectMachine({
+        ...{ commandVersion, state: { value: null as unknown } },
+        versionOf: ({ type }) => (type === 'newer' ? 2 : 1),
+        commands: {
+          newer: () => result,
+          large: () => 'x'.repeat(17 * 2 ** 20),
+          link: state => void (state.value = new URL('file:///a')),
+        },
+      }) as never as Counter;
+    },
+  };
+  const { cluster, observer, start, nodes } = fixedNodes(options);
+  const propose = (type: string, key?: string) =>
+    cluster.run(cluster.node(1).propose({ type } as never, { key }));
+  const crash = async (changes: Partial<typeof program>, ...ids: number[]) => {
+    for (const id of ids) await cluster.run(cluster.node(id).kill());
+    Object.assign(program, changes);
+    await start(...ids);
+    return nodes();
+  };
+  await start(...ALL);
+  await observer.finds(await nodes(), 'healthy');
+  await propose('newer');
+  cluster.node(3).localRead(machine => Object.assign(machine.snapshot(), { value: 1 }));
+  await observer.finds(await nodes(), 'degraded STATE_DIFFERS');
+  await observer.finds(await crash({ result: 2 }, 3), 'degraded REPLAY_DIFFERS');
+  await observer.finds(await crash({ commandVersion: 1 }, 2, 3), 'degraded MACHINE_STALLED');
+  await observer.finds(await crash({ commandVersion: 2, result: 1 }, 2, 3), 'healthy');
+  await propose('link');
+  for (const key of ['a', 'b']) await propose('large', key);
+  await observer.finds(await nodes(), 'degraded KEYS_FORGOTTEN STATE_UNSAVABLE');
+  expect(cluster.node(1).metrics().keysForgotten).toBe(1);
 });
 
 test('backups that fail, until any leader has made one', async () => {

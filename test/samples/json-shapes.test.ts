@@ -39,6 +39,13 @@ import type { RestoreStatus } from '../../src/members/empty-node-status.ts';
 import { encodeEmptyNodeStatus } from '../../src/members/empty-node-status.ts';
 import { type Lineage, parseLineage } from '../../src/members/lineage.ts';
 import type { BackupHeader } from '../../src/node/backups/format.ts';
+import { ChangeHistory } from '../../src/node/calls/change-history.ts';
+import {
+  applyComparison,
+  type ComparisonCommand,
+  emptyComparison,
+} from '../../src/node/consistency/comparison-table.ts';
+import { scanObject } from '../../src/node/consistency/object-scanner.ts';
 import { encodeChecksumFile } from '../../src/node/consistency/result-checksums.ts';
 import type { SchemaCommand } from '../../src/node/durable/schema.ts';
 import {
@@ -52,6 +59,7 @@ import {
 } from '../../src/node/machine/envelope.ts';
 import { KeyTable } from '../../src/node/machine/key-table.ts';
 import { refusalReply, resultReply } from '../../src/node/machine/reply.ts';
+import { encodeFieldNames } from '../../src/node/machine/state-shape.ts';
 import { encodeStateVersion } from '../../src/node/machine/state-version.ts';
 import type { StatusMessage } from '../../src/replica/status/status-message.ts';
 
@@ -533,7 +541,47 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
       order: { do: 'end', name: 's', token: 2, due: 8, end: 'done', isLate: true },
     }),
   ],
+  comparison: comparisonSamples(),
+  'closing snapshot': [encodeFieldNames({ b: [], a: { c: 1 } }), recentChanges()],
 };
+
+function comparisonSamples(): Uint8Array[] {
+  const roster = { members: [1, 2, 3], voters: [1, 2, 3] };
+  const state = {
+    a: new Map([['k', new Set([1n, null])]]),
+    b: [0.5, new Date(1), bytes, { c: true }],
+  };
+  const commands: ComparisonCommand[] = [
+    { do: 'repair', keep: 1, ...roster },
+    { do: 'copied', node: 2, source: 1, index: 1 },
+    { do: 'copied', node: 3, source: 1, index: 1 },
+    { do: 'started', node: 1, birth: 4 },
+    { do: 'differs', node: 3, birth: 5, index: 4, others: [1, 2], ...roster },
+    { do: 'scan', expected: [1, 2], ...roster },
+    { do: 'scanned', round: 6, node: 1, program: 'p', engine: 'e', ...scanObject(state) },
+  ];
+  const table = emptyComparison(9);
+  for (const [i, command] of commands.entries()) applyComparison(table, i + 1, command);
+  return [
+    ...commands.map(order => internalCommandData({ kind: 'compare', cluster: 9, order })),
+    jsonCodec.encode(table),
+    internalCommandData({
+      kind: 'digest',
+      node: 1,
+      version: 2,
+      mark: 3,
+      hash: 4,
+      ignoresWording: true,
+    }),
+  ];
+}
+
+function recentChanges(): Uint8Array {
+  const history = new ChangeHistory();
+  history.restart(2, 1);
+  history.add({ index: 3, term: 4, data: bytes }, resultReply(1, jsonCodec));
+  return history.encode();
+}
 
 function keyLines(): string[] {
   const table = new KeyTable();

@@ -156,7 +156,8 @@ describe('changes({ after })', () => {
     await cluster.addMany(2);
     const [first, last] = await cluster.take(cluster.node(1).changes({ after: 0 }), 2);
     for (let i = 0; i < 30; i++) await cluster.run(cluster.node(1).map('other').set('key', i));
-    await cluster.stop(1);
+    // The snapshot of close() would include the history.
+    await cluster.run(cluster.node(1).kill());
     await cluster.up(1);
     const gone = cluster.node(1).changes({ after: first!.index });
     await expect(gone.next()).rejects.toMatchObject(GONE);

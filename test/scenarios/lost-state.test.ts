@@ -50,6 +50,8 @@ test('it is not ready before its state is back, though its log names the members
   await cluster.run(members.move(2, members.list()[1]!.address));
   await add(1);
   await cluster.clock.advance(100);
+  // close() would compact the entry with the members.
+  await cluster.run(cluster.node(3).driver.stop());
   await loseState(3);
   await cluster.start(3, all);
   expect(cluster.node(3).members.list()).toHaveLength(3);

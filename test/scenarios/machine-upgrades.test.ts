@@ -16,6 +16,7 @@ import {
 } from '../support/ledgers.ts';
 import { bytesOf, MemoryBackups } from '../support/memory-backups.ts';
 import { type Counter, NodeCluster } from '../support/node-cluster.ts';
+import { bootstrapInFormat } from '../support/older-format.ts';
 
 const ALL = [1, 2, 3];
 const AHEAD = { code: 'VERSION_AHEAD', message: expect.stringContaining('from version 2 on') };
@@ -177,6 +178,7 @@ test.each([
   [true, true],
   [false, false],
 ])('with finishUpgrade: %s, it is %s that an image has the version', async (finishUpgrade, has) => {
+  if (!finishUpgrade) bootstrapInFormat(6);
   const bank = await Bank.begin(SameShape, { finishUpgrade });
   const bytes = await bank.run(bank.node(1).backup().then(bytesOf));
   expect(Buffer.from(bytes).includes(STATE_VERSION)).toBe(has);

@@ -10,7 +10,7 @@ import { CONFIG_DATA } from '../../replica/driver/apply/apply-batch.ts';
 import { SCHEMA } from '../durable/schema.ts';
 import { KEYS } from '../machine/key-table.ts';
 import { DURABLE_STATE, rewriteImage } from '../machine/machine-image.ts';
-import { MAPS } from '../machine/node-tables.ts';
+import { INITIAL_FIELDS, MAPS } from '../machine/node-tables.ts';
 import { STATE_VERSION } from '../machine/state-version.ts';
 import { backupId, CATALOGS, describeBackup } from './catalog.ts';
 import { type BackupHeader, BackupReader, verifyBackup } from './format.ts';
@@ -20,6 +20,7 @@ import { TimeLimit } from './time-limit.ts';
 
 /** Locks, sessions and announced versions belong to the processes of the old cluster, and are dropped. */
 const RESTORED_NAMES: readonly string[] = [
+  INITIAL_FIELDS,
   ...[MAPS, SCHEDULES, STORED_SCHEDULES, KEYS],
   ...[STATE_VERSION, DURABLE_STATE, SCHEMA],
 ];

@@ -21,6 +21,8 @@ export interface BackupHost {
   warn(text: string): void;
 }
 
+type CaptureHost = Pick<BackupHost, 'machine' | 'replica' | 'clock'>;
+
 /** The errors of a read that mean that no quorum answers. */
 const NO_QUORUM: readonly ErrorCode[] = ['NO_LEADER', 'NOT_LEADER', 'LEADER_CHANGED', 'TIMEOUT'];
 
@@ -31,6 +33,15 @@ export async function takeBackup(host: BackupHost, options: BackupCallOptions): 
   const confirmed = await host
     .read(() => host.machine.applied.index, options)
     .catch(error => acceptStale(host, error, allowStale));
+  return captureBackup(host, confirmed, options);
+}
+
+/** @param confirmed The index that a quorum has confirmed; null for the local state as it is. */
+export function captureBackup(
+  host: CaptureHost,
+  confirmed: LogIndex | null,
+  options: BackupCallOptions = {},
+): Promise<Backup> {
   return call<Backup>(options, 'not-applied', sink => {
     host.machine.whenSettled(confirmed ?? host.machine.applied.index, isStopped => {
       try {
@@ -67,7 +78,7 @@ function hasState({ machine, replica }: BackupHost): boolean {
   return machine.applied.index > 0 && !raft.lacksState && !isComing;
 }
 
-function capture({ machine, replica, clock }: BackupHost, isCurrent: boolean): Backup {
+function capture({ machine, replica, clock }: CaptureHost, isCurrent: boolean): Backup {
   const image = machine.snapshot();
   const { index } = image.last;
   const { cluster, lineage } = replica.membership;

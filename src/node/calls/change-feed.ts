@@ -71,10 +71,15 @@ export class ChangeFeed<Command, Result> {
   }
 
   /** Called after every restore. One that rebuilds the state from an older snapshot is followed by the same changes. */
-  loaded(index: LogIndex, lastChange: LogIndex | null): void {
+  loaded(index: LogIndex, lastChange: LogIndex | null, history?: Uint8Array): void {
     if (index <= this.#history.end) return;
     this.#hasSkipped ||= lastChange !== this.#lastChange;
     this.#restartHistory(index, lastChange);
+    if (history !== undefined) this.#history.load(history);
+  }
+
+  encodeHistory(): Uint8Array {
+    return this.#history.encode();
   }
 
   /** Called when another member's snapshot has replaced the state. Fails the streams that have missed its commands. */
@@ -103,7 +108,7 @@ export class ChangeFeed<Command, Result> {
 
   #push(
     stream: ChangeStream<Change<Command, Result>>,
-    { index, term, data }: Entry,
+    { index, term, data }: Pick<Entry, 'index' | 'term' | 'data'>,
     reply: Uint8Array,
   ): void {
     try {

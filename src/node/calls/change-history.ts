@@ -1,14 +1,17 @@
 // The latest changes of a node, from which changes({ after }) resumes. The log has the commands but not their results, so
-// the history begins at the snapshot that the node has restored, and a replay fills it.
+// the history begins at the snapshot that the node has restored, and a replay fills it. The snapshot of close() includes it.
 
 import type { Entry, LogIndex } from '../../raft/types.ts';
+import { ByteReader, ByteWriter } from '../../wire/bytes.ts';
 
 const HISTORY_MAX = 10_000;
 const HISTORY_BYTES_MAX = 16 * 1024 * 1024;
 
+type Command = Pick<Entry, 'index' | 'term' | 'data'>;
+
 export class ChangeHistory {
   /** Two rings, with the oldest change at `#head`. */
-  #entries: (Entry | undefined)[] = [];
+  #entries: (Command | undefined)[] = [];
   #replies: (Uint8Array | undefined)[] = [];
   #head = 0;
   #size = 0;
@@ -31,7 +34,7 @@ export class ChangeHistory {
     return after >= this.#base || after === this.#lastBefore;
   }
 
-  add(entry: Entry, reply: Uint8Array): void {
+  add(entry: Command, reply: Uint8Array): void {
     if (entry.index <= this.end) return;
     if (this.#size === HISTORY_MAX) this.#dropOldest();
     const slot = this.#slot(this.#size++);
@@ -41,7 +44,7 @@ export class ChangeHistory {
     while (this.#bytes > HISTORY_BYTES_MAX) this.#dropOldest();
   }
 
-  since(after: LogIndex): [entry: Entry, reply: Uint8Array][] {
+  since(after: LogIndex): [entry: Command, reply: Uint8Array][] {
     const slots = Array.from({ length: this.#size }, (_, i) => this.#slot(i));
     return slots
       .filter(slot => this.#entries[slot]!.index > after)
@@ -51,6 +54,31 @@ export class ChangeHistory {
   restart(base: LogIndex, lastBefore: LogIndex | null): void {
     [this.#entries, this.#replies, this.#head, this.#size, this.#bytes] = [[], [], 0, 0, 0];
     [this.#base, this.#lastBefore] = [base, lastBefore];
+  }
+
+  /** A stored format: the base and the change before it plus one, and then index, term, data and reply of each change. */
+  encode(): Uint8Array {
+    const writer = new ByteWriter(this.#bytes + 64);
+    writer.varint(this.#base);
+    writer.varint((this.#lastBefore ?? -1) + 1);
+    for (const [{ index, term, data }, reply] of this.since(0)) {
+      writer.varint(index);
+      writer.varint(term);
+      writer.bytes(data);
+      writer.bytes(reply);
+    }
+    return writer.view();
+  }
+
+  load(bytes: Uint8Array): void {
+    const reader = new ByteReader(bytes);
+    const [base, lastBefore] = [reader.varint(), reader.varint() - 1];
+    this.restart(base, lastBefore < 0 ? null : lastBefore);
+    while (reader.remaining > 0)
+      this.add(
+        { index: reader.varint(), term: reader.varint(), data: reader.bytes() },
+        reader.bytes(),
+      );
   }
 
   #slot(position: number): number {

@@ -11,7 +11,11 @@ import type { ChecksumFile, NodeReplica } from '../../replica/replica.ts';
 import { contentOf, type InternalCommand, internalCommandData } from '../machine/envelope.ts';
 import type { AnyStateMachine } from '../machine/state-machine.ts';
 import type { TypedMachine } from '../machine/typed-machine.ts';
-import { DivergenceCheck, WINDOW_COMMANDS_MAX } from './divergence-check.ts';
+import {
+  DivergenceCheck,
+  type DivergenceCheckHost,
+  WINDOW_COMMANDS_MAX,
+} from './divergence-check.ts';
 import { decodeChecksumFile, encodeChecksumFile } from './result-checksums.ts';
 import { VersionProblems } from './version-problems.ts';
 
@@ -27,7 +31,8 @@ const RETRIES_MAX = 8;
  */
 const BUSY_COMMANDS_PER_TICK = WINDOW_COMMANDS_MAX / 4;
 
-export interface AnnouncerParts {
+export interface AnnouncerParts
+  extends Pick<DivergenceCheckHost, 'ignoresWording' | 'resultDiffers' | 'replayChanged'> {
   readonly id: NodeId;
   /** The version of this node's state machine. */
   readonly version: number;
@@ -36,6 +41,10 @@ export interface AnnouncerParts {
   readonly compareMs: number;
   readonly log: NonNullable<DriverEvents['log']>;
   warn(text: string): void;
+  /** Shares the timer, so that an idle node wakes no more often. */
+  onTick(): void;
+  /** False while the other nodes would take this one for an independent witness, which it is not. */
+  mayReport(): boolean;
 }
 
 type AnnouncerDriver = Pick<Driver, 'leader' | 'isLeader' | 'report' | 'entryAt' | 'propose'>;
@@ -147,6 +156,7 @@ export class Announcer {
       if (clock.now() - this.#markedAt >= compareMs && this.divergenceCheck.unmarked > 0)
         this.#mark();
       this.#tickDivergenceCheck();
+      this.#parts.onTick();
     });
   }
 
@@ -163,6 +173,7 @@ export class Announcer {
     const failed = () => {
       this.#retries = [...this.#retries, note].slice(-RETRIES_MAX);
     };
+    if (!this.#parts.mayReport()) return failed();
     this.#driver?.propose(internalCommandData(note), { ...IGNORING_SINK, failed });
   }
 

@@ -23,6 +23,7 @@ export class ChecksumWindow {
   /** The progress of this node's own list of checksums into the log. */
   list: 'unsaid' | 'said' | 'heard' = 'unsaid';
   isReported = false;
+  isOutvoted = false;
   /** The number of ticks for which a difference has been known. */
   undecidedTicks = 0;
   readonly #sameDigest = new Set<NodeId>();
@@ -74,10 +75,12 @@ export class ChecksumWindow {
     return this.isConfirmedBy(node) || this.#agreeing.get(node)?.indexes.includes(index) === true;
   }
 
-  /** The index at which a majority of the voters contradict this node while agreeing with each other, if any. */
-  outvotedAt(voters: readonly NodeId[]): LogIndex | undefined {
+  /** A majority of the voters that contradict this node while agreeing with each other, if there is one. */
+  outvotedBy(voters: readonly NodeId[]): Mismatch[] | undefined {
     const votes = this.mismatches.filter(({ node }) => voters.includes(node));
-    return votes.find(vote => 2 * agreeingLists(vote, votes).length > voters.length)?.index;
+    return votes
+      .map(vote => agreeingLists(vote, votes))
+      .find(group => 2 * group.length > voters.length);
   }
 }
 
@@ -86,12 +89,12 @@ function overlap({ indexes: a }: ResultChecksums, { indexes: b }: ResultChecksum
 }
 
 /** The lists that include the disputed command of `first`, and that agree with `first` and with each other. */
-function agreeingLists(first: Mismatch, all: readonly Mismatch[]): ResultChecksums[] {
-  const agreeing = [first.answers];
-  for (const { node, answers } of all) {
-    if (node === first.node || !answers.indexes.includes(first.index)) continue;
-    if (agreeing.every(other => firstDifference(other, answers) === undefined))
-      agreeing.push(answers);
+function agreeingLists(first: Mismatch, all: readonly Mismatch[]): Mismatch[] {
+  const agreeing = [first];
+  for (const one of all) {
+    if (one === first || !one.answers.indexes.includes(first.index)) continue;
+    if (agreeing.every(other => firstDifference(other.answers, one.answers) === undefined))
+      agreeing.push(one);
   }
   return agreeing;
 }

@@ -6,7 +6,7 @@
 //     digest    each node reports one checksum over all its results in that window
 //     answers   if two digests differ, each node lists one checksum per result
 //
-// Every node then knows the first command whose results differ. A node stops if a majority of the voters agree with
+// Every node then knows the first command whose results differ. A node is outvoted if a majority of the voters agree with
 // each other and disagree with it. Without such a majority the correct result is unknown, and all nodes continue.
 //
 // Only the first time that a node applies a command counts, because a fixed apply() may return a new result in a
@@ -19,14 +19,17 @@ import type { LogIndex, NodeId } from '../../raft/types.ts';
 import type { DriverEvents } from '../../replica/driver/driver-types.ts';
 import { crc32c } from '../../wire/crc32c.ts';
 import type { Announcement } from '../machine/envelope.ts';
+import { withoutWording } from '../machine/reply.ts';
 import { ChecksumWindow } from './checksum-window.ts';
+import { ReplayCheck } from './replay-check.ts';
 import {
+  digestOf,
   firstDifference,
   pack,
-  packHashes,
   type ResultChecksums,
   unpack,
   unpackHashes,
+  wordingOf,
 } from './result-checksums.ts';
 
 /** The leader ends a window early once it has this many commands. */
@@ -50,9 +53,15 @@ export interface DivergenceCheckHost {
   commandAt(index: LogIndex): string;
   /** Called if a node with another version has a different result. `what` describes the commands. */
   versionsDiffer?(node: NodeId, version: number, what: () => string): void;
+  /** Whether the cluster's format compares refusals without their wording. */
+  ignoresWording?(): boolean;
+  /** Reports that these nodes have another result. An outvoted node stops at once unless this returns true. */
+  resultDiffers?(index: LogIndex, others: readonly NodeId[]): boolean;
+  replayChanged?(what: string): void;
 }
 
 export class DivergenceCheck {
+  readonly replay: ReplayCheck;
   readonly #host: DivergenceCheckHost;
   #current: ChecksumWindow;
   /** Whether the current window has the checksum of every result since the last mark. */
@@ -70,6 +79,7 @@ export class DivergenceCheck {
 
   constructor(host: DivergenceCheckHost) {
     this.#host = host;
+    this.replay = new ReplayCheck(host.version, what => host.replayChanged?.(what));
     this.#current = this.#newWindow();
   }
 
@@ -81,6 +91,11 @@ export class DivergenceCheck {
   /** A counter that grows whenever `unconfirmed()` gains a checksum or must drop one. */
   get changes(): number {
     return this.#changes;
+  }
+
+  /** Whether the entry was written before this process joined, or is being applied again. */
+  isPast(index: LogIndex): boolean {
+    return index <= Math.max(this.#liveAfter, this.#since);
   }
 
   /** The checksums that some voter has not confirmed yet. They must survive a restart. */
@@ -103,6 +118,7 @@ export class DivergenceCheck {
     // If the log ends before the saved checksums, it was rolled back, and other commands will get those indexes.
     const usable = kept.filter(({ indexes }) => indexes.at(-1)! <= last);
     if (usable.length < kept.length) this.#changes += 1;
+    this.replay.load(last, usable);
     for (const answers of usable) this.#end(new ChecksumWindow(answers, true));
   }
 
@@ -123,6 +139,7 @@ export class DivergenceCheck {
    */
   restored(index: LogIndex): void {
     this.#isComplete = false;
+    this.replay.restored();
     if (index <= this.#liveAfter) return;
     if (this.#current.size + this.#ended.length > 0) this.#changes += 1;
     this.#current = this.#newWindow();
@@ -133,24 +150,36 @@ export class DivergenceCheck {
     this.#unmarked += 1;
     if (index <= this.#liveAfter) {
       this.#isComplete = false;
+      this.replay.record(index, crc32c(withoutWording(reply)));
       return;
     }
-    const { indexes, hashes } = this.#current.answers;
+    if (this.#current.size === 0) this.#current = this.#newWindow(this.#host.ignoresWording?.());
+    const { indexes, hashes, ignoresWording } = this.#current.answers;
     indexes.push(index);
-    hashes.push(crc32c(reply));
+    hashes.push(crc32c(ignoresWording ? withoutWording(reply) : reply));
     this.#changes += 1;
     // Bounds memory use when no leader has proposed a mark for a long time.
     if (hashes.length > 2 * WINDOW_COMMANDS_MAX) this.#endCurrent(0);
   }
 
-  /** Applies an announcement from the log. Throws NON_DETERMINISTIC_APPLY if a majority contradicts this node. */
+  /** apply() has crashed, and the state will be rebuilt. The wording of such an error depends on the release of Node. */
+  recordCrash(index: LogIndex, reply: Uint8Array): void {
+    const { size, answers } = this.#current;
+    if (size === 0 ? this.#host.ignoresWording?.() : answers.ignoresWording)
+      this.recordResult(index, reply);
+    this.replayingUpTo(index);
+  }
+
+  /** Applies an announcement from the log. May throw NON_DETERMINISTIC_APPLY if this node is outvoted. */
   applyAnnouncement(index: LogIndex, announcement: Announcement): void {
     if (announcement.kind === 'mark') return this.#mark(index);
     if (announcement.kind === 'version') return;
     if (index > this.#liveAfter) this.#compareAcrossVersions(announcement);
-    const windows = [...this.#ended, this.#current].filter(
-      s => s.answers.version === announcement.version,
-    );
+    else if (announcement.node === this.#host.id) {
+      if (announcement.kind === 'digest') this.replay.compareDigest(announcement);
+      else this.replay.compareList(decodeList(announcement, undefined));
+    }
+    const windows = this.#windowsLike(announcement);
     const marked = windows.find(({ mark }) => mark !== 0 && mark === announcement.mark);
     if (announcement.kind === 'answers')
       this.#applyList(index, announcement, decodeList(announcement, marked), windows);
@@ -171,7 +200,7 @@ export class DivergenceCheck {
   #compareAcrossVersions(report: Extract<Announcement, { kind: 'digest' | 'answers' }>): void {
     const { id, version, commandAt, versionsDiffer } = this.#host;
     if (report.version === version || report.node === id) return;
-    const own = [...this.#ended, this.#current].filter(one => one.answers.version === version);
+    const own = this.#windowsLike({ ...report, version });
     const marked = own.find(({ mark }) => mark !== 0 && mark === report.mark);
     const differ = (what: () => string) => versionsDiffer?.(report.node, report.version, what);
     if (report.kind === 'answers') {
@@ -186,8 +215,18 @@ export class DivergenceCheck {
     }
   }
 
-  #newWindow(): ChecksumWindow {
+  #windowsLike({
+    version,
+    ignoresWording,
+  }: Pick<ResultChecksums, 'version' | 'ignoresWording'>): ChecksumWindow[] {
+    return [...this.#ended, this.#current].filter(
+      ({ answers }) => answers.version === version && answers.ignoresWording === ignoresWording,
+    );
+  }
+
+  #newWindow(ignoresWording = false): ChecksumWindow {
     return new ChecksumWindow({
+      ...wordingOf({ ignoresWording }),
       version: this.#host.version,
       since: this.#since,
       indexes: [],
@@ -196,6 +235,7 @@ export class DivergenceCheck {
   }
 
   #mark(index: LogIndex): void {
+    this.replay.mark(index);
     this.#unmarked = 0;
     this.#others = null;
     if (index > this.#liveAfter) this.#endCurrent(this.#isComplete ? index : 0);
@@ -215,9 +255,16 @@ export class DivergenceCheck {
     while (exceedsLimits(this.#ended)) this.#ended.shift();
     const { mark, answers } = window;
     if (mark === 0) return this.#announceList(window);
-    window.digest = crc32c(packHashes(answers.hashes));
+    window.digest = digestOf(answers);
     const { id: node, version } = this.#host;
-    this.#host.announce({ kind: 'digest', node, version, mark, hash: window.digest });
+    this.#host.announce({
+      kind: 'digest',
+      node,
+      version,
+      mark,
+      hash: window.digest,
+      ...wordingOf(answers),
+    });
   }
 
   #announceList(window: ChecksumWindow): void {
@@ -245,15 +292,27 @@ export class DivergenceCheck {
   }
 
   #resolveDispute(window: ChecksumWindow): void {
-    if (!window.isDisputed) return;
+    if (!window.isDisputed || window.isOutvoted) return;
     this.#announceList(window);
     // The other nodes need this node's list to identify the command, so stop only once the list is in the log.
-    const index = window.list === 'heard' ? window.outvotedAt(this.#host.voters()) : undefined;
-    if (index !== undefined) throw divergedError(index, this.#host);
-    this.#report(window);
+    const majority = window.list === 'heard' ? window.outvotedBy(this.#host.voters()) : undefined;
+    if (majority === undefined) return this.#report(window);
+    const { index } = majority[0]!;
+    window.isOutvoted = window.isReported = true;
+    if (
+      !this.#host.resultDiffers?.(
+        index,
+        majority.map(({ node }) => node),
+      )
+    )
+      throw this.outvotedError(index);
   }
 
-  /** Logs that another node's result differs. That node stops itself if a majority contradicts it. */
+  outvotedError(index: LogIndex): KontikiError {
+    return divergedError(index, this.#host);
+  }
+
+  /** Logs that another node's result differs. That node reports it itself if a majority contradicts it. */
   #report(window: ChecksumWindow): void {
     const [first] = window.mismatches;
     if (first === undefined || window.isReported) return;
@@ -262,6 +321,7 @@ export class DivergenceCheck {
     const isDecided = 2 * agreeing.length > voters().length;
     if (!isDecided && window.undecidedTicks < UNDECIDED_TICKS_MAX) return;
     window.isReported = true;
+    if (!isDecided) this.#host.resultDiffers?.(first.index, [first.node]);
     const advice = isDecided
       ? 'A majority agrees with this node.'
       : 'Neither result has a majority, so the correct one is unknown. Compare the states of the nodes.';

@@ -5,6 +5,7 @@ import { jsonCodec } from '../../base/json-codec.ts';
 import type { LogIndex } from '../../raft/types.ts';
 import { checksum } from '../../storage/identity.ts';
 import { ByteReader, ByteWriter } from '../../wire/bytes.ts';
+import { crc32c } from '../../wire/crc32c.ts';
 
 const PROCESSES_KEPT_MAX = 8;
 
@@ -13,6 +14,8 @@ export interface ResultChecksums {
   readonly version: number;
   /** The last index of the cluster's log when the process that computed the results started. */
   readonly since: LogIndex;
+  /** From cluster format 8 on, all refusals have one checksum. Only lists with the same value can be compared. */
+  readonly ignoresWording?: true;
   /** The log indexes of the commands, in ascending order. */
   readonly indexes: LogIndex[];
   readonly hashes: number[];
@@ -21,6 +24,7 @@ export interface ResultChecksums {
 export interface PackedChecksums {
   readonly version: number;
   readonly since?: LogIndex;
+  readonly ignoresWording?: true;
   /** The difference between each index and the previous one, as varints. */
   readonly indexes: Uint8Array;
   /** Four bytes per checksum, little-endian. */
@@ -38,6 +42,17 @@ export function firstDifference(a: ResultChecksums, b: ResultChecksums): LogInde
   return undefined;
 }
 
+export function digestOf({ hashes }: ResultChecksums): number {
+  return crc32c(packHashes(hashes));
+}
+
+/** The field as it is stored, where it is left out unless it is set. */
+export function wordingOf({ ignoresWording }: { readonly ignoresWording?: boolean }): {
+  ignoresWording?: true;
+} {
+  return ignoresWording ? { ignoresWording } : {};
+}
+
 export function packHashes(hashes: readonly number[]): Uint8Array {
   const writer = new ByteWriter(4 * hashes.length);
   for (let i = 0; i < hashes.length; i++) writer.u32(hashes[i]!);
@@ -49,10 +64,11 @@ export function unpackHashes(bytes: Uint8Array): number[] {
   return Array.from({ length: Math.floor(bytes.length / 4) }, () => reader.u32());
 }
 
-export function pack({ version, since, indexes, hashes }: ResultChecksums): PackedChecksums {
+export function pack(list: ResultChecksums): PackedChecksums {
+  const { version, since, indexes, hashes } = list;
   const writer = new ByteWriter(indexes.length + 8);
   for (let i = 0; i < indexes.length; i++) writer.varint(indexes[i]! - (indexes[i - 1] ?? 0));
-  return { version, since, indexes: writer.copy(), hashes: packHashes(hashes) };
+  return { version, since, indexes: writer.copy(), hashes: packHashes(hashes), ...wordingOf(list) };
 }
 
 export function unpack(packed: PackedChecksums): ResultChecksums {
@@ -60,17 +76,18 @@ export function unpack(packed: PackedChecksums): ResultChecksums {
   const indexes: LogIndex[] = [];
   while (reader.remaining > 0) indexes.push((indexes.at(-1) ?? 0) + reader.varint());
   const { version, since = 0 } = packed;
-  return { version, since, indexes, hashes: unpackHashes(packed.hashes) };
+  return { version, since, indexes, hashes: unpackHashes(packed.hashes), ...wordingOf(packed) };
 }
 
 /** Encodes checksums for the file. Merges the lists of each process, so that few lists are proposed after a restart. */
 export function encodeChecksumFile(runs: readonly ResultChecksums[]): string {
-  const processes = new Map(runs.map(run => [`${run.version} ${run.since}`, run]));
-  const joined = [...processes.values()].slice(-PROCESSES_KEPT_MAX).map(({ version, since }) => {
-    const own = runs.filter(run => run.version === version && run.since === since);
+  const keyOf = (run: ResultChecksums) => `${run.version} ${run.since} ${run.ignoresWording}`;
+  const processes = new Map(runs.map(run => [keyOf(run), run]));
+  const joined = [...processes.values()].slice(-PROCESSES_KEPT_MAX).map(last => {
+    const own = runs.filter(run => keyOf(run) === keyOf(last));
     const all = (part: 'indexes' | 'hashes') =>
       own.map(run => run[part]).reduce((a, b) => a.concat(b));
-    return pack({ version, since, indexes: all('indexes'), hashes: all('hashes') });
+    return pack({ ...last, indexes: all('indexes'), hashes: all('hashes') });
   });
   const json = new TextDecoder().decode(jsonCodec.encode(joined));
   return `${json}\n${checksum(json)}\n`;

@@ -8,6 +8,8 @@ import { parseRecords, type RecordLimits, type StoredRecords } from './records.t
 export interface OpenedState {
   /** False in a test without files. The machine then forgets its state like one in memory. */
   readonly isOnDisk: boolean;
+  /** Closes the machine, which discards an unfinished batch, and opens it again. */
+  reopen(): Promise<void>;
   readonly limits: RecordLimits | undefined;
   /** Set to null once they are loaded, to free their memory. */
   records: StoredRecords | null;
@@ -23,6 +25,10 @@ export async function openState(
 ): Promise<OpenedState> {
   const state: OpenedState = {
     isOnDisk: directory !== null,
+    async reopen() {
+      await machine.close();
+      await machine.open(directory, failed);
+    },
     limits,
     records: null,
     onFailure() {},

@@ -2,13 +2,13 @@
 // program in the log, and the leader proposes what all members have. The applied schema and the announcements are
 // replicated bookkeeping, so every node changes its schema at the same index.
 
-import { KontikiError, messageOf } from '../../base/errors.ts';
+import { messageOf } from '../../base/errors.ts';
 import { jsonCodec } from '../../base/json-codec.ts';
 import type { LogId, LogIndex, NodeId } from '../../raft/types.ts';
 import { crc32c } from '../../wire/crc32c.ts';
 import type { StampedContext } from '../machine/command-context.ts';
 import type { Stamp } from '../machine/envelope.ts';
-import { ANNOUNCEMENT_REPLY, refusalReply, show } from '../machine/reply.ts';
+import { ANNOUNCEMENT_REPLY, OutdatedError, refusalReply, show } from '../machine/reply.ts';
 import { isLocalFailure } from './open-state.ts';
 
 /** The property of a state machine that has a schema. It is shared by all copies of the package. */
@@ -191,7 +191,7 @@ export class SchemaTable {
       count === this.own.migrations.length
         ? `the cluster has applied ${migrations.length} migrations, but this program has only ${count}. No data is lost: start a version of the application that has them all.`
         : `migration ${count + 1} of this program differs from the one that the cluster has applied. No data is lost: put its old text back, and add a new migration for the change. To begin again in development, delete the data directories.`;
-    throw new KontikiError('VERSION_AHEAD', 'unknown', text);
+    throw new OutdatedError('VERSION_AHEAD', 'unknown', text);
   }
 }
 

@@ -6,24 +6,32 @@ import { KontikiError, messageOf } from '../../base/errors.ts';
 import type { Codec } from '../../base/json-codec.ts';
 import type { LogIndex } from '../../raft/types.ts';
 import { crc32c } from '../../wire/crc32c.ts';
+import type { Slice } from '../consistency/state-scanner.ts';
 import type { AnyStateMachine, StateMachine } from './state-machine.ts';
+import type { UserState } from './user-state.ts';
 
 /** Larger states are checked only after the 1st, 2nd, 4th, 8th, ... command. */
 const STATE_BYTES_MAX = 16 * 1024;
+/** The same limit for a database, as a share of a slice. */
+const SLICE_SHARE = 0.125;
 
 /** The number of state checksums that are kept for nodes that lag behind. */
 const STATES_KEPT = 1024;
 
 /** Checksums of the state after each command, shared by all nodes in the process. */
 export class SharedStates {
-  readonly #hashes = new Map<LogIndex, number>();
+  readonly #hashes = new Map<LogIndex, Slice['parts']>();
 
   /** Throws if another node had a different state after this command. */
-  compare({ index, describe }: CheckedCommand, state: Uint8Array): void {
-    const hash = crc32c(state);
+  compare(
+    { index, describe }: CheckedCommand,
+    parts: Slice['parts'],
+    explain: (part: string) => string,
+  ): void {
     const known = this.#hashes.get(index);
-    if (known !== undefined && known !== hash) throw driftError(describe(), state);
-    this.#hashes.set(index, hash);
+    const other = known && parts.find(([, hash], i) => hash !== known[i]?.[1]);
+    if (other) throw driftError(describe(), explain(other[0]));
+    this.#hashes.set(index, parts);
     for (const old of this.#hashes.keys())
       if (this.#hashes.size > STATES_KEPT) this.#hashes.delete(old);
   }
@@ -48,6 +56,7 @@ export class DevChecks {
   readonly #parts: DevChecksParts;
   readonly #state: Codec<unknown>;
   #commands = 0;
+  #isSmall = true;
   /** The encoded state after the last command; null if it was not checked or is too large. */
   #known: Uint8Array | null = null;
 
@@ -57,15 +66,25 @@ export class DevChecks {
   }
 
   /** Runs the checks. Throws a KontikiError that names the method at fault. */
-  afterCommand(user: AnyStateMachine, command: CheckedCommand): void {
-    if (!('snapshot' in user)) return;
+  afterCommand(own: UserState, command: CheckedCommand): void {
+    const { user } = own;
     const before = this.#known;
     this.#commands += 1;
     const isDoubled = (this.#commands & (this.#commands - 1)) === 0;
+    if (!('snapshot' in user)) {
+      if (own.scanner === null || !(this.#isSmall || isDoubled)) return;
+      const { parts, next } = own.scan(null, SLICE_SHARE);
+      this.#isSmall = next === null;
+      return this.#parts.states.compare(command, parts, name => `The difference is in ${name}`);
+    }
     if (before === null && !isDoubled) return;
     const state = this.#encode(user);
     if (command.wasRefused && before !== null && !areEqual(before, state)) throw changedError();
-    this.#parts.states.compare(command, state);
+    this.#parts.states.compare(
+      command,
+      [['', crc32c(state)]],
+      () => `This node's state is ${excerpt(state)}`,
+    );
     if (isDoubled) this.#restoreCopy(state);
     this.#known = state.length <= STATE_BYTES_MAX ? state : null;
   }
@@ -102,9 +121,9 @@ export class DevChecks {
   }
 }
 
-function driftError(command: string, state: Uint8Array): KontikiError {
+function driftError(command: string, detail: string): KontikiError {
   return failed(
-    `after ${command} this node's state differs from that of other nodes: apply() must depend only on the state, the command and the context, not on time, randomness or local data. This node's state is ${excerpt(state)}`,
+    `after ${command} this node's state differs from that of other nodes: apply() must depend only on the state, the command and the context, not on time, randomness or local data. ${detail}`,
   );
 }
 

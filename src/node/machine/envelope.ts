@@ -18,6 +18,7 @@ import type { CoordinationCommand } from '../../coordination/host.ts';
 import type { Fence } from '../../coordination/locks/lock-table.ts';
 import type { LogIndex, NodeId } from '../../raft/types.ts';
 import { ByteReader, ByteWriter } from '../../wire/bytes.ts';
+import type { ComparisonCommand } from '../consistency/comparison-table.ts';
 import type { SchemaCommand } from '../durable/schema.ts';
 import { isKnownKind } from './internal-commands.ts';
 import { readLockCommand, writeLockCommand } from './lock-command-codec.ts';
@@ -46,6 +47,7 @@ const slab = new Slab();
 export type InternalCommand =
   | Announcement
   | CoordinationCommand
+  | { readonly kind: 'compare'; readonly cluster: number; readonly order: ComparisonCommand }
   | { readonly kind: 'schema'; readonly order: SchemaCommand };
 
 /** An internal command by which a node reports its version or takes part in the divergence check. */
@@ -73,6 +75,7 @@ type Report<Kind extends string, Content> = Content & {
   readonly node: NodeId;
   readonly version: number;
   readonly mark: LogIndex;
+  readonly ignoresWording?: true;
 };
 
 /** The W3C Trace Context headers, in the form that OpenTelemetry's carriers use. */

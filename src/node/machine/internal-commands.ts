@@ -30,6 +30,7 @@ interface Table extends Record<Exclude<InternalCommand['kind'], 'lock' | 'schedu
 
 const TRAITS: Table = {
   version: ANNOUNCED,
+  compare: ANNOUNCED,
   mark: STATELESS,
   digest: STATELESS,
   answers: STATELESS,

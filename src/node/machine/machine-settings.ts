@@ -2,7 +2,9 @@
 
 import type { LogIndex } from '../../raft/types.ts';
 import type { DriverEvents } from '../../replica/driver/driver-types.ts';
+import type { ComparisonCommand } from '../consistency/comparison-table.ts';
 import type { DivergenceCheck } from '../consistency/divergence-check.ts';
+import type { ApplyProgress } from './apply-progress.ts';
 import type { DevChecksParts } from './dev-checks.ts';
 import type { NewerState } from './state-version.ts';
 
@@ -17,11 +19,15 @@ export interface MachineSettings {
   /** Enables the development checks (dev-checks.ts). */
   readonly devChecks?: DevChecksParts | undefined;
   /** Called after each restore, with null unless the state comes from a newer version of the state machine. */
-  readonly onRestored?: (newer: NewerState | null) => void;
+  readonly onRestored?: (newer: NewerState | null, recentChanges?: Uint8Array) => void;
+  /** The history of changes(), if a snapshot should include it. */
+  readonly recentChanges?: () => Uint8Array | null;
+  readonly onCompared?: (index: LogIndex, command: ComparisonCommand) => void;
+  readonly progress?: ApplyProgress | undefined;
   /** Called with the age of an idempotency key that is dropped for room. */
   readonly onKeyEvicted?: (ageMs: number) => void;
   readonly divergenceCheck?: Pick<
     DivergenceCheck,
-    'recordResult' | 'applyAnnouncement' | 'restored' | 'replayingUpTo'
+    'recordResult' | 'applyAnnouncement' | 'restored' | 'recordCrash'
   >;
 }

@@ -12,6 +12,12 @@ import { formatsIn } from '../../members/address-book.ts';
 import { type Feature, supports } from '../../members/features.ts';
 import type { LogId, LogIndex, NodeId } from '../../raft/types.ts';
 import { CONFIG_DATA } from '../../replica/driver/apply/apply-batch.ts';
+import {
+  applyComparison,
+  COMPARISON,
+  type Comparison,
+  emptyComparison,
+} from '../consistency/comparison-table.ts';
 import { Bookkeeping } from './bookkeeping.ts';
 import type { InternalCommand } from './envelope.ts';
 import { traitsOf } from './internal-commands.ts';
@@ -34,6 +40,8 @@ export interface GuestCommand extends LogId {
 const VERSION_PREFIX = 'versions/';
 export const MAPS = 'maps';
 export const LAST_CHANGE = 'last-change';
+export const INITIAL_FIELDS = 'initial-fields';
+export const RECENT_CHANGES = 'recent-changes';
 const LINES_PER_TURN = 32;
 
 /** The named values of a snapshot: the bookkeeping and the tables. */
@@ -58,6 +66,7 @@ export class NodeTables {
   readonly #settings: MachineSettings;
   names = new Bookkeeping();
   keys = new KeyTable();
+  comparison = emptyComparison(0);
 
   constructor(settings: MachineSettings) {
     this.#settings = settings;
@@ -70,7 +79,7 @@ export class NodeTables {
   }
 
   /** Copies the tables and the bookkeeping now. The returned function encodes the copy over several turns. */
-  capture(version: Uint8Array | null): () => Promise<Iterable<Frame>> {
+  capture(version: Uint8Array | null, more: Names): () => Promise<Iterable<Frame>> {
     const tables = {
       [MAPS]: this.maps.lines(),
       [LOCKS]: this.locks.image(),
@@ -82,6 +91,8 @@ export class NodeTables {
     if (version !== null && this.supports('stateVersions')) names.push([STATE_VERSION, version]);
     if (this.lastChangeIndex !== null && this.supports('lastChange'))
       names.push([LAST_CHANGE, jsonCodec.encode(this.lastChangeIndex)]);
+    if (this.comparison.cluster !== 0) names.push([COMPARISON, jsonCodec.encode(this.comparison)]);
+    if (this.supports('closingSnapshots')) names.push(...more);
     return async () => nameFrames([...(await this.#encodeTables(tables)), ...names]);
   }
 
@@ -112,10 +123,23 @@ export class NodeTables {
     const maps = await decodeMaps(names.get(MAPS), this.pace());
     const keys = await KeyTable.decode(names.get(KEYS), this.pace());
     const lastChange = names.get(LAST_CHANGE);
-    for (const name of [MAPS, KEYS, LAST_CHANGE, STATE_VERSION]) names.delete(name);
+    const comparison = names.get(COMPARISON);
+    for (const name of [
+      MAPS,
+      KEYS,
+      LAST_CHANGE,
+      STATE_VERSION,
+      COMPARISON,
+      INITIAL_FIELDS,
+      RECENT_CHANGES,
+    ])
+      names.delete(name);
     return index => {
       this.names = new Bookkeeping(names);
       this.keys = keys;
+      this.comparison = comparison
+        ? (jsonCodec.decode(comparison) as Comparison)
+        : emptyComparison(0);
       this.lastChangeIndex = lastChange === undefined ? null : Number(decoder.decode(lastChange));
       this.locks.load(names);
       this.maps.load(maps, index);
@@ -164,6 +188,14 @@ export class NodeTables {
         return coordinationReply(this.maps.apply(note.order, entry.index));
       case 'schedule':
         return coordinationReply(applyScheduleCommand(this, entry, note.order));
+      case 'compare':
+        // A node that has not joined yet knows no cluster.
+        if (note.cluster === 0) return ANNOUNCEMENT_REPLY;
+        if (note.cluster !== this.comparison.cluster)
+          this.comparison = emptyComparison(note.cluster);
+        applyComparison(this.comparison, entry.index, note.order);
+        this.#settings.onCompared?.(entry.index, note.order);
+        return ANNOUNCEMENT_REPLY;
       case 'version':
         this.names.encoded.set(
           `${VERSION_PREFIX}${note.node}`,

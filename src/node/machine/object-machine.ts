@@ -3,9 +3,12 @@
 import { checkNames, invalid, wrongValue } from '../../base/check-options.ts';
 import { messageOf } from '../../base/errors.ts';
 import { jsonCodec } from '../../base/json-codec.ts';
+import { scanObject } from '../consistency/object-scanner.ts';
+import { SCANNER, type StateScanner } from '../consistency/state-scanner.ts';
 import { type CommandContext, commandContext, NEEDS_STAMPS } from './command-context.ts';
 import { show } from './reply.ts';
 import type { ApplyContext, StateMachine, Versioned } from './state-machine.ts';
+import { INITIAL_STATE } from './state-shape.ts';
 
 /** The functions of the commands, by their `type`. Each gets the state, its command and the context. */
 export type CommandHandlers<State> = Record<
@@ -69,10 +72,14 @@ export function objectMachine<State extends object, Handlers extends CommandHand
   checkNames(options, OPTIONS);
   const { state: initial, commands, migrate = saved => saved, ...versions } = options;
   checkFunctions(commands, { migrate, versionOf: versions.versionOf ?? migrate });
-  let state = copyOf(initial);
+  const encoded = encodeInitial(initial);
+  const initialState = () => jsonCodec.decode(encoded) as State;
+  let state = initialState();
   const machine = {
     ...versions,
     [NEEDS_STAMPS]: true,
+    [INITIAL_STATE]: initialState,
+    [SCANNER]: { engine: '', scan: () => scanObject(state) } satisfies StateScanner,
     get state() {
       return state;
     },
@@ -106,11 +113,11 @@ export function checkFunctions(commands: unknown, others: Record<string, unknown
   }
 }
 
-function copyOf<State>(state: State): State {
+function encodeInitial(state: unknown): Uint8Array {
   if (typeof state !== 'object' || state === null)
     throw wrongValue('state', state, 'an object, which the commands change in place');
   try {
-    return jsonCodec.decode(jsonCodec.encode(state)) as State;
+    return jsonCodec.encode(state);
   } catch (error) {
     throw invalid(`state must be plain data: ${messageOf(error)}.`);
   }

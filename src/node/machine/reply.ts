@@ -143,6 +143,12 @@ export function tookEffect(reply: Uint8Array): boolean {
   return reply[0] === RESULT || reply[0] === RESULT_UNENCODABLE;
 }
 
+/** The part of a reply that nodes compare. Another release of the program, Node or SQLite may word an error differently. */
+export function withoutWording(reply: Uint8Array): Uint8Array {
+  const at = reply[0] === REPEATED ? 1 : 0;
+  return reply[at] === REFUSED || reply[at] === RESULT_UNENCODABLE ? reply.slice(0, at + 1) : reply;
+}
+
 /** The result of a command that took effect; undefined if the result could not be encoded. */
 export function resultOf(reply: Uint8Array, codec: Codec<unknown>): unknown {
   return reply[0] === RESULT ? readReply(reply, codec) : undefined;
@@ -184,10 +190,13 @@ export function promiseError(index: LogIndex, command: unknown): KontikiError {
   return stopError(text, index);
 }
 
+/** The cluster runs a newer program, whose state this one may misread. */
+export class OutdatedError extends KontikiError {}
+
 /** The error for a command that is newer than this node's state machine. Only an upgrade helps. */
 export function tooNewError(index: LogIndex, version: number, known: number): KontikiError {
   const text = `the command at index ${index} has version ${version}, but this node's state machine supports versions up to ${known}. Upgrade the application on this node.`;
-  return new KontikiError('VERSION_AHEAD', 'unknown', text);
+  return new OutdatedError('VERSION_AHEAD', 'unknown', text);
 }
 
 /** The error for a command that stops every node, with advice on how to recover. */

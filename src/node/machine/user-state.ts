@@ -1,13 +1,17 @@
 // Writes the state of a user's state machine to a snapshot and restores it, either whole or in parts.
 
 import { KontikiError, messageOf } from '../../base/errors.ts';
-import type { Codec } from '../../base/json-codec.ts';
+import { type Codec, stateCodec } from '../../base/json-codec.ts';
 import type { Log } from '../../base/log.ts';
+import { crc32c } from '../../wire/crc32c.ts';
+import { NO_SLICE, SCANNER, type Slice, type StateScanner } from '../consistency/state-scanner.ts';
+import { isLocalFailure } from '../durable/open-state.ts';
 import { isDurable } from './durable-state-machine.ts';
 import { type Frame, FrameKind, invalidSnapshotError, nextFrame } from './machine-image.ts';
 import { isNoMachine } from './no-machine.ts';
 import { encodingMs } from './snapshot-cost.ts';
 import { type AnyStateMachine, type StateMachine, snapshotsInParts } from './state-machine.ts';
+import { addNewFields, encodeFieldNames, hasSharedObject, INITIAL_STATE } from './state-shape.ts';
 
 /** A warning is logged, once, if encoding or restoring a state or one of its parts blocks for longer than this. */
 const BLOCK_WARN_MS = 10;
@@ -23,6 +27,15 @@ interface Settings {
 
 export class UserState {
   readonly user: AnyStateMachine;
+  /** Null if only the results of this state machine can be compared. */
+  readonly scanner: StateScanner | null;
+  /** The names in the initial state of an objectMachine(). */
+  readonly initialFields: Uint8Array | undefined;
+  /** Differs between programs whose states may differ on purpose. */
+  readonly program: string;
+  /** The reason why the last attempt to encode the state has failed; null if it has not. */
+  unsavable: string | null = null;
+  readonly #initialState: (() => unknown) | undefined;
   readonly #state: Codec<unknown>;
   readonly #part: Codec<unknown>;
   readonly #settings: Settings;
@@ -43,6 +56,51 @@ export class UserState {
     this.#state = codecs.state;
     this.#part = codecs.part;
     this.#settings = settings;
+    const own = user as { [SCANNER]?: StateScanner; [INITIAL_STATE]?: () => unknown };
+    // Only the user's codec knows what belongs to such a state.
+    this.scanner = codecs.state === stateCodec ? (own[SCANNER] ?? null) : null;
+    this.#initialState = own[INITIAL_STATE];
+    this.initialFields = this.#initialState && encodeFieldNames(this.#initialState());
+    this.program = `${user.commandVersion ?? 1} ${this.initialFields ? crc32c(this.initialFields) : 0}`;
+  }
+
+  /** Only a failure of the disk may stop a node for a comparison. */
+  scan(cursor: unknown, share?: number): Slice {
+    try {
+      return this.scanner?.scan(cursor, share) ?? NO_SLICE;
+    } catch (error) {
+      if (isLocalFailure(error)) throw error;
+      return NO_SLICE;
+    }
+  }
+
+  /** Whether a snapshot would turn one object into two. */
+  get hasSharedObject(): boolean {
+    try {
+      return (
+        this.#state === stateCodec &&
+        !snapshotsInParts(this.user) &&
+        hasSharedObject(this.user.snapshot())
+      );
+    } catch {
+      return false;
+    }
+  }
+
+  /** @param savedFields The `initialFields` of the program that saved the restored state. */
+  addNewFields(savedFields: Uint8Array | undefined): void {
+    if (savedFields && this.#initialState && 'snapshot' in this.user)
+      addNewFields(this.user.snapshot(), this.#initialState(), savedFields);
+  }
+
+  /** Brings `unsavable` up to date for an objectMachine() or after a failure, unless that would block the event loop. */
+  checkSavable(): void {
+    const { user } = this;
+    if (!('snapshot' in user) || (!this.#initialState && this.unsavable === null)) return;
+    try {
+      if (this.unsavable !== null || encodingMs(user.snapshot()) <= BLOCK_WARN_MS)
+        this.#encodeOrThrow('snapshot()', () => this.#state.encode(user.snapshot()));
+    } catch {}
   }
 
   /** Returns the current state as snapshot frames. */
@@ -51,7 +109,7 @@ export class UserState {
     if (isDurable(user)) return [];
     if (!snapshotsInParts(user)) return [this.#stateFrame(user)];
     return this.#partFrames(
-      encodeOrThrow('snapshotParts()', () => user.snapshotParts()[Symbol.iterator]()),
+      this.#encodeOrThrow('snapshotParts()', () => user.snapshotParts()[Symbol.iterator]()),
     );
   }
 
@@ -103,7 +161,8 @@ export class UserState {
   }
 
   #stateFrame(user: StateMachine<never, unknown, unknown>): Frame {
-    const encode = () => encodeOrThrow('snapshot()', () => this.#state.encode(user.snapshot()));
+    const encode = () =>
+      this.#encodeOrThrow('snapshot()', () => this.#state.encode(user.snapshot()));
     return { kind: FrameKind.STATE, bytes: this.#timed('snapshot()', encode) };
   }
 
@@ -115,7 +174,7 @@ export class UserState {
         return done === true ? null : this.#part.encode(value);
       };
       const step = this.#timed('a part of snapshotParts()', () =>
-        encodeOrThrow('snapshotParts()', take),
+        this.#encodeOrThrow('snapshotParts()', take),
       );
       return step === null ? null : { kind: FrameKind.PART, bytes: step };
     };
@@ -154,6 +213,17 @@ export class UserState {
     progress.isComplete = true;
   }
 
+  /** Turns errors of the user's method or codec into INVALID_STATE. Unlike a disk error, that does not stop the node. */
+  #encodeOrThrow<T>(method: string, encode: () => T): T {
+    try {
+      this.unsavable = null;
+      return encode();
+    } catch (error) {
+      this.unsavable = `${method} returned a state that can't be encoded: ${messageOf(error)}.`;
+      throw new KontikiError('INVALID_STATE', 'not-applied', this.unsavable, { cause: error });
+    }
+  }
+
   /** @param input The bytes that `run` decodes. Otherwise it returns those that it has encoded. */
   #timed<T>(what: string, run: () => T, input?: Uint8Array): T {
     const from = this.#settings.now();
@@ -178,16 +248,6 @@ export class UserState {
       'warn',
       `${what} and its codec blocked the event loop for ${Math.round(tookMs)} ms. ${next}`,
     );
-  }
-}
-
-/** Turns errors of the user's method or codec into INVALID_STATE. Unlike a disk error, that does not stop the node. */
-function encodeOrThrow<T>(method: string, encode: () => T): T {
-  try {
-    return encode();
-  } catch (error) {
-    const text = `${method} returned a state that can't be encoded: ${messageOf(error)}.`;
-    throw new KontikiError('INVALID_STATE', 'not-applied', text, { cause: error });
   }
 }
 

@@ -47,11 +47,13 @@ export function healthOf(
   report: NodeReport,
   otherAlarms: readonly string[],
   instances: () => readonly InstanceInfo[],
+  refusal: string | null = null,
 ): Health {
   const isLive = report.state === 'running' || report.state === 'new';
-  const problem = problemOf(report, id =>
-    nodeLabel(id, instances().find(one => one.id === id)?.name),
-  );
+  const problem =
+    isLive && refusal !== null
+      ? `the node serves no calls, because ${refusal}`
+      : problemOf(report, id => nodeLabel(id, instances().find(one => one.id === id)?.name));
   const alarms = [...(report.alarms ?? []), ...otherAlarms];
   return { isLive, isReady: problem === null, problem, ...(alarms.length > 0 && { alarms }) };
 }

@@ -61,6 +61,16 @@ const METRICS = {
   locksRefused: ['counter', 'locks_refused', 'Calls of lock() that did not get the lock in time.'],
   locksLost: ['counter', 'locks_lost', 'Locks and elections that were lost before their release.'],
   lockWaitSeconds: ['counter', 'lock_wait_seconds', 'The total wait for all acquired locks.'],
+  keysForgotten: [
+    'counter',
+    'keys_forgotten',
+    'Idempotency keys that were dropped before 24 hours.',
+  ],
+  statePassSeconds: [
+    'gauge',
+    'state_pass_seconds',
+    'The duration of the last comparison of the whole state; 0 if there was none.',
+  ],
 } as const satisfies Record<string, Definition>;
 
 const SCHEDULE_METRICS = {
@@ -93,7 +103,7 @@ const NO_BACKUPS: BackupCounts = { backups: 0, backupsFailed: 0, lastBackupTime:
 export function metricsOf(
   report: NodeReport,
   meter: Meter,
-  locks: LockCounts,
+  counts: LockCounts & Pick<Metrics, 'keysForgotten' | 'statePassSeconds'>,
   backups = NO_BACKUPS,
 ): Metrics {
   const { raft, links, logBytes, sessions, pendingProposals, pendingReads, ticksSkipped } = report;
@@ -123,7 +133,7 @@ export function metricsOf(
     receivedBytes: sum('receivedBytes'),
     ...backups,
     ...(report.checkpoints ?? NO_CHECKPOINTS),
-    ...locks,
+    ...counts,
   };
 }
 

@@ -42,6 +42,7 @@ export interface NodeCalls extends MachineCalls, RestoreCalls {
   leaderChanged(leader: NodeId, term: Term): void;
   joined(index: LogIndex): void;
   restored(meta: SnapshotMeta): void;
+  stalled(error: KontikiError, index: LogIndex): void;
   log(level: LogLevel, message: string): void;
   stopped(error: KontikiError | null, report: NodeReport | null): void;
   /** The replica has closed all its resources. */

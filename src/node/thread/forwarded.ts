@@ -31,6 +31,8 @@ function plainCalls(replica: Replica) {
   const { driver, membership } = replica;
   return {
     ...bound(replica, 'keepAnswers', 'close'),
+    ...bound(replica.control, 'restrict', 'announce', 'fail'),
+    birth: (): number => replica.control.birth,
     ...bound(driver, 'campaign', 'stop'),
     ...bound(membership, 'change'),
     ...bound(membership.members, 'add', 'replace', 'remove', 'move'),

@@ -15,6 +15,7 @@ import type {
   NodeReplica,
   NodeReport,
   ReplicaEvents,
+  ServiceControl,
 } from '../../replica/replica.ts';
 import type { MachineCalls, NodeCalls, ReplicaCalls, RestoreCalls, SyncQueries } from './calls.ts';
 import { forwardDriverCalls, type Sender } from './forwarded.ts';
@@ -56,6 +57,12 @@ export class ReplicaProxy implements NodeReplica, NodeMembership, ReplicaNotific
     all: (...args) =>
       (this.#mayAnswer ? this.#thread.querySync('statuses', ...args) : undefined) ?? [],
   };
+  readonly control: ServiceControl & { birth: number } = {
+    birth: 0,
+    restrict: restriction => this.#rpc.notify('restrict', restriction),
+    announce: data => this.#rpc.call('announce', data),
+    fail: error => this.#rpc.notify('fail', error),
+  };
   keptAnswers = '';
   #hasClosed = false;
   readonly #thread: ReplicaThread;
@@ -92,6 +99,7 @@ export class ReplicaProxy implements NodeReplica, NodeMembership, ReplicaNotific
   async start(): Promise<void> {
     try {
       this.keptAnswers = await this.#rpc.call('keptAnswers');
+      this.control.birth = await this.#rpc.call('birth');
       this.#lastReport = await this.#rpc.call('start');
       if (!this.#isOver) this.#watchdog.begin();
     } catch (error) {
@@ -115,8 +123,8 @@ export class ReplicaProxy implements NodeReplica, NodeMembership, ReplicaNotific
     if (!this.#isOver) this.#rpc.notify('keepAnswers', text);
   }
 
-  close(): Promise<void> {
-    return this.#ended(this.#rpc.call('close'));
+  close(savesState = false): Promise<void> {
+    return this.#ended(this.#rpc.call('close', savesState));
   }
 
   stop(): Promise<void> {
@@ -208,6 +216,10 @@ export class ReplicaProxy implements NodeReplica, NodeMembership, ReplicaNotific
 
   restored(...[meta]: Parameters<ReplicaNotifications['restored']>): void {
     this.#events.restored(meta);
+  }
+
+  stalled(error: KontikiError, index: LogIndex): void {
+    this.#events.stalled?.(error, index);
   }
 
   stopped(error: KontikiError | null, report: NodeReport | null): void {

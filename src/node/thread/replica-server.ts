@@ -48,7 +48,7 @@ export class ReplicaServer extends SnapshotStreams implements LifecycleCalls {
     });
     const limits = { ...parts.driver.limits, applyEntriesMax: APPLY_ENTRIES_MAX };
     const driver = { ...parts.driver, limits };
-    this.#replica = new Replica({ ...parts, driver }, machine, {
+    this.#replica = new Replica({ ...parts, driver, stalls: true }, machine, {
       committed: entries => this.#committedTables.committed(entries),
       leaderChanged: (leader, term) => {
         this.#publishStatus();
@@ -56,6 +56,7 @@ export class ReplicaServer extends SnapshotStreams implements LifecycleCalls {
       },
       joined: index => rpc.notify('joined', index),
       restored: meta => rpc.notify('restored', meta),
+      stalled: (error, index) => rpc.notify('stalled', error, index),
       stopped: error => {
         this.#committedTables.stop();
         this.#publishStatus();

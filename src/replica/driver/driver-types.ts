@@ -126,11 +126,22 @@ export interface DriverEvents {
   committed?(entries: readonly Entry[]): void;
   /** The state was replaced by a snapshot. */
   restored?(meta: SnapshotMeta): void;
+  /** The state machine can't apply the batch that ends at `index`, and the node keeps running. */
+  stalled?(error: KontikiError, index: LogIndex): void;
   /** Commands that were applied, with their results, in order. */
   applied?(commands: readonly Entry[], results: readonly unknown[]): void;
   /** Called once, when the node has ended. `error` is null after stop(). */
   stopped?(error: KontikiError | null): void;
   log?(level: LogLevel, message: string): void;
+}
+
+/** The limits of a running node's service (service.ts). */
+export interface Restriction {
+  /** The reason why calls are refused; null if they are served. */
+  readonly refusal: string | null;
+  readonly isQuarantined: boolean;
+  /** Unless this is NO_NODE, the node applies nothing until it has a snapshot from that leader. */
+  readonly copyFrom: NodeId;
 }
 
 /** Delays the leader's commits. */
@@ -152,6 +163,8 @@ export interface DriverOptions {
   readonly initialConfig: Configuration;
   /** The node starts no election before becomeEligible(). Default false. */
   readonly awaitsEligibility?: boolean;
+  /** While this is true, a voter whose state machine fails keeps running. */
+  readonly mayStall?: () => boolean;
   readonly limits?: Partial<DriverLimits>;
   readonly replies?: ReplyCodec;
   readonly events?: DriverEvents;

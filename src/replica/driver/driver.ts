@@ -36,10 +36,12 @@ import {
   LIMITS,
   type ProposalSink,
   type ReadSink,
+  type Restriction,
 } from './driver-types.ts';
 import { lacksStateError, startError } from './errors.ts';
 import { Loop } from './loop.ts';
 import { recover } from './recovery.ts';
+import { outOfServiceError } from './service.ts';
 
 /** No batch of proposals has this number. */
 const NO_BATCH = 0;
@@ -60,6 +62,7 @@ export class Driver {
   readonly #events: DriverEvents;
   #state: DriverState = 'new';
   #error: KontikiError | null = null;
+  #isClosing = false;
   /** Null until the node has started. */
   #loop: Loop | null = null;
   #resolveClosed: (error: KontikiError | null) => void = () => {};
@@ -254,6 +257,27 @@ export class Driver {
     this.#running?.step({ kind: 'quarantine', isQuarantined });
   }
 
+  /** @internal */
+  restrict(restriction: Restriction): void {
+    if (!this.#isClosing) this.#running?.service.restrict(restriction);
+  }
+
+  /** @internal Proposes a command of the node itself, also while it refuses calls. */
+  announce(data: Uint8Array, sink: ProposalSink): void {
+    this.#loopFor(sink)?.propose({ kind: 'command', data, session: 0, sequence: 0 }, sink);
+  }
+
+  /** @internal Refuses further calls, because stop() follows. */
+  beginClose(): void {
+    this.#isClosing = true;
+  }
+
+  /** @internal Applies nothing more, and saves the state. Never rejects. */
+  async takeLastSnapshot(): Promise<void> {
+    const loop = this.#running;
+    if (loop !== null) await this.#logFailureOf('state machine', loop.takeLastSnapshot());
+  }
+
   /** Asks for an election now, as if the election timeout had passed. */
   campaign(): void {
     this.#running?.step({ kind: 'campaign' });
@@ -291,7 +315,7 @@ export class Driver {
 
   /** The loop of a running node. If the node is not running, fails the sink and returns null. */
   #loopFor(sink: ProposalSink | ReadSink): Loop | null {
-    const loop = this.#running;
+    const loop = this.#isClosing ? null : this.#running;
     if (loop === null) sink.failed(endedError(this.#error, 'not-applied'));
     return loop;
   }
@@ -299,8 +323,10 @@ export class Driver {
   /** The loop for a call that needs the state. If the state is unavailable, fails the sink and returns null. */
   #servingFor(sink: ProposalSink | ReadSink): Loop | null {
     const loop = this.#loopFor(sink);
-    if (loop?.lacksState !== true) return loop;
-    sink.failed(lacksStateError());
+    if (loop === null) return null;
+    const { refusal } = loop.service;
+    if (refusal === null && !loop.lacksState) return loop;
+    sink.failed(refusal === null ? lacksStateError() : outOfServiceError(refusal));
     return null;
   }
 

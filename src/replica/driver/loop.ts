@@ -43,6 +43,7 @@ import { OverloadRejections } from './overload-rejections.ts';
 import { Persister } from './persister.ts';
 import { ProposalTracker } from './proposals.ts';
 import { ReadRounds } from './reads.ts';
+import { Service } from './service.ts';
 import { Snapshots } from './snapshots/snapshots.ts';
 import { TermJumpFilter } from './term-jump-filter.ts';
 import { Ticks } from './ticks.ts';
@@ -54,6 +55,7 @@ const SWEEP_MS = 50;
 
 export class Loop implements TransportEvents {
   readonly core: RaftCore;
+  readonly service: Service;
   readonly #options: LoopOptions;
   readonly #fail: (error: KontikiError) => void;
   readonly #persister: Persister;
@@ -147,10 +149,12 @@ export class Loop implements TransportEvents {
           this.#snapshots.maker.takeSoon();
           this.#schedule();
         },
+        stall: (error, index) => this.service.stall(error, index),
         fail,
       },
     );
     this.#applier = applier;
+    this.service = new Service({ options, core, applier, step: input => this.step(input) });
     this.#snapshots = new Snapshots(options, applier, state.snapshot.last.index, {
       step: input => this.step(input),
       fail,
@@ -208,6 +212,10 @@ export class Loop implements TransportEvents {
     return this.#snapshots.close();
   }
 
+  takeLastSnapshot(): Promise<void> {
+    return this.#snapshots.maker.takeLast();
+  }
+
   releaseLog(): Promise<void> {
     return this.#snapshots.maker.releaseLog();
   }
@@ -231,7 +239,7 @@ export class Loop implements TransportEvents {
 
   /** Whether the state machine is in the middle of a batch. */
   get isMidBatch(): boolean {
-    return this.#applier.isMidBatch;
+    return this.#applier.isMidBatch || this.#applier.isStalled;
   }
 
   report(): Omit<DriverReport, 'state' | 'error'> {
@@ -332,6 +340,7 @@ export class Loop implements TransportEvents {
       for (let i = 0; i < messages.length; i++) {
         const message = messages[i]!;
         if (this.#termJumps.rejects(message, this.core.currentTerm)) continue;
+        if (this.service.rejects(message)) continue;
         if (!this.#hasJoined) this.#join(message);
         this.#diverged.onMessage(message);
         this.#intake.heardFrom(message.from);
@@ -366,6 +375,7 @@ export class Loop implements TransportEvents {
 
   #restored(meta: SnapshotMeta): void {
     this.#appliedIndex = meta.last.index;
+    this.service.restored();
     this.#snapshots.maker.restored(meta);
     this.#diverged.keepMembers(meta.config);
     this.#options.events?.restored?.(meta);
@@ -461,7 +471,8 @@ export class Loop implements TransportEvents {
       if (!this.#halted) this.#options.store.flush();
       const more = this.#applier.run(this.#persister.persistedReady);
       this.#measureLag(now);
-      if (!this.#applier.isRebuilding) this.#reads.appliedTo(this.#appliedIndex);
+      if (!this.#applier.isRebuilding && !this.#applier.isStalled)
+        this.#reads.appliedTo(this.#appliedIndex);
       if (more) return true;
       if (!worked || this.#halted) return false;
     }
@@ -481,7 +492,7 @@ export class Loop implements TransportEvents {
     this.#isLate = !isElsewhere && this.#applier.lagMs(now) > limits.requestTimeoutMs / 4;
     const bytesMax = Math.min(limits.applyBacklogBytesMax, raft.heldBytesMax);
     const { backlog, backlogBytes } = this.#applier;
-    const share = Math.max(backlogBytes / bytesMax, backlog / limits.applyBacklogEntriesMax);
+    const share = Math.max(backlogBytes / bytesMax, backlog / this.service.backlogEntriesMax);
     this.#backpressure.measure(share, () => this.core.report().last.index);
   }
 

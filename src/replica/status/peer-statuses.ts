@@ -99,8 +99,14 @@ export class PeerStatuses {
     const waitsForStore = own.some(
       ({ name, impact }) => name === 'JOURNAL_FAILING' && impact === 'impaired',
     );
-    // That problem already says that writes wait, and the voters are not the cause.
-    const stalls = this.#progress.problems(report, clock.now()).filter(() => !waitsForStore);
+    // These problems already say why nothing is applied.
+    const isExplained = (name: string) =>
+      waitsForStore ||
+      (name === 'MEMBER_LAGGING' &&
+        this.#service.problems.some(one => one.name === 'MACHINE_STALLED'));
+    const stalls = this.#progress
+      .problems(report, clock.now())
+      .filter(({ name }) => !isExplained(name));
     const problems = [...own, ...stalls.filter(({ name }) => own.every(one => one.name !== name))];
     return {
       name: `node ${id}`,

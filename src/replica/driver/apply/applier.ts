@@ -35,6 +35,8 @@ export interface ApplierHost {
    * command that broke the machine.
    */
   rebuilt(): void;
+  /** The machine can't apply the batch that ends at `index`. Returns whether the node keeps running. */
+  stall(error: unknown, index: LogIndex): boolean;
   fail(error: KontikiError): void;
 }
 
@@ -58,7 +60,7 @@ type Phase =
   | { readonly kind: 'restoring' };
 
 /** The condition of the machine's state. Only a completed `restoring` makes it `whole` again. */
-type StateCondition = 'whole' | 'lost' | 'halfApplied';
+type StateCondition = 'whole' | 'lost' | 'halfApplied' | 'stalled';
 
 const IDLE: Phase = { kind: 'idle' };
 /** A command that takes many turns is paused while more than this many bytes wait for the machine's disk. */
@@ -66,6 +68,8 @@ const COMMAND_BACKLOG_BYTES_MAX = 64 * 1024 * 1024;
 const DISK_POLL_MS = 5;
 
 export class Applier {
+  /** While true, no further batch begins. */
+  isHeld = false;
   readonly #machine: Machine;
   readonly #store: LogStore;
   readonly #clock: Clock;
@@ -80,6 +84,9 @@ export class Applier {
   /** Measures the lag by timing one command at a time through the queue. */
   #probe: { readonly index: LogIndex; readonly from: number } | null = null;
   #lagMs = 0;
+  /** The last entries that were queued, and that were given to the machine. */
+  #queuedIndex: LogIndex = 0;
+  #takenIndex: LogIndex = 0;
   #phase: Phase = IDLE;
   #condition: StateCondition;
   #whenSettled: ((isSettled: boolean) => void)[] = [];
@@ -155,6 +162,19 @@ export class Applier {
     return this.#condition === 'halfApplied';
   }
 
+  /** Whether the machine has failed within a batch. Only a snapshot or a restart gives it a usable state again. */
+  get isStalled(): boolean {
+    return this.#condition === 'stalled';
+  }
+
+  /** The lowest index of a snapshot that can replace the state; null while one is about to. */
+  get replaceableAt(): LogIndex | null {
+    if (this.restoring || this.#queue.hasSnapshot) return null;
+    return this.isStalled
+      ? this.#takenIndex
+      : Math.max(this.#takenIndex, this.#machine.applied.index) + 1;
+  }
+
   /** Whether the machine is in the middle of a batch. */
   get isMidBatch(): boolean {
     return this.#phase.kind === 'midBatch' || this.#phase.kind === 'paused';
@@ -175,11 +195,19 @@ export class Applier {
     if (entries.length === 0) return;
     this.#queue.push(entries);
     const { index } = entries[entries.length - 1]!;
+    this.#queuedIndex = index;
     this.#probe ??= { index, from: this.#clock.now() };
   }
 
   enqueueSnapshot(meta: SnapshotMeta, ready: number): void {
     this.#queue.pushSnapshot({ meta, ready });
+    // The core hands out the entries after a wanted snapshot again.
+    if (this.#isSuspended || this.#queuedIndex > meta.last.index) this.#skipToSnapshot();
+    this.#queuedIndex = meta.last.index;
+  }
+
+  get #isSuspended(): boolean {
+    return this.isHeld || this.isStalled;
   }
 
   /** The metadata for a snapshot of the state at `last`. */
@@ -215,6 +243,7 @@ export class Applier {
         this.#restore(snapshot.meta);
         return false;
       }
+      if (this.#isSuspended) return false;
       if (!this.#applyBatch(this.#queue.take(this.#batchSize.max))) return true;
       if (this.#waitsForDisk()) return false;
       if (this.#clock.now() >= until) return !this.#queue.isEmpty;
@@ -275,7 +304,8 @@ export class Applier {
     );
     const slice = new ApplyBatch(this.#sessions, this.#replies);
     slice.admit(entries);
-    this.#tracker.applyingTo(entries[entries.length - 1]!.index);
+    this.#takenIndex = entries[entries.length - 1]!.index;
+    this.#tracker.applyingTo(this.#takenIndex);
     let results: readonly unknown[] | null;
     this.#batchSize.begin();
     const from = this.#clock.now();
@@ -294,7 +324,7 @@ export class Applier {
 
   /** Rebuilds the state without the half-applied command, and gives the machine the batch again. */
   #rebuildAfter(error: unknown, entries: readonly Entry[]): void {
-    if (!(error instanceof HalfAppliedError)) throw error;
+    if (!(error instanceof HalfAppliedError)) return this.#stall(error, entries);
     this.#queue.putBack(entries);
     this.#phase = IDLE;
     this.#condition = 'halfApplied';
@@ -313,6 +343,15 @@ export class Applier {
         if (!this.#stopped && !this.#skipToSnapshot()) this.#host.fail(storageError(error));
       },
     );
+  }
+
+  #stall(error: unknown, entries: readonly Entry[]): void {
+    if (!this.#host.stall(error, this.#takenIndex)) throw error;
+    this.#phase = IDLE;
+    this.#condition = 'stalled';
+    // In a replay, the batch may have the entry that makes this node a member.
+    this.#recordConfigsAndMarks(entries);
+    this.#skipToSnapshot();
   }
 
   /** Skips ahead to a queued snapshot, if any. It replaces the state anyway, so earlier entries can be dropped. */

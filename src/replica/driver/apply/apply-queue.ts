@@ -92,9 +92,7 @@ export class ApplyQueue {
 
   /** Returns entries to the front of the queue. */
   putBack(entries: readonly Entry[]): void {
-    const [first] = this.#waiting;
-    if (this.#offset > 0) this.#waiting[0] = (first as readonly Entry[]).slice(this.#offset);
-    this.#offset = 0;
+    this.#dropTaken();
     this.#waiting.unshift(entries);
     this.#backlog += entries.length;
     this.#backlogBytes += bytesOf(entries);
@@ -104,11 +102,22 @@ export class ApplyQueue {
   skipToSnapshot(): boolean {
     const at = this.#waiting.findIndex(next => 'meta' in next);
     if (at < 0) return false;
+    this.#dropTaken();
     for (const passed of this.#waiting.splice(0, at) as (readonly Entry[])[]) {
       this.#backlog -= passed.length;
       this.#backlogBytes -= bytesOf(passed);
     }
     return true;
+  }
+
+  #dropTaken(): void {
+    const [first] = this.#waiting;
+    if (this.#offset > 0) this.#waiting[0] = (first as readonly Entry[]).slice(this.#offset);
+    this.#offset = 0;
+  }
+
+  get hasSnapshot(): boolean {
+    return this.#waiting.some(next => 'meta' in next);
   }
 
   clear(): void {

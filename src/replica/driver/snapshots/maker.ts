@@ -46,6 +46,8 @@ export class SnapshotMaker {
   /** The size of the last snapshot written by this node. Larger snapshots are taken less often. */
   #imageBytes = 0;
   #taking = false;
+  /** Resolves when the snapshot that is being taken is complete, or has failed. */
+  #taken: Promise<void> | null = null;
   #isWanted = false;
   /** The file that is being written; all requests for a snapshot share it. */
   #writing: Promise<SnapshotMeta | null> | null = null;
@@ -81,7 +83,20 @@ export class SnapshotMaker {
     if (this.#stopped || this.#applier.restoring) return;
     if (!this.#backoff.isActive && this.#machine.isReadyForSnapshot?.() === false) return;
     this.#taking = true;
-    this.#take().catch(error => this.#failed(error));
+    this.#taken = this.#take().catch(error => this.#failed(error));
+  }
+
+  /** Ends applying, and compacts the log up to the final state, so that the next start replays nothing. */
+  async takeLast(): Promise<void> {
+    const applier = this.#applier;
+    applier.isHeld = true;
+    await applier.settled();
+    await this.#taken;
+    await this.#writing;
+    const hasState =
+      !applier.restoring && !applier.isRebuilding && !applier.isStalled && !applier.lacksState;
+    if (hasState && !this.#stopped && this.#machine.applied.index > this.#lastIndex)
+      await this.#takeOne();
   }
 
   /** Requests a snapshot without waiting for snapshotCount, unless the last one is recent. */
@@ -240,7 +255,7 @@ export class SnapshotMaker {
     // Check this before snapshot() is called, which holds resources until its content is read.
     const isThere = newest?.last.index === index && !this.#isOfOtherHistory(newest);
     if (isThere && index !== this.#damagedIndex) return newest;
-    if (this.#applier.restoring || this.#backoff.isActive) return null;
+    if (this.#applier.restoring || this.#applier.isStalled || this.#backoff.isActive) return null;
     let meta: SnapshotMeta;
     try {
       const image = this.#machine.snapshot();
@@ -249,7 +264,8 @@ export class SnapshotMaker {
     } catch (error) {
       if (isFull(error)) this.#backoff.diskFull(`a snapshot of the state at index ${index}`);
       else if (isEncodingError(error)) this.#backoff.encodingFailed(error.message);
-      else throw error;
+      // A machine that has stalled has closed its files.
+      else if (!this.#applier.isStalled) throw error;
       return null;
     }
     this.#backoff.reset();

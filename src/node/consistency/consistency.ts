@@ -1,0 +1,214 @@
+// Connects the checks of a node's state machine: the comparison of results, replays and states, and the reaction to a fault.
+
+import { KontikiError } from '../../base/errors.ts';
+import type { LocalProblem, ServiceStatus } from '../../base/member-status.ts';
+import { localProblem } from '../../health/problems.ts';
+import type { LogIndex } from '../../raft/types.ts';
+import { outOfServiceError } from '../../replica/driver/service.ts';
+import type { NodeReplica } from '../../replica/replica.ts';
+import { captureBackup } from '../backups/take-backup.ts';
+import { typeOf } from '../durable/schema.ts';
+import { ApplyProgress } from '../machine/apply-progress.ts';
+import { contentOf } from '../machine/envelope.ts';
+import type { MachineSettings } from '../machine/machine-settings.ts';
+import { show } from '../machine/reply.ts';
+import type { AnyStateMachine } from '../machine/state-machine.ts';
+import type { TypedMachine } from '../machine/typed-machine.ts';
+import type { NodeParts } from '../parts.ts';
+import { Announcer } from './announcer.ts';
+import { Comparer } from './comparer.ts';
+import { FaultHandler } from './fault-handler.ts';
+import { type RepairOptions, repairState } from './repair-state.ts';
+
+type Parts = Omit<NodeParts<AnyStateMachine>, 'machine' | 'codecs' | 'createReplica'>;
+
+interface Host {
+  readonly machine: TypedMachine<AnyStateMachine>;
+  readonly replica: NodeReplica;
+  serviceStatus(): ServiceStatus;
+  serviceChanged(refusal: string | null): void;
+}
+
+export class Consistency {
+  readonly announcer: Announcer;
+  readonly machineSettings: Pick<MachineSettings, 'divergenceCheck' | 'progress' | 'onCompared'>;
+  comparer!: Comparer;
+  /** Null on an instance. */
+  faults: FaultHandler | null = null;
+  readonly #parts: Parts;
+  readonly #progress: ApplyProgress | undefined;
+  #host!: Host;
+  /** The version of the program that ran on this node's data before this process. */
+  #previousVersion = Number.POSITIVE_INFINITY;
+  #encoded = { index: 0, at: 0 };
+
+  constructor(parts: Parts, version: number) {
+    this.#parts = parts;
+    this.announcer = new Announcer({
+      ...parts,
+      version,
+      ignoresWording: () =>
+        this.comparer.isSupported || this.#host.machine.tables.supports('stateComparison'),
+      resultDiffers: (index, others) => {
+        if (!this.comparer.isSupported) return false;
+        this.comparer.resultDiffers(index, others);
+        return this.faults !== null && !parts.devChecks;
+      },
+      replayChanged: what =>
+        parts.failed(
+          `the replay of the log gave ${what} another result than its caller got, so the state may contradict what callers were told.`,
+        ),
+      mayReport: () => !this.comparer.hasUnannouncedCopy,
+      onTick: () => this.#tick(),
+    });
+    const file = parts.sideFiles?.progress;
+    this.#progress = file && new ApplyProgress(file, parts.durableState !== undefined);
+    this.machineSettings = {
+      divergenceCheck: this.announcer.divergenceCheck,
+      progress: this.#progress,
+      onCompared: (index, command) => {
+        this.comparer.applied(index, command);
+        this.faults?.check();
+      },
+    };
+  }
+
+  /** The machine and the replica need this object first. */
+  attach(host: Host): void {
+    const { divergenceCheck } = this.announcer;
+    const { replica } = host;
+    const common = { ...this.#parts, ...host };
+    this.#host = host;
+    this.comparer = new Comparer({ ...common, isPast: index => divergenceCheck.isPast(index) });
+    if (replica.control === undefined) return;
+    this.faults = new FaultHandler({
+      ...common,
+      control: replica.control,
+      comparer: this.comparer,
+      statuses: () => replica.statuses.all('cluster', host.serviceStatus()),
+      setAside: () => this.#setAside(),
+      outvotedError: index => divergenceCheck.outvotedError(index),
+    });
+  }
+
+  begin(): void {
+    const { machine, replica } = this.#host;
+    this.announcer.begin(replica.driver, machine, replica);
+    const warning = this.#progress?.begin(replica.report().raft.last.index, index =>
+      this.#typeAt(index),
+    );
+    if (warning) this.#parts.warn(warning);
+    this.comparer.begin();
+    this.faults?.begin();
+  }
+
+  /** Waits for the replay of the log, or until the node knows that it keeps running without. */
+  async started(replayed: Promise<void>): Promise<void> {
+    if (this.faults === null) return replayed;
+    await Promise.race([replayed, this.faults.keptRunning]);
+    const { applied, tables } = this.#host.machine;
+    if (applied.index > 0) this.#previousVersion = tables.versionAt(this.#parts.id);
+    await this.faults.settled();
+  }
+
+  /** Whether close() saves a snapshot, which keeps the next release from replaying the commands of this one. */
+  canSaveState(): boolean {
+    const { lastCommandIndex, tables, state, user, version } = this.#host.machine;
+    if (this.faults === null || lastCommandIndex === 0 || !tables.supports('closingSnapshots'))
+      return false;
+    // The next start may be a rollback, or send the snapshot to a node that is not updated.
+    const others =
+      version === 1 ? [] : this.comparer.roster().members.filter(id => id !== this.#parts.id);
+    const oldest = Math.min(this.#previousVersion, ...others.map(id => tables.versionAt(id)));
+    if ((user.snapshotReadableFrom ?? version) > oldest) return false;
+    if (!state.hasSharedObject) return true;
+    this.#parts.warn(
+      'the state has one object in two places, which a snapshot turns into two objects. close() therefore saves none, but later snapshots will. Store the object once, and refer to it by its id.',
+    );
+    return false;
+  }
+
+  stop(): void {
+    this.announcer.stop();
+    this.comparer.stop();
+    this.faults?.stop();
+    this.#progress?.close();
+  }
+
+  get problems(): LocalProblem[] {
+    const { versionProblems, divergenceCheck } = this.announcer;
+    const { changed } = divergenceCheck.replay;
+    return [
+      ...versionProblems.problems,
+      ...(this.faults?.problems ?? []),
+      ...this.comparer.problems,
+      ...localProblem('REPLAY_DIFFERS', changed && `The first is ${changed}.`),
+      ...localProblem('STATE_UNSAVABLE', this.#host.machine.state.unsavable),
+    ];
+  }
+
+  stalled(error: KontikiError, index: LogIndex): void {
+    const { backend, isOutdated } = this.#host.machine;
+    backend?.abandonBatch();
+    this.faults!.stalled({ error, index, isOutdated });
+  }
+
+  /** Called when another node's snapshot has replaced the state. */
+  restored(index: LogIndex): void {
+    this.announcer.divergenceCheck.replay.changed = null;
+    this.comparer.restored(index);
+    this.faults?.restored();
+  }
+
+  checkServes(): void {
+    if (this.faults?.refusal) throw outOfServiceError(this.faults.refusal);
+  }
+
+  checkGivesCopies(): void {
+    this.checkServes();
+    if (this.faults?.givesCopies === false)
+      throw new KontikiError(
+        'INVALID_STATE',
+        'not-applied',
+        "this node's state differs from that of most nodes, so it makes no backup. Ask another node.",
+      );
+  }
+
+  repair(options: RepairOptions): Promise<void> {
+    return repairState({ ...this.#parts, ...this.#host, comparer: this.comparer }, options);
+  }
+
+  #tick(): void {
+    const { clock, compareMs } = this.#parts;
+    const { lastCommandIndex: index, state } = this.#host.machine;
+    this.comparer.tick();
+    this.faults?.check();
+    if (index === this.#encoded.index || clock.now() - this.#encoded.at < compareMs) return;
+    this.#encoded = { index, at: clock.now() };
+    state.checkSavable();
+  }
+
+  async #setAside(): Promise<void> {
+    const { sideFiles, clock, warn } = this.#parts;
+    const path = await sideFiles?.setAside(() => captureBackup({ ...this.#host, clock }, null));
+    if (path !== undefined)
+      warn(
+        `a repair replaces this node's state. The old one is kept as the backup ${path}. Delete it when you no longer need it.`,
+      );
+  }
+
+  /** The rest of a command may be users' data. */
+  #typeAt(index: LogIndex): string | null {
+    const { machine, replica } = this.#host;
+    const entry = replica.driver.entryAt(index);
+    if (entry?.kind !== 'command' || this.#parts.skipCommands.includes(index)) return null;
+    try {
+      const content = contentOf(entry.data);
+      if (content.note !== null) return null;
+      const type = typeOf(machine.decode(content.command, index));
+      return type === undefined ? '' : ` of the type ${show(type)}`;
+    } catch {
+      return '';
+    }
+  }
+}

@@ -1,0 +1,37 @@
+import { expect, test } from 'vitest';
+import { type Fault, standingOf } from './standing.ts';
+
+const config = { voters: [1, 2, 3], outgoing: [] };
+
+test.each<[Fault, number[], number[], string]>([
+  ['none', [], [], 'serves gives none'],
+  ['stateDiffers', [2, 3], [], 'serves none'],
+  ['stateDiffers', [], [], 'serves gives none'],
+  ['awaitsRepair', [2], [], 'fetch'],
+  ['awaitsRepair', [3], [], 'serves none'],
+  ['resultDiffers', [2, 3], [], 'stop'],
+  ['resultDiffers', [2, 4], [], 'none'],
+  ['resultDiffers', [], [2, 3], 'none'],
+  ['cannotApply', [2, 3], [], 'stop'],
+  ['cannotApply', [], [2, 3], 'stop'],
+  ['cannotApply', [], [3], 'none'],
+  ['cannotApply', [2], [3], 'fetch'],
+  ['outdated', [2], [3], 'none'],
+])('%s under leader 2, with %j intact and %j stalled: %s', (fault, intact, stalled, expected) => {
+  const { serves, givesCopies, action } = standingOf({
+    id: 1,
+    leader: 2,
+    config,
+    fault,
+    intact,
+    stalled,
+  });
+  expect([serves && 'serves', givesCopies && 'gives', action].filter(Boolean).join(' ')).toBe(
+    expected,
+  );
+});
+
+test('a joint configuration needs both majorities', () => {
+  const facts = { id: 1, leader: 2, fault: 'resultDiffers', intact: [2, 3], stalled: [] } as const;
+  expect(standingOf({ ...facts, config: { ...config, outgoing: [1, 2] } }).action).toBe('none');
+});

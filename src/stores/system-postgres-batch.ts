@@ -9,15 +9,18 @@ import type { Row } from './system-postgres-queue.ts';
 /** In the order in which they take locks, which is the same in all processes. */
 export const SUBJECTS = ['lease', 'journal', 'messages'] as const;
 
-/** Its text is ASCII without backslashes. */
+/** Stands for the `data` of a statement. */
+export const PAYLOAD = '\\payload';
+
+/** Its text is ASCII, and has no backslash but that of PAYLOAD. */
 export interface Statement {
   readonly subject: (typeof SUBJECTS)[number];
-  /** Statements that run first, each with a semicolon. They may return rows only if `hasData`. */
+  /** Statements that run first, each with a semicolon. They return no rows. */
   readonly before?: string;
   /** Returns columns of text. */
   readonly sql: string;
-  /** The text contains the application's data. */
-  readonly hasData?: boolean;
+  /** The application's data, which must stay out of the server's log. */
+  readonly data?: Uint8Array;
 }
 
 type Result = Row[] | null | { readonly code: string; readonly message: string };
@@ -37,12 +40,25 @@ END $$`;
 
 /** The results are sent after the commit: a process that pauses before it has read a large one must hold no lock. */
 export function batchSql(settings: string, statements: readonly Statement[]): string {
-  const calls = statements.map(({ before = '', sql }) => {
-    const text = `${before} WITH result AS (${sql}) SELECT json_agg(result) FROM result`;
+  const payloads = statements.flatMap(({ data }, i) =>
+    data ? `, set_config('kontiki.data${i}', '${base64(data)}', true) IS NULL` : [],
+  );
+  const calls = statements.map(({ before = '', sql }, i) => {
+    const filled = sql.replace(PAYLOAD, `decode(current_setting('kontiki.data${i}'), 'base64')`);
+    const text = `${before} WITH result AS (${filled}) SELECT json_agg(result) FROM result`;
     return `'${text.replaceAll("'", "''")}'`;
   });
-  return `BEGIN; ${settings}; SELECT set_config('kontiki.calls', ARRAY[${calls.join(', ')}]::text, true) IS NULL;
+  return `BEGIN; ${settings}; SELECT set_config('kontiki.calls', ARRAY[${calls.join(', ')}]::text, true) IS NULL${payloads.join('')};
     ${BLOCK}; COMMIT; SELECT current_setting('kontiki.results') AS results; RESET kontiki.results`;
+}
+
+/** One statement without the block. */
+export function plainSql({ before = '', sql, data }: Statement): string {
+  return `${before} ${data ? sql.replace(PAYLOAD, `decode('${base64(data)}', 'base64')`) : sql}`;
+}
+
+function base64({ buffer, byteOffset, length }: Uint8Array): string {
+  return Buffer.from(buffer, byteOffset, length).toString('base64');
 }
 
 /** The rows or the error of each statement. */

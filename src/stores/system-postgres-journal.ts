@@ -2,7 +2,7 @@
 
 import { hasCode } from '../base/files.ts';
 import { checkJournalRecord, JOURNAL_PAGE, type JournalMethods } from './common.ts';
-import type { Statement } from './system-postgres-batch.ts';
+import { PAYLOAD, type Statement } from './system-postgres-batch.ts';
 import type { Row } from './system-postgres-queue.ts';
 
 /** A stored format. */
@@ -21,7 +21,7 @@ export interface TableAccess {
   slowly(sql: string, signal?: AbortSignal): Promise<Row[]>;
 }
 
-const INSUFFICIENT_PRIVILEGE = '42501';
+export const INSUFFICIENT_PRIVILEGE = '42501';
 /** The first key of the advisory lock, "Kont" in ASCII. It keeps the lock apart from the application's. */
 const LOCK_CLASS = 0x4b6f6e74;
 
@@ -58,11 +58,9 @@ export function journalMethods({ prefix, service, run, slowly }: TableAccess): J
     async appendJournal(record, call) {
       checkJournalRecord(record);
       const { sequence, data } = record;
-      const before = `SELECT pg_advisory_xact_lock(${LOCK_CLASS}, hashtext(${service}));`;
-      const sql = `INSERT INTO ${journal} SELECT ${service}, ${sequence}, ${bytes(data)} WHERE ${last} = ${sequence - 1} RETURNING 1`;
-      return (
-        (await run({ subject: 'journal', before, sql, hasData: true }, call?.signal)).length === 1
-      );
+      const before = `SELECT WHERE pg_advisory_xact_lock(${LOCK_CLASS}, hashtext(${service})) IS NULL;`;
+      const sql = `INSERT INTO ${journal} SELECT ${service}, ${sequence}, ${PAYLOAD} WHERE ${last} = ${sequence - 1} RETURNING 1`;
+      return (await run({ subject: 'journal', before, sql, data }, call?.signal)).length === 1;
     },
     async pruneJournal(before, call) {
       await slowly(
@@ -82,8 +80,4 @@ export const DATA = "encode(data, 'base64') AS data";
 
 export function dataOf({ data }: Row): Uint8Array {
   return Buffer.from(data as string, 'base64');
-}
-
-export function bytes({ buffer, byteOffset, length }: Uint8Array): string {
-  return `decode('${Buffer.from(buffer, byteOffset, length).toString('base64')}', 'base64')`;
 }

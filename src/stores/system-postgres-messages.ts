@@ -3,7 +3,8 @@
 
 import { randomBytes } from 'node:crypto';
 import { checkMailbox, type JournalMethods, MESSAGE_KEPT_MS } from './common.ts';
-import { bytes, DATA, dataOf, type TableAccess } from './system-postgres-journal.ts';
+import { PAYLOAD } from './system-postgres-batch.ts';
+import { DATA, dataOf, type TableAccess } from './system-postgres-journal.ts';
 
 /** A stored format. The table is not logged: a crash of the database empties it, and the calls in it time out. */
 export const MESSAGE_TABLES = {
@@ -29,8 +30,8 @@ export function messageMethods({ prefix, service, run }: TableAccess): JournalMe
     async sendMessage(mailbox, data, call) {
       checkMailbox(mailbox);
       const id = idAt(microseconds('clock_timestamp()'), randomBytes(5).toString('hex'));
-      const sql = `INSERT INTO ${table} (service, mailbox, id, data) VALUES (${service}, '${mailbox}', ${id}, ${bytes(data)}) RETURNING 1`;
-      await run({ subject: 'messages', sql, hasData: true }, call?.signal);
+      const sql = `INSERT INTO ${table} (service, mailbox, id, data) VALUES (${service}, '${mailbox}', ${id}, ${PAYLOAD}) RETURNING 1`;
+      await run({ subject: 'messages', sql, data }, call?.signal);
     },
     async takeMessages(mailbox, call) {
       checkMailbox(mailbox);

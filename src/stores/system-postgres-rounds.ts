@@ -78,7 +78,7 @@ export class Rounds {
       const isFull = calls.length >= ROUND_MAX.calls || bytes >= ROUND_MAX.bytes;
       if (isFull && call.statement.subject !== 'lease') continue;
       calls.push(call);
-      bytes += call.statement.sql.length;
+      bytes += call.statement.data?.length ?? 0;
     }
     const rank = ({ statement }: Call) => SUBJECTS.indexOf(statement.subject);
     return calls.sort((a, b) => rank(a) - rank(b));

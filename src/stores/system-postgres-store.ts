@@ -14,8 +14,13 @@ import type {
 } from './checkpoint-options.ts';
 import { ASIDE_KEPT, checkLease, type JournalMethods } from './common.ts';
 import { withIdentity } from './store-identity.ts';
-import { batchResults, batchSql, type Statement } from './system-postgres-batch.ts';
-import { JOURNAL_TABLES, journalMethods, type TableAccess } from './system-postgres-journal.ts';
+import { batchResults, batchSql, plainSql, type Statement } from './system-postgres-batch.ts';
+import {
+  INSUFFICIENT_PRIVILEGE,
+  JOURNAL_TABLES,
+  journalMethods,
+  type TableAccess,
+} from './system-postgres-journal.ts';
 import { MESSAGE_TABLES, messageMethods } from './system-postgres-messages.ts';
 import {
   ConnectionQueue,
@@ -67,6 +72,8 @@ const ANSWER_MS = 1000;
 /** `pg` receives each value as one string of hex digits, and a string has at most 512 MiB. */
 const SLICE_BYTES = 16 * 1024 * 1024;
 const UNDEFINED_TABLE = '42P01';
+const UNDEFINED_OBJECT = '42704';
+const BATCH_RETRY_MS = 600_000;
 const CREATED_CONCURRENTLY = ['23505', '42P07', '42710'];
 
 /** Keeps the checkpoint, the journal and the lease in tables that it creates if they are missing. It uses at most two connections of `pool`. */
@@ -142,6 +149,8 @@ class Tables {
   #schema: string | null = null;
   /** A load of the lease has made the locator look again, and has not finished. On a slow link that takes two calls. */
   #isLookingAgain = false;
+  /** Later than now if the role may not use PL/pgSQL. Each call then takes its own round trip. */
+  #batchesFrom = 0;
 
   constructor(pool: PostgresPool, service: string, prefix: string, locator: TableLocator | null) {
     this.#leaseCalls = new ConnectionQueue(pool, LEASE_LOCK_MS + ANSWER_MS);
@@ -244,13 +253,22 @@ class Tables {
 
   /** The transaction ends within its one message, so a process that pauses can't hold a lock. */
   async #send(query: Query, statements: readonly Statement[]): Promise<(Row[] | Error)[]> {
-    const [first] = statements;
-    if (statements.length === 1 && !first!.hasData)
-      return [
-        await ask(query, LEASE_LOCK_MS, this.#schema, `${first!.before ?? ''} ${first!.sql}`),
-      ];
-    const sql = batchSql(settings(LEASE_LOCK_MS, this.#schema), statements);
-    return batchResults(fromPrimary(await query(sql)));
+    const alone = (one: Statement) => ask(query, LEASE_LOCK_MS, this.#schema, plainSql(one));
+    if (statements.length === 1 && !statements[0]!.data) return [await alone(statements[0]!)];
+    if (performance.now() >= this.#batchesFrom) {
+      try {
+        const sql = batchSql(settings(LEASE_LOCK_MS, this.#schema), statements);
+        return batchResults(fromPrimary(await query(sql)));
+      } catch (error) {
+        const isRefused = hasCode(error, INSUFFICIENT_PRIVILEGE, UNDEFINED_OBJECT);
+        if (!isRefused) throw error;
+        this.#batchesFrom = performance.now() + BATCH_RETRY_MS;
+        await query('ROLLBACK');
+      }
+    }
+    const results: (Row[] | Error)[] = [];
+    for (const statement of statements) results.push(await alone(statement).catch(error => error));
+    return results;
   }
 
   /** For statements with parameters. The server ends the transaction of a process that pauses. */

@@ -242,6 +242,17 @@ describe.runIf(requirement('postgresql', INITDB !== undefined))(
         expect(server.log).not.toContain(DATA.toString(form));
     });
 
+    test('the store conforms for a role that may not use PL/pgSQL', async () => {
+      const { admin, pool } = await setUp({ user: 'plain' });
+      await admin.query(
+        `CREATE ROLE plain LOGIN; GRANT USAGE ON SCHEMA public TO plain; ${CREATE!.replace('TO app', 'TO plain')}`,
+      );
+      await admin.query('REVOKE USAGE ON LANGUAGE plpgsql FROM PUBLIC');
+      await checkStore(service => postgresStore(pool, { service })).finally(() =>
+        admin.query('GRANT USAGE ON LANGUAGE plpgsql TO PUBLIC'),
+      );
+    });
+
     test('a role that has lost its rights gets errors, and not a store without a journal', async () => {
       const { admin, pool, store } = await setUp({ user: 'revoked' });
       await admin.query(

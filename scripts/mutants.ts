@@ -101,8 +101,7 @@ async function simulate(mutant: Mutant, seeds: number): Promise<Hunt> {
   const file = join(dir, `${mutant.name}.mjs`);
   await plant(mutant.edits, 'test/mutants/hunt.ts', file);
   const recorded = values.write ? 0 : seedOf(recordedRow(mutant));
-  const isTried = recorded > 1 && recorded <= seeds;
-  const found = isTried ? await runHunt(file, mutant, recorded, recorded) : null;
+  const found = recorded > 1 ? await runHunt(file, mutant, recorded, recorded) : null;
   return found?.property ? found : runHunt(file, mutant, 1, seeds);
 }
 

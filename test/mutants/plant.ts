@@ -1,7 +1,7 @@
 // Bundles a program with changed sources: how a bug gets into the code, which knows nothing of it.
 
 import { readFileSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { basename, resolve } from 'node:path';
 import { type BuildOptions, build } from 'esbuild';
 import { describeMismatch } from './mismatch.ts';
 import type { Edit } from './mutant.ts';
@@ -14,6 +14,8 @@ export async function plant(
   options: BuildOptions = {},
 ): Promise<void> {
   const changed = changedSources(edits);
+  // Each file that passes the filter costs a call from esbuild's process.
+  const filter = new RegExp(`(${edits.map(({ file }) => basename(file)).join('|') || '^'})$`);
   await build({
     entryPoints: [program],
     outfile,
@@ -26,7 +28,7 @@ export async function plant(
       {
         name: 'plant',
         setup(b) {
-          b.onLoad({ filter: /\.ts$/ }, ({ path }) => {
+          b.onLoad({ filter }, ({ path }) => {
             const contents = changed.get(path);
             return contents === undefined ? undefined : { contents, loader: 'ts' };
           });

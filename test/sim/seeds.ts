@@ -626,7 +626,7 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
   },
   {
     bug: 'B264',
-    seed: 58,
+    seed: 105,
     stack: 'node',
     why: 'a read that had waited for a migration got its whole timeout again',
     broken: 'intime',

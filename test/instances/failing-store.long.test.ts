@@ -34,6 +34,7 @@ test('a journal that is refused for two seconds stays in use', async () => {
   service.store.journal = null;
   const write = holder.propose(1);
   await service.clock.advance(2000);
+  expect(holder.localRead(({ value }) => value)).toBe(0);
   expect(holder.health().verdict).not.toBe('healthy');
   service.store.journal = service.journal;
   await service.done(Promise.all([write, standby.propose(2)]));

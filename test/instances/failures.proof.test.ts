@@ -289,7 +289,10 @@ describe.runIf(hasPrograms)('with a store', OPTIONS, () => {
           await replicas.at(-1)!.msUntil('locked', Date.now());
         }
         expect(await service.lostWrites(replicas[0]!)).toEqual([]);
-        service.print(`a rollout: ${service.all('failed').length} orders have failed so far`);
+        const codes = service.all('failed').flatMap(({ key }) => (key === 'STOPPED' ? [] : key));
+        service.print(
+          `a rollout, errors of running replicas so far: ${codes.join(', ') || 'none'}`,
+        );
       };
       await rollOut({ finishUpgrade: false });
       await rollOut({}, older);

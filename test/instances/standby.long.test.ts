@@ -220,3 +220,11 @@ test('a holder that stops together with its standby leaves a checkpoint of all w
   service.journal.records = [];
   expect(await service.sumOn((await service.cluster(1))[0])).toBe(1);
 });
+
+test('an answer waits until the standby has read the journal', async () => {
+  const { service, standby } = await withStandby();
+  const load = standby.store.loadJournal!;
+  standby.store.loadJournal = (...args) => service.pause(1000).then(() => load(...args));
+  await service.done(standby.propose(2));
+  expect(standby.localRead(({ value }) => value)).toBe(3);
+});

@@ -87,7 +87,7 @@ export const JOURNAL_MUTANTS: readonly DirectedMutant[] = [
   bug(
     'slow-checkpoint-is-an-outage',
     'J4: a quorum acknowledges without a store that works',
-    [WRITER, "this.#activity === 'checkpoint' &&", 'false &&'],
+    [WRITER, 'isLeaseFresh()) return false', 'isLeaseFresh()) return true'],
     [JOURNAL, 'slow checkpoint'],
   ),
   bug(
@@ -134,7 +134,7 @@ export const JOURNAL_MUTANTS: readonly DirectedMutant[] = [
     'standby-answers-before-it-has-applied',
     'a standby reads a state that lacks an acknowledged write',
     ['instances/standby/calls', 'this.#host.hasApplied(answer.needs)', 'true'],
-    [STANDBY, 'every call works'],
+    [STANDBY, 'an answer waits'],
   ),
   bug(
     'refusal-ends-the-journal',

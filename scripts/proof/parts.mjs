@@ -100,6 +100,7 @@ export function proofParts(isNight) {
       SIMULATOR,
       sim('--plan', 'migrations', '--stack', 'node', '--seeds', '4-200'),
     ),
+    careless: part(30, SIMULATOR, sim('--plan', 'careless', '--stack', 'node', '--seeds', '7-400')),
     stored: part(30, SIMULATOR, sim('--plan', 'stored', '--stack', 'node', '--seeds', '4-500')),
     single: part(
       30,

@@ -3,6 +3,7 @@
 import type { Input } from '../raft/io.ts';
 import type { TraceEvent } from '../raft/trace.ts';
 import { type CalmParts, checkElections, idleTime, isCalm } from './calm.ts';
+import { CarelessRun, isCareless } from './careless/careless-run.ts';
 import { AppliedTable } from './cluster/applied.ts';
 import { Cluster } from './cluster/cluster.ts';
 import { SimNetwork } from './environment/sim-network.ts';
@@ -51,6 +52,7 @@ export async function simulateWorkload(
     const { ServerRun } = await import('./server/server-run.ts');
     return new ServerRun(options, plan).run();
   }
+  if (isCareless(options, plan)) return new CarelessRun(options, plan).run();
   if (pastFaultsOf(plan).length > 0) {
     return new PastRun(options, plan, new TraceRing(options.traceMax ?? TRACE_MAX)).run();
   }

@@ -213,6 +213,8 @@ export interface Plan {
   readonly storedSchedules?: boolean;
   /** The durable machines of the stack `node` get migrations in rolling updates. No seed draws this. */
   readonly migrations?: boolean;
+  /** The nodes of the stack `node` compare their states, and most seeds deploy releases with mistakes. No seed draws this. */
+  readonly careless?: boolean;
   /** Runs whole servers on a simulated platform, whatever the stack. */
   readonly servers?: boolean;
   /**

@@ -3,6 +3,7 @@
 // a bundle is built (scripts/mutants.ts), so that the code itself knows nothing of them. The numbers
 // in `trap` are those of the collected traps of other systems and of the students' guide.
 
+import { CARELESS_MUTANTS } from './careless-mutants.ts';
 import { DURABLE_MUTANTS } from './durable-mutants.ts';
 import { HISTORY_MUTANTS } from './history-mutants.ts';
 import { JOB_MUTANTS } from './job-mutants.ts';
@@ -617,6 +618,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...NODE_MUTANTS,
   ...JOB_MUTANTS,
   ...DURABLE_MUTANTS,
+  ...CARELESS_MUTANTS,
   ...STORE_MUTANTS,
   ...WATCH_MUTANTS,
 ];

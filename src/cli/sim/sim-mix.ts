@@ -15,6 +15,7 @@ const STACKS_OF_PLAN: Readonly<Record<string, readonly Stack[]>> = {
   stored: ['node'],
   durable: ['node'],
   migrations: ['node'],
+  careless: ['node'],
   'single-node': ['node'],
 };
 

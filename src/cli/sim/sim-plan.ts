@@ -27,6 +27,7 @@ const OPTIONAL = {
   autoRepair: true,
   storedSchedules: true,
   migrations: true,
+  careless: true,
   servers: true,
   singleFault: true,
 };

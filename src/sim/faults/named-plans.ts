@@ -97,6 +97,7 @@ export const NAMED_PLANS: Readonly<Record<string, (stack: Stack) => Partial<Plan
     durationMs: 20_000,
     operationsPerSecond: 5,
   }),
+  careless: () => ({ careless: true, durationMs: 20_000, operationsPerSecond: 5 }),
   production: () => ({ servers: true }),
   'single-node': () => ({ singleFault: true }),
   'single-service': () => ({ singleFault: true, classes: SINGLE_FAULTS.service }),

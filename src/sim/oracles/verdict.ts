@@ -56,7 +56,7 @@ export class VerdictOracle {
   }
 }
 
-export function keptProblems(verdicts: Verdicts): string[] {
+export function keptProblems(verdicts: ReadonlyMap<number, Pick<Verdict, 'problems'>>): string[] {
   return [...verdicts].flatMap(([node, { problems }]) =>
     problems.filter(isFault).map(one => `node ${node}: ${problemTitle(one)} ${one.detail}`),
   );

@@ -3,12 +3,14 @@
 
 import { KontikiError } from '../../base/errors.ts';
 import { jsonCodec } from '../../node/machine/state-machine.ts';
+import type { TypedMachine } from '../../node/machine/typed-machine.ts';
 import type { KontikiNode } from '../../node/node.ts';
 import { openNode } from '../../node/open-node.ts';
 import type { ConfigChange, NodeId } from '../../raft/types.ts';
 import type { Driver } from '../../replica/driver/driver.ts';
 import type { ProposalSink, ReadSink, ReplyCodec } from '../../replica/driver/driver-types.ts';
 import { isCalm } from '../calm.ts';
+import { withScanner } from '../careless/program.ts';
 import type { Launch } from '../cluster/launch.ts';
 import type { Incarnation, Member } from '../cluster/member.ts';
 import { NodeConfigs } from '../cluster/node-configs.ts';
@@ -124,11 +126,13 @@ export class NodeWorkload implements Workload {
     const { member, incarnation, raft, events, createCore, openStore, openDamaged, plan } = launch;
     const { process, clock } = incarnation;
     const { id } = member;
+    const journal = this.#createJournal(launch);
     const node = await openNode<AnyJournal>(
       {
         ...this.#installations.of(member),
         id,
-        machine: this.#createJournal(launch),
+        machine: plan.careless ? withScanner(journal) : journal,
+        ...(plan.careless && { compareMs: 1000 }),
         storage: { open: openStore, openDamaged, machineDirectory: 'db' },
         autoRepair: plan.autoRepair === true,
         transport: {
@@ -145,6 +149,7 @@ export class NodeWorkload implements Workload {
         recordLimits: RECORD_LIMITS,
         observeMachine: machine => {
           if (!process.isDead) this.#rollouts?.opened(member, machine);
+          if (plan.careless) this.#expectNoFinding(id, machine as TypedMachine<AnyJournal>);
           slowDownSnapshots(machine, {
             ...{ node: id, clock, judge: this.#parts.judge, mayDelay: () => this.#mayBlock },
             chance: Prng.stream(this.#parts.seed, 'slow snapshots', id, member.starts),
@@ -160,6 +165,20 @@ export class NodeWorkload implements Workload {
     const { seed } = this.#surroundings;
     this.#readers.attach(node, incarnation, Prng.stream(seed, 'reader', member.id, member.starts));
     this.#coordination.attach(node, incarnation, member.starts);
+  }
+
+  #expectNoFinding(id: NodeId, machine: TypedMachine<AnyJournal>): void {
+    const commit = machine.commit.bind(machine);
+    machine.commit = (...batch) => {
+      const [found] = machine.tables.comparison.findings;
+      this.#parts.judge.check(
+        'verdict',
+        id,
+        !found,
+        () => `a correct application is accused: ${found!.what}`,
+      );
+      commit(...batch);
+    };
   }
 
   #createJournal(launch: Launch): AnyJournal {

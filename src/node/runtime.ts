@@ -11,7 +11,7 @@ import { listLocks } from '../coordination/locks/lock-list.ts';
 import { Locks } from '../coordination/locks/log-locks.ts';
 import { CronWarnings } from '../coordination/schedules/cron-warnings.ts';
 import { Schedules } from '../coordination/schedules/log-schedules.ts';
-import { supports } from '../members/features.ts';
+import { type Feature, supports } from '../members/features.ts';
 import type { Driver } from '../replica/driver/driver.ts';
 import { startError } from '../replica/driver/errors.ts';
 import { handOver } from '../replica/hand-over.ts';
@@ -151,12 +151,11 @@ export class NodeRuntime<M extends AnyStateMachine> {
       logError: this.#logError,
       hasEnded: () => this.#hasEnded,
     });
-    const canBatch = () => supports(this.replica.membership.formats, 'batchedRenewals');
-    const host = () =>
-      supports(this.replica.membership.formats, 'nodeNames') ? parts.name : undefined;
+    const allows = (feature: Feature) => supports(this.replica.membership.formats, feature);
+    const host = () => (allows('nodeNames') ? parts.name : undefined);
     const delay = this.replica.lockDelay?.bind(this.replica);
     const { locks, schedules: table } = this.machine;
-    this.locks = new Locks({ ...parts, propose, canBatch, host, delay, table: locks });
+    this.locks = new Locks({ ...parts, propose, supports: allows, host, delay, table: locks });
     this.scheduleMeter = new ScheduleMeter(parts, table);
     const read = <R>(query: () => R) =>
       this.access.readOn(this.replica.guest ?? this.driver, query, {});
@@ -170,10 +169,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
       observer: this.scheduleMeter,
       saveStart: this.replica.saveRunStart?.bind(this.replica),
       isLeader: () => this.driver.isLeader,
-      isUpgraded: () => supports(this.replica.membership.formats, 'jobRuns'),
-      hasFormat6: () => supports(this.replica.membership.formats, 'extendedSchedules'),
-      canEndLate: () => supports(this.replica.membership.formats, 'lateRunEnds'),
-      canCombine: () => supports(this.replica.membership.formats, 'combinedRunCommands'),
+      supports: allows,
     });
     this.#monitor = new NodeMonitor({
       ...parts,

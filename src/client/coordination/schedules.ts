@@ -139,7 +139,7 @@ export class ClientJob {
       work: run => work(Object.assign(run, { lock: this.#lock })),
       onError:
         onError && ((error, run) => onError(error, Object.assign(run, { lock: this.#lock }))),
-      isUpgraded: () => true,
+      supports: feature => feature === 'jobRuns',
       error: (code, text) => new LockError(code, text),
       propose: command => this.#propose(command),
     });

@@ -18,7 +18,7 @@ test.each([
     given.push(order.do);
     return table.apply({ index: 5, term: 1 }, order);
   };
-  const renewals = new Renewals({ clock, propose: propose as Propose, canBatch: () => canBatch });
+  const renewals = new Renewals({ clock, propose: propose as Propose, supports: () => canBatch });
   const answers = Promise.all(claims.map(request => renewals.renew(request as LockRequest)));
   await clock.advance(50);
   expect([await answers, given]).toEqual([[true, false, true], kinds]);
@@ -31,7 +31,7 @@ test('a slow answer fails the renewal of a short claim, not that of a long one i
       clock.after(500, () => resolve([]));
       clock.after(timeoutMs, () => reject(new Error('late')));
     });
-  const renewals = new Renewals({ clock, propose: propose as Propose, canBatch: () => true });
+  const renewals = new Renewals({ clock, propose: propose as Propose, supports: () => true });
   const claims = [60_000, 60_000, 1000].map((ttlMs, token) => ({ token, ttlMs }) as LockRequest);
   const answers = Promise.all(claims.map(request => renewals.renew(request).catch(() => 'late')));
   await clock.advance(1000);

@@ -2,6 +2,7 @@
 
 import type { Clock, Timer } from '../../base/clock.ts';
 import { KontikiError } from '../../base/errors.ts';
+import type { Supports } from '../features.ts';
 import type { Propose } from '../host.ts';
 import type { Renewable } from './lock-request.ts';
 import { RENEWALS_PER_TTL } from './renewed-grant.ts';
@@ -14,8 +15,7 @@ const BATCH_DELAY_FRACTION = 1 / 20;
 export interface RenewalParts {
   readonly clock: Clock;
   readonly propose: Propose;
-  /** False while a member may run a release that would pass over `renewMany`. */
-  canBatch(): boolean;
+  readonly supports: Supports;
 }
 
 interface Waiting {
@@ -36,7 +36,7 @@ export class Renewals {
 
   /** Resolves to whether the lock request is still queued or granted. */
   renew(request: Renewable): Promise<boolean> {
-    if (!this.#parts.canBatch()) return this.#renewAlone(request);
+    if (!this.#parts.supports('batchedRenewals')) return this.#renewAlone(request);
     return new Promise((resolve, reject) => {
       if (this.#waiting.push({ request, resolve, reject }) === BATCH_SIZE_MAX) this.#send();
       else this.#sendBy(this.#sentAt + request.ttlMs * BATCH_DELAY_FRACTION);

@@ -4,6 +4,7 @@ import { invalid } from '../../base/check-options.ts';
 import { type Clock, wallOf } from '../../base/clock.ts';
 import { KontikiError } from '../../base/errors.ts';
 import { mapPaced, Pace } from '../../base/pace.ts';
+import type { Supports } from '../features.ts';
 import type { CreateCalendar } from './calendar.ts';
 import type { ScheduleCommand } from './commands.ts';
 import { CALENDARS_PER_TURN } from './due-times.ts';
@@ -49,7 +50,7 @@ export interface ControlParts {
   readonly clock: Clock;
   readonly createCalendar: CreateCalendar;
   readonly table: Pick<ScheduleTable, 'all' | 'get' | 'workers'>;
-  isUpgraded(): boolean;
+  readonly supports: Supports;
   read<R>(query: () => R): Promise<R>;
   propose(command: ScheduleCommand): Promise<boolean | number>;
 }
@@ -97,7 +98,7 @@ async function list(parts: ControlParts): Promise<ScheduleInfo[]> {
 export function localInfos(parts: ControlParts, entries: readonly Entry[]): ScheduleInfo[] {
   const now = wallOf(parts.clock);
   return entries.map(([name, schedule]) =>
-    infoOf(name, schedule, parts.isUpgraded() ? nodesOf(parts, schedule) : null, now),
+    infoOf(name, schedule, parts.supports('jobRuns') ? nodesOf(parts, schedule) : null, now),
   );
 }
 
@@ -122,7 +123,7 @@ function nodesOf(
 
 async function checkUpgraded(parts: ControlParts, call: string): Promise<void> {
   // A node that has just started learns the cluster's format when it catches up.
-  if (parts.isUpgraded() || (await parts.read(() => parts.isUpgraded()))) return;
+  if (parts.supports('jobRuns') || (await parts.read(() => parts.supports('jobRuns')))) return;
   const text = `schedules.${call}() needs cluster format 5. Update all nodes to Kontiki 0.4 or later, and finish the upgrade (docs/operate/upgrade.md).`;
   throw new KontikiError('VERSION_AHEAD', 'not-applied', text);
 }

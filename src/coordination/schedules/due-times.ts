@@ -5,6 +5,7 @@ import { type Clock, type Timer, wallOf } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { Log } from '../../base/log.ts';
 import { Pace } from '../../base/pace.ts';
+import type { Supports } from '../features.ts';
 import type { LeaderProposer } from '../host.ts';
 import type { LockTable } from '../locks/lock-table.ts';
 import type { Calendar, CreateCalendar } from './calendar.ts';
@@ -21,10 +22,7 @@ export interface DueParts {
   readonly lockTable: LockTable;
   readonly createCalendar: CreateCalendar;
   readonly log: Log;
-  /** Whether the commands and fields of cluster format 6 may be used. */
-  hasFormat6(): boolean;
-  /** Whether the commands of combined-commands.ts may be used. */
-  canCombine(): boolean;
+  readonly supports: Supports;
 }
 
 /** The next due time of a schedule, cached until its state changes because it is costly to compute. */
@@ -193,7 +191,12 @@ export class DueTimeAnnouncer {
     Object.assign(cached, { term, proposedAt: now });
     const calendar = this.#calendarOf(schedule);
     this.#announced.push(
-      dueCommand(schedule, { name, term, now }, calendar, this.#parts.hasFormat6()),
+      dueCommand(
+        schedule,
+        { name, term, now },
+        calendar,
+        this.#parts.supports('extendedSchedules'),
+      ),
     );
   }
 
@@ -202,7 +205,7 @@ export class DueTimeAnnouncer {
     while (this.#announced.length > 0) {
       const commands = this.#announced.splice(
         0,
-        this.#parts.canCombine() ? DUE_TIMES_PER_ENTRY : 1,
+        this.#parts.supports('combinedRunCommands') ? DUE_TIMES_PER_ENTRY : 1,
       );
       const order = commands.length > 1 ? ({ do: 'dueMany', commands } as const) : commands[0]!;
       this.#leader?.propose({ kind: 'schedule', order });

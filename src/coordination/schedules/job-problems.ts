@@ -1,6 +1,7 @@
 // Decides which problem a job has. It reads only replicated state, so every node comes to the same result.
 
 import { type Clock, wallOf } from '../../base/clock.ts';
+import type { Supports } from '../features.ts';
 import type { CreateCalendar } from './calendar.ts';
 import { hungFrom, longRunMs } from './hung-run.ts';
 import type { ScheduleTable } from './schedule-table.ts';
@@ -20,7 +21,7 @@ export interface JobProblemParts {
   readonly clock: Clock;
   readonly createCalendar: CreateCalendar;
   readonly table: Pick<ScheduleTable, 'registered' | 'stored' | 'workers'>;
-  isUpgraded(): boolean;
+  readonly supports: Supports;
 }
 
 const CHECK_MS = 1000;
@@ -64,7 +65,7 @@ export class JobProblems {
   all(): readonly JobProblem[] {
     const { clock, table } = this.#parts;
     if (clock.now() - this.#checkedAt >= CHECK_MS) {
-      const isUpgraded = this.#parts.isUpgraded();
+      const isUpgraded = this.#parts.supports('jobRuns');
       const hasNewFormat = isUpgraded !== this.#wasUpgraded;
       if (this.#stale.registered || hasNewFormat) this.#check(table.registered());
       if (this.#stale.stored || hasNewFormat) this.#check(table.stored.all);
@@ -105,7 +106,7 @@ export class JobProblems {
   #lacksFunction(schedule: Readonly<Schedule>): boolean {
     const parts = this.#parts;
     const hasNodes = schedule.versions?.length || parts.table.workers.nodesFor(schedule).length;
-    return !hasNodes && parts.isUpgraded() && hasWorkLeft(schedule, parts);
+    return !hasNodes && parts.supports('jobRuns') && hasWorkLeft(schedule, parts);
   }
 
   #isHung(schedule: Readonly<Schedule>, run: Readonly<Run>): boolean {

@@ -39,10 +39,7 @@ import {
   type UpsertOptions,
 } from './stored/options.ts';
 
-interface SchedulesParts
-  extends OrphanParts,
-    RegistrarParts,
-    Pick<RunParts, 'saveStart' | 'canEndLate'> {
+interface SchedulesParts extends OrphanParts, RegistrarParts, Pick<RunParts, 'saveStart'> {
   readonly runJobs?: boolean;
   readonly drainMs?: number | undefined;
   readonly locks: Locks;
@@ -98,7 +95,7 @@ export class Schedules {
       taker: new RunTaker({
         ...this.#runHost,
         locks: parts.locks,
-        canCombine: parts.canCombine,
+        supports: parts.supports,
         propose: (command, timeoutMs) => this.#proposeStep(command, timeoutMs),
       }),
       slots: new Slots(parts.scheduledRunsMax ?? Number.POSITIVE_INFINITY),
@@ -223,11 +220,12 @@ export class Schedules {
   }
 
   async #upsert(id: string, options: UpsertOptions): Promise<void> {
-    const { hasFormat6, read } = this.#parts;
+    const { supports, read } = this.#parts;
+    const isSupported = () => supports('extendedSchedules');
     const command = parseUpsert(id, options, this.#parts);
     this.#cronWarnings.check(command.definition);
     // A node that has just started learns the cluster's format when it catches up.
-    if (!hasFormat6() && !(await read(hasFormat6))) {
+    if (!isSupported() && !(await read(isSupported))) {
       const text =
         'schedules.upsert() needs cluster format 6. Update all nodes to Kontiki 0.5 or later, and finish the upgrade (docs/operate/upgrade.md).';
       throw new KontikiError('VERSION_AHEAD', 'not-applied', text);
@@ -242,7 +240,7 @@ export class Schedules {
 
   #createRunHost(): RunHost {
     const { id: node, name: host, clock, createCalendar, table, observer } = this.#parts;
-    const { warn, failed, isUpgraded } = this.#parts;
+    const { warn, failed, supports } = this.#parts;
     return {
       node,
       host,
@@ -251,10 +249,9 @@ export class Schedules {
       table,
       observer,
       saveStart: this.#parts.saveStart,
-      canEndLate: this.#parts.canEndLate,
       warn,
       failed,
-      isUpgraded,
+      supports,
       error: (code, text) => new KontikiError(code, 'unknown', text),
       propose: (command, timeoutMs) => this.#proposeStep(command, timeoutMs),
     };

@@ -1,6 +1,7 @@
 // Reports the schedules that no running node has a function for, as happens when a release drops or renames a job.
 
 import type { Timer } from '../../base/clock.ts';
+import type { Supports } from '../features.ts';
 import type { DueParts } from './due-times.ts';
 import { hasWorkLeft } from './job-problems.ts';
 import type { Schedule } from './state.ts';
@@ -8,7 +9,7 @@ import type { Schedule } from './state.ts';
 export interface OrphanParts extends DueParts {
   readonly warn: (text: string) => void;
   isLeader(): boolean;
-  isUpgraded(): boolean;
+  readonly supports: Supports;
 }
 
 /** A schedule is reported when two checks in a row find no function, so that a restart of the nodes is not. */
@@ -55,7 +56,7 @@ export class Orphans {
   #check(): void {
     const before = this.#found;
     this.#found = new Map();
-    for (const [message, isLacking] of this.#parts.isUpgraded() ? this.#search() : []) {
+    for (const [message, isLacking] of this.#parts.supports('jobRuns') ? this.#search() : []) {
       const previous = before.get(message)?.state;
       const isLogged = previous === 'logged' || this.#parts.isLeader();
       const state = previous === undefined ? 'suspected' : isLogged ? 'logged' : 'confirmed';
@@ -77,7 +78,7 @@ export class Orphans {
     }
     if (found.size === 0) this.#calmRevision = table.revision;
     for (const handler of table.stored.missingHandlers().slice(0, HANDLERS_MAX))
-      found.set(handlerMessageFor(handler, this.#parts.hasFormat6()), () =>
+      found.set(handlerMessageFor(handler, this.#parts.supports('extendedSchedules')), () =>
         table.stored.lacksHandler(handler),
       );
     return found;
@@ -92,9 +93,9 @@ function messageFor(name: string): string {
   return `no running node has a function for the schedule ${JSON.stringify(name)}, so it does not run. Start a node that registers it, or delete it with schedules.remove().`;
 }
 
-function handlerMessageFor(handler: string, hasFormat6: boolean): string {
+function handlerMessageFor(handler: string, isExtended: boolean): string {
   // A backup can bring stored schedules into a cluster whose format does not allow handlers.
-  if (!hasFormat6)
+  if (!isExtended)
     return `the stored schedules of the handler ${JSON.stringify(handler)} wait, because they need cluster format 6. Finish the upgrade (docs/operate/upgrade.md).`;
   return `no running node has the handler ${JSON.stringify(handler)}, so its stored schedules wait. Start a node that calls schedules.handle() for it, or delete them with schedules.remove().`;
 }

@@ -12,6 +12,7 @@ import {
 } from '../../base/clock.ts';
 import { KontikiError, messageOf } from '../../base/errors.ts';
 import type { NodeId } from '../../raft/types.ts';
+import type { Supports } from '../features.ts';
 import type { ScheduleCommand, WorkerId } from './commands.ts';
 import { intervalOf } from './interval.ts';
 import type { ScheduleTable } from './schedule-table.ts';
@@ -29,9 +30,7 @@ export interface RegistrarParts {
   readonly random: Random;
   readonly table: ScheduleTable;
   readonly failed: (text: string) => void;
-  /** Whether the commands and fields of cluster format 5 may be used. */
-  isUpgraded(): boolean;
-  hasFormat6(): boolean;
+  readonly supports: Supports;
   readonly warn: (text: string) => void;
   read<R>(query: () => R): Promise<R>;
 }
@@ -191,7 +190,7 @@ export class Registrar {
   }
 
   #canStore({ definition }: Registration): boolean {
-    return intervalOf(definition.cron) === null || this.#parts.hasFormat6();
+    return intervalOf(definition.cron) === null || this.#parts.supports('extendedSchedules');
   }
 
   /** Proposes the definition and `pause` together, so that a paused schedule can't become due between them. */
@@ -201,7 +200,7 @@ export class Registrar {
     isPaused: boolean,
   ): Promise<unknown> {
     const defined = this.#propose(
-      this.#parts.isUpgraded()
+      this.#parts.supports('jobRuns')
         ? this.#registerCommand(name, registration, true)
         : { do: 'define', name, definition: registration.definition },
     );
@@ -216,10 +215,10 @@ export class Registrar {
 
   /** Registers the functions as soon as the cluster's format allows it. */
   #awaitUpgrade(): void {
-    if (this.#upgradePoll !== null || this.#isStopped || this.#parts.isUpgraded()) return;
+    if (this.#upgradePoll !== null || this.#isStopped || this.#parts.supports('jobRuns')) return;
     this.#upgradePoll = this.#parts.clock.after(UPGRADE_POLL_MS, () => {
       this.#upgradePoll = null;
-      if (this.#parts.isUpgraded()) this.reconcileAll();
+      if (this.#parts.supports('jobRuns')) this.reconcileAll();
       else this.#awaitUpgrade();
     });
   }
@@ -229,7 +228,7 @@ export class Registrar {
     const handlers = this.#handlers!;
     const listed = (this.#isListed && table.workers.get(id)!.handlers) || [];
     if (this.#isStopped || JSON.stringify(listed) === JSON.stringify(handlers)) return null;
-    if (this.#parts.hasFormat6())
+    if (this.#parts.supports('extendedSchedules'))
       return { do: 'handle', handlers, ...this.#worker!, host, runsMax };
     this.#formatPoll ??= clock.after(RETRY_MS, () => {
       this.#formatPoll = null;
@@ -245,7 +244,7 @@ export class Registrar {
     const listed = this.#isListed ? versionAt(schedule, this.#worker.node) : undefined;
     if (wanted === undefined) return listed ? { do: 'unregister', name, ...this.#worker } : null;
     const isRight = listed !== undefined && isSameDefinition(listed.definition, wanted.definition);
-    if (isRight || !wanted.isDefined || !this.#parts.isUpgraded()) return null;
+    if (isRight || !wanted.isDefined || !this.#parts.supports('jobRuns')) return null;
     return this.#canStore(wanted) ? this.#registerCommand(name, wanted, false) : null;
   }
 

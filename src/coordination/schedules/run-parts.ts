@@ -1,6 +1,7 @@
 // The interface through which the runs of a schedule use their host, which is an embedded node or a client.
 
 import type { Clock } from '../../base/clock.ts';
+import type { Supports } from '../features.ts';
 import type { Fence } from '../locks/lock-table.ts';
 import type { CreateCalendar } from './calendar.ts';
 import type { EndCommand, ScheduleCommand } from './commands.ts';
@@ -31,10 +32,7 @@ export interface RunParts {
   readonly warn: (text: string) => void;
   /** Logs an error of the user's functions. */
   readonly failed: (text: string) => void;
-  /** Whether the commands and fields of cluster format 5 may be used. */
-  isUpgraded(): boolean;
-  /** Whether the end of a run may be recorded after its lock has expired. Default: no. */
-  readonly canEndLate?: (() => boolean) | undefined;
+  readonly supports: Supports;
   /** Creates the reason for aborting a run's signal, in the host's error class. */
   error(code: 'TIMEOUT' | 'ABORTED', text: string): Error;
   propose(command: ScheduleCommand, timeoutMs: number): Promise<boolean>;

@@ -184,7 +184,9 @@ export class Runner {
   async #begin(token: number, ttlMs: number): Promise<boolean | null> {
     const { name, node, host, clock, table } = this.#parts;
     const before = table.get(name)?.last;
-    const start = this.#parts.isUpgraded() && { start: { at: Math.floor(wallOf(clock)), host } };
+    const start = this.#parts.supports('jobRuns') && {
+      start: { at: Math.floor(wallOf(clock)), host },
+    };
     const isTaken = await this.#propose({ do: 'begin', name, token, node, ...start }, ttlMs);
     this.#logAbandonedRun(before);
     return isTaken;
@@ -243,9 +245,14 @@ export class Runner {
 
   /** Records a run that has finished during an outage. Like #giveBack(), this needs no lock. It ends with the drain. */
   async #endLate(end: EndCommand, ttlMs: number): Promise<boolean> {
-    const { canEndLate, table } = this.#parts;
+    const { supports, table } = this.#parts;
     let isEnded: boolean | null = null;
-    while (isEnded === null && !this.signal.aborted && canEndLate?.() && table.runUnder(end))
+    while (
+      isEnded === null &&
+      !this.signal.aborted &&
+      supports('lateRunEnds') &&
+      table.runUnder(end)
+    )
       isEnded = await this.#propose({ ...end, isLate: true }, ttlMs);
     return isEnded === true;
   }
@@ -306,7 +313,8 @@ export class Runner {
     const command = { do: 'end', name, token, due, end, ...text } as const;
     const retry = end === 'failed' &&
       failures < policy.retries && { retryInMs: retryDelayMs(policy, failures) };
-    if (this.#parts.isUpgraded()) return { ...command, report: { attempt, outcome, ms, ...retry } };
+    if (this.#parts.supports('jobRuns'))
+      return { ...command, report: { attempt, outcome, ms, ...retry } };
     if (retry) {
       warn(
         `the run ${keyOf(name, due)} is not retried: the option retries has no effect until the cluster's upgrade to Kontiki 0.4 is finished.`,

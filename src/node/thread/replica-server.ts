@@ -35,13 +35,10 @@ export class ReplicaServer extends SnapshotStreams implements LifecycleCalls {
     super();
     this.#status = status;
     this.#parts = parts;
-    const hasFormat6 = () => supports(this.#replica.membership.formats, 'extendedSchedules');
-    const canCombine = () => supports(this.#replica.membership.formats, 'combinedRunCommands');
     this.#committedTables = new CommittedTables({
       ...parts,
       createCalendar,
-      hasFormat6,
-      canCombine,
+      supports: feature => supports(this.#replica.membership.formats, feature),
     });
     const machine = new MachineProxy(rpc, this, (last, names) => {
       this.#committedTables.restored(last, names, index => this.#replica.driver.entryAt(index));

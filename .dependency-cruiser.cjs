@@ -92,8 +92,8 @@ const table = {
   ],
 };
 
-/** The package's index keeps its path, and the tests of `node` and `stores` use the whole library. */
-const ABOVE_NODE = '^src/(node/index|(node|stores)/.*\\.test)\\.ts$';
+/** The tests of `node` and `stores` use the whole library. */
+const ABOVE_NODE = '^src/(node|stores)/.*\\.test\\.ts$';
 
 const layer = ([folder, allowed]) => ({
   name: `${folder}-imports`,

@@ -9,6 +9,7 @@ import { buildCommonJsClient } from './package/client-bundles.mjs';
 import { buildCommonJsLibrary } from './package/commonjs-library.mjs';
 import { buildConsolePage } from './package/console-page.mjs';
 import { pruneDeclarations } from './package/declarations.mjs';
+import { sourceOf } from './package/entry-source.mjs';
 import { noticesOf } from './package/notices.mjs';
 
 const CORE_GZIP_BYTES_MAX = 40 * 1000;
@@ -55,6 +56,7 @@ const bundling = {
 
 rmSync(dist, { recursive: true, force: true });
 run(bin('tsc'), ['-p', 'tsconfig.build.json']);
+writeFileSync(join(dist, 'node/index.d.ts'), `export * from '../${sourceOf('node/index')}.js';\n`);
 const declarations = readdirSync(dist, { recursive: true, encoding: 'utf8' })
   .filter(name => name.endsWith('.d.ts'))
   .map(name => join(dist, name));
@@ -69,7 +71,10 @@ const { metafile } = await build({
   absWorkingDir: root,
   metafile: true,
   entryPoints: [
-    ...[...libraries, 'cli/main'].map(out => ({ in: join(root, 'src', `${out}.ts`), out })),
+    ...[...libraries, 'cli/main'].map(out => ({
+      in: join(root, 'src', `${sourceOf(out)}.ts`),
+      out,
+    })),
     // Beside the module that starts it.
     { in: join(root, 'src/cli/sim/sim-worker.ts'), out: 'shared/sim-worker' },
     { in: join(root, 'src/etcd/backup/scheduled/verify-worker.ts'), out: 'shared/verify-worker' },

@@ -5,6 +5,7 @@
 import { cpSync, existsSync, mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { ensureBuilt, ensureInstalled, packageJson, root, run } from './lib.mjs';
+import { sourceOf } from './package/entry-source.mjs';
 
 const [command = 'build'] = process.argv.slice(2);
 const site = join(root, 'site');
@@ -37,7 +38,7 @@ function downloads() {
 function reference() {
   const entries = Object.values(packageJson().exports)
     .filter(({ types }) => types !== undefined)
-    .map(({ types }) => types.replace('./dist/', 'src/').replace('.d.ts', '.ts'));
+    .map(({ types }) => `src/${sourceOf(types.slice('./dist/'.length, -'.d.ts'.length))}.ts`);
   const options = {
     plugin: 'typedoc-plugin-markdown',
     tsconfig: 'tsconfig.build.json',

@@ -2,7 +2,6 @@
 
 import type { FastifyInstance } from 'fastify';
 import { expectTypeOf, test } from 'vitest';
-import type {} from '../src/frameworks/fastify.ts';
 import {
   type AnyStateMachine,
   type CommandOf,
@@ -16,7 +15,8 @@ import {
   type Readiness,
   type ResultOf,
   type StateMachine,
-} from '../src/node/index.ts';
+} from '../src/entry/index.ts';
+import type {} from '../src/frameworks/fastify.ts';
 import { testCluster } from '../src/testing/index.ts';
 
 const rest = { snapshot: () => null, restore() {} };

@@ -5,6 +5,7 @@ import { writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { root } from '../lib.mjs';
 import { bundle } from './client-bundles.mjs';
+import { sourceOf } from './entry-source.mjs';
 
 /**
  * Writes one bundle that all entry points share, so that each class exists once, and a small file for each entry point.
@@ -15,7 +16,9 @@ import { bundle } from './client-bundles.mjs';
  * @param {import('esbuild').BuildOptions} options
  */
 export async function buildCommonJsLibrary(dist, entries, options) {
-  const loaders = entries.map(entry => `exports['${entry}'] = () => require('./${entry}.ts');`);
+  const loaders = entries.map(
+    entry => `exports['${entry}'] = () => require('./${sourceOf(entry)}.ts');`,
+  );
   await bundle({
     ...options,
     stdin: { contents: loaders.join('\n'), resolveDir: join(root, 'src'), sourcefile: 'all.cjs' },

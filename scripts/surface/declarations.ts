@@ -1,12 +1,13 @@
 // The types of the package: what its entry points export and what that leads to, without comments. Moving a
 // declaration to another file changes nothing of it.
 
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { rollup } from 'rollup';
 import { dts } from 'rollup-plugin-dts';
 import ts from 'typescript';
+import { sourceOf } from '../package/entry-source.mjs';
 import { partsOf, reached } from './declaration-parts.ts';
 
 const types = join(import.meta.dirname, '../../node_modules/@types');
@@ -39,7 +40,12 @@ function entriesOf(root: string): Map<string, string> {
     exports: Record<string, { types?: string }>;
   };
   const typed = Object.entries(exports).filter(([, { types }]) => types !== undefined);
-  return new Map(typed.map(([name, { types }]) => [name, types!.slice('./dist/'.length, -5)]));
+  // Up to 0.6, every source had the path of its entry point.
+  const source = (entry: string) =>
+    existsSync(join(root, 'src', `${entry}.ts`)) ? entry : sourceOf(entry);
+  return new Map(
+    typed.map(([name, { types }]) => [name, source(types!.slice('./dist/'.length, -5))]),
+  );
 }
 
 /** As parts of a `Surface`. */

@@ -2,7 +2,7 @@ import 'reflect-metadata';
 import { NestFactory } from '@nestjs/core';
 import fastify from 'fastify';
 import { expect, test } from 'vitest';
-import { KontikiNode, MemoryNetwork, memoryTransport, Readiness } from '../node/index.ts';
+import { KontikiNode, MemoryNetwork, memoryTransport, Readiness } from '../entry/index.ts';
 import { fastifyKontiki as kontiki } from './fastify.ts';
 import { KontikiModule } from './nest.ts';
 

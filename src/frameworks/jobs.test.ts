@@ -13,7 +13,7 @@ import {
   memoryStorage,
   memoryTransport,
   type ScheduleControl,
-} from '../node/index.ts';
+} from '../entry/index.ts';
 import { fastifyKontiki } from './fastify.ts';
 import { Cron, CronExpression, type CronOptions, KontikiModule } from './nest.ts';
 

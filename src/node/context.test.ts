@@ -9,7 +9,7 @@ import {
   MemoryNetwork,
   memoryStorage,
   memoryTransport,
-} from './index.ts';
+} from '../entry/index.ts';
 
 const tenant = new AsyncLocalStorage<string>();
 const machine = { apply: (_: number) => tenant.getStore(), snapshot: () => 0, restore() {} };

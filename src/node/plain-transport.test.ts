@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest';
+import { createNode, MemoryNetwork, memoryStorage, memoryTransport } from '../entry/index.ts';
 import type { TransportKind, TransportRequest } from '../replica/kinds.ts';
 import type { Transport } from '../transport/transport.ts';
-import { createNode, MemoryNetwork, memoryStorage, memoryTransport } from './index.ts';
 
 /** Has the five methods that the first release asked for. */
 function ownTransport(network: MemoryNetwork): TransportKind {

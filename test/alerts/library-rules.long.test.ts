@@ -5,7 +5,7 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { openMetrics } from '../../src/node/index.ts';
+import { openMetrics } from '../../src/entry/index.ts';
 import { type Node, Service } from '../instances/virtual-service.ts';
 import { removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
 import { hasProgram } from '../support/requirements.ts';

@@ -15,7 +15,7 @@ import {
   MemoryNetwork,
   memoryStorage,
   memoryTransport,
-} from '../../src/node/index.ts';
+} from '../../src/entry/index.ts';
 import { LocalServer } from '../support/local-server.ts';
 import { removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
 import { until } from '../support/process-wait.ts';

@@ -2,8 +2,13 @@ import { copyFileSync, existsSync, mkdirSync, readdirSync, writeFileSync } from 
 import { link, readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
+import {
+  backupDirectory,
+  createNode,
+  localInstances,
+  tcpTransport,
+} from '../../src/entry/index.ts';
 import { verifyBackup } from '../../src/node/backups/format.ts';
-import { backupDirectory, createNode, localInstances, tcpTransport } from '../../src/node/index.ts';
 import { sampleCheckpoint } from '../../src/testing/sample-checkpoint.ts';
 import { checkStore } from '../../src/testing/store-check.ts';
 import { removeDirectory, temporaryDirectory } from '../support/process-ports.ts';

@@ -11,7 +11,7 @@ import {
   memoryStorage,
   type TcpTransportOptions,
   tcpTransport,
-} from '../../src/node/index.ts';
+} from '../../src/entry/index.ts';
 import type { Introduction } from '../../src/wire/introduction.ts';
 import { Authority, hasOpenssl } from '../support/certificates.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../support/process-ports.ts';

@@ -5,7 +5,7 @@ import { createServer } from 'node:http';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { HUNG_MS_MIN } from '../../src/coordination/schedules/hung-run.ts';
 import { JobProblems } from '../../src/coordination/schedules/job-problems.ts';
-import type { ScheduledRun } from '../../src/node/index.ts';
+import type { ScheduledRun } from '../../src/entry/index.ts';
 import { until } from '../support/process-wait.ts';
 import {
   allShow,

@@ -3,8 +3,8 @@
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { createNode, type KontikiNode, tcpTransport } from '../../src/entry/index.ts';
 import { type ConsoleOptions, createConsole } from '../../src/frameworks/console.ts';
-import { createNode, type KontikiNode, tcpTransport } from '../../src/node/index.ts';
 import { freePorts } from '../support/process-ports.ts';
 import { Relay } from '../support/process-relay.ts';
 

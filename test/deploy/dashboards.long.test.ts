@@ -4,7 +4,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { openMetrics } from '../../src/node/index.ts';
+import { openMetrics } from '../../src/entry/index.ts';
 import { Service } from '../instances/virtual-service.ts';
 import { ask, b64, must } from '../support/json-calls.ts';
 import { bytesOf, MemoryBackups } from '../support/memory-backups.ts';

@@ -10,7 +10,7 @@ import type {
   ScheduleControl,
   StoredRun,
   StoredScheduleCalls,
-} from '../../src/node/index.ts';
+} from '../../src/entry/index.ts';
 import { testCluster } from '../../src/testing/test-cluster.ts';
 import { ProcessCluster } from '../support/processes.ts';
 

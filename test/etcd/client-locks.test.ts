@@ -5,7 +5,7 @@ import { EtcdClient } from '../../src/client/client.ts';
 import type { Lock as ClientLock } from '../../src/client/coordination/lock.ts';
 import { LockError, type LockErrorCode } from '../../src/client/coordination/lock-error.ts';
 import { op, when } from '../../src/client/operations.ts';
-import type { ErrorCode, KontikiNode, Lock as NodeLock } from '../../src/node/index.ts';
+import type { ErrorCode, KontikiNode, Lock as NodeLock } from '../../src/entry/index.ts';
 import { text } from '../support/kv-commands.ts';
 import { until } from '../support/process-wait.ts';
 import { ProcessCluster } from '../support/processes.ts';

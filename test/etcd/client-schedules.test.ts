@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, expectTypeOf, test } from 'vitest';
 import { EtcdClient } from '../../src/client/client.ts';
 import type { ScheduledRun } from '../../src/client/coordination/schedules.ts';
 import type { SharedMap } from '../../src/client/index.ts';
-import type { SharedMap as NodeMap, ScheduledRun as NodeRun } from '../../src/node/index.ts';
+import type { SharedMap as NodeMap, ScheduledRun as NodeRun } from '../../src/entry/index.ts';
 import { until } from '../support/process-wait.ts';
 import { ProcessCluster } from '../support/processes.ts';
 

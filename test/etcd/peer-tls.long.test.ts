@@ -5,7 +5,7 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { EtcdClient } from '../../src/client/index.ts';
-import { tcpTransport } from '../../src/node/index.ts';
+import { tcpTransport } from '../../src/entry/index.ts';
 import { Authority, hasOpenssl } from '../support/certificates.ts';
 import { removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
 import { until } from '../support/process-wait.ts';

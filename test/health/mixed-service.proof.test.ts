@@ -2,8 +2,8 @@
 
 import { createServer } from 'node:http';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import * as current from '../../src/entry/index.ts';
 import { createConsole } from '../../src/frameworks/console.ts';
-import * as current from '../../src/node/index.ts';
 import { listen } from '../console/service.ts';
 import { Store } from '../instances/memory-store.ts';
 import { Authority } from '../support/certificates.ts';

@@ -1,7 +1,7 @@
 // The verdict and the log of a service in states that may last for days.
 
 import { expect, test, vi } from 'vitest';
-import { openMetrics } from '../../src/node/index.ts';
+import { openMetrics } from '../../src/entry/index.ts';
 import { LeasedService } from '../instances/leased-service.ts';
 import { Service } from '../instances/virtual-service.ts';
 import { MemoryBackups } from '../support/memory-backups.ts';

@@ -2,7 +2,7 @@
 
 import { pathToFileURL } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
-import { createNode, type InstanceNodeOptions, tcpTransport } from '../../src/node/index.ts';
+import { createNode, type InstanceNodeOptions, tcpTransport } from '../../src/entry/index.ts';
 import type { NoMachine } from '../../src/node/machine/no-machine.ts';
 import { Authority, hasOpenssl } from '../support/certificates.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../support/process-ports.ts';

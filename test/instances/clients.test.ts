@@ -1,8 +1,8 @@
 // Nodes with `role: 'client'`, in virtual time.
 
 import { describe, expect, test } from 'vitest';
+import { readiness } from '../../src/entry/index.ts';
 import { CLIENTS_MAX } from '../../src/instances/clients/client-links.ts';
-import { readiness } from '../../src/node/index.ts';
 import { bootstrapInFormat } from '../support/older-format.ts';
 import { LeasedService } from './leased-service.ts';
 import { type Node, Service, Sum } from './virtual-service.ts';

@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from 'vitest';
 import { isHeld } from '../../src/coordination/locks/lock.ts';
-import { memoryTransport } from '../../src/node/index.ts';
+import { memoryTransport } from '../../src/entry/index.ts';
 import { bootstrapInFormat } from '../support/older-format.ts';
 import { LeasedService, type Replica } from './leased-service.ts';
 import { Store, StoreWithLease } from './memory-store.ts';

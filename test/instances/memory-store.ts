@@ -1,6 +1,6 @@
 // Checkpoint stores in memory, for tests in virtual time.
 
-import type { CheckpointStore, StoredLease } from '../../src/node/index.ts';
+import type { CheckpointStore, StoredLease } from '../../src/entry/index.ts';
 import type { MemoryJournal } from '../../src/sim/instances/memory-journal.ts';
 import { isNewer } from '../../src/stores/checkpoint-options.ts';
 

@@ -15,7 +15,7 @@ import {
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
-import type { PostgresPool } from '../../src/node/index.ts';
+import type { PostgresPool } from '../../src/entry/index.ts';
 import { endWithThisProcess } from '../support/process-children.ts';
 import { removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
 import { until } from '../support/process-wait.ts';

@@ -11,8 +11,8 @@ import {
   test,
   vi,
 } from 'vitest';
+import { type CheckpointStore, postgresStore } from '../../src/entry/index.ts';
 import { openStore } from '../../src/entry/join/store.ts';
-import { type CheckpointStore, postgresStore } from '../../src/node/index.ts';
 import { sampleCheckpoint } from '../../src/testing/sample-checkpoint.ts';
 import { checkStore } from '../../src/testing/store-check.ts';
 import { samplesOf } from '../docs/pages.ts';

@@ -6,7 +6,7 @@ import {
   fileStorage,
   localInstances,
   tcpTransport,
-} from '../../src/node/index.ts';
+} from '../../src/entry/index.ts';
 import { nameServer } from '../support/name-server.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
 

@@ -1,7 +1,7 @@
 // Instances with `waitForAddress: false`, which exist before discovery lists them.
 
 import { expect, test } from 'vitest';
-import { createNode, MemoryNetwork, memoryTransport, readiness } from '../../src/node/index.ts';
+import { createNode, MemoryNetwork, memoryTransport, readiness } from '../../src/entry/index.ts';
 
 const PATIENT = { timeout: 30_000 };
 const FOREIGN = '192.0.2.207:7000';

@@ -3,10 +3,10 @@
 import { onTestFinished } from 'vitest';
 import { pause } from '../../src/base/clock.ts';
 import { systemCalendar } from '../../src/coordination/system-calendar.ts';
+import { MemoryNetwork, memoryTransport } from '../../src/entry/index.ts';
 import { openClient } from '../../src/instances/clients/open-client.ts';
 import { openInstance } from '../../src/instances/open-instance.ts';
 import type { InstanceOptions } from '../../src/instances/options.ts';
-import { MemoryNetwork, memoryTransport } from '../../src/node/index.ts';
 import type { KontikiNode } from '../../src/node/node.ts';
 import { seededRandom, VirtualClock } from '../support/virtual-clock.ts';
 

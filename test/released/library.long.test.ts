@@ -4,7 +4,7 @@
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, test } from 'vitest';
-import * as present from '../../src/node/index.ts';
+import * as present from '../../src/entry/index.ts';
 import { WIRE_VERSION } from '../../src/wire/message.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
 import { buildReleased, hasHistory } from '../support/released.ts';

@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import * as present from '../../src/node/index.ts';
+import * as present from '../../src/entry/index.ts';
 import { Counter } from '../support/node-cluster.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
 import { buildReleased, hasHistory } from '../support/released.ts';

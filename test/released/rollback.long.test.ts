@@ -4,7 +4,7 @@
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import * as present from '../../src/node/index.ts';
+import * as present from '../../src/entry/index.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
 import { pause, until } from '../support/process-wait.ts';
 import { buildReleased, type Released } from '../support/released.ts';

@@ -3,8 +3,8 @@
 import { pathToFileURL } from 'node:url';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { systemHost } from '../../src/base/system-host.ts';
+import type * as present from '../../src/entry/index.ts';
 import { listBackups } from '../../src/etcd/backup/backup-dir.ts';
-import type * as present from '../../src/node/index.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
 import { until } from '../support/process-wait.ts';
 import { ProcessCluster } from '../support/processes.ts';

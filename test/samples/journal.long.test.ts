@@ -2,7 +2,7 @@
 // inherited lock. The other writes are only in its journal.
 
 import { expect, test } from 'vitest';
-import { backupDirectory, createNode, objectMachine, tcpTransport } from '../../src/node/index.ts';
+import { backupDirectory, createNode, objectMachine, tcpTransport } from '../../src/entry/index.ts';
 import { freePorts } from '../support/process-ports.ts';
 import { Sample } from '../support/stored/samples.ts';
 

@@ -3,7 +3,7 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { describe, expect, test } from 'vitest';
-import { devCluster } from '../../src/node/index.ts';
+import { devCluster } from '../../src/entry/index.ts';
 import { serverCommand } from '../support/process-program.ts';
 import { ProcessCluster } from '../support/processes.ts';
 import { Ledger, LIBRARY_SETTINGS, repeatSession } from '../support/stored/library-data.ts';

@@ -3,7 +3,7 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { backupDirectory, createNode, fileStorage, tcpTransport } from '../../src/node/index.ts';
+import { backupDirectory, createNode, fileStorage, tcpTransport } from '../../src/entry/index.ts';
 import { type Database, sqliteMachine } from '../../src/sqlite/index.ts';
 import { freePorts } from '../support/process-ports.ts';
 import { hasSqlite } from '../support/requirements.ts';

@@ -7,7 +7,7 @@ import { freePorts, removeDirectory, temporaryDirectory } from '../support/proce
 
 // A worker thread loads the build, not the sources.
 const built = new URL('../../dist/node/index.js', import.meta.url).href;
-const kontiki: typeof import('../../src/node/index.ts') = await import(/* @vite-ignore */ built);
+const kontiki: typeof import('../../src/entry/index.ts') = await import(/* @vite-ignore */ built);
 
 /** Keeps the log index of each command. */
 class Indexes {

@@ -2,9 +2,9 @@
 
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
+import type { BackupSettings } from '../../src/entry/index.ts';
 import { EMPTY_CONFIG } from '../../src/members/address-book.ts';
 import { verifyBackup } from '../../src/node/backups/format.ts';
-import type { BackupSettings } from '../../src/node/index.ts';
 import type { OpenOptions } from '../../src/node/open-node.ts';
 import { Service } from '../instances/virtual-service.ts';
 import { bytesOf, MemoryBackups } from '../support/memory-backups.ts';

@@ -1,7 +1,7 @@
 // Idempotency keys and changes({ after }), on whole nodes in virtual time.
 
 import { describe, expect, test } from 'vitest';
-import type { Change } from '../../src/node/index.ts';
+import type { Change } from '../../src/entry/index.ts';
 import { Store } from '../instances/memory-store.ts';
 import { Service } from '../instances/virtual-service.ts';
 import { MemoryBackups } from '../support/memory-backups.ts';

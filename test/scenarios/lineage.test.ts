@@ -1,7 +1,7 @@
 // Restores and recoveries among several clusters, in virtual time. Each wait is followed by its advice.
 
 import { expect, test } from 'vitest';
-import { type BackupSettings, recoverCluster } from '../../src/node/index.ts';
+import { type BackupSettings, recoverCluster } from '../../src/entry/index.ts';
 import type { OpenOptions } from '../../src/node/open-node.ts';
 import type { MemoryDisk } from '../../src/storage/memory/disk.ts';
 import { MemoryBackups, MemoryDirectory } from '../support/memory-backups.ts';

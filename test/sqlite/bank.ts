@@ -9,7 +9,7 @@ import {
   MemoryNetwork,
   memoryTransport,
   type NodeOptions,
-} from '../../src/node/index.ts';
+} from '../../src/entry/index.ts';
 import { type Database, type SqliteContext, sqliteMachine } from '../../src/sqlite/index.ts';
 import { memoryAddress } from '../../src/transport/memory.ts';
 import { removeDirectory, temporaryDirectory } from '../support/process-ports.ts';

@@ -10,7 +10,7 @@ import {
   memoryStorage,
   memoryTransport,
   tcpTransport,
-} from '../../src/node/index.ts';
+} from '../../src/entry/index.ts';
 import { type Database, type SqlValue, sqliteMachine } from '../../src/sqlite/index.ts';
 import { checkDurableMachine, checkMachine, testCluster } from '../../src/testing/index.ts';
 import { balances, bank, FIRST, HAS_SQLITE, TRANSFER } from './bank.ts';

@@ -4,7 +4,7 @@ import { randomUUID } from 'node:crypto';
 import { copyFileSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { backupDirectory } from '../../src/node/index.ts';
+import { backupDirectory } from '../../src/entry/index.ts';
 import { type Database, sqliteMachine } from '../../src/sqlite/index.ts';
 import { sqlite } from '../../src/sqlite/native.ts';
 import { testCluster } from '../../src/testing/index.ts';

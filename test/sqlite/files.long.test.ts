@@ -13,7 +13,7 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { backupDirectory, objectMachine, recoverCluster } from '../../src/node/index.ts';
+import { backupDirectory, objectMachine, recoverCluster } from '../../src/entry/index.ts';
 import { sqlite } from '../../src/sqlite/native.ts';
 import { until } from '../support/process-wait.ts';
 import { hasProgram } from '../support/requirements.ts';

@@ -8,7 +8,7 @@ import { build } from 'esbuild';
 const root = resolve(import.meta.dirname, '../..');
 const sources = {
   'kontiki/testing': join(root, 'src/testing/index.ts'),
-  kontiki: join(root, 'src/node/index.ts'),
+  kontiki: join(root, 'src/entry/index.ts'),
 };
 
 export class BundledService {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { joinCluster } from '../../node/index.ts';
+import { joinCluster } from '../../entry/index.ts';
 import { NodeSource } from './node-source.ts';
 
 test('a client does not claim to be fetching the maps', async () => {

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { removeDirectory, temporaryDirectory } from '../../../test/support/process-ports.ts';
 import { concatBytes } from '../../base/bytes.ts';
+import { DurableStateMachine, devCluster, jsonCodec } from '../../entry/index.ts';
 import { checkDurableMachine } from '../../testing/index.ts';
-import { DurableStateMachine, devCluster, jsonCodec } from '../index.ts';
 import { parseRecords, RecordWriter } from './records.ts';
 
 type Records = ReadonlyMap<string, Uint8Array | null>;

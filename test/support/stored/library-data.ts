@@ -1,6 +1,6 @@
 // What a sample of an embedded cluster's data holds: written with any build of the library, read with any.
 
-import type { devCluster } from '../../../src/node/index.ts';
+import type { devCluster } from '../../../src/entry/index.ts';
 import type { ProposalSink } from '../../../src/replica/driver/driver-types.ts';
 
 interface Command {

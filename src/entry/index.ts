@@ -33,12 +33,57 @@ export type {
   StoredScheduleCalls,
   UpsertOptions,
 } from '../coordination/schedules/stored/options.ts';
-export { createNode, type InstanceNodeOptions, type NodeOptions } from '../entry/create-node.ts';
-export { joinCluster } from '../entry/join/join-cluster.ts';
-export type { JoinOptions } from '../entry/join/options.ts';
 export type { ClusterHealth, Problem, ProblemName } from '../health/report.ts';
 export type { InstanceSource } from '../instances/options.ts';
 export { localInstances } from '../instances/system-local-instances.ts';
+export type { BackupBytes } from '../node/backups/format.ts';
+export type {
+  Backup,
+  BackupCallOptions,
+  BackupLoadOptions,
+  BackupSaveOptions,
+  BackupSettings,
+  BackupStore,
+} from '../node/backups/options.ts';
+export type { ChangesOptions } from '../node/calls/change-feed.ts';
+export type { Change } from '../node/calls/changes.ts';
+export type { SessionClient, SessionOptions } from '../node/calls/session-client.ts';
+export type { RepairOptions } from '../node/consistency/repair-state.ts';
+export { DevCluster, type DevClusterOptions, devCluster } from '../node/dev-cluster.ts';
+export type { CommandContext } from '../node/machine/command-context.ts';
+export { DurableStateMachine } from '../node/machine/durable-state-machine.ts';
+export type { TraceContext } from '../node/machine/envelope.ts';
+export type { NoMachine } from '../node/machine/no-machine.ts';
+export {
+  type ObjectMachine,
+  type ObjectMachineOptions,
+  objectMachine,
+} from '../node/machine/object-machine.ts';
+export { RefusedError } from '../node/machine/reply.ts';
+export {
+  type AnyStateMachine,
+  type ApplyContext,
+  type Codecs,
+  type CommandOf,
+  jsonCodec,
+  type PartOf,
+  type ResultOf,
+  type StateMachine,
+  type StateMachineInParts,
+  type StateOf,
+} from '../node/machine/state-machine.ts';
+export { KontikiNode, type ProposeOptions } from '../node/node.ts';
+export type { Health, HealthWithVerdict } from '../node/observed/health.ts';
+export type { LeaderChange } from '../node/observed/leader-listeners.ts';
+export type { LeaderEvent, ProposeEvent } from '../node/observed/meter.ts';
+export { type Metrics, OPEN_METRICS_TYPE, openMetrics } from '../node/observed/metrics.ts';
+export type {
+  RunEndEvent,
+  RunStartEvent,
+  ScheduleMetrics,
+} from '../node/observed/schedule-meter.ts';
+export { type RecoverOptions, recoverCluster } from '../node/recover-cluster.ts';
+export { Readiness, type ReadinessOptions, readiness } from '../node/system-readiness.ts';
 export type { LogIndex, NodeId, Term } from '../raft/types.ts';
 export type { DriverReport } from '../replica/driver/driver-types.ts';
 export type { StorageKind, TransportKind } from '../replica/kinds.ts';
@@ -76,47 +121,6 @@ export {
   postgresStore,
 } from '../stores/system-postgres-store.ts';
 export { MemoryNetwork } from '../transport/memory.ts';
-export type { BackupBytes } from './backups/format.ts';
-export type {
-  Backup,
-  BackupCallOptions,
-  BackupLoadOptions,
-  BackupSaveOptions,
-  BackupSettings,
-  BackupStore,
-} from './backups/options.ts';
-export type { ChangesOptions } from './calls/change-feed.ts';
-export type { Change } from './calls/changes.ts';
-export type { SessionClient, SessionOptions } from './calls/session-client.ts';
-export type { RepairOptions } from './consistency/repair-state.ts';
-export { DevCluster, type DevClusterOptions, devCluster } from './dev-cluster.ts';
-export type { CommandContext } from './machine/command-context.ts';
-export { DurableStateMachine } from './machine/durable-state-machine.ts';
-export type { TraceContext } from './machine/envelope.ts';
-export type { NoMachine } from './machine/no-machine.ts';
-export {
-  type ObjectMachine,
-  type ObjectMachineOptions,
-  objectMachine,
-} from './machine/object-machine.ts';
-export { RefusedError } from './machine/reply.ts';
-export {
-  type AnyStateMachine,
-  type ApplyContext,
-  type Codecs,
-  type CommandOf,
-  jsonCodec,
-  type PartOf,
-  type ResultOf,
-  type StateMachine,
-  type StateMachineInParts,
-  type StateOf,
-} from './machine/state-machine.ts';
-export { KontikiNode, type ProposeOptions } from './node.ts';
-export type { Health, HealthWithVerdict } from './observed/health.ts';
-export type { LeaderChange } from './observed/leader-listeners.ts';
-export type { LeaderEvent, ProposeEvent } from './observed/meter.ts';
-export { type Metrics, OPEN_METRICS_TYPE, openMetrics } from './observed/metrics.ts';
-export type { RunEndEvent, RunStartEvent, ScheduleMetrics } from './observed/schedule-meter.ts';
-export { type RecoverOptions, recoverCluster } from './recover-cluster.ts';
-export { Readiness, type ReadinessOptions, readiness } from './system-readiness.ts';
+export { createNode, type InstanceNodeOptions, type NodeOptions } from './create-node.ts';
+export { joinCluster } from './join/join-cluster.ts';
+export type { JoinOptions } from './join/options.ts';

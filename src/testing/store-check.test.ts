@@ -1,6 +1,6 @@
 import { buffer } from 'node:stream/consumers';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import type { CheckpointStore, JournalRecord, StoredLease } from '../entry/index.ts';
+import type { CheckpointStore, JournalRecord, StoredLease } from '../stores/checkpoint-options.ts';
 import { isNewer } from '../stores/checkpoint-options.ts';
 import { checkStore } from './store-check.ts';
 

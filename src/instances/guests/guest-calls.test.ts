@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
+import { VirtualClock } from '../../../test/support/virtual-clock.ts';
 import { NO_NODE } from '../../raft/types.ts';
 import { IGNORING_SINK } from '../../replica/driver/driver-types.ts';
-import { VirtualClock } from '../../testing/virtual-clock.ts';
 import { GuestCalls } from './guest-calls.ts';
 import { callerOf } from './requests.ts';
 

@@ -112,8 +112,8 @@ export type ErrorCode =
   /** The stream of `changes()` has a gap. Read the state again, then begin a new stream. */
   | 'READER_TOO_SLOW'
   /**
-   * This node's `apply()` answered differently from most others, and the node has stopped. Correct `apply()`, then
-   * treat the node as one that lost its disk.
+   * This node's `apply()` answered differently from most others, and the node has stopped. Correct `apply()`, call
+   * `repair()` on a running node, and start this one.
    */
   | 'NON_DETERMINISTIC_APPLY'
   /** Another caller held the lock for all of `waitMs`. Try later, or wait longer. */

@@ -1,6 +1,6 @@
 // The store's part in a bootstrap: the proposer loads the stored state, claims it for the new cluster, and restores it.
 
-import { messageOf } from '../base/errors.ts';
+import { KontikiError, messageOf } from '../base/errors.ts';
 import type { Log } from '../base/log.ts';
 import type { BackupHeader } from '../node/backups/format.ts';
 import { withAdvice } from '../node/backups/store-calls.ts';
@@ -12,7 +12,7 @@ import type { BootstrapPlan, CheckpointLoaded, SaveOutcome } from './core/io.ts'
 import { PROBLEM_LENGTH_MAX } from './core/status.ts';
 import { fenceAfter } from './journal/rules.ts';
 import type { JournalStore } from './journal/store.ts';
-import { gapText, JOURNAL_UNREADABLE } from './journal/texts.ts';
+import { gapText, JOURNAL_UNREADABLE, lostCommandText } from './journal/texts.ts';
 import {
   checkpointName,
   loadState,
@@ -71,8 +71,8 @@ export class FirstState {
 
   /** A standby that has applied the whole journal needs nothing from the store. The fence fails if a record is added. */
   async #followedState(): Promise<StoredState | null> {
-    const { journal, handedOver } = this.#host;
-    if (handedOver() === null) return null;
+    const { journal, machine, handedOver } = this.#host;
+    if (handedOver() === null || machine.lastCommandIndex > 0) return null;
     const head = await journal!.head();
     const header = handedOver();
     if (header?.cluster !== head.cluster || header.index !== head.last) return null;
@@ -111,7 +111,12 @@ export class FirstState {
     const journal = loaded.entries.length > 0 ? ' and the journal' : '';
     this.#loaded = null;
     this.#host.log('info', `starting from ${checkpointName(loaded.checkpoint!.header)}${journal}`);
-    await restoreState(loaded, { ...this.#host, discarding, isStopped: () => false });
+    const { machine, needsJournal } = this.#host;
+    // After an orderly stop, the checkpoint has the results that callers got. This program may have computed others.
+    const mayContinue = machine.lastCommandIndex === 0 || needsJournal();
+    await restoreState(loaded, { ...this.#host, discarding, isStopped: () => false }, mayContinue);
+    const lost = machine.divergenceCheck?.replay.endJournal();
+    if (lost) throw new KontikiError('MACHINE_FAILED', 'not-applied', lostCommandText(lost));
   }
 
   /** Frees the memory of a state that no bootstrap has used. */

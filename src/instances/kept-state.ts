@@ -2,7 +2,7 @@
 // replica always receives one. Until then the replica sees an empty machine, and the old state is kept in case it is
 // needed to bootstrap a cluster.
 
-import { EMPTY_CONFIG, encodeAddressBook } from '../members/address-book.ts';
+import { clusterIn, EMPTY_CONFIG, encodeAddressBook } from '../members/address-book.ts';
 import type { AnyStateMachine } from '../node/machine/state-machine.ts';
 import type { TypedMachine } from '../node/machine/typed-machine.ts';
 import { type LogId, type LogIndex, NO_NODE, ORIGIN } from '../raft/types.ts';
@@ -28,7 +28,15 @@ const FOUNDED = 'founded';
 
 const SEGMENT_BYTES = 256 * 1024;
 
+/** The cluster that the state comes from. */
+export function clusterOf(state: KeptState): number {
+  const [config] = state.bookkeeping(CONFIG_DATA);
+  return config === undefined ? 0 : clusterIn(config[1]);
+}
+
 export interface StateViewHost {
+  /** The index of the newest membership in the log. */
+  membershipIndex(): LogIndex;
   /** The first snapshot is one of this very state, which has just come from the store. */
   readonly isLoaded: boolean;
   /** Resolves when nothing else changes the state; null if nothing does. */
@@ -39,7 +47,7 @@ export interface StateViewHost {
 
 export function viewOf(
   state: KeptState,
-  { isLoaded, restoring, restored }: StateViewHost,
+  { isLoaded, membershipIndex, restoring, restored }: StateViewHost,
 ): StateView {
   let restoringTo: LogId | null = null;
   const view: StateView = {
@@ -57,6 +65,7 @@ export function viewOf(
       if (released !== null) await released;
       const isPresent = isLoaded && view.founded === 0 && state.applied.index === last.index;
       restoringTo = isPresent ? state.applied : last;
+      if (state.applied.index !== last.index) state.divergenceCheck?.replay.forget();
       if (isPresent) state.restoreInPlace();
       else await state.restore(last, content);
       const [kept] = state.bookkeeping(FOUNDED);
@@ -70,6 +79,11 @@ export function viewOf(
     flush: () => state.flush(),
     snapshot: () => state.snapshot(),
     isReadyForSnapshot: () => state.isReadyForSnapshot(),
+    // A new instance may run changed code, so it should not replay the commands from before it was added.
+    isSnapshotStale: index =>
+      index < Math.min(state.lastCommandIndex, membershipIndex()) &&
+      !state.hasNewShape &&
+      !state.state.hasSharedObject,
     close: () => state.close(),
   };
   return view;

@@ -18,7 +18,7 @@ import type { Incarnation } from './incarnation.ts';
 import { JournalHost } from './journal/host.ts';
 import { JournalStore } from './journal/store.ts';
 import { JOURNAL_MISSING, JOURNAL_UNAVAILABLE, STORE_LOST_DATA } from './journal/texts.ts';
-import type { KeptState } from './kept-state.ts';
+import { clusterOf, type KeptState } from './kept-state.ts';
 import { LeaseGate } from './lease/gate.ts';
 import { LeaseHost } from './lease/host.ts';
 import { LeaseStore } from './lease/store.ts';
@@ -252,10 +252,11 @@ export class StoreHost {
       token: machine.locks.tokenAt(machine.applied.index),
     } as const;
     this.standby?.stop();
-    if (isLast && this.#canHandOver) {
+    // A standby has applied the application's commands with its own program, which may have changed.
+    if (isLast && this.#canHandOver && machine.lastCommandIndex === 0) {
       await this.lease!.close({ ...last, leavesJournal: true });
       const leases = new LeaseStore(checkpoint.store, clock, settings.lease!.durationMs);
-      // A service that has stopped leaves a checkpoint, so that its next release replays no commands.
+      // A service that has stopped leaves a checkpoint of all writes.
       if (!(await hasSuccessor(leases, clock, cluster))) await this.checkpoints.saveLast();
     } else {
       const isSaved = maySave && (await this.checkpoints.saveLast()) === 'saved';
@@ -287,7 +288,8 @@ export class StoreHost {
       ...this.#host,
       service: settings.name,
       cluster: () => ({
-        cluster: incarnation().cluster,
+        // Between two clusters the replica has none, and the journal continues only a checkpoint that names its own.
+        cluster: clusterOf(this.#host.machine),
         formats: Math.max(incarnation().membership.formats, core().stateFormats),
       }),
       holdsLease: () => this.lease?.view.standing === 'fresh',

@@ -1,7 +1,6 @@
 // The state in the checkpoint store: the newest checkpoint, and the records of the journal that continue it. A bootstrap
 // and a standby load it into the state machine.
 
-import type { Clock } from '../base/clock.ts';
 import { KontikiError, messageOf } from '../base/errors.ts';
 import { paced } from '../base/pace.ts';
 import type { BackupHeader } from '../node/backups/format.ts';
@@ -14,7 +13,6 @@ import { entriesOf, type ReplayHost, replay } from './journal/replay.ts';
 import { continuationOf } from './journal/rules.ts';
 import type { JournalStore } from './journal/store.ts';
 import { damagedText } from './journal/texts.ts';
-import type { KeptState } from './kept-state.ts';
 
 export interface StoredState {
   readonly checkpoint: Checkpoint | null;
@@ -40,9 +38,10 @@ export async function loadState(
   ownIndex: LogIndex,
 ): Promise<StoredState> {
   const records = (await journal?.all()) ?? [];
-  const checkpoint = await readCheckpoint(
-    header => continuationOf(startOf(header), records).index > ownIndex,
+  const read = await readCheckpoint(
+    header => continuationOf(startOf(withCluster(header, records)), records).index > ownIndex,
   );
+  const checkpoint = read && { ...read, header: withCluster(read.header, records) };
   const { records: used, index, obstacle } = continuationOf(startOf(checkpoint?.header), records);
   if (obstacle?.cluster === 0) throw new Error(damagedText(obstacle));
   const base = checkpoint && infoOf(checkpoint.header);
@@ -55,14 +54,19 @@ export async function loadState(
   };
 }
 
+/** An instance of 0.6 that stopped between two clusters named none in its checkpoint. Clusters share no indexes. */
+function withCluster(header: BackupHeader, records: readonly RecordHeader[]): BackupHeader {
+  if (header.cluster !== 0) return header;
+  const next = records.find(({ after, last }) => after <= header.index && header.index < last);
+  return { ...header, cluster: next?.cluster ?? 0 };
+}
+
 /** No record continues a backup that an operator has put in the place of the checkpoints. */
 function startOf(header: BackupHeader | undefined): { cluster: number; index: LogIndex } {
   return { cluster: header?.generation ? header.cluster : -1, index: header?.index ?? 0 };
 }
 
 export interface RestoreHost extends ReplayHost {
-  readonly machine: KeptState;
-  readonly clock: Clock;
   /** Called before the checkpoint replaces the state. */
   discarding(): void;
 }
@@ -71,13 +75,17 @@ export interface RestoreHost extends ReplayHost {
 export async function restoreState(
   { checkpoint, entries }: StoredState,
   host: RestoreHost,
+  mayContinue = true,
 ): Promise<void> {
   const { machine } = host;
   const { header } = checkpoint!;
   const { index } = machine.applied;
   // Readers of a state that the journal continues must not see it go back.
   let isContinued =
-    machine.isSettled && index >= header.index && index <= (entries.at(-1) ?? header).index;
+    mayContinue &&
+    machine.isSettled &&
+    index >= header.index &&
+    index <= (entries.at(-1) ?? header).index;
   for (; ; isContinued = false) {
     if (!isContinued) await restoreCheckpoint(checkpoint!, host);
     try {
@@ -93,6 +101,7 @@ async function restoreCheckpoint(
   { machine, clock, discarding }: RestoreHost,
 ): Promise<void> {
   discarding();
+  if (header.index >= machine.lastCommandIndex) machine.divergenceCheck?.replay.forget();
   try {
     await machine.restore({ term: 1, index: header.index }, paced(streamOf(image), clock));
   } catch (cause) {

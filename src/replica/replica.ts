@@ -19,6 +19,7 @@ import type {
   ProposalSink,
   Restriction,
 } from './driver/driver-types.ts';
+import { StandingError } from './driver/errors.ts';
 import type { Machine } from './driver/machine.ts';
 import { handOver } from './hand-over.ts';
 import type { MemberChange } from './members/changes.ts';
@@ -133,6 +134,7 @@ export interface ServiceControl {
   restrict(restriction: Restriction): void;
   /** Proposes an internal command, also while calls are refused. */
   announce(data: Uint8Array): Promise<unknown>;
+  /** Stops the node, and leaves its data usable. */
   fail(error: KontikiError): void;
 }
 
@@ -235,7 +237,7 @@ export class Replica implements NodeReplica {
       birth: self.birth,
       restrict: restriction => driver.restrict(restriction),
       announce: data => call({}, 'unknown', sink => driver.announce(data, sink)),
-      fail: error => driver.fail(error),
+      fail: error => driver.fail(new StandingError(error)),
     };
     // A node that has set its files aside was a member, so it must never bootstrap another cluster.
     const afterRepair = store.hasSetAside === true && { join: true, returns: true };

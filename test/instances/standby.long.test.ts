@@ -188,15 +188,18 @@ test('a holder without standbys makes few calls', async () => {
   expect(holder.store.calls - calls).toBeLessThanOrEqual(60 * 2 + 30 + 24 + 3);
 });
 
-test('an orderly handover loads no checkpoint, saves one, and logs no warning', async () => {
+test('an orderly handover without commands of the application loads no checkpoint, saves one, and logs no warning', async () => {
   const machine = new Sum();
-  const { service, holder, standby } = await withStandby({}, { machine });
+  const service = new JournaledService();
+  const [holder] = await service.cluster(1);
+  const [standby] = await service.cluster(1, { machine });
   const restore = vi.spyOn(machine, 'restore');
   const lock = await service.done(standby.lock('a'));
-  await service.done(holder.propose(2));
+  await service.done(holder.map('m').set('k', 2));
   const [load, save] = [vi.spyOn(service.store, 'load'), vi.spyOn(service.store, 'save')];
   await service.done(holder.close());
-  expect(await service.done(standby.propose(4))).toBe(7);
+  expect(await service.done(standby.propose(4))).toBe(4);
+  expect(await service.done(standby.map('m').get('k'))).toBe(2);
   expect([load.mock.calls.length, save.mock.calls.length, isHeld(lock)]).toEqual([0, 1, true]);
   expect(restore).not.toHaveBeenCalled();
   await service.done(standby.close());
@@ -204,21 +207,26 @@ test('an orderly handover loads no checkpoint, saves one, and logs no warning', 
 });
 
 test('a standby that lacks the end of the journal loads it at a handover', async () => {
-  const { service, holder, standby } = await withStandby();
+  const service = new JournaledService();
+  const [holder] = await service.cluster(1);
+  const [standby] = await service.cluster(1);
   const load = standby.store.loadJournal!;
   standby.store.loadJournal = async (after, call) =>
     after === 'last' || after === 0 ? load(after, call) : [];
-  await service.done(holder.propose(2));
+  await service.done(holder.map('m').set('k', 2));
   await service.done(holder.close());
   await service.clock.advance(2000);
-  expect(await service.sumOn(standby)).toBe(3);
+  expect(await service.done(standby.map('m').get('k'))).toBe(2);
 });
 
 test('a holder that stops together with its standby leaves a checkpoint of all writes', async () => {
-  const { service, holder, standby } = await withStandby();
+  const service = new JournaledService();
+  const [holder] = await service.cluster(1);
+  const [standby] = await service.cluster(1);
+  await service.done(holder.map('m').set('k', 2));
   await service.done(Promise.all([holder.close(), standby.close()]));
   service.journal.records = [];
-  expect(await service.sumOn((await service.cluster(1))[0])).toBe(1);
+  expect(await service.done((await service.cluster(1))[0].map('m').get('k'))).toBe(2);
 });
 
 test('an answer waits until the standby has read the journal', async () => {

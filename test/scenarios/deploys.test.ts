@@ -1,6 +1,6 @@
 // An application that changes or has a bug, on nodes with disks in virtual time.
 
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { objectMachine } from '../../src/node/machine/object-machine.ts';
 import type { KontikiNode } from '../../src/node/node.ts';
 import { NodeCluster } from '../support/node-cluster.ts';
@@ -172,10 +172,7 @@ describe('results', () => {
     await c.clock.advance(30_000);
     expect((await c.totals()).filter(total => typeof total === 'number').length).toBeGreaterThan(1);
     await c.run(c.at(2).repair({ keep: 2 }));
-    for (const id of ALL.filter(id => !c.at(id).health().isLive)) {
-      c.wipe(id);
-      await c.deploy({ fee: 2 }, id);
-    }
+    for (const id of ALL.filter(id => !c.at(id).health().isLive)) await c.deploy({ fee: 2 }, id);
     await c.clock.advance(10_000);
     expect(await c.problems()).toEqual([]);
     expect(await c.totals()).toEqual([5, 5, 5]);
@@ -191,6 +188,31 @@ describe('results', () => {
     expect(await c.totals()).toEqual([1, 'STOPPED', 'NO_LEADER']);
     await c.deploy({}, 2);
     await expect(c.run(c.at(3).closed)).rejects.toMatchObject({ code: 'NON_DETERMINISTIC_APPLY' });
+    await expect(c.deploy({}, 3)).rejects.toMatchObject({ code: 'STORAGE_LOST' });
+    await c.stop(2);
+    await c.deploy({}, 3);
+    expect(await c.send(1, 'loud')).toBe(2);
+  });
+
+  test.each([
+    [10_000, 1],
+    [10, 2],
+  ])('an outvoted node may be the right one (snapshotCount %d)', async (snapshotCount, total) => {
+    const c = await (await start({ snapshotCount })).deploy({ fee: 2 }, 1, 2);
+    const setAside = vi.fn(async () => 'file');
+    c.surroundings = { sideFiles: () => ({ setAside }) };
+    await (await c.deploy({}, 3)).send(3, 'loud');
+    await expect(c.run(c.at(3).closed)).rejects.toThrow('repair(');
+    expect(setAside).toHaveBeenCalledOnce();
+    for (let i = 0; i < (snapshotCount === 10 ? 40 : 0); i++) await c.send(1, 'fee');
+    const repaired = c
+      .at(1)
+      .repair({ keep: 3 })
+      .then(() => 'done', String);
+    await c.clock.advance(1500);
+    await c.deploy({}, 3);
+    expect(await c.run(repaired)).toContain(total === 1 ? 'done' : 'replaced/');
+    expect([await c.problems(), await c.totals()]).toEqual([[], [total, total, total]]);
   });
 });
 

@@ -3,8 +3,11 @@
 import type { Entry } from '../../raft/types.ts';
 import { type RebuildParts, replayEntries } from '../../replica/driver/apply/rebuild.ts';
 import { LIMITS, type ReplyCodec } from '../../replica/driver/driver-types.ts';
+import type { KeptState } from '../kept-state.ts';
 
-export type ReplayHost = Pick<RebuildParts, 'machine' | 'clock' | 'isStopped' | 'applied'>;
+export interface ReplayHost extends Pick<RebuildParts, 'clock' | 'isStopped' | 'applied'> {
+  readonly machine: KeptState;
+}
 
 /** The machine's replies are bytes already. */
 const REPLIES: ReplyCodec = { encode: reply => reply as Uint8Array, decode: bytes => bytes };
@@ -25,5 +28,6 @@ export async function replay(entries: readonly Entry[], host: ReplayHost): Promi
   if (entries.length === 0) return;
   const entryAt = (index: number) => entries[index - entries[0]!.index];
   const parts = { ...host, entryAt, replies: REPLIES, sessionsMax: LIMITS.sessionsMax };
+  host.machine.divergenceCheck?.replayingJournal(entries.at(-1)!.index);
   await replayEntries(parts, entries.at(-1)!);
 }

@@ -30,3 +30,7 @@ export function damagedText({ sequence }: RecordHeader): string {
 export function gapText({ sequence }: RecordHeader): string {
   return `the journal in the checkpoint store does not continue the checkpoint, so the writes from its record ${sequence} on are lost. That is expected only if the checkpoint was removed or replaced on purpose.`;
 }
+
+export function lostCommandText(index: number): string {
+  return `apply() crashes on the command at index ${index} in the journal, and the results differ from those that callers got. The journal is intact: deploy the previous or a corrected release. To give up that command, set skipCommands: [${index}].`;
+}

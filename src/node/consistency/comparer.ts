@@ -91,22 +91,27 @@ export class Comparer {
         `A repair keeps the state of node ${table.repair!.keep}, which this node has yet to fetch.`,
       );
     const { members } = this.roster();
+    const named = (node: NodeId) => (node === id ? `${node} (this one)` : node);
     const sentences = table.findings.flatMap(({ what, groups, outvoted }) => {
       const sides = groups
         .map(group => group.filter(node => members.includes(node)))
-        .filter(group => group.length > 0);
+        .filter(group => group.length > 0)
+        .sort((a, b) => a[0]! - b[0]!);
       const isConcerned = (outvoted.length > 0 ? outvoted : groups.flat()).includes(id);
       if (sides.length < 2 || !isConcerned) return [];
       const verdict =
         outvoted.length > 0
           ? 'The majority outvotes this node'
           : 'No side has a majority of independent copies';
-      return `There is a difference in ${what}: ${sides.map(side => `node ${side.join(' and ')}`).join(' against ')}. ${verdict}.`;
+      return `There is a difference in ${what}: ${sides.map(side => `node ${side.map(named).join(' and ')}`).join(' against ')}. ${verdict}.`;
     });
     const suspension = table.suspended.some(({ node }) => node === id)
       ? ['A majority has outvoted one of its results, so it serves no calls.']
       : [];
-    return localProblem('STATE_DIFFERS', [...sentences.slice(-3), ...suspension].join(' ') || null);
+    return localProblem(
+      'STATE_DIFFERS',
+      [...new Set(sentences.slice(-3)), ...suspension].join(' ') || null,
+    );
   }
 
   begin(): void {

@@ -206,6 +206,7 @@ function copied(
   // Only a scan could end that state, and some state machines have none.
   if (table.passedAt > 0 && !table.copies.includes(node)) table.copies.push(node);
   const { repair } = table;
+  if (repair?.keep === node && awaitsRepair(table, source)) table.repair = null;
   if (repair === null || index < repair.index) return;
   if (awaitsRepair(table, node)) table.repairedAt = Math.max(table.repairedAt, index);
   const others = repair.pending.filter(one => one !== node);

@@ -20,6 +20,9 @@ import { Comparer } from './comparer.ts';
 import { FaultHandler } from './fault-handler.ts';
 import { type RepairOptions, repairState } from './repair-state.ts';
 
+const REPAIR_ADVICE =
+  'Its data is kept. Correct the program, call repair({ keep }) on a running node with the id of a node whose data is right, which may be this one, and start this node.';
+
 type Parts = Omit<NodeParts<AnyStateMachine>, 'machine' | 'codecs' | 'createReplica'>;
 
 interface Host {
@@ -87,7 +90,7 @@ export class Consistency {
       comparer: this.comparer,
       statuses: () => replica.statuses.all('cluster', host.serviceStatus()),
       setAside: () => this.#setAside(),
-      outvotedError: index => divergenceCheck.outvotedError(index),
+      outvotedError: index => divergenceCheck.outvotedError(index, REPAIR_ADVICE),
     });
   }
 
@@ -155,7 +158,8 @@ export class Consistency {
 
   /** Called when another node's snapshot has replaced the state. */
   restored(index: LogIndex): void {
-    this.announcer.divergenceCheck.replay.changed = null;
+    // An instance also restores the snapshot that it has made of its own replay.
+    if (this.faults !== null) this.announcer.divergenceCheck.replay.forget();
     this.comparer.restored(index);
     this.faults?.restored();
   }
@@ -193,7 +197,7 @@ export class Consistency {
     const path = await sideFiles?.setAside(() => captureBackup({ ...this.#host, clock }, null));
     if (path !== undefined)
       warn(
-        `a repair replaces this node's state. The old one is kept as the backup ${path}. Delete it when you no longer need it.`,
+        `this node's state may be replaced, and is kept as the backup ${path}. Delete it when you no longer need it.`,
       );
   }
 

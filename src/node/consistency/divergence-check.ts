@@ -39,6 +39,9 @@ const CHECKSUMS_KEPT_MAX = 5 * WINDOW_COMMANDS_MAX;
 /** The number of ticks after which a difference is logged even though no majority has decided it. */
 const UNDECIDED_TICKS_MAX = 2;
 
+const REJOIN_ADVICE =
+  'Correct the program. If this node has a data directory, move that away, and let the node rejoin the cluster.';
+
 type ChecksumList = Extract<Announcement, { kind: 'answers' }>;
 
 export interface DivergenceCheckHost {
@@ -134,12 +137,18 @@ export class DivergenceCheck {
     this.#liveAfter = Math.max(this.#liveAfter, last);
   }
 
+  /** Records that the entries up to `last` come from the journal, whose commands other processes have answered. */
+  replayingJournal(last: LogIndex): void {
+    this.replayingUpTo(last);
+    this.replay.readJournal(last);
+  }
+
   /**
    * Called after a snapshot was restored. A leader's snapshot replaces this node's state, so the checksums are dropped.
    */
   restored(index: LogIndex): void {
     this.#isComplete = false;
-    this.replay.restored();
+    this.replay.restored(index);
     if (index <= this.#liveAfter) return;
     if (this.#current.size + this.#ended.length > 0) this.#changes += 1;
     this.#current = this.#newWindow();
@@ -164,6 +173,7 @@ export class DivergenceCheck {
 
   /** apply() has crashed, and the state will be rebuilt. The wording of such an error depends on the release of Node. */
   recordCrash(index: LogIndex, reply: Uint8Array): void {
+    this.replay.crashed(index);
     const { size, answers } = this.#current;
     if (size === 0 ? this.#host.ignoresWording?.() : answers.ignoresWording)
       this.recordResult(index, reply);
@@ -175,7 +185,7 @@ export class DivergenceCheck {
     if (announcement.kind === 'mark') return this.#mark(index);
     if (announcement.kind === 'version') return;
     if (index > this.#liveAfter) this.#compareAcrossVersions(announcement);
-    else if (announcement.node === this.#host.id) {
+    else if (announcement.node === this.#host.id || this.replay.isOfJournal) {
       if (announcement.kind === 'digest') this.replay.compareDigest(announcement);
       else this.replay.compareList(decodeList(announcement, undefined));
     }
@@ -308,8 +318,8 @@ export class DivergenceCheck {
       throw this.outvotedError(index);
   }
 
-  outvotedError(index: LogIndex): KontikiError {
-    return divergedError(index, this.#host);
+  outvotedError(index: LogIndex, advice = REJOIN_ADVICE): KontikiError {
+    return divergedError(index, this.#host, advice);
   }
 
   /** Logs that another node's result differs. That node reports it itself if a majority contradicts it. */
@@ -357,10 +367,14 @@ function exceedsLimits(windows: readonly ChecksumWindow[]): boolean {
   return windows.length > WINDOWS_KEPT_MAX || (windows.length > 1 && answers > CHECKSUMS_KEPT_MAX);
 }
 
-function divergedError(index: LogIndex, { commandAt }: DivergenceCheckHost): KontikiError {
+function divergedError(
+  index: LogIndex,
+  { commandAt }: DivergenceCheckHost,
+  advice: string,
+): KontikiError {
   const text =
     `this node answered ${commandAt(index)} differently than most others. ` +
-    'apply() must depend only on the state, the command and the context. If you changed its results on purpose, raise commandVersion. ' +
-    "This node's state can't be trusted: remove its data, and let it rejoin the cluster.";
+    'apply() must depend only on the state, the command and the context. To change its results on purpose, add a new command or raise commandVersion. ' +
+    advice;
   return new KontikiError('NON_DETERMINISTIC_APPLY', 'unknown', text);
 }

@@ -56,8 +56,10 @@ export async function repairState(
       'not-applied',
       'repair() needs cluster format 8. Update all nodes, and finish the upgrade.',
     );
+  // An outvoted node can start only once the repair is in the log.
+  const isOutvoted = comparer.table.suspended.some(({ node }) => node === keep);
   for (let polls = 0; ; polls++) {
-    const missing = [id, keep].find(node => !applying().includes(node));
+    const missing = (isOutvoted ? [id] : [id, keep]).find(node => !applying().includes(node));
     if (missing === undefined && polls > 0) break;
     if (polls === STATUS_POLLS_MAX)
       throw new KontikiError(
@@ -75,7 +77,9 @@ export async function repairState(
       throw new KontikiError(
         'ABORTED',
         'unknown',
-        'a later repair keeps the state of another node.',
+        repair === null
+          ? `node ${keep} was so far behind that a copy has replaced its state. If it was outvoted, the folder replaced/ in its data directory has a backup.`
+          : 'a later repair keeps the state of another node.',
       );
     const { links } = replica.report();
     const waiting = repair.pending.filter(

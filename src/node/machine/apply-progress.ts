@@ -50,7 +50,7 @@ export class ApplyProgress {
     if (commands.length > NAMED_MAX) named.push(`a later one up to index ${last}`);
     const step =
       commands.length === 1
-        ? `start all nodes with skipCommands: [${commands[0]}]`
+        ? `start all nodes with skipCommands: [${commands[0]}], provided that the next start names the same index`
         : 'start it once more to learn which index to put into skipCommands';
     return `the previous process ended while it applied ${named.join(', or ')}. After an ordinary crash that means nothing. If this node now hangs or ends again, correct the program, or ${step}.`;
   }

@@ -28,6 +28,11 @@ export interface MachineSettings {
   readonly onKeyEvicted?: (ageMs: number) => void;
   readonly divergenceCheck?: Pick<
     DivergenceCheck,
-    'recordResult' | 'applyAnnouncement' | 'restored' | 'recordCrash'
+    | 'recordResult'
+    | 'applyAnnouncement'
+    | 'restored'
+    | 'recordCrash'
+    | 'replay'
+    | 'replayingJournal'
   >;
 }

@@ -39,6 +39,15 @@ export function encodeStateVersion(
   } satisfies StateVersion);
 }
 
+/** Whether some program that can read a snapshot with this record could not read one of this machine. */
+export function isNewShape(
+  record: Uint8Array | undefined,
+  { commandVersion = 1, snapshotReadableFrom = commandVersion }: Declaration,
+): boolean {
+  const saved = record && (jsonCodec.decode(record) as StateVersion);
+  return snapshotReadableFrom > (saved?.readableFrom ?? saved?.version ?? 1);
+}
+
 /** Throws VERSION_AHEAD if the writer has declared that this machine can't read the snapshot. */
 export function checkStateVersion(
   record: Uint8Array | undefined,

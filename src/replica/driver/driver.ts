@@ -38,7 +38,7 @@ import {
   type ReadSink,
   type Restriction,
 } from './driver-types.ts';
-import { lacksStateError, startError } from './errors.ts';
+import { lacksStateError, StandingError, startError } from './errors.ts';
 import { Loop } from './loop.ts';
 import { recover } from './recovery.ts';
 import { outOfServiceError } from './service.ts';
@@ -381,7 +381,8 @@ export class Driver {
     const error = this.#error;
     // If restarted, the node would vote although it has lost data, or answer from a state that no other node has.
     const isHalted = error !== null && DATA_UNUSABLE_CODES.has(error.code) && this.#loop !== null;
-    if (isHalted) await this.#logFailureOf('storage', store.condemn(error.message));
+    if (isHalted && !(error instanceof StandingError))
+      await this.#logFailureOf('storage', store.condemn(error.message));
     await this.#logFailureOf('storage', store.close());
   }
 

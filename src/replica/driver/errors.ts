@@ -10,6 +10,13 @@ import { TransportError } from '../../transport/transport.ts';
 /** A command failed after changing part of the state. After reset() the machine skips that command. */
 export class HalfAppliedError extends KontikiError {}
 
+/** The node stops for a fault that its next start finds again, so its data needs no marker. */
+export class StandingError extends KontikiError {
+  constructor({ code, outcome, text, cause }: KontikiError) {
+    super(code, outcome, text, { cause });
+  }
+}
+
 /** The state machine and the log of one data directory come from different histories. */
 export class MixedHistoriesError extends KontikiError {}
 

@@ -82,6 +82,8 @@ export interface Machine {
    * False postpones a due snapshot until it is asked again after the next batch. Not asked when a follower needs one.
    */
   isReadyForSnapshot?(): boolean;
+  /** Whether a follower should rather get a new snapshot than the one of this index. */
+  isSnapshotStale?(index: number): boolean;
   /** Replaces the whole state by an image; atomic, also across a crash. */
   restore(last: LogId, content: AsyncIterable<Uint8Array>): Promise<void>;
   close(): Promise<void>;

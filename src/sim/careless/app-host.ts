@@ -42,8 +42,8 @@ export class AppHost {
   /** Null until the start has resolved, and after the end. */
   node: Node | null = null;
   journal!: AnyJournal;
-  /** It was told to remove its data. */
-  isCondemned = false;
+  /** It has stopped for a result, and needs a repair or an empty disk. */
+  isOutvoted = false;
   starts = 0;
   readonly #parts: AppParts;
   readonly #chance: Prng;
@@ -71,7 +71,6 @@ export class AppHost {
     this.crash();
     this.#disk = new SimDisk(`node-${this.id}`, this.#chance.substream(this.starts), SYNC_US);
     this.#cell = { bytes: null };
-    this.isCondemned = false;
   }
 
   start(): void {
@@ -81,6 +80,7 @@ export class AppHost {
     process.requests = 1;
     this.#process = process;
     this.starts += 1;
+    this.isOutvoted = false;
     this.#disk.attach(process);
     tracked(process, this.#open(process))
       .then(node => {
@@ -117,8 +117,7 @@ export class AppHost {
     const code = error instanceof KontikiError ? error.code : null;
     this.crash();
     judge.mark(`stopped.${code}`);
-    // The process may have crashed after it had marked its data.
-    if (code === 'NON_DETERMINISTIC_APPLY' || code === 'STORAGE_LOST') this.isCondemned = true;
+    if (code === 'NON_DETERMINISTIC_APPLY' || code === 'STORAGE_LOST') this.isOutvoted = true;
     else if (
       this.release.bug === 'cannotApply' &&
       (code === 'MACHINE_FAILED' || code === 'VERSION_AHEAD')

@@ -238,13 +238,16 @@ export class CarelessRun {
   async #followAdvice(isRough: boolean): Promise<void> {
     await this.#wait(this.#noticeMs);
     const serving = this.#hosts.filter(({ isReady }) => isReady);
-    const keep = serving.some(host => reports(host, 'STATE_DIFFERS'))
-      ? this.#chance.pick(serving)
-      : null;
+    const wipes = this.#chance.chance(0.3);
+    const keep =
+      serving.some(host => reports(host, 'STATE_DIFFERS')) ||
+      (!wipes && this.#hosts.some(({ isOutvoted }) => isOutvoted))
+        ? this.#chance.pick(serving)
+        : null;
     const chosen = keep?.journal.place.hash;
     if (keep !== null) await this.#repair(keep, this.#chance.pick(serving), isRough);
-    for (const host of this.#hosts.filter(({ isCondemned }) => isCondemned)) {
-      host.wipe();
+    for (const host of this.#hosts.filter(({ isOutvoted }) => isOutvoted)) {
+      if (wipes) host.wipe();
       host.start();
       await this.#wait(RECOVERY_MS, () => host.isReady);
     }
@@ -310,10 +313,10 @@ export class CarelessRun {
   }
 
   #describe(): string {
-    const lines = this.#hosts.map(({ id, node, journal, isCondemned }) => {
+    const lines = this.#hosts.map(({ id, node, journal, isOutvoted }) => {
       const state =
         node === null
-          ? `is ${isCondemned ? 'condemned' : 'down'}`
+          ? `is ${isOutvoted ? 'outvoted' : 'down'}`
           : (node.health().problem ?? 'serves');
       return `node ${id} at ${JSON.stringify(journal.place)}: ${state}`;
     });

@@ -155,6 +155,8 @@ export class SnapshotMaker {
     // A file beyond this node's state may hold entries that a majority has lost. No leadership mark can detect that
     // yet.
     const reached = Math.max(this.#machine.applied.index, this.#host.compactedIndex());
+    // If no new snapshot can be made, an old one serves.
+    if (!this.#backoff.isActive && this.#machine.isSnapshotStale?.(meta.last.index)) return false;
     return meta.last.index <= reached && this.#isWorthKeeping(meta);
   }
 

@@ -1,0 +1,113 @@
+// Instances whose program changes, in virtual time.
+
+import { describe, expect, test, vi } from 'vitest';
+import { BackupReader, writeBackup } from '../../src/node/backups/format.ts';
+import { JournaledService, type Replica } from './leased-service.ts';
+import { Sum } from './virtual-service.ts';
+
+function release(change: (amount: number) => number, more = {}) {
+  const machine = Object.assign(new Sum(), more);
+  machine.apply = amount => (machine.value += change(amount));
+  return { machine };
+}
+
+const withFee = (more = {}) => release(amount => amount + 100, more);
+const withBug = () => release(amount => (amount === 2 ? (null as never as string).length : amount));
+const problemsOf = (node: Replica) => node.health().problems.map(({ name }) => name);
+
+async function serving(more = {}, pauseMs = 12_000) {
+  const service = new JournaledService();
+  const [old] = await service.cluster(1, more);
+  for (const amount of [1, 2]) {
+    await service.done(old.propose(amount).catch(() => {}));
+    await service.clock.advance(pauseMs);
+  }
+  return { service, old };
+}
+
+describe.each([
+  ['a fee', withFee],
+  ['a bug', withBug],
+])('an orderly deploy with %s keeps what callers were told', (_, next) => {
+  test.each(['a peer', 'a standby'])('on %s', async kind => {
+    const { service, old } = await serving();
+    const [node] = await service.cluster(1, next(), kind === 'a peer' ? old.list : []);
+    const lock = await service.done(node.lock('a'));
+    await service.done(old.close());
+    await service.clock.advance(15_000);
+    expect([await service.sumOn(node), problemsOf(node)]).toEqual([3, []]);
+    expect(lock.signal.aborted).toBe(false);
+  });
+});
+
+test('a new shape of the state can be rolled back after several replicas have joined', async () => {
+  let { service, old } = await serving();
+  for (const commandVersion of [2, 2, 1]) {
+    await service.done(old.session().propose(1));
+    const [node] = await service.cluster(
+      1,
+      release(n => n, { commandVersion, versionOf: () => 1 }),
+      old.list,
+    );
+    await service.done(old.close());
+    old = node;
+  }
+  expect(await service.sumOn(old)).toBe(6);
+});
+
+describe('after a crash', () => {
+  test.each([
+    ['other results are reported', () => ({}), withFee, 12_000, ['REPLAY_DIFFERS']],
+    ['a bug on a recent command is reported', () => ({}), withBug, 0, ['REPLAY_DIFFERS']],
+    ['an unchanged bug is not', withBug, withBug, 12_000, []],
+  ])('%s', async (_, first, next, pauseMs, problems) => {
+    const { service, old } = await serving(first(), pauseMs);
+    await service.done(old.kill());
+    expect(problemsOf((await service.cluster(1, next()))[0])).toEqual(problems);
+  });
+
+  test('a release that fails on acknowledged commands leaves them to the rollback', async () => {
+    const { service, old } = await serving();
+    await service.done(old.kill());
+    await expect(service.cluster(1, withBug())).rejects.toThrow('The journal is intact');
+    expect(await service.sumOn((await service.cluster(1))[0])).toBe(3);
+  });
+});
+
+test('a corrected release starts with the writes of a state that could not be saved', async () => {
+  const machine = new Sum();
+  machine.snapshot = () => (machine.value === 0 ? 0 : (new URL('file:///a') as never));
+  const { service, old } = await serving({ machine });
+  const [peer] = await service.cluster(1, {}, old.list);
+  expect(await service.sumOn(peer)).toBe(3);
+  await service.done(Promise.all([old.kill(), peer.kill()]));
+  expect(await service.sumOn((await service.cluster(1))[0])).toBe(3);
+});
+
+describe('the journal continues a checkpoint', () => {
+  test('that a lagging instance has saved between two clusters', async () => {
+    const service = new JournaledService();
+    const [leader, other, lagging] = await service.cluster(3, { handOverMs: 50 });
+    await service.done(lagging.propose(1));
+    service.network.isolate(lagging.id);
+    await service.done(leader.propose(2));
+    await service.done(Promise.all([leader.kill(), other.kill()]));
+    await service.clock.until(() => lagging.cluster === 0, 60_000);
+    await service.done(lagging.close());
+    expect((await new BackupReader((await service.store.load())!).header()).cluster).toBe(
+      leader.cluster,
+    );
+    expect(await service.sumOn((await service.cluster(1))[0])).toBe(3);
+  });
+
+  test('that 0.6 has saved then, without the id of its cluster', async () => {
+    const { service, old } = await serving();
+    await service.done(old.kill());
+    const reader = new BackupReader((await service.store.load())!);
+    const header = { ...(await reader.header()), cluster: 0 };
+    vi.spyOn(service.store, 'load').mockResolvedValueOnce(
+      writeBackup(header, reader.image()) as never,
+    );
+    expect(await service.sumOn((await service.cluster(1))[0])).toBe(3);
+  });
+});

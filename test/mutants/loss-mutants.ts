@@ -28,13 +28,16 @@ export const LOSS_MUTANTS: readonly Mutant[] = [
     'acknowledged: progress.matchIndex,',
     'acknowledged: progress.nextIndex - 1,',
   ),
-  loss(
-    'loss-by-older-leader',
-    'a leader of an older term is believed, whose entries a newer one took back',
-    'raft/evidence.ts',
-    '  if (m.term < core.currentTerm) return false;\n',
-    '',
-  ),
+  {
+    ...loss(
+      'loss-by-older-leader',
+      'a leader of an older term is believed, whose entries a newer one took back',
+      'raft/evidence.ts',
+      '  if (m.term < core.currentTerm) return false;\n',
+      '',
+    ),
+    scene: ['test/paper/evidence.test.ts', 'deposed leader'],
+  },
   loss(
     'halt-not-obeyed',
     'the core stops and the node around it stays up, mute',

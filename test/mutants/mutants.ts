@@ -536,11 +536,14 @@ export const MUTANTS: readonly Mutant[] = [
     replace:
       'void active.file.write(active.usedBytes, writer.view()).then(() => this.#onWritten(null), this.#onWritten);',
   }),
-  mutant('suffix-written-anew', 'B24: what a snapshot leaves is written once more, in parts', {
-    file: 'src/storage/log/wal.ts',
-    find: 'const held = batch.snapshot === null ? 0 : this.#shape!.countHeld(batch.entries);',
-    replace: 'const held = 0;',
-  }),
+  {
+    ...mutant('suffix-written-anew', 'B24: what a snapshot leaves is written once more, in parts', {
+      file: 'src/storage/log/wal.ts',
+      find: 'const held = batch.snapshot === null ? 0 : this.#shape!.countHeld(batch.entries);',
+      replace: 'const held = 0;',
+    }),
+    scene: ['src/storage/log/wal.test.ts', 'B24'],
+  },
   mutant('last-batch-only-synced', 'B29: after a failed sync the next one writes nothing', {
     file: 'src/storage/log/recovery.ts',
     find: 'await writeAndSync(segment.file, from, bytes);',

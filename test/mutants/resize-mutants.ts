@@ -15,11 +15,14 @@ export const RESIZE_MUTANTS: readonly Mutant[] = [
     'const undeclared = removable(membership);',
     'const undeclared = [...membership.members.keys()];',
   ),
-  mutant(
-    'old-list-joins-again',
-    'a removed pod that is restarted with its old list counts as a scale-up',
-    'declarations.ts',
-    'const lists = new Set([...started.map(([, theirs]) => theirs), ...overruled]);',
-    'const lists = new Set<ListId>();',
-  ),
+  {
+    ...mutant(
+      'old-list-joins-again',
+      'a removed pod that is restarted with its old list counts as a scale-up',
+      'declarations.ts',
+      'const lists = new Set([...started.map(([, theirs]) => theirs), ...overruled]);',
+      'const lists = new Set<ListId>();',
+    ),
+    scene: ['test/transcripts/members/members.test.ts', 'declared-'],
+  },
 ];

@@ -155,6 +155,24 @@ describe('A replica that has lost nothing', () => {
     assert.equal(c.report(2).last.index, 5);
   });
 
+  test('does not halt at a late append of a deposed leader whose entries were replaced', () => {
+    const c = new CoreCluster([1, 2, 3, 4, 5], OPTIONS);
+    c.elect(1);
+    c.run(1);
+    for (const command of ['a', 'b', 'c']) {
+      c.propose(1, command);
+      for (const to of [2, 1]) for (const m of c.take(m => m.to === to)) c.deliver(m);
+    }
+    const late = heartbeat(c, 2);
+    c.take(() => true);
+    c.crash(1);
+    c.elect(3);
+    c.run(1);
+    assert.ok(c.report(2).last.index < late.acknowledged);
+    c.deliver(late);
+    assert.equal(c.node(2).halt, null);
+  });
+
   test('is told of nothing that it acknowledged in another term', () => {
     const c = settled();
     c.elect(3);

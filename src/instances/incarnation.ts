@@ -100,7 +100,7 @@ export class Incarnation {
     this.#state = state;
     this.#view = viewOf(state, {
       isLoaded: plan?.source === 'checkpoint',
-      membershipIndex: () => this.newestMembership.index,
+      membership: () => this.newestMembership,
       restoring: host.restoring,
       restored: firstIndex => host.stateChanged({ kind: 'restored', firstIndex }),
     });

@@ -2,7 +2,12 @@
 // replica always receives one. Until then the replica sees an empty machine, and the old state is kept in case it is
 // needed to bootstrap a cluster.
 
-import { clusterIn, EMPTY_CONFIG, encodeAddressBook } from '../members/address-book.ts';
+import {
+  clusterIn,
+  EMPTY_CONFIG,
+  encodeAddressBook,
+  type MembershipVersion,
+} from '../members/address-book.ts';
 import type { AnyStateMachine } from '../node/machine/state-machine.ts';
 import type { TypedMachine } from '../node/machine/typed-machine.ts';
 import { type LogId, type LogIndex, NO_NODE, ORIGIN } from '../raft/types.ts';
@@ -35,8 +40,8 @@ export function clusterOf(state: KeptState): number {
 }
 
 export interface StateViewHost {
-  /** The index of the newest membership in the log. */
-  membershipIndex(): LogIndex;
+  /** The newest one in the log. */
+  membership(): MembershipVersion;
   /** The first snapshot is one of this very state, which has just come from the store. */
   readonly isLoaded: boolean;
   /** Resolves when nothing else changes the state; null if nothing does. */
@@ -47,7 +52,7 @@ export interface StateViewHost {
 
 export function viewOf(
   state: KeptState,
-  { isLoaded, membershipIndex, restoring, restored }: StateViewHost,
+  { isLoaded, membership, restoring, restored }: StateViewHost,
 ): StateView {
   let restoringTo: LogId | null = null;
   const view: StateView = {
@@ -79,14 +84,26 @@ export function viewOf(
     flush: () => state.flush(),
     snapshot: () => state.snapshot(),
     isReadyForSnapshot: () => state.isReadyForSnapshot(),
-    // A new instance may run changed code, so it should not replay the commands from before it was added.
-    isSnapshotStale: index =>
-      index < Math.min(state.lastCommandIndex, membershipIndex()) &&
-      !state.hasNewShape &&
-      !state.state.hasSharedObject,
+    isSnapshotStale: index => isSnapshotStale(state, membership(), index),
     close: () => state.close(),
   };
   return view;
+}
+
+/**
+ * A new instance may run changed code, so it should not replay the commands from before it was added. It does all the same
+ * if a rollback needs the older snapshot, or if a snapshot would change the state.
+ */
+function isSnapshotStale(
+  state: KeptState,
+  membership: MembershipVersion,
+  index: LogIndex,
+): boolean {
+  if (index >= Math.min(state.lastCommandIndex, membership.index)) return false;
+  const hasOlder = [...membership.members.values()].some(
+    ({ instance }) => (instance?.version ?? 1) < state.version,
+  );
+  return !hasOlder && !state.hasNewShape && !state.state.hasSharedObject;
 }
 
 /** A log in memory. It is empty, or begins the cluster of `plan`. */

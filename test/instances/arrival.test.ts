@@ -1,7 +1,9 @@
 // An instance gets the state as an old snapshot and the log behind it. Its program must not see that past.
 
-import { expect, test } from 'vitest';
-import { type Node, Service, type Sum } from './virtual-service.ts';
+import { beforeEach, expect, test } from 'vitest';
+import { type Node, Service, type Sum, sendOldSnapshots } from './virtual-service.ts';
+
+beforeEach(sendOldSnapshots);
 
 const THREE = { voters: 3 } as const;
 

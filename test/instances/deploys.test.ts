@@ -94,7 +94,7 @@ describe('the journal continues a checkpoint', () => {
     await service.done(Promise.all([leader.kill(), other.kill()]));
     await service.clock.until(() => lagging.cluster === 0, 60_000);
     await service.done(lagging.close());
-    expect((await new BackupReader((await service.store.load())!).header()).cluster).toBe(
+    expect((await new BackupReader(service.store.newest!.bytes).header()).cluster).toBe(
       leader.cluster,
     );
     expect(await service.sumOn((await service.cluster(1))[0])).toBe(3);
@@ -103,7 +103,7 @@ describe('the journal continues a checkpoint', () => {
   test('that 0.6 has saved then, without the id of its cluster', async () => {
     const { service, old } = await serving();
     await service.done(old.kill());
-    const reader = new BackupReader((await service.store.load())!);
+    const reader = new BackupReader(service.store.newest!.bytes);
     const header = { ...(await reader.header()), cluster: 0 };
     vi.spyOn(service.store, 'load').mockResolvedValueOnce(
       writeBackup(header, reader.image()) as never,

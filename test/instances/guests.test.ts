@@ -1,5 +1,7 @@
-import { expect, test } from 'vitest';
-import { type Node, Service, Sum } from './virtual-service.ts';
+import { beforeEach, expect, test } from 'vitest';
+import { type Node, Service, Sum, sendOldSnapshots } from './virtual-service.ts';
+
+beforeEach(sendOldSnapshots);
 
 const THREE = { voters: 3 } as const;
 const isGuest = (node: Node) => node.instances.find(({ id }) => id === node.id)!.isGuest;

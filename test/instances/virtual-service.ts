@@ -1,12 +1,13 @@
 // Instances within one process, in virtual time.
 
-import { onTestFinished } from 'vitest';
+import { onTestFinished, vi } from 'vitest';
 import { pause } from '../../src/base/clock.ts';
 import { systemCalendar } from '../../src/coordination/system-calendar.ts';
 import { MemoryNetwork, memoryTransport } from '../../src/entry/index.ts';
 import { openClient } from '../../src/instances/clients/open-client.ts';
 import { openInstance } from '../../src/instances/open-instance.ts';
 import type { InstanceOptions } from '../../src/instances/options.ts';
+import { UserState } from '../../src/node/machine/user-state.ts';
 import type { KontikiNode } from '../../src/node/node.ts';
 import { seededRandom, VirtualClock } from '../support/virtual-clock.ts';
 
@@ -18,6 +19,12 @@ export class Sum {
 }
 
 export type Node = KontikiNode<Sum>;
+
+/** In this test, new instances get an old snapshot and the log behind it, as they do for some states. */
+export function sendOldSnapshots(): void {
+  const spy = vi.spyOn(UserState.prototype, 'hasSharedObject', 'get').mockReturnValue(true);
+  onTestFinished(() => spy.mockRestore());
+}
 
 export class Service {
   readonly clock = new VirtualClock(1_800_000_000_000);

@@ -137,10 +137,10 @@ export class DivergenceCheck {
     this.#liveAfter = Math.max(this.#liveAfter, last);
   }
 
-  /** Records that the entries up to `last` come from the journal, whose commands other processes have answered. */
-  replayingJournal(last: LogIndex): void {
-    this.replayingUpTo(last);
-    this.replay.readJournal(last);
+  /** Records that the entries up to `end` come from the journal, whose commands other processes have answered. */
+  replayingJournal(end: LogIndex): void {
+    this.replayingUpTo(end);
+    this.replay.readJournal(end);
   }
 
   /**

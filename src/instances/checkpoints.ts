@@ -99,6 +99,11 @@ export class Checkpoints {
     return this.#counts.checkpoints > 0 && this.problem === null && this.#conflicts === 0;
   }
 
+  /** Whether this instance has applied commands of the application since its last save. */
+  get lacksCommands(): boolean {
+    return this.#host.machine.lastCommandIndex > this.#saved.index;
+  }
+
   read(needsImage: (header: BackupHeader) => boolean): Promise<Checkpoint | null> {
     return readCheckpoint(
       { ...this.#host, store: this.#settings.store },

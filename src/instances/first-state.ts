@@ -39,6 +39,8 @@ export interface FirstStateHost extends Omit<RestoreHost, 'discarding'> {
 export class FirstState {
   readonly #host: FirstStateHost;
   #loaded: StoredState | null = null;
+  /** The lease said at that load that the last cluster had stopped with a checkpoint of all writes. */
+  #wasOrderly = false;
   #loads = 0;
   #problem = '';
 
@@ -56,7 +58,7 @@ export class FirstState {
         (await loadState(journal, needsImage => checkpoints.read(needsImage), ownIndex));
       const isReadable = journal?.isAvailable === true;
       if (!isReadable && needsJournal()) throw new Error(JOURNAL_UNREADABLE);
-      if (load === this.#loads) this.#loaded = loaded;
+      if (load === this.#loads) [this.#loaded, this.#wasOrderly] = [loaded, !needsJournal()];
       const hasJournal =
         isReadable && (writesJournal || loaded.entries.length > 0 || needsJournal());
       return { found: loaded.info, problem: null, hasJournal };
@@ -111,12 +113,14 @@ export class FirstState {
     const journal = loaded.entries.length > 0 ? ' and the journal' : '';
     this.#loaded = null;
     this.#host.log('info', `starting from ${checkpointName(loaded.checkpoint!.header)}${journal}`);
-    const { machine, needsJournal } = this.#host;
+    const { machine } = this.#host;
     // After an orderly stop, the checkpoint has the results that callers got. This program may have computed others.
-    const mayContinue = machine.lastCommandIndex === 0 || needsJournal();
+    const isFinal = this.#wasOrderly || loaded.checkpoint!.header.index >= machine.applied.index;
+    const mayContinue = machine.lastCommandIndex === 0 || !isFinal;
     await restoreState(loaded, { ...this.#host, discarding, isStopped: () => false }, mayContinue);
     const lost = machine.divergenceCheck?.replay.endJournal();
-    if (lost) throw new KontikiError('MACHINE_FAILED', 'not-applied', lostCommandText(lost));
+    if (lost?.length)
+      throw new KontikiError('MACHINE_FAILED', 'not-applied', lostCommandText(lost));
   }
 
   /** Frees the memory of a state that no bootstrap has used. */

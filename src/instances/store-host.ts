@@ -342,6 +342,12 @@ export class StoreHost {
         this.lease!.view.standing === 'fresh',
       neededIndex: () => this.journal!.neededIndex,
       lockWaitMs: () => this.lease!.view.lockWaitMs,
+      // It waits for this checkpoint (follower.ts).
+      standbyArrived: () => {
+        if (!this.checkpoints.lacksCommands) return;
+        void this.checkpoints.saveSoon();
+        this.#host.tickWithin(0);
+      },
       lowestVersion: () => Math.min(...(versions()?.values() ?? [1])),
     });
   }

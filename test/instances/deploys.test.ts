@@ -11,8 +11,12 @@ function release(change: (amount: number) => number, more = {}) {
   return { machine };
 }
 
+function refuse(kind: ErrorConstructor): never {
+  throw new kind('no');
+}
+
 const withFee = (more = {}) => release(amount => amount + 100, more);
-const withBug = () => release(amount => (amount === 2 ? (null as never as string).length : amount));
+const withBug = () => release(amount => (amount === 2 ? refuse(TypeError) : amount));
 const problemsOf = (node: Replica) => node.health().problems.map(({ name }) => name);
 
 async function serving(more = {}, pauseMs = 12_000) {
@@ -32,12 +36,24 @@ describe.each([
   test.each(['a peer', 'a standby'])('on %s', async kind => {
     const { service, old } = await serving();
     const [node] = await service.cluster(1, next(), kind === 'a peer' ? old.list : []);
+    expect(await service.sumOn(node)).toBe(3);
     const lock = await service.done(node.lock('a'));
     await service.done(old.close());
     await service.clock.advance(15_000);
     expect([await service.sumOn(node), problemsOf(node)]).toEqual([3, []]);
     expect(lock.signal.aborted).toBe(false);
   });
+});
+
+test('a standby that has applied commands with other code takes over from the last checkpoint', async () => {
+  const { service, old } = await serving();
+  const [node] = await service.cluster(1, withFee());
+  await service.done(old.propose(4));
+  service.store.delay = () => service.pause(20);
+  await service.clock.advance(20_000);
+  await service.done(old.close());
+  await service.clock.advance(15_000);
+  expect([await service.sumOn(node), problemsOf(node)]).toEqual([7, []]);
 });
 
 test('a new shape of the state can be rolled back after several replicas have joined', async () => {
@@ -66,10 +82,33 @@ describe('after a crash', () => {
     expect(problemsOf((await service.cluster(1, next()))[0])).toEqual(problems);
   });
 
-  test('a release that fails on acknowledged commands leaves them to the rollback', async () => {
+  test('an unchanged program starts, although it has a bug and random results', async () => {
+    let calls = 0;
+    const program = () => release(amount => (amount === 2 ? refuse(TypeError) : ++calls));
+    const { service, old } = await serving(program());
+    await service.done(Promise.allSettled([old.propose(1), old.propose(2)]));
+    await service.clock.advance(12_000);
+    await service.done(old.kill());
+    expect(problemsOf((await service.cluster(1, program()))[0])).toEqual(['REPLAY_DIFFERS']);
+  });
+
+  test('skipCommands gives up the commands that a release refuses', async () => {
     const { service, old } = await serving();
     await service.done(old.kill());
-    await expect(service.cluster(1, withBug())).rejects.toThrow('The journal is intact');
+    const message = await service.cluster(1, withBug()).then(String, String);
+    const skipCommands = JSON.parse(/\[.*\]/.exec(message)![0]);
+    expect(await service.sumOn((await service.cluster(1, { ...withBug(), skipCommands }))[0])).toBe(
+      1,
+    );
+  });
+
+  test.each([
+    ['crashes on', withBug],
+    ['refuses', () => release(() => refuse(Error), { commandVersion: 2 })],
+  ])('a release that %s acknowledged commands leaves them to the rollback', async (_, next) => {
+    const { service, old } = await serving();
+    await service.done(old.kill());
+    await expect(service.cluster(1, next())).rejects.toThrow('The journal is intact');
     expect(await service.sumOn((await service.cluster(1))[0])).toBe(3);
   });
 });

@@ -41,7 +41,7 @@ export function programsOf(commit: string): Map<string, Program> {
 /** The simulator's commands in the manual of a released commit, without comments and without the one that opens a browser. */
 export function releasedSimulations(commit: string): string[] {
   const lines = programsOf(commit).get('sim.sh')!.text.trim().split('\n');
-  return lines.map(line => line.split(/ {2,}/)[0]!).filter(line => !line.includes('--open'));
+  return lines.map(line => line.split(/ {2,}| #/)[0]!).filter(line => !line.includes('--open'));
 }
 
 export class Sandbox implements AsyncDisposable {

@@ -572,6 +572,7 @@ function comparisonSamples(): Uint8Array[] {
       mark: 3,
       hash: 4,
       ignoresWording: true,
+      refusals: 5,
     }),
   ];
 }

@@ -31,6 +31,8 @@ export function gapText({ sequence }: RecordHeader): string {
   return `the journal in the checkpoint store does not continue the checkpoint, so the writes from its record ${sequence} on are lost. That is expected only if the checkpoint was removed or replaced on purpose.`;
 }
 
-export function lostCommandText(index: number): string {
-  return `apply() crashes on the command at index ${index} in the journal, and the results differ from those that callers got. The journal is intact: deploy the previous or a corrected release. To give up that command, set skipCommands: [${index}].`;
+const SKIPS_NAMED_MAX = 100;
+
+export function lostCommandText(indexes: readonly number[]): string {
+  return `apply() throws on commands in the journal that it accepted at first, so acknowledged writes would be lost. The journal is intact: deploy the previous or a corrected release. To give up those writes, add these to skipCommands: [${indexes.slice(0, SKIPS_NAMED_MAX).join(', ')}].`;
 }

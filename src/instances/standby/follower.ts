@@ -3,7 +3,9 @@
 import type { Clock } from '../../base/clock.ts';
 import { KontikiError, messageOf } from '../../base/errors.ts';
 import { formatsIn } from '../../members/address-book.ts';
+import { supports } from '../../members/features.ts';
 import type { BackupHeader } from '../../node/backups/format.ts';
+import { isInternal } from '../../node/machine/envelope.ts';
 import type { Entry, LogIndex } from '../../raft/types.ts';
 import { CONFIG_DATA } from '../../replica/driver/apply/apply-batch.ts';
 import { HalfAppliedError, machineError } from '../../replica/driver/errors.ts';
@@ -12,7 +14,7 @@ import { entriesOf, replay } from '../journal/replay.ts';
 import { continuationOf } from '../journal/rules.ts';
 import type { JournalStore } from '../journal/store.ts';
 import type { KeptState } from '../kept-state.ts';
-import { loadState, type ReadCheckpoint, restoreState } from '../stored-state.ts';
+import { loadState, type ReadCheckpoint, restoreState, type StoredState } from '../stored-state.ts';
 import { Poller } from './mailboxes.ts';
 
 export interface FollowerHost {
@@ -20,6 +22,8 @@ export interface FollowerHost {
   readonly machine: KeptState;
   readonly journal: JournalStore;
   readonly readCheckpoint: ReadCheckpoint;
+  /** Makes this standby known to the leader, which then saves a checkpoint. Null for a client, which applies no commands. */
+  readonly announce: (() => void) | null;
   /** A checkpoint is about to replace the state. */
   discarding(): void;
   /** The state is that of the store, of a cluster with this format. `isOtherCluster`: there has been a takeover. */
@@ -38,6 +42,7 @@ const IDLE = { afterMs: 2000, pollMs: 450 };
 const RETRY_MS = { load: 1000, page: 250 };
 /** A journal that was emptied has no later records, so a follower that gets none looks at the last one. */
 const HEAD_CHECK_MS = 2000;
+const NEW_CHECKPOINT_MS = 6000;
 
 export class Follower {
   /** Why the store can't be read; null if it can. */
@@ -50,6 +55,8 @@ export class Follower {
   /** The last record that the state includes; null if the state has to be loaded. */
   #sequence: number | null = null;
   #header: BackupHeader | null = null;
+  /** The last command that was in the journal when this standby first read it. */
+  #history: { readonly index: LogIndex; readonly at: number } | null = null;
   #checkedAt = 0;
   #changedAt = Number.NEGATIVE_INFINITY;
   #loadedAt = Number.NEGATIVE_INFINITY;
@@ -117,6 +124,7 @@ export class Follower {
       info !== null &&
       info.index < machine.applied.index;
     if (checkpoint === null || isOlder || this.#isStopped) return POLL_MS;
+    if (this.#awaitsCheckpoint(stored)) return POLL_MS;
     const { cluster } = checkpoint.header;
     const how = {
       isReplaced: false,
@@ -145,11 +153,29 @@ export class Follower {
     return 0;
   }
 
+  /** A new process may run changed code, so it waits a while for a checkpoint that spares it the replay of old commands. */
+  #awaitsCheckpoint({ checkpoint, info, entries }: StoredState): boolean {
+    const { clock, machine, announce } = this.#host;
+    if (
+      announce === null ||
+      machine.applied.index > 0 ||
+      !supports(info!.formats, 'closingSnapshots')
+    )
+      return false;
+    const last = entries.findLast(({ kind, data }) => kind === 'command' && !isInternal(data));
+    this.#history ??= { index: last?.index ?? 0, at: clock.now() };
+    const { index, at } = this.#history;
+    if (index <= checkpoint!.header.index || clock.now() - at >= NEW_CHECKPOINT_MS) return false;
+    announce();
+    return true;
+  }
+
   async #follow(sequence: number): Promise<number> {
     const { clock, machine, journal, applied } = this.#host;
     const isCheckDue = clock.now() - this.#checkedAt >= HEAD_CHECK_MS;
     const [page, head] = await Promise.all([
-      journal.page(sequence), // The last record may be too large for the time limit of this call.
+      journal.page(sequence),
+      // The last record may be too large for the time limit of this call.
       isCheckDue ? journal.head().catch(() => null) : null,
     ]);
     if (page.length === 0) {

@@ -27,6 +27,7 @@ export interface StandbyServerHost {
   /** The index up to which a standby must apply the journal to have the leader's present state. */
   neededIndex(): LogIndex;
   lockWaitMs(): number;
+  standbyArrived(): void;
   /** The lowest `commandVersion` among the members and standbys. */
   lowestVersion(): number;
 }
@@ -131,6 +132,7 @@ export class StandbyServer {
     const { clock, caller } = this.#host;
     const heardAt = this.#standbys.get(from)?.heardAt ?? clock.now();
     if (clock.now() - heardAt < HEARTBEAT_GAP_MS) this.#activeAt = clock.now();
+    if (!this.#standbys.has(from) && version !== CLIENT_VERSION) this.#host.standbyArrived();
     this.#standbys.set(from, { version, heardAt: clock.now() });
     items.forEach(({ id, request, timeoutMs: given }, i) => {
       const timeoutMs = given ?? Number.POSITIVE_INFINITY;

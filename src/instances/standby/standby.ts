@@ -10,6 +10,7 @@ import type { Caller } from '../guests/requests.ts';
 import { lockWaitError } from '../lease/texts.ts';
 import { StandbyCalls, type StandbyCallsHost } from './calls.ts';
 import { Follower, type FollowerHost } from './follower.ts';
+import { CLIENT_VERSION } from './messages.ts';
 
 export interface StandbyHost
   extends Omit<StandbyCallsHost, 'hasApplied' | 'journalProblem' | 'wantsJournal'>,
@@ -120,6 +121,7 @@ export class Standby {
     this.#heartbeatAt = Number.NEGATIVE_INFINITY;
     return new Follower({
       ...this.#host,
+      announce: this.#host.version === CLIENT_VERSION ? null : () => this.#calls.sendHeartbeat(),
       discarding: () => stateChanged({ kind: 'discarded' }),
       loaded: (formats, { isReplaced, isOtherCluster }) => {
         this.formats = formats;

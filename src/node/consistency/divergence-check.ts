@@ -27,6 +27,7 @@ import {
   firstDifference,
   pack,
   type ResultChecksums,
+  refusalsIn,
   unpack,
   unpackHashes,
   wordingOf,
@@ -267,6 +268,7 @@ export class DivergenceCheck {
     if (mark === 0) return this.#announceList(window);
     window.digest = digestOf(answers);
     const { id: node, version } = this.#host;
+    const refusals = refusalsIn(answers).length;
     this.#host.announce({
       kind: 'digest',
       node,
@@ -274,6 +276,7 @@ export class DivergenceCheck {
       mark,
       hash: window.digest,
       ...wordingOf(answers),
+      ...(answers.ignoresWording && refusals > 0 && { refusals }),
     });
   }
 

@@ -3,7 +3,7 @@
 // compares its replay of the journal with the digests of its predecessors.
 
 import type { LogIndex } from '../../raft/types.ts';
-import { digestOf, firstDifference, type ResultChecksums } from './result-checksums.ts';
+import { digestOf, firstDifference, type ResultChecksums, refusalsIn } from './result-checksums.ts';
 
 /** A report follows its mark within seconds. */
 const WINDOWS_MAX = 4;
@@ -19,10 +19,12 @@ export class ReplayCheck {
   readonly #kept = new Map<LogIndex, number>();
   #current: ResultChecksums;
   #isComplete = true;
-  /** The commands of the journal on which apply() has crashed, unless it is known to have done so at first too. */
-  #crashes: LogIndex[] = [];
-  /** The first of them among results that have changed; 0 if there is none. */
-  #lost: LogIndex = 0;
+  /** The commands of the journal on which apply() has crashed, until they are compared. */
+  readonly #crashes = new Set<LogIndex>();
+  /** The refusals of the replay that no predecessor shares. A digest can't tell them from others in its window. */
+  readonly #lost = new Set<LogIndex>();
+  /** Those of each window that some predecessor shares. */
+  readonly #shared = new WeakMap<ResultChecksums, Set<LogIndex>>();
   #ended: { readonly mark: LogIndex; readonly answers: ResultChecksums }[] = [];
 
   constructor(version: number, onChange: (what: string) => void) {
@@ -43,16 +45,17 @@ export class ReplayCheck {
     this.#last = Math.max(this.#last, last);
   }
 
-  /** Called before a cluster starts from the journal. Returns a command whose acknowledged effect it would lack, or 0. */
-  endJournal(): LogIndex {
-    const [open] = this.#crashes.splice(0);
+  /** Called before a cluster starts from the journal. Returns the commands whose acknowledged effect it would lack. */
+  endJournal(): LogIndex[] {
+    const [open] = this.#crashes;
+    this.#crashes.clear();
     if (open !== undefined)
       this.#report(`the command at index ${open} (unless apply() crashed on it at first too)`);
-    return this.#lost;
+    return [...this.#lost];
   }
 
   crashed(index: LogIndex): void {
-    if (this.isOfJournal && index <= this.#last) this.#crashes.push(index);
+    if (this.isOfJournal && index <= this.#last) this.#crashes.add(index);
   }
 
   /** A rebuild goes back to an earlier index, and leaves no gap. */
@@ -63,8 +66,8 @@ export class ReplayCheck {
   /** Called when a state that others have computed replaces the replayed one. */
   forget(): void {
     this.changed = null;
-    this.#crashes = [];
-    this.#lost = 0;
+    this.#crashes.clear();
+    this.#lost.clear();
     this.#isComplete = false;
     this.#current = this.#newList();
     this.#ended = [];
@@ -89,12 +92,13 @@ export class ReplayCheck {
     this.#isComplete = true;
   }
 
-  compareDigest(report: { mark: LogIndex; hash: number } & Scheme): void {
+  compareDigest(report: { mark: LogIndex; hash: number; refusals?: number } & Scheme): void {
     const answers = this.#ended.find(({ mark }) => mark === report.mark)?.answers;
     if (!answers?.indexes.length || !report.ignoresWording) return;
-    const isSame = digestOf(answers) === report.hash;
-    this.#settleCrashes(index => answers.indexes.includes(index), isSame);
-    if (isSame || !this.#isComparable(report)) return;
+    const refused = refusalsIn(answers);
+    for (const index of refused)
+      this.#compareRefusal(answers, index, refused.length <= (report.refusals ?? 0));
+    if (digestOf(answers) === report.hash || !this.#isComparable(report)) return;
     this.#report(
       `a command between the indexes ${answers.indexes[0]} and ${answers.indexes.at(-1)}`,
     );
@@ -102,20 +106,22 @@ export class ReplayCheck {
 
   compareList(list: ResultChecksums): void {
     if (!list.ignoresWording) return;
+    const [listed, refused] = [new Set(list.indexes), new Set(refusalsIn(list))];
     for (const answers of [...this.#ended.map(one => one.answers), this.#current]) {
       const index = firstDifference(answers, list);
-      this.#settleCrashes(
-        one => answers.indexes.includes(one) && list.indexes.includes(one),
-        index === undefined,
-      );
+      for (const one of refusalsIn(answers))
+        if (listed.has(one)) this.#compareRefusal(answers, one, refused.has(one));
       if (index !== undefined && this.#isComparable(list))
         this.#report(`the command at index ${index}`);
     }
   }
 
-  #settleCrashes(wasCompared: (index: LogIndex) => boolean, isSame: boolean): void {
-    if (!isSame) this.#lost ||= this.#crashes.find(wasCompared) ?? 0;
-    this.#crashes = this.#crashes.filter(index => !wasCompared(index));
+  #compareRefusal(window: ResultChecksums, index: LogIndex, isShared: boolean): void {
+    const shared = this.#shared.get(window) ?? new Set();
+    if (isShared) this.#shared.set(window, shared.add(index));
+    this.#crashes.delete(index);
+    if (shared.has(index)) this.#lost.delete(index);
+    else this.#lost.add(index);
   }
 
   /** Another version may change its results on purpose. */

@@ -6,6 +6,7 @@ import type { LogIndex } from '../../raft/types.ts';
 import { checksum } from '../../storage/identity.ts';
 import { ByteReader, ByteWriter } from '../../wire/bytes.ts';
 import { crc32c } from '../../wire/crc32c.ts';
+import { refusalReply, withoutWording } from '../machine/reply.ts';
 
 const PROCESSES_KEPT_MAX = 8;
 
@@ -40,6 +41,13 @@ export function firstDifference(a: ResultChecksums, b: ResultChecksums): LogInde
     if (lead >= 0) j += 1;
   }
   return undefined;
+}
+
+const REFUSAL_HASH = crc32c(withoutWording(refusalReply('')));
+
+/** The refused commands in a list that ignores the wording. */
+export function refusalsIn({ indexes, hashes }: ResultChecksums): LogIndex[] {
+  return indexes.filter((_, i) => hashes[i] === REFUSAL_HASH);
 }
 
 export function digestOf({ hashes }: ResultChecksums): number {

@@ -7,7 +7,7 @@ import type { SqlValue } from './database.ts';
 import type { NativeDatabase } from './native.ts';
 
 /** The size of a slice, and the cost of a row and a table besides their values, in the units of costOf(). */
-const SLICE_COST = 14_000;
+const SLICE_COST = 7000;
 const ROW_COST = 2;
 const TABLE_COST = 500;
 

@@ -38,7 +38,7 @@ describe.skipIf(!HAS_SQLITE)('a pass', () => {
       CREATE VIRTUAL TABLE search USING fts5(text); INSERT INTO search VALUES ('a b');
       CREATE TABLE u AS WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 5000) SELECT i FROM n; ANALYZE`);
     expect(JSON.stringify(pass(db, 1))).toMatchInlineSnapshot(
-      `"[[["the table search_content",1105147322],["the table sqlite_sequence",-879129163],["the table t",-894346721],["the table u",-844630782]],[["the table u",-690246374]]]"`,
+      `"[[["the table search_content",1105147322],["the table sqlite_sequence",-879129163],["the table t",-894346721],["the table u",-50666840]],[["the table u",629744837]],[["the table u",981770980]],[["the table u",175072800]]]"`,
     );
   });
 });

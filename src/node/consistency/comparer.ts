@@ -22,7 +22,7 @@ import {
 } from './comparison-table.ts';
 import { STATE_VALUES_MAX } from './object-scanner.ts';
 
-const SLICE_INTERVAL_MS = 400;
+const SLICE_INTERVAL_MS = 250;
 /** The wait for a node that is connected, but does not answer a round. */
 const ROUND_TIMEOUT_MS = 5000;
 /** An unchanged state is scanned again, for edits and damage, after this long or after this many times a pass. */

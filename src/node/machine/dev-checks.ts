@@ -13,7 +13,7 @@ import type { UserState } from './user-state.ts';
 /** Larger states are checked only after the 1st, 2nd, 4th, 8th, ... command. */
 const STATE_BYTES_MAX = 16 * 1024;
 /** The same limit for a database, as a share of a slice. */
-const SLICE_SHARE = 0.125;
+const SLICE_SHARE = 0.25;
 
 /** The number of state checksums that are kept for nodes that lag behind. */
 const STATES_KEPT = 1024;

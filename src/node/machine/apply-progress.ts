@@ -1,10 +1,10 @@
 // Records in a file which commands the state machine is applying, so that the next start can name one that hangs or ends the
-// process. A write costs about as much as a small command. So a machine on disk writes once for each batch, and any machine
-// once for each command of the replay at its start.
+// process. A write for every batch would cost a busy node a tenth of its time. So a machine on disk records each small
+// batch, and any machine each command of the replay at its start.
 
 import type { LogIndex } from '../../raft/types.ts';
 
-const NAMED_MAX = 10;
+const BATCH_MAX = 5;
 
 export type IndexRange = readonly [first: LogIndex, last: LogIndex];
 
@@ -20,8 +20,9 @@ export class ApplyProgress {
   readonly #file: ProgressFile;
   readonly #recordsBatches: boolean;
   #replayEnd: LogIndex = 0;
-  /** The end of the range in the file; 0 if it has none. */
+  /** The end of the range that is being applied; 0 if there is none. */
   #last: LogIndex = 0;
+  #isWritten = false;
 
   constructor(file: ProgressFile, recordsBatches: boolean) {
     this.#file = file;
@@ -44,10 +45,7 @@ export class ApplyProgress {
     );
     const commands = indexes.filter(index => describe(index) !== null);
     if (commands.length === 0) return null;
-    const named = commands
-      .slice(0, NAMED_MAX)
-      .map(index => `the command at index ${index}${describe(index)}`);
-    if (commands.length > NAMED_MAX) named.push(`a later one up to index ${last}`);
+    const named = commands.map(index => `the command at index ${index}${describe(index)}`);
     const step =
       commands.length === 1
         ? `start all nodes with skipCommands: [${commands[0]}], provided that the next start names the same index`
@@ -59,11 +57,13 @@ export class ApplyProgress {
     const isReplay = index <= this.#replayEnd;
     if (index <= this.#last || !(isReplay || this.#recordsBatches)) return;
     this.#last = isReplay ? index : batchEnd;
-    this.#file.write(index, this.#last);
+    this.#isWritten ||= this.#last - index < BATCH_MAX;
+    if (this.#isWritten) this.#file.write(index, this.#last);
   }
 
   endBatch(): void {
-    if (this.#last > 0) this.#file.write(0, 0);
+    if (this.#isWritten) this.#file.write(0, 0);
+    this.#isWritten = false;
     this.#last = 0;
   }
 

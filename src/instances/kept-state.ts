@@ -82,7 +82,7 @@ export function viewOf(
     setLazily: (name, encode) => state.setLazily(name, encode),
     reset: () => state.reset(),
     flush: () => state.flush(),
-    snapshot: () => state.snapshot(),
+    snapshot: () => state.snapshot({ withChanges: true }),
     isReadyForSnapshot: () => state.isReadyForSnapshot(),
     isSnapshotStale: index => isSnapshotStale(state, membership(), index),
     close: () => state.close(),
@@ -100,6 +100,7 @@ function isSnapshotStale(
   index: LogIndex,
 ): boolean {
   if (index >= Math.min(state.lastCommandIndex, membership.index)) return false;
+  if (!state.tables.supports('closingSnapshots')) return false;
   const hasOlder = [...membership.members.values()].some(
     ({ instance }) => (instance?.version ?? 1) < state.version,
   );

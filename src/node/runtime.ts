@@ -107,8 +107,8 @@ export class NodeRuntime<M extends AnyStateMachine> {
       skipCommands,
       devChecks,
       ...this.consistency.machineSettings,
-      recentChanges: () =>
-        this.#savesState && !parts.durableState ? this.changes.encodeHistory() : null,
+      recentChanges: (isAsked: boolean) =>
+        (isAsked || this.#savesState) && !parts.durableState ? this.changes.encodeHistory() : null,
       onRestored: (newer: NewerState | null, history?: Uint8Array) => {
         versionProblems.restored(newer);
         this.changes.loaded(
@@ -371,7 +371,8 @@ export class NodeRuntime<M extends AnyStateMachine> {
       restored: meta => {
         this.consistency.restored(meta.last.index);
         this.#staggeredSnapshots.endTurn();
-        this.changes.restored(meta.last.index, this.machine.tables.lastChangeIndex);
+        const past = this.replica.guest?.pastIndex();
+        this.changes.restored(meta.last.index, this.machine.tables.lastChangeIndex, past);
       },
       displaced: (why, keepsLocks) => {
         this.locks.forfeit(why, keepsLocks);

@@ -56,6 +56,17 @@ test('a standby that has applied commands with other code takes over from the la
   expect([await service.sumOn(node), problemsOf(node)]).toEqual([7, []]);
 });
 
+test('a new peer has the changes as callers got them, and its early stream survives', async () => {
+  const { service, old } = await serving();
+  const [node] = await service.group(1, {}, old.list);
+  const early = node.changes();
+  await service.done(node.read(() => null));
+  await service.done(node.propose(4));
+  expect((await early.next()).value?.result).toBe(7);
+  const all = node.changes({ after: 0 });
+  for (const result of [1, 3, 7]) expect((await all.next()).value?.result).toBe(result);
+});
+
 test('a new shape of the state can be rolled back after several replicas have joined', async () => {
   let { service, old } = await serving();
   for (const commandVersion of [2, 2, 1]) {

@@ -97,7 +97,7 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'src/node/runtime.ts',
-        find: 'this.changes.restored(meta.last.index, this.machine.tables.lastChangeIndex);',
+        find: 'this.changes.restored(meta.last.index, this.machine.tables.lastChangeIndex, past);',
         replace: 'void meta;',
       },
     ],

@@ -27,6 +27,8 @@ export class ChangeFeed<Command, Result> {
   /** The index of the last change that the streams have seen, and whether a restore has since passed over any. */
   #lastChange: LogIndex | null = 0;
   #hasSkipped = false;
+  /** Whether the last restored snapshot has brought its own history. */
+  #hasLoadedHistory = false;
   /** Null until the node has ended. */
   #end: { readonly error: KontikiError | null } | null = null;
 
@@ -72,10 +74,24 @@ export class ChangeFeed<Command, Result> {
 
   /** Called after every restore. One that rebuilds the state from an older snapshot is followed by the same changes. */
   loaded(index: LogIndex, lastChange: LogIndex | null, history?: Uint8Array): void {
+    this.#hasLoadedHistory = false;
     if (index <= this.#history.end) return;
-    this.#hasSkipped ||= lastChange !== this.#lastChange;
-    this.#restartHistory(index, lastChange);
-    if (history !== undefined) this.#history.load(history);
+    if (history === undefined) {
+      this.#hasSkipped ||= lastChange !== this.#lastChange;
+      return this.#restartHistory(index, lastChange);
+    }
+    this.#history.load(history);
+    this.#hasLoadedHistory = true;
+    this.#hasSkipped ||= this.#lastChange === null || !this.#history.continues(this.#lastChange);
+    for (const [stream, position] of [...this.#streams]) {
+      if (position === null) continue;
+      this.#streams.set(stream, Math.max(position, this.#history.end));
+      if (this.#history.continues(position)) this.#pushSince(stream, position);
+      else stream.fail(historyGone(position));
+    }
+    if (this.#streams.size > 0) return;
+    this.#lastChange = lastChange;
+    this.#hasSkipped = false;
   }
 
   encodeHistory(): Uint8Array {
@@ -83,15 +99,25 @@ export class ChangeFeed<Command, Result> {
   }
 
   /** Called when another member's snapshot has replaced the state. Fails the streams that have missed its commands. */
-  restored(index: LogIndex, lastChange: LogIndex | null): void {
+  restored(index: LogIndex, lastChange: LogIndex | null, pastIndex = 0): void {
+    const hasHistory = this.#hasLoadedHistory;
     // Only the state of another cluster can be behind the local one.
     const isOtherHistory = index < this.#history.end;
-    const hasSkipped = this.#hasSkipped || lastChange === null || lastChange !== this.#lastChange;
+    const hasSkipped =
+      this.#hasSkipped || lastChange === null || (!hasHistory && lastChange !== this.#lastChange);
     for (const [stream, position] of [...this.#streams])
       if ((position === null && hasSkipped) || isOtherHistory) stream.fail(skipped(index));
+      else if (position === null && hasHistory)
+        this.#pushSince(stream, Math.max(this.#lastChange!, pastIndex));
     this.#lastChange = lastChange;
-    this.#hasSkipped = false;
-    this.#restartHistory(index, lastChange);
+    this.#hasSkipped = this.#hasLoadedHistory = false;
+    if (!hasHistory) this.#restartHistory(index, lastChange);
+  }
+
+  #pushSince(stream: ChangeStream<Change<Command, Result>>, index: LogIndex): void {
+    const backlog = this.#history.since(index);
+    stream.makeRoom(backlog.length);
+    for (const [entry, reply] of backlog) this.#push(stream, entry, reply);
   }
 
   #restartHistory(index: LogIndex, lastChange: LogIndex | null): void {

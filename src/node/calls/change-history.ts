@@ -1,5 +1,6 @@
 // The latest changes of a node, from which changes({ after }) resumes. The log has the commands but not their results, so
-// the history begins at the snapshot that the node has restored, and a replay fills it. The snapshot of close() includes it.
+// the history begins at the snapshot that the node has restored, and a replay fills it. The snapshots of close() and of
+// instances include it.
 
 import type { Entry, LogIndex } from '../../raft/types.ts';
 import { ByteReader, ByteWriter } from '../../wire/bytes.ts';

@@ -21,7 +21,7 @@ type Waiter<T> = {
 };
 
 export class ChangeStream<T> implements AsyncIterableIterator<T, undefined> {
-  readonly #bufferMax: number;
+  #bufferMax: number;
   readonly #onEnd: (stream: ChangeStream<T>) => void;
   #buffer: T[] = [];
   #waiters: Waiter<T>[] = [];
@@ -31,6 +31,11 @@ export class ChangeStream<T> implements AsyncIterableIterator<T, undefined> {
   constructor(bufferMax: number, onEnd: (stream: ChangeStream<T>) => void) {
     this.#bufferMax = bufferMax;
     this.#onEnd = onEnd;
+  }
+
+  /** For changes that arrive all at once. */
+  makeRoom(count: number): void {
+    this.#bufferMax += count;
   }
 
   push(change: T): void {

@@ -21,7 +21,7 @@ export interface MachineSettings {
   /** Called after each restore, with null unless the state comes from a newer version of the state machine. */
   readonly onRestored?: (newer: NewerState | null, recentChanges?: Uint8Array) => void;
   /** The history of changes(), if a snapshot should include it. */
-  readonly recentChanges?: () => Uint8Array | null;
+  readonly recentChanges?: (isAsked: boolean) => Uint8Array | null;
   readonly onCompared?: (index: LogIndex, command: ComparisonCommand) => void;
   readonly progress?: ApplyProgress | undefined;
   /** Called with the age of an idempotency key that is dropped for room. */

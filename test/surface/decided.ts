@@ -19,6 +19,8 @@ export const DECIDED: Readonly<Record<string, string>> = {
     'Watch is exported as a type only: client.watch() makes it',
   "NodeOptions.machine can't be a type parameter": NO_ASYNC_APPLY,
   "InstanceNodeOptions.machine can't be a type parameter": NO_ASYNC_APPLY,
+  "OfType can't be Command & { type: Type; }":
+    'it takes the same values, because its other member, Command, includes that one',
   'Plan.bytesPerMs is required': FROM_THE_SIMULATOR,
   'Plan.commitsTravelAlong is required': FROM_THE_SIMULATOR,
   'SimulateOptions.onTrace() needs sentMs': 'only the simulator calls it',

@@ -13,7 +13,13 @@ const WRITES = 30;
 const BATCH_BYTES = 4096;
 
 /** A stopped cluster whose counter is at WRITES. Also returns a fencing token from after the last write. */
-async function stopped(...ids: number[]): Promise<{ cluster: NodeCluster; token: number }> {
+const stopped = (...ids: number[]) => ended('close', ids);
+
+/** close() saves a snapshot, so only kill() leaves entries after the last one. */
+async function ended(
+  how: 'close' | 'kill',
+  ids: number[],
+): Promise<{ cluster: NodeCluster; token: number }> {
   const cluster = new NodeCluster({ clock: stormClock() });
   await cluster.found(...ids);
   const leader = await cluster.leader();
@@ -21,6 +27,7 @@ async function stopped(...ids: number[]): Promise<{ cluster: NodeCluster; token:
   const lock = await cluster.run(leader.lock('a'));
   await cluster.run(lock.release());
   await cluster.clock.advance(100);
+  if (how === 'kill') for (const id of ids) await cluster.run(cluster.node(id).kill());
   await cluster.close();
   return { cluster, token: lock.token };
 }
@@ -72,7 +79,7 @@ test.each<[string, boolean, (disk: MemoryDisk) => unknown]>([
   ['no log and no identity', false, disk => remove(disk, 'identity', ...filesOf(disk, '.log'))],
   ['a data-loss marker', false, disk => writeDataLossMarker(disk, 'the disk lost writes.')],
 ])('the only node is salvaged from %s', async (_, isComplete, damage) => {
-  const { cluster, token } = await stopped(1);
+  const { cluster, token } = await ended('kill', [1]);
   const disk = cluster.backup(1);
   await damage(disk);
   const before = contentOf(disk);

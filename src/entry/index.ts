@@ -89,7 +89,12 @@ export type { DriverReport } from '../replica/driver/driver-types.ts';
 export type { StorageKind, TransportKind } from '../replica/kinds.ts';
 export type { Loss, Salvage } from '../replica/lost-quorum.ts';
 export type { MemberChange } from '../replica/members/changes.ts';
-export type { AddOptions, MemberCalls, MemberInfo } from '../replica/members/members.ts';
+export type {
+  AddOptions,
+  MemberCalls,
+  MemberInfo,
+  RemoveOptions,
+} from '../replica/members/members.ts';
 export type { MemberProof, MemberTls } from '../replica/peer-options.ts';
 export type { InstanceInfo, NodeReport } from '../replica/replica.ts';
 export type { Settings, Timing } from '../replica/settings.ts';

@@ -30,7 +30,7 @@ import { isUnused, startMember } from '../replica/start.ts';
 import type { Identity, LogStore } from '../storage/log-store.ts';
 import type { PeerAddress } from '../wire/introduction.ts';
 import { backupPartsOf } from './backups/location.ts';
-import type { BackupSettings } from './backups/options.ts';
+import { type BackupSettings, runsJobs } from './backups/options.ts';
 import { checkNodeOptions, needsDiskError } from './check-node-options.ts';
 import { type OpenedState, openState } from './durable/open-state.ts';
 import type { RecordLimits } from './durable/records.ts';
@@ -91,7 +91,7 @@ export interface OpenOptions<M extends AnyStateMachine> extends Settings {
   readonly scheduledRunsMax?: number;
   /**
    * With `false`, this node runs no jobs: schedule() and schedules.handle() only check their arguments. The other calls
-   * of `schedules` still work. Default true.
+   * of `schedules` still work. Default true, except in a rehearsal.
    */
   readonly runJobs?: boolean;
   /** The `drainMs` of the schedules and handlers on this node that set none. Default: none. */
@@ -360,7 +360,7 @@ export function createNodeOn<M extends AnyStateMachine>(
     backups: options.backups,
     name: options.name ?? hostName ?? `node ${id}`,
     scheduledRunsMax: options.scheduledRunsMax ?? null,
-    runJobs: options.runJobs ?? true,
+    runJobs: runsJobs(options),
     drainMs: options.drainMs,
     electionMs: options.electionMs ?? ELECTION_MS,
     requestTimeoutMs: options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS,

@@ -94,6 +94,13 @@ test.each([
   });
 });
 
+test('a rehearsal runs jobs only with the option, whatever the variable says', () => {
+  const variables = { ...DEPLOYED, KONTIKI_RUN_JOBS: 'true' };
+  const backups = { rehearsal: true };
+  expect(plan(variables, { backups }).options.runJobs).toBe(false);
+  expect(plan(variables, { backups, runJobs: true }).options.runJobs).toBe(true);
+});
+
 test("a store of the application's own does not choose the peers", () => {
   const options = { store: { saveLease() {} } };
   expect(plan({}, options).peers).toBe('project');

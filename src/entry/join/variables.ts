@@ -2,6 +2,7 @@
 
 import { invalid, wrongValue } from '../../base/check-options.ts';
 import { literalValueWarning, plainValue } from '../../base/variables.ts';
+import { runsJobs } from '../../node/backups/options.ts';
 import type { AnyJoinOptions, Variables } from './options.ts';
 
 export interface WithVariables {
@@ -44,7 +45,8 @@ export function withVariables(
     zone: given.zone ?? text('KONTIKI_ZONE', () => true),
     secret: given.secret ?? (given.tls ? undefined : secret()),
     oneMachine: given.oneMachine ?? flag('KONTIKI_ONE_MACHINE'),
-    runJobs: given.runJobs ?? flag('KONTIKI_RUN_JOBS'),
+    // A rehearsal often has a copy of production's variables, so only the option lets it run jobs.
+    runJobs: given.runJobs ?? (runsJobs(given) && flag('KONTIKI_RUN_JOBS')),
     isolated: given.isolated ?? flag('KONTIKI_ISOLATED'),
   };
   return { options, warnings };

@@ -3,6 +3,7 @@
 
 import type { Member } from '../../api/cluster.ts';
 import { type ErrorStatus, EtcdError, etcdErrors } from '../../api/errors.ts';
+import { costsQuorum } from '../../members/removal-check.ts';
 import { ConfigError, peerAddress } from '../config/config.ts';
 
 /** The members and their connectivity, as this member sees them. */
@@ -40,10 +41,8 @@ export function checkRemoval(view: ClusterView, id: bigint): void {
   if (voters.length === 1 || (view.isStrict && left.length < majority(voters.length - 1))) {
     refuse(etcdErrors.memberNotEnoughStarted);
   }
-  // Removing a disconnected member does not reduce the number of connected ones.
-  if (!view.isStrict || !view.isConnected(id)) return;
-  const connected = voters.filter(voter => voter.id !== id && view.isConnected(voter.id));
-  if (connected.length < majority(voters.length - 1)) refuse(etcdErrors.unhealthy);
+  const ids = voters.map(voter => voter.id);
+  if (view.isStrict && costsQuorum(ids, id, view.isConnected)) refuse(etcdErrors.unhealthy);
 }
 
 export function checkPromotion(view: ClusterView, id: bigint): void {

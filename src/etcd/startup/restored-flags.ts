@@ -14,7 +14,7 @@ export interface RestoredCluster {
 }
 
 export function restoredFlagsWarning(
-  { initialClusterState }: Pick<ServerConfig, 'initialClusterState'>,
+  { initialClusterState, autoMembers }: Pick<ServerConfig, 'initialClusterState' | 'autoMembers'>,
   initial: InitialCluster,
   { clusterId, voters, members }: RestoredCluster,
 ): Explanation | null {
@@ -25,7 +25,8 @@ export function restoredFlagsWarning(
     member =>
       member !== initial.self && !member.peerUrls.some(url => addresses.includes(peerAddress(url))),
   );
-  if (strangers.length > 0) {
+  // With --auto-members the cluster grows to its list, and reports a declared member of another cluster as TWO_CLUSTERS.
+  if (strangers.length > 0 && !autoMembers) {
     const names = strangers.map(({ name }) => name).join(', ');
     return explain(
       `--initial-cluster lists ${names}, but this member's data was restored as a cluster without them, and the data wins. Members that were restored separately are separate clusters, and each accepts its own writes`,

@@ -64,7 +64,7 @@ export interface BackupSettings {
   readonly restoreFrom?: string | undefined;
   /** The ids of clusters whose backups do not count, and which have replaced nothing. */
   readonly ignoreClusters?: readonly number[];
-  /** This cluster is a test of a restore or recovery, so it replaces nothing, makes no timed backups, and contacts only `peers`. Default false. */
+  /** This cluster is a test of a restore or recovery, so it replaces nothing, makes no timed backups, and contacts only `peers`. It runs no jobs, unless `runJobs: true` is given. Default false. */
   readonly rehearsal?: boolean;
 }
 
@@ -110,6 +110,14 @@ export function checkBackupSettings(settings: BackupSettings): void {
     throw wrongValue('backups.ignoreClusters', ignoreClusters, 'an array of cluster ids');
   if (typeof rehearsal !== 'boolean')
     throw wrongValue('backups.rehearsal', rehearsal, 'true or false');
+}
+
+/** The jobs of a rehearsal would repeat what production has done since the backup, such as sending mail. */
+export function runsJobs(options: {
+  readonly runJobs?: boolean | undefined;
+  readonly backups?: BackupSettings | undefined;
+}): boolean {
+  return options.runJobs ?? options.backups?.rehearsal !== true;
 }
 
 /** Null without timed backups. Throws INVALID_OPTION for an invalid cron expression or time zone. */

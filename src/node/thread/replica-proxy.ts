@@ -8,7 +8,12 @@ import type { Log } from '../../base/log.ts';
 import type { Lineage } from '../../members/lineage.ts';
 import type { Configuration, Entry, LogIndex, NodeId, Term } from '../../raft/types.ts';
 import type { MemberChange } from '../../replica/members/changes.ts';
-import type { AddOptions, MemberCalls, MemberInfo } from '../../replica/members/members.ts';
+import type {
+  AddOptions,
+  MemberCalls,
+  MemberInfo,
+  RemoveOptions,
+} from '../../replica/members/members.ts';
 import type {
   NodeDriver,
   NodeMembership,
@@ -276,8 +281,8 @@ class MembersProxy implements MemberCalls {
     return abortable(signal, this.#thread.rpc.call('replace', id, options));
   }
 
-  remove(id: NodeId): Promise<void> {
-    return this.#thread.rpc.call('remove', id);
+  remove(id: NodeId, options?: RemoveOptions): Promise<void> {
+    return this.#thread.rpc.call('remove', id, { force: options?.force === true });
   }
 
   move(id: NodeId, address: string): Promise<void> {

@@ -104,6 +104,18 @@ export class Changes implements MembersHost {
     return this.#host.core.book.committed;
   }
 
+  isUnreachable(peer: NodeId): boolean {
+    // A node that has ended has no links, and its calls fail for that reason.
+    if (this.#end !== null) return false;
+    return this.#parts.transport
+      .links()
+      .some(({ id, state }) => id === peer && state !== 'connected');
+  }
+
+  nameOf(id: NodeId): string {
+    return this.#parts.words.nameOf(id);
+  }
+
   catchUp(signal?: Signal): Promise<boolean> {
     const { driver } = this.#parts;
     let forget = (): void => {};

@@ -12,6 +12,7 @@ import {
   type PendingMember,
 } from '../../members/address-book.ts';
 import type { Declarations } from '../../members/declarations.ts';
+import { costsQuorum } from '../../members/removal-check.ts';
 import { isMember } from '../../raft/quorum.ts';
 import { type Configuration, NO_NODE, type NodeId } from '../../raft/types.ts';
 
@@ -35,6 +36,11 @@ export interface AddOptions {
   readonly signal?: Signal;
 }
 
+export interface RemoveOptions {
+  /** Removes a running voter even if too few of the others can be reached. The cluster then stops until they return. Default false. */
+  readonly force?: boolean;
+}
+
 /** One membership change. Omitted fields stay as they are. */
 export interface MembersChange {
   readonly remove?: NodeId;
@@ -55,6 +61,9 @@ export interface MembersHost {
   committedVersion(): MembershipVersion;
   /** Resolves to whether committedVersion() has all that was committed before this call; false without a leader, or once aborted. */
   catchUp(signal?: Signal): Promise<boolean>;
+  /** Whether this node has a link to the peer that is not connected. */
+  isUnreachable(peer: NodeId): boolean;
+  nameOf(id: NodeId): string;
   /** Probes the node for its birth (replica id), at the given address or at the one that it has reported. */
   probe(id: NodeId, address: string | undefined): Promise<MemberRecord>;
   write(change: MembersChange): Promise<Configuration>;
@@ -71,6 +80,8 @@ const TRANSIENT_CODES: readonly ErrorCode[] = [
 ];
 export const RETRY_MS = 50;
 const TRIES_MAX = 100;
+/** Links are still being opened just after a start, so a removal waits this long before it is refused. */
+const LINKS_WAIT_MS = 2000;
 
 /** The membership API of a node. */
 export type MemberCalls = Pick<Members, 'list' | 'add' | 'replace' | 'remove' | 'move'>;
@@ -151,10 +162,30 @@ export class Members {
     });
   }
 
-  /** Resolves once the removal is committed. The removed node is notified, and stops. */
-  async remove(id: NodeId): Promise<void> {
+  /**
+   * Resolves once the removal is committed. The removed node is notified, and stops. Rejects with MEMBERSHIP_INVALID if
+   * this node can't reach a majority of the voters that would stay.
+   */
+  async remove(id: NodeId, options?: RemoveOptions): Promise<void> {
     checkId('id', id);
-    await this.edit(() => ({ remove: id }));
+    const { clock } = this.#host;
+    const refusal = () => (options?.force === true ? null : this.#removalRefusal(id));
+    for (const until = clock.now() + LINKS_WAIT_MS; refusal() !== null && clock.now() < until; )
+      await pause(clock, RETRY_MS);
+    await this.edit(() => {
+      const error = refusal();
+      if (error !== null) throw error;
+      return { remove: id };
+    });
+  }
+
+  #removalRefusal(id: NodeId): KontikiError | null {
+    const host = this.#host;
+    const { voters } = host.committedVersion().config;
+    if (!costsQuorum(voters, id, voter => !host.isUnreachable(voter))) return null;
+    const missing = voters.filter(voter => host.isUnreachable(voter)).map(one => host.nameOf(one));
+    const text = `${host.nameOf(id)} was not removed, because the other voters would have no quorum: ${missing.join(', ')} can't be reached. Start or remove the unreachable members first. With \`force\`, the cluster stops until they return.`;
+    return new KontikiError('MEMBERSHIP_INVALID', 'not-applied', text);
   }
 
   /**

@@ -12,7 +12,12 @@ import type { BootstrapPlan, CheckpointLoaded, SaveOutcome } from './core/io.ts'
 import { PROBLEM_LENGTH_MAX } from './core/status.ts';
 import { fenceAfter } from './journal/rules.ts';
 import type { JournalStore } from './journal/store.ts';
-import { gapText, JOURNAL_UNREADABLE, lostCommandText } from './journal/texts.ts';
+import {
+  gapText,
+  JOURNAL_UNREADABLE,
+  lostCommandText,
+  unrecordedRefusalText,
+} from './journal/texts.ts';
 import {
   checkpointName,
   loadState,
@@ -82,6 +87,7 @@ export class FirstState {
       checkpoint: { header, image: [] },
       info: infoOf(header),
       entries: [],
+      outcomes: [],
       head,
       gap: null,
     };
@@ -118,9 +124,20 @@ export class FirstState {
     const isFinal = this.#wasOrderly || loaded.checkpoint!.header.index >= machine.applied.index;
     const mayContinue = machine.lastCommandIndex === 0 || !isFinal;
     await restoreState(loaded, { ...this.#host, discarding, isStopped: () => false }, mayContinue);
-    const lost = machine.divergenceCheck?.replay.endJournal();
-    if (lost?.length)
+    this.#checkRefusals(loaded);
+  }
+
+  /** J8: a refusal in the replay stands only if the journal records it, or the same code has written the journal. */
+  #checkRefusals({ outcomes }: StoredState): void {
+    const { machine, log } = this.#host;
+    if (machine.divergenceCheck === undefined) return;
+    const { accepted, unrecorded } = machine.divergenceCheck.replay.endJournal();
+    const code = outcomes.at(-1)?.code;
+    const isOtherCode = code !== undefined && code !== machine.state.codeChecksum;
+    const lost = isOtherCode ? [...accepted, ...unrecorded] : accepted;
+    if (lost.length > 0)
       throw new KontikiError('MACHINE_FAILED', 'not-applied', lostCommandText(lost));
+    if (unrecorded.length > 0) log('warn', unrecordedRefusalText(unrecorded));
   }
 
   /** Frees the memory of a state that no bootstrap has used. */

@@ -8,8 +8,8 @@ import type { Entry, LogIndex } from '../raft/types.ts';
 import { HalfAppliedError, machineError } from '../replica/driver/errors.ts';
 import { type Checkpoint, infoOf, streamOf } from './checkpoint-format.ts';
 import type { CheckpointInfo } from './core/io.ts';
-import { EMPTY_HEAD, type RecordHeader } from './journal/record.ts';
-import { entriesOf, type ReplayHost, replay } from './journal/replay.ts';
+import { EMPTY_HEAD, type RecordHeader, type StoredOutcomes } from './journal/record.ts';
+import { entriesOf, outcomesOf, type ReplayHost, replay } from './journal/replay.ts';
 import { continuationOf } from './journal/rules.ts';
 import type { JournalStore } from './journal/store.ts';
 import { damagedText } from './journal/texts.ts';
@@ -19,6 +19,7 @@ export interface StoredState {
   /** With the index at which the journal ends. Null if there is no checkpoint. */
   readonly info: CheckpointInfo | null;
   readonly entries: readonly Entry[];
+  readonly outcomes: readonly StoredOutcomes[];
   readonly head: RecordHeader;
   /** The first record whose entries do not continue the checkpoint. */
   readonly gap: RecordHeader | null;
@@ -49,6 +50,7 @@ export async function loadState(
     checkpoint,
     info: base && { ...base, index, token: base.token + index - base.index },
     entries: entriesOf(used),
+    outcomes: outcomesOf(records, startOf(checkpoint?.header).cluster),
     head: records.at(-1) ?? EMPTY_HEAD,
     gap: obstacle,
   };
@@ -73,7 +75,7 @@ export interface RestoreHost extends ReplayHost {
 
 /** Brings the state machine to the stored state. No replica may have it. */
 export async function restoreState(
-  { checkpoint, entries }: StoredState,
+  { checkpoint, entries, outcomes }: StoredState,
   host: RestoreHost,
   mayContinue = true,
 ): Promise<void> {
@@ -89,7 +91,7 @@ export async function restoreState(
   for (; ; isContinued = false) {
     if (!isContinued) await restoreCheckpoint(checkpoint!, host);
     try {
-      return await replay(entries, host);
+      return await replay(entries, outcomes, host);
     } catch (error) {
       if (!(error instanceof HalfAppliedError)) throw machineError(error);
     }

@@ -57,6 +57,8 @@ const FIRST_FORMAT = {
   stateComparison: 8,
   /** The snapshot of close() with the recent changes, and the fields of an objectMachine()'s initial state. */
   closingSnapshots: 8,
+  /** Instances: the outcomes of the user's commands in the records of the journal. */
+  journalOutcomes: 8,
 } as const;
 
 export type Feature = keyof typeof FIRST_FORMAT;

@@ -1,6 +1,7 @@
 // Instances whose program changes, in virtual time.
 
 import { describe, expect, test, vi } from 'vitest';
+import { objectMachine } from '../../src/entry/index.ts';
 import { BackupReader, writeBackup } from '../../src/node/backups/format.ts';
 import { JournaledService, type Replica } from './leased-service.ts';
 import { Sum } from './virtual-service.ts';
@@ -15,8 +16,18 @@ function refuse(kind: ErrorConstructor): never {
   throw new kind('no');
 }
 
+function withLimitReworded(): Sum {
+  const machine = new Sum();
+  machine.apply = amount => {
+    if (amount > 1) throw new Error('too much');
+    return (machine.value += amount);
+  };
+  return machine;
+}
+
 const withFee = (more = {}) => release(amount => amount + 100, more);
 const withBug = () => release(amount => (amount === 2 ? refuse(TypeError) : amount));
+const withLimit = () => release(amount => (amount === 2 ? refuse(Error) : amount));
 const problemsOf = (node: Replica) => node.health().problems.map(({ name }) => name);
 
 async function serving(more = {}, pauseMs = 12_000) {
@@ -85,7 +96,6 @@ test('a new shape of the state can be rolled back after several replicas have jo
 describe('after a crash', () => {
   test.each([
     ['other results are reported', () => ({}), withFee, 12_000, ['REPLAY_DIFFERS']],
-    ['a bug on a recent command is reported', () => ({}), withBug, 0, ['REPLAY_DIFFERS']],
     ['an unchanged bug is not', withBug, withBug, 12_000, []],
   ])('%s', async (_, first, next, pauseMs, problems) => {
     const { service, old } = await serving(first(), pauseMs);
@@ -121,6 +131,104 @@ describe('after a crash', () => {
     await service.done(old.kill());
     await expect(service.cluster(1, next())).rejects.toThrow('The journal is intact');
     expect(await service.sumOn((await service.cluster(1))[0])).toBe(3);
+  });
+});
+
+describe('the journal has the outcomes of commands', () => {
+  const rolledBack = async (service: JournaledService, next: object, first = {}) => {
+    await expect(service.cluster(1, next)).rejects.toThrow('The journal is intact');
+    return (await service.cluster(1, first))[0];
+  };
+
+  describe.each([
+    ['refuses', withLimit],
+    ['crashes on', withBug],
+  ])('so a release that %s an acknowledged write does not start', (_, next) => {
+    const same = () => release(amount => amount);
+
+    test('if it is the last before a crash', async () => {
+      const { service, old } = await serving(same(), 100);
+      await service.done(old.kill());
+      expect(await service.sumOn(await rolledBack(service, next(), same()))).toBe(3);
+    });
+
+    test('if it is the first after a checkpoint', async () => {
+      const { service, old } = await serving(same());
+      await service.done(old.propose(1));
+      await service.clock.advance(10_000);
+      await service.done(old.propose(1));
+      // The leader saves a checkpoint for a new standby.
+      const [standby] = await service.cluster(1, same());
+      await service.done(standby.close());
+      await service.done(old.propose(2));
+      await service.clock.advance(25_000);
+      await service.done(old.kill());
+      expect(await service.sumOn(await rolledBack(service, next(), same()))).toBe(7);
+    });
+
+    test('if its leader has crashed before it could store the outcome', async () => {
+      const service = new JournaledService();
+      const [leader] = await service.cluster(1, same());
+      const join = async () => (await service.cluster(1, same(), leader.list))[0];
+      const others = [await join(), await join()];
+      await service.clock.advance(10_000);
+      // The next leader would save a checkpoint that includes the write.
+      for (const { store } of others) store.save = () => new Promise(() => {});
+      await service.done(leader.propose(2).then(() => leader.kill()));
+      await service.clock.advance(4000);
+      await service.done(Promise.all(others.map(node => node.kill())));
+      expect(await service.sumOn(await rolledBack(service, next(), same()))).toBe(2);
+    });
+  });
+
+  test('so a release starts if it refuses what was refused at first', async () => {
+    const { service, old } = await serving(withLimit(), 100);
+    await service.done(old.kill());
+    const [node] = await service.cluster(1, { machine: withLimitReworded() });
+    expect([await service.sumOn(node), problemsOf(node), service.warnings.join()]).toEqual([
+      1,
+      [],
+      expect.not.stringContaining('refuses'),
+    ]);
+  });
+
+  describe('except for the last moment before a crash, in which', () => {
+    async function crashedAfter(command: unknown, program: object) {
+      const service = new JournaledService();
+      const [old] = await service.cluster(1, program);
+      await service.done(
+        old
+          .propose(command as number)
+          .catch(() => {})
+          .then(() => old.kill()),
+      );
+      return service;
+    }
+
+    test.each([
+      ['a refusal', withLimit, []],
+      ['a bug', withBug, ['REPLAY_DIFFERS']],
+    ])('%s of the same program is logged', async (_, program, problems) => {
+      const service = await crashedAfter(2, program());
+      expect(problemsOf((await service.cluster(1, program()))[0])).toEqual(problems);
+      expect(service.warnings.join()).toMatch(/apply\(\) refuses the commands at .*\[\d+\]/);
+    });
+
+    test('another apply() must not refuse', async () => {
+      const service = await crashedAfter(2, {});
+      expect(await service.sumOn(await rolledBack(service, withLimit()))).toBe(2);
+    });
+
+    test('another command of an objectMachine() must not refuse', async () => {
+      const program = (add: (state: { value: number }) => unknown) => ({
+        machine: objectMachine({ state: { value: 0 }, commands: { add } }),
+      });
+      const first = () => program(state => (state.value += 2));
+      const service = await crashedAfter({ type: 'add' }, first());
+      const next = program(() => refuse(Error));
+      const node = await rolledBack(service, next, first());
+      expect(await service.done(node.read(machine => machine.snapshot()))).toEqual({ value: 2 });
+    });
   });
 });
 

@@ -542,6 +542,12 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
     }),
   ],
   comparison: comparisonSamples(),
+  'journal outcomes': [
+    encodeRecord({
+      ...{ sequence: 1, cluster: 2, after: 9, last: 9, covered: 5, bytes: 6, entries: [] },
+      outcomes: { code: 0x34333231, after: 3, upTo: 9, refused: [4, 7] },
+    }).data,
+  ],
   'closing snapshot': [encodeFieldNames({ b: [], a: { c: 1 } }), recentChanges()],
 };
 
@@ -572,7 +578,6 @@ function comparisonSamples(): Uint8Array[] {
       mark: 3,
       hash: 4,
       ignoresWording: true,
-      refusals: 5,
     }),
   ];
 }

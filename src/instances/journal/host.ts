@@ -171,6 +171,7 @@ export class JournalHost {
     return new JournalWriter({
       ...this.#parts,
       cluster: incarnation.cluster,
+      storesOutcomes: () => supports(incarnation.formats, 'journalOutcomes'),
       entryAt: index => driver.entryAt(index),
       isLeader: () => store.isAvailable && leads(incarnation),
       hasOtherVoters: () => !incarnation.isOnlyVoter && driver.isLeader,

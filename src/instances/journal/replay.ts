@@ -4,6 +4,7 @@ import type { Entry } from '../../raft/types.ts';
 import { type RebuildParts, replayEntries } from '../../replica/driver/apply/rebuild.ts';
 import { LIMITS, type ReplyCodec } from '../../replica/driver/driver-types.ts';
 import type { KeptState } from '../kept-state.ts';
+import type { DecodedRecord, StoredOutcomes } from './record.ts';
 
 export interface ReplayHost extends Pick<RebuildParts, 'clock' | 'isStopped' | 'applied'> {
   readonly machine: KeptState;
@@ -20,12 +21,24 @@ export function entriesOf(records: readonly { readonly entries: readonly Entry[]
   return all;
 }
 
+export function outcomesOf(records: readonly DecodedRecord[], cluster: number): StoredOutcomes[] {
+  return records.flatMap(record => (record.cluster === cluster && record.outcomes) || []);
+}
+
 /**
  * Skips the entries that the state has. Rejects with a HalfAppliedError if a command breaks apply(): the state must then
  * be restored, and the machine skips that command the next time.
  */
-export async function replay(entries: readonly Entry[], host: ReplayHost): Promise<void> {
-  if (entries.length === 0) return;
+export async function replay(
+  entries: readonly Entry[],
+  outcomes: readonly StoredOutcomes[],
+  host: ReplayHost,
+): Promise<void> {
+  if (entries.length > 0) await applyEntries(entries, host);
+  host.machine.divergenceCheck?.replay.compareOutcomes(outcomes);
+}
+
+async function applyEntries(entries: readonly Entry[], host: ReplayHost): Promise<void> {
   const entryAt = (index: number) => entries[index - entries[0]!.index];
   const parts = { ...host, entryAt, replies: REPLIES, sessionsMax: LIMITS.sessionsMax };
   host.machine.divergenceCheck?.replayingJournal(entries.at(-1)!.index);

@@ -34,5 +34,9 @@ export function gapText({ sequence }: RecordHeader): string {
 const SKIPS_NAMED_MAX = 100;
 
 export function lostCommandText(indexes: readonly number[]): string {
-  return `apply() throws on commands in the journal that it accepted at first, so acknowledged writes would be lost. The journal is intact: deploy the previous or a corrected release. To give up those writes, add these to skipCommands: [${indexes.slice(0, SKIPS_NAMED_MAX).join(', ')}].`;
+  return `apply() throws on commands in the journal that the previous release may have accepted, so acknowledged writes would be lost. The journal is intact: start the previous or a corrected release. To give up those writes, add these to skipCommands: [${indexes.slice(0, SKIPS_NAMED_MAX).join(', ')}].`;
+}
+
+export function unrecordedRefusalText(indexes: readonly number[]): string {
+  return `apply() refuses the commands at these indexes of the journal, whose first outcome was not stored before the crash: [${indexes.slice(0, SKIPS_NAMED_MAX).join(', ')}]. If the program is unchanged, they were refused then too. Otherwise their callers may have been told that they succeeded.`;
 }

@@ -3,13 +3,14 @@
 
 import { type Clock, pause, type Timer } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
+import { isInternal } from '../../node/machine/envelope.ts';
 import { AssertionError, assert } from '../../raft/assert.ts';
 import type { Entry, LogIndex } from '../../raft/types.ts';
 import { PROBLEM_LENGTH_MAX } from '../core/status.ts';
 import type { KeptState } from '../kept-state.ts';
 import { afterRunning } from '../store-calls.ts';
 import { keepAlivesUpTo } from './keep-alives.ts';
-import type { RecordHeader } from './record.ts';
+import type { RecordHeader, StoredOutcomes } from './record.ts';
 import { nextStep, storedIndex } from './rules.ts';
 import type { JournalStore } from './store.ts';
 
@@ -18,7 +19,11 @@ export interface WriterHost {
   readonly cluster: number;
   readonly leaseMs: number;
   readonly store: Pick<JournalStore, 'head' | 'append' | 'prune'>;
-  readonly machine: Pick<KeptState, 'applied' | 'isSettled' | 'locks'>;
+  readonly machine: Pick<
+    KeptState,
+    'applied' | 'isSettled' | 'locks' | 'lastCommandIndex' | 'outcomes' | 'state'
+  >;
+  storesOutcomes(): boolean;
   entryAt(index: LogIndex): Entry | undefined;
   isLeader(): boolean;
   /** Whether the leader and other voters form a quorum, which may continue without the store. */
@@ -40,6 +45,8 @@ export interface WriterHost {
 /** As fractions of `leaseMs`: how long a quorum waits for a store that fails or is silent, and how long keep-alives wait for an append. */
 const PATIENCE = 0.14;
 const KEEP_ALIVE_DELAY = { usual: 0.5, inherited: 0.1 };
+/** The outcomes of commands wait this long for a record with entries, and then get their own. */
+const OUTCOME_DELAY = 0.005;
 /** The wait for a store that works is reported after this long. */
 const SLOW = 0.5;
 const RETRY = 0.025;
@@ -72,6 +79,9 @@ export class JournalWriter {
   #activity: 'idle' | 'calling' | 'checkpoint' | 'stopped' = 'idle';
   #patience: Timer | null = null;
   #delayed: Timer | null = null;
+  /** This leader has stored the outcomes that it knows up to this index. */
+  #outcomesUpTo: LogIndex = 0;
+  #outcomeDelay: Timer | null = null;
   /** An assertion that has failed in the background. commitLimit() throws it, which stops the replica. */
   #bug: AssertionError | null = null;
 
@@ -110,6 +120,16 @@ export class JournalWriter {
     return clock.now() - Math.max(this.#headSeenAt, leaseAnsweredAt()) >= PATIENCE * leaseMs - 1;
   }
 
+  get #hasNewOutcomes(): boolean {
+    const { machine, storesOutcomes } = this.#host;
+    const known = Math.min(machine.lastCommandIndex, machine.applied.index, this.#stored);
+    return known > Math.max(this.#outcomesUpTo, machine.outcomes.after) && storesOutcomes();
+  }
+
+  get #areOutcomesDue(): boolean {
+    return this.#outcomeDelay === null && this.#hasNewOutcomes;
+  }
+
   /** The size of the journal since the last checkpoint. */
   get bytes(): number {
     return this.#accounts?.bytes ?? 0;
@@ -138,7 +158,7 @@ export class JournalWriter {
   /** Called regularly on the leader. */
   tick(): void {
     if (this.isBlocked && this.#patience === null) this.#continueIfQuorum();
-    if (!this.isCurrent || this.#awaited > this.#stored) this.#appendSoon();
+    if (!this.isCurrent || this.#awaited > this.#stored || this.#areOutcomesDue) this.#appendSoon();
   }
 
   /** Called when this instance no longer leads. The next leader appends in its place. */
@@ -173,6 +193,7 @@ export class JournalWriter {
     this.#activity = 'stopped';
     this.#endWait();
     this.#delayed?.cancel();
+    this.#outcomeDelay?.cancel();
   }
 
   /** Another cluster's record ends an outage: that cluster may be a successor. */
@@ -275,6 +296,7 @@ export class JournalWriter {
     else if (step.kind === 'checkpoint') await this.#saveCheckpoint();
     else if (step.kind === 'awaitRenewal') await pause(host.clock, RETRY * host.leaseMs);
     else if (step.kind === 'append') return this.#append(head!, step.after);
+    else if (this.#areOutcomesDue) return this.#append(head!, storedIndex(head!, host.cluster));
     else this.#caughtUp();
     return step.kind !== 'none';
   }
@@ -296,17 +318,41 @@ export class JournalWriter {
     const { entries, size } = this.#entriesAfter(after);
     const last = after + entries.length;
     const stored = storedIndex(head, cluster);
-    assert(last > stored, 'a record extends the journal');
+    const outcomes = this.#outcomesFor(entries, last);
+    assert(last > stored || outcomes !== undefined, 'a record extends the journal');
     assert(after <= Math.max(stored, this.#checkpointIndex), 'a checkpoint covers each gap (J3)');
     const isComplete = last >= this.#quorumIndex;
     const accounts = { covered: this.#accounts!.covered, bytes: this.bytes + size };
     const header = { sequence: head.sequence + 1, cluster, after, last, ...accounts };
-    if (!(await store.append({ ...header, entries })))
+    if (!(await store.append({ ...header, entries, ...(outcomes && { outcomes }) })))
       throw new AppendRefused('the journal has changed since this leader last read it');
     this.#accounts = { ...this.#accounts!, bytes: this.bytes + size };
     if (isComplete) this.#caughtUp();
+    if (outcomes !== undefined) this.#outcomesStored(outcomes.upTo, entries);
     this.#see(header);
     return !isComplete || this.#awaited > this.#stored || this.isAheadOfStore;
+  }
+
+  /** J8. A record with commands of the user names the leader's code, even if it has no outcome to add. */
+  #outcomesFor(entries: readonly Entry[], last: LogIndex): StoredOutcomes | undefined {
+    const { machine, storesOutcomes } = this.#host;
+    if (!this.#hasNewOutcomes && !(storesOutcomes() && entries.some(isUserCommand))) return;
+    const upTo = Math.min(machine.applied.index, last);
+    return {
+      ...machine.outcomes.between(this.#outcomesUpTo, upTo),
+      code: machine.state.codeChecksum,
+    };
+  }
+
+  #outcomesStored(upTo: LogIndex, entries: readonly Entry[]): void {
+    const { clock, leaseMs } = this.#host;
+    this.#outcomesUpTo = Math.max(this.#outcomesUpTo, upTo);
+    if (!this.#isRunning || !entries.some(isUserCommand)) return;
+    this.#outcomeDelay?.cancel();
+    this.#outcomeDelay = clock.after(OUTCOME_DELAY * leaseMs, () => {
+      this.#outcomeDelay = null;
+      if (this.#hasNewOutcomes) this.#appendSoon();
+    });
   }
 
   #entriesAfter(after: LogIndex): { entries: Entry[]; size: number } {
@@ -343,4 +389,8 @@ export class JournalWriter {
     if (this.#awaited > 0 && this.#awaited <= this.#stored) this.#endWait();
     limitRose();
   }
+}
+
+function isUserCommand({ kind, data }: Entry): boolean {
+  return kind === 'command' && !isInternal(data);
 }

@@ -10,7 +10,7 @@ import type { Entry, LogIndex } from '../../raft/types.ts';
 import { CONFIG_DATA } from '../../replica/driver/apply/apply-batch.ts';
 import { HalfAppliedError, machineError } from '../../replica/driver/errors.ts';
 import type { RecordHeader } from '../journal/record.ts';
-import { entriesOf, replay } from '../journal/replay.ts';
+import { entriesOf, outcomesOf, replay } from '../journal/replay.ts';
 import { continuationOf } from '../journal/rules.ts';
 import type { JournalStore } from '../journal/store.ts';
 import type { KeptState } from '../kept-state.ts';
@@ -190,14 +190,13 @@ export class Follower {
     );
     this.#checkedAt = clock.now();
     this.#sequence = obstacle === null ? page.at(-1)!.sequence : null;
+    const host = { machine, clock, applied, isStopped: () => false };
     await this.#change(() =>
-      replay(entriesOf(records), { machine, clock, applied, isStopped: () => false }).catch(
-        error => {
-          if (!(error instanceof HalfAppliedError)) throw machineError(error);
-          this.#sequence = null;
-          this.#host.discarding();
-        },
-      ),
+      replay(entriesOf(records), outcomesOf(page, this.cluster), host).catch(error => {
+        if (!(error instanceof HalfAppliedError)) throw machineError(error);
+        this.#sequence = null;
+        this.#host.discarding();
+      }),
     );
     return this.#sequence === null ? 0 : POLL_MS;
   }

@@ -27,7 +27,6 @@ import {
   firstDifference,
   pack,
   type ResultChecksums,
-  refusalsIn,
   unpack,
   unpackHashes,
   wordingOf,
@@ -268,7 +267,6 @@ export class DivergenceCheck {
     if (mark === 0) return this.#announceList(window);
     window.digest = digestOf(answers);
     const { id: node, version } = this.#host;
-    const refusals = refusalsIn(answers).length;
     this.#host.announce({
       kind: 'digest',
       node,
@@ -276,7 +274,6 @@ export class DivergenceCheck {
       mark,
       hash: window.digest,
       ...wordingOf(answers),
-      ...(answers.ignoresWording && refusals > 0 && { refusals }),
     });
   }
 

@@ -1,9 +1,15 @@
 // Compares the results of the replay at a start with those that this node gave at first. The log has its digests, and the
 // file `answers` the newest checksums. They differ if the program has changed since the last snapshot. An instance
-// compares its replay of the journal with the digests of its predecessors.
+// compares its replay of the journal with the digests of its predecessors, and each refusal with the outcome in the journal.
 
 import type { LogIndex } from '../../raft/types.ts';
-import { digestOf, firstDifference, type ResultChecksums, refusalsIn } from './result-checksums.ts';
+import type { Outcomes } from '../machine/outcomes.ts';
+import {
+  digestOf,
+  firstDifference,
+  REFUSAL_HASH,
+  type ResultChecksums,
+} from './result-checksums.ts';
 
 /** A report follows its mark within seconds. */
 const WINDOWS_MAX = 4;
@@ -19,12 +25,12 @@ export class ReplayCheck {
   readonly #kept = new Map<LogIndex, number>();
   #current: ResultChecksums;
   #isComplete = true;
-  /** The commands of the journal on which apply() has crashed, until they are compared. */
+  /** The commands of the journal that the replay has refused, until their first outcome is known. In ascending order. */
+  readonly #refused = new Set<LogIndex>();
+  /** Those among them on which apply() has crashed. */
   readonly #crashes = new Set<LogIndex>();
-  /** The refusals of the replay that no predecessor shares. A digest can't tell them from others in its window. */
-  readonly #lost = new Set<LogIndex>();
-  /** Those of each window that some predecessor shares. */
-  readonly #shared = new WeakMap<ResultChecksums, Set<LogIndex>>();
+  /** The refused commands that were accepted at first. */
+  #accepted: LogIndex[] = [];
   #ended: { readonly mark: LogIndex; readonly answers: ResultChecksums }[] = [];
 
   constructor(version: number, onChange: (what: string) => void) {
@@ -45,13 +51,25 @@ export class ReplayCheck {
     this.#last = Math.max(this.#last, last);
   }
 
-  /** Called before a cluster starts from the journal. Returns the commands whose acknowledged effect it would lack. */
-  endJournal(): LogIndex[] {
-    const [open] = this.#crashes;
+  /** The first record of a command counts, because a later leader may have replayed it with other code. */
+  compareOutcomes(records: readonly Outcomes[]): void {
+    const open = [...this.#refused];
+    for (const { after, upTo, refused } of records) {
+      for (const index of refused) this.#settle(index);
+      for (let i = countUpTo(open, after); i < open.length && open[i]! <= upTo; i++)
+        if (this.#settle(open[i]!)) this.#accepted.push(open[i]!);
+    }
+  }
+
+  /** Called before a cluster starts from the journal. Returns the commands that the replay has refused, by their first outcome. */
+  endJournal(): { readonly accepted: LogIndex[]; readonly unrecorded: LogIndex[] } {
+    const [crash] = this.#crashes;
+    const unrecorded = [...this.#refused];
     this.#crashes.clear();
-    if (open !== undefined)
-      this.#report(`the command at index ${open} (unless apply() crashed on it at first too)`);
-    return [...this.#lost];
+    this.#refused.clear();
+    if (crash !== undefined)
+      this.#report(`the command at index ${crash} (unless apply() crashed on it at first too)`);
+    return { accepted: this.#accepted, unrecorded };
   }
 
   crashed(index: LogIndex): void {
@@ -67,7 +85,8 @@ export class ReplayCheck {
   forget(): void {
     this.changed = null;
     this.#crashes.clear();
-    this.#lost.clear();
+    this.#refused.clear();
+    this.#accepted = [];
     this.#isComplete = false;
     this.#current = this.#newList();
     this.#ended = [];
@@ -79,6 +98,7 @@ export class ReplayCheck {
     this.#seen = index;
     this.#current.indexes.push(index);
     this.#current.hashes.push(hash);
+    if (this.isOfJournal && hash === REFUSAL_HASH) this.#refused.add(index);
     if ((this.#kept.get(index) ?? hash) !== hash) this.#report(`the command at index ${index}`);
   }
 
@@ -92,12 +112,9 @@ export class ReplayCheck {
     this.#isComplete = true;
   }
 
-  compareDigest(report: { mark: LogIndex; hash: number; refusals?: number } & Scheme): void {
+  compareDigest(report: { mark: LogIndex; hash: number } & Scheme): void {
     const answers = this.#ended.find(({ mark }) => mark === report.mark)?.answers;
     if (!answers?.indexes.length || !report.ignoresWording) return;
-    const refused = refusalsIn(answers);
-    for (const index of refused)
-      this.#compareRefusal(answers, index, refused.length <= (report.refusals ?? 0));
     if (digestOf(answers) === report.hash || !this.#isComparable(report)) return;
     this.#report(
       `a command between the indexes ${answers.indexes[0]} and ${answers.indexes.at(-1)}`,
@@ -106,22 +123,17 @@ export class ReplayCheck {
 
   compareList(list: ResultChecksums): void {
     if (!list.ignoresWording) return;
-    const [listed, refused] = [new Set(list.indexes), new Set(refusalsIn(list))];
     for (const answers of [...this.#ended.map(one => one.answers), this.#current]) {
       const index = firstDifference(answers, list);
-      for (const one of refusalsIn(answers))
-        if (listed.has(one)) this.#compareRefusal(answers, one, refused.has(one));
       if (index !== undefined && this.#isComparable(list))
         this.#report(`the command at index ${index}`);
     }
   }
 
-  #compareRefusal(window: ResultChecksums, index: LogIndex, isShared: boolean): void {
-    const shared = this.#shared.get(window) ?? new Set();
-    if (isShared) this.#shared.set(window, shared.add(index));
+  /** Returns whether the first outcome was unknown so far. */
+  #settle(index: LogIndex): boolean {
     this.#crashes.delete(index);
-    if (shared.has(index)) this.#lost.delete(index);
-    else this.#lost.add(index);
+    return this.#refused.delete(index);
   }
 
   /** Another version may change its results on purpose. */
@@ -138,6 +150,16 @@ export class ReplayCheck {
     this.changed = what;
     this.#onChange(what);
   }
+}
+
+function countUpTo(ascending: readonly LogIndex[], index: LogIndex): number {
+  let [low, high] = [0, ascending.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (ascending[middle]! <= index) low = middle + 1;
+    else high = middle;
+  }
+  return low;
 }
 
 type Scheme = Pick<ResultChecksums, 'version' | 'ignoresWording'>;

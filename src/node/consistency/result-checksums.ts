@@ -43,12 +43,8 @@ export function firstDifference(a: ResultChecksums, b: ResultChecksums): LogInde
   return undefined;
 }
 
-const REFUSAL_HASH = crc32c(withoutWording(refusalReply('')));
-
-/** The refused commands in a list that ignores the wording. */
-export function refusalsIn({ indexes, hashes }: ResultChecksums): LogIndex[] {
-  return indexes.filter((_, i) => hashes[i] === REFUSAL_HASH);
-}
+/** The checksum of every refusal in a list that ignores the wording. */
+export const REFUSAL_HASH = crc32c(withoutWording(refusalReply('')));
 
 export function digestOf({ hashes }: ResultChecksums): number {
   return crc32c(packHashes(hashes));

@@ -57,14 +57,7 @@ export type Announcement =
   /** Ends a window of commands whose results are to be compared. */
   | { readonly kind: 'mark' }
   /** One checksum over all results in the window that ends at the index `mark`. */
-  | Report<
-      'digest',
-      {
-        readonly hash: number;
-        /** Counted together with `ignoresWording`. Default 0. */
-        readonly refusals?: number;
-      }
-    >
+  | Report<'digest', { readonly hash: number }>
   /** One checksum per result, to find the first difference (result-checksums.ts). `mark` is 0 for a partial window. */
   | Report<
       'answers',

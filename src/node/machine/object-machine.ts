@@ -8,7 +8,7 @@ import { SCANNER, type StateScanner } from '../consistency/state-scanner.ts';
 import { type CommandContext, commandContext, NEEDS_STAMPS } from './command-context.ts';
 import { show } from './reply.ts';
 import type { ApplyContext, StateMachine, Versioned } from './state-machine.ts';
-import { INITIAL_STATE } from './state-shape.ts';
+import { COMMANDS, INITIAL_STATE } from './state-shape.ts';
 
 /** The functions of the commands, by their `type`. Each gets the state, its command and the context. */
 export type CommandHandlers<State> = Record<
@@ -79,6 +79,7 @@ export function objectMachine<State extends object, Handlers extends CommandHand
     ...versions,
     [NEEDS_STAMPS]: true,
     [INITIAL_STATE]: initialState,
+    [COMMANDS]: commands,
     [SCANNER]: { engine: '', scan: () => scanObject(state) } satisfies StateScanner,
     get state() {
       return state;

@@ -6,6 +6,9 @@ import { jsonCodec } from '../../base/json-codec.ts';
 /** The property of an objectMachine() that returns a new copy of its initial state. It is shared by all copies of the package. */
 export const INITIAL_STATE: unique symbol = Symbol.for('kontiki.initialState');
 
+/** The property of an objectMachine() with the functions that its apply() calls. */
+export const COMMANDS: unique symbol = Symbol.for('kontiki.commands');
+
 /** A stored format: the names of a plain object's fields, each with its own fields. Null for any other value. */
 type FieldNames = [name: string, fields: FieldNames][] | null;
 type Fields = Record<string, unknown>;

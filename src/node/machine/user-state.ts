@@ -11,7 +11,13 @@ import { type Frame, FrameKind, invalidSnapshotError, nextFrame } from './machin
 import { isNoMachine } from './no-machine.ts';
 import { encodingMs } from './snapshot-cost.ts';
 import { type AnyStateMachine, type StateMachine, snapshotsInParts } from './state-machine.ts';
-import { addNewFields, encodeFieldNames, hasSharedObject, INITIAL_STATE } from './state-shape.ts';
+import {
+  addNewFields,
+  COMMANDS,
+  encodeFieldNames,
+  hasSharedObject,
+  INITIAL_STATE,
+} from './state-shape.ts';
 
 /** A warning is logged, once, if encoding or restoring a state or one of its parts blocks for longer than this. */
 const BLOCK_WARN_MS = 10;
@@ -39,6 +45,7 @@ export class UserState {
   readonly #state: Codec<unknown>;
   readonly #part: Codec<unknown>;
   readonly #settings: Settings;
+  #codeChecksum: number | undefined;
   #hasWarned = false;
   /** The methods whose last call was slow. */
   readonly #slow = new Set<string>();
@@ -62,6 +69,14 @@ export class UserState {
     this.#initialState = own[INITIAL_STATE];
     this.initialFields = this.#initialState && encodeFieldNames(this.#initialState());
     this.program = `${user.commandVersion ?? 1} ${this.initialFields ? crc32c(this.initialFields) : 0}`;
+  }
+
+  /** A checksum of `program` and of the source text of the commands. It misses changes in the functions that they call. */
+  get codeChecksum(): number {
+    const user: AnyStateMachine & { [COMMANDS]?: object } = this.user;
+    const code = () => Object.entries(user[COMMANDS] ?? [user.constructor, user.apply]);
+    this.#codeChecksum ??= crc32c(new TextEncoder().encode(`${this.program} ${code()}`));
+    return this.#codeChecksum;
   }
 
   /** Only a failure of the disk may stop a node for a comparison. */

@@ -380,7 +380,7 @@ export const EN_LESSONS: Readonly<Record<string, LessonWords>> = {
   },
   'figure-8-e': {
     title: 'Figure 8 (e): the happy end',
-    goal: 'how one entry of the own term commits all before it',
+    goal: 'how one entry from the current term commits all before it',
     scenes: [
       { say: 'The same story up to (c). This time S1 lives a little longer.' },
       { say: 'S1 leads term 2.' },
@@ -400,7 +400,7 @@ export const EN_LESSONS: Readonly<Record<string, LessonWords>> = {
             'That changes nothing',
           ],
           right: 1,
-          why: 'An entry of the own term may be counted, and logs that agree in one entry agree in all before it.',
+          why: 'An entry from the current term may be counted, and logs that agree in one entry agree in all before it.',
         },
       },
       { say: 'Entry 3 is of term 4 and on a majority: committed, and with it entry 2.' },

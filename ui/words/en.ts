@@ -69,7 +69,7 @@ export const EN: Words = {
     Lead2: 'Leaders 2: append the command of a client; answer after applying it.',
     Lead3:
       'Leaders 3: send each follower what it lacks, and step back where the logs do not match.',
-    Lead4: 'Leaders 4: commit what a majority has stored, if it is of the own term.',
+    Lead4: 'Leaders 4: commit what a majority has stored, if it is from the current term.',
     IS1: 'InstallSnapshot 1: refuse a leader of an older term.',
     IS2: 'InstallSnapshot 2: begin a new snapshot file.',
     IS3: 'InstallSnapshot 3: write the data to their place.',

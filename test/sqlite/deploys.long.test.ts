@@ -1,7 +1,7 @@
 // Careless releases of a SQLite state machine, on real files.
 
 import { randomUUID } from 'node:crypto';
-import { copyFileSync, readdirSync } from 'node:fs';
+import { cpSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { backupDirectory } from '../../src/entry/index.ts';
@@ -98,13 +98,16 @@ describe.skipIf(!HAS_SQLITE)('a careless release', { timeout: 180_000 }, () => {
 
   test('the next start names the command within which the process has ended', async () => {
     const cluster = await filled([1]);
-    const [file, copy] = [join(cluster.directory(1), 'applying'), join(cluster.root, 'copy')];
-    cluster.machine = bankWith(() => copyFileSync(file, copy));
+    const [directory, copy] = [cluster.directory(1), join(cluster.root, 'copy')];
+    const filter = (path: string) => !statSync(path).isSocket();
+    cluster.machine = bankWith(() => cpSync(directory, copy, { recursive: true, filter }));
     await (await cluster.restart(1)).propose(TRANSFER);
     await cluster.restart(1);
     await cluster.stop(1);
     expect(cluster.log.join()).not.toContain('skipCommands');
-    copyFileSync(copy, file);
+    rmSync(directory, { recursive: true });
+    cpSync(copy, directory, { recursive: true });
+    cluster.machine = bank;
     await cluster.start(1);
     expect(cluster.log.join()).toMatch(/index (\d+) of the type "transfer".*skipCommands: \[\1\]/);
   });

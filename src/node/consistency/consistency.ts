@@ -7,11 +7,9 @@ import type { LogIndex } from '../../raft/types.ts';
 import { outOfServiceError } from '../../replica/driver/service.ts';
 import type { NodeReplica } from '../../replica/replica.ts';
 import { captureBackup } from '../backups/take-backup.ts';
-import { typeOf } from '../durable/schema.ts';
 import { ApplyProgress } from '../machine/apply-progress.ts';
 import { contentOf } from '../machine/envelope.ts';
 import type { MachineSettings } from '../machine/machine-settings.ts';
-import { show } from '../machine/reply.ts';
 import type { AnyStateMachine } from '../machine/state-machine.ts';
 import type { TypedMachine } from '../machine/typed-machine.ts';
 import type { NodeParts } from '../parts.ts';
@@ -65,7 +63,7 @@ export class Consistency {
       onTick: () => this.#tick(),
     });
     const file = parts.sideFiles?.progress;
-    this.#progress = file && new ApplyProgress(file, parts.durableState !== undefined);
+    this.#progress = file && new ApplyProgress(file, parts.warn);
     this.machineSettings = {
       divergenceCheck: this.announcer.divergenceCheck,
       progress: this.#progress,
@@ -97,10 +95,8 @@ export class Consistency {
   begin(): void {
     const { machine, replica } = this.#host;
     this.announcer.begin(replica.driver, machine, replica);
-    const warning = this.#progress?.begin(replica.report().raft.last.index, index =>
-      this.#typeAt(index),
-    );
-    if (warning) this.#parts.warn(warning);
+    const log = { applied: machine.applied.index, last: replica.report().raft.last.index };
+    this.#progress?.begin(log, index => this.#commandAt(index));
     this.comparer.begin();
     this.faults?.begin();
   }
@@ -185,6 +181,7 @@ export class Consistency {
   #tick(): void {
     const { clock, compareMs } = this.#parts;
     const { lastCommandIndex: index, state } = this.#host.machine;
+    this.#progress?.clear();
     this.comparer.tick();
     this.faults?.check();
     if (index === this.#encoded.index || clock.now() - this.#encoded.at < compareMs) return;
@@ -201,18 +198,15 @@ export class Consistency {
       );
   }
 
-  /** The rest of a command may be users' data. */
-  #typeAt(index: LogIndex): string | null {
+  #commandAt(index: LogIndex): { readonly command: unknown } | null {
     const { machine, replica } = this.#host;
     const entry = replica.driver.entryAt(index);
     if (entry?.kind !== 'command' || this.#parts.skipCommands.includes(index)) return null;
     try {
       const content = contentOf(entry.data);
-      if (content.note !== null) return null;
-      const type = typeOf(machine.decode(content.command, index));
-      return type === undefined ? '' : ` of the type ${show(type)}`;
+      return content.note === null ? { command: machine.decode(content.command, index) } : null;
     } catch {
-      return '';
+      return null;
     }
   }
 }

@@ -1,15 +1,19 @@
 // Records in a file which commands the state machine is applying, so that the next start can name one that hangs or ends the
-// process. A write for every batch would cost a busy node a tenth of its time. So a machine on disk records each small
-// batch, and any machine each command of the replay at its start.
+// process. A write for each command or batch would slow a busy node down. So one write covers a range of indexes, and the
+// next start logs each command of that range before it applies it.
 
 import type { LogIndex } from '../../raft/types.ts';
+import { typeOf } from '../durable/schema.ts';
+import { show } from './reply.ts';
 
-const BATCH_MAX = 5;
+/** Also bounds the warnings after an ordinary crash. */
+const RANGE_LENGTH = 16;
+const NONE: IndexRange = [0, 0];
 
 export type IndexRange = readonly [first: LogIndex, last: LogIndex];
 
 export interface ProgressFile {
-  /** The range that the previous process left; [0, 0] if it ended between two batches. */
+  /** The range that the previous process left; [0, 0] if it was idle or has closed. */
   read(): IndexRange;
   /** Does not sync, and never throws. */
   write(first: LogIndex, last: LogIndex): void;
@@ -18,56 +22,85 @@ export interface ProgressFile {
 
 export class ApplyProgress {
   readonly #file: ProgressFile;
-  readonly #recordsBatches: boolean;
-  #replayEnd: LogIndex = 0;
-  /** The end of the range that is being applied; 0 if there is none. */
-  #last: LogIndex = 0;
-  #isWritten = false;
+  readonly #warn: (text: string) => void;
+  /** The part of the previous process's range that this process has yet to apply. */
+  #suspects: IndexRange;
+  /** The range that this process has written since it was last idle. */
+  #written = NONE;
+  #isOnlySuspectNamed = false;
 
-  constructor(file: ProgressFile, recordsBatches: boolean) {
+  constructor(file: ProgressFile, warn: (text: string) => void) {
     this.#file = file;
-    this.#recordsBatches = recordsBatches;
+    this.#warn = warn;
+    this.#suspects = file.read();
   }
 
   /**
-   * Returns a warning if the previous process ended within a command.
+   * Names all suspects at once, because an asynchronous logger loses a line that a hanging command follows.
    *
-   * @param describe Returns null for an entry that is not a user's command, or is skipped.
+   * @param commandAt Returns null for an entry that is not a user's command, or is skipped.
    */
-  begin(replayEnd: LogIndex, describe: (index: LogIndex) => string | null): string | null {
-    this.#replayEnd = replayEnd;
-    const [first, last] = this.#file.read();
-    if (first === 0) return null;
-    this.#file.write(0, 0);
-    const indexes = Array.from(
-      { length: Math.min(last, replayEnd) - first + 1 },
-      (_, i) => first + i,
+  begin(
+    { applied, last }: { readonly applied: LogIndex; readonly last: LogIndex },
+    commandAt: (index: LogIndex) => { readonly command: unknown } | null,
+  ): void {
+    const [first, end] = this.#suspects;
+    const found: { readonly index: LogIndex; readonly text: string }[] = [];
+    for (let index = Math.max(first, applied + 1); index <= Math.min(end, last); index++) {
+      const entry = commandAt(index);
+      if (entry !== null) found.push({ index, text: describe(index, entry.command) });
+    }
+    this.#suspects = found.length === 0 ? NONE : [found[0]!.index, found.at(-1)!.index];
+    this.#isOnlySuspectNamed = found.length === 1;
+    if (first !== 0) this.#reset();
+    if (found.length === 0) return;
+    const step = this.#isOnlySuspectNamed
+      ? `start all nodes with skipCommands: [${found[0]!.index}], provided that the next start names the same index`
+      : 'add the last index that it has logged to skipCommands on all nodes';
+    this.#warn(
+      `the previous process may have ended within the command at ${found.map(({ text }) => text).join(', or ')}. After an ordinary crash that means nothing. If this node now hangs or ends again, correct the program, or ${step}.`,
     );
-    const commands = indexes.filter(index => describe(index) !== null);
-    if (commands.length === 0) return null;
-    const named = commands.map(index => `the command at index ${index}${describe(index)}`);
-    const step =
-      commands.length === 1
-        ? `start all nodes with skipCommands: [${commands[0]}], provided that the next start names the same index`
-        : 'start it once more to learn which index to put into skipCommands';
-    return `the previous process ended while it applied ${named.join(', or ')}. After an ordinary crash that means nothing. If this node now hangs or ends again, correct the program, or ${step}.`;
   }
 
-  applying(index: LogIndex, batchEnd: LogIndex): void {
-    const isReplay = index <= this.#replayEnd;
-    if (index <= this.#last || !(isReplay || this.#recordsBatches)) return;
-    this.#last = isReplay ? index : batchEnd;
-    this.#isWritten ||= this.#last - index < BATCH_MAX;
-    if (this.#isWritten) this.#file.write(index, this.#last);
+  /** Called before each command of the user. */
+  applying(index: LogIndex, command: unknown): void {
+    const first = this.#suspects[0];
+    const last = this.#suspects[1];
+    if (index >= first) this.#suspects = index < last ? [index + 1, last] : NONE;
+    if (index >= first && index <= last) {
+      this.#write(index, index);
+      if (!this.#isOnlySuspectNamed)
+        this.#warn(
+          `applying the command at ${describe(index, command)}. If the node hangs or ends here, start all nodes with skipCommands: [${index}].`,
+        );
+    } else if (index < this.#written[0] || index > this.#written[1]) {
+      this.#write(index, index + RANGE_LENGTH - 1);
+    }
   }
 
-  endBatch(): void {
-    if (this.#isWritten) this.#file.write(0, 0);
-    this.#isWritten = false;
-    this.#last = 0;
+  /** Called regularly between two commands, so that the crash of an idle node accuses none. */
+  clear(): void {
+    if (this.#written !== NONE) this.#reset();
   }
 
   close(): void {
+    this.clear();
     this.#file.close();
   }
+
+  #reset(): void {
+    this.#written = NONE;
+    this.#file.write(...this.#suspects);
+  }
+
+  #write(first: LogIndex, last: LogIndex): void {
+    this.#written = [first, last];
+    this.#file.write(first, last);
+  }
+}
+
+/** The rest of a command may be users' data. */
+function describe(index: LogIndex, command: unknown): string {
+  const type = typeOf(command);
+  return type === undefined ? `index ${index}` : `index ${index} of the type ${show(type)}`;
 }

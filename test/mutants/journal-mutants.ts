@@ -7,6 +7,7 @@ const JOURNAL = 'test/instances/journal.long.test.ts';
 const MODEL = ['test/instances/journal-model.long.test.ts', 'of 2 instances'] as const;
 const STANDBY = 'test/instances/standby.long.test.ts';
 const FAILING = 'test/instances/failing-store.long.test.ts';
+const DEPLOYS = 'test/instances/deploys.test.ts';
 const WRITER = 'instances/journal/writer';
 const RULES = 'instances/journal/rules';
 const KEEP_ALIVES = 'instances/journal/keep-alives';
@@ -165,5 +166,17 @@ export const JOURNAL_MUTANTS: readonly DirectedMutant[] = [
     'an instance that cannot read the journal starts from the checkpoint alone',
     ['instances/first-state', '!isReadable && needsJournal()', 'false'],
     [JOURNAL, 'cannot read the journal'],
+  ),
+  bug(
+    'last-outcomes-are-not-stored',
+    'J8: the outcomes of the last commands wait for the next write',
+    [WRITER, 'this.#outcomeDelay === null && this.#hasNewOutcomes', 'false'],
+    [DEPLOYS, 'the last before a crash'],
+  ),
+  bug(
+    'other-code-decides-an-outcome',
+    'J8: a changed program refuses a command whose outcome the journal lacks',
+    ['instances/first-state', 'code !== machine.state.codeChecksum', 'false'],
+    [DEPLOYS, 'must not refuse'],
   ),
 ];

@@ -7,6 +7,8 @@ import { root } from '../lib.mjs';
 import { BUILD, LIBRARY, MANUAL, REPLICA, SERVER, src } from './areas.mjs';
 import { hashOfInputs } from './inputs.mjs';
 
+const CALENDAR = ['calendar', 'cron-syntax', 'daylight-saving', 'interval', 'stored/one-off'];
+
 /**
  * `tests` and `inputs` are the beginnings of paths. A test belongs to the first group that matches it. The inputs are the
  * code that the tests guard. test/check-inputs.test.ts checks them against the planted bugs.
@@ -29,8 +31,12 @@ export const GROUPS = {
     tests: ['test/deploy/'],
     inputs: ['deploy/', '.github/', ...src('cli/serve etcd/config etcd/metrics node/observed')],
   },
+  playground: {
+    tests: ['test/playground/'],
+    inputs: ['ui/', ...src('raft')],
+  },
   browsers: {
-    tests: ['test/playground/', 'test/console/'],
+    tests: ['test/console/'],
     inputs: ['ui/', ...src('raft console health etcd/console'), 'src/frameworks/console'],
   },
   programs: {
@@ -71,9 +77,19 @@ export const GROUPS = {
       ...src('kv etcd/startup etcd/corruption etcd/member node/backups node/thread'),
     ],
   },
-  server: {
-    tests: ['test/etcd/', 'test/access/', 'test/cli/', 'test/client/'],
+  clients: {
+    tests: ['test/cli/', 'test/client/'],
     inputs: [...REPLICA, ...SERVER],
+  },
+  server: {
+    tests: ['test/etcd/', 'test/access/'],
+    // Of the coordination module, the server uses only the calendar, for its backups.
+    inputs: [
+      ...REPLICA,
+      ...SERVER.filter(path => path !== 'src/coordination/'),
+      'src/coordination/system-calendar',
+      ...CALENDAR.map(name => `src/coordination/schedules/${name}`),
+    ],
   },
   'other-nodes': {
     tests: ['test/sqlite-on-other-nodes.'],

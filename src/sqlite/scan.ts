@@ -1,58 +1,105 @@
 // Hashes the rows of a database in slices, in the order of the tables' names and keys. Values are hashed with their types.
-// Text is read as hex, because releases of Node decode NUL and invalid UTF-8 differently.
+// Text is read as hex, because releases of Node decode NUL and invalid UTF-8 differently. The query passes each row to a
+// function, which costs less than half of what returning the row would.
 
 import { costOf, mixValue, type Slice } from '../node/consistency/state-scanner.ts';
 import { quoted, RECORDS_TABLE } from './allowed-sql.ts';
 import type { SqlValue } from './database.ts';
 import type { NativeDatabase } from './native.ts';
 
-/** The size of a slice, and the cost of a row and a table besides their values, in the units of costOf(). */
-const SLICE_COST = 7000;
-const ROW_COST = 2;
-const TABLE_COST = 500;
+/** The size of a slice, and the cost of a row and a table besides their values, in units of the work for one number. */
+const SLICE_COST = 12_000;
+const ROW_COST = 1;
+const TABLE_COST = 800;
+
+/** The SQL function that hashes its arguments. It returns whether the slice is full. */
+const HASH = `${RECORDS_TABLE}_hash`;
+const ARGUMENTS_MAX = 100;
 
 /** The index of a virtual table depends on when a node commits, so only the content of full-text tables is compared. */
 const TABLES_FROM = `SELECT name, wr FROM pragma_table_list WHERE schema = 'main' AND name >= ? AND name <> '${RECORDS_TABLE}'
   AND (name NOT GLOB 'sqlite_*' OR name = 'sqlite_sequence')
   AND (type = 'table' OR (type = 'shadow' AND name GLOB '*_content')) ORDER BY name`;
-const COLUMNS = 'SELECT name, hidden FROM pragma_table_xinfo(?) ORDER BY cid';
+const COLUMNS = 'SELECT name, hidden, pk FROM pragma_table_xinfo(?) ORDER BY cid';
 const COMPUTED_ON_READ = 2;
 const PRIMARY_KEY = `SELECT c.name, c.coll, c."desc" FROM pragma_index_list(?) i, pragma_index_xinfo(i.name) c
   WHERE i.origin = 'pk' AND c.key ORDER BY c.seqno`;
 
 /** A stored format: a table, and the key of its last row that was hashed. The key is empty before the first row. */
 type Cursor = readonly [table: string, after: readonly SqlValue[]];
+type Column = { readonly name: string; readonly hidden: number; readonly pk: number };
+type Query = readonly [sql: string, values: SqlValue[]];
 type KeyColumn = { readonly name: string; readonly coll: string; readonly desc: number };
+
+/** The hash of the present table, and the rest of the slice. */
+type Progress = { hash: number; left: number };
+
+const progressByConnection = new WeakMap<NativeDatabase, Progress>();
 
 export function scanRows(db: NativeDatabase, cursor: unknown, share = 1): Slice {
   const [first, after] = (cursor ?? ['', []]) as Cursor;
   const parts: [string, number][] = [];
-  let left = share * SLICE_COST;
+  const progress = progressByConnection.get(db) ?? defineHash(db);
+  progress.left = share * SLICE_COST;
   for (const { name, wr } of db.prepare(TABLES_FROM).all(first) as { name: string; wr: number }[]) {
-    if (left <= 0) return { parts, next: [name, []] satisfies Cursor };
-    left -= share * TABLE_COST;
-    const all = db.prepare(COLUMNS).all(name) as { name: string; hidden: number }[];
-    const columns = all.filter(({ hidden }) => hidden !== COMPUTED_ON_READ).map(one => one.name);
-    const key = wr ? (db.prepare(PRIMARY_KEY).all(name) as KeyColumn[]) : rowIdBeside(all);
-    const part: [string, number] = [`the table ${name}`, columns.reduce(mixValue, 0)];
-    parts.push(part);
+    if (progress.left <= 0) return { parts, next: [name, []] satisfies Cursor };
+    progress.left -= share * TABLE_COST;
+    const { key, columns } = layoutOf(db, name, wr === 1);
+    progress.hash = [...key.map(one => one.name), ...columns].reduce(mixValue, 0);
     // A migration may have changed the key since the last slice.
     const from = name === first && after.length === key.length ? after : [];
-    for (const [sql, values] of queriesAfter(name, key, columns, from)) {
-      const statement = db.prepare(sql);
-      statement.setReadBigInts(true);
-      statement.setReturnArrays(true);
-      for (const row of statement.iterate(...values) as Iterable<unknown> as Iterable<SqlValue[]>) {
-        for (const value of row) {
-          part[1] = mixValue(part[1], value);
-          left -= costOf(value);
-        }
-        left -= ROW_COST;
-        if (left <= 0) return { parts, next: [name, row.slice(0, key.length)] satisfies Cursor };
-      }
-    }
+    const last = hashUntilFull(db, queriesAfter(name, key, columns, from));
+    parts.push([`the table ${name}`, progress.hash]);
+    if (last !== null) return { parts, next: [name, last] satisfies Cursor };
   }
   return { parts: parts.length > 0 ? parts : [['the list of tables', 0]], next: null };
+}
+
+function defineHash(db: NativeDatabase): Progress {
+  const progress = { hash: 0, left: 0 };
+  db.function(HASH, { varargs: true, useBigIntArguments: true }, (...values) => {
+    let { hash, left } = progress;
+    for (const value of values) {
+      hash = mixValue(hash, value);
+      left -= typeof value === 'string' || value instanceof Uint8Array ? 2 * costOf(value) : 1;
+    }
+    progress.hash = hash;
+    progress.left = left - ROW_COST;
+    return progress.left <= 0 ? 1 : 0;
+  });
+  progressByConnection.set(db, progress);
+  return progress;
+}
+
+/** Returns the key of the row that has filled the slice; null if the table ends before. */
+function hashUntilFull(db: NativeDatabase, queries: readonly Query[]): SqlValue[] | null {
+  for (const [sql, values] of queries) {
+    const statement = db.prepare(sql);
+    statement.setReadBigInts(true);
+    statement.setReturnArrays(true);
+    const key = statement.get(...values) as SqlValue[] | undefined;
+    if (key !== undefined) return key;
+  }
+  return null;
+}
+
+/** The key by which the rows are stored, and the other stored columns. */
+function layoutOf(
+  db: NativeDatabase,
+  table: string,
+  isWithoutRowId: boolean,
+): { key: KeyColumn[]; columns: string[] } {
+  const all = db.prepare(COLUMNS).all(table) as Column[];
+  const indexed = db.prepare(PRIMARY_KEY).all(table) as KeyColumn[];
+  // A primary key without an index is another name of the row id.
+  const isKeyStoredOnce = isWithoutRowId || indexed.length === 0;
+  const others = all.filter(
+    ({ hidden, pk }) => hidden !== COMPUTED_ON_READ && !(pk && isKeyStoredOnce),
+  );
+  return {
+    key: isWithoutRowId ? indexed : rowIdBeside(all),
+    columns: others.map(({ name }) => name),
+  };
 }
 
 /** A column may have taken one of the row id's names. */
@@ -67,16 +114,19 @@ function queriesAfter(
   key: readonly KeyColumn[],
   columns: readonly string[],
   after: readonly SqlValue[],
-): [sql: string, values: SqlValue[]][] {
+): Query[] {
   const selected = [...key.map(({ name }) => name), ...columns]
     .map(quoted)
-    .map(name => `iif(typeof(${name}) = 'text', hex(${name}), ${name})`);
+    .map((name, i) => `${textAsHex(name)} AS c${i}`);
+  const names = selected.map((_, i) => `c${i}`);
   const terms = key.map(({ name, coll }) => `${quoted(name)} COLLATE ${quoted(coll)}`);
   const order = terms.map((term, i) => (key[i]!.desc ? `${term} DESC` : term));
-  const query = (where: string, from: number) =>
-    `SELECT ${selected} FROM main.${quoted(table)} WHERE ${where} ORDER BY ${order.slice(from)}`;
+  // The inner LIMIT keeps SQLite from moving the function into the subquery, where it might see the rows in another order.
+  const query = (where: string, from: number) => `SELECT ${names.slice(0, key.length)}
+    FROM (SELECT ${selected} FROM main.${quoted(table)} WHERE ${where} ORDER BY ${order.slice(from)} LIMIT -1)
+    WHERE ${hashCallOf(names)} LIMIT 1`;
   if (after.length === 0) return [[query('1', 0), []]];
-  const ranges = key.map(({ desc }, last): [string, SqlValue[]] => {
+  const ranges = key.map(({ desc }, last): Query => {
     const values = after.slice(0, last + 1);
     const beyond = desc ? '<' : '>';
     const conditions = values.map(
@@ -86,4 +136,15 @@ function queriesAfter(
     return [query(conditions.join(' AND '), last), values];
   });
   return ranges.reverse();
+}
+
+/** Numbers sort before all text, and that comparison is faster than typeof(). */
+function textAsHex(column: string): string {
+  return `CASE WHEN +${column} < '' THEN ${column} WHEN typeof(${column}) = 'text' THEN hex(${column}) ELSE ${column} END`;
+}
+
+/** SQLite limits the number of arguments, so the calls for a wide row are nested. */
+function hashCallOf(names: readonly string[]): string {
+  const [earlier, last] = [names.slice(0, -ARGUMENTS_MAX), names.slice(-ARGUMENTS_MAX)];
+  return `${HASH}(${earlier.length > 0 ? [hashCallOf(earlier), ...last] : last})`;
 }

@@ -16,6 +16,8 @@ describe.skipIf(!HAS_SQLITE)('a pass', () => {
   test.each([
     '(a, b, v)',
     '(a, b, v, rowid, "x""y" AS (v + 1))',
+    '(id INTEGER PRIMARY KEY, a, b, v, UNIQUE (v, b, a))',
+    '(a, b, v, PRIMARY KEY (b, a))',
     '(a, b, v, PRIMARY KEY (a, b)) WITHOUT ROWID',
     '(a COLLATE NOCASE, b INTEGER, v, PRIMARY KEY (a COLLATE BINARY DESC, b)) WITHOUT ROWID',
   ])('over %s reads each row once', definition => {
@@ -31,6 +33,17 @@ describe.skipIf(!HAS_SQLITE)('a pass', () => {
     }
   });
 
+  test('covers each column of the widest table', () => {
+    const db = new (sqlite().DatabaseSync)(':memory:');
+    const columns = Array.from({ length: 1999 }, (_, i) => `c${i}`);
+    db.exec(`CREATE TABLE t (${columns}); INSERT INTO t DEFAULT VALUES`);
+    for (const column of ['c0', 'c99', 'c100', 'c1998']) {
+      const before = pass(db, 1);
+      db.exec(`UPDATE t SET ${column} = 1`);
+      expect(pass(db, 1)).not.toEqual(before);
+    }
+  });
+
   test('has the same hashes in every release of Kontiki and Node', () => {
     const db = new (sqlite().DatabaseSync)(':memory:');
     db.exec(`CREATE TABLE t (id INTEGER PRIMARY KEY AUTOINCREMENT, v); CREATE VIEW broken AS SELECT * FROM gone;
@@ -38,7 +51,7 @@ describe.skipIf(!HAS_SQLITE)('a pass', () => {
       CREATE VIRTUAL TABLE search USING fts5(text); INSERT INTO search VALUES ('a b');
       CREATE TABLE u AS WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 5000) SELECT i FROM n; ANALYZE`);
     expect(JSON.stringify(pass(db, 1))).toMatchInlineSnapshot(
-      `"[[["the table search_content",1105147322],["the table sqlite_sequence",-879129163],["the table t",-894346721],["the table u",-50666840]],[["the table u",629744837]],[["the table u",981770980]],[["the table u",175072800]]]"`,
+      `"[[["the table search_content",-1182199456],["the table sqlite_sequence",-1326607089],["the table t",62581830],["the table u",365627723]],[["the table u",-771518162]]]"`,
     );
   });
 });

@@ -16,6 +16,7 @@ import { authRoutes } from './access/auth.ts';
 import { roleRoutes } from './access/role.ts';
 import { userRoutes } from './access/user.ts';
 import { backupRoutes } from './backup/commands.ts';
+import { repairCommand } from './console/admin.ts';
 import { locksCommand } from './console/locks.ts';
 import { scheduleRoutes } from './console/schedules.ts';
 import type { DemoFlags } from './demo/demo.ts';
@@ -191,6 +192,7 @@ const root = buildRouteMap({
     snapshot: snapshotRoutes,
     backup: backupRoutes,
     recover: recoverCommand,
+    repair: repairCommand,
     sim: simCommand,
     playground: playgroundCommand,
   },

@@ -51,11 +51,30 @@ export interface Actions {
   delete: { args: { map?: string; key: Base64; tag: string }; answer: object };
 }
 
+/**
+ * The operator's commands for a service. They are sent like actions, but need the permission `admin` instead of
+ * `actions`. A member is given by its name or its id.
+ */
+export interface AdminCalls {
+  'member-remove': { args: { member: string; force?: boolean }; answer: MemberName };
+  /** `keep` has the names of the members that stay, with commas between. */
+  'scale-down': { args: { keep: string }; answer: { removed: readonly string[] } };
+  backup: { args: object; answer: { cluster: string; index: number; createdAt: number } };
+  repair: { args: { keep: string }; answer: MemberName };
+}
+
+export interface MemberName {
+  readonly id: string;
+  readonly name: string;
+}
+
 export const ERROR_STATUS = {
   BAD_REQUEST: 400,
   SIGN_IN_REQUIRED: 401,
   FORBIDDEN: 403,
   READ_ONLY: 403,
+  /** The call needs the permission `admin`. */
+  NOT_ADMIN: 403,
   NOT_FOUND: 404,
   CONFLICT: 409,
   TOO_LARGE: 413,

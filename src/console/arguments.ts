@@ -1,6 +1,6 @@
 // Checks the types and sizes of the arguments of the console's calls.
 
-import type { Actions, Reads } from './api.ts';
+import type { Actions, AdminCalls, Reads } from './api.ts';
 import { ApiError } from './source.ts';
 
 /** A key travels in the query string, and Node accepts 16 KiB of headers. */
@@ -57,6 +57,10 @@ const BOOLEAN: ArgumentType = {
   expected: 'true or false',
   parse: value => (value === 'true' || value === 'false' ? value === 'true' : undefined),
 };
+const JSON_BOOLEAN: ArgumentType = {
+  expected: 'true or false',
+  parse: value => (typeof value === 'boolean' ? value : undefined),
+};
 const TEXT_OR_NULL: ArgumentType = {
   expected: 'a string or null',
   parse: (value, name) => (value === null ? null : TEXT.parse(value, name)),
@@ -92,6 +96,13 @@ export const ACTION_PARAMETERS: ParameterTable<Actions> = {
   cancel: { name: TEXT, key: optional(TEXT) },
   put: { map, key: KEY, value: base64(VALUE_BYTES_MAX), tag: TEXT_OR_NULL },
   delete: { map, key: KEY, tag: TEXT },
+};
+
+export const ADMIN_PARAMETERS: ParameterTable<AdminCalls> = {
+  'member-remove': { member: TEXT, force: optional(JSON_BOOLEAN) },
+  'scale-down': { keep: TEXT },
+  backup: {},
+  repair: { keep: TEXT },
 };
 
 /** Ignores unknown arguments, which a newer page or command line may send. */

@@ -3,6 +3,7 @@
 import { type ApiFailure, ERROR_STATUS } from './api.ts';
 import {
   ACTION_PARAMETERS,
+  ADMIN_PARAMETERS,
   checkArguments,
   type Parameters,
   READ_PARAMETERS,
@@ -86,14 +87,16 @@ async function serveCall(
   refuseCrossSite(request);
   const source = await request.source();
   const read = entryOf<Parameters>(READ_PARAMETERS, name);
-  const parameters = read ?? entryOf<Parameters>(ACTION_PARAMETERS, name);
-  const calls: Record<string, unknown> = read ? source.reads : source.actions;
+  const admin = entryOf<Parameters>(ADMIN_PARAMETERS, name);
+  const parameters = read ?? admin ?? entryOf<Parameters>(ACTION_PARAMETERS, name);
+  const changes = admin ? ((await source.admin?.()) ?? {}) : source.actions;
+  const calls: Record<string, unknown> = read ? source.reads : changes;
   const call = parameters && calls[name];
   if (parameters === undefined || typeof call !== 'function')
     throw new ApiError('NOT_FOUND', 'This console has no such call.');
   if (read ? !isRead(request) : request.method !== 'POST')
     return wrongMethod(read ? 'GET, HEAD' : 'POST');
-  if (!read && !source.canAct && name !== 'sign-in')
+  if (!read && !admin && !source.canAct && name !== 'sign-in')
     throw new ApiError('READ_ONLY', 'This console is read-only.');
   const given = read ? Object.fromEntries(new URLSearchParams(query)) : await jsonBody(request);
   return jsonResponse(200, await call.call(calls, checkArguments(parameters, given)));

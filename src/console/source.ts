@@ -1,6 +1,6 @@
 // The interface between the console's HTTP handler and the server or node that it shows.
 
-import type { Actions, ApiErrorCode, Reads } from './api.ts';
+import type { Actions, AdminCalls, ApiErrorCode, Reads } from './api.ts';
 
 /** An error that is sent to the caller. Any other error is logged, and answered with INTERNAL. */
 export class ApiError extends Error {
@@ -25,6 +25,8 @@ export interface ConsoleSource {
   readonly actions: Calls<Actions>;
   /** If false, the handler refuses every action but `sign-in`. */
   readonly canAct: boolean;
+  /** Missing on a server. Called only for one of these calls, and throws NOT_ADMIN to refuse the caller. */
+  admin?(): Promise<Calls<AdminCalls>>;
 }
 
 /** A request of any HTTP server. */

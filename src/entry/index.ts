@@ -82,7 +82,7 @@ export type {
   RunStartEvent,
   ScheduleMetrics,
 } from '../node/observed/schedule-meter.ts';
-export { type RecoverOptions, recoverCluster } from '../node/recover-cluster.ts';
+export type { RecoverOptions } from '../node/recover-cluster.ts';
 export { Readiness, type ReadinessOptions, readiness } from '../node/system-readiness.ts';
 export type { LogIndex, NodeId, Term } from '../raft/types.ts';
 export type { DriverReport } from '../replica/driver/driver-types.ts';
@@ -129,3 +129,4 @@ export { MemoryNetwork } from '../transport/memory.ts';
 export { createNode, type InstanceNodeOptions, type NodeOptions } from './create-node.ts';
 export { joinCluster } from './join/join-cluster.ts';
 export type { JoinOptions } from './join/options.ts';
+export { type JoinRecoverOptions, recoverCluster } from './recover-cluster.ts';

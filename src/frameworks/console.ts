@@ -20,6 +20,11 @@ export interface ConsoleOptions<Request = HttpRequest> {
   authorize(request: Request): boolean | Promise<boolean>;
   /** Allows running, pausing and cancelling jobs, and editing maps: for all, or where a function returns `true`. Default false. */
   readonly actions?: boolean | ((request: Request) => boolean | Promise<boolean>);
+  /**
+   * Allows the operator's commands of `kontiki`: removing members, making a backup, repairing replicas and reading SQL. For
+   * all, or where a function returns `true`. Independent of `actions`. Each use is logged. Default false.
+   */
+  readonly admin?: boolean | ((request: Request) => boolean | Promise<boolean>);
 }
 
 /** Answers every request that it gets. Never rejects. */
@@ -37,7 +42,7 @@ export function createConsole<M extends AnyStateMachine, Request extends HttpReq
   options: ConsoleOptions<Request>,
 ): ConsoleHandler<Request> {
   checkArguments(node, options);
-  const { actions = false } = options;
+  const { actions = false, admin = false } = options;
   const source = sources.get(node) ?? new NodeSource(node as KontikiNode<AnyStateMachine>);
   sources.set(node, source);
   const logError = (error: unknown) =>
@@ -47,9 +52,13 @@ export function createConsole<M extends AnyStateMachine, Request extends HttpReq
   async function sourceFor(request: Request) {
     if ((await options.authorize(request)) !== true)
       throw new ApiError('FORBIDDEN', 'You are not allowed to use this console.');
-    return source.calls(
-      (typeof actions === 'function' ? await actions(request) : actions) === true,
-    );
+    const calls = source.calls(await allows(actions, request));
+    return { ...calls, admin: () => adminFor(request) };
+  }
+
+  async function adminFor(request: Request) {
+    if (await allows(admin, request)) return source.admin;
+    throw new ApiError('NOT_ADMIN', "You are not allowed to use the operator's commands.");
   }
 
   return async (request, response) => {
@@ -59,6 +68,13 @@ export function createConsole<M extends AnyStateMachine, Request extends HttpReq
       logError(error);
     }
   };
+}
+
+async function allows<Request>(
+  permission: NonNullable<ConsoleOptions<Request>['actions']>,
+  request: Request,
+): Promise<boolean> {
+  return (typeof permission === 'function' ? await permission(request) : permission) === true;
 }
 
 function checkArguments(
@@ -73,7 +89,9 @@ function checkArguments(
       options?.authorize,
       'a function that returns true for the requests that may see the console',
     );
-  checkNames(options, ['authorize', 'actions']);
-  if (!['undefined', 'boolean', 'function'].includes(typeof options.actions))
-    throw wrongValue('actions', options.actions, 'true, false or a function');
+  checkNames(options, ['authorize', 'actions', 'admin']);
+  for (const name of ['actions', 'admin'] as const) {
+    if (!['undefined', 'boolean', 'function'].includes(typeof options[name]))
+      throw wrongValue(name, options[name], 'true, false or a function');
+  }
 }

@@ -45,7 +45,7 @@ export async function openServiceNode<M extends AnyStateMachine>(
     throw wrongValue('options', options, 'those of joinCluster() or createNode()');
   const { readiness: wait = {}, ...given } = options;
   // Checked first, so that a wrong value leaves no node running.
-  const waitMs = waitMsOf(wait);
+  waitMsOf(wait);
   const { node, drainMs } = await openNode(
     { ...(logger && { logger }), ...given },
     closeApplication,
@@ -53,7 +53,7 @@ export async function openServiceNode<M extends AnyStateMachine>(
   const warn = (text: string): void => logTo(given.logger ?? logger ?? console)('warn', text);
   return {
     node,
-    readiness: readiness(node, { waitMs }),
+    readiness: readiness(node, wait),
     drainMs: options.drainMs ?? drainMs,
     warn,
   };

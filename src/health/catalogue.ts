@@ -140,7 +140,7 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     advice: {
       server: serverText('MEMBER_UNREACHABLE'),
       library:
-        'Start the node, or repair its network. A lost instance is replaced automatically. If a node with a fixed id is lost for good, call node.members.remove().',
+        'Start the node, or repair its network. A lost instance is replaced automatically. If a node with a fixed id is lost for good, call node.members.remove(). With joinCluster(), start it with an empty volume instead.',
     },
     command: connectToPeer,
   },
@@ -386,7 +386,7 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     meaning:
       "The node's state or results differ from those of other nodes, so answers may be wrong.",
     advice:
-      'Run the same deterministic program on all nodes. Then call node.repair({ keep: ID }) with a node whose state is right. With joinCluster(), restart the other replicas instead.',
+      'Run the same deterministic program on all nodes. Then run `kontiki repair --keep NAME`, or call node.repair({ keep: ID }), with a node whose state is right. Without disks, restart the other replicas instead.',
   },
   MACHINE_STALLED: {
     only: 'library',
@@ -432,12 +432,19 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
       'Deploy the same program on every member, and start or remove those that are down. If a migration has failed, it has changed nothing: correct it or the data, and restart the nodes one by one.',
   },
   SIZE_MISMATCH: {
-    only: 'server',
     severity: 'warning',
-    meaning:
-      'The members differ from --initial-cluster. That is normal during a rollout; otherwise a member is down, or kubectl scale was used.',
-    advice: serverText('SIZE_MISMATCH'),
-    command: { server: plain('kontiki member list'), library: none },
+    meaning: {
+      server:
+        'The members differ from --initial-cluster. That is normal during a rollout; otherwise a member is down, or kubectl scale was used.',
+      library:
+        'The members differ from KONTIKI_PEERS. That is normal during a rollout; otherwise a member is down, or kubectl scale was used.',
+    },
+    advice: {
+      server: serverText('SIZE_MISMATCH'),
+      library:
+        'Start the declared members. To resize the cluster, run `kontiki member scale-down --keep NAME,...` and give every member the new list.',
+    },
+    command: plain('kontiki member list'),
   },
   JOB_FAILING: {
     only: 'library',

@@ -59,7 +59,7 @@ export function checkNodeOptions(options: object, known: readonly string[]): voi
 
 export function needsDiskError(): KontikiError {
   return invalid(
-    'this state machine keeps its state on disk, so it needs createNode() with a fixed id, peers and storage: fileStorage(dir). Without disks, use objectMachine().',
+    'this state machine keeps its state on disk, so it needs joinCluster() with a `dataDir`, or it needs createNode() with a fixed id, peers and storage: fileStorage(dir). Without disks, use objectMachine().',
   );
 }
 

@@ -356,6 +356,11 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
     this.#runtime.schedules.onReplaced = onReplaced;
   }
 
+  /** @internal Whether the members follow the list of peers, as with joinCluster({ dataDir }). */
+  get followsPeers(): boolean {
+    return this.#runtime.replica.membership.declared !== undefined;
+  }
+
   /** @internal True from the call of close() on, and after a failure. */
   get isClosing(): boolean {
     return this.#runtime.isClosing;

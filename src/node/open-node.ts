@@ -1,7 +1,7 @@
 // Opens a node's storage and transport, recovers, and starts the node. The caller supplies the clock and the random
 // source, so that the simulator starts its nodes exactly as createNode() does.
 
-import { LIBRARY_WORDING } from '../base/advice/wording.ts';
+import { LIBRARY_WORDING, type Wording } from '../base/advice/wording.ts';
 import { checkNumber, invalid, wrongValue } from '../base/check-options.ts';
 import { type Clock, type Random, randomId } from '../base/clock.ts';
 import { KontikiError } from '../base/errors.ts';
@@ -133,6 +133,13 @@ export const OPEN_OPTIONS = Object.keys({
   logger: true,
 } satisfies Record<keyof OpenOptions<AnyStateMachine>, true>);
 
+/** @internal The settings of a node that joinCluster() has opened with a `dataDir`. */
+export interface NamedMembers {
+  /** Turns automatic membership on (docs/adr/0033): the addresses of all members. */
+  readonly declares: readonly string[] | undefined;
+  readonly words: Wording;
+}
+
 /** The process-level dependencies of a node, which tests and the simulator replace. */
 export interface Surroundings {
   readonly clock: Clock;
@@ -158,6 +165,8 @@ export interface Surroundings {
   readonly warn?: (text: string) => void;
   /** Lets the simulator see that an instance has detected a second cluster of its service. */
   readonly onSplitBrain?: () => void;
+  /** @internal */
+  readonly named?: NamedMembers | undefined;
   /** Ends the wait for an automatic repair. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -235,6 +244,7 @@ export async function openReplica(
     signal,
     hostName,
     processFacts,
+    named: { declares, words } = { declares: undefined, words: LIBRARY_WORDING },
   }: Omit<Surroundings, 'createCalendar'>,
   log: Log,
   birth?: number,
@@ -247,14 +257,15 @@ export async function openReplica(
   if (!isCluster) throw wrongValue('clusterId', clusterId, 'a positive integer');
   const usual = driverSettings(options, { id, voters: [], random });
   const settings = options.openMachine === undefined ? usual : durableSettings(usual, options);
-  const driver = { ...settings, replies: REPLIES, ...(createCore && { createCore }) };
+  const driver = { ...settings, words, replies: REPLIES, ...(createCore && { createCore }) };
   const address = peers.find(peer => peer.id === id)!.address;
   const { trailingEntries } = driver.raft;
   const identity = { clusterId, nodeId: id, birth: birth ?? randomId(random) };
   const store = await startMember({
-    ...repairAccess(options, peers, log),
-    ...{ clock, random, signal, log: logOrWarn(options, log, warn) },
+    ...repairAccess(options, peers, log, declares),
+    ...{ clock, random, signal, words, log: logOrWarn(options, log, warn) },
     autoRepair: options.autoRepair === true,
+    autoMembers: declares !== undefined,
     openStore: () =>
       openOwnOrUnused(options.storage, identity, { trailingEntries, log, lockWaitMs }),
     configuredIds: () => identity,
@@ -266,9 +277,16 @@ export async function openReplica(
   });
   return closingOnError(store, () => {
     const unlogged = options.logger?.warn === undefined && warn !== undefined && { warn };
-    const transport = options.transport.create({ ...store.identity, address, log, ...unlogged });
+    const names = declares !== undefined && { nameOf: words.nameOf };
+    const transport = options.transport.create({
+      ...store.identity,
+      address,
+      log,
+      ...unlogged,
+      ...names,
+    });
     const upgrades = { finishesUpgrades: true, holdsUpgrade: options.finishUpgrade === false };
-    const place = { peers, address, join, returns, words: LIBRARY_WORDING, ...upgrades };
+    const place = { peers, address, join, returns, declares, words, ...upgrades };
     const {
       backupLocation,
       restores = false,
@@ -307,6 +325,7 @@ function repairAccess(
   { id, clusterId = 1, storage, transport: kind, autoRepair }: ReplicaOptions,
   peers: readonly PeerAddress[],
   log: Log,
+  declares: NamedMembers['declares'],
 ): Pick<RepairParts, 'openDamaged' | 'connect'> {
   if (autoRepair === true && storage.openDamaged === undefined)
     throw invalid('autoRepair needs fileStorage() or memoryStorage().');
@@ -322,7 +341,7 @@ function repairAccess(
       const transport = kind.create({ ...identity, address, log });
       if (typeof transport.guard !== 'function')
         throw invalid('autoRepair needs a transport with guard() and ask().');
-      return { identity, transport, address, peers };
+      return { identity, transport, address, peers, declares };
     },
   };
 }

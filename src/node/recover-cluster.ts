@@ -1,4 +1,4 @@
-// recoverCluster(): the library's disaster recovery from a single member after quorum is lost.
+// The library's disaster recovery from a single member after quorum is lost.
 
 import { LIBRARY_WORDING } from '../base/advice/wording.ts';
 import { invalid } from '../base/check-options.ts';
@@ -47,20 +47,11 @@ export interface RecoverOptions
   readonly machine?: AnyStateMachine;
 }
 
-/**
- * Turns one member's data into a new single-node cluster if `accept` agrees, and resolves to whether it did. Refuses
- * while a majority answers with data, or while a process that may hold data runs at another member's address.
- * Afterwards, start the node as usual. Former members rejoin when they start with empty directories, and are rejected
- * if they start with their old data. Fencing tokens move ahead of those of lost writes, and held locks expire.
- *
- * If the member's files are damaged, `loss.salvage` says so. The recovery then continues from a snapshot and the intact
- * part of the log, and keeps the old files. Lost entries may have added members, so list all members in `peers`, and
- * make sure that none runs. Compare with the newest backup before you accept. If the backup store is your own, copy
- * the backups away, unless it keeps those of each cluster as backupDirectory() does.
- */
-export async function recoverCluster(
+/** See recoverCluster() in entry/. */
+export async function recoverNode(
   options: RecoverOptions,
   accept: AcceptLoss,
+  nameOf = LIBRARY_WORDING.nameOf,
 ): Promise<boolean> {
   const { id, peers, transport, logger, acceptSecondCluster = false } = options;
   const settings = new Map(peerList(peers, id).map(peer => [peer.id, peer.address]));
@@ -70,7 +61,7 @@ export async function recoverCluster(
   const backups = backupLocation && (await readBriefly(systemClock, backupLocation.list));
   const data = await openData(options, request).catch(error => Promise.reject(startError(error)));
   const links = transport.create({ ...data.store.identity, address: settings.get(id)!, log });
-  const words = { nameOf: LIBRARY_WORDING.nameOf, force: '`acceptSecondCluster: true`' };
+  const words = { nameOf, force: '`acceptSecondCluster: true`' };
   const choices = { acceptSecondCluster, random: Math.random, entriesAfter: raiseTokens };
   return forceNewCluster(
     { ...data, transport: links, settings, backups, ...choices, ...words },

@@ -16,7 +16,13 @@ import type { Driver } from '../replica/driver/driver.ts';
 import { startError } from '../replica/driver/errors.ts';
 import { handOver } from '../replica/hand-over.ts';
 import type { NodeDriver, NodeReplica, ReplicaEvents } from '../replica/replica.ts';
-import { type Backup, type BackupCallOptions, dueTimes } from './backups/options.ts';
+import {
+  type Backup,
+  type BackupCallOptions,
+  type BackupSettings,
+  dueTimes,
+} from './backups/options.ts';
+import { saveExtraBackup } from './backups/save.ts';
 import { takeBackup } from './backups/take-backup.ts';
 import { LAST_BACKUP, TimedBackups } from './backups/timed-backups.ts';
 import { ChangeFeed } from './calls/change-feed.ts';
@@ -37,13 +43,14 @@ import {
 import type { NewerState } from './machine/state-version.ts';
 import { TypedMachine } from './machine/typed-machine.ts';
 import { ForgottenKeys } from './observed/forgotten-keys.ts';
-import { type HealthWithVerdict, healthOf, withVerdict } from './observed/health.ts';
+import { type HealthWithVerdict, healthOf, RolloutGate, withVerdict } from './observed/health.ts';
 import type { Inspector } from './observed/inspector.ts';
 import { LeaderListeners } from './observed/leader-listeners.ts';
 import { Meter } from './observed/meter.ts';
 import { NodeMonitor } from './observed/node-monitor.ts';
 import { ScheduleMeter } from './observed/schedule-meter.ts';
 import type { NodeParts } from './parts.ts';
+import { scaleDown } from './scale-down.ts';
 
 /** Keeps locks and schedules from advancing the replicated clock when the replica does that itself. */
 const FOLLOWER = { isLeader: false, term: 0, propose() {} };
@@ -57,6 +64,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
   readonly ready: Promise<void> | null;
   readonly #migrator: Migrator | null;
   readonly #monitor: NodeMonitor;
+  readonly #rollout = new RolloutGate();
   readonly clock: Clock;
   readonly replica: NodeReplica;
   readonly #advancesClock: boolean;
@@ -178,7 +186,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
       jobProblems: () => this.schedules.problems.all(),
       serviceStatus: () => this.#serviceStatus(),
     });
-    this.inspector = this.#createInspector(log);
+    this.inspector = this.#createInspector(log, parts.backups);
     this.#staggeredSnapshots = new StaggeredSnapshots(this.#staggerHost(parts.electionMs));
     this.machine.isReadyForSnapshot = () => this.#staggeredSnapshots.maySnapshotNow();
   }
@@ -232,7 +240,8 @@ export class NodeRuntime<M extends AnyStateMachine> {
       instances,
       this.consistency.faults?.refusal,
     );
-    return withVerdict(own, () => this.#monitor.cluster.report('none'));
+    const gated = this.#rollout.apply(own, this.replica.membership);
+    return withVerdict(gated, () => this.#monitor.cluster.report('none'));
   }
 
   #serviceStatus(): ServiceStatus {
@@ -320,12 +329,13 @@ export class NodeRuntime<M extends AnyStateMachine> {
     return new Migrator(machine, schema, host);
   }
 
-  #createInspector(log: Inspector['log']): Inspector {
+  #createInspector(log: Inspector['log'], backups: BackupSettings | undefined): Inspector {
     const reader = this.replica.guest ?? this.driver;
     return {
       clock: this.clock,
       log,
       logError: this.#logError,
+      warn: this.warn,
       maps: this.machine.maps,
       appliedIndex: () => this.machine.applied.index,
       statuses: () => this.replica.statuses.all(),
@@ -334,6 +344,9 @@ export class NodeRuntime<M extends AnyStateMachine> {
       locks: () => listLocks(this.machine.locks),
       schedules: () => this.schedules.search,
       scheduleCount: () => this.machine.schedules.size,
+      saveBackup: signal => saveExtraBackup(() => this.backup(), backups, this.clock, signal),
+      scaleDown: keep =>
+        this.access.readOn(reader, () => {}, {}).then(() => scaleDown(this.replica, keep)),
     };
   }
 

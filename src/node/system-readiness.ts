@@ -9,13 +9,16 @@ import type { Health } from './observed/health.ts';
 export interface ReadinessOptions {
   /**
    * How long the service stays unready if the node cannot join a cluster. Default 40,000, which is longer than
-   * Kubernetes DNS caches an answer. With Infinity, only a join makes it ready.
+   * Kubernetes DNS caches an answer. With Infinity, only a join makes it ready. That is the default with the `dataDir` of
+   * joinCluster(), because a rolling update must wait until each node votes again.
    */
   readonly waitMs?: number;
 }
 
 interface WatchedNode {
   readonly closed: Promise<void>;
+  /** @internal */
+  readonly followsPeers?: boolean;
   health(): Health;
 }
 
@@ -26,12 +29,12 @@ const POLL_MS = 100;
 export function readiness(node: WatchedNode, options: ReadinessOptions = {}): Readiness {
   if (typeof node?.health !== 'function')
     throw wrongValue('node', node, 'the result of `await createNode()`');
-  return new Readiness(node, waitMsOf(options), systemClock);
+  return new Readiness(node, waitMsOf(options, node.followsPeers), systemClock);
 }
 
-export function waitMsOf(options: ReadinessOptions): number {
+export function waitMsOf(options: ReadinessOptions, followsPeers = false): number {
   checkNames(options, ['waitMs']);
-  const { waitMs = WAIT_MS } = options;
+  const { waitMs = followsPeers ? Number.POSITIVE_INFINITY : WAIT_MS } = options;
   checkNumber('waitMs', waitMs, typeof waitMs === 'number' && waitMs >= 0, '0 or more');
   return waitMs;
 }

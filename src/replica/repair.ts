@@ -17,7 +17,7 @@ import {
   type PlainAdvice,
 } from '../base/advice/advice.ts';
 import { NOT_REPAIRED_ADVICE, OTHER_CLUSTER_ADVICE } from '../base/advice/stored-data.ts';
-import type { Wording } from '../base/advice/wording.ts';
+import { LIBRARY_WORDING, type Wording } from '../base/advice/wording.ts';
 import { type Clock, pause, type Random, randomId } from '../base/clock.ts';
 import { KontikiError, messageOf } from '../base/errors.ts';
 import { hasCode } from '../base/files.ts';
@@ -251,7 +251,11 @@ class ReplacementRequest {
         ]);
       return this.#application === null
         ? explain(problem, [])
-        : explainUnlisted(problem, this.#application.isOutdated);
+        : explainUnlisted(
+            problem,
+            this.#application.isOutdated,
+            this.#parts.words ?? LIBRARY_WORDING,
+          );
     }
     const problem = member.isLed
       ? 'the leader has not replaced this node. Another process may be running with its id'

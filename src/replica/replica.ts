@@ -108,8 +108,16 @@ export interface NodeMembership {
   readonly instances?: readonly InstanceInfo[];
   /** Undefined on an instance. */
   readonly lineage?: Lineage | undefined;
+  /** @internal Set if the members follow a declared list. */
+  readonly declared?: DeclaredMembership | undefined;
   change(changes: readonly MemberChange[]): Promise<Configuration>;
 }
+
+/** @internal */
+export type DeclaredMembership = Pick<
+  Membership,
+  'peers' | 'nameOf' | 'rolloutWait' | 'lastingMismatch' | 'keep'
+>;
 
 export interface GuestAccess {
   /** Makes the instance replicate the state from now on. Returns whether it has none yet, or is replaying history. */

@@ -1,7 +1,7 @@
 // Whole nodes in virtual time whose disks are set back so far that two histories come about.
 
 import { describe, expect, test } from 'vitest';
-import { recoverCluster } from '../../src/node/recover-cluster.ts';
+import { recoverCluster } from '../../src/entry/recover-cluster.ts';
 import type { MemoryDisk } from '../../src/storage/memory/disk.ts';
 import { NodeCluster } from '../support/node-cluster.ts';
 

@@ -2,7 +2,7 @@
 // members any more. The nodes are those that users embed; time is virtual.
 
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { recoverCluster } from '../../src/node/recover-cluster.ts';
+import { recoverCluster } from '../../src/entry/recover-cluster.ts';
 import type { Loss } from '../../src/replica/lost-quorum.ts';
 import { NodeCluster } from '../support/node-cluster.ts';
 import { stormClock } from '../support/storm-seeds.ts';

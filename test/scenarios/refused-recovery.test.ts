@@ -1,7 +1,7 @@
 // recoverCluster() is tried on a directory without data, and a node is started there afterwards.
 
 import { expect, test } from 'vitest';
-import { recoverCluster } from '../../src/node/recover-cluster.ts';
+import { recoverCluster } from '../../src/entry/recover-cluster.ts';
 import { NodeCluster } from '../support/node-cluster.ts';
 import { stormClock } from '../support/storm-seeds.ts';
 

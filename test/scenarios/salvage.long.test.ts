@@ -1,7 +1,7 @@
 // recoverCluster() on a damaged directory that holds the last copy of the data.
 
 import { expect, test } from 'vitest';
-import { recoverCluster } from '../../src/node/recover-cluster.ts';
+import { recoverCluster } from '../../src/entry/recover-cluster.ts';
 import type { Loss } from '../../src/replica/lost-quorum.ts';
 import { storageOn } from '../../src/replica/system-storage.ts';
 import { writeDataLossMarker } from '../../src/storage/data-loss-marker.ts';

@@ -5,6 +5,8 @@ export interface Wording {
   nameOf(id: number): string;
   /** The setting that lists the initial members. */
   readonly list: string;
+  /** Completes "its list declares it, so ...". */
+  readonly admits: string;
   /** The advice for a node that the running cluster does not list. */
   add(id: number): string;
   /** The advice for a node that has lost its data and does not ask to rejoin. */
@@ -41,6 +43,7 @@ export interface Wording {
 export const LIBRARY_WORDING: Wording = {
   nameOf: id => `node ${id}`,
   list: '`peers`',
+  admits: 'the leader adds it',
   add: id => `Add it with members.add(${id}) on one of them`,
   replace: id => `Call members.replace(${id}) on another node: it then rejoins as a new replica`,
   afterRemoval:

@@ -1,6 +1,7 @@
 // `kontiki backup`: the flags. They have the names of the settings that affect an automatic restore.
 
 import { buildCommand, buildRouteMap } from '@stricli/core';
+import { backupNowCommand } from '../console/admin.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { argument, flag, option } from '../terminal/flags.ts';
 import { clientAliases, clientFlags } from '../terminal/session.ts';
@@ -43,6 +44,6 @@ const list = buildCommand<ListFlags, [string], CliContext>({
 });
 
 export const backupRoutes = buildRouteMap({
-  routes: { list },
-  docs: { brief: 'Inspect a directory of scheduled backups' },
+  routes: { list, now: backupNowCommand },
+  docs: { brief: 'Inspect a directory of scheduled backups, or make a service save one' },
 });

@@ -7,6 +7,7 @@ import { http } from '../../base/system-http.ts';
 import type { ClientTls } from '../../client/rpc/tls.ts';
 import {
   type Actions,
+  type AdminCalls,
   type ApiErrorCode,
   type ApiFailure,
   ERROR_STATUS,
@@ -32,6 +33,8 @@ import { authOf } from '../terminal/user-flags.ts';
 
 const ANSWER_BYTES_MAX = 32 * 1024 * 1024;
 const MESSAGE_CHARS_MAX = 500;
+/** A backup or a repair copies the whole state. */
+const ADMIN_TIMEOUT_MS = 600_000;
 
 export interface UrlFlags {
   readonly url?: string;
@@ -40,7 +43,7 @@ export interface UrlFlags {
 
 export type ConsoleFlags = UrlFlags & Omit<ClientFlags, 'endpoints'>;
 
-export const headerFlag = {
+const headerFlag = {
   ...option(
     String,
     "'NAME: VALUE'",
@@ -48,6 +51,22 @@ export const headerFlag = {
   ),
   variadic: true,
 } as const;
+
+/** For a command that asks a server, unless it is given the console of a service. */
+export const urlFlags = {
+  url: option(String, 'URL', 'Ask the web console at this address, as for an embedded cluster'),
+  header: headerFlag,
+} as const;
+
+/** Whether such a command is to ask a console. If not, it calls checkNoUrlFlags(). */
+export function asksConsole(flags: UrlFlags & Pick<ClientFlags, 'endpoints'>): boolean {
+  return flags.url !== undefined && flags.endpoints === undefined;
+}
+
+export function checkNoUrlFlags(flags: UrlFlags): void {
+  if (flags.url !== undefined) throw usageError('Give either --url or --endpoints.');
+  if (flags.header?.length) throw usageError('--header needs --url.');
+}
 
 const { endpoints: _, ...sharedFlags } = clientFlags;
 
@@ -71,11 +90,13 @@ const CHECK_URL = '--url is the address at which a browser opens the console';
 const CHECK_TLS =
   '--cacert FILE names the CA to trust, and --cert FILE --key FILE send a client certificate';
 const CHECK_OUTCOME = 'the action may have taken effect: check with kontiki schedules list';
+const CHECK_CLUSTER =
+  'the command may still take effect: check with kontiki status, and in the log';
 const ADVICE: Readonly<Partial<Record<ApiErrorCode, string>>> = {
   SIGN_IN_REQUIRED: '--user NAME, with KONTIKI_PASSWORD     signs in',
   FORBIDDEN: SEND_CREDENTIALS,
   READ_ONLY: 'the service allows changes with the option `actions` of createConsole()',
-  OUTCOME_UNKNOWN: CHECK_OUTCOME,
+  NOT_ADMIN: 'the service allows them with the option `admin` of createConsole()',
 };
 
 interface Answer {
@@ -92,7 +113,8 @@ export class ConsoleConnection {
   readonly #context: CliContext;
   readonly #headers: Record<string, string>;
   readonly #tls: ClientTls;
-  readonly #timeoutMs: number;
+  /** Undefined without --timeout. */
+  readonly #timeoutMs: number | undefined;
   readonly #ifUnreachable: ExitCode;
 
   constructor(context: CliContext, flags: ConsoleFlags, ifUnreachable: ExitCode) {
@@ -105,7 +127,7 @@ export class ConsoleConnection {
     this.#headers = { ...basicAuthorization(url), ...headersOf(flags, env) };
     const tls = tlsOf(flags, env) ?? {};
     this.#tls = { ...tls, ...(tls.ca && { ca: trustedAuthorities([String(tls.ca)]) }) };
-    this.#timeoutMs = flags.timeout ?? DEFAULT_TIMEOUT_MS;
+    this.#timeoutMs = flags.timeout;
     this.#ifUnreachable = ifUnreachable;
   }
 
@@ -135,6 +157,13 @@ export class ConsoleConnection {
     return this.#call(name, JSON.stringify(args));
   }
 
+  admin<Name extends keyof AdminCalls>(
+    name: Name,
+    args: AdminCalls[Name]['args'],
+  ): Promise<AdminCalls[Name]['answer']> {
+    return this.#call(name, JSON.stringify(args), ADMIN_TIMEOUT_MS, CHECK_CLUSTER);
+  }
+
   print(text: string): void {
     this.#context.process.stdout.write(text);
   }
@@ -147,12 +176,21 @@ export class ConsoleConnection {
     this.#context.process.stderr.write(`${text}\n`);
   }
 
-  async #call<Result>(name: string, request: string | undefined): Promise<Result> {
+  async #call<Result>(
+    name: string,
+    request: string | undefined,
+    defaultTimeoutMs = DEFAULT_TIMEOUT_MS,
+    ifUnknown = CHECK_OUTCOME,
+  ): Promise<Result> {
     const isChange = request !== undefined && name !== 'sign-in';
-    const { status, body } = await this.#send(name, request).catch((error: Error) => {
+    const { status, body } = await this.#send(
+      name,
+      request,
+      this.#timeoutMs ?? defaultTimeoutMs,
+    ).catch((error: Error) => {
       const headline = `The console does not answer: ${printable(reasonOf(error))}.`;
       if (isChange && codeOf(error) !== 'ECONNREFUSED')
-        throw this.#failure(headline, ExitCode.OUTCOME_UNKNOWN, CHECK_OUTCOME);
+        throw this.#failure(headline, ExitCode.OUTCOME_UNKNOWN, ifUnknown);
       throw this.#failure(headline, this.#ifUnreachable, isTlsError(error) ? CHECK_TLS : CHECK_URL);
     });
     if (status === 200 && body !== undefined) return body as Result;
@@ -164,13 +202,13 @@ export class ConsoleConnection {
       throw this.#failure(
         headline,
         exitCode || ExitCode.FAILED,
-        isKnown ? ADVICE[code] : undefined,
+        isKnown ? { ...ADVICE, OUTCOME_UNKNOWN: ifUnknown }[code] : undefined,
       );
     }
     // The service's authentication, a proxy or another route has answered.
     const headline = `The answer, with status ${status}, is not from a console.`;
     if (isChange && status >= 500)
-      throw this.#failure(headline, ExitCode.OUTCOME_UNKNOWN, CHECK_OUTCOME);
+      throw this.#failure(headline, ExitCode.OUTCOME_UNKNOWN, ifUnknown);
     const wantsCredentials = status === 401 || status === 403 || (status >= 300 && status < 400);
     throw this.#failure(
       headline,
@@ -180,7 +218,7 @@ export class ConsoleConnection {
   }
 
   /** Follows no redirect, which would take the credentials elsewhere. */
-  async #send(name: string, body: string | undefined): Promise<Answer> {
+  async #send(name: string, body: string | undefined, timeoutMs: number): Promise<Answer> {
     const action = body !== undefined && {
       'content-type': 'application/json',
       'x-kontiki-console': '1',
@@ -190,7 +228,7 @@ export class ConsoleConnection {
       method: action ? 'POST' : 'GET',
       headers: { ...this.#headers, ...action },
       agent: false,
-      signal: AbortSignal.timeout(this.#timeoutMs),
+      signal: AbortSignal.timeout(timeoutMs),
     };
     const client = this.url.startsWith('https:') ? https : http;
     const response = await new Promise<IncomingMessage>((resolve, reject) =>

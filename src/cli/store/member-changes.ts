@@ -4,11 +4,13 @@ import { buildCommand } from '@stricli/core';
 import type { Member } from '../../api/cluster.ts';
 import { shellWord } from '../../base/shell-word.ts';
 import type { EtcdClient } from '../../client/client.ts';
+import { removeMember } from '../console/admin.ts';
+import { asksConsole, checkNoUrlFlags, type UrlFlags, urlFlags } from '../console/connection.ts';
 import { connect } from '../terminal/connect.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { flag } from '../terminal/flags.ts';
-import { CliError } from '../terminal/report.ts';
+import { CliError, usageError } from '../terminal/report.ts';
 import {
   type ClientFlags,
   clientAliases,
@@ -25,6 +27,10 @@ const SCHEMA = 'kontiki.members/1';
 
 interface AddFlags extends ClientFlags {
   readonly learner: boolean;
+}
+
+interface RemoveFlags extends ClientFlags, UrlFlags {
+  readonly force: boolean;
 }
 
 async function add(
@@ -101,8 +107,12 @@ async function update(
   });
 }
 
-async function remove(this: CliContext, flags: ClientFlags, who: string): Promise<void> {
+async function remove(this: CliContext, flags: RemoveFlags, who: string): Promise<void> {
+  if (asksConsole(flags)) return removeMember(this, flags, who);
   await runClientCommand(this, flags, async session => {
+    checkNoUrlFlags(flags);
+    if (flags.force)
+      throw usageError('--force needs --url. A server has --strict-reconfig-check=false instead.');
     const member = await find(session, who);
     await change(session, (client, settings) => client.members.remove(member.id, settings));
     return done(session, member, 'is removed, and will shut down');
@@ -240,9 +250,16 @@ export const changeRoutes = {
     },
     docs: { brief: 'Change the peer URLs of a member' },
   }),
-  remove: buildCommand<ClientFlags, [string], CliContext>({
+  remove: buildCommand<RemoveFlags, [string], CliContext>({
     func: remove,
-    parameters: memberOnly,
+    parameters: {
+      ...memberOnly,
+      flags: {
+        ...clientFlags,
+        ...urlFlags,
+        force: flag('With --url: remove it even if the others then have no quorum'),
+      },
+    },
     docs: { brief: 'Remove a member' },
   }),
 };

@@ -2,6 +2,8 @@
 
 import { buildCommand, buildRouteMap } from '@stricli/core';
 import type { Member } from '../../api/cluster.ts';
+import { listMembers } from '../console/admin.ts';
+import { asksConsole, checkNoUrlFlags, type UrlFlags, urlFlags } from '../console/connection.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import {
@@ -15,8 +17,10 @@ import { formatTable, printable } from '../terminal/table.ts';
 import { changeRoutes } from './member-changes.ts';
 import { scaleDownCommand } from './scale-down.ts';
 
-async function memberList(this: CliContext, flags: ClientFlags): Promise<void> {
+async function memberList(this: CliContext, flags: ClientFlags & UrlFlags): Promise<void> {
+  if (asksConsole(flags)) return listMembers(this, flags);
   await runClientCommand(this, flags, async session => {
+    checkNoUrlFlags(flags);
     const { header, members } = await request(session, { kind: 'read' }, settings =>
       session.client.members.list(settings),
     );
@@ -59,9 +63,9 @@ export function membersTable(members: readonly Member[]): string {
   return formatTable(titles, members.map(cells));
 }
 
-const listCommand = buildCommand<ClientFlags, [], CliContext>({
+const listCommand = buildCommand<ClientFlags & UrlFlags, [], CliContext>({
   func: memberList,
-  parameters: { flags: clientFlags, aliases: clientAliases },
+  parameters: { flags: { ...clientFlags, ...urlFlags }, aliases: clientAliases },
   docs: { brief: 'List the members of the cluster' },
 });
 

@@ -6,6 +6,8 @@ import type { EtcdClient } from '../../client/client.ts';
 import { ClientError } from '../../client/client-error.ts';
 import { Status } from '../../grpc/status.ts';
 import { nextStep, type PlannedMember, type Step, surplus } from '../../members/scale-down-plan.ts';
+import { keepMembers } from '../console/admin.ts';
+import { asksConsole, checkNoUrlFlags, type UrlFlags, urlFlags } from '../console/connection.ts';
 import { connect } from '../terminal/connect.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
@@ -25,7 +27,7 @@ const SCHEMA = 'kontiki.scale-down/1';
 /** Leadership may keep returning to a member that is to leave. */
 const TRANSFERS_MAX = 5;
 
-interface ScaleDownFlags extends ClientFlags {
+interface ScaleDownFlags extends ClientFlags, UrlFlags {
   readonly keep: readonly string[];
 }
 
@@ -35,7 +37,9 @@ interface Seen extends PlannedMember {
 }
 
 async function scaleDown(this: CliContext, { keep, ...flags }: ScaleDownFlags): Promise<void> {
+  if (asksConsole(flags)) return keepMembers(this, flags, keep);
   await runClientCommand(this, flags, async session => {
+    checkNoUrlFlags(flags);
     const members = await currentMembers(session, keep);
     const removed = members === null ? [] : await removeOthers(session, members, keep);
     if (session.format === 'json') session.printJson({ schema: SCHEMA, kept: keep, removed });
@@ -195,6 +199,7 @@ export const scaleDownCommand = buildCommand<ScaleDownFlags, [], CliContext>({
         brief: 'The members that stay',
       },
       ...clientFlags,
+      ...urlFlags,
     },
     aliases: clientAliases,
   },

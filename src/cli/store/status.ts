@@ -1,12 +1,11 @@
 // `kontiki status`: shows the cluster's health as a summary line and a table. Works without a leader.
 
 import { buildCommand } from '@stricli/core';
-import { headerFlag, type UrlFlags } from '../console/connection.ts';
+import { asksConsole, checkNoUrlFlags, type UrlFlags, urlFlags } from '../console/connection.ts';
 import { consoleStatus } from '../console/status.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { connectionAdvice } from '../terminal/failure.ts';
-import { option } from '../terminal/flags.ts';
-import { CliError, usageError } from '../terminal/report.ts';
+import { CliError } from '../terminal/report.ts';
 import {
   type ClientFlags,
   clientAliases,
@@ -27,10 +26,9 @@ import {
 type StatusFlags = ClientFlags & UrlFlags;
 
 async function status(this: CliContext, flags: StatusFlags): Promise<void> {
-  if (flags.url !== undefined && flags.endpoints === undefined) return consoleStatus(this, flags);
+  if (asksConsole(flags)) return consoleStatus(this, flags);
   await runClientCommand(this, flags, async session => {
-    if (flags.url !== undefined) throw usageError('Give either --url or --endpoints.');
-    if (flags.header?.length) throw usageError('--header needs --url.');
+    checkNoUrlFlags(flags);
     const view = await viewCluster(session);
     if ('asked' in view) {
       const problems = view.asked.map(({ problem }) => problem);
@@ -62,11 +60,7 @@ async function status(this: CliContext, flags: StatusFlags): Promise<void> {
 export const statusCommand = buildCommand<StatusFlags, [], CliContext>({
   func: status,
   parameters: {
-    flags: {
-      ...clientFlags,
-      url: option(String, 'URL', 'Ask the web console at this address, as for an embedded cluster'),
-      header: headerFlag,
-    },
+    flags: { ...clientFlags, ...urlFlags },
     aliases: clientAliases,
   },
   docs: {

@@ -11,13 +11,20 @@ import type {
 import type { KontikiNode } from '../../node/node.ts';
 import { openPlanned } from './open-planned.ts';
 import { type AnyJoinOptions, checkJoinOptions, type JoinOptions } from './options.ts';
-import { planJoin } from './plan.ts';
+import { diskMembersOf, planJoin } from './plan.ts';
 import { systemPlatform } from './platform.ts';
 import { type Joined, processState } from './process-state.ts';
 import { updateSignalHandlers } from './signals.ts';
 
 /** A later call must not change these, and may leave them out. */
-const FIXED = { role: 'member', runJobs: true, isolated: false, peers: null, store: null } as const;
+const FIXED = {
+  role: 'member',
+  runJobs: true,
+  isolated: false,
+  peers: null,
+  store: null,
+  dataDir: null,
+} as const;
 
 /** With a replicated state machine. */
 export function joinCluster<M extends AnyStateMachine, Promised = NotPromised>(
@@ -25,7 +32,7 @@ export function joinCluster<M extends AnyStateMachine, Promised = NotPromised>(
 ): Promise<KontikiNode<M>>;
 /**
  * Joins the cluster of this service's replicas, without waiting for it. Later calls with the same name return the same
- * node until it is closed. Rejects with a KontikiError that says what to set if the set-up is not safe.
+ * node until it is closed. With `dataDir`, a node whose data is damaged or was removed first waits to be replaced. Rejects with a KontikiError that says what to set if the set-up is not safe.
  */
 export function joinCluster(options: Omit<JoinOptions, 'machine'>): Promise<KontikiNode<NoMachine>>;
 export async function joinCluster(options: object): Promise<KontikiNode<AnyStateMachine>> {
@@ -48,14 +55,18 @@ function open(given: AnyJoinOptions): Joined {
   const plan = planJoin(given, systemPlatform());
   // biome-ignore lint/suspicious/noConsole: unlike a direct write, it survives a closed pipe.
   const print = (text: string) => console.error(`kontiki: ${text}`);
-  const logger: Logger = given.logger ?? { warn: print, error: print };
+  // Elections and changes of the members are routine for instances, but not for nodes with disks.
+  const info = diskMembersOf(plan)?.declared ? { info: print } : {};
+  const logger: Logger = given.logger ?? { ...info, warn: print, error: print };
   const log = logTo(given.logger ?? { ...logger, info: print });
-  const node = openPlanned(plan, logger, text => log('info', text));
+  const stopping = new AbortController();
+  const node = openPlanned(plan, logger, text => log('info', text), stopping.signal);
   const entry: Joined = {
     options: plan.options,
     node,
     log,
     closers: [],
+    stopWaiting: () => stopping.abort(),
     requestsMs: plan.stop?.requestsMs,
   };
   const forget = (): void => {

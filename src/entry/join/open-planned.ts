@@ -1,5 +1,6 @@
 // Opens the node that a plan of joinCluster() describes.
 
+import { resolve } from 'node:path';
 import { type Logger, logTo } from '../../base/log.ts';
 import { optionsWithStore } from '../../instances/with-store.ts';
 import type { AnyStateMachine } from '../../node/machine/state-machine.ts';
@@ -7,15 +8,39 @@ import type { KontikiNode } from '../../node/node.ts';
 import { memoryTransport, tcpTransport } from '../../replica/system-transport.ts';
 import { MemoryNetwork } from '../../transport/memory.ts';
 import { createNode, type InstanceNodeOptions } from '../create-node.ts';
+import type { DiskMembers } from './disk-members.ts';
 import { DRAIN_MS } from './hosting.ts';
+import { openIsolatedOnDisk, openOnDisk } from './open-disk.ts';
 import { nodeOptionsOf } from './options.ts';
 import { directoryPeers, type Peers } from './peers.ts';
-import type { Plan } from './plan.ts';
+import { diskMembersOf, type Plan } from './plan.ts';
 import { peerDirectory, projectRoot } from './platform.ts';
 import { type OpenedStore, openStore } from './store.ts';
 
-/** @param announce Logs the line that states the set-up. */
+/**
+ * @param announce Logs the line that states the set-up.
+ * @param signal Ends the wait of a node whose data directory is damaged, or that was removed.
+ */
 export async function openPlanned(
+  plan: Plan,
+  logger: Logger,
+  announce: (text: string) => void,
+  signal: AbortSignal,
+): Promise<KontikiNode<AnyStateMachine>> {
+  const { options } = plan;
+  for (const text of plan.warnings ?? []) logTo(logger)('warn', text);
+  if (options.dataDir === undefined) return openInstance(plan, logger, announce);
+  const members = diskMembersOf(plan);
+  // First, because the start can wait for the cluster.
+  announce(diskSummaryOf(plan, members));
+  const node = await (members === null
+    ? openIsolatedOnDisk(options, logger, signal)
+    : openOnDisk(options, members, logger, signal));
+  allowReloads(node, logger);
+  return node;
+}
+
+async function openInstance(
   plan: Plan,
   logger: Logger,
   announce: (text: string) => void,
@@ -23,7 +48,6 @@ export async function openPlanned(
   const { options } = plan;
   const { name, secret, tls, zone, role, runJobs = true, drainMs = DRAIN_MS } = options;
   const warn = (text: string): void => logTo(logger)('warn', text);
-  for (const text of plan.warnings ?? []) warn(text);
   const opened = storeOf(plan, warn);
   const peers = peersOf(plan, opened);
   const node = await createNode({
@@ -52,7 +76,7 @@ function storeOf({ options, peers }: Plan, warn: (text: string) => void): Opened
   if (store === undefined) return null;
   const open = () => openStore(store, name, { warn, keepsRollback: finishUpgrade === false });
   if (role !== 'client' || peers === 'store') return open();
-  if (typeof peers === 'object' && peers.kind !== 'directory') return null;
+  if (typeof peers === 'object' && (peers as Peers).kind !== 'directory') return null;
   try {
     return open();
   } catch {
@@ -74,7 +98,7 @@ function allowReloads(node: KontikiNode<AnyStateMachine>, logger: Logger): void 
 }
 
 function peersOf({ peers, options: { name } }: Plan, store: OpenedStore | null): Peers {
-  if (typeof peers !== 'string') return peers;
+  if (typeof peers !== 'string') return peers as Peers;
   if (peers === 'isolated') return isolatedPeers();
   const scope = peers === 'machine' ? '' : (store?.identity ?? projectRoot());
   return directoryPeers(peerDirectory(name, scope));
@@ -91,14 +115,33 @@ function isolatedPeers(): Peers {
   };
 }
 
-function summaryOf(
-  { options, stop, caution }: Plan,
-  peers: Peers,
-  store: OpenedStore | null,
-): string {
-  const { name, role, secret, tls, runJobs } = options;
-  const parts = [peers.description];
-  if (tls !== undefined || secret !== undefined) parts.push(tls ? 'mutual TLS' : 'with a secret');
+function diskSummaryOf(plan: Plan, members: DiskMembers | null): string {
+  const { dataDir, backups, refuseEmptyCluster } = plan.options;
+  if (members === null)
+    return summaryWith(plan, [
+      'isolated from all other processes',
+      'data in a temporary directory',
+    ]);
+  const { self, declared } = members;
+  const data = `data in ${resolve(dataDir!)}`;
+  if (declared === null)
+    return summaryWith(plan, ['no peers, so this node has the only copy', data]);
+  const member = `member ${self.name} of ${declared.map(({ address }) => address).join(', ')}`;
+  const parts = [member, ...securityOf(plan), data];
+  if (declared.length < 3) parts.push('three members are needed to survive a failure');
+  if (backups === undefined) parts.push('no backups');
+  parts.push(refuseEmptyCluster ? 'never starts an empty cluster' : 'may start an empty cluster');
+  return summaryWith(plan, parts);
+}
+
+function securityOf({ options: { secret, tls } }: Plan): string[] {
+  if (tls === undefined && secret === undefined) return [];
+  return [tls ? 'mutual TLS' : 'with a secret'];
+}
+
+function summaryOf(plan: Plan, peers: Peers, store: OpenedStore | null): string {
+  const { name, role } = plan.options;
+  const parts = [peers.description, ...securityOf(plan)];
   if (role === 'client' && store !== null) parts.push('or else through the store');
   if (role === 'client') return `joining ${JSON.stringify(name)} as a client: ${parts.join('; ')}`;
   if (store !== null) {
@@ -108,6 +151,12 @@ function summaryOf(
     if (peers.kind !== 'directory') parts.push('three replicas are needed to start');
     parts.push('no store, so the state ends with the last process');
   }
+  return summaryWith(plan, parts);
+}
+
+function summaryWith({ options, stop, caution }: Plan, setUp: readonly string[]): string {
+  const { name, runJobs } = options;
+  const parts = [...setUp];
   if (runJobs === false) parts.push('this process runs no jobs');
   else if (stop !== undefined)
     parts.push(

@@ -35,6 +35,16 @@ export interface JoinOptions<M extends AnyStateMachine = NoMachine>
    * directory for the processes of one machine, or a function. Default: `KONTIKI_PEERS`.
    */
   readonly peers?: string | readonly string[] | InstanceSource | undefined;
+  /**
+   * Gives this node a disk: the directory for its log and state. Each entry of `peers` is then one member, and there is
+   * no store. Without peers the node is alone.
+   */
+  readonly dataDir?: string;
+  /**
+   * With `dataDir`: the node never starts a new cluster without data, but waits for its old cluster or for a backup.
+   * Default: `KONTIKI_REFUSE_EMPTY_CLUSTER`, or false.
+   */
+  readonly refuseEmptyCluster?: boolean | undefined;
   /** The replicas' shared secret, of 16 characters or more. Default: `KONTIKI_SECRET` or `KONTIKI_SECRET_FILE`. */
   readonly secret?: string | { readonly file: string } | undefined;
   /** Certificates for mutual TLS, in place of the secret. */
@@ -67,9 +77,18 @@ export interface JoinOptions<M extends AnyStateMachine = NoMachine>
 export type AnyJoinOptions = JoinOptions<AnyStateMachine>;
 export type Variables = Readonly<Record<string, string | undefined>>;
 
-const SWITCHES = ['oneMachine', 'runJobs', 'isolated', 'handleSignals'] as const;
+const SWITCHES = [
+  'oneMachine',
+  'runJobs',
+  'isolated',
+  'handleSignals',
+  'refuseEmptyCluster',
+] as const;
+/** The options that have no meaning for a node with a disk. */
+const INSTANCE_OPTIONS = ['checkpoint', 'zone', 'voters', 'handOverMs', 'onYield'] as const;
 const OPTIONS = [
   ...['name', 'peers', 'secret', 'tls', 'store', 'checkpoint', 'role', 'zone', 'drainMs', 'logger'],
+  'dataDir',
   ...SWITCHES,
   ...NODE_OPTIONS,
 ];
@@ -82,12 +101,24 @@ export function checkJoinOptions(options: AnyJoinOptions): void {
   const { name, checkpoint = {} } = options;
   if (typeof name !== 'string' || !NAME.test(name))
     throw wrongValue('name', name, "the name of the service, such as 'orders'");
-  if (isDurable(options.machine)) throw needsDiskError();
+  // An unset variable must not select a cluster without disks.
+  if ('dataDir' in options) checkDiskOptions(options);
+  else if (isDurable(options.machine)) throw needsDiskError();
+  else if (options.refuseEmptyCluster === true) throw invalid('refuseEmptyCluster needs dataDir.');
   checkNames(checkpoint, ['leaseMs', 'everyMs', 'timeoutMs']);
   for (const option of SWITCHES) {
     const { [option]: value = false } = options;
     if (typeof value !== 'boolean') throw wrongValue(option, value, 'true or false');
   }
+}
+
+function checkDiskOptions(options: AnyJoinOptions): void {
+  const { dataDir } = options;
+  if (typeof dataDir !== 'string' || dataDir.trim() === '')
+    throw wrongValue('dataDir', dataDir, "the path of this node's own directory, such as 'data'");
+  const other = INSTANCE_OPTIONS.find(name => options[name] !== undefined);
+  if (other !== undefined)
+    throw invalid(`${other} is for replicas without disks, and can't be combined with dataDir.`);
 }
 
 export function nodeOptionsOf(options: AnyJoinOptions): Partial<InstanceOptions<AnyStateMachine>> {

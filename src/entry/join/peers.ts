@@ -16,7 +16,7 @@ export interface Peers {
   readonly description: string;
 }
 
-const PORT = 7000;
+export const PORT = 7000;
 const HOST = /^[\w.%:-]+$/;
 
 export function parsePeers(peers: string | readonly string[] | InstanceSource): Peers {
@@ -24,11 +24,11 @@ export function parsePeers(peers: string | readonly string[] | InstanceSource): 
     const kind = LOCAL_SOURCES.has(peers) ? 'directory' : 'network';
     return { instances: peers, kind, description: 'peers from a function' };
   }
-  if (typeof peers !== 'string') return listedPeers(peers);
+  if (typeof peers !== 'string') return listedPeers(entriesOf(peers));
   // A path that exists stays valid. Any other would be created, and printed.
   if (mayHavePassword(peers) && !existsSync(peers)) throw wrongPeers(peers);
-  if (isAbsolute(peers) || peers.startsWith('.')) return directoryPeers(resolve(peers));
-  const entries = peers.split(/[\s,]+/).filter(entry => entry !== '');
+  if (isDirectory(peers)) return directoryPeers(resolve(peers));
+  const entries = entriesOf(peers);
   if (entries.length !== 1) return listedPeers(entries);
   const name = entries[0]!;
   const { host, port } = parseAddress(addressOf(name));
@@ -41,6 +41,20 @@ export function parsePeers(peers: string | readonly string[] | InstanceSource): 
   };
 }
 
+export function isDirectory(peers: string): boolean {
+  return isAbsolute(peers) || peers.startsWith('.');
+}
+
+/** The entries of a list, of which there is at least one. */
+export function entriesOf(peers: string | readonly string[]): readonly string[] {
+  // Splitting could separate a password from the text by which it is recognised.
+  if (typeof peers === 'string' && mayHavePassword(peers)) throw wrongPeers(peers);
+  const entries =
+    typeof peers === 'string' ? peers.split(/[\s,]+/).filter(entry => entry !== '') : peers;
+  if (!Array.isArray(entries) || entries.length === 0) throw wrongPeers(entries);
+  return entries;
+}
+
 export function directoryPeers(directory: string): Peers {
   const instances = localInstances(directory);
   // The limit to one machine is declared, so createNode() need not warn of it.
@@ -49,13 +63,13 @@ export function directoryPeers(directory: string): Peers {
 }
 
 function listedPeers(entries: readonly string[]): Peers {
-  if (!Array.isArray(entries) || entries.length === 0) throw wrongPeers(entries);
   const instances = [...new Set(entries.map(addressOf))];
   const kind = instances.every(address => isLoopback(hostOf(address))) ? 'loopback' : 'network';
   return { instances, kind, description: `peers ${instances.join(', ')}` };
 }
 
-function addressOf(entry: unknown): string {
+/** Adds the default port. */
+export function addressOf(entry: unknown): string {
   if (typeof entry !== 'string') throw wrongPeers(entry);
   const bare = isIP(entry) === 0 ? `${entry}:${PORT}` : formatAddress({ host: entry, port: PORT });
   const address = [entry, bare].find(one => HOST.test(hostOf(one)));

@@ -5,6 +5,7 @@ import { KontikiError } from '../../base/errors.ts';
 import { hostedPlatform } from '../../instances/system-instance-checks.ts';
 import { identityOf } from '../../stores/store-identity.ts';
 import { hostOf, isLoopback } from '../../transport/address.ts';
+import { DISK_GUIDE, type DiskMembers, declaredMembers, loneMember } from './disk-members.ts';
 import { type ShortStop, serverlessText, shortStopOf, throttlingText } from './hosting.ts';
 import type { AnyJoinOptions, Variables } from './options.ts';
 import { type Peers, parsePeers } from './peers.ts';
@@ -15,6 +16,8 @@ export interface Platform {
   readonly isContainer: boolean;
   /** systemd's PrivateTmp hides the default directory from the processes of other units. */
   readonly hasPrivateTmp: boolean;
+  /** Default `localhost`. */
+  readonly hostName?: string;
   /** Whether a file or directory has this path. Default: none has. */
   readonly exists?: (path: string) => boolean;
 }
@@ -23,7 +26,7 @@ export interface Plan {
   /** The options with the environment's values, and without those that the set-up ignores. */
   readonly options: AnyJoinOptions;
   /** Without given peers: none at all, or the processes of this project, of this machine, or of this machine and store. */
-  readonly peers: Peers | 'isolated' | 'project' | 'machine' | 'store';
+  readonly peers: Peers | 'isolated' | 'project' | 'machine' | 'store' | DiskMembers;
   readonly warnings?: readonly string[];
   /** Present if the platform has shortened `options.drainMs`. */
   readonly stop?: ShortStop | undefined;
@@ -33,7 +36,7 @@ export interface Plan {
 
 const GUIDE = 'See docs/guide/join.md';
 
-/** Throws INVALID_OPTION, with what to set, for a set-up that could run jobs twice or leave the peer port open. */
+/** Throws INVALID_OPTION, with what to set, for a set-up that could run jobs twice, start a second cluster or leave the peer port open. */
 export function planJoin(given: AnyJoinOptions, platform: Platform): Plan {
   // `next build` loads the application's modules with the variables of production.
   if (platform.variables['NEXT_PHASE'] === 'phase-production-build')
@@ -54,6 +57,11 @@ export function planJoin(given: AnyJoinOptions, platform: Platform): Plan {
   };
 }
 
+/** Null for an instance, and for an isolated node. */
+export function diskMembersOf({ peers }: Plan): DiskMembers | null {
+  return typeof peers === 'object' && 'self' in peers ? peers : null;
+}
+
 /** A variable that was misread may be the cause of a refusal. */
 function withWarnings<T>(warnings: readonly string[], decide: () => T): T {
   try {
@@ -65,6 +73,7 @@ function withWarnings<T>(warnings: readonly string[], decide: () => T): T {
 }
 
 function peersOf(options: AnyJoinOptions, platform: Platform): Plan['peers'] {
+  if (options.dataDir !== undefined) return diskMembers(options, platform);
   if (options.peers === undefined) return defaultPeers(options, platform);
   const peers = parsePeers(options.peers);
   checkPeers(peers, options);
@@ -72,8 +81,33 @@ function peersOf(options: AnyJoinOptions, platform: Platform): Plan['peers'] {
   return peers;
 }
 
+function diskMembers(options: AnyJoinOptions, platform: Platform): DiskMembers {
+  const { hostName = 'localhost' } = platform;
+  if (options.store !== undefined)
+    throw invalid(
+      `dataDir can't be combined with a store (KONTIKI_STORE), because the nodes keep the state on their own disks. For copies elsewhere, use the option \`backups\`. ${DISK_GUIDE}`,
+    );
+  if (options.role === 'client')
+    throw invalid(
+      "dataDir can't be combined with the role `client` (KONTIKI_ROLE), because nodes with disks have no clients.",
+    );
+  if (options.peers !== undefined) {
+    const members = declaredMembers(options, hostName);
+    if (!members.declared!.every(({ address }) => isLoopback(hostOf(address))))
+      checkSecret(options);
+    return members;
+  }
+  const place = options.oneMachine === true ? null : deployedPlace(platform);
+  if (place === null) return loneMember(hostName);
+  refuseServerless(platform);
+  throw invalid(
+    `this process runs ${place}, where other replicas may run that it can't see, and each would have data of its own. Set KONTIKI_PEERS to the names of all members, and KONTIKI_SECRET. If this is the only process, set KONTIKI_ONE_MACHINE=true, and in tests KONTIKI_ISOLATED=true. ${DISK_GUIDE}`,
+  );
+}
+
 function isolatedPlan(given: AnyJoinOptions): Plan {
-  const { peers, secret, tls, store, backups, address, role, ...options } = given;
+  const { peers, secret, tls, store, backups, address, role, refuseEmptyCluster, ...options } =
+    given;
   const runJobs = role !== 'client' && options.runJobs !== false;
   return { options: { ...options, runJobs, isolated: true }, peers: 'isolated' };
 }
@@ -127,14 +161,16 @@ function checkDirectory({ store, oneMachine, role }: AnyJoinOptions, platform: P
   );
 }
 
+function checkSecret({ secret, tls }: AnyJoinOptions): void {
+  if (secret !== undefined || tls !== undefined) return;
+  throw invalid(
+    `peers beyond loopback need a secret, or anyone who reaches the port could change the state. Set KONTIKI_SECRET or KONTIKI_SECRET_FILE to the same value on all replicas; \`openssl rand -hex 32\` makes one. ${GUIDE}`,
+  );
+}
+
 function checkPeers({ kind, instances }: Peers, options: AnyJoinOptions): void {
-  const { secret, tls, store, role, address = '127.0.0.1:1' } = options;
-  const isExposed = kind === 'network' || !isLoopback(hostOf(address));
-  if (isExposed && secret === undefined && tls === undefined) {
-    throw invalid(
-      `peers beyond loopback need a secret, or anyone who reaches the port could change the state. Set KONTIKI_SECRET or KONTIKI_SECRET_FILE to the same value on all replicas; \`openssl rand -hex 32\` makes one. ${GUIDE}`,
-    );
-  }
+  const { store, role, address = '127.0.0.1:1' } = options;
+  if (kind === 'network' || !isLoopback(hostOf(address))) checkSecret(options);
   if (store !== undefined || role === 'client' || !Array.isArray(instances)) return;
   if (instances.length >= 3) return;
   throw invalid(

@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import { existsSync, lstatSync, mkdirSync, readFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { hostname, tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { invalid } from '../../base/check-options.ts';
 import { messageOf } from '../../base/errors.ts';
@@ -17,6 +17,7 @@ export function systemPlatform(): Platform {
     isContainer:
       hasContainerFile() || process.pid === 1 || /^(\S+ ){4}\/ .* - overlay /m.test(mounts),
     exists: existsSync,
+    hostName: hostname(),
     hasPrivateTmp: /systemd-private\S* \/tmp /.test(mounts),
   };
 }

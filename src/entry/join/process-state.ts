@@ -14,6 +14,8 @@ export interface Joined {
   readonly log: Log;
   /** Close the web frameworks that use the node, before a signal closes the node itself. */
   readonly closers: (() => PromiseLike<unknown>)[];
+  /** Makes `node` reject if it waits for a repair, or for being added again. Missing before 0.7. */
+  readonly stopWaiting?: () => void;
   /** How long the closers may take after the drain, on a platform with a short grace period. */
   readonly requestsMs?: number | undefined;
 }

@@ -48,6 +48,9 @@ export function withVariables(
     // A rehearsal often has a copy of production's variables, so only the option lets it run jobs.
     runJobs: given.runJobs ?? (runsJobs(given) && flag('KONTIKI_RUN_JOBS')),
     isolated: given.isolated ?? flag('KONTIKI_ISOLATED'),
+    ...(given.dataDir !== undefined && {
+      refuseEmptyCluster: given.refuseEmptyCluster ?? flag('KONTIKI_REFUSE_EMPTY_CLUSTER'),
+    }),
   };
   return { options, warnings };
 }

@@ -21,6 +21,8 @@ export function wordsFor(config: ServerConfig, nameOf: (member: number) => strin
     ...(config.peerAutoTls !== null && AUTO_TLS_WORDS),
     nameOf,
     list: '--initial-cluster',
+    admits:
+      'a leader that runs with --auto-members adds it, provided that the upgrade of the cluster is finished (`kontiki upgrade`)',
     add: id => `Its members have to add ${nameOf(id)} first. If they have, check its flags`,
     replace: id => `The members have to replace ${nameOf(id)}`,
     afterRemoval: config.autoMembers

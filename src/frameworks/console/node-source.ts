@@ -6,6 +6,8 @@ import type { Listing, Reads, ScheduleRow } from '../../console/api.ts';
 import { ApiError, type ConsoleSource } from '../../console/source.ts';
 import type { AnyStateMachine } from '../../node/machine/state-machine.ts';
 import type { KontikiNode } from '../../node/node.ts';
+import { adminCalls } from './admin.ts';
+import { apiErrorOf } from './api-error.ts';
 import { ClusterView } from './cluster-view.ts';
 import { jobPage, lockRow, scheduleRow } from './jobs.ts';
 import { MapView } from './map-view.ts';
@@ -15,12 +17,14 @@ const SYNC_MS = 1000;
 const ROWS_MAX = 1000;
 
 export class NodeSource {
+  readonly admin: ReturnType<typeof adminCalls>;
   readonly #node: KontikiNode<AnyStateMachine>;
   readonly #maps: MapView;
   readonly #cluster: ClusterView;
 
   constructor(node: KontikiNode<AnyStateMachine>) {
     this.#node = node;
+    this.admin = adminCalls(node);
     this.#maps = new MapView(node);
     this.#cluster = new ClusterView(node);
   }
@@ -147,11 +151,4 @@ export class NodeSource {
       () => true,
     );
   }
-}
-
-function apiErrorOf({ code, outcome, text }: KontikiError): ApiError {
-  // A first word such as `schedules.runNow()` is code, and keeps its case.
-  const message = text.replace(/^[a-z](?=[a-z]* )/, letter => letter.toUpperCase());
-  if (outcome === 'unknown') return new ApiError('OUTCOME_UNKNOWN', message);
-  return new ApiError(code.startsWith('INVALID_') ? 'BAD_REQUEST' : 'UNAVAILABLE', message);
 }

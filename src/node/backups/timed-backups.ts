@@ -14,9 +14,8 @@ import {
   isFromFuture,
   retryDelayMs,
 } from '../../replica/backup-policy.ts';
-import { BACKUP_TIMEOUT_MS, BACKUPS_KEPT, type Backup, type BackupSettings } from './options.ts';
-import { saveWhole } from './store-calls.ts';
-import { TimeLimit } from './time-limit.ts';
+import type { Backup, BackupSettings } from './options.ts';
+import { saveToStore } from './save.ts';
 
 /** The map entry with the time of the last good backup, in milliseconds since 1970. */
 export const LAST_BACKUP = { map: 'kontiki/backups', key: 'last' } as const;
@@ -130,7 +129,7 @@ export class TimedBackups {
     await host.catchUp();
     if (!this.#isDue) return;
     const backup = await host.backup();
-    await this.#save(backup);
+    await saveToStore(backup, this.#settings, host.clock, this.#stopped.signal);
     this.#saved += 1;
     this.#retries = 0;
     this.#ownLast = backup.createdAt.getTime();
@@ -139,17 +138,6 @@ export class TimedBackups {
     await host.record(LAST_BACKUP.key, this.#ownLast).catch(() => {});
     if (this.#lacksFirstBackup)
       await host.record(BACKED_UP_CLUSTER, backup.cluster).catch(() => {});
-  }
-
-  async #save(backup: Backup): Promise<void> {
-    const { store, keep = BACKUPS_KEPT, timeoutMs = BACKUP_TIMEOUT_MS } = this.#settings;
-    const limit = new TimeLimit(this.#host.clock, timeoutMs, this.#stopped.signal);
-    try {
-      const options = { keep, signal: limit.signal };
-      await saveWhole(backup, limit, async watched => void (await store.save(watched, options)));
-    } finally {
-      limit.end();
-    }
   }
 
   #retry(error: unknown): void {

@@ -4,7 +4,7 @@ import { nodeLabel } from '../../base/node-label.ts';
 import type { ClusterHealth, Problem, Verdict } from '../../health/report.ts';
 import { NO_NODE } from '../../raft/types.ts';
 import { leaderProblem } from '../../replica/driver/leader-link.ts';
-import type { InstanceInfo, NodeReport } from '../../replica/replica.ts';
+import type { InstanceInfo, NodeMembership, NodeReport } from '../../replica/replica.ts';
 
 export interface Health {
   /** False if the node has stopped; only a restart of the process brings it back. */
@@ -56,6 +56,21 @@ export function healthOf(
       : problemOf(report, id => nodeLabel(id, instances().find(one => one.id === id)?.name));
   const alarms = [...(report.alarms ?? []), ...otherAlarms];
   return { isLive, isReady: problem === null, problem, ...(alarms.length > 0 && { alarms }) };
+}
+
+/**
+ * Keeps a node with automatic membership unready after its start, until the cluster has recorded its list and finished
+ * the pending removals. A rollout that went on before that could cost the quorum.
+ */
+export class RolloutGate {
+  #hasPassed = false;
+
+  apply(health: Health, { declared }: NodeMembership): Health {
+    if (this.#hasPassed || declared === undefined || !health.isReady) return health;
+    const problem = declared.rolloutWait;
+    this.#hasPassed = problem === null;
+    return { ...health, isReady: problem === null, problem };
+  }
 }
 
 function problemOf(report: NodeReport, labelOf: (id: number) => string): string | null {

@@ -7,6 +7,7 @@ import type { LockInfo } from '../../coordination/locks/lock-list.ts';
 import type { MapTable } from '../../coordination/maps/map-table.ts';
 import type { ScheduleSearch } from '../../coordination/schedules/search.ts';
 import type { ClusterReport } from '../../health/report.ts';
+import type { Backup } from '../backups/options.ts';
 
 /** Not a stable interface: only `kontiki/console` of the same release uses it. */
 export interface Inspector {
@@ -14,6 +15,8 @@ export interface Inspector {
   readonly log: Log;
   /** Logs an error even if the node has no logger. */
   logError(text: string): void;
+  /** Logs a warning even if the node has no logger. */
+  warn(text: string): void;
   readonly maps: Pick<MapTable, 'get' | 'keys' | 'sizes' | 'listen'>;
   /** The maps hold all changes up to this log index. */
   appliedIndex(): number;
@@ -24,4 +27,8 @@ export interface Inspector {
   locks(): LockInfo[];
   schedules(): Pick<ScheduleSearch, 'page' | 'problemsFirst' | 'named'>;
   scheduleCount(): number;
+  /** Saves an extra backup in the store of the option `backups`. */
+  saveBackup(signal: AbortSignal): Promise<Backup>;
+  /** Removes all members but those with these names. Resolves to the names of the removed ones. */
+  scaleDown(keep: readonly string[]): Promise<string[]>;
 }

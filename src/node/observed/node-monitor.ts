@@ -12,6 +12,7 @@ import { VERSION } from '../../base/version.ts';
 import type { JobProblem } from '../../coordination/schedules/job-problems.ts';
 import type { ClusterFacts, KnownMember } from '../../health/cluster-report.ts';
 import { ClusterMonitor, type Counters, SAMPLE_MS } from '../../health/monitor.ts';
+import { makeProblem } from '../../health/problems.ts';
 import type { NodeId } from '../../raft/types.ts';
 import type { NodeReplica } from '../../replica/replica.ts';
 import { groupedProblems } from './job-groups.ts';
@@ -70,11 +71,14 @@ export class NodeMonitor {
     // A client's replica does not know the node's name.
     const status = isSilent ? this.#silentStatus() : { ...own.status, name };
     const statuses = [{ ...own, status, ageMs: 0 }, ...others];
+    const context = { kind: 'library' } as const;
+    const detail = replica.membership.declared?.lastingMismatch ?? null;
+    const mismatch = detail === null ? [] : [makeProblem(context, 'SIZE_MISMATCH', { detail })];
     return {
-      context: { kind: 'library' },
+      context,
       // Asking a silent thread for the members would block this one.
       ...withDistinctNames(isSilent ? [] : this.#members(), statuses),
-      problems: groupedProblems(this.#jobProblems(status)),
+      problems: [...mismatch, ...groupedProblems(this.#jobProblems(status))],
       formatId: String,
     };
   }
@@ -97,12 +101,12 @@ export class NodeMonitor {
   }
 
   #members(): readonly KnownMember[] {
-    const { instances, members } = this.#parts.replica.membership;
+    const { instances, members, declared } = this.#parts.replica.membership;
     return (
       instances ??
       members.list().map(({ id, address, votes }) => ({
         id,
-        name: `node ${id}`,
+        name: declared?.nameOf(id) ?? `node ${id}`,
         address,
         votes,
         isGuest: false,

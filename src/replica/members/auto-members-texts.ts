@@ -1,6 +1,7 @@
-// The operator's messages about automatic membership. Only the server offers it, so they name its flags.
+// The operator's messages about automatic membership. `Wording` adapts them to the server or to joinCluster().
 
 import { type Explanation, explain } from '../../base/advice/advice.ts';
+import type { Wording } from '../../base/advice/wording.ts';
 import type { LogLevel } from '../../base/log.ts';
 import type { DeclaredNotice, DeclaredWait, Mismatch } from '../../members/notices.ts';
 import { unreachable } from '../../raft/assert.ts';
@@ -8,29 +9,38 @@ import type { NodeId } from '../../raft/types.ts';
 
 type NameOf = (id: NodeId) => string;
 
-const AWAITING_LEADER =
-  'its --initial-cluster declares it, so a leader that runs with --auto-members adds it, provided that the upgrade of the cluster is finished (`kontiki upgrade`). A list that is shorter than that of the members takes effect only when a member restarts with it';
-
+/** Only a server can have a cluster format that is too old. */
 export const UNUSED =
   '--auto-members is not in use until the upgrade is finished. Once all members run this release: kontiki upgrade --finish';
 
 /** @param isOutdated The cluster has replaced the list with which this node was started. */
-export function explainUnlisted(problem: string, isOutdated: boolean): Explanation {
-  if (!isOutdated) return explain(`${problem}: ${AWAITING_LEADER}`, []);
+export function explainUnlisted(
+  problem: string,
+  isOutdated: boolean,
+  { list, admits }: Wording,
+): Explanation {
+  if (!isOutdated)
+    return explain(
+      `${problem}: its ${list} declares it, so ${admits}. A list that is shorter than that of the members takes effect only when a member restarts with it`,
+      [],
+    );
   return explain(
-    `${problem}: the cluster has replaced the --initial-cluster of this node by a list without it`,
+    `${problem}: the cluster has replaced the ${list} of this node by a list without it`,
     [{ action: 'stopIfScalingDown' }, { when: 'shouldJoin', action: 'keepAllMembers' }],
   );
 }
 
-export function declaredText(notice: DeclaredNotice, nameOf: NameOf): [LogLevel, string] {
+export function declaredText(
+  notice: DeclaredNotice,
+  { nameOf, list }: Wording,
+): [LogLevel, string] {
   switch (notice.code) {
     case 'addingDeclared':
-      return ['info', `adding the node at ${notice.address}, which --initial-cluster declares`];
+      return ['info', `adding the node at ${notice.address}, which ${list} declares`];
     case 'removingUndeclared':
       return [
         'info',
-        `removing ${nameOf(notice.node)}, which is unreachable and no longer in --initial-cluster`,
+        `removing ${nameOf(notice.node)}, which is unreachable and no longer in ${list}`,
       ];
     case 'autoMembersUnused':
       return ['warn', UNUSED];
@@ -39,9 +49,9 @@ export function declaredText(notice: DeclaredNotice, nameOf: NameOf): [LogLevel,
   }
 }
 
-export function rolloutWaitText(wait: DeclaredWait, nameOf: NameOf): string {
+export function rolloutWaitText(wait: DeclaredWait, { nameOf, list }: Wording): string {
   return wait.code === 'listUnrecorded'
-    ? 'the cluster has not recorded the --initial-cluster of this member yet'
+    ? `the cluster has not recorded the ${list} of this member yet`
     : `waiting for the removal of ${wait.members.map(nameOf).join(', ')}`;
 }
 

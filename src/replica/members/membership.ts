@@ -18,7 +18,7 @@ import {
   type NodeId,
   type SnapshotMeta,
 } from '../../raft/types.ts';
-import type { Introduction } from '../../wire/introduction.ts';
+import type { Introduction, PeerAddress } from '../../wire/introduction.ts';
 import { FORMATS_DEFAULT } from '../../wire/message.ts';
 import { startError } from '../driver/errors.ts';
 import type { Machine } from '../driver/machine.ts';
@@ -161,11 +161,15 @@ export class Membership {
 
   // -------------------------------------------------------------------------- automatic membership
 
+  get declared(): this | undefined {
+    return this.#parts.declares === undefined ? undefined : this;
+  }
+
   /** The reason why a rollout must not go on from this member to the next; null if it may. */
   get rolloutWait(): string | null {
     const { driver, transport, words } = this.#parts;
     const wait = this.#host.core.auto?.rolloutWait(driver.leader, transport.links()) ?? null;
-    return wait === null ? null : rolloutWaitText(wait, words.nameOf);
+    return wait === null ? null : rolloutWaitText(wait, words);
   }
 
   /** The current comparison of the members with the list in force; null while automatic membership is not in use. */
@@ -178,6 +182,15 @@ export class Membership {
     const { clock, transport, words } = this.#parts;
     const mismatch = this.#host.core.auto?.lastingMismatch(transport.links(), clock.now()) ?? null;
     return mismatch === null ? null : mismatchText(mismatch, words.nameOf);
+  }
+
+  /** The members in this node's settings. */
+  get peers(): readonly PeerAddress[] {
+    return this.#parts.peers;
+  }
+
+  nameOf(id: NodeId): string {
+    return this.#parts.words.nameOf(id);
   }
 
   /** A status notice, if automatic membership waits for the end of an upgrade. */

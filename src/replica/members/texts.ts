@@ -69,7 +69,7 @@ export function noticeText(notice: Notice, self: NodeId, words: Wording): LogLin
     case 'addingDeclared':
     case 'removingUndeclared':
     case 'autoMembersUnused':
-      return declaredText(notice, words.nameOf);
+      return declaredText(notice, words);
     case 'clusterLost':
       return ['error', clusterLost(notice.members, words)];
     case 'worksElsewhere':

@@ -24,7 +24,7 @@ export function explainWait(wait: WaitReason, self: NodeId, words: Wording): Exp
     case 'notAdded':
       return say(notListed(name, wait.members, words), { action: 'addMember', node: self });
     case 'notAdmitted':
-      return explainUnlisted(notListed(name, wait.members, words), wait.isOutdated);
+      return explainUnlisted(notListed(name, wait.members, words), wait.isOutdated, words);
     case 'excluded':
       return say(
         `${name} is no longer a member, according to its peers`,

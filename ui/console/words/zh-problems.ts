@@ -30,7 +30,7 @@ const PROBLEMS: Record<ProblemName, Entry> = {
   MEMBER_UNREACHABLE: [
     '该成员没有响应：它已停止，或与网络断开。',
     '请启动该成员，或修复它的网络。命令可检查它的端口。只有在它永久丢失时，才用 kontiki member remove 移除它并添加新成员。',
-    '请启动该节点，或修复它的网络。丢失的实例会被自动替换。固定 id 的节点永久丢失时，请调用 node.members.remove()。',
+    '请启动该节点，或修复它的网络。丢失的实例会被自动替换。固定 id 的节点永久丢失时，请调用 node.members.remove()；使用 joinCluster() 时，请改用空卷启动它。',
   ],
   LINK_DOWN: [
     '该成员无法向一个正在运行的对端发送消息，因此双方都不能领导对方。',
@@ -105,7 +105,7 @@ const PROBLEMS: Record<ProblemName, Entry> = {
   ],
   STATE_DIFFERS: [
     '该节点的状态或结果与其他节点不同，因此应答可能有误。',
-    '请在所有节点上运行同一个确定性的程序，然后调用 node.repair({ keep: ID })，指定状态正确的节点。使用 joinCluster() 时，请改为重启其他副本。',
+    '请在所有节点上运行同一个确定性的程序，然后运行 kontiki repair --keep NAME 或调用 node.repair({ keep: ID })，指定状态正确的节点。没有磁盘时，请改为重启其他副本。',
   ],
   MACHINE_STALLED: [
     '该节点的程序无法应用某条命令。它不再处理调用，但在法定人数需要它时会继续投票。',
@@ -130,6 +130,7 @@ const PROBLEMS: Record<ProblemName, Entry> = {
   SIZE_MISMATCH: [
     '集群的成员与声明的成员不一致。',
     '请启动缺少的成员，或修正声明的列表。在 Kubernetes 上请用 helm upgrade 而不是 kubectl scale 调整规模。',
+    '请启动已声明的成员。要调整规模，请运行 kontiki member scale-down --keep NAME,...，并把新列表交给每个成员。',
   ],
   JOB_FAILING: [
     '该任务的上次运行失败了。',

@@ -1,0 +1,132 @@
+// Opens the node of joinCluster({ dataDir }).
+
+import { mkdtempSync, rmSync } from 'node:fs';
+import { networkInterfaces, tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { KontikiError } from '../../base/errors.ts';
+import type { Logger } from '../../base/log.ts';
+import { noMachine } from '../../node/machine/no-machine.ts';
+import type { AnyStateMachine } from '../../node/machine/state-machine.ts';
+import type { KontikiNode } from '../../node/node.ts';
+import { type OpenOptions, openNode } from '../../node/open-node.ts';
+import { nodeSurroundings } from '../../node/system-surroundings.ts';
+import type { TransportKind } from '../../replica/kinds.ts';
+import { fileStorage } from '../../replica/system-storage.ts';
+import { memoryTransport, tcpTransport } from '../../replica/system-transport.ts';
+import { readIdentity } from '../../storage/identity.ts';
+import { NodeDisk } from '../../storage/system/disk.ts';
+import { formatAddress, isLoopback, parseAddress } from '../../transport/address.ts';
+import { MemoryNetwork } from '../../transport/memory.ts';
+import { type DiskMembers, idOfName, loneMember } from './disk-members.ts';
+import { memberOptionsOf, namedMembersOf } from './disk-settings.ts';
+import { DRAIN_MS } from './hosting.ts';
+import { type AnyJoinOptions, nodeOptionsOf } from './options.ts';
+
+type Node = KontikiNode<AnyStateMachine>;
+
+/** @param signal Ends the wait of a damaged or removed node for its cluster. */
+export async function openOnDisk(
+  options: AnyJoinOptions,
+  planned: DiskMembers,
+  logger: Logger,
+  signal: AbortSignal,
+): Promise<Node> {
+  const { dataDir, runJobs, refuseEmptyCluster = false, drainMs = DRAIN_MS } = options;
+  const { address: _, ...shared } = nodeOptionsOf(options);
+  const { members, settings } = await diskSetUp(options, planned);
+  const all = {
+    ...{ machine: noMachine(), ...shared, ...settings, logger, refuseEmptyCluster, drainMs },
+    ...(runJobs !== undefined && { runJobs }),
+  } as OpenOptions<AnyStateMachine>;
+  let node: Node | undefined;
+  const named = namedMembersOf(
+    members,
+    id => node?.members.list().find(one => one.id === id)?.address,
+  );
+  try {
+    node = await openNode(all, { ...nodeSurroundings(), signal, named });
+    return node;
+  } catch (error) {
+    const stored = await storedIdentity(dataDir!);
+    const isMismatch = error instanceof KontikiError && error.code === 'STORAGE_MISMATCH';
+    if (!isMismatch || stored === null || stored.nodeId === members.self.id) throw error;
+    const owner = named.words.nameOf(stored.nodeId);
+    throw mismatch(
+      `${resolve(dataDir!)} holds the data of ${owner}, but this process is ${members.self.name}. Mount this member's own volume, or move the directory away if other members have the data. A member can't be renamed, and one that began without peers has the host name of its first start. To move data to new names, restore a backup with \`backups.restoreFrom\`.`,
+    );
+  }
+}
+
+/** An isolated node must not touch `dataDir`, so it gets a directory that ends with it. */
+export async function openIsolatedOnDisk(
+  options: AnyJoinOptions,
+  logger: Logger,
+  signal: AbortSignal,
+): Promise<Node> {
+  const dataDir = mkdtempSync(join(tmpdir(), 'kontiki-isolated-'));
+  const remove = (): void => {
+    process.off('exit', remove);
+    rmSync(dataDir, { recursive: true, force: true });
+  };
+  process.on('exit', remove);
+  const opening = openOnDisk({ ...options, dataDir }, loneMember('localhost'), logger, signal);
+  opening
+    .then(node => node.closed)
+    .finally(remove)
+    .catch(() => {});
+  return opening;
+}
+
+/** The identity, storage and transport of the node. Rejects if the directory belongs to another service. */
+export async function diskSetUp(options: AnyJoinOptions, planned: DiskMembers) {
+  const { name, dataDir } = options;
+  const stored = await storedIdentity(dataDir!);
+  if (stored !== null && stored.clusterId !== idOfName(name))
+    throw mismatch(
+      `${resolve(dataDir!)} was created with another \`name\` than ${JSON.stringify(name)}, or by createNode(). Use that name, or another directory. To move data to a new name, restore a backup with \`backups.restoreFrom\`.`,
+    );
+  // Among peers the name decides the id, so that a copy of a volume can't run as a second replica of its member.
+  const keepsId = planned.declared === null && stored !== null;
+  const members = keepsId ? { ...planned, self: { ...planned.self, id: stored.nodeId } } : planned;
+  const settings = {
+    ...memberOptionsOf(name, members),
+    storage: fileStorage(dataDir!),
+    transport: transportOf(options, members),
+  };
+  return { members, settings };
+}
+
+/** Null also if the file can't be read: opening the storage then reports or repairs that. */
+async function storedIdentity(dataDir: string) {
+  const disk = new NodeDisk(dataDir);
+  try {
+    return await readIdentity(disk, await disk.list(''));
+  } catch {
+    return null;
+  }
+}
+
+function transportOf(
+  { secret, tls }: AnyJoinOptions,
+  { self, declared }: DiskMembers,
+): TransportKind {
+  if (declared === null) return memoryTransport(new MemoryNetwork({ schedule: setImmediate }));
+  const { host, port } = parseAddress(self.address);
+  // A pod's name may not resolve yet, or to its previous address, and Debian resolves a host's own name to loopback.
+  const listen = isLoopback(host) ? self.address : formatAddress({ host: anyHost(), port });
+  return tcpTransport({
+    listen,
+    ...(secret !== undefined && { secret }),
+    ...(tls !== undefined && { tls }),
+  });
+}
+
+/** `::` accepts IPv4 too, but needs a kernel with IPv6. */
+function anyHost(): string {
+  const addresses = Object.values(networkInterfaces()).flat();
+  return addresses.some(one => one?.family === 'IPv6') ? '::' : '0.0.0.0';
+}
+
+function mismatch(text: string): KontikiError {
+  return new KontikiError('STORAGE_MISMATCH', 'not-applied', text);
+}

@@ -1,8 +1,9 @@
 // The rules of the journal in the checkpoint store (docs/internals/acknowledging.md), with whole instances in virtual time.
 
 import { buffer } from 'node:stream/consumers';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { isHeld } from '../../src/coordination/locks/lock.ts';
+import { LockTable } from '../../src/coordination/locks/lock-table.ts';
 import { decodeRecord } from '../../src/instances/journal/record.ts';
 import { bootstrapInFormat } from '../support/older-format.ts';
 import { JournaledService, type Replica } from './leased-service.ts';
@@ -443,8 +444,12 @@ describe('J5: the time of a takeover', () => {
     const service = new JournaledService();
     const [survivor, other] = await service.cluster(2);
     await service.done(survivor.lock('a', { ttlMs: 30_000 }));
+    const inherit = vi.spyOn(LockTable.prototype, 'inherit');
+    onTestFinished(() => inherit.mockRestore());
     await killAll(service, [other]);
-    await service.clock.advance(10_300);
+    // The second crash follows the first renewal at once, before keep-alives are appended.
+    const table = () => inherit.mock.contexts[0] as LockTable | undefined;
+    await service.clock.until(() => table()?.hasInherited === false, 20_000);
     await killAll(service, [survivor]);
     const [next] = await service.cluster(1);
     expect(await service.msFor(next.lock('a', FOREVER))).toBeGreaterThan(29_000);

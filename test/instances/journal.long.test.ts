@@ -209,6 +209,8 @@ describe('J3: checkpoints', () => {
     const service = new JournaledService();
     const [node] = await service.cluster(1);
     await service.done(node.propose(1));
+    // This method is optional, and would reveal the loss too.
+    Object.assign(node.store, { hasCheckpoint: undefined });
     Object.assign(service.store, { newest: null, lease: null });
     if (losesJournal) service.journal.records = [];
     await service.clock.advance(3000);

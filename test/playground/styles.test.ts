@@ -93,6 +93,27 @@ test.each([
   expect(parts).toEqual({ server: 'S2', ...fields });
 });
 
+test.each([
+  ['committedAlone', 5, ['S1 log=[1:a]', 'S1 commit=1', 'S2 log=[]', 'S3 log=[]']],
+  [
+    'committedOld',
+    8,
+    [
+      'S1 log=[1:a]',
+      'S1 term=2 role=candidate',
+      'S1 role=leader',
+      'S2 term=2 log=[1:a]',
+      'S1 commit=1',
+    ],
+  ],
+  ['votedForStale', 6, ['S1 log=[1:a]', 'S2 term=2 role=candidate vote=S2', 'S1 term=2 vote=S2']],
+])('a broken rule that has done no harm yet is named: %s', (kind, line, lines) => {
+  const start = ['S1 term=1 role=leader', 'S2 term=1 role=follower', 'S3 term=1 role=follower'];
+  const finding = read(...start.map(first => `${first} vote=S1 log=[] commit=0`), ...lines);
+  expect(finding).toMatchObject({ broken: null, cause: { kind, line } });
+  expect(isSound(finding)).toBe(false);
+});
+
 test.each(Object.entries(SOUND))('a sound run is not accused: %s', (_, log) => {
   expect(read(log)).toMatchObject({ broken: null, cause: null });
 });

@@ -1,5 +1,6 @@
 // A broken property is a consequence. This finds the earlier line at which a server broke a rule of Figure 2.
 
+import { commitMistake, isMoreUpToDate, Votes } from './figure-2.ts';
 import type { Broken, ServerView } from './frame.ts';
 
 export interface Misstep {
@@ -25,18 +26,30 @@ export interface Moment {
 
 export class Causes {
   readonly #names: readonly string[];
-  readonly #votes = new Map<string, string>();
+  #votes = new Votes();
   readonly #missteps: Misstep[] = [];
-  /** Worth telling though nothing has come of it. */
-  doubleVote: Misstep | null = null;
+  /** The missteps that the lines show beyond doubt, of all clusters. */
+  #proven: Misstep[] = [];
+  #areLogsCurrent = true;
 
   constructor(names: readonly string[]) {
     this.#names = names;
   }
 
+  /** The first misstep that the lines prove. It is reported even if no property is broken. */
+  get harmless(): Misstep | null {
+    return this.#proven[0] ?? null;
+  }
+
+  /** A change of a log was not printed. So no vote or commit, earlier or later, is proven wrong by the printed logs. */
+  distrustLogs(): void {
+    if (this.#areLogsCurrent) this.#proven = this.#proven.filter(one => one.kind === 'votedTwice');
+    this.#areLogsCurrent = false;
+  }
+
   /** Another cluster begins. */
   forget(): void {
-    this.#votes.clear();
+    this.#votes = new Votes();
     this.#missteps.length = 0;
   }
 
@@ -62,32 +75,38 @@ export class Causes {
 
   #voted(moment: Moment, name: string): void {
     const { now, servers, isLogTold } = moment;
-    const first = this.#votes.get(`${now.id}/${now.term}`);
-    if (first === name) return;
-    this.#votes.set(`${now.id}/${now.term}`, name);
+    if (this.#votes.of(now.id, now.term) === name) return;
+    const first = this.#votes.cast(now.id, now.term, name);
+    if (first !== null) this.#note('votedTwice', moment, [first, name]);
     const candidate = servers[now.votedFor - 1];
-    if (first !== undefined) {
-      const misstep = this.#note('votedTwice', moment, [first, name]);
-      this.doubleVote ??= misstep;
-    }
-    if (candidate !== undefined && isLogTold(candidate) && isAhead(now, candidate))
-      this.#note('votedForStale', moment, [name]);
+    if (candidate === undefined || !isLogTold(candidate)) return;
+    if (!isMoreUpToDate(lastOf(now), lastOf(candidate))) return;
+    // Otherwise the candidate's log may have changed since its request.
+    const campaigns = candidate.role === 'candidate' && candidate.term === now.term;
+    this.#note('votedForStale', moment, [name], campaigns && isLogTold(now));
   }
 
   #committed(moment: Moment): void {
     const { now, servers, isLogTold } = moment;
-    const term = termAt(now, now.commit);
-    if (term === undefined || !isLogTold(now)) return;
-    const holders = servers.filter(one => !isLogTold(one) || termAt(one, now.commit) === term);
-    const about = [String(now.commit)];
-    if (term < now.term) this.#note('committedOld', moment, about);
-    else if (2 * holders.length <= servers.length) this.#note('committedAlone', moment, about);
+    const entryTerm = termAt(now, now.commit);
+    if (entryTerm === undefined || !isLogTold(now)) return;
+    const holds = (one: ServerView): boolean =>
+      !isLogTold(one) || one.base.index >= now.commit || termAt(one, now.commit) === entryTerm;
+    const holders = servers.filter(holds).length;
+    const kind = commitMistake({
+      leaderTerm: now.term,
+      entryTerm,
+      holders,
+      servers: servers.length,
+    });
+    if (kind !== null) this.#note(kind, moment, [String(now.commit)]);
   }
 
-  #note(kind: Misstep['kind'], { line, step, now }: Moment, about: readonly string[]): Misstep {
+  #note(kind: Misstep['kind'], moment: Moment, about: readonly string[], isSure = true): void {
+    const { line, step, now } = moment;
     const misstep = { kind, line, step, server: this.#names[now.id - 1]!, term: now.term, about };
     this.#missteps.push(misstep);
-    return misstep;
+    if (kind === 'votedTwice' || (isSure && this.#areLogsCurrent)) this.#proven.push(misstep);
   }
 }
 
@@ -95,8 +114,6 @@ function termAt({ base, cells }: ServerView, index: number): number | undefined 
   return cells[index - base.index - 1]?.term;
 }
 
-/** More up to date (§5.4.1). */
-function isAhead(a: ServerView, b: ServerView): boolean {
-  const [mine, theirs] = [a.cells.at(-1) ?? a.base, b.cells.at(-1) ?? b.base];
-  return mine.term === theirs.term ? mine.index > theirs.index : mine.term > theirs.term;
+function lastOf({ base, cells }: ServerView): ServerView['base'] {
+  return cells.at(-1) ?? base;
 }

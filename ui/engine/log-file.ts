@@ -2,6 +2,7 @@
 // far it is.
 
 import { decoderOf } from './decoder.ts';
+import { isLabLine, LabLines } from './lab-lines.ts';
 import type { Correction } from './lines/corrections.ts';
 import type { Example } from './lines/kinds.ts';
 import { plain } from './lines/parts.ts';
@@ -74,13 +75,16 @@ export class LogFile {
     if (this.#lines === LINES_MAX || this.#seen.length === this.#stepsMax) return false;
     this.#lines += 1;
     const line = plain(text);
-    this.#reader ??=
-      this.#pattern === null && isTrace(line)
-        ? new TraceLines()
-        : new TextReader(this.#pattern, this.#corrections);
+    this.#reader ??= this.#readerFor(line);
     const seen = this.#reader.read(line, this.#lines);
     if (seen !== null) this.#add(seen);
     return true;
+  }
+
+  #readerFor(firstLine: string): LineReader {
+    if (this.#pattern === null && isTrace(firstLine)) return new TraceLines();
+    if (this.#pattern === null && isLabLine(firstLine)) return new LabLines();
+    return new TextReader(this.#pattern, this.#corrections);
   }
 
   #add(seen: Seen): void {

@@ -24,7 +24,7 @@ export interface Finding extends Uncovered {
   readonly steps: number;
   /** The first line at which a property is broken. */
   readonly broken: { readonly line: number; readonly step: number; readonly text: string } | null;
-  /** The broken rule that led there. Where no property is broken: a second vote that did no harm. */
+  /** The broken rule that led there. Where no property is broken: the first broken rule that did no harm. */
   readonly cause: Misstep | null;
 }
 
@@ -36,6 +36,8 @@ export class Recording {
   readonly #spells: Spell[] = [];
   /** The message that each step received, by its place. */
   readonly #flights: (Flight | null)[] = [];
+  /** The links that are cut after each step. */
+  readonly #cuts: (readonly string[])[] = [[]];
   /** The whole log of each server as it is at the last step. */
   #logs: readonly SeenLog[];
   #properties: RaftProperties;
@@ -71,7 +73,7 @@ export class Recording {
       first ??= { line: seen.at(-1)?.line ?? 0, step: seen.length, text: verdict };
     }
     const [servers, steps] = [this.#names.length, seen.length];
-    if (first === null) cause = this.#causes.doubleVote;
+    if (first === null) cause = this.#causes.harmless;
     this.finding = { servers, steps, broken: first, cause, ...this.#coverage.gaps };
   }
 
@@ -126,7 +128,7 @@ export class Recording {
       servers: this.#states[this.#n]!,
       flights: later.filter(flight => flight !== null).filter(({ sentAt }) => sentAt < at),
       trails: arrived.filter(flight => flight !== null),
-      cuts: [],
+      cuts: this.#cuts[this.#n]!,
       requests: [],
       spells: past.slice(-SPELLS_SHOWN),
     };
@@ -204,7 +206,11 @@ export class Recording {
     const n = this.#steps.length + 1;
     const vote = seen.isTermUnsure === false ? seen.vote : null;
     const isLogTold = ({ id }: ServerView): boolean => this.#logs[id - 1]!.isTold;
+    // A trace may have members that do not vote, so only a text log is judged by its majorities.
+    if (seen.logMayLag !== false || this.#logs[place]!.isBehind) this.#causes.distrustLogs();
     this.#causes.watch({ line: seen.line, step: n, was, now, servers, vote, isLogTold });
+    const idOf = (name: string): number => this.#names.indexOf(name) + 1;
+    this.#cuts.push(seen.cuts?.map(link => link.map(idOf).join('>')) ?? this.#cuts.at(-1)!);
     const at = this.#timeOf(seen);
     const hash = hashOf(this.#steps.at(-1)?.hash ?? 0, seen.text);
     const [role, term] = [now.up ? now.role : ('down' as const), now.term];
@@ -227,15 +233,15 @@ export class Recording {
     });
   }
 
-  /** Of the contents of a message a trace says nothing. */
+  /** A trace says nothing of the contents of a message. A recording of the lab has its answer and its number of entries. */
   #flightOf(
-    { from, sentAt, kind }: Received,
+    { from, sentAt, kind, granted = VERDICTS[kind] ?? null, entries = 0 }: Received,
     id: number,
     arrivesAt: number,
     to: ServerView,
   ): Flight {
-    const granted = VERDICTS[kind] ?? null;
-    const common = { id, kind, granted, facts: [], term: to.term, lost: false, arrivesAt };
+    const facts = entries === 0 ? [] : [['count', String(entries)] as const];
+    const common = { id, kind, granted, facts, term: to.term, lost: false, arrivesAt };
     const left = sentAt + this.#shiftMs;
     return { ...common, from: this.#names.indexOf(from) + 1, to: to.id, sentAt: left };
   }

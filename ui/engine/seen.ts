@@ -34,6 +34,8 @@ export interface Seen {
   readonly logMayLag?: boolean;
   /** Other servers that have gone down (false) or come up (true) since the line before. */
   readonly others?: ReadonlyMap<string, boolean>;
+  /** All links that lose their messages from now on. */
+  readonly cuts?: readonly (readonly [from: string, to: string])[];
 }
 
 /** What keeps a log from being called sound. */
@@ -52,6 +54,9 @@ export interface Received {
   readonly from: string;
   readonly sentAt: number;
   readonly kind: Message['kind'];
+  readonly granted?: boolean | null;
+  /** The number of entries of an AppendEntries. */
+  readonly entries?: number;
 }
 
 /** What reads one line after the other; null for a line that says nothing of a server. */

@@ -1,6 +1,7 @@
 // Opens another run: a lesson, a broken rule, a log, a seed, or what a link names.
 
 import type { SimulateOptions } from '../../src/sim/types.ts';
+import { LAB_RECORDING } from '../engine/lab-lines.ts';
 import { checkedCorrections } from '../engine/lines/corrections.ts';
 import type { Shown } from '../engine/player.ts';
 import type { Settings } from '../engine/run.ts';
@@ -148,6 +149,9 @@ function follow(link: Link): Promise<void> {
   // A link that was written by hand names no hash: the run opens where something is to be seen.
   const at = hash === null ? null : step;
   if (link.seed !== undefined) return openSeed(link.seed, at);
+  if (id === 'own' && location.search === '?lab' && link.text === undefined) {
+    return openLabRecording(at);
+  }
   if (id === 'own') {
     // One that names no log is of the example.
     const text = typeof link.text === 'string' ? link.text : SAMPLE_LOG;
@@ -157,6 +161,14 @@ function follow(link: Link): Promise<void> {
   }
   if (id === 'fidelity') return open(id);
   return show(ask('open', { lesson: id, step, settings, acts }), id);
+}
+
+/** Opens the run that `npm run lab -- --open` serves beside the page. */
+async function openLabRecording(step: number | null): Promise<void> {
+  const response = await fetch(LAB_RECORDING).catch(() => null);
+  if (!response?.ok) return showUnread(words.value.ui.logLeft);
+  await fillIn(new File([await response.blob()], LAB_RECORDING));
+  await readLog({}, step);
 }
 
 /** A log that is too long for the address. */

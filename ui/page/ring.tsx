@@ -204,6 +204,8 @@ export function labelOf({ kind, granted, facts }: Flight): string {
   if (kind === 'voteRequest') return 'vote?';
   if (kind === 'snapshot') return 'snapshot';
   if (kind !== 'append') return '·';
+  const count = facts.find(([name]) => name === 'count')?.[1];
+  if (count !== undefined) return `+${count}`;
   const entries = facts.find(([name]) => name === 'entries')?.[1] ?? '';
   if (entries === '') return '♥';
   const [first = '', ...rest] = entries.split(', ');

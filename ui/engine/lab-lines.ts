@@ -1,0 +1,76 @@
+// The recording of a scenario, as `npm run lab -- --open` serves it (lab/cluster/recorder.ts): one JSON object a line.
+
+import type { Message } from '../../src/raft/messages.ts';
+import type { RoleName } from '../../src/raft/report.ts';
+import { Problem } from './problem.ts';
+import type { LineReader, Seen } from './seen.ts';
+
+/** The file that the page loads if its address has the query `?lab`. */
+export const LAB_RECORDING = 'lab-recording.jsonl';
+
+/** Servers are counted from 0. An omitted field keeps its value. */
+export interface LabLine {
+  /** The version of the format. It is the first field. */
+  readonly lab: 1;
+  readonly at: number;
+  readonly server: number;
+  readonly text: string;
+  readonly role: RoleName | 'down';
+  readonly term?: number;
+  readonly vote?: number | null;
+  readonly commit?: number;
+  readonly applied?: number;
+  /** Replaces the log from an index on. Entries of a snapshot are included. */
+  readonly log?: {
+    readonly from: number;
+    readonly entries: readonly (readonly [term: number, command: string])[];
+  };
+  /** All links that lose their messages from now on. */
+  readonly cuts?: readonly (readonly [from: number, to: number])[];
+  /** The message that the server has received. */
+  readonly message?: {
+    readonly from: number;
+    readonly sentAt: number;
+    readonly kind: Message['kind'];
+    readonly granted: boolean | null;
+    readonly entries: number;
+  };
+}
+
+export function isLabLine(line: string): boolean {
+  return line.startsWith('{"lab":1,');
+}
+
+export class LabLines implements LineReader {
+  verdict: string | null = null;
+
+  read(text: string, line: number): Seen | null {
+    if (text === '') return null;
+    try {
+      if (isLabLine(text)) return seenOf(JSON.parse(text), line);
+      this.verdict = (JSON.parse(text) as { violation: string }).violation.toString();
+      return null;
+    } catch {
+      throw new Problem('badTrace', String(line));
+    }
+  }
+}
+
+function seenOf(read: LabLine, line: number): Seen {
+  const { at, text, role, term = null, commit = null, applied = null } = read;
+  const { vote, log, cuts, message } = read;
+  const cells = log?.entries.map(([of, command], i) => {
+    return { index: log.from + i, term: of, kind: 'command', text: command } as const;
+  });
+  return {
+    ...{ line, text, at, role, term, commit, applied },
+    server: `S${read.server}`,
+    vote: vote === undefined ? null : vote === null ? '' : `S${vote}`,
+    log: log === undefined ? null : { from: log.from, cells: cells! },
+    message: message === undefined ? null : { ...message, from: `S${message.from}` },
+    isAnew: false,
+    hasRestarted: false,
+    isCut: false,
+    ...(cuts && { cuts: cuts.map(([from, to]) => [`S${from}`, `S${to}`] as const) }),
+  };
+}

@@ -129,8 +129,14 @@ module.exports = {
     {
       name: 'nobody-imports-the-playground',
       severity: 'error',
-      from: { pathNot: '^ui/' },
+      from: { pathNot: '^(ui|lab)/' },
       to: { path: '^ui/' },
+    },
+    {
+      name: 'nobody-imports-the-lab',
+      severity: 'error',
+      from: { pathNot: '^lab/' },
+      to: { path: '^lab/' },
     },
     {
       name: 'playground-shows-what-is-pure',

@@ -30,7 +30,7 @@ const STATIC_CHECKS = [
   ['types of the playground', bin('tsc'), ['-p', 'ui/tsconfig.json']],
   // It imports the built package, as its readers do.
   ['types of the NestJS example', bin('tsc'), ['-p', 'examples/nest/tsconfig.json']],
-  ['imports', bin('depcruise'), ['--config', '.dependency-cruiser.cjs', 'src', 'ui']],
+  ['imports', bin('depcruise'), ['--config', '.dependency-cruiser.cjs', 'src', 'ui', 'lab']],
   ['dead code', bin('knip'), []],
 ];
 

@@ -67,8 +67,12 @@ export const GROUPS = {
     ],
   },
   scenarios: {
-    tests: ['test/scenarios/', 'test/lab/', 'test/chaos/service.', 'test/chaos/thread-start.'],
+    tests: ['test/scenarios/', 'test/chaos/service.', 'test/chaos/thread-start.'],
     inputs: [...REPLICA, ...src('node entry coordination kv etcd/startup')],
+  },
+  lab: {
+    tests: ['test/lab-kit/'],
+    inputs: ['lab/', 'ui/', 'scripts/lab.mjs', ...REPLICA, ...src('sim check node/calls cli/demo')],
   },
   chaos: {
     tests: ['test/chaos/', 'test/combination/'],

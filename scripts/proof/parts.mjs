@@ -67,6 +67,13 @@ export function proofParts(isNight) {
       tsx('mutants.ts'),
       proofs('mutants/directed-mutants', 'mutants/identity-mutants'),
     ),
+    lab: part(
+      40,
+      [...SIMULATOR, 'lab/', 'ui/engine/figure-2.ts', 'test/mutants/'],
+      node('lab.mjs', 'test/lab-kit/fixture-raft.ts', '--seeds', '200'),
+      node('lab.mjs', '--seeds', '20'),
+      proofs('lab-kit/planted-bugs'),
+    ),
     extended: part(20, ALL, oneByOne(...EXTENDED)),
     variants: part(20, ALL, vitest(...SAMPLED)),
     numbered: part(

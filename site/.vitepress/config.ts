@@ -33,6 +33,7 @@ const CHINESE = {
           page('自定义状态机', '/zh/guide/start'),
           page('服务器', '/zh/operate/server'),
           page('学习 Raft', '/zh/guide/learn'),
+          page('实验：测试你自己的 Raft', '/zh/guide/lab'),
           page('全部页面（英文）', '/contents'),
         ],
       },

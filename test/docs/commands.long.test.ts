@@ -202,6 +202,8 @@ const SIMULATIONS = ['simulator', 'server-simulation'].flatMap(page =>
 /** test/programs/commands.long.test.ts runs these, because a release has documented them. */
 const RELEASED_SIMULATIONS = RELEASED.flatMap(releasedSimulations);
 for (const line of RELEASED_SIMULATIONS) tried.add(line);
+/** test/lab-kit/command.long.test.ts runs these. */
+for (const line of commandsOf('docs/guide/lab.md')) tried.add(line);
 
 test.each(sampledInCi(SIMULATIONS, line => !RELEASED_SIMULATIONS.includes(line)))(
   'the pages of the simulator: %s',

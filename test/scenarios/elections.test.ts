@@ -3,8 +3,8 @@
 
 import assert from 'node:assert/strict';
 import { describe, expect, test } from 'vitest';
-import { ELECTION_TICKS, TICK_MS } from '../lab/cluster.ts';
-import { Lab, RAFT_ELECTION_TIMEOUT_MS } from '../lab/harness.ts';
+import { kontikiLab } from '../../lab/kontiki/kontiki.ts';
+import { ELECTION_TICKS, TICK_MS } from '../../lab/kontiki/server.ts';
 import { CoreCluster, logOf, voters } from '../support/core-cluster.ts';
 import { coldStarts, leaderDeaths } from '../support/leader-deaths.ts';
 
@@ -14,10 +14,10 @@ const plain = { preVote: false, checkQuorum: false };
 describe('Elections', () => {
   test('E01 initial_leader_within_two_timeouts', async () => {
     for (let seed = 1; seed <= 20; seed++) {
-      const lab = await Lab.make({ servers: 5, seed });
-      const hasLeader = () => lab.cluster.servers.some(({ driver }) => driver?.isLeader);
+      const lab = await kontikiLab({ servers: 5, seed }).open();
+      const hasLeader = () => lab.servers.some(({ driver }) => driver?.isLeader);
       // The longest timeout is twice the shortest.
-      await lab.cluster.until(2 * 2 * ELECTION_MS, hasLeader);
+      await lab.until(2 * 2 * ELECTION_MS, hasLeader);
       lab.finish();
     }
   });
@@ -36,44 +36,43 @@ describe('Elections', () => {
   });
 
   test('E02 leader_cut_and_return: the term of the new leader is not disturbed', async () => {
-    const lab = await Lab.make({ servers: 3 });
-    const old = await lab.checkOneLeader();
-    lab.disconnect(old);
-    const leader = await lab.checkOneLeader();
-    const { term } = lab.getState(leader);
-    lab.connect(old);
+    const lab = await kontikiLab({ servers: 3 }).open();
+    const old = await lab.leader();
+    lab.isolate(old);
+    const leader = await lab.leader();
+    const { term } = lab.server(leader);
+    lab.reconnect(old);
     await lab.sleep(5000);
-    expect(await lab.checkOneLeader()).toBe(leader);
-    expect(lab.checkTerms()).toBe(term);
+    expect(await lab.leader()).toBe(leader);
+    expect(await lab.commonTerm()).toBe(term);
     lab.finish();
   });
 
   test('E03 no_quorum_no_leader: and no term is used up meanwhile', async () => {
-    const lab = await Lab.make({ servers: 5 });
-    const leader = await lab.checkOneLeader();
-    const { term } = lab.getState(leader);
-    lab.disconnect(leader, (leader + 1) % 5, (leader + 2) % 5);
-    await lab.sleep(2 * RAFT_ELECTION_TIMEOUT_MS);
+    const lab = await kontikiLab({ servers: 5 }).open();
+    const leader = await lab.leader();
+    const { term } = lab.server(leader);
+    lab.isolate(leader, (leader + 1) % 5, (leader + 2) % 5);
+    await lab.sleep(2000);
     for (let i = 0; i < 10; i++) {
-      lab.checkNoLeader();
-      expect(lab.checkTerms()).toBe(term);
-      await lab.sleep(RAFT_ELECTION_TIMEOUT_MS);
+      await lab.expectNoElection(lab.connected, 1000);
+      expect(await lab.commonTerm()).toBe(term);
     }
-    lab.connect(0, 1, 2, 3, 4);
-    await lab.checkOneLeader();
+    lab.reconnect(0, 1, 2, 3, 4);
+    await lab.leader();
     lab.finish();
   });
 
   test('E04 seven_nodes_three_cut_x100', async () => {
-    const lab = await Lab.make({ servers: 7, patience: 2 });
-    await lab.checkOneLeader();
+    const lab = await kontikiLab({ servers: 7, patience: 2 }).open();
+    await lab.leader();
     for (let round = 0; round < 100; round++) {
-      const cut = [0, 1, 2].map(() => lab.cluster.below(7));
-      lab.disconnect(...cut);
-      await lab.checkOneLeader();
-      lab.connect(...cut);
+      const cut = [0, 1, 2].map(() => lab.random.below(7));
+      lab.isolate(...cut);
+      await lab.leader();
+      lab.reconnect(...cut);
     }
-    await lab.checkOneLeader();
+    await lab.leader();
     lab.finish();
   });
 

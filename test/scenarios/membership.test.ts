@@ -2,53 +2,57 @@
 
 import assert from 'node:assert/strict';
 import { describe, expect, test } from 'vitest';
+import { type KontikiLab, kontikiLab } from '../../lab/kontiki/kontiki.ts';
+import type { KontikiServer } from '../../lab/kontiki/server.ts';
 import type { ConfigChange } from '../../src/raft/types.ts';
-import { Lab } from '../lab/harness.ts';
-import type { LabServer } from '../lab/server.ts';
 import { CoreCluster, entry, voters } from '../support/core-cluster.ts';
 
 const plain = { preVote: false, checkQuorum: false };
 
 /** Hands the change to this server, again and again until it is applied. */
-async function change(lab: Lab, at: LabServer, changes: readonly ConfigChange[]): Promise<void> {
+async function change(
+  lab: KontikiLab,
+  at: KontikiServer,
+  changes: readonly ConfigChange[],
+): Promise<void> {
   let done = false;
   for (let attempt = 0; attempt < 50 && !done; attempt++) {
     let failed = false;
     const sink = { applied: () => (done = true), failed: () => (failed = true) };
     const run = () => at.driver!.changeMembership(changes, new Uint8Array(0), -1, sink);
     at.process.enter(run);
-    await lab.cluster.within(10_000, () => done || failed);
+    await lab.within(10_000, () => done || failed);
     if (!done) await lab.sleep(100);
   }
   expect(done, 'the change is made').toBe(true);
 }
 
-function configsOf(lab: Lab): string[] {
-  const running = lab.cluster.servers.filter(({ driver }) => driver !== null);
+function configsOf(lab: KontikiLab): string[] {
+  const running = lab.servers.filter(({ driver }) => driver !== null);
   return [...new Set(running.map(({ raft }) => JSON.stringify(raft.config.voters)))];
 }
 
 describe('Membership', () => {
   test('M05 replace_dead_member_wiped_disk: a new identity takes the place', async () => {
-    const lab = await Lab.make({ servers: 3, snapshotEvery: 10, noop: true });
-    for (let i = 0; i < 25; i++) await lab.one(lab.value(), 3, true);
-    const leader = await lab.checkOneLeader();
+    const lab = await kontikiLab({ servers: 3, snapshotEvery: 10, noop: true }).open();
+    for (let i = 0; i < 25; i++) await lab.agree(3);
+    const leader = await lab.leader();
     const dead = (leader + 1) % 3;
-    lab.crash1(dead);
+    lab.crash(dead);
     const at = lab.server(leader);
     await change(lab, at, [{ kind: 'remove', node: dead + 1 }]);
-    const joined = await lab.cluster.join();
-    await change(lab, at, [{ kind: 'addLearner', node: joined.id }]);
+    const joined = await lab.addServer();
+    await change(lab, at, [{ kind: 'addLearner', node: joined.node }]);
     await lab.sleep(2000);
-    await change(lab, at, [{ kind: 'addVoter', node: joined.id }]);
-    await lab.one(lab.value(), 3, true);
+    await change(lab, at, [{ kind: 'addVoter', node: joined.node }]);
+    await lab.agree(3);
     expect(joined.snapshotsInstalled).toBe(1);
     // The quorum now depends on the new one.
     const other = 3 - leader - dead;
-    lab.disconnect(other);
-    await lab.one(lab.value(), 2, true);
-    lab.connect(other);
-    await lab.one(lab.value(), 3, true);
+    lab.isolate(other);
+    await lab.agree(2);
+    lab.reconnect(other);
+    await lab.agree(3);
     lab.finish();
   });
 
@@ -93,25 +97,25 @@ describe('Membership', () => {
 
   test('M13 member_change_during_partition_and_kill', async () => {
     for (let seed = 1; seed <= 5; seed++) {
-      const lab = await Lab.make({ servers: 3, seed, noop: true, patience: 2 });
-      await lab.one(lab.value(), 3, true);
-      const old = await lab.checkOneLeader();
-      const joined = await lab.cluster.join();
+      const lab = await kontikiLab({ servers: 3, seed, noop: true, patience: 2 }).open();
+      await lab.agree(3);
+      const old = await lab.leader();
+      const joined = await lab.addServer();
       const silent = { applied() {}, failed() {} };
       // The leader takes the change and is cut off before anybody hears of it.
-      lab.disconnect(old);
-      const changes: ConfigChange[] = [{ kind: 'addVoter', node: joined.id }];
+      lab.isolate(old);
+      const changes: ConfigChange[] = [{ kind: 'addVoter', node: joined.node }];
       const data = new Uint8Array(0);
       const { driver, process } = lab.server(old);
       process.enter(() => driver!.changeMembership(changes, data, -1, silent));
-      await lab.one(lab.value(), 2, true);
-      const leader = await lab.checkOneLeader();
+      await lab.agree(2);
+      const leader = await lab.leader();
       const victim = (old + 1) % 3 === leader ? (old + 2) % 3 : (old + 1) % 3;
       await change(lab, lab.server(leader), [{ kind: 'remove', node: old + 1 }]);
-      lab.crash1(leader);
-      await lab.start1(leader);
-      lab.connect(leader, old);
-      await lab.one(lab.value(), 2, true);
+      lab.crash(leader);
+      await lab.restart(leader);
+      lab.reconnect(leader, old);
+      await lab.agree(2);
       await lab.sleep(3000);
       const known = configsOf(lab).filter(config => config !== '[]');
       // Only the removed one may be behind; it never hears of its removal.

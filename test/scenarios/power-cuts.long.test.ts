@@ -1,9 +1,9 @@
 // Scenario P01: a power cut between every two operations of a disk. The others are in persistence.test.ts.
 
 import { expect, test } from 'vitest';
+import { kontikiLab } from '../../lab/kontiki/kontiki.ts';
+import type { KontikiServer } from '../../lab/kontiki/server.ts';
 import type { Loss } from '../../src/storage/memory/inode.ts';
-import { Lab } from '../lab/harness.ts';
-import type { LabServer } from '../lab/server.ts';
 import { sampledInCi } from '../support/proof.ts';
 
 /** What becomes of writes that were not synced, and whether the last operation comes to nothing. */
@@ -21,10 +21,10 @@ const OPERATIONS = 4 * LIFE;
 class Mortal {
   /** The operations at which it died, counted from the first one. */
   readonly deaths: number[] = [];
-  readonly #server: LabServer;
+  readonly #server: KontikiServer;
   readonly #begin: number;
 
-  constructor(server: LabServer, first: number, [loss, dieBefore]: Death) {
+  constructor(server: KontikiServer, first: number, [loss, dieBefore]: Death) {
     this.#server = server;
     this.#begin = server.disk.operations;
     server.deathLoss = loss;
@@ -55,17 +55,17 @@ class Mortal {
  * different times, so that mostly two are up. In the end all must agree.
  */
 async function dieAgainAndAgain(first: number, death: Death): Promise<Mortal[]> {
-  const lab = await Lab.make({ servers: 3, snapshotEvery: 10 });
-  const mortals = lab.cluster.servers.map(
+  const lab = await kontikiLab({ servers: 3, snapshotEvery: 10 }).open();
+  const mortals = lab.servers.map(
     (server, i) => new Mortal(server, ((first + (i * LIFE) / 3) % LIFE) + 1, death),
   );
-  for (let command = 0; mortals.some(({ operations }) => operations < OPERATIONS); command++) {
-    for (const i of [0, 1, 2]) lab.start(i, `c${command}`);
+  while (mortals.some(({ operations }) => operations < OPERATIONS)) {
+    lab.submitEverywhere();
     await lab.sleep(3);
     for (const mortal of mortals) mortal.revive();
   }
   for (const mortal of mortals) mortal.spare();
-  await lab.one('end', 3, true);
+  await lab.agree(3);
   lab.finish();
   return mortals;
 }

@@ -2,9 +2,11 @@
 
 import assert from 'node:assert/strict';
 import { describe, expect, test } from 'vitest';
-import { KvLab, type RecordingClerk } from '../lab/kv-harness.ts';
-import type { KvMachine } from '../lab/kv-machine.ts';
-import type { LabServer } from '../lab/server.ts';
+import type { KvClient } from '../../lab/kontiki/kv-client.ts';
+import { encodeKvCommand, type KvMachine } from '../../lab/kontiki/kv-machine.ts';
+import type { KontikiServer } from '../../lab/kontiki/server.ts';
+import { ServiceLab } from '../../lab/kontiki/service-lab.ts';
+import { expectShortLogs } from '../../lab/scenarios/scenario.ts';
 import { CoreCluster } from '../support/core-cluster.ts';
 
 const LEASES = {
@@ -16,39 +18,39 @@ const LEASES = {
 };
 
 /** Reads at this server; what it answers, as soon as it does. */
-function readAt(lab: KvLab, server: LabServer, key: string): { value: string | null } {
+function readAt(lab: ServiceLab, server: KontikiServer, key: string): { value: string | null } {
   const outcome: { value: string | null } = { value: null };
   const ready = () => {
     outcome.value = (server.machine as KvMachine).get(key);
   };
   server.process.enter(() => server.driver!.read({ ready, failed() {} }));
-  lab.cluster.check();
+  lab.check();
   return outcome;
 }
 
-function leaderOf(lab: KvLab): LabServer {
-  const leading = lab.cluster.servers.filter(({ driver }) => driver?.isLeader);
+function leaderOf(lab: ServiceLab): KontikiServer {
+  const leading = lab.servers.filter(({ driver }) => driver?.isLeader);
   leading.sort((a, b) => b.raft.currentTerm - a.raft.currentTerm);
   return leading[0]!;
 }
 
-async function appendTen(clerk: RecordingClerk): Promise<void> {
-  for (let i = 0; i < 10; i++) await clerk.append('k', `${i} `);
+async function appendTen(client: KvClient): Promise<void> {
+  for (let i = 0; i < 10; i++) await client.append('k', `${i} `);
 }
 
 describe('Reads', () => {
   test('L02 readindex_reused_id_after_pause_20418: an answer from before the pause is void', async () => {
-    const lab = await KvLab.make({ servers: 3 });
-    await lab.with(clerk => clerk.put('k', 'old'));
+    const lab = await new ServiceLab({ servers: 3 }).open();
+    await lab.run(client => client.put('k', 'old'));
     const leader = leaderOf(lab);
-    const asking = lab.cluster.servers.find(server => server !== leader)!;
+    const asking = lab.servers.find(server => server !== leader)!;
     // It asks, and sleeps over the answer; meanwhile the value changes.
     readAt(lab, asking, 'k');
     asking.pause(800);
-    await lab.with(clerk => clerk.put('k', 'new'));
-    await lab.cluster.until(2000, () => !asking.isPaused);
+    await lab.run(client => client.put('k', 'new'));
+    await lab.until(2000, () => !asking.isPaused);
     const late = readAt(lab, asking, 'k');
-    await lab.cluster.until(5000, () => late.value !== null);
+    await lab.until(5000, () => late.value !== null);
     expect(late.value).toBe('new');
     lab.finish();
   });
@@ -105,13 +107,12 @@ describe('Reads', () => {
   });
 
   test('L07 restart_singleton_read_after_replay', async () => {
-    const lab = await KvLab.make({ servers: 1 });
+    const lab = await new ServiceLab({ servers: 1 }).open();
     for (let round = 0; round < 10; round++) {
-      await lab.with(clerk => clerk.append('k', `${round} `));
-      lab.cluster.kill(lab.cluster.servers[0]!, 'lost');
-      await lab.cluster.boot(lab.cluster.servers[0]!);
-      const read = readAt(lab, lab.cluster.servers[0]!, 'k');
-      await lab.cluster.until(5000, () => read.value !== null);
+      await lab.run(client => client.append('k', `${round} `));
+      await lab.restart(0);
+      const read = readAt(lab, lab.servers[0]!, 'k');
+      await lab.until(5000, () => read.value !== null);
       const wanted = Array.from({ length: round + 1 }, (_, i) => `${i} `).join('');
       expect(read.value).toBe(wanted);
     }
@@ -120,46 +121,46 @@ describe('Reads', () => {
 });
 
 describe('Clients', () => {
-  test('S02 log_bounded_while_minority_down: by eight times the bound', async () => {
-    const lab = await KvLab.make({ servers: 3, maxRaftState: 1000 });
-    await lab.with(appendTen);
-    lab.cluster.kill(lab.cluster.servers[2]!);
+  test('S02 log_bounded_while_minority_down', async () => {
+    const lab = await new ServiceLab({ servers: 3, snapshotEvery: 16 }).open();
+    await lab.run(appendTen);
+    lab.crash(2);
     for (let round = 0; round < 20; round++) {
-      await lab.with(appendTen);
-      expect(lab.logSize()).toBeLessThanOrEqual(8 * 1000);
+      await lab.run(appendTen);
+      await expectShortLogs(lab, 16);
     }
-    await lab.cluster.boot(lab.cluster.servers[2]!);
-    await lab.cluster.until(5000, () => lab.cluster.servers[2]!.snapshotsInstalled === 1);
+    await lab.restart(2);
+    await lab.until(5000, () => lab.servers[2]!.snapshotsInstalled === 1);
     lab.finish();
   });
 
   test('C01 duplicate_after_timeout_same_reply, C03 session_survives_snapshot_and_restart', async () => {
-    const lab = await KvLab.make({ servers: 3, maxRaftState: 1000 });
-    const data = new Uint8Array([1, 1, 107, 1, 120]); // append('k', 'x')
+    const lab = await new ServiceLab({ servers: 3, snapshotEvery: 16 }).open();
+    const data = encodeKvCommand(['append', 'k', 'x']);
     let session = 0;
     let answers = 0;
     const open = () => {
       const sink = { applied: (id: unknown) => (session = id as number), failed() {} };
-      const { process, driver } = lab.cluster.servers[0]!;
+      const { process, driver } = lab.servers[0]!;
       process.enter(() => driver!.openSession(sink));
-      return lab.cluster.within(2000, () => session > 0);
+      return lab.within(2000, () => session > 0);
     };
     while (!(await open()));
-    const propose = async (server: LabServer) => {
+    const propose = async (server: KontikiServer) => {
       const before = answers;
       const sink = { applied: () => (answers += 1), failed() {} };
       server.process.enter(() => server.driver!.proposeInSession(session, 1, data, sink));
-      return lab.cluster.within(2000, () => answers > before);
+      return lab.within(2000, () => answers > before);
     };
     for (let round = 0; round < 6; round++) {
-      for (const server of lab.cluster.servers) while (!(await propose(server)));
-      await lab.with(appendTen.bind(null));
-      await lab.restartAll();
+      for (const server of lab.servers) while (!(await propose(server)));
+      await lab.run(appendTen.bind(null));
+      await lab.restart(...lab.ids);
     }
-    await lab.with(async clerk => {
-      expect((await clerk.get('k')).match(/x/g)).toHaveLength(1);
+    await lab.run(async client => {
+      expect((await client.get('k')).match(/x/g)).toHaveLength(1);
     });
     expect(answers).toBe(18);
-    lab.cluster.finish();
+    lab.finish();
   });
 });

@@ -1,16 +1,17 @@
 // Snapshot transfers, with faults at the sender or the receiver.
 
 import { describe, expect, test } from 'vitest';
-import { Lab, type LabOptions } from '../lab/harness.ts';
+import { type KontikiLab, kontikiLab } from '../../lab/kontiki/kontiki.ts';
+import type { KontikiSettings } from '../../lab/kontiki/server.ts';
 
 const LOSSES = ['lost', 'torn', 'kept'] as const;
 
 /** Server 2 is away while the others compact what it lacks. */
-async function withLaggard(options: Partial<LabOptions> = {}): Promise<Lab> {
-  const lab = await Lab.make({ servers: 3, snapshotEvery: 10, patience: 3, ...options });
-  await lab.one(lab.value(), 3, true);
-  lab.disconnect(2);
-  for (let i = 0; i < 25; i++) await lab.one(lab.value(), 2, true);
+async function withLaggard(options: Partial<KontikiSettings> = {}): Promise<KontikiLab> {
+  const lab = await kontikiLab({ servers: 3, snapshotEvery: 10, patience: 3, ...options }).open();
+  await lab.agree(3);
+  lab.isolate(2);
+  for (let i = 0; i < 25; i++) await lab.agree(2);
   await lab.sleep(100);
   return lab;
 }
@@ -24,18 +25,18 @@ describe('Snapshots', () => {
       const server = lab.server(2);
       server.deathLoss = LOSSES[operation % 3]!;
       server.disk.mood.dieAt = operation;
-      lab.connect(2);
-      await lab.cluster.within(1500, () => !server.isUp);
+      lab.reconnect(2);
+      await lab.within(1500, () => !server.isUp);
       died = !server.isUp;
       if (died) {
-        await lab.start1(2);
-        lab.connect(2);
+        await lab.restart(2);
+        lab.reconnect(2);
       } else {
         expect(operation, 'there were steps to die at').toBeGreaterThan(10);
         expect(server.snapshotsInstalled).toBe(1);
         server.disk.mood.dieAt = 0;
       }
-      await lab.one(lab.value(), 3, true);
+      await lab.agree(3);
       lab.finish();
     }
   });
@@ -43,19 +44,19 @@ describe('Snapshots', () => {
   test('S10 snapshot_while_leader_changes', async () => {
     for (let seed = 1; seed <= 10; seed++) {
       const lab = await withLaggard({ seed, limits: { snapshotChunkBytes: 16 } });
-      const leader = await lab.checkOneLeader();
-      lab.connect(2);
+      const leader = await lab.leader();
+      lab.reconnect(2);
       // Chunks are on their way now, and the one who sends them goes.
       const { disk } = lab.server(2);
       const begun = disk.operations + 2 * seed;
-      await lab.cluster.until(2000, () => disk.operations >= begun);
+      await lab.until(2000, () => disk.operations >= begun);
       expect(lab.server(2).snapshotsInstalled, 'some chunks are missing').toBe(0);
-      lab.crash1(leader);
-      await lab.one(lab.value(), 2, true);
+      lab.crash(leader);
+      await lab.agree(2);
       expect(lab.server(2).snapshotsInstalled).toBeGreaterThan(0);
-      await lab.start1(leader);
-      lab.connect(leader);
-      await lab.one(lab.value(), 3, true);
+      await lab.restart(leader);
+      lab.reconnect(leader);
+      await lab.agree(3);
       lab.finish();
     }
   });

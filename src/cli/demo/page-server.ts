@@ -30,10 +30,13 @@ export interface PageServer {
   close(): void;
 }
 
-/** Starts the HTTP server. Port 0 picks a free port. */
-export async function servePage(port = 0): Promise<PageServer> {
+/** Starts the HTTP server. Port 0 picks a free port. `texts` are further files, by their URL paths. */
+export async function servePage(
+  port = 0,
+  texts: ReadonlyMap<string, string> = new Map(),
+): Promise<PageServer> {
   const folder = pageFolder();
-  const server = createServer((request, response) => void answer(folder, request, response));
+  const server = createServer((request, response) => void answer(folder, texts, request, response));
   await new Promise<void>((resolve, reject) => {
     server.once('error', reject);
     server.listen(port, HOST, resolve);
@@ -61,12 +64,13 @@ function pageFolder(): string {
 
 async function answer(
   folder: string,
+  texts: ReadonlyMap<string, string>,
   { method, url = '/' }: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
   const file = method === 'GET' || method === 'HEAD' ? fileOf(folder, url) : null;
   try {
-    const body = await readFile(file ?? '');
+    const body = texts.get(url) ?? (await readFile(file ?? ''));
     response.writeHead(200, { ...HEADERS, 'content-type': TYPES[extname(file!)] ?? 'text/plain' });
     response.end(method === 'HEAD' ? undefined : body);
   } catch {

@@ -1,0 +1,97 @@
+// The service on top of Raft in parts 2A to 2D. Its state is a digest of the commands that a server has applied.
+// It checks that all servers apply the same commands in the same order (State Machine Safety, §5.4.3).
+
+import { hashText } from '../../src/sim/time/prng.ts';
+import { type Failure, serverName } from './failure.ts';
+
+interface State {
+  readonly index: number;
+  readonly digest: number;
+}
+
+interface Applied extends State {
+  readonly command: string;
+  /** The server that applied the command first. */
+  readonly server: number;
+}
+
+const EMPTY: State = { index: 0, digest: 0 };
+/** Snapshots are padded to this length, so that a transfer in small chunks has many of them. */
+const SNAPSHOT_LENGTH = 640;
+const COMMAND_SHOWN = 24;
+
+export class AppliedLog {
+  readonly #report: (failure: Failure) => void;
+  readonly #allowsGaps: boolean;
+  readonly #entries = new Map<number, Applied>();
+  readonly #states: State[] = [];
+
+  constructor(report: (failure: Failure) => void, allowsGaps: boolean) {
+    this.#report = report;
+    this.#allowsGaps = allowsGaps;
+  }
+
+  /** Returns the command that any server has applied at this index. */
+  commandAt(index: number): string | undefined {
+    return this.#entries.get(index)?.command;
+  }
+
+  lastIndexOf(server: number): number {
+    return this.#stateOf(server).index;
+  }
+
+  /** The service loses its state when its server crashes. */
+  reset(server: number): void {
+    this.#states[server] = EMPTY;
+  }
+
+  apply(server: number, index: number, command: string): void {
+    const before = this.#stateOf(server);
+    const digest = hashText(command, before.digest);
+    const first = this.#entries.get(index) ?? { index, digest, command, server };
+    const isNext = this.#allowsGaps ? index > before.index : index === before.index + 1;
+    if (!isNext || (first.command === command && first.digest !== digest)) {
+      this.#report({ kind: 'appliedOutOfOrder', server, details: { index, last: before.index } });
+    } else if (first.command !== command) {
+      const details = {
+        index,
+        command: shortened(command),
+        other: serverName(first.server),
+        expected: shortened(first.command),
+      };
+      this.#report({ kind: 'appliedDifferent', server, details });
+    }
+    this.#entries.set(index, first);
+    this.#states[server] = { index, digest };
+  }
+
+  snapshotOf(server: number): string {
+    return encode(this.#stateOf(server));
+  }
+
+  /** `index` is the last index that the snapshot covers, according to Raft. */
+  restore(server: number, index: number, data: string): void {
+    const last = this.lastIndexOf(server);
+    const own = Number.parseInt(data, 10);
+    const state = own === 0 ? EMPTY : this.#entries.get(own);
+    const fits = this.#allowsGaps ? own <= index : own === index;
+    if (state === undefined || !fits || data !== encode(state)) {
+      this.#report({ kind: 'snapshotWrong', server, details: { index } });
+    } else if (index < last) {
+      this.#report({ kind: 'oldSnapshotInstalled', server, details: { index, last } });
+    }
+    this.#states[server] = state ?? EMPTY;
+  }
+
+  #stateOf(server: number): State {
+    return this.#states[server] ?? EMPTY;
+  }
+}
+
+function encode({ index, digest }: State): string {
+  return `${index}:${digest}`.padEnd(SNAPSHOT_LENGTH, '.');
+}
+
+export function shortened(command: string): string {
+  return command.length > COMMAND_SHOWN ? `${command.slice(0, COMMAND_SHOWN)}…` : command;
+}

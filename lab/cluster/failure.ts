@@ -1,0 +1,116 @@
+// The ways in which a scenario can fail, as data. lab/words has the sentence for each kind.
+
+/** The rule that each kind of failure breaks. Ids such as AE2 are those of docs/internals/figure-2.md. */
+export const RULE_OF = {
+  // Terms and elections.
+  termDecreased: 'terms',
+  higherTermIgnored: 'All2',
+  oldTermAccepted: 'AE1',
+  oldTermVote: 'RV1',
+  votedTwice: 'RV2',
+  voteForgotten: 'RV2',
+  voteNotRecorded: 'RV2',
+  votedForStale: 'RV2',
+  leaderWithoutMajority: 'Cand2',
+  oldVotesCounted: 'Cand2',
+  majorityIgnored: 'Cand2',
+  leaderNotFollowed: 'Cand3',
+  twoLeaders: 'Election Safety',
+  sentByNonLeader: 'Lead1',
+  needlessElection: 'Lead1',
+  noElection: 'Fol2',
+  timerResetByRefusal: 'timer',
+  timeoutNotRandom: 'random',
+  // Replication.
+  acceptedWithoutMatch: 'AE2',
+  truncatedWithoutConflict: 'AE3',
+  entriesNotStored: 'AE4',
+  commitBeyondNewEntries: 'AE5',
+  leaderChangedLog: 'Leader Append-Only',
+  startResultWrong: 'Lead2',
+  entriesNotFromLog: 'Lead3',
+  matchIndexTooHigh: 'matchIndex',
+  matchIndexKept: 'matchIndex',
+  oldReplyUsed: 'matchIndex',
+  slowBackup: 'backup',
+  committedOld: 'Lead4',
+  committedAlone: 'Lead4',
+  commitStalled: 'Lead4',
+  // Applying.
+  appliedOutOfOrder: 'All1',
+  appliedUncommitted: 'All1',
+  appliedWrongEntry: 'All1',
+  applyStalled: 'All1',
+  appliedDifferent: 'State Machine Safety',
+  // Persistence and snapshots.
+  voteNotSaved: 'persistence',
+  logNotSaved: 'persistence',
+  notRestored: 'persistence',
+  oldSnapshotInstalled: 'snapshots',
+  snapshotWrong: 'snapshots',
+  snapshotNotApplied: 'snapshots',
+  compactionChangedLog: 'snapshots',
+  logNotCompacted: 'snapshots',
+  snapshotNotUsed: 'snapshots',
+  needlessSnapshot: 'snapshots',
+  snapshotTooLarge: 'snapshots',
+  // Progress and cost.
+  noLeader: 'progress',
+  noAgreement: 'progress',
+  notApplied: 'progress',
+  termsDiffer: 'progress',
+  timedOut: 'progress',
+  tooManyRequests: 'cost',
+  tooManyBytes: 'cost',
+  tooSlow: 'cost',
+  minorityLeads: 'majority',
+  minorityCommits: 'majority',
+  minorityAnswers: 'majority',
+  // The key/value service, and Kontiki's own invariants.
+  wrongValue: 'Linearizable Reads',
+  notLinearizable: 'Linearizable Reads',
+  invariant: 'invariant',
+  // The use of the lab's interface.
+  threw: 'interface',
+  badValue: 'interface',
+  handlerWaits: 'interface',
+  messageStorm: 'budget',
+  timerStorm: 'budget',
+  endlessLoop: 'budget',
+} as const;
+
+export type FailureKind = keyof typeof RULE_OF;
+export type LabRule = (typeof RULE_OF)[FailureKind];
+export type Details = Readonly<Record<string, string | number>>;
+
+/** The event that a server was handling. `content` is the message as JSON. */
+export type Activity =
+  | { readonly kind: 'constructor' | 'timer' | 'start' | 'snapshot' }
+  | {
+      readonly kind: 'request' | 'reply' | 'lost';
+      readonly method: string;
+      readonly peer: number;
+      readonly content: string;
+    };
+
+export interface Failure {
+  readonly kind: FailureKind;
+  /** The values of the placeholders in the kind's sentence. */
+  readonly details: Details;
+  readonly server?: number;
+  readonly activity?: Activity;
+}
+
+/** Ends a scenario. */
+export class ScenarioFailed extends Error {
+  readonly failure: Failure;
+
+  constructor(failure: Failure, atMs: number) {
+    super(`at ${atMs} virtual ms: ${JSON.stringify(failure)}`);
+    this.failure = failure;
+  }
+}
+
+export function serverName(id: number): string {
+  return `S${id}`;
+}

@@ -1,0 +1,45 @@
+// The event that the worker is running, in shared memory. The main thread can read it while the worker is stuck.
+
+import type { Activity, Failure } from '../cluster/failure.ts';
+
+const KINDS = ['constructor', 'timer', 'start', 'snapshot', 'request', 'reply', 'lost'] as const;
+const METHODS = ['requestVote', 'appendEntries', 'installSnapshot'];
+const [EVENTS, AT_MS, SERVER, KIND, METHOD, PEER] = [0, 1, 2, 3, 4, 5];
+
+export class Progress {
+  readonly buffer: SharedArrayBuffer;
+  readonly #cells: Int32Array;
+
+  constructor(buffer = new SharedArrayBuffer(4 * (PEER + 1))) {
+    this.buffer = buffer;
+    this.#cells = new Int32Array(buffer);
+  }
+
+  get events(): number {
+    return Atomics.load(this.#cells, EVENTS);
+  }
+
+  get atMs(): number {
+    return this.#cells[AT_MS]!;
+  }
+
+  begins(server: number, activity: Activity, atMs: number): void {
+    const cells = this.#cells;
+    cells[AT_MS] = atMs;
+    cells[SERVER] = server;
+    cells[KIND] = KINDS.indexOf(activity.kind);
+    if ('method' in activity) {
+      cells[METHOD] = METHODS.indexOf(activity.method);
+      cells[PEER] = activity.peer;
+    }
+    Atomics.add(cells, EVENTS, 1);
+  }
+
+  /** Returns the failure for an event that does not end. */
+  endlessLoop(): Failure {
+    const cells = this.#cells;
+    const [kind, method] = [KINDS[cells[KIND]!]!, METHODS[cells[METHOD]!]!];
+    const activity = { kind, method, peer: cells[PEER]!, content: '' };
+    return { kind: 'endlessLoop', details: {}, server: cells[SERVER]!, activity };
+  }
+}

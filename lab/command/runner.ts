@@ -1,0 +1,76 @@
+// Runs scenarios in a worker thread, and ends the worker if one event of a student's Raft never finishes.
+
+import { Worker } from 'node:worker_threads';
+import type { Result } from '../run.ts';
+import type { Program } from '../student/compile.ts';
+import type { Language } from '../words/words.ts';
+import { InputError } from './input-error.ts';
+import { Progress } from './progress.ts';
+import type { Answer, Job, WorkerData } from './worker.ts';
+
+/** Processor time, so that a busy or suspended machine is not taken for a loop. A usual event takes microseconds. */
+const EVENT_CPU_US_MAX = 2_000_000;
+const POLL_MS = 100;
+const HEAP_MB_MAX = 1024;
+
+export class Runner {
+  readonly #progress = new Progress();
+  readonly #worker: Worker;
+  readonly #isWatched: boolean;
+
+  constructor(program: Program | null, language: Language) {
+    const workerData: WorkerData = { program, language, progress: this.#progress.buffer };
+    const resourceLimits = { maxOldGenerationSizeMb: HEAP_MB_MAX };
+    this.#worker = new Worker(new URL('worker.js', import.meta.url), {
+      workerData,
+      resourceLimits,
+    });
+    this.#isWatched = program !== null;
+  }
+
+  /** After an endless loop, the runner can only be closed. */
+  async run(job: Job): Promise<Result> {
+    let watchdog: NodeJS.Timeout | undefined;
+    try {
+      return await new Promise<Result>((resolve, reject) => {
+        const stuck = (): void => resolve(this.#endlessLoop());
+        if (this.#isWatched) watchdog = this.#watch(stuck);
+        this.#worker.on('message', (answer: Answer) => {
+          if ('result' in answer) resolve(answer.result);
+          else reject(new InputError(answer.kind, answer.details));
+        });
+        this.#worker.on('error', (error: NodeJS.ErrnoException) => {
+          if (this.#isWatched && error.code === 'ERR_WORKER_OUT_OF_MEMORY') stuck();
+          else reject(error);
+        });
+        this.#worker.postMessage(job);
+      });
+    } finally {
+      clearInterval(watchdog);
+      this.#worker.removeAllListeners('message').removeAllListeners('error');
+    }
+  }
+
+  async close(): Promise<void> {
+    // A loop may run out of memory before it is ended.
+    await this.#worker.on('error', () => {}).terminate();
+  }
+
+  #watch(stuck: () => void): NodeJS.Timeout {
+    let [events, since] = [this.#progress.events, process.cpuUsage()];
+    return setInterval(() => {
+      const { user, system } = process.cpuUsage(since);
+      // Before the first event, the worker is still loading.
+      if (events === 0 || events !== this.#progress.events) {
+        [events, since] = [this.#progress.events, process.cpuUsage()];
+      } else if (user + system > EVENT_CPU_US_MAX) {
+        stuck();
+      }
+    }, POLL_MS);
+  }
+
+  #endlessLoop(): Result {
+    const [failure, virtualMs] = [this.#progress.endlessLoop(), this.#progress.atMs];
+    return { failure, virtualMs, messages: 0, bytes: 0, hash: '', prints: [], recording: null };
+  }
+}

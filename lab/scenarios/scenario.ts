@@ -1,0 +1,50 @@
+// The form of a scenario, and the harsher settings with which Kontiki's own tests repeat each scenario.
+
+import type { Cluster } from '../cluster/cluster.ts';
+import { HOSTILE, SLOW } from '../cluster/network.ts';
+import type { RaftLab } from '../cluster/raft-lab.ts';
+import type { Settings } from '../cluster/server.ts';
+import type { KontikiSettings } from '../kontiki/server.ts';
+import type { ServiceLab } from '../kontiki/service-lab.ts';
+
+interface Definition<Part, Lab> {
+  readonly part: Part;
+  readonly name: string;
+  readonly settings: Settings;
+  /** Overrides `settings` in the harsh variant. */
+  readonly harsh: Partial<KontikiSettings>;
+  run(lab: Lab): Promise<void>;
+}
+
+export type RaftScenario = Definition<'2A' | '2B' | '2C' | '2D', RaftLab>;
+export type ServiceScenario = Definition<'3', ServiceLab>;
+export type Scenario = RaftScenario | ServiceScenario;
+
+/** Production's election timeout and empty first entry, on a network that loses, delays and duplicates much. */
+export const HOSTILE_NETWORK = {
+  network: HOSTILE,
+  patience: 6,
+  scale: 2,
+  noop: true,
+  raft: { electionTicks: 100 },
+} as const satisfies Partial<KontikiSettings>;
+
+export const SLOW_DISKS = {
+  network: SLOW,
+  patience: 3,
+  scale: 2,
+  syncMs: 20,
+} as const satisfies Partial<KontikiSettings>;
+
+/** Fails if a server keeps more than five snapshot intervals of entries. */
+export async function expectShortLogs(lab: Cluster, snapshotEvery: number): Promise<void> {
+  const limit = 5 * snapshotEvery;
+  const lengthOf = (id: number): number => {
+    const view = lab.server(id).view();
+    return view === null ? 0 : view.lastIndex - view.snapshotIndex;
+  };
+  const tooLong = (): number | undefined => lab.connected.find(id => lengthOf(id) > limit);
+  // Snapshots are written in the background.
+  if (await lab.within(lab.allowed(500), () => tooLong() === undefined)) return;
+  lab.fail('logNotCompacted', { entries: lengthOf(tooLong()!), limit }, tooLong());
+}

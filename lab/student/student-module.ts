@@ -1,0 +1,52 @@
+// Evaluates a student's compiled file with virtual globals, and maps its errors back to lines of the source.
+
+import { createRequire, SourceMap } from 'node:module';
+import { dirname, join } from 'node:path';
+import { compileFunction } from 'node:vm';
+import { InputError } from '../command/input-error.ts';
+import type { Host, Raft } from '../skeleton.ts';
+import type { Program } from './compile.ts';
+import { GLOBAL_NAMES, type Globals } from './globals.ts';
+
+/** The built-in modules without I/O, clocks or randomness. */
+const ALLOWED_MODULES = /^(node:)?(assert|assert\/strict|events|util)$/;
+const SCRIPT = 'student-raft';
+const FRAME = new RegExp(`${SCRIPT}:(\\d+):(\\d+)`);
+const requireBuiltIn = createRequire(import.meta.url);
+
+export type RaftClass = new (host: Host) => Raft;
+
+export class StudentModule {
+  readonly #program: Program;
+  readonly #script: ReturnType<typeof compileFunction>;
+
+  constructor(program: Program) {
+    this.#program = program;
+    const parameters = ['module', 'exports', 'require', ...GLOBAL_NAMES];
+    this.#script = compileFunction(program.code, parameters, { filename: SCRIPT });
+  }
+
+  /** Each call gives fresh module-level variables, so that servers share nothing and a crash loses them. */
+  evaluate(globals: Globals): RaftClass {
+    const { file } = this.#program;
+    const module: { exports: { Raft?: unknown } } = { exports: {} };
+    const require = (name: string): unknown => {
+      if (ALLOWED_MODULES.test(name)) return requireBuiltIn(name);
+      throw new InputError('forbiddenImport', { file, name });
+    };
+    this.#script(module, module.exports, require, ...GLOBAL_NAMES.map(name => globals[name]));
+    const { Raft } = module.exports;
+    if (typeof Raft !== 'function' || !Raft.prototype) throw new InputError('noExport', { file });
+    return Raft as RaftClass;
+  }
+
+  /** Returns the error's message, and the innermost line of the student's code in its stack. */
+  describe(error: unknown): string {
+    const [, line, column] = FRAME.exec(error instanceof Error ? (error.stack ?? '') : '') ?? [];
+    if (line === undefined) return String(error);
+    const { file, sourceMap } = this.#program;
+    const entry = new SourceMap(JSON.parse(sourceMap)).findEntry(+line - 1, Number(column) - 1);
+    if (!('originalSource' in entry)) return String(error);
+    return `${error} (${join(dirname(file), entry.originalSource)}:${entry.originalLine + 1})`;
+  }
+}

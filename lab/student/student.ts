@@ -1,0 +1,115 @@
+// A student's Raft as the Raft under test: its servers, their budgets, and the time between their events.
+
+import { World } from '../../src/sim/time/world.ts';
+import { Votes } from '../../ui/engine/figure-2.ts';
+import { type Activity, type Failure, RULE_OF } from '../cluster/failure.ts';
+import type { Implementation, Surroundings } from '../cluster/server.ts';
+import type { InputError } from '../command/input-error.ts';
+import type { Incarnation } from './incarnation.ts';
+import type { Elections } from './monitor.ts';
+import { StudentServer } from './server.ts';
+import type { Verdict } from './step.ts';
+import type { StudentModule } from './student-module.ts';
+
+/** For the whole cluster, in one virtual second. A correct Raft stays far below them. */
+const BUDGETS = {
+  messageStorm: { count: 10_000, bytes: 200_000_000 },
+  timerStorm: { count: 50_000, bytes: Number.POSITIVE_INFINITY },
+};
+
+export interface Listener {
+  /** Called before the student's code runs. */
+  begins(server: number, activity: Activity, atMs: number): void;
+  printed(server: number, text: string, atMs: number): void;
+}
+
+/** Lets time advance only when the microtask queue is empty, however long a student's chain of awaits is. */
+class DrainingWorld extends World {
+  readonly active = new Set<Incarnation>();
+
+  override async settle(): Promise<void> {
+    if (this.active.size > 0) {
+      // Node also reports unhandled rejections before it runs an immediate.
+      await new Promise(resolve => setImmediate(resolve));
+      for (const incarnation of this.active) incarnation.endEvent();
+      this.active.clear();
+    }
+    await super.settle();
+  }
+}
+
+export class Student implements Implementation<StudentServer> {
+  readonly world = new DrainingWorld();
+  readonly hasInternalEntries = false;
+  readonly module: StudentModule;
+  readonly elections: Elections;
+  /** Parts 2A and 2B can be passed before `host.save()` is used. */
+  readonly checksPersistence: boolean;
+  readonly #listener: Listener;
+  readonly #servers: StudentServer[] = [];
+  readonly #spent = { messageStorm: newWindow(0), timerStorm: newWindow(0) };
+  #current: Incarnation | null = null;
+  #refusal: InputError | null = null;
+
+  constructor(module: StudentModule, servers: number, persists: boolean, listener: Listener) {
+    this.module = module;
+    this.elections = { servers, votes: new Votes(), leaders: new Map() };
+    this.checksPersistence = persists;
+    this.#listener = listener;
+  }
+
+  createServer(id: number, surroundings: Surroundings): StudentServer {
+    return (this.#servers[id] = new StudentServer(id, this, surroundings));
+  }
+
+  check(): null {
+    if (this.#refusal !== null) throw this.#refusal;
+    return null;
+  }
+
+  explain(failure: Failure): Failure {
+    if (RULE_OF[failure.kind] !== 'progress') return failure;
+    const causes = this.#servers.map(({ incarnation }) => incarnation?.diagnose() ?? null);
+    return causes.find(cause => cause !== null) ?? failure;
+  }
+
+  incarnationOf(id: number): Incarnation | null {
+    return this.#servers[id]!.incarnation;
+  }
+
+  begin(incarnation: Incarnation, id: number, activity: Activity): void {
+    this.#current = incarnation;
+    this.world.active.add(incarnation);
+    this.#listener.begins(id, activity, this.world.nowMs);
+  }
+
+  print(id: number, text: string): void {
+    this.#listener.printed(id, text, this.world.nowMs);
+  }
+
+  /** Attributes an unhandled rejection to the server that ran last. */
+  rejected(error: unknown): void {
+    this.#current?.threw(error);
+  }
+
+  /** Ends the run, because the student's file is no Raft that the lab can run. */
+  refuse(error: InputError): void {
+    this.#refusal ??= error;
+    this.world.halted = true;
+  }
+
+  /** Counts a request or a timer, and returns a failure once there are too many. */
+  spend(budget: keyof typeof BUDGETS, bytes: number): Verdict {
+    const { nowMs } = this.world;
+    if (nowMs >= this.#spent[budget].fromMs + 1000) this.#spent[budget] = newWindow(nowMs);
+    const [spent, limit] = [this.#spent[budget], BUDGETS[budget]];
+    spent.count += 1;
+    spent.bytes += bytes;
+    if (spent.count < limit.count && spent.bytes < limit.bytes) return null;
+    return [budget, { count: spent.count, megabytes: Math.ceil(spent.bytes / 1e6) }];
+  }
+}
+
+function newWindow(fromMs: number): { readonly fromMs: number; count: number; bytes: number } {
+  return { fromMs, count: 0, bytes: 0 };
+}

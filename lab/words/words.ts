@@ -1,0 +1,43 @@
+// The texts of the lab in each language. `{name}` is a placeholder.
+
+import {
+  type Activity,
+  type Details,
+  type Failure,
+  type FailureKind,
+  type LabRule,
+  serverName,
+} from '../cluster/failure.ts';
+import type { InputErrorKind } from '../command/input-error.ts';
+import { EN } from './en.ts';
+import { ZH } from './zh.ts';
+
+type Label = 'problem' | 'rule' | 'server' | 'event' | 'repeat' | 'show' | 'prints';
+
+export interface Words {
+  /** `{server}` is the server that failed. The other placeholders are the failure's details. */
+  readonly failures: Readonly<Record<FailureKind, string>>;
+  readonly rules: Readonly<Record<LabRule, string>>;
+  readonly activities: Readonly<Record<Activity['kind'], string>>;
+  readonly inputErrors: Readonly<Record<InputErrorKind, string>>;
+  /** Padded to one width. */
+  readonly labels: Readonly<Record<Label, string>>;
+  readonly figures: string;
+  readonly seed: string;
+  readonly failedAt: string;
+  readonly passed: string;
+  readonly playground: string;
+  readonly usage: string;
+}
+
+export const WORDS = { en: EN, zh: ZH } as const;
+export type Language = keyof typeof WORDS;
+
+export function fill(text: string, details: Details): string {
+  return text.replace(/\{(\w+)\}/g, (whole, name: string) => String(details[name] ?? whole));
+}
+
+export function describeFailure(words: Words, { kind, details, server }: Failure): string {
+  const named = server === undefined ? {} : { server: serverName(server) };
+  return fill(words.failures[kind], { ...details, ...named });
+}

@@ -58,6 +58,7 @@ const REVEALED = [
   'match-not-sent',
   'next-sent-as-match',
   'uncommitted-is-diverged',
+  'close-forgets-reads',
 ];
 
 const TEST_MS = 600_000;

@@ -101,7 +101,7 @@ await buildCommonJsClient(dist);
 const commonJs = [
   'node/index',
   'testing/index',
-  'sqlite/index',
+  ...['index', 'drizzle', 'kysely'].map(name => `sqlite/${name}`),
   ...['fastify', 'nest', 'console'].map(name => `frameworks/${name}`),
 ];
 await buildCommonJsLibrary(dist, commonJs, bundling);

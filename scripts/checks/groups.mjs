@@ -97,7 +97,7 @@ export const GROUPS = {
   },
   'other-nodes': {
     tests: ['test/sqlite-on-other-nodes.'],
-    inputs: ['test/sqlite/', ...src('sqlite node/durable')],
+    inputs: ['test/sqlite/', ...src('sqlite node/durable node/transactions')],
   },
   library: {
     tests: ['test/instances/', 'test/health/', 'test/sqlite/', 'src/node/'],

@@ -431,6 +431,14 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     advice:
       'Deploy the same program on every member, and start or remove those that are down. If a migration has failed, it has changed nothing: correct it or the data, and restart the nodes one by one.',
   },
+  WRITE_LOCK_HELD: {
+    only: 'library',
+    severity: 'warning',
+    meaning:
+      'A transaction has waited more than 5 seconds for the write lock of the database. Reads continue.',
+    advice:
+      'An announced hold, as of a migration, ends by itself. If its node has died, start that node to end it sooner. Otherwise keep slow work out of transactions.',
+  },
   SIZE_MISMATCH: {
     severity: 'warning',
     meaning: {

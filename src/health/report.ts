@@ -42,6 +42,7 @@ export type ProblemName =
   | 'STATE_UNSAVABLE'
   | 'KEYS_FORGOTTEN'
   | 'MIGRATION_PENDING'
+  | 'WRITE_LOCK_HELD'
   | 'SIZE_MISMATCH'
   | 'JOB_FAILING'
   | 'JOB_HUNG'

@@ -22,6 +22,9 @@ export interface EmptyNodeStatus {
   readonly served?: true;
 }
 
+/** The checksum, and the id, that stands for the data to import. Only the member that loads it reads it. */
+export const IMPORT = 'import';
+
 const CHECKSUM = /^[\w-]{1,128}$/;
 
 export function encodeEmptyNodeStatus(status: EmptyNodeStatus): string {

@@ -59,6 +59,10 @@ const FIRST_FORMAT = {
   closingSnapshots: 8,
   /** Instances: the outcomes of the user's commands in the records of the journal. */
   journalOutcomes: 8,
+  /** The write lock and the transactions of sqliteDatabase(). */
+  transactions: 8,
+  /** Migrations of sqliteMachine() that turn foreign keys off. */
+  tableRebuilds: 8,
 } as const;
 
 export type Feature = keyof typeof FIRST_FORMAT;

@@ -43,6 +43,8 @@ export interface MembersSettings {
   readonly holdsOnlyBackup?: boolean;
   /** A new cluster starts from a backup in that location (restore.ts). Default false. */
   readonly restores?: boolean;
+  /** The name of existing data with which a new cluster starts, in place of an empty one. */
+  readonly imports?: string | undefined;
   /** The node never takes part in the bootstrap of an empty cluster. Default false. */
   readonly refusesEmpty?: boolean;
   /** Turns automatic membership on (auto-members.ts): the addresses of all members, including `address`. */
@@ -100,7 +102,9 @@ export type BackupLookup =
   | { readonly kind: 'none' }
   | ({ readonly kind: 'found'; readonly checksum: string; readonly name: string } & ChosenBackup)
   | ({ readonly kind: 'undecided' } & NoChoice)
-  | ({ readonly kind: 'unreadable' } & LocationProblem);
+  | ({ readonly kind: 'unreadable' } & LocationProblem)
+  /** There is no backup, and loading the data to import has failed. */
+  | { readonly kind: 'importFailed'; readonly problem: string };
 
 /** `records` is null if they could not be read. `problem` is also set if writing this cluster's record failed. */
 export interface RecordsResult {

@@ -69,6 +69,8 @@ export type RestoreWait =
     }
   /** `restores`: this node has a backup location, which is empty. */
   | { readonly code: 'emptyRefused'; readonly node: NodeId; readonly restores: boolean }
+  | { readonly code: 'importFailed'; readonly problem: string }
+  | { readonly code: 'peerImportFailed' | 'importsDiffer'; readonly peer: NodeId }
   | { readonly code: 'restoring'; readonly founder: NodeId; readonly backup: string };
 
 export interface LocationProblem {
@@ -113,6 +115,7 @@ export type Notice =
       readonly backup: string;
       readonly passedOver?: StoredBackup;
     }
+  | { readonly code: 'importing'; readonly members: Ids; readonly source: string }
   /** A restore by hand has used the id of an earlier attempt, which these clusters had replaced. */
   | { readonly code: 'restoredAgain'; readonly replaced: readonly LineageRecord[] }
   /** The backup location is empty, so the new cluster is empty too. */

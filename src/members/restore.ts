@@ -1,6 +1,7 @@
 // Restore at an empty start (docs/adr/0032). Once all initial members are empty, each one chooses a backup
 // and puts its checksum into its handshake. If all agree, the member with the lowest id loads the backup as the first
-// snapshot of a new cluster. The others join that cluster, and receive the snapshot from it.
+// snapshot of a new cluster. The others join that cluster, and receive the snapshot from it. Without a backup, existing
+// data is imported in the same way.
 //
 //   idle <--> finding
 //   idle ---> loading ---> loaded ---> installing ---> the node is a member
@@ -12,11 +13,11 @@
 import { randomId } from '../base/clock.ts';
 import { firstConfig } from './address-book.ts';
 import { type Context, idsOf } from './context.ts';
-import type { RestoreStatus } from './empty-node-status.ts';
+import { IMPORT, type RestoreStatus } from './empty-node-status.ts';
 import { bootstrapFormats } from './formats.ts';
 import type { BackupLookup } from './io.ts';
 import type { WaitReason } from './notices.ts';
-import type { EmptyPeers } from './start/empty.ts';
+import { type EmptyPeers, importOf } from './start/empty.ts';
 import type { StartPlan } from './start/plan.ts';
 
 /** The pause between two lookups while the backup location keeps the cluster from starting. */
@@ -30,6 +31,8 @@ const BLOCKED_BY_LOCATION: readonly WaitReason['code'][] = [
   'backupUndecided',
   'backupsDiffer',
   'emptyRefused',
+  'importFailed',
+  'importsDiffer',
 ];
 
 type Phase =
@@ -62,6 +65,8 @@ export class Restore {
     if (lookup === null) return { state: 'checking' };
     if (lookup.kind === 'found') return { state: 'found', checksum: lookup.checksum };
     if (lookup.kind !== 'none') return { state: 'unreadable' };
+    if (importOf(this.#node.settings, lookup) !== undefined)
+      return { state: 'found', checksum: IMPORT };
     return this.#node.settings.refusesEmpty === true ? { state: 'required' } : undefined;
   }
 
@@ -91,7 +96,10 @@ export class Restore {
 
   recordLoad(problem: string | null): void {
     if (problem !== null) {
-      this.recordLookup({ kind: 'unreadable', problem });
+      this.recordLookup({
+        kind: this.lookup?.kind === 'none' ? 'importFailed' : 'unreadable',
+        problem,
+      });
       this.#lookAgainAt = this.#node.facts.now + LOAD_AGAIN_MS;
     } else if (this.#phase.kind === 'loading') this.#phase = { ...this.#phase, kind: 'loaded' };
   }
@@ -105,17 +113,26 @@ export class Restore {
   #needsLookup({ code }: WaitReason): boolean {
     const { settings, facts } = this.#node;
     if (this.lookup === null) return code === 'checkingBackup';
-    const isDue = settings.restores === true && facts.now >= this.#lookAgainAt;
+    const isDue =
+      (settings.restores === true || code === 'importFailed') && facts.now >= this.#lookAgainAt;
     return isDue && BLOCKED_BY_LOCATION.includes(code);
   }
 
   #load(peers: EmptyPeers): void {
     const { id, birth, address, random } = this.#node.settings;
-    const backup = this.lookup as BackupLookup & { kind: 'found' };
+    const backup = this.lookup?.kind === 'found' ? this.lookup : null;
     const members = [{ id, birth, address }, ...peers];
     const formats = bootstrapFormats(peers, this.#node.settings);
-    const first = firstConfig(randomId(random), members, formats, backup.predecessors);
+    const first = firstConfig(randomId(random), members, formats, backup?.predecessors);
     this.#phase = { kind: 'loading', peers };
+    if (backup === null) {
+      this.#node.notify({
+        code: 'importing',
+        members: idsOf(members),
+        source: this.#node.settings.imports!,
+      });
+      return this.#node.emit({ kind: 'loadBackup', id: IMPORT, checksum: IMPORT, ...first });
+    }
     const { name, passedOver } = backup;
     const later = passedOver && { passedOver };
     this.#node.notify({ code: 'restoring', members: idsOf(members), backup: name, ...later });

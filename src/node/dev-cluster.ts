@@ -228,6 +228,11 @@ export class DevCluster<M extends AnyStateMachine = NoMachine> {
     return leaders.sort((a, b) => term(b) - term(a))[0];
   }
 
+  /** @internal The node that a call should use now. */
+  pickNode(): KontikiNode<M> {
+    return this.#anyNode();
+  }
+
   #anyNode(): KontikiNode<M> {
     const usable = this.nodes.filter(node => !node.isClosing && !this.#isCutOff(node));
     const node = usable.find(({ leader }) => leader !== 0) ?? usable[0] ?? this.nodes[0];

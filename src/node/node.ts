@@ -2,7 +2,7 @@
 // and callbacks, in typed commands and promises.
 
 import { type CallOptions, call } from '../base/call.ts';
-import { checkId, checkNames, warnOfUnknown } from '../base/check-options.ts';
+import { checkId, checkNames, invalid, warnOfUnknown } from '../base/check-options.ts';
 import { KontikiError } from '../base/errors.ts';
 import type { ElectOptions } from '../coordination/locks/election.ts';
 import type { Lock, LockOptions } from '../coordination/locks/lock.ts';
@@ -265,6 +265,10 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
     options: ChangesOptions = {},
   ): AsyncIterableIterator<Change<CommandOf<M>, ResultOf<M>>, undefined> {
     if (this.#runtime.replica.client) throw statelessError();
+    if (this.#runtime.writer !== null)
+      throw invalid(
+        'sqliteDatabase() has no commands for changes(). Write events to a table, and read that.',
+      );
     warnOfUnknown(options, ['after', 'bufferMax'], 'changes()', this.#runtime.warn);
     const stream = this.#runtime.changes.open(options);
     this.#runtime.replica.guest?.fetchState();
@@ -359,6 +363,11 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
   /** @internal Whether the members follow the list of peers, as with joinCluster({ dataDir }). */
   get followsPeers(): boolean {
     return this.#runtime.replica.membership.declared !== undefined;
+  }
+
+  /** @internal Use writerOf(), whose types would otherwise become public. */
+  get writer(): unknown {
+    return this.#runtime.writer;
   }
 
   /** @internal True from the call of close() on, and after a failure. */

@@ -29,6 +29,7 @@ import {
 import { isUnused, startMember } from '../replica/start.ts';
 import type { Identity, LogStore } from '../storage/log-store.ts';
 import type { PeerAddress } from '../wire/introduction.ts';
+import { importPartsOf } from './backups/import-source.ts';
 import { backupPartsOf } from './backups/location.ts';
 import { type BackupSettings, runsJobs } from './backups/options.ts';
 import { checkNodeOptions, needsDiskError } from './check-node-options.ts';
@@ -200,6 +201,7 @@ export async function openNode<M extends AnyStateMachine>(
       {
         ...options,
         ...backupPartsOf(options.backups, surroundings.clock),
+        ...importPartsOf(machine, surroundings.clock, logTo(options.logger)),
         ...(durable && { openMachine }),
       },
       surroundings,
@@ -291,9 +293,19 @@ export async function openReplica(
       backupLocation,
       restores = false,
       choices,
+      imports,
+      openImport,
       refuseEmptyCluster: refusesEmpty = false,
     } = options;
-    const backups = { backupLocation, restores, choices, refusesEmpty, token: clusterId };
+    const backups = {
+      backupLocation,
+      restores,
+      choices,
+      imports,
+      openImport,
+      refusesEmpty,
+      token: clusterId,
+    };
     const system = { clock, random, store, transport, log, ...backups };
     const describe = (report: NodeReport) => ({
       name: options.name ?? hostName ?? `node ${id}`,

@@ -15,9 +15,9 @@ const WARNING =
 export function adaptToTransport(parts: ReplicaParts): ReplicaParts {
   const { transport, driver, peers, join, store, log } = parts;
   if (typeof transport.guard === 'function') return parts;
-  if (parts.restores === true || parts.refusesEmpty === true) {
+  if (parts.restores === true || parts.refusesEmpty === true || parts.imports !== undefined) {
     throw invalid(
-      "this transport has no guard() and ask(), so a node can't find out whether its peers are empty. Set backups.restore to false, and leave out refuseEmptyCluster.",
+      "this transport has no guard() and ask(), so a node can't find out whether its peers are empty. Set backups.restore to false, and leave out refuseEmptyCluster and importFrom.",
     );
   }
   log('warn', WARNING);

@@ -32,6 +32,7 @@ import { leaderProposer, proposerFor, TypedDriver } from './calls/typed-driver.t
 import type { Announcer } from './consistency/announcer.ts';
 import { Consistency } from './consistency/consistency.ts';
 import { Migrator } from './durable/migrator.ts';
+import { WARN_WITH, type WarningMachine } from './machine/durable-state-machine.ts';
 import type { Stamp } from './machine/envelope.ts';
 import { StaggeredSnapshots, type StaggerHost } from './machine/staggered-snapshots.ts';
 import {
@@ -51,6 +52,7 @@ import { NodeMonitor } from './observed/node-monitor.ts';
 import { ScheduleMeter } from './observed/schedule-meter.ts';
 import type { NodeParts } from './parts.ts';
 import { scaleDown } from './scale-down.ts';
+import { Writer } from './transactions/writer.ts';
 
 /** Keeps locks and schedules from advancing the replicated clock when the replica does that itself. */
 const FOLLOWER = { isLeader: false, term: 0, propose() {} };
@@ -62,6 +64,8 @@ export class NodeRuntime<M extends AnyStateMachine> {
   readonly inspector: Inspector;
   /** Null unless the node waits for more than its membership. */
   readonly ready: Promise<void> | null;
+  /** Null unless the state machine has transactions. */
+  readonly writer: Writer | null;
   readonly #migrator: Migrator | null;
   readonly #monitor: NodeMonitor;
   readonly #rollout = new RolloutGate();
@@ -160,6 +164,19 @@ export class NodeRuntime<M extends AnyStateMachine> {
       hasEnded: () => this.#hasEnded,
     });
     const allows = (feature: Feature) => supports(this.replica.membership.formats, feature);
+    const transactions = this.machine.backend?.transactions;
+    this.writer = transactions
+      ? new Writer(transactions, {
+          ...{ ...parts, commands: this.commands },
+          keys: () => this.machine.tables.keys,
+          stamp: () => this.stamp(),
+          hasLeader: () => this.driver.leader !== 0,
+          catchUp: () => this.access.read(() => null),
+          isSupported: () => allows('transactions'),
+          checkServes: () => this.consistency.checkServes(),
+        })
+      : null;
+    (machine as WarningMachine)[WARN_WITH]?.(parts.warn);
     const host = () => (allows('nodeNames') ? parts.name : undefined);
     const delay = this.replica.lockDelay?.bind(this.replica);
     const { locks, schedules: table } = this.machine;
@@ -216,6 +233,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
     this.schedules.begin(leader);
     this.timedBackups?.begin();
     this.#migrator?.begin();
+    this.writer?.begin();
     this.#monitor.cluster.start();
   }
 
@@ -250,6 +268,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
       ...this.consistency.problems,
       ...this.forgottenKeys.problems,
       ...(this.#migrator?.problems ?? []),
+      ...(this.writer?.problems ?? []),
     ];
     return { problems: [...problems, ...ofMachine], lastBackupAt };
   }
@@ -259,7 +278,10 @@ export class NodeRuntime<M extends AnyStateMachine> {
   }
 
   async close(): Promise<void> {
-    const closeLocks = () => this.locks.close();
+    const closeLocks = async () => {
+      if (this.writer !== null) await this.writer.close();
+      await this.locks.close();
+    };
     this.#closing ??= this.schedules.close(closeLocks).then(() => {
       // Save now: a replica's thread closes its files before the service's thread learns that it has stopped.
       this.announcer.saveChecksums();
@@ -372,6 +394,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
         this.announcer.leaderChanged();
         this.schedules.leaderChanged(leader !== 0 && leader !== this.driver.id);
         this.#migrator?.leaderChanged();
+        this.writer?.leaderChanged();
         this.meter.leaderChanged(leader, term);
         this.#monitor.leaderChanged(leader);
         this.leaderListeners.notify(leader, term);
@@ -383,6 +406,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
       stalled: (error, index) => this.consistency.stalled(error, index),
       restored: meta => {
         this.consistency.restored(meta.last.index);
+        this.writer?.restored();
         this.#staggeredSnapshots.endTurn();
         const past = this.replica.guest?.pastIndex();
         this.changes.restored(meta.last.index, this.machine.tables.lastChangeIndex, past);
@@ -399,6 +423,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
     if (error === null) this.announcer.saveChecksums();
     this.consistency.stop();
     this.#migrator?.stop(error);
+    this.writer?.stop(error);
     this.schedules.stop();
     this.timedBackups?.stop();
     this.#monitor.cluster.stop();

@@ -55,7 +55,9 @@ export interface BackupLocation extends LineageRecords {
   open(request: OpenBackupRequest, signal: AbortSignal): Promise<FirstSnapshot>;
 }
 
-export interface BackupParts extends Pick<MembersSettings, 'restores' | 'choices'> {
+export interface BackupParts extends Pick<MembersSettings, 'restores' | 'choices' | 'imports'> {
+  /** Set together with `imports`. `book` is as in OpenBackupRequest. */
+  readonly openImport?: ((book: Uint8Array, signal: AbortSignal) => FirstSnapshot) | undefined;
   readonly backupLocation?: BackupLocation | undefined;
   /** The member restores from the location, and makes no backups there. */
   readonly onlyReadsBackups?: boolean;

@@ -8,18 +8,24 @@ import { BUSY_MS, type Script } from './storage.ts';
 const WORKER = `
 const { parentPort } = process.getBuiltinModule('node:worker_threads');
 const { DatabaseSync } = process.getBuiltinModule('node:sqlite');
-parentPort.on('message', ({ path, script }) => {
+const FOR_DUMPS = { defensive: false, enableForeignKeyConstraints: false, enableDoubleQuotedStringLiterals: true };
+parentPort.on('message', ({ path, script, dump }) => {
+  let position;
   try {
-    const db = new DatabaseSync(path, { timeout: ${BUSY_MS} });
-    let rows;
+    const db = new DatabaseSync(path, { timeout: ${BUSY_MS}, ...(dump && FOR_DUMPS) });
+    let rows = [];
     try {
-      rows = script.map(([sql, ...values]) => db.prepare(sql).get(...values));
+      if (dump) {
+        db.exec('PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF; BEGIN');
+        for (position = 0; position < dump.length; position++) db.exec(dump[position]);
+        db.exec('COMMIT');
+      } else rows = script.map(([sql, ...values]) => db.prepare(sql).get(...values));
     } finally {
       db.close();
     }
     parentPort.postMessage({ first: rows[0] });
   } catch ({ message, errcode }) {
-    parentPort.postMessage({ failure: { message, errcode } });
+    parentPort.postMessage({ failure: { message, errcode, position } });
   }
 });`;
 
@@ -34,11 +40,20 @@ export class Background {
 
   /** Runs the statements on a connection of their own, and resolves to the first row of the first one. */
   run(path: string, script: Script): Promise<Row | undefined> {
+    return this.#post({ path, script });
+  }
+
+  /** Runs a part of a dump on a file that is of no use after an error. The error has the `position` of its statement. */
+  async load(path: string, dump: readonly string[]): Promise<void> {
+    await this.#post({ path, dump });
+  }
+
+  #post(message: object): Promise<Row | undefined> {
     return new Promise((resolve, reject) => {
       this.#worker ??= this.#start();
       this.#worker.ref();
       this.#calls.push({ resolve, reject });
-      this.#worker.postMessage({ path, script });
+      this.#worker.postMessage(message);
     });
   }
 

@@ -1,7 +1,13 @@
 // One connection to SQLite. It runs the node's own statements freely, and the user's under the rules of allowed-sql.ts.
 
-import { denialOf, deniedClauseIn, RECORDS_TABLE, trimStart } from './allowed-sql.ts';
-import type { Database, SqlParameters, SqlValue, Statement } from './database.ts';
+import {
+  denialOf,
+  deniedClauseIn,
+  deniedDefinition,
+  RECORDS_TABLE,
+  trimStart,
+} from './allowed-sql.ts';
+import type { Database, PrepareOptions, SqlParameters, SqlValue, Statement } from './database.ts';
 import {
   allRows,
   type NativeDatabase,
@@ -28,6 +34,13 @@ export type Guard = <T>(sql: string, run: (connection: Connection) => T) => T;
 
 export class Connection {
   readonly native: NativeDatabase;
+  /** Set while a table may be dropped although others refer to it. */
+  hasKeysOff = false;
+  /** Whether the schema or a statement may have deferred a foreign key. */
+  mayDeferKeys = false;
+  /** The text from the statement on at which the last execAsUser() has failed; null if it has not. */
+  unfinishedScript: string | null = null;
+  readonly #hasDrafts: boolean;
   readonly #own = new Map<string, NativeStatement>();
   /** The user's statements, oldest first. */
   readonly #users = new Map<string, UserStatement>();
@@ -35,8 +48,10 @@ export class Connection {
   #current: UserStatement | null = null;
   #denial: string | null = null;
 
-  constructor(native: NativeDatabase) {
+  /** @param hasDrafts Selects the rules of sqliteDatabase(). */
+  constructor(native: NativeDatabase, hasDrafts: boolean) {
     this.native = native;
+    this.#hasDrafts = hasDrafts;
     const { constants } = sqlite();
     native.setAuthorizer((...action) => {
       const statement = this.#current;
@@ -49,7 +64,7 @@ export class Connection {
       if (code === constants['SQLITE_CREATE_TABLE']) statement.createsTable = true;
       if (code === constants['SQLITE_INSERT'] || code === constants['SQLITE_UPDATE'])
         statement.writes(table!, column);
-      const denial = denialOf(action);
+      const denial = denialOf(action, hasDrafts);
       this.#denial ??= denial;
       return constants[denial === null ? 'SQLITE_OK' : 'SQLITE_DENY']!;
     });
@@ -71,13 +86,33 @@ export class Connection {
   }
 
   execAsUser(sql: string): void {
-    checkText(sql);
-    for (const statement of this.#statementsIn(sql))
-      this.#run(statement, one => runExactly(one, []));
+    this.unfinishedScript = null;
+    this.#checkText(sql);
+    let rest = trimStart(sql);
+    try {
+      for (const statement of this.#statementsIn(sql)) {
+        this.#run(statement, one => runExactly(one, []));
+        rest = trimStart(rest.slice(statement.native.sourceSQL.length));
+      }
+    } catch (error) {
+      this.unfinishedScript = rest;
+      throw error;
+    }
   }
 
-  runAsUser<T>(sql: string, run: (statement: NativeStatement) => T): T {
+  runAsUser<T>(sql: string, run: (statement: NativeStatement, hasColumns: boolean) => T): T {
     return this.#run(this.#users.get(sql) ?? this.#prepare(sql), run);
+  }
+
+  /** Throws if the user's statement is invalid or not allowed. */
+  compile(sql: string): void {
+    if (!this.#users.has(sql)) this.#prepare(sql);
+  }
+
+  lastRowId(): bigint {
+    const statement = this.own('SELECT last_insert_rowid() AS id');
+    statement.setReadBigInts(true);
+    return statement.get()!['id'] as bigint;
   }
 
   compiles(sql: string): boolean {
@@ -93,9 +128,12 @@ export class Connection {
     if (this.native.isOpen) this.native.close();
   }
 
-  #run<T>(statement: UserStatement, run: (statement: NativeStatement) => T): T {
+  #run<T>(
+    statement: UserStatement,
+    run: (statement: NativeStatement, hasColumns: boolean) => T,
+  ): T {
     try {
-      const result = this.#asUser(statement, () => run(statement.native));
+      const result = this.#asUser(statement, () => run(statement.native, statement.hasColumns));
       if (statement.createsTable && this.native.isTransaction) guardSequences(this.native);
       return result;
     } catch (error) {
@@ -108,11 +146,14 @@ export class Connection {
   }
 
   #prepare(sql: string): UserStatement {
-    checkText(sql);
+    this.#checkText(sql);
     const [statement] = this.#statementsIn(sql);
     // SQLite would ignore the rest.
     if (!statement || trimStart(trimStart(sql).slice(statement.native.sourceSQL.length)) !== '')
-      throw new Error('prepare() takes one statement. Use exec() for several.');
+      throw new Error(
+        `${this.#hasDrafts ? 'this call' : 'prepare()'} takes one statement. Use exec() for several.`,
+      );
+    statement.hasColumns = statement.native.columns().length > 0;
     if (statement.dropped !== null) return statement;
     if (this.#users.size === STATEMENTS_MAX) this.#users.delete(this.#users.keys().next().value!);
     this.#users.set(sql, statement);
@@ -124,14 +165,24 @@ export class Connection {
     for (let rest = trimStart(sql); rest !== ''; ) {
       const statement = new UserStatement();
       statement.native = this.#asUser(statement, () => this.native.prepare(rest));
+      const denial = deniedDefinition(statement.native.sourceSQL);
+      if (denial !== null) throw deniedError(denial);
       if (statement.dropped !== null) this.#checkDrop(statement.dropped);
       yield statement;
       rest = trimStart(rest.slice(statement.native.sourceSQL.length));
     }
   }
 
-  /** The usual way to rebuild a table turns foreign keys off first, which is impossible inside a transaction. */
+  #checkText(sql: string): void {
+    if (typeof sql !== 'string') throw new TypeError('SQL must be a string.');
+    const denial = deniedClauseIn(sql, this.#hasDrafts);
+    if (denial !== null) throw deniedError(denial);
+    this.mayDeferKeys ||= this.#hasDrafts && /DEFERRED/i.test(sql);
+  }
+
+  /** A rebuild that does not turn foreign keys off would lose rows. sqliteDatabase() behaves as SQLite does. */
   #checkDrop(table: string): void {
+    if (this.hasKeysOff || this.#hasDrafts) return;
     const child = this.own(CHILD_OF).get(table)?.['name'];
     if (child === undefined) return;
     throw new Error(
@@ -154,14 +205,24 @@ export class Connection {
 
 /** The user's view of whichever connection the guard chooses. A statement is prepared when it runs. */
 export function guardedDatabase(guard: Guard): Database {
-  const prepare = (sql: string): Statement => {
+  const prepare = (sql: string, options?: PrepareOptions): Statement => {
+    const { returnArrays = false, readBigInts = false } = options ?? {};
     const use = <T>(
       given: SqlParameters,
       run: (one: NativeStatement, parameters: SqlParameters) => T,
     ): T =>
       guard(sql, connection => {
         const parameters = bindable(given);
-        return connection.runAsUser(sql, one => run(one, parameters));
+        return connection.runAsUser(sql, one => {
+          if (!returnArrays && !readBigInts) return run(one, parameters);
+          // The statement is cached by its text, for callers with other options too.
+          setOptions(one, returnArrays, readBigInts);
+          try {
+            return run(one, parameters);
+          } finally {
+            setOptions(one, false, false);
+          }
+        });
       });
     return {
       get: (...given) => use(given, (one, parameters) => one.get(...parameters)),
@@ -171,6 +232,15 @@ export function guardedDatabase(guard: Guard): Database {
   };
   const exec = (sql: string): void => guard(sql, connection => connection.execAsUser(sql));
   return { prepare: prepare as Database['prepare'], exec };
+}
+
+export function setOptions(
+  statement: NativeStatement,
+  returnArrays: boolean,
+  readBigInts: boolean,
+): void {
+  statement.setReturnArrays(returnArrays);
+  statement.setReadBigInts(readBigInts);
 }
 
 /** By default `node:sqlite` rounds a row id above 2^53, or throws. */
@@ -192,29 +262,28 @@ function runExactly(
 }
 
 /** `node:sqlite` takes a Date in first place for named parameters, and its versions differ in what else they accept. */
-function bindable(parameters: SqlParameters): SqlParameters {
+export function bindable(parameters: SqlParameters, bytesOf?: BytesOf): SqlParameters {
   return parameters.map((value: unknown, i) => {
     if (i > 0 || Object.prototype.toString.call(value) !== '[object Object]')
-      return sqlValueOf(value);
-    return Object.fromEntries(Object.entries(value as object).map(([k, v]) => [k, sqlValueOf(v)]));
+      return sqlValueOf(value, bytesOf);
+    return Object.fromEntries(
+      Object.entries(value as object).map(([k, v]) => [k, sqlValueOf(v, bytesOf)]),
+    );
   }) as SqlParameters;
 }
 
-function sqlValueOf(value: unknown): unknown {
+type BytesOf = (view: ArrayBufferView) => Uint8Array;
+
+function sqlValueOf(value: unknown, bytesOf?: BytesOf): unknown {
   const type = typeof value;
   if (type === 'number' || type === 'string' || type === 'bigint') return value;
   if (type === 'boolean') return Number(value);
-  if (value === null || ArrayBuffer.isView(value)) return value;
+  if (value === null) return value;
+  if (ArrayBuffer.isView(value)) return bytesOf?.(value) ?? value;
   const kind = Object.prototype.toString.call(value).slice(8, -1);
   throw new Error(
     `a parameter of SQL must be a string, number, bigint, boolean, bytes or null, but one is ${kind}.`,
   );
-}
-
-function checkText(sql: string): void {
-  if (typeof sql !== 'string') throw new TypeError('SQL must be a string.');
-  const denial = deniedClauseIn(sql);
-  if (denial !== null) throw deniedError(denial);
 }
 
 function deniedError(denial: string): Error {

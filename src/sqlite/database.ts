@@ -17,9 +17,16 @@ export interface Statement<R = Row> {
   run(...parameters: SqlParameters): { changes: number; lastInsertRowid: number | bigint };
 }
 
+export interface PrepareOptions {
+  /** Rows are arrays, so that columns of the same name do not hide each other. */
+  readonly returnArrays?: boolean;
+  /** Integers in rows are BigInts. Without this, one beyond 2^53 is an error. */
+  readonly readBigInts?: boolean;
+}
+
 export interface Database {
   /** Returns one statement. Statements are cached by their text, so call this wherever you need one. */
-  prepare<R = Row>(sql: string): Statement<R>;
+  prepare<R = Row>(sql: string, options?: PrepareOptions): Statement<R>;
   /** Runs any number of statements without parameters. */
   exec(sql: string): void;
 }

@@ -16,6 +16,8 @@ import { Connection } from './connection.ts';
 import { damagedError } from './failures.ts';
 import { FileExport } from './file-export.ts';
 import { sqlite } from './native.ts';
+import type { Query, Result } from './query.ts';
+import { ReportProcesses } from './report-processes.ts';
 import { BUSY_MS, type DatabaseStorage, replaceRecords, type StorageEvents } from './storage.ts';
 
 export const DATABASE_FILE = 'state.sqlite';
@@ -42,6 +44,7 @@ export class FileStorage implements DatabaseStorage {
   #checkpoints!: Checkpoints;
   readonly #directory: string;
   readonly #events: StorageEvents;
+  readonly #reports: ReportProcesses;
   readonly #background = new Background();
   /** The copies that still read the database, and so keep its WAL from being emptied. */
   readonly #exports = new Set<FileExport>();
@@ -57,6 +60,7 @@ export class FileStorage implements DatabaseStorage {
         "kontiki/sqlite can't run under Node's permission model, which disables fsync.",
       );
     this.name = join(directory, DATABASE_FILE);
+    this.#reports = new ReportProcesses(this.name);
     this.#directory = directory;
     this.#events = events;
     fs.mkdirSync(directory, { recursive: true, mode: 0o700 });
@@ -76,6 +80,14 @@ export class FileStorage implements DatabaseStorage {
     return run(this.#reader);
   }
 
+  report(query: Query, ended: AbortSignal): Promise<Result> {
+    return this.#reports.run(query, ended);
+  }
+
+  temporaryFile(): string {
+    return join(this.#directory, `${TEMPORARY}${++this.#temporaryFiles}`);
+  }
+
   committed(): void {
     if (this.#exports.size === 0 && !this.#isClosing) this.#checkpoints.startIfDue();
   }
@@ -86,7 +98,7 @@ export class FileStorage implements DatabaseStorage {
   }
 
   exportState(): AsyncIterable<Uint8Array> {
-    const copy = new FileExport(this.name, this.#temporaryFile(), this.#events);
+    const copy = new FileExport(this.name, this.temporaryFile(), this.#events);
     this.#exports.add(copy);
     void copy.copied.then(() => this.#exports.delete(copy));
     return copy.content();
@@ -131,32 +143,13 @@ export class FileStorage implements DatabaseStorage {
     bytes: AsyncIterable<Uint8Array>,
     records: ReadonlyMap<string, Uint8Array>,
   ): Promise<void> {
-    const [incoming, old] = [this.#temporaryFile(), this.#temporaryFile()];
+    const [incoming, old] = [this.temporaryFile(), this.temporaryFile()];
     try {
-      await this.#receive(incoming, bytes);
+      await writeSynced(incoming, bytes, () => this.#isClosing);
       await this.#background.run(incoming, replaceRecords(records));
       await this.#whenIdle(() => this.#swap(incoming, old));
     } finally {
       for (const file of [incoming, old]) await rm(file, { force: true });
-    }
-  }
-
-  async #receive(path: string, bytes: AsyncIterable<Uint8Array>): Promise<void> {
-    const file = await open(path, 'wx', 0o600);
-    try {
-      let unsynced = 0;
-      for await (const piece of bytes) {
-        if (this.#isClosing) throw stoppedError('not-applied');
-        await file.writeFile(piece);
-        unsynced += piece.length;
-        // In small portions, so that the log's syncs do not wait behind a large one.
-        if (unsynced < SYNC_EVERY_BYTES) continue;
-        await file.datasync();
-        unsynced = 0;
-      }
-      await file.datasync();
-    } finally {
-      await file.close();
     }
   }
 
@@ -171,11 +164,12 @@ export class FileStorage implements DatabaseStorage {
     this.#connect();
   }
 
-  /** Calls `run` when no other thread uses the files. */
+  /** Calls `run` when no other thread and no report uses the files. */
   async #whenIdle(run: () => void): Promise<void> {
     for (;;) {
       const copies = [...this.#exports].map(({ copied }) => copied);
-      const busy = [this.#checkpoints.running ?? [], copies, [...this.#flushes]].flat();
+      const reports = this.#reports.stop() ?? [];
+      const busy = [this.#checkpoints.running ?? [], copies, [...this.#flushes], reports].flat();
       if (busy.length === 0) return run();
       await Promise.all(busy);
     }
@@ -183,12 +177,13 @@ export class FileStorage implements DatabaseStorage {
 
   #connect(): void {
     const { DatabaseSync } = sqlite();
+    const { hasDrafts } = this.#events;
     try {
-      this.writer = new Connection(new DatabaseSync(this.name, { timeout: BUSY_MS }));
+      this.writer = new Connection(new DatabaseSync(this.name, { timeout: BUSY_MS }), hasDrafts);
       this.writer.native.exec(WRITER_SETTINGS);
       this.#events.connected(this.writer);
       const options = { readOnly: true, timeout: BUSY_MS };
-      this.#reader = new Connection(new DatabaseSync(this.name, options));
+      this.#reader = new Connection(new DatabaseSync(this.name, options), hasDrafts);
       this.#reader.native.exec('PRAGMA temp_store = MEMORY');
       this.#wal = fs.openSync(`${this.name}-wal`, 'r+');
       syncDirectory(this.#directory);
@@ -207,10 +202,6 @@ export class FileStorage implements DatabaseStorage {
     this.#reader?.close();
     this.writer?.close();
   }
-
-  #temporaryFile(): string {
-    return join(this.#directory, `${TEMPORARY}${++this.#temporaryFiles}`);
-  }
 }
 
 function tracked<T>(all: Set<Promise<unknown>>, work: Promise<T>): Promise<T> {
@@ -219,8 +210,31 @@ function tracked<T>(all: Set<Promise<unknown>>, work: Promise<T>): Promise<T> {
   return work;
 }
 
+export async function writeSynced(
+  path: string,
+  bytes: AsyncIterable<Uint8Array>,
+  isStopped = () => false,
+): Promise<void> {
+  const file = await open(path, 'wx', 0o600);
+  try {
+    let unsynced = 0;
+    for await (const piece of bytes) {
+      if (isStopped()) throw stoppedError('not-applied');
+      await file.writeFile(piece);
+      unsynced += piece.length;
+      // In small portions, so that the log's syncs do not wait behind a large one.
+      if (unsynced < SYNC_EVERY_BYTES) continue;
+      await file.datasync();
+      unsynced = 0;
+    }
+    await file.datasync();
+  } finally {
+    await file.close();
+  }
+}
+
 /** Windows can't sync a directory, and does not need to. */
-function syncDirectory(directory: string): void {
+export function syncDirectory(directory: string): void {
   if (process.platform === 'win32') return;
   const descriptor = fs.openSync(directory, 'r');
   try {

@@ -5,6 +5,8 @@ import type { CommandContext } from '../node/machine/command-context.ts';
 import type { SqlValue } from './database.ts';
 import { type NativeDatabase, type NativeStatement, sqlite } from './native.ts';
 
+export type FunctionContext = Pick<CommandContext, 'now' | 'random'>;
+
 /** The positions of the time values among the arguments. The arguments after them are modifiers. */
 const DATE_FUNCTIONS: Readonly<Record<string, readonly number[]>> = {
   date: [0],
@@ -22,15 +24,21 @@ let builtIns: NativeDatabase | undefined;
 const statements = new Map<string, NativeStatement>();
 
 /** @param contextOf Returns the running command's context, or null in a read, which gets the built-in function. */
-export function replaceFunctions(db: NativeDatabase, contextOf: () => CommandContext | null): void {
+export function replaceFunctions(
+  db: NativeDatabase,
+  contextOf: () => FunctionContext | null,
+): void {
   const define = (
     name: string,
-    run: (values: SqlValue[], context: CommandContext) => SqlValue,
-  ): void =>
-    db.function(name, { varargs: true, useBigIntArguments: true }, (...values) => {
+    run: (values: SqlValue[], context: FunctionContext) => SqlValue,
+  ): void => {
+    // SQLite then computes datetime('now') once for a statement. allowed-sql.ts keeps it out of indexes.
+    const deterministic = !name.startsWith('random');
+    db.function(name, { varargs: true, useBigIntArguments: true, deterministic }, (...values) => {
       const context = contextOf();
       return context === null ? callBuiltIn(name, values) : run(values, context);
     });
+  };
   define('random', (_, { random }) => BigInt.asIntN(64, (word(random) << 32n) | word(random)));
   define('randomblob', ([length], { random }) => randomBlob(Number(length) || 1, random));
   for (const name of Object.keys(DATE_FUNCTIONS))
@@ -49,7 +57,7 @@ function randomBlob(length: number, random: () => number): Uint8Array {
   return Uint8Array.from({ length: Math.max(1, length) }, () => random() * 256);
 }
 
-function callDateFunction(name: string, given: SqlValue[], context: CommandContext): SqlValue {
+function callDateFunction(name: string, given: SqlValue[], context: FunctionContext): SqlValue {
   const positions = DATE_FUNCTIONS[name]!;
   const values = given.length === positions[0] ? [...given, 'now'] : [...given];
   const keywords = values.map(keywordOf);

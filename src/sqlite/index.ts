@@ -1,10 +1,25 @@
 /**
- * A replicated state machine whose state is an SQLite database on each node's disk.
+ * A replicated SQLite database on each node's disk: with transactions that run on one node, or with commands that run on all.
  *
  * @module kontiki/sqlite
  */
 
-export type { Database, Row, SqlParameters, SqlValue, Statement } from './database.ts';
+export type { TransactionOptions } from '../node/transactions/request.ts';
+export { database, type RunResult, reports, type SqlClient, type SqlNode } from './client.ts';
+export type {
+  Database,
+  PrepareOptions,
+  Row,
+  SqlParameters,
+  SqlValue,
+  Statement,
+} from './database.ts';
+export { exportDatabase } from './export-database.ts';
+export {
+  type SqliteDatabase,
+  type SqliteDatabaseOptions,
+  sqliteDatabase,
+} from './sqlite-database.ts';
 export {
   type SqliteContext,
   type SqliteMachine,

@@ -3,6 +3,7 @@
 import { concatBytes } from '../base/bytes.ts';
 import { Connection } from './connection.ts';
 import { sqlite } from './native.ts';
+import { type Query, type Result, runQuery } from './query.ts';
 import { type DatabaseStorage, replaceRecords, type StorageEvents } from './storage.ts';
 
 export class MemoryStorage implements DatabaseStorage {
@@ -14,7 +15,7 @@ export class MemoryStorage implements DatabaseStorage {
 
   constructor(events: StorageEvents) {
     this.#events = events;
-    this.writer = new Connection(new (sqlite().DatabaseSync)(':memory:'));
+    this.writer = new Connection(new (sqlite().DatabaseSync)(':memory:'), events.hasDrafts);
     events.connected(this.writer);
   }
 
@@ -25,6 +26,14 @@ export class MemoryStorage implements DatabaseStorage {
     } finally {
       this.writer.native.exec('PRAGMA query_only = OFF');
     }
+  }
+
+  async report(query: Query): Promise<Result> {
+    return this.read(connection => runQuery(connection, query));
+  }
+
+  temporaryFile(): null {
+    return null;
   }
 
   committed(): void {}
@@ -48,7 +57,7 @@ export class MemoryStorage implements DatabaseStorage {
     native.deserialize(concatBytes(pieces));
     for (const [sql, ...values] of replaceRecords(records)) native.prepare(sql).run(...values);
     this.writer.close();
-    this.writer = new Connection(native);
+    this.writer = new Connection(native, this.#events.hasDrafts);
     this.#events.connected(this.writer);
   }
 

@@ -10,6 +10,7 @@ export interface NativeStatement {
   all(...parameters: SqlParameters): Row[];
   iterate(...parameters: SqlParameters): IterableIterator<Row>;
   run(...parameters: SqlParameters): { changes: number | bigint; lastInsertRowid: number | bigint };
+  columns(): unknown[];
   setReturnArrays(enabled: boolean): void;
   setReadBigInts(enabled: boolean): void;
 }
@@ -29,7 +30,7 @@ export interface NativeDatabase {
   exec(sql: string): void;
   function(
     name: string,
-    options: { varargs: boolean; useBigIntArguments: boolean },
+    options: { varargs: boolean; useBigIntArguments?: boolean; deterministic?: boolean },
     run: (...values: SqlValue[]) => SqlValue,
   ): void;
   setAuthorizer(authorizer: (...action: Action) => number): void;
@@ -41,13 +42,16 @@ export interface NativeDatabase {
 interface NativeModule {
   readonly DatabaseSync: {
     readonly prototype: Partial<NativeDatabase>;
-    new (path: string, options?: { readOnly?: boolean; timeout?: number }): NativeDatabase;
+    new (path: string | URL, options?: { readOnly?: boolean; timeout?: number }): NativeDatabase;
   };
   readonly constants: Readonly<Record<string, number>>;
   backup(
     source: NativeDatabase,
     path: string,
-    options: { rate: number; progress(): void },
+    options: {
+      rate: number;
+      progress(pages: { totalPages: number; remainingPages: number }): void;
+    },
   ): Promise<number>;
 }
 
@@ -92,6 +96,7 @@ function missesNewColumn(): boolean {
 }
 
 export const SQLITE_ERROR = 1;
+export const SQLITE_CONSTRAINT = 19;
 /** A full-text index that does not match its content table. That is a mistake in the user's SQL, and no damage. */
 const CORRUPT_VIRTUAL_TABLE = 267;
 

@@ -3,20 +3,30 @@
 import { types } from 'node:util';
 import { checkNames, invalid, wrongValue } from '../base/check-options.ts';
 import { KontikiError, messageOf } from '../base/errors.ts';
-import { SCANNER, type StateScanner } from '../node/consistency/state-scanner.ts';
-import { HAS_SCHEMA, type MachineSchema, typeOf } from '../node/durable/schema.ts';
+import {
+  HAS_SCHEMA,
+  type MachineSchema,
+  migrationBytes,
+  STEP_BYTES_MAX,
+  typeOf,
+} from '../node/durable/schema.ts';
 import {
   type CommandContext,
   commandContext,
   NEEDS_STAMPS,
   type StampedContext,
 } from '../node/machine/command-context.ts';
-import { DurableStateMachine, type RecordChanges } from '../node/machine/durable-state-machine.ts';
+import type { DurableStateMachine } from '../node/machine/durable-state-machine.ts';
 import { type CommandsOf, checkFunctions, type ReturnOf } from '../node/machine/object-machine.ts';
 import { isPromise, RefusedError, show } from '../node/machine/reply.ts';
 import type { Versioned } from '../node/machine/state-machine.ts';
+import { excerptOf } from './allowed-sql.ts';
+import { BaseMachine } from './base-machine.ts';
 import type { Database } from './database.ts';
+import { checkOrphans, orphansIn } from './foreign-keys.ts';
+import type { FunctionContext } from './functions.ts';
 import { resultCodeOf, SQLITE_ERROR, sqlite } from './native.ts';
+import { isRebuild, kindOf, statementsOf } from './statements.ts';
 import { Transactions } from './transactions.ts';
 
 export interface SqliteContext extends CommandContext {
@@ -62,21 +72,25 @@ export function sqliteMachine<Handlers extends SqliteHandlers>(
   return new Machine({ ...options, migrations: [...migrations] }) as SqliteMachine<Handlers>;
 }
 
-class Machine extends DurableStateMachine<{ readonly type: string }, unknown> {
+class Machine extends BaseMachine<{ readonly type: string }> {
   readonly [NEEDS_STAMPS] = true;
   readonly [HAS_SCHEMA]: MachineSchema;
-  readonly [SCANNER]: StateScanner = {
-    engine: `SQLite ${process.versions['sqlite']}`,
-    scan: (cursor, share) => this.#database.scan(cursor, share),
-  };
   readonly commandVersion: number;
   /** The migrations decide which program can read a database. */
   readonly snapshotReadableFrom = 1;
+  protected readonly name = 'sqliteMachine()';
+  protected readonly rules: BaseMachine<never>['rules'] = {
+    hasDrafts: false,
+    explain: (...failure) => this.#explain(...failure),
+  };
   readonly #options: SqliteMachineOptions<SqliteHandlers>;
   /** An empty database with all migrations. */
-  readonly #latest = new Transactions(null, { explain: () => null, failed() {} });
-  #open: Transactions | null = null;
-  #isInUse = false;
+  readonly #latest = new Transactions(null, {
+    hasDrafts: false,
+    explain: () => null,
+    failed() {},
+    warn() {},
+  });
 
   constructor(options: SqliteMachineOptions<SqliteHandlers>) {
     super();
@@ -86,27 +100,15 @@ class Machine extends DurableStateMachine<{ readonly type: string }, unknown> {
     this[HAS_SCHEMA] = {
       migrations,
       commands: Object.keys(commands),
-      migrate: (scripts, context) => migrate(this.#database, scripts, context),
+      isRebuild,
+      migrate: (scripts, context) => migrate(this.database, scripts, context),
       needsMigration: (command, context) => this.#needsMigration(command, context),
     };
-    try {
-      migrate(this.#latest, migrations, ANY_CONTEXT);
-      this.#latest.endBatch(new Map());
-    } catch (error) {
-      throw invalid(`${messageOf(error)}.`);
-    }
-  }
-
-  get db(): Database {
-    return this.#database.readOnly;
+    for (const script of migrations) tryMigration(this.#latest, script);
   }
 
   get schemaVersion(): number {
-    return this.#database.schemaVersion;
-  }
-
-  override get paused(): Promise<void> | null {
-    return this.#database.paused;
+    return this.database.schemaVersion;
   }
 
   /** Also keeps unknown commands out of the log: a node can't apply one that its program has dropped. */
@@ -117,24 +119,8 @@ class Machine extends DurableStateMachine<{ readonly type: string }, unknown> {
     throw new RefusedError({ name: 'Error', message, details: {} });
   }
 
-  async open(
-    directory: string | null,
-    failed: (error: unknown) => void,
-  ): Promise<ReadonlyMap<string, Uint8Array>> {
-    if (this.#isInUse) throw invalid('each node needs its own sqliteMachine().');
-    const database = new Transactions(directory, { explain: this.#explain, failed });
-    this.#open = database;
-    this.#isInUse = true;
-    try {
-      return database.records();
-    } catch (error) {
-      await this.close();
-      throw error;
-    }
-  }
-
   apply(command: { readonly type: string }, context: StampedContext): unknown {
-    const database = this.#database;
+    const database = this.database;
     const handler = this.#handlerOf(command);
     if (handler === undefined) {
       const text = `the command at index ${context.index} has the type ${show(command.type)}, which this program lacks. No data is lost: start a version of the application that has it.`;
@@ -146,38 +132,6 @@ class Machine extends DurableStateMachine<{ readonly type: string }, unknown> {
     );
   }
 
-  commit(records: RecordChanges): void {
-    this.#database.endBatch(records);
-  }
-
-  flush(): Promise<void> {
-    return this.#database.flush();
-  }
-
-  exportState(): AsyncIterable<Uint8Array> {
-    return this.#database.exportState();
-  }
-
-  importState(
-    bytes: AsyncIterable<Uint8Array>,
-    records: ReadonlyMap<string, Uint8Array>,
-  ): Promise<void> {
-    return this.#database.importState(bytes, records);
-  }
-
-  async close(): Promise<void> {
-    if (!this.#isInUse) return;
-    this.#isInUse = false;
-    await this.#database.close();
-  }
-
-  get #database(): Transactions {
-    if (this.#open !== null) return this.#open;
-    throw invalid(
-      'the database is not open. Pass the machine to createNode(), and use node.read().',
-    );
-  }
-
   #handlerOf(command: unknown): SqliteHandlers[string] | undefined {
     const [type, { commands }] = [typeOf(command), this.#options];
     const isKnown = typeof type === 'string' && Object.hasOwn(commands, type);
@@ -185,7 +139,7 @@ class Machine extends DurableStateMachine<{ readonly type: string }, unknown> {
   }
 
   #needsMigration(command: unknown, context: StampedContext): boolean {
-    const database = this.#database;
+    const database = this.database;
     if (database.schemaVersion >= this.#options.migrations.length) return false;
     const own = contextOf(context, database.schemaVersion);
     try {
@@ -199,19 +153,19 @@ class Machine extends DurableStateMachine<{ readonly type: string }, unknown> {
   }
 
   /** Nodes with the older program would not get this error, so it must not count as a refusal. */
-  readonly #explain = (sql: string, cause: unknown, context: CommandContext | null) => {
-    const { schemaVersion } = this.#database;
+  #explain(sql: string, cause: unknown, context: FunctionContext | null): KontikiError | null {
+    const { schemaVersion } = this.database;
     const isEarly = schemaVersion < this.#options.migrations.length;
     const isOfCommand = context === null || 'schemaVersion' in context;
     if (!isEarly || !isOfCommand || resultCodeOf(cause) !== SQLITE_ERROR) return null;
-    if (!this.#latest.compiles(sql) || this.#database.compiles(sql)) return null;
+    if (!this.#latest.compiles(sql) || this.database.compiles(sql)) return null;
     const what = `needs a migration after number ${schemaVersion}, which the cluster has not applied yet (${messageOf(cause)})`;
     const text =
       context === null
         ? `the query ${what}.`
-        : `the command at index ${context.index} ${what}. No data is lost: start the previous version of the application. In the new one, let this command check context.schemaVersion, or give it a new type.`;
+        : `the command at index ${(context as SqliteContext).index} ${what}. No data is lost: start the previous version of the application. In the new one, let this command check context.schemaVersion, or give it a new type.`;
     return new KontikiError('VERSION_AHEAD', context ? 'unknown' : 'not-applied', text, { cause });
-  };
+  }
 }
 
 const ANY_CONTEXT: StampedContext = { index: 1, term: 1, stamp: { time: 0, seed: 0 } };
@@ -236,10 +190,15 @@ function migrate(
   context: StampedContext,
 ): void {
   const from = database.schemaVersion;
-  database.command(commandContext(context), () => {
+  const own = commandContext(context);
+  // A rebuild is the only migration of its step.
+  const rebuilds = scripts.length === 1 && isRebuild(scripts[0]!);
+  if (rebuilds) database.turnKeysOff();
+  database.command(own, () => {
     for (const [i, sql] of scripts.entries()) {
       try {
-        database.writable.exec(sql);
+        if (rebuilds) rebuild(database, sql, own);
+        else database.writable.exec(sql);
       } catch (cause) {
         const why = messageOf(cause).replace(/\.$/, '');
         throw new Error(`migration ${from + i + 1} fails: ${why}`, { cause });
@@ -247,4 +206,32 @@ function migrate(
     }
     database.setSchemaVersion(from + scripts.length);
   });
+}
+
+/** The node has turned foreign keys off and begun a transaction, so the script's own statements for that are left out. */
+function rebuild(database: Transactions, script: string, context: FunctionContext): void {
+  const ownKinds = ['boundary', 'keysOff', 'deferKeys', 'setting'];
+  for (const sql of statementsOf(script))
+    if (!ownKinds.includes(kindOf(sql))) database.writable.exec(sql);
+  checkOrphans(database.statement(context, orphansIn), []);
+}
+
+/** Runs the next migration on an empty database, so that a mistake shows before the node starts. */
+function tryMigration(database: Transactions, script: string): void {
+  const bytes = migrationBytes(script);
+  if (bytes > STEP_BYTES_MAX)
+    throw invalid(
+      `migration ${database.schemaVersion + 1} has ${bytes} bytes, but the limit is ${STEP_BYTES_MAX}. Split it, or bring existing data in with sqliteDatabase({ importFrom }).`,
+    );
+  try {
+    migrate(database, [script], ANY_CONTEXT);
+    database.endBatch(new Map());
+  } catch (error) {
+    const [statement] = statementsOf(database.unfinishedScript ?? '');
+    const place = statement === undefined ? '' : ` It stops at ${excerptOf(statement)}.`;
+    const hint = /would delete or change/.test(messageOf(error))
+      ? ' Or begin the migration with PRAGMA foreign_keys = OFF.'
+      : '';
+    throw invalid(`${messageOf(error)}.${hint}${place}`);
+  }
 }

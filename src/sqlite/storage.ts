@@ -3,6 +3,7 @@
 import { RECORDS_TABLE } from './allowed-sql.ts';
 import type { Connection } from './connection.ts';
 import type { SqlValue } from './database.ts';
+import type { Query, Result } from './query.ts';
 
 /** Both connections are replaced by importState(). No method is called while the writer has a transaction. */
 export interface DatabaseStorage {
@@ -15,6 +16,10 @@ export interface DatabaseStorage {
   readonly commitDelayMs: number;
   /** Calls `run` with a connection that can't write. */
   read<T>(run: (connection: Connection) => T): T;
+  /** Runs a read off the event loop, if there is a file to read. */
+  report(query: Query, ended: AbortSignal): Promise<Result>;
+  /** A path for a file that the next start deletes; null in memory. */
+  temporaryFile(): string | null;
   /** Called after each transaction. */
   committed(): void;
   flush(): Promise<void>;
@@ -29,6 +34,8 @@ export interface DatabaseStorage {
 }
 
 export interface StorageEvents {
+  /** Selects the rules of sqliteDatabase() for the connections. */
+  readonly hasDrafts: boolean;
   /** Called for each new connection that writes. */
   connected(writer: Connection): void;
   /** Commits the writer's transaction, if it has one. */
@@ -46,6 +53,13 @@ export const CREATE_RECORDS = `CREATE TABLE IF NOT EXISTS ${RECORDS_TABLE} (name
 export const PUT_RECORD = `INSERT INTO ${RECORDS_TABLE} VALUES (?, ?) ON CONFLICT DO UPDATE SET value = excluded.value`;
 export const DELETE_RECORD = `DELETE FROM ${RECORDS_TABLE} WHERE name = ?`;
 export const ALL_RECORDS = `SELECT name, value FROM ${RECORDS_TABLE}`;
+
+/** Makes a copy a single file with only the user's tables. */
+export const WITHOUT_RECORDS: Script = [
+  ['PRAGMA journal_mode = DELETE'],
+  ['PRAGMA secure_delete = ON'],
+  [`DROP TABLE IF EXISTS ${RECORDS_TABLE}`],
+];
 
 /** Replaces the records of the node that has exported a database. */
 export function replaceRecords(records: ReadonlyMap<string, Uint8Array>): Script {

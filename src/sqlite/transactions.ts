@@ -1,20 +1,22 @@
 // Runs commands and reads on a database. Each command is a savepoint in a transaction that one or more batches share, and
-// that ends before anything reads. After an error of this node's own disk, every further call throws.
+// that ends before anything reads. A draft (drafts.ts) is a savepoint after those, and is never committed. After an error of this node's own disk, every further call throws.
 
 import { invalid } from '../base/check-options.ts';
 import { KontikiError, messageOf, stoppedError } from '../base/errors.ts';
 import type { Slice } from '../node/consistency/state-scanner.ts';
-import type { CommandContext } from '../node/machine/command-context.ts';
 import type { RecordChanges } from '../node/machine/durable-state-machine.ts';
 import { RECORDS_TABLE } from './allowed-sql.ts';
 import { type Connection, guardedDatabase } from './connection.ts';
 import type { Database } from './database.ts';
 import { failureOf, isDamage, isLocalError, SQLITE_READONLY } from './failures.ts';
 import { DATABASE_FILE, FileStorage } from './file-storage.ts';
-import { replaceFunctions } from './functions.ts';
+import { foreignKeyError, watchDeferredKeys } from './foreign-keys.ts';
+import { type FunctionContext, replaceFunctions } from './functions.ts';
 import { MemoryStorage } from './memory-storage.ts';
 import { resultCodeOf } from './native.ts';
+import { type Query, type Result, runQuery } from './query.ts';
 import { scanRows } from './scan.ts';
+import { SlowStatements } from './slow-statements.ts';
 import {
   ALL_RECORDS,
   CREATE_RECORDS,
@@ -28,6 +30,11 @@ import { guardSequences, RowIdError } from './user-statement.ts';
 const RESET_COUNTERS = `REPLACE INTO temp.${RECORDS_TABLE}_reset (rowid) VALUES (0)`;
 /** Has a row if the database has tables, but not that of the records. */
 const IS_FOREIGN = `SELECT count(*) FROM sqlite_schema HAVING max(name = '${RECORDS_TABLE}') = 0`;
+const HAS_DEFERRED = `SELECT 1 FROM sqlite_schema WHERE sql LIKE '%DEFERRED%'`;
+/** The names of the savepoints, which no user's can have. */
+const [COMMAND, DRAFT] = [`${RECORDS_TABLE}_command`, `${RECORDS_TABLE}_draft`];
+const BEGIN_COMMAND = `SAVEPOINT ${COMMAND}`;
+const END_COMMAND = `RELEASE ${COMMAND}`;
 const SET_UP = `
   PRAGMA temp_store = MEMORY;
   PRAGMA foreign_keys = ON;
@@ -36,8 +43,11 @@ const SET_UP = `
 
 export interface TransactionsHost {
   /** Returns the error that must replace that of a statement, if it fails only for lack of a later migration. */
-  explain(sql: string, error: unknown, context: CommandContext | null): KontikiError | null;
+  explain(sql: string, error: unknown, context: FunctionContext | null): KontikiError | null;
+  /** True for sqliteDatabase(). */
+  readonly hasDrafts: boolean;
   failed(error: unknown): void;
+  warn(text: string): void;
 }
 
 export class Transactions {
@@ -46,12 +56,22 @@ export class Transactions {
   readonly readOnly: Database = guardedDatabase((sql, run) => this.#read(sql, run));
   /** The number of migrations that the database has. */
   schemaVersion = 0;
+  /** A new object for each draft; null while there is none. */
+  draft: { readonly hasOwnTransaction: boolean } | null = null;
+  readonly isInMemory: boolean;
   readonly #host: TransactionsHost;
+  readonly #slow: SlowStatements;
   readonly #storage: DatabaseStorage;
   /** The records of the batches in the open transaction. */
   readonly #records = new Map<string, Uint8Array | null>();
-  #context: CommandContext | null = null;
+  #context: FunctionContext | null = null;
   #isMidBatch = false;
+  /** Whether the open transaction has rows that a read must see. */
+  #hasNewRows = false;
+  #defersAllKeys = false;
+  #violatesDeferredKeys: () => boolean = () => false;
+  /** Never rejects. */
+  #importing: Promise<void> | null = null;
   #commitTimer: NodeJS.Timeout | null = null;
   /** A command that catches one of these errors has still failed. */
   #failure: unknown = null;
@@ -59,7 +79,10 @@ export class Transactions {
 
   constructor(directory: string | null, host: TransactionsHost) {
     this.#host = host;
+    this.#slow = new SlowStatements(host.warn);
+    this.isInMemory = directory === null;
     const events = {
+      hasDrafts: host.hasDrafts,
       connected: (writer: Connection) => this.#setUp(writer, directory),
       settle: () => this.#settle(),
       failed: (error: unknown) => void this.#fail(error),
@@ -76,19 +99,31 @@ export class Transactions {
     return this.#storage.paused;
   }
 
+  get draftsPaused(): Promise<void> | null {
+    return this.paused ?? this.#importing;
+  }
+
+  get unfinishedScript(): string | null {
+    return this.#storage.writer.unfinishedScript;
+  }
+
+  temporaryFile(): string | null {
+    return this.#storage.temporaryFile();
+  }
+
   records(): Map<string, Uint8Array> {
     const rows = this.#own(writer => writer.own(ALL_RECORDS).all());
     return new Map(rows.map(({ name, value }) => [name as string, value as Uint8Array]));
   }
 
   /** Runs a command, and rolls it back if it throws. */
-  command<T>(context: CommandContext, run: () => T): T {
-    this.#isMidBatch = true;
+  command<T>(context: FunctionContext, run: () => T): T {
+    this.#isMidBatch = this.#hasNewRows = true;
     return this.#inSavepoint(context, run, false);
   }
 
   /** Runs a command between two batches, and rolls it back in any case. */
-  tryOut(context: CommandContext, run: () => unknown): void {
+  tryOut(context: FunctionContext, run: () => unknown): void {
     try {
       this.#inSavepoint(context, run, true);
     } finally {
@@ -96,10 +131,92 @@ export class Transactions {
     }
   }
 
-  /** Sees the open transaction. Damage stops the node, as it does in any read. */
-  scan(cursor: unknown, share?: number): Slice {
+  /** Runs a statement of a draft, or of a transaction that a command repeats. */
+  statement<T>(context: FunctionContext, run: (connection: Connection) => T): T {
+    const outer = this.#context;
+    this.#context = context;
     try {
-      return scanRows(this.#storage.writer.native, cursor, share);
+      return this.#write('', run);
+    } finally {
+      this.#context = outer;
+      this.#commandError = null;
+    }
+  }
+
+  query(query: Query): Result {
+    return this.#read(query.sql, connection => runQuery(connection, query));
+  }
+
+  report(query: Query, ended: AbortSignal): Promise<Result> {
+    // The report's own connection knows no rules.
+    this.#read(query.sql, connection => connection.compile(query.sql));
+    return this.#storage.report(query, ended);
+  }
+
+  timed<T>(sql: string, run: () => T): T {
+    return this.#slow.timed(sql, run);
+  }
+
+  /**
+   * Turns foreign keys off for the next batch or draft. SQLite does that only between its transactions, so the earlier batches
+   * are committed first.
+   */
+  turnKeysOff(): void {
+    this.#settle();
+    this.#setKeys(false);
+  }
+
+  /** Defers all foreign keys until the end of the command. */
+  deferKeys(): void {
+    this.#defersAllKeys = true;
+    this.#own(({ native }) => native.exec('PRAGMA defer_foreign_keys = ON'));
+  }
+
+  /** Throws what COMMIT would. That comes later and is shared, so it must never fail. */
+  checkDeferredKeys(): void {
+    const mayViolate = this.#defersAllKeys || this.#storage.writer.mayDeferKeys;
+    if (mayViolate && this.#own(this.#violatesDeferredKeys)) throw foreignKeyError();
+  }
+
+  openDraft(hasKeysOff: boolean): void {
+    if (hasKeysOff) this.turnKeysOff();
+    this.#own(writer => {
+      const hasOwnTransaction = !writer.native.isTransaction;
+      writer.runOwn(hasOwnTransaction ? 'BEGIN IMMEDIATE' : `SAVEPOINT ${DRAFT}`);
+      this.draft = { hasOwnTransaction };
+    });
+  }
+
+  /** Never throws. The host has been told of a failure. */
+  abandonDraft(): void {
+    try {
+      this.#dropDraft();
+    } catch {}
+  }
+
+  /** Begins a command, or a transaction within a draft. */
+  beginSavepoint(): void {
+    this.#own(writer => {
+      if (!writer.native.isTransaction) writer.runOwn('BEGIN IMMEDIATE');
+      writer.runOwn(RESET_COUNTERS);
+      writer.runOwn(BEGIN_COMMAND);
+    });
+  }
+
+  endSavepoint(isKept: boolean): void {
+    this.#own(writer => {
+      if (!isKept) rollBack(writer, COMMAND);
+      writer.runOwn(END_COMMAND);
+    });
+    this.#endDeferral();
+  }
+
+  /** Sees the open transaction, but no draft. Damage stops the node, as it does in any read. */
+  scan(cursor: unknown, share?: number): Slice {
+    const scan = ({ native }: Connection) => scanRows(native, cursor, share);
+    try {
+      if (!this.#keepsDraft) this.#dropDraft();
+      return this.draft === null ? scan(this.#storage.writer) : this.#storage.read(scan);
     } catch (error) {
       throw isLocalError(error) ? this.#fail(error) : error;
     }
@@ -120,8 +237,12 @@ export class Transactions {
     this.#check();
     this.#isMidBatch = false;
     for (const [name, value] of records) this.#records.set(name, value);
-    if (this.#storage.commitDelayMs === 0) return this.#settle();
+    // The records can wait for a draft, because the log has their commands.
+    if (this.isInMemory && this.draft !== null) return;
+    const hasKeysOff = this.#storage.writer.hasKeysOff && this.draft === null;
+    if (this.#storage.commitDelayMs === 0 || hasKeysOff) return this.#settle();
     this.#commitTimer ??= setTimeout(() => {
+      if (this.#keepsDraft) return void this.#commitTimer!.refresh();
       // The host has been told of a failure.
       try {
         this.#settle();
@@ -148,7 +269,12 @@ export class Transactions {
     records: ReadonlyMap<string, Uint8Array>,
   ): Promise<void> {
     this.#settle();
-    await this.#storage.importState(bytes, records).catch(error => {
+    const imported = this.#storage.importState(bytes, records);
+    const ended = () => {
+      this.#importing = null;
+    };
+    this.#importing = imported.then(ended, ended);
+    await imported.catch(error => {
       throw failureOf(error, this.#storage.name);
     });
   }
@@ -166,21 +292,54 @@ export class Transactions {
 
   #setUp(writer: Connection, directory: string | null): void {
     if (writer.own(IS_FOREIGN).get() !== undefined) {
-      const text = `${directory}/${DATABASE_FILE} is a database that no node has made, so the other nodes would lack its rows. Move it away, and propose its rows as commands.`;
+      const text = `${directory}/${DATABASE_FILE} is a database that no node has made, so the other nodes would lack its rows. Move it away, and start a new cluster with sqliteDatabase({ importFrom }).`;
       throw new KontikiError('STORAGE_MISMATCH', 'not-applied', text);
     }
     writer.native.exec(SET_UP);
     guardSequences(writer.native);
     replaceFunctions(writer.native, () => this.#context);
+    if (this.#host.hasDrafts) {
+      this.#violatesDeferredKeys = watchDeferredKeys(writer.native);
+      writer.mayDeferKeys = writer.own(HAS_DEFERRED).get() !== undefined;
+    }
     this.schemaVersion = Number(writer.own('PRAGMA user_version').get()!['user_version']);
   }
 
-  #inSavepoint<T>(context: CommandContext, run: () => T, isTrial: boolean): T {
+  /** Whether the reader has all that was applied, so that a read need not disturb the draft. */
+  get #keepsDraft(): boolean {
+    return this.draft !== null && !this.#hasNewRows && !this.isInMemory;
+  }
+
+  #dropDraft(): void {
+    const { draft } = this;
+    if (draft === null) return;
+    this.draft = null;
     this.#own(writer => {
-      if (!writer.native.isTransaction) writer.runOwn('BEGIN IMMEDIATE');
-      writer.runOwn(RESET_COUNTERS);
-      writer.runOwn('SAVEPOINT command');
+      if (draft.hasOwnTransaction) return writer.runOwn('ROLLBACK');
+      rollBack(writer, DRAFT);
+      writer.runOwn(`RELEASE ${DRAFT}`);
     });
+    this.#endDeferral();
+    this.#setKeys(true);
+  }
+
+  #endDeferral(): void {
+    if (this.#defersAllKeys)
+      this.#own(({ native }) => native.exec('PRAGMA defer_foreign_keys = OFF'));
+    this.#defersAllKeys = false;
+  }
+
+  #setKeys(areOn: boolean): void {
+    if (this.#storage.writer.hasKeysOff !== areOn) return;
+    this.#own(writer => {
+      writer.native.exec(`PRAGMA foreign_keys = ${areOn}`);
+      writer.hasKeysOff = !areOn;
+    });
+  }
+
+  #inSavepoint<T>(context: FunctionContext, run: () => T, isTrial: boolean): T {
+    this.#dropDraft();
+    this.beginSavepoint();
     this.#context = context;
     let outcome: { readonly result: T } | { readonly error: unknown };
     try {
@@ -190,10 +349,7 @@ export class Transactions {
     }
     if (this.#commandError !== null) outcome = { error: this.#commandError };
     this.#context = this.#commandError = null;
-    this.#own(writer => {
-      if (isTrial || 'error' in outcome) rollBack(writer);
-      writer.runOwn('RELEASE command');
-    });
+    this.endSavepoint(!isTrial && !('error' in outcome));
     if ('error' in outcome) throw outcome.error;
     return outcome.result;
   }
@@ -216,12 +372,15 @@ export class Transactions {
   #read<T>(sql: string, run: (connection: Connection) => T): T {
     if (this.#context !== null)
       throw new Error('a command must use the database that it is given.');
-    this.#settle();
+    if (this.#keepsDraft) this.#check();
+    else this.#settle();
     try {
-      return this.#storage.read(run);
+      return this.timed(sql, () => this.#storage.read(run));
     } catch (error) {
       if (resultCodeOf(error) === SQLITE_READONLY)
-        throw invalid("a read can't write to the database. Propose a command instead.");
+        throw invalid(
+          `a read can't write to the database. ${this.#host.hasDrafts ? 'Use database(node)' : 'Propose a command'} instead.`,
+        );
       throw isLocalError(error)
         ? this.#fail(error)
         : (this.#host.explain(sql, error, null) ?? error);
@@ -231,6 +390,7 @@ export class Transactions {
   /** Commits the batches that have ended. */
   #settle(): void {
     this.#check();
+    this.#dropDraft();
     if (this.#commitTimer !== null) clearTimeout(this.#commitTimer);
     this.#commitTimer = null;
     if (this.#records.size === 0 && !this.#storage.writer.native.isTransaction) return;
@@ -244,8 +404,10 @@ export class Transactions {
       }
       this.#records.clear();
       writer.runOwn('COMMIT');
+      this.#hasNewRows = false;
       this.#storage.committed();
     });
+    this.#setKeys(true);
   }
 
   /** Any error of the node's own statements is a failure. */
@@ -280,11 +442,11 @@ export class Transactions {
  * A rollback does not reach a full-text table that the command has created, whose buffered rows would then fail the next
  * command. Another savepoint makes the table write them first.
  */
-function rollBack(writer: Connection): void {
+function rollBack(writer: Connection, savepoint: string): void {
   try {
     writer.runOwn('SAVEPOINT buffers');
   } catch (error) {
     if (isLocalError(error)) throw error;
   }
-  writer.runOwn('ROLLBACK TO command');
+  writer.runOwn(`ROLLBACK TO ${savepoint}`);
 }

@@ -47,7 +47,50 @@ async function filled(): Promise<FileCluster> {
   return cluster;
 }
 
+const REBUILT = [
+  'CREATE TABLE users (id INTEGER PRIMARY KEY); CREATE TABLE posts (author REFERENCES users ON DELETE CASCADE)',
+  'INSERT INTO users VALUES (1), (2); INSERT INTO posts VALUES (1), (2)',
+  `PRAGMA foreign_keys=OFF;--> statement-breakpoint
+   CREATE TABLE next (id INTEGER PRIMARY KEY, plan); INSERT INTO next SELECT id, 1 FROM users;
+   DROP TABLE users; ALTER TABLE next RENAME TO users; PRAGMA foreign_keys=ON;`,
+  'DELETE FROM users WHERE id = 2',
+];
+const rebuilding = (migrations: string[]) => () =>
+  sqliteMachine({ migrations, commands: { nothing() {} } });
+const authors = ({ db }: { db: Database }) =>
+  db.prepare('SELECT author FROM posts', { returnArrays: true, readBigInts: true }).all();
+
 describe.skipIf(!HAS_SQLITE)('migrations', { timeout: 180_000 }, () => {
+  test('rebuild a table with foreign keys off, which are on again for the next one', async () => {
+    const cluster = new FileCluster();
+    cluster.machine = rebuilding(REBUILT);
+    for (const node of await cluster.startAll()) expect(await node.read(authors)).toEqual([[1n]]);
+  });
+
+  test('rebuild no table before the upgrade is finished', async () => {
+    const cluster = new FileCluster({ finishUpgrade: false }, [1]);
+    cluster.machine = rebuilding(REBUILT.slice(0, 2));
+    await cluster.startAll();
+    cluster.machine = rebuilding(REBUILT);
+    const node = await cluster.restart(1);
+    expect(await node.read(authors)).toEqual([[1n], [2n]]);
+    const plans = node.read(({ db }) => db.prepare('SELECT plan FROM users').all(), SOON);
+    await expect(plans).rejects.toThrow('upgrade to Kontiki 0.7 is not finished');
+  });
+
+  test('name their mistakes before the node starts', () => {
+    const after = (script: string) => rebuilding([...REBUILT.slice(0, 2), script]);
+    expect(after('SELECT 1; DROP TABLE users')).toThrow(
+      /PRAGMA foreign_keys = OFF. It stops at `DROP TABLE users`/,
+    );
+    expect(after('PRAGMA foreign_keys = OFF; DELETE FROM users')).toThrow(
+      'rows of posts refer to missing rows of users',
+    );
+    expect(after(`SELECT '${'x'.repeat(17e6)}'`)).toThrow(
+      /migration 3 has \d+ bytes, but the limit is/,
+    );
+  });
+
   test('the first read after a migration has the new column', async () => {
     const cluster = await filled();
     const rows = ({ db }: { db: Database }) => [

@@ -5,7 +5,7 @@
 import type { NodeId } from '../../raft/types.ts';
 import type { Introduction, KnownMember } from '../../wire/introduction.ts';
 import { idsOf, isListedBy } from '../context.ts';
-import { emptyNodeStatusOf, type RestoreStatus } from '../empty-node-status.ts';
+import { emptyNodeStatusOf, IMPORT, type RestoreStatus } from '../empty-node-status.ts';
 import type { BackupLookup, MembersSettings } from '../io.ts';
 import type { Goal, SilentPeer, WaitReason } from '../notices.ts';
 import type { ChosenBackup } from './choose-backup.ts';
@@ -14,7 +14,7 @@ import type { StartPlan } from './plan.ts';
 export interface EmptyFacts {
   readonly settings: Pick<
     MembersSettings,
-    'id' | 'birth' | 'peers' | 'returns' | 'restores' | 'refusesEmpty' | 'declares'
+    'id' | 'birth' | 'peers' | 'returns' | 'restores' | 'imports' | 'refusesEmpty' | 'declares'
   >;
   readonly goal: Goal;
   readonly answers: ReadonlyMap<NodeId, Introduction>;
@@ -51,15 +51,24 @@ export function planForEmpty(facts: EmptyFacts): StartPlan {
   if (forBackup !== null) return wait(forBackup);
   const founder = Math.min(settings.id, ...idsOf(peers));
   const hasListened = facts.waitedMs >= LATER_MEMBERS_WAIT_MS;
-  if (lookup?.kind === 'found') {
+  const source = lookup?.kind === 'found' ? lookup.name : importOf(settings, lookup);
+  if (source !== undefined) {
     if (founder === settings.id && hasListened) return { action: 'restore', peers };
-    return wait({ code: 'restoring', founder, backup: lookup.name });
+    return wait({ code: 'restoring', founder, backup: source });
   }
   // With automatic membership, a list of one may be that from before a scale-up.
   const mayHaveGrown = settings.declares !== undefined && peers.length === 0;
   if (founder === settings.id && (hasListened || !mayHaveGrown))
     return { action: 'bootstrap', peers };
   return wait(waitForCluster(facts) ?? { code: 'awaitingBootstrap', founder });
+}
+
+/** The name of the data that a new cluster would import. It only ever replaces an empty start. */
+export function importOf(
+  { imports, refusesEmpty }: EmptyFacts['settings'],
+  lookup: BackupLookup | null,
+): string | undefined {
+  return lookup?.kind === 'none' && refusesEmpty !== true ? imports : undefined;
 }
 
 /** The answers of nodes that belong to a cluster, the newest configuration first. */
@@ -85,7 +94,8 @@ function waitForAgreement({ settings, answers, goal }: EmptyFacts): WaitReason |
   if (goal === 'join') return { code: 'noCluster' };
   const own = idsOf(settings.peers);
   // An unlisted member may have newer data than the backup, and its cluster adds the nodes of a declared list.
-  const heedsUnlisted = settings.restores === true || settings.declares !== undefined;
+  const heedsUnlisted =
+    settings.restores === true || settings.declares !== undefined || settings.imports !== undefined;
   for (const [peer, answer] of answers) {
     const { cluster, members } = answer;
     if (own.includes(peer) && emptyNodeStatusOf(answer).repair)
@@ -129,7 +139,7 @@ function waitForCluster({
     : { code: 'dataGone', members, returns };
 }
 
-/** Null if all initial members agree on a backup, or on an empty cluster. */
+/** Null if all initial members agree on a backup, on an import, or on an empty cluster. */
 function waitForBackup(facts: EmptyFacts, peers: EmptyPeers): WaitReason | null {
   const { lookup } = facts;
   const { id: self, restores = false, refusesEmpty = false } = facts.settings;
@@ -138,16 +148,19 @@ function waitForBackup(facts: EmptyFacts, peers: EmptyPeers): WaitReason | null 
     const { kind: _, ...problem } = lookup;
     return { code: 'backupUnreadable', ...problem };
   }
+  if (lookup.kind === 'importFailed') return { code: 'importFailed', problem: lookup.problem };
   if (lookup.kind === 'undecided') {
     const { why, candidates, toIgnore } = lookup;
     return { code: 'backupUndecided', why, candidates, toIgnore };
   }
-  const own = lookup.kind === 'found' ? lookup.checksum : null;
+  const imports = importOf(facts.settings, lookup) !== undefined;
+  const own = lookup.kind === 'found' ? lookup.checksum : imports ? IMPORT : null;
   for (const peer of peers) {
     const reason = disagreement(peer.id, emptyNodeStatusOf(peer).restore, own);
     if (reason !== null) return reason;
   }
   if (lookup.kind === 'found') return waitForVoters(facts, lookup);
+  if (imports) return null;
   const refusing = refusesEmpty ? self : peers.find(peer => emptyNodeStatusOf(peer).restore)?.id;
   return refusing === undefined ? null : { code: 'emptyRefused', node: refusing, restores };
 }
@@ -159,9 +172,14 @@ function disagreement(
   own: string | null,
 ): WaitReason | null {
   if (status?.state === 'checking') return { code: 'checkingBackup', node: peer };
-  if (status?.state === 'unreadable') return { code: 'peerBackupUnreadable', peer };
+  if (status?.state === 'unreadable')
+    return { code: own === IMPORT ? 'peerImportFailed' : 'peerBackupUnreadable', peer };
   const theirs = status?.state === 'found' ? status.checksum : null;
-  return theirs === own ? null : { code: 'backupsDiffer', peer, theirs, own };
+  if (theirs === own) return null;
+  const isImportAgainstNone = [theirs, own].every(one => one === null || one === IMPORT);
+  return isImportAgainstNone
+    ? { code: 'importsDiffer', peer }
+    : { code: 'backupsDiffer', peer, theirs, own };
 }
 
 function waitForVoters({ answers, problems }: EmptyFacts, backup: ChosenBackup): WaitReason | null {

@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import type { Introduction } from '../../wire/introduction.ts';
-import { encodeEmptyNodeStatus } from '../empty-node-status.ts';
+import { encodeEmptyNodeStatus, IMPORT } from '../empty-node-status.ts';
 import type { BackupLookup } from '../io.ts';
 import type { LineageRecord } from '../lineage.ts';
 import type { EmptyFacts } from './empty.ts';
@@ -15,6 +15,11 @@ const EMPTY = { cluster: 0, index: 0, members: settings.peers } as unknown as In
 const AGREES = {
   ...EMPTY,
   card: encodeEmptyNodeStatus({ restore: { state: 'found', checksum: 'x' } }),
+};
+const importing = { ...settings, restores: false, imports: 'shop.db' };
+const IMPORTS = {
+  ...EMPTY,
+  card: encodeEmptyNodeStatus({ restore: { state: 'found', checksum: IMPORT } }),
 };
 const WITH_DATA = { ...EMPTY, cluster: 7, members: [member(1, 10), member(2, 20)] };
 const OTHER_LIST = { ...EMPTY, members: [member(2)] };
@@ -94,6 +99,13 @@ const ROWS: [string, StartFacts, string?][] = [
     empty([EMPTY], { settings: { ...settings, refusesEmpty: true } }),
     'emptyRefused',
   ],
+  ['all have', empty([IMPORTS], { settings: importing })],
+  ['only some', empty([EMPTY], { settings: importing }), 'importsDiffer'],
+  [
+    'import fails',
+    empty([IMPORTS], { settings: importing, lookup: { kind: 'importFailed', problem: '' } }),
+    'importFailed',
+  ],
   ['the same backup', empty([AGREES], { lookup: FOUND })],
   ['unreadable', empty([EMPTY], { lookup: UNREADABLE }), 'backupUnreadable'],
   ['different backups', empty([EMPTY], { lookup: FOUND }), 'backupsDiffer'],
@@ -144,6 +156,23 @@ test('of all combinations, only those in which nothing can be lost start a clust
       );
     }
   }
+});
+
+test('an import never comes before data, a backup or refuseEmptyCluster, and no empty cluster before an import', () => {
+  const refuses = { ...EMPTY, card: encodeEmptyNodeStatus({ restore: { state: 'required' } }) };
+  const answers = [null, EMPTY, AGREES, IMPORTS, refuses, WITH_DATA, OTHER_LIST, DAMAGED];
+  for (const peer of answers)
+    for (const unlisted of answers)
+      for (const lookup of [null, { kind: 'none' } as const, FOUND, UNREADABLE, UNDECIDED])
+        for (const refusesEmpty of [true, false]) {
+          const { action } = planStart(
+            empty([peer, unlisted], { lookup, settings: { ...importing, refusesEmpty } }),
+          );
+          const imports = peer === IMPORTS && lookup?.kind === 'none' && !refusesEmpty;
+          const restores = peer === AGREES && lookup === FOUND;
+          expect(action).toBe((imports || restores) && unlisted !== WITH_DATA ? 'restore' : 'wait');
+        }
+  expect(planStart(empty([IMPORTS]))).toMatchObject({ reason: { code: 'importsDiffer' } });
 });
 
 test('a member that declares only itself first gives the members of a scale-up time to dial it', () => {

@@ -12,6 +12,7 @@ import { KEYS } from '../machine/key-table.ts';
 import { DURABLE_STATE, rewriteImage } from '../machine/machine-image.ts';
 import { INITIAL_FIELDS, MAPS } from '../machine/node-tables.ts';
 import { STATE_VERSION } from '../machine/state-version.ts';
+import { HAS_TRANSACTIONS } from '../transactions/transaction-table.ts';
 import { backupId, CATALOGS, describeBackup } from './catalog.ts';
 import { type BackupHeader, BackupReader, verifyBackup } from './format.ts';
 import { BACKUP_TIMEOUT_MS, type BackupSettings } from './options.ts';
@@ -22,7 +23,7 @@ import { TimeLimit } from './time-limit.ts';
 const RESTORED_NAMES: readonly string[] = [
   INITIAL_FIELDS,
   ...[MAPS, SCHEDULES, STORED_SCHEDULES, KEYS],
-  ...[STATE_VERSION, DURABLE_STATE, SCHEMA],
+  ...[STATE_VERSION, DURABLE_STATE, SCHEMA, HAS_TRANSACTIONS],
 ];
 
 /** The replica's parts for the option `backups`. */
@@ -97,7 +98,10 @@ function locationOf(
  * The first log index of the restored cluster, and so the floor of its fencing tokens. Microseconds of the wall clock
  * exceed the tokens that the old cluster gave out after the backup, because no cluster commits a million entries a second.
  */
-export function firstIndex({ token, time }: BackupHeader, wall: number): LogIndex {
+export function firstIndex(
+  { token, time }: Pick<BackupHeader, 'token' | 'time'>,
+  wall: number,
+): LogIndex {
   return Math.max(Math.floor(Math.max(wall, time) * 1000), token + TOKEN_MARGIN);
 }
 

@@ -260,6 +260,7 @@ export class Migrator implements Gate {
   #reason(): string {
     const lacking = this.#schema.lacking(this.#members());
     if (!this.#host.isSupported()) return "the cluster's upgrade to Kontiki 0.6 is not finished";
+    if (this.#schema.awaitsUpgrade) return "the cluster's upgrade to Kontiki 0.7 is not finished";
     if (lacking.length > 0 && !this.#schema.isEmpty)
       return `node ${lacking.join(', ')} has not started with the same migrations and commands`;
     return this.#schema.ownFailure ?? 'the leader has not proposed it yet';

@@ -4,6 +4,7 @@
 
 import { messageOf } from '../../base/errors.ts';
 import { jsonCodec } from '../../base/json-codec.ts';
+import { DEFAULTS } from '../../raft/config.ts';
 import type { LogId, LogIndex, NodeId } from '../../raft/types.ts';
 import { crc32c } from '../../wire/crc32c.ts';
 import type { StampedContext } from '../machine/command-context.ts';
@@ -22,6 +23,8 @@ export interface MachineSchema {
   readonly commands: readonly string[];
   /** Runs migrations after those that the state has, as atomically as a command. */
   migrate(migrations: readonly string[], context: StampedContext): void;
+  /** Whether the migration rebuilds tables. It then runs without other migrations, and needs cluster format 8. */
+  isRebuild?(migration: string): boolean;
   /** Whether the command uses what only a later migration creates. It changes nothing. */
   needsMigration(command: unknown, context: StampedContext): boolean;
 }
@@ -60,6 +63,8 @@ export interface SchemaNames {
 }
 
 const EMPTY: Schema = { migrations: [], commands: [] };
+/** The most text in one step. It leaves room in a log entry for the rest of the command. */
+export const STEP_BYTES_MAX = DEFAULTS.entryBytesMax - 64 * 1024;
 const encoder = new TextEncoder();
 
 export class SchemaTable {
@@ -69,11 +74,13 @@ export class SchemaTable {
   /** Whether the program has migrations or commands that the cluster does not use yet. */
   isBehindProgram = true;
   readonly #names: SchemaNames;
+  readonly #allowsRebuilds: () => boolean;
   #applied: AppliedSchema = EMPTY;
   #enabled: ReadonlySet<unknown> = new Set();
 
-  constructor(machine: MachineSchema, names: SchemaNames) {
+  constructor(machine: MachineSchema, names: SchemaNames, allowsRebuilds: () => boolean) {
     this.machine = machine;
+    this.#allowsRebuilds = allowsRebuilds;
     this.#names = names;
     this.own = { migrations: machine.migrations.map(checksumOf), commands: machine.commands };
   }
@@ -109,15 +116,34 @@ export class SchemaTable {
   /** What the cluster can add now; null if nothing. The first step waits for nobody, because no other schema exists. */
   nextStep(members: readonly NodeId[]): Step | null {
     const others = this.isEmpty ? [] : members.map(node => this.announcedBy(node) ?? EMPTY);
-    const count = Math.min(...[this.own, ...others].map(other => commonCount(this.own, other)));
+    const from = this.#applied.migrations.length;
+    const common = Math.min(...[this.own, ...others].map(other => commonCount(this.own, other)));
+    const count = this.#endOfStep(from, common);
     // A new command may need any new migration.
     const hasAll = count === this.own.migrations.length;
     const commands = this.own.commands.filter(
       type => hasAll && others.every(other => other.commands.includes(type)),
     );
-    const from = this.#applied.migrations.length;
     if (count <= from && commands.every(type => this.#enabled.has(type))) return null;
     return { from, migrations: this.machine.migrations.slice(from, count), commands };
+  }
+
+  /** Whether the next migration waits for the end of the cluster's upgrade. */
+  get awaitsUpgrade(): boolean {
+    const next = this.machine.migrations[this.#applied.migrations.length];
+    return next !== undefined && this.machine.isRebuild?.(next) === true && !this.#allowsRebuilds();
+  }
+
+  #endOfStep(from: number, common: number): number {
+    if (this.awaitsUpgrade) return Math.min(from, common);
+    let bytes = 0;
+    for (let next = from; next < common; next++) {
+      const migration = this.machine.migrations[next]!;
+      if (this.machine.isRebuild?.(migration)) return Math.max(next, from + 1);
+      bytes += migrationBytes(migration);
+      if (bytes > STEP_BYTES_MAX && next > from) return next;
+    }
+    return common;
   }
 
   /** Whether the migrations of this step have failed before. */
@@ -197,6 +223,10 @@ export class SchemaTable {
 
 function decode(bytes: Uint8Array | undefined): AppliedSchema {
   return bytes === undefined ? EMPTY : (jsonCodec.decode(bytes) as AppliedSchema);
+}
+
+export function migrationBytes(migration: string): number {
+  return jsonCodec.encode(migration).length;
 }
 
 export function typeOf(command: unknown): unknown {

@@ -7,6 +7,14 @@ import type { ApplyContext, StateMachineInParts } from './state-machine.ts';
 /** Shared by all copies of the package, unlike the class. */
 const IS_DURABLE = Symbol.for('kontiki.isDurable');
 
+/** @internal The method by which a machine gets the node's function for warnings. */
+export const WARN_WITH: unique symbol = Symbol.for('kontiki.warnWith');
+
+/** @internal */
+export interface WarningMachine {
+  [WARN_WITH]?(warn: (text: string) => void): void;
+}
+
 /** Values that a node stores in a durable state machine, by name. Null deletes one. */
 export type RecordChanges = ReadonlyMap<string, Uint8Array | null>;
 

@@ -9,11 +9,13 @@
 //     1 5 time seed command    with the proposer's time and a random seed; may contain another envelope
 //     1 6 key command          applied once for its idempotency key; contains the envelope 5
 //     1 7 command              a lock command in binary form (lock-command-codec.ts)
+//     1 8 alone json           a command of the write lock (node/transactions); `alone` is 1 if it needs a batch of its own
 
 import { KontikiError } from '../../base/errors.ts';
 import { jsonCodec } from '../../base/json-codec.ts';
 import { newerData } from '../../base/newer-data.ts';
 import { Slab } from '../../base/slab.ts';
+import { utf8Of } from '../../base/utf8.ts';
 import type { CoordinationCommand } from '../../coordination/host.ts';
 import type { Fence } from '../../coordination/locks/lock-table.ts';
 import type { LogIndex, NodeId } from '../../raft/types.ts';
@@ -33,8 +35,10 @@ const TRACED = 4;
 const STAMPED = 5;
 const KEYED = 6;
 const LOCK = 7;
+const TRANSACTION = 8;
 /** The header of an internal command as text, to be encoded together with its JSON. */
 export const INTERNAL_PREFIX = String.fromCharCode(ENVELOPE, INTERNAL);
+const SCHEMA_PREFIX = utf8Of('{"kind":"schema"', INTERNAL_PREFIX);
 
 const TRACEPARENT = /^[0-9a-f]{2}-[0-9a-f]{32}-[0-9a-f]{16}-[0-9a-f]{2}$/;
 const TRACESTATE_LENGTH_MAX = 512;
@@ -102,6 +106,8 @@ export interface UserCommand {
   readonly stamp?: Stamp;
   /** The idempotency key. A command that has one also has a stamp. */
   readonly key?: string;
+  /** The command is for the write lock, and not for the machine's apply(). */
+  readonly isTransaction?: true;
 }
 
 /** The decoded data of a log entry. */
@@ -151,12 +157,33 @@ export function stampedData(data: Uint8Array, { time, seed }: Stamp): Uint8Array
   });
 }
 
-/** Adds an idempotency key to the output of stampedData(). */
-export function keyedData(data: Uint8Array, key: string): Uint8Array {
+export function transactionData(command: Uint8Array, runsAlone: boolean): Uint8Array {
+  return framed(command, writer => {
+    writer.u8(TRANSACTION);
+    writer.u8(runsAlone ? 1 : 0);
+  });
+}
+
+/** Whether a durable machine must get the command as a batch of its own. A table rebuild needs a whole transaction of SQLite. */
+export function runsAlone(data: Uint8Array): boolean {
+  if (isTransaction(data)) return data[2] === 1;
+  return data[1] === INTERNAL && SCHEMA_PREFIX.every((byte, i) => data[i] === byte);
+}
+
+export function isTransaction(data: Uint8Array): boolean {
+  return data[0] === ENVELOPE && data[1] === TRANSACTION;
+}
+
+export function checkKey(key: string): void {
   if (typeof key !== 'string' || key === '' || key.length > KEY_LENGTH_MAX) {
     const text = `key must be a string of 1 to ${KEY_LENGTH_MAX} characters.`;
     throw new KontikiError('INVALID_OPTION', 'not-applied', text);
   }
+}
+
+/** Adds an idempotency key to the output of stampedData(). */
+export function keyedData(data: Uint8Array, key: string): Uint8Array {
+  checkKey(key);
   return framed(data, writer => {
     writer.u8(KEYED);
     writer.bytes(jsonCodec.encode(key));
@@ -188,7 +215,9 @@ export function contentOf(data: Uint8Array): Content {
     return wrapped(data, reader, { stamp: { time: reader.varint(), seed: reader.u32() } });
   if (kind === KEYED)
     return wrapped(data, reader, { key: jsonCodec.decode(reader.bytes()) as string });
-  if (kind > LOCK) throw newerCommand(`kind ${kind}`);
+  if (kind === TRANSACTION)
+    return { note: null, version: 1, command: data.subarray(3), fence: null, isTransaction: true };
+  if (kind > TRANSACTION) throw newerCommand(`kind ${kind}`);
   const version = kind === VERSIONED ? reader.varint() : 1;
   const rest = data.subarray(data.length - reader.remaining);
   if (kind !== INTERNAL) return { note: null, version, command: rest, fence: null };

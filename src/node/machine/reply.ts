@@ -237,7 +237,7 @@ function lockLost(name: string): KontikiError {
   return new KontikiError('LOCK_LOST', 'not-applied', text);
 }
 
-function keyReusedError(): KontikiError {
+export function keyReusedError(): KontikiError {
   const text =
     'the idempotency key was already used for a different command. Use a new key for each request, and send the same command in each retry.';
   return new KontikiError('KEY_REUSED', 'not-applied', text);

@@ -50,6 +50,8 @@ export interface Machine {
   reset?(): Promise<void>;
   /** Whether none of the commands is the user's, so that no advice about their cost applies. */
   isInternal?(commands: readonly Entry[]): boolean;
+  /** Whether the entry must be the only one in its batch. */
+  readonly runsAlone?: ((entry: Entry) => boolean) | undefined;
   /** Only a machine whose apply() may return null needs it. */
   resume?(): unknown[] | null;
   /**

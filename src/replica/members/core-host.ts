@@ -25,7 +25,7 @@ import type { LogStore } from '../../storage/log-store.ts';
 import type { Doorkeeper, GuardedTransport } from '../../transport/transport.ts';
 import type { HelloRefusal } from '../../wire/handshake.ts';
 import type { Introduction, PeerAddress } from '../../wire/introduction.ts';
-import { type BackupLocation, exchangeRecords } from '../backup-location.ts';
+import { type BackupLocation, type BackupParts, exchangeRecords } from '../backup-location.ts';
 import { divergedFromPeer } from '../driver/diverged.ts';
 import type { Driver } from '../driver/driver.ts';
 import { MixedHistoriesError } from '../driver/errors.ts';
@@ -45,6 +45,7 @@ export interface MembershipParts
   readonly backupLocation?: BackupLocation | undefined;
   /** See BackupParts. */
   readonly onlyReadsBackups?: boolean;
+  readonly openImport?: BackupParts['openImport'];
   /** The cluster's name in its lineage: the one that an empty member would have. Default: `clusterId`. */
   readonly token?: number | undefined;
   /** Derives a node's birth (replica id) from its id, for transports that can't probe a node. */

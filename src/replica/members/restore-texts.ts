@@ -3,6 +3,7 @@
 import { type Advice, type Explanation, explain } from '../../base/advice/advice.ts';
 import type { Wording } from '../../base/advice/wording.ts';
 import { escapeControls } from '../../base/escape.ts';
+import { IMPORT } from '../../members/empty-node-status.ts';
 import type { Lineage } from '../../members/lineage.ts';
 import type { RestoreWait } from '../../members/notices.ts';
 import type { NoChoice, StoredBackup } from '../../members/start/choose-backup.ts';
@@ -43,6 +44,18 @@ export function explainRestoreWait(wait: RestoreWait, words: Wording): Explanati
         `all initial members are empty, there is no backup, and ${nameOf(wait.node)} has ${refuseEmpty} set`,
         { action: 'supplyData', restores: wait.restores },
         { when: 'meantToBeEmpty', action: 'allowEmptyOnce' },
+      );
+    case 'importFailed':
+      return say(
+        `all initial members are empty, and the file of importFrom can't be imported: ${wait.problem.replace(/\.$/, '')}. No cluster starts until that is fixed; this node keeps trying`,
+      );
+    case 'peerImportFailed':
+      return say(
+        `all initial members are empty, and ${nameOf(wait.peer)} can't read its backup location or import its file. Its log says why`,
+      );
+    case 'importsDiffer':
+      return say(
+        `all initial members are empty, and only one of this node and ${nameOf(wait.peer)} would import a file. Give all of them the same importFrom and ${refuseEmpty}`,
       );
     case 'restoring':
       return say(`${nameOf(wait.founder)} is restoring ${wait.backup}`);
@@ -129,5 +142,7 @@ function whyIgnored({ hadData, backup, own }: IgnoredRestore): string {
 }
 
 function describe(checksum: string | null): string {
-  return checksum === null ? 'no backup' : `one with the checksum ${checksum}`;
+  return checksum === null || checksum === IMPORT
+    ? 'no backup'
+    : `one with the checksum ${checksum}`;
 }

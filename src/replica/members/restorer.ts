@@ -4,6 +4,7 @@
 import { adviceIn } from '../../base/advice/advice.ts';
 import { messageOf } from '../../base/errors.ts';
 import { Pace } from '../../base/pace.ts';
+import { IMPORT } from '../../members/empty-node-status.ts';
 import type { BackupLookup, Effect, Input } from '../../members/io.ts';
 import { chooseBackup, type DeclaredCluster } from '../../members/start/choose-backup.ts';
 import type { SnapshotMeta } from '../../raft/types.ts';
@@ -47,7 +48,9 @@ export class Restorer {
     const { signal } = this.#work;
     const problem = await this.#write(effect, signal).then(() => null, messageOf);
     if (signal.aborted) return;
-    if (problem !== null) this.#parts.log('error', `could not restore the backup: ${problem}`);
+    const what =
+      effect.checksum === IMPORT ? `import ${this.#parts.imports}` : 'restore the backup';
+    if (problem !== null) this.#parts.log('error', `could not ${what}: ${problem}`);
     this.#step({ kind: 'backupLoaded', problem });
   }
 
@@ -71,7 +74,8 @@ export class Restorer {
   }
 
   async #lookUp(signal: AbortSignal): Promise<BackupLookup> {
-    const { backupLocation, choices, words } = this.#parts;
+    const { backupLocation, choices, words, restores } = this.#parts;
+    if (restores !== true) return { kind: 'none' };
     const backups = await backupLocation!.list(signal);
     const records = backups.length === 0 ? [] : await backupLocation!.readRecords(signal);
     const choice = chooseBackup({ backups, records }, declaredCluster(this.#parts));
@@ -88,13 +92,17 @@ export class Restorer {
   }
 
   async #write({ id, checksum, config, data }: LoadEffect, signal: AbortSignal): Promise<void> {
-    const { backupLocation, store } = this.#parts;
-    const { index, content } = await backupLocation!.open({ id, checksum, book: data }, signal);
+    const { backupLocation, openImport, imports, store } = this.#parts;
+    const isImport = checksum === IMPORT;
+    const { index, content } = isImport
+      ? openImport!(data, signal)
+      : await backupLocation!.open({ id, checksum, book: data }, signal);
+    const doing = isImport ? `importing ${imports}` : 'restoring the backup';
     const meta = { last: { term: FIRST_TERM, index }, config, configIndex: index };
     let writer: SnapshotWriter | null = null;
     try {
       // The file is created inside the loop, because leaving the loop releases the content, also on an error.
-      for await (const piece of this.#withProgress(content)) {
+      for await (const piece of this.#withProgress(content, doing)) {
         if (signal.aborted) break;
         writer ??= await store.createSnapshot(meta);
         await writer.write(piece);
@@ -107,7 +115,10 @@ export class Restorer {
     }
   }
 
-  async *#withProgress(content: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
+  async *#withProgress(
+    content: AsyncIterable<Uint8Array>,
+    doing: string,
+  ): AsyncGenerator<Uint8Array, void> {
     const { clock, log } = this.#parts;
     const pace = new Pace(clock);
     let loggedAt = clock.now();
@@ -118,7 +129,7 @@ export class Restorer {
       if (pace.isDue) await pace.turn();
       if (clock.now() - loggedAt < PROGRESS_MS) continue;
       loggedAt = clock.now();
-      log('info', `restoring the backup: ${Math.round(bytes / 1e6)} MB written`);
+      log('info', `${doing}: ${Math.round(bytes / 1e6)} MB written`);
     }
   }
 }

@@ -34,6 +34,11 @@ export function noticeText(notice: Notice, self: NodeId, words: Wording): LogLin
         'warn',
         `all initial members (${names(notice.members, words)}) are empty: restoring ${notice.backup} as a new cluster. Writes after that backup are lost.${notice.passedOver === undefined ? '' : ` A backup with a later date is not restored: ${describeBackup(notice.passedOver)}.`}`,
       ];
+    case 'importing':
+      return [
+        'warn',
+        `all initial members (${names(notice.members, words)}) are empty: importing ${notice.source} as a new cluster.`,
+      ];
     case 'restoredAgain':
       return [
         'warn',

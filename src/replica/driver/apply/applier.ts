@@ -244,7 +244,7 @@ export class Applier {
         return false;
       }
       if (this.#isSuspended) return false;
-      if (!this.#applyBatch(this.#queue.take(this.#batchSize.max))) return true;
+      if (!this.#applyBatch(this.#takeBatch())) return true;
       if (this.#waitsForDisk()) return false;
       if (this.#clock.now() >= until) return !this.#queue.isEmpty;
     }
@@ -294,6 +294,16 @@ export class Applier {
     this.#stopped = true;
     this.#queue.clear();
     this.#settle();
+  }
+
+  #takeBatch(): readonly Entry[] {
+    const entries = this.#queue.take(this.#batchSize.max);
+    const { runsAlone } = this.#machine;
+    const at = runsAlone === undefined || entries.length === 1 ? -1 : entries.findIndex(runsAlone);
+    if (at < 0) return entries;
+    const length = Math.max(1, at);
+    this.#queue.putBack(entries.slice(length));
+    return entries.slice(0, length);
   }
 
   /** Applies one batch. Returns false if the machine needs more turns for it. */

@@ -1,0 +1,85 @@
+import { expect, test } from 'vitest';
+import {
+  FREE_LOCK,
+  type LockCommand,
+  nextAction,
+  stepLock,
+  type WriteLock,
+  type WriterFacts,
+  type WriterId,
+} from './write-lock.ts';
+
+const A: WriterId = [1, 10];
+const B: WriterId = [2, 20];
+const C: WriterId = [3, 30];
+const RESTARTED_A: WriterId = [1, 11];
+
+function after(...commands: LockCommand[]): WriteLock {
+  return commands.reduce((lock, command) => stepLock(lock, command) ?? lock, FREE_LOCK);
+}
+
+const acquire = (writer = A, more = {}): LockCommand => ({ do: 'acquire', writer, ...more });
+const commit = (base: number, next: 'keep' | 'queue' | 'pass', writer = A): LockCommand => ({
+  do: 'commit',
+  writer,
+  base,
+  next,
+});
+
+test('only the holder commits, and only once on each version', () => {
+  const lock = after(acquire(), commit(1, 'keep'));
+  expect(stepLock(lock, commit(1, 'keep'))).toBeNull();
+  expect(stepLock(lock, commit(2, 'keep', B))).toBeNull();
+  expect(stepLock(lock, commit(2, 'keep', RESTARTED_A))).toBeNull();
+  expect(stepLock(lock, commit(2, 'keep'))).toMatchObject({ version: 3, holder: A });
+});
+
+test('a holder that has lost and regained the lock cannot commit its old drafts', () => {
+  const lock = after(acquire(), acquire(B, { expired: 1 }), acquire(A, { expired: 2 }));
+  expect(lock.holder).toEqual(A);
+  expect(stepLock(lock, commit(1, 'pass'))).toBeNull();
+});
+
+test('the waiters go first, in their order', () => {
+  const waiting = [acquire(), acquire(C), acquire(B), acquire(C)];
+  expect(after(...waiting, commit(1, 'queue'))).toMatchObject({ holder: C, waiting: [B, A] });
+  expect(after(...waiting, commit(1, 'pass'))).toMatchObject({ holder: C, waiting: [B] });
+  expect(after(...waiting, { do: 'release', writer: C, base: 1 })).toMatchObject({
+    holder: A,
+    waiting: [B],
+  });
+});
+
+test('only a node that writes twice in a row keeps an idle lock', () => {
+  expect(after(acquire(), commit(1, 'pass')).holder).toBeNull();
+  expect(after(acquire(), commit(1, 'pass'), acquire(), commit(3, 'pass')).holder).toEqual(A);
+});
+
+test('a takeover fails after a renewal, and otherwise drops the other waiters', () => {
+  const takeOver = acquire(B, { expired: 1 });
+  expect(after(acquire(), commit(1, 'keep'), takeOver)).toMatchObject({ holder: A, waiting: [B] });
+  expect(after(acquire(), acquire(C), takeOver)).toMatchObject({ holder: B, waiting: [] });
+});
+
+test('a node takes over after the announced silence, and from its own earlier process at once', () => {
+  const lock = after(
+    acquire(),
+    { do: 'commit', writer: A, base: 1, next: 'keep', holdMs: 60_000 },
+    acquire(B),
+  );
+  const facts: WriterFacts = {
+    lock,
+    self: B,
+    hasTransactions: true,
+    isClosing: false,
+    failedBase: null,
+    idleMs: 0,
+    silentMs: 61_000,
+    takeoverMs: 1500,
+  };
+  expect(nextAction(facts)).toBe('wait');
+  expect(nextAction({ ...facts, silentMs: 62_000 })).toBe('takeOver');
+  expect(nextAction({ ...facts, self: RESTARTED_A, hasTransactions: false })).toBe('takeOver');
+  expect(nextAction({ ...facts, self: A })).toBe('run');
+  expect(nextAction({ ...facts, self: A, failedBase: 2 })).toBe('release');
+});

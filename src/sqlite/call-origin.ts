@@ -1,0 +1,15 @@
+// Finds the place in the user's code from which a call came, for a message.
+
+/** Captures the stack now, which is cheap. The returned function formats it, and returns null if all frames are libraries'. */
+export function originOf(): () => string | null {
+  const error = new Error();
+  return () => {
+    const [own = '', ...frames] = (error.stack ?? '').split('\n    at ').slice(1);
+    // This file is one folder below the root of the package's code, also when that is not in node_modules.
+    const root = /([^\s(]+)[\\/][^\\/]+[\\/][^\\/]+$/.exec(own)?.[1] ?? own;
+    const isLibrary = (frame: string) =>
+      frame.includes(root) || /node_modules|node:|<anonymous>\)/.test(frame);
+    const frame = frames.find(one => !isLibrary(one));
+    return frame === undefined ? null : `called at ${frame}`;
+  };
+}

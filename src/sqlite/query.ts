@@ -1,0 +1,82 @@
+// One statement of sqliteDatabase() with its parameters, and its result. Integers are numbers, or BigInts beyond 2^53.
+
+import { bindable, type Connection, setOptions } from './connection.ts';
+import type { Row, SqlParameters, SqlValue } from './database.ts';
+import { allRows, type NativeStatement } from './native.ts';
+import { kindOf, type StatementKind } from './statements.ts';
+
+export interface Query {
+  readonly sql: string;
+  readonly parameters: SqlParameters;
+  readonly kind: StatementKind;
+  /** The form of the rows. With `none` they are left out. */
+  readonly shape: 'objects' | 'arrays' | 'none';
+  readonly isFirstOnly?: boolean;
+}
+
+export interface Result {
+  /** Null if the statement has no columns. */
+  readonly rows: (Row | SqlValue[])[] | null;
+  readonly changes: number;
+  readonly lastInsertRowid: number | bigint;
+}
+
+export const NO_RESULT: Result = { rows: null, changes: 0, lastInsertRowid: 0 };
+
+/** Copies the bytes of the parameters, because the caller may reuse a buffer before the commit. */
+export function queryOf(
+  sql: string,
+  given: readonly unknown[],
+  shape: Query['shape'],
+  isFirstOnly = false,
+): Query {
+  const parameters = bindable(given as SqlParameters, copyOf);
+  return { sql, parameters, kind: kindOf(sql), shape, isFirstOnly };
+}
+
+function copyOf({ buffer, byteOffset, byteLength }: ArrayBufferView): Uint8Array {
+  return new Uint8Array(buffer, byteOffset, byteLength).slice();
+}
+
+/** A statement that writes takes the same steps whatever its shape, so that it has the same effect on every node. */
+export function runQuery(connection: Connection, query: Query): Result {
+  const { sql, parameters, kind, shape } = query;
+  return connection.runAsUser(sql, (statement, hasColumns) => {
+    setOptions(statement, shape !== 'objects', true);
+    try {
+      if (!hasColumns) {
+        const { changes, lastInsertRowid } = statement.run(...parameters);
+        // After other statements, SQLite still has the count of the last change.
+        const count = kind === 'change' ? Number(changes) : 0;
+        return { rows: null, changes: count, lastInsertRowid: exact(lastInsertRowid) };
+      }
+      const rows = rowsOf(statement, query);
+      const isChange = kind === 'change';
+      return {
+        rows: shape === 'none' ? [] : rows.map(exactRow),
+        changes: isChange ? rows.length : 0,
+        lastInsertRowid: isChange ? exact(connection.lastRowId()) : 0,
+      };
+    } finally {
+      setOptions(statement, false, false);
+    }
+  });
+}
+
+function rowsOf(statement: NativeStatement, { kind, isFirstOnly, parameters }: Query): Row[] {
+  if (kind !== 'read' || !isFirstOnly) return allRows(statement, parameters);
+  const row = statement.get(...parameters);
+  return row === undefined ? [] : [row];
+}
+
+/** Also gives an object the usual prototype. */
+export function exactRow(given: Row | SqlValue[]): Row | SqlValue[] {
+  if (Array.isArray(given)) return given.map(exact);
+  const row = { ...given };
+  for (const name in row) if (typeof row[name] === 'bigint') row[name] = exact(row[name]);
+  return row;
+}
+
+function exact<T>(value: T): T | number {
+  return typeof value === 'bigint' && Number.isSafeInteger(Number(value)) ? Number(value) : value;
+}

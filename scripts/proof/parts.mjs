@@ -107,6 +107,11 @@ export function proofParts(isNight) {
       SIMULATOR,
       sim('--plan', 'migrations', '--stack', 'node', '--seeds', '4-200'),
     ),
+    transactions: part(
+      30,
+      SIMULATOR,
+      sim('--plan', 'transactions', '--stack', 'node', '--seeds', '5-400'),
+    ),
     careless: part(30, SIMULATOR, sim('--plan', 'careless', '--stack', 'node', '--seeds', '7-400')),
     stored: part(30, SIMULATOR, sim('--plan', 'stored', '--stack', 'node', '--seeds', '4-500')),
     single: part(

@@ -215,6 +215,8 @@ export interface Plan {
   readonly migrations?: boolean;
   /** The nodes of the stack `node` compare their states, and most seeds deploy releases with mistakes. No seed draws this. */
   readonly careless?: boolean;
+  /** The durable machines of the stack `node` are written through transactions under the write lock. No seed draws this. */
+  readonly transactions?: boolean;
   /** Runs whole servers on a simulated platform, whatever the stack. */
   readonly servers?: boolean;
   /**

@@ -15,6 +15,7 @@ import { RESTORE_MUTANTS } from './restore-mutants.ts';
 import { SERVICE_MUTANTS } from './service-mutants.ts';
 import { STARTUP_MUTANTS } from './startup-mutants.ts';
 import { STORE_MUTANTS } from './store-mutants.ts';
+import { TRANSACTION_MUTANTS } from './transaction-mutants.ts';
 import { WATCH_MUTANTS } from './watch-mutants.ts';
 
 function mutant(name: string, trap: string, ...edits: Edit[]): Mutant {
@@ -622,6 +623,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...JOB_MUTANTS,
   ...DURABLE_MUTANTS,
   ...CARELESS_MUTANTS,
+  ...TRANSACTION_MUTANTS,
   ...STORE_MUTANTS,
   ...WATCH_MUTANTS,
 ];

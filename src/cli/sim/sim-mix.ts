@@ -16,6 +16,7 @@ const STACKS_OF_PLAN: Readonly<Record<string, readonly Stack[]>> = {
   durable: ['node'],
   migrations: ['node'],
   careless: ['node'],
+  transactions: ['node'],
   'single-node': ['node'],
 };
 

@@ -28,6 +28,7 @@ const OPTIONAL = {
   storedSchedules: true,
   migrations: true,
   careless: true,
+  transactions: true,
   servers: true,
   singleFault: true,
 };

@@ -98,6 +98,13 @@ export const NAMED_PLANS: Readonly<Record<string, (stack: Stack) => Partial<Plan
     operationsPerSecond: 5,
   }),
   careless: () => ({ careless: true, durationMs: 20_000, operationsPerSecond: 5 }),
+  transactions: () => ({
+    transactions: true,
+    durableMachine: true,
+    durationMs: 20_000,
+    operationsPerSecond: 15,
+    clients: 8,
+  }),
   production: () => ({ servers: true }),
   'single-node': () => ({ singleFault: true }),
   'single-service': () => ({ singleFault: true, classes: SINGLE_FAULTS.service }),

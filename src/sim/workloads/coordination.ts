@@ -35,7 +35,7 @@ export class CoordinationWorkload {
   #storedJobs: StoredJobWorkload | null = null;
   readonly #applied: AppliedTable;
   readonly #seed: number;
-  readonly #isOn: boolean;
+  #isOn: boolean;
   readonly #missed: 'run-once' | 'skip' | 'run-all';
   readonly #crashed: 'run-again' | 'skip';
   /** The type of its commands, if the journal has a schema. */
@@ -83,6 +83,11 @@ export class CoordinationWorkload {
     };
     node.schedule('job', options, run => this.#work(works!, run));
     this.#jobs.attach(hand);
+  }
+
+  /** For a journal that takes no commands. */
+  turnOff(): void {
+    this.#isOn = false;
   }
 
   /** Whether this run has background work, so that nodes write even without clients. */

@@ -3,6 +3,7 @@
 
 import { type ErrorCode, KontikiError } from '../../base/errors.ts';
 import type { SessionClient } from '../../node/calls/session-client.ts';
+import { DRAIN_MS } from '../../node/transactions/writer.ts';
 import type { Incarnation, Member } from '../cluster/member.ts';
 import { KeyedOutcome } from '../oracles/keyed-outcome.ts';
 import { Prng } from '../time/prng.ts';
@@ -159,7 +160,15 @@ export class NodeClients implements ClientPool {
     const text = `text ${number}${ballast(plan, seed, number)}`;
     const command = { ...this.#workload.typeAt(member, number), operation: number, text };
     const session = () => this.#session(incarnation, this.#workload.nodeOf(member)!);
-    if (chance.chance(plan.readShare)) {
+    const { transactions } = this.#workload;
+    if (transactions !== null && !chance.chance(plan.readShare / 2)) {
+      const run = (node: JournalNode, written: JournalCommand | null, options?: { key: string }) =>
+        transactions.run(node, incarnation, chance, written, options);
+      if (chance.chance(0.2)) return { kind: 'read', run: node => run(node, null) };
+      if (chance.chance(2 * KEYED_SHARE)) return this.#drawKeyed(command, chance, run);
+      return { kind: 'propose', run: node => run(node, command) };
+    }
+    if (transactions !== null || chance.chance(plan.readShare)) {
       const place = (machine: { readonly place: Position }) => machine.place;
       if (chance.chance(0.1)) return { kind: 'peek', run: async node => node.localRead(place) };
       return { kind: 'read', run: node => node.read(place) };
@@ -173,12 +182,23 @@ export class NodeClients implements ClientPool {
     return { kind: 'session', run: () => session().propose(command) };
   }
 
-  #drawKeyed(command: JournalCommand, chance: Prng): UserAction {
-    const earlier = chance.chance(0.5) ? chance.pick(this.#keyed.slice(-RETRIED_MAX)) : undefined;
+  #drawKeyed(
+    command: JournalCommand,
+    chance: Prng,
+    transact?: (
+      node: JournalNode,
+      command: JournalCommand,
+      options: { key: string },
+    ) => Promise<Position>,
+  ): UserAction {
+    const earlier = chance.chance(0.5)
+      ? chance.pick(this.#keyed.slice(transact && chance.chance(0.5) ? -1 : -RETRIED_MAX))
+      : undefined;
     const first = earlier ?? {
-      command: chance.chance(KEYED_REFUSED_SHARE)
-        ? { ...command, slip: 'refuse' as const }
-        : command,
+      command:
+        !transact && chance.chance(KEYED_REFUSED_SHARE)
+          ? { ...command, slip: 'refuse' as const }
+          : command,
       floor: this.#workload.model.seen,
       outcome: new KeyedOutcome(this.#parts, command.operation),
     };
@@ -187,7 +207,12 @@ export class NodeClients implements ClientPool {
     return {
       kind: 'keyed',
       first,
-      run: node => first.outcome.call(node.id, options => node.propose(first.command, options)),
+      run: node =>
+        first.outcome.call(
+          node.id,
+          options =>
+            transact?.(node, first.command, options) ?? node.propose(first.command, options),
+        ),
     };
   }
 
@@ -244,7 +269,9 @@ export class NodeClients implements ClientPool {
     // Some mistakes are made in sessions.
     const ownMs = this.#workload.timeoutOf(node.id);
     const isLong = kind === 'session' || kind === 'mistake';
-    const limitMs = isLong ? Math.max(ownMs, plan.clientTimeoutMs) : ownMs;
+    const limitMs =
+      this.#workload.transactions?.limitMs(ownMs) ??
+      (isLong ? Math.max(ownMs, plan.clientTimeoutMs) : ownMs);
     const lookAfter = (ms: number, looksLeft: number) => {
       const dueAt = clock.now() + ms;
       clock.after(ms, () => {
@@ -264,7 +291,8 @@ export class NodeClients implements ClientPool {
 
   #mustHaveEnded({ incarnation, member: { id } }: Call): void {
     const { world, judge } = this.#parts;
-    world.after(STOPPED_US, 'check', incarnation.process, () => {
+    const drainUs = this.#workload.transactions === null ? 0 : 1000 * DRAIN_MS;
+    world.after(STOPPED_US + drainUs, 'check', incarnation.process, () => {
       const state = incarnation.driver?.report().state;
       judge.check('stopped', id, state !== 'running', () => {
         return `node ${id} reports that it has stopped, but still runs`;

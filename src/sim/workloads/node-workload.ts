@@ -29,6 +29,8 @@ import { plainCalendar } from './plain-calendar.ts';
 import { FIRST_TYPE, Rollouts } from './rollouts.ts';
 import { slowDownSnapshots } from './slow-snapshots.ts';
 import type { AnyJournal } from './task.ts';
+import { STRAY_COMMAND, TransactionCalls } from './transaction-calls.ts';
+import { TransactionalJournal } from './transactional-journal.ts';
 import type {
   Operation,
   OperatorAccess,
@@ -54,6 +56,8 @@ export class NodeWorkload implements Workload {
     changeMembership: (member, changes, sink) => this.#changeMembership(member, changes, sink),
     transferLeadership: (member, to, sink) => this.#transferLeadership(member, to, sink),
   };
+  /** Null unless the plan has transactions. */
+  transactions: TransactionCalls | null = null;
   readonly #parts: WorkloadParts;
   #surroundings!: Surroundings;
   #wires!: AddressedNetwork;
@@ -72,7 +76,7 @@ export class NodeWorkload implements Workload {
   }
 
   get isBusy(): boolean {
-    return this.#coordination.isOn;
+    return this.#coordination.isOn || this.transactions !== null;
   }
 
   /** Event loops are never blocked in a run with one fault or none, or in the liveness phase. */
@@ -88,6 +92,10 @@ export class NodeWorkload implements Workload {
     this.#installations = new NodeConfigs(surroundings);
     if (surroundings.plan.storedSchedules) this.#coordination.addStoredJobs(this.#parts.judge);
     if (surroundings.plan.classes.includes('founders')) this.#mistakeFounder(surroundings);
+    if (surroundings.plan.transactions && surroundings.plan.durableMachine) {
+      this.transactions = new TransactionCalls(this.#parts.judge, () => this.#mayBlock);
+      return this.#coordination.turnOff();
+    }
     if (!surroundings.plan.migrations || !surroundings.plan.durableMachine) return;
     this.#rollouts = new Rollouts(surroundings, this.#parts.judge);
     this.#coordination.typed = { type: FIRST_TYPE };
@@ -162,6 +170,7 @@ export class NodeWorkload implements Workload {
     node.closed.catch(error => {
       if (!this.#recovers(launch, error)) events.stopped(error);
     });
+    if (this.transactions !== null) return;
     const { seed } = this.#surroundings;
     this.#readers.attach(node, incarnation, Prng.stream(seed, 'reader', member.id, member.starts));
     this.#coordination.attach(node, incarnation, member.starts);
@@ -188,6 +197,7 @@ export class NodeWorkload implements Workload {
     if (cell !== null) {
       const chance = Prng.stream(seed, 'durable journal', id, starts);
       const disk = { ...launch.incarnation, cell, chance };
+      if (this.transactions !== null) return new TransactionalJournal(id, watch, disk);
       if (this.#rollouts === null) return new DurableJournal(id, watch, disk);
       const release = this.#rollouts.deploy(launch.member);
       const observer = { ...watch, ...this.#rollouts.observer(launch.member, release) };
@@ -271,7 +281,8 @@ export class NodeWorkload implements Workload {
 
   next(number: number, _client: number, _chance: Prng): Operation {
     const input = { ...this.#coordination.typed, operation: number, text: `text ${number}` };
-    return { number, isRead: false, data: jsonCodec.encode(input), input };
+    const data = this.transactions === null ? jsonCodec.encode(input) : STRAY_COMMAND;
+    return { number, isRead: false, data, input };
   }
 
   read(): undefined {}
@@ -285,6 +296,12 @@ export class NodeWorkload implements Workload {
   unknown(): void {}
 
   caughtUp(nodes: ReadonlySet<NodeId>): boolean {
+    if (this.transactions !== null) {
+      const members = this.#surroundings.cluster.running().filter(({ id }) => nodes.has(id));
+      return this.transactions.haveCommitted(
+        members.map(one => [one.incarnation!, this.nodeOf(one)!]),
+      );
+    }
     if (this.#rollouts?.hasFinished(nodes) === false) return false;
     return this.#coordination.isUpToDate(this.#surroundings.world.nowMs);
   }

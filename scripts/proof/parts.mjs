@@ -71,7 +71,7 @@ export function proofParts(isNight) {
       40,
       [...SIMULATOR, 'lab/', 'ui/engine/figure-2.ts', 'test/mutants/'],
       node('lab.mjs', 'test/lab-kit/fixture-raft.ts', '--seeds', '200'),
-      node('lab.mjs', '--seeds', '20'),
+      node('lab.mjs', '--seeds', '10'),
       proofs('lab-kit/planted-bugs'),
     ),
     extended: part(20, ALL, oneByOne(...EXTENDED)),

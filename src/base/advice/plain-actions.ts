@@ -44,7 +44,8 @@ const DATA = {
   removeState:
     'restore both from the same copy, or remove the state if other members run: they will send theirs',
   repairOrReplace: 'start this node with automatic repair, or replace it',
-  autoRepair: 'start this server again with --auto-repair, and it copies their data',
+  autoRepair:
+    'start this server again with --auto-repair, and it copies their data. Restart no other member until then, also not by a rollout',
   autoRepairOutvoted: 'start it again with --auto-repair, and its cluster replaces it',
   compareKeys:
     'compare their keys, then remove the member whose keys are wrong, and add it again with an empty --data-dir',

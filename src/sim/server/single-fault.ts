@@ -44,8 +44,11 @@ export async function runSingleFault(target: FaultTarget, episodes: Episodes): P
     writes.succeeded(pod.node);
   };
   const keepWriting = async (): Promise<void> => {
-    for (; !isOver; await sleep(context, PROBE_MS))
+    for (; !isOver; await sleep(context, PROBE_MS)) {
+      // The advice is to restart no other member before the repair.
+      main.partition = pods.every(({ isReady }) => isReady) ? 0 : pods.length;
       for (const pod of pods) write(pod).catch(unexpected(context));
+    }
   };
   keepWriting().catch(unexpected(context));
   await sleep(context, plan.durationMs);

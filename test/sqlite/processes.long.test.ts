@@ -1,142 +1,13 @@
 // Real processes with SQLite keep every acknowledged transfer exactly once, while callers retry with idempotency keys.
 
-import { type ChildProcess, fork, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
+import { spawnSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, onTestFinished, test } from 'vitest';
-import { freePorts, removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
-import { pause, until } from '../support/process-wait.ts';
-import { IS_PROOF } from '../support/proof.ts';
+import { describe, expect, test } from 'vitest';
+import { until } from '../support/process-wait.ts';
+import { IS_PROOF, sampledInCi } from '../support/proof.ts';
 import { HAS_SQLITE } from './bank.ts';
-
-const IDS = [1, 2, 3];
-const WAIT_MS = 90_000;
-
-interface State {
-  readonly schemaVersion: number;
-  readonly balances: readonly { balance: number }[];
-  readonly transfers: readonly { rowid: number; number: number; at?: string | null }[];
-}
-
-class Bank {
-  readonly root = temporaryDirectory();
-  readonly errors = new Map<number, string>();
-  readonly #processes = new Map<number, ChildProcess>();
-  readonly #answers = new Map<number, (answer: { value?: unknown; error?: string }) => void>();
-  /** The row that each acknowledged transfer has got. */
-  readonly #rows = new Map<number, number>();
-  #peers = {};
-  #calls = 0;
-  #numbers = 0;
-  #callers: Promise<unknown> = Promise.resolve();
-  #isRunning = true;
-  #isOver = false;
-
-  constructor() {
-    onTestFinished(async () => {
-      this.#isOver = true;
-      await this.stop('SIGKILL', ...this.#processes.keys());
-      removeDirectory(this.root);
-    });
-  }
-
-  async begin(bytes: number): Promise<void> {
-    const ports = await freePorts(3);
-    this.#peers = Object.fromEntries(IDS.map((id, i) => [id, `127.0.0.1:${ports[i]}`]));
-    await Promise.all(IDS.map(id => this.start(id)));
-    this.#callers = Promise.all(Array.from({ length: 8 }, () => this.#transfer(bytes)));
-    await this.progress();
-  }
-
-  async start(id: number, version = 1): Promise<void> {
-    const options = { id, version, peers: this.#peers, directory: join(this.root, `${id}`) };
-    const file = join(import.meta.dirname, 'bank-process.mjs');
-    const child = fork(file, [JSON.stringify(options)], { silent: true, execArgv: [] });
-    this.#processes.set(id, child.setMaxListeners(100));
-    this.errors.set(id, '');
-    child.stderr!.on('data', text => this.errors.set(id, this.errors.get(id) + text));
-    child.on('message', (answer: { call: number }) =>
-      this.#answers.get(answer.call)?.(answer as never),
-    );
-    child.on('close', () => this.#processes.delete(id));
-    await Promise.race([once(child, 'message'), once(child, 'close')]);
-    expect(this.isRunning(id), this.errors.get(id)).toBe(true);
-  }
-
-  isRunning(id: number): boolean {
-    return this.#processes.has(id);
-  }
-
-  async stop(signal: NodeJS.Signals, ...ids: number[]): Promise<void> {
-    const children = ids.flatMap(id => this.#processes.get(id) ?? []);
-    for (const child of children) child.kill(signal);
-    await Promise.all(children.map(child => once(child, 'close')));
-  }
-
-  leader(): Promise<number> {
-    return until(
-      'a node leads',
-      async () => {
-        for (const id of IDS) if (await this.#call(id, 'isLeader').catch(() => false)) return id;
-        return null;
-      },
-      WAIT_MS,
-    );
-  }
-
-  async progress(transfers = 300): Promise<void> {
-    const wanted = this.#rows.size + transfers;
-    await until('transfers are acknowledged', () => this.#rows.size >= wanted, WAIT_MS);
-  }
-
-  state(id: number): Promise<State> {
-    return until(`node ${id} reads`, () => this.#call<State>(id, 'state'), WAIT_MS);
-  }
-
-  /** Lets the callers finish, and compares each node with their answers. */
-  async check(): Promise<State> {
-    this.#isRunning = false;
-    await this.#callers;
-    const [state, ...others] = await Promise.all(IDS.map(id => this.state(id)));
-    const { size } = this.#rows;
-    expect(state!.transfers).toHaveLength(size);
-    expect(new Map(state!.transfers.map(({ number, rowid }) => [number, rowid]))).toEqual(
-      this.#rows,
-    );
-    expect(state!.balances).toEqual([{ balance: -size }, { balance: size }]);
-    expect(others).toEqual([state, state]);
-    return state!;
-  }
-
-  async #transfer(bytes: number): Promise<void> {
-    while (this.#isRunning && !this.#isOver) {
-      const number = ++this.#numbers;
-      for (let attempt = number; !this.#rows.has(number) && !this.#isOver; attempt++) {
-        await this.#call<number>(IDS[attempt % 3]!, 'transfer', number, bytes).then(
-          row => this.#rows.set(number, row),
-          () => pause(20),
-        );
-      }
-    }
-  }
-
-  #call<T>(id: number, name: string, ...args: unknown[]): Promise<T> {
-    const [child, call] = [this.#processes.get(id), ++this.#calls];
-    return new Promise((resolve, reject) => {
-      if (child === undefined) return reject(new Error(this.errors.get(id)));
-      const answered = ({ value, error }: { value?: unknown; error?: string }) => {
-        this.#answers.delete(call);
-        child.off('close', ended);
-        if (error === undefined) resolve(value as T);
-        else reject(new Error(error));
-      };
-      const ended = () => answered({ error: 'the process has ended' });
-      this.#answers.set(call, answered);
-      child.on('close', ended).send({ call, name, args }, error => error && ended());
-    });
-  }
-}
+import { Bank, IDS, WAIT_MS } from './process-bank.ts';
 
 describe.skipIf(!HAS_SQLITE)('processes with SQLite', { timeout: 600_000 }, () => {
   test('kill -9 of the leader, of a follower and of all', async () => {
@@ -193,5 +64,96 @@ describe.skipIf(!HAS_SQLITE)('processes with SQLite', { timeout: 600_000 }, () =
         await bank.stop('SIGKILL', 3);
         spawnSync('umount', [small]);
       }
+    });
+});
+
+describe.skipIf(!HAS_SQLITE)('processes with transactions', { timeout: 600_000 }, () => {
+  const TRANSFERS = IS_PROOF ? 500 : 40;
+  async function begin(): Promise<Bank> {
+    const bank = new Bank('database-process.mjs');
+    await bank.begin(10, TRANSFERS);
+    return bank;
+  }
+
+  if (IS_PROOF)
+    test('kill -9 of the holder, of the leader and of all', async () => {
+      const bank = await begin();
+      for (const offset of [0, 1]) {
+        const holder = (((await bank.leader()) + offset - 1) % 3) + 1;
+        await bank.call(holder, 'hold');
+        await bank.stop('SIGKILL', holder);
+        await bank.progress(TRANSFERS);
+        await bank.start(holder);
+        await bank.state(holder);
+      }
+      const leader = await bank.leader();
+      await bank.call((leader % 3) + 1, 'hold');
+      await bank.stop('SIGKILL', leader);
+      await bank.progress(TRANSFERS);
+      await bank.stop('SIGKILL', ...IDS);
+      await Promise.all(IDS.map(id => bank.start(id)));
+      await bank.progress(TRANSFERS);
+      await bank.check();
+    });
+
+  test.each(sampledInCi(['frozen', 'cut off'], fault => fault === 'frozen'))(
+    'a holder that is %s commits nothing afterwards',
+    async fault => {
+      const bank = await begin();
+      const holder = await bank.leader();
+      await bank.call(holder, 'hold');
+      if (fault === 'frozen') bank.signal(holder, 'SIGSTOP');
+      else await bank.call(holder, 'cutOff', true);
+      bank.addCallerBeside(holder);
+      await bank.progress(TRANSFERS);
+      if (fault === 'frozen') bank.signal(holder, 'SIGCONT');
+      const outcome = bank.call(holder, 'commitHeld');
+      await bank.call(holder, 'cutOff', false);
+      expect(await outcome).toMatch(/^(not-applied|unknown)$/);
+      await bank.progress(TRANSFERS);
+      await bank.check();
+    },
+  );
+
+  test('a crash within a table rebuild: of its holder, and then of all while they repeat it', async () => {
+    const bank = await begin();
+    await bank.call(1, 'crashInRebuild', 1);
+    await expect(bank.call(1, 'rebuild')).rejects.toThrow('has ended');
+    await bank.start(1);
+    await bank.progress(TRANSFERS);
+    for (const id of IDS) await bank.call(id, 'crashInRebuild', id === 1 ? 2 : 1);
+    const rebuilt = bank.call(1, 'rebuild').catch(() => {});
+    // A node may learn of the commit only when the others are back.
+    for (const left = new Set(IDS); left.size > 0; ) {
+      const id = await until(
+        'a node crashes',
+        () => [...left].find(id => !bank.isRunning(id)),
+        WAIT_MS,
+      );
+      left.delete(id);
+      await bank.start(id);
+    }
+    await rebuilt;
+    await bank.progress(TRANSFERS);
+    await bank.check();
+    for (const id of IDS) expect(await bank.call(id, 'isRebuilt')).toBe(true);
+  });
+
+  if (IS_PROOF)
+    test('a deploy that changes logic and schema, and its rollback', async () => {
+      const bank = await begin();
+      for (const version of [2, 1])
+        for (const id of IDS) {
+          await bank.stop('SIGTERM', id);
+          await bank.start(id, version);
+          await bank.progress(TRANSFERS);
+        }
+      const { transfers } = await bank.check();
+      const ats = transfers.map(({ at }) => at);
+      expect([ats[0], ats.some(at => typeof at === 'string'), ats.at(-1)]).toEqual([
+        null,
+        true,
+        null,
+      ]);
     });
 });

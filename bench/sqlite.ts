@@ -1,7 +1,8 @@
 // Transfers between accounts in replicated SQLite, beside PostgreSQL with two standbys and quorum commit, and beside one
-// SQLite with synchronous=FULL, in paired rounds. The callers are in the leader's process.
+// SQLite with synchronous=FULL, in paired rounds. The callers are in the leader's process. Then the same transaction of
+// Drizzle on sqliteDatabase() and on that PostgreSQL, with the callers in one process and in three.
 //
-//   npm run bench -- sqlite [--rounds 5] [--seconds 5]
+//   npm run bench -- sqlite [--rounds 5] [--seconds 5] [--only commands|drizzle]
 
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -14,20 +15,79 @@ import type { Worker } from './peers/worker.ts';
 import { type Figures, pairedRounds, positive, tableOf } from './versus/table.ts';
 
 const CALLERS = [1, 64];
+/** The title, the call, and the callers in each process. */
+const DRIZZLE_ROWS = [
+  ['Drizzle, 1 caller', 'transfers', [1]],
+  ['Drizzle, 64 callers on one node', 'transfers', [64]],
+  ['Drizzle, 1 caller on each node', 'transfers', [1, 1, 1]],
+  ['Drizzle, 64 callers on three nodes', 'transfers', [22, 21, 21]],
+  ['Drizzle, point reads, 64 callers on one node', 'reads', [64]],
+  ['Drizzle, point reads, 64 callers on three nodes', 'reads', [22, 21, 21]],
+] as const;
+type Times = Record<'count' | 'rate' | 'median' | 'p99', number>;
 
 const { values } = parseArgs({
-  options: { rounds: { type: 'string', default: '5' }, seconds: { type: 'string', default: '5' } },
+  options: {
+    rounds: { type: 'string', default: '5' },
+    seconds: { type: 'string', default: '5' },
+    only: { type: 'string' },
+  },
 });
 requireLinux();
 requireNode('24.16', 'kontiki/sqlite');
 const seconds = positive('seconds', values.seconds);
 console.log(`${requirePostgres()}, ${requirePackage('pg')}`);
-const [ofPostgres, ofSingle] = await pairedRounds(positive('rounds', values.rounds), [
-  () => measure(kontiki),
-  () => measure(postgres),
-  () => measure(single),
-]);
-console.log(`\n${tableOf('PostgreSQL', ofPostgres!)}\n\n${tableOf('one SQLite', ofSingle!)}`);
+const rounds = positive('rounds', values.rounds);
+if (values.only !== 'drizzle') {
+  const [ofPostgres, ofSingle] = await pairedRounds(rounds, [
+    () => measure(kontiki),
+    () => measure(postgres),
+    () => measure(single),
+  ]);
+  console.log(`\n${tableOf('PostgreSQL', ofPostgres!)}\n\n${tableOf('one SQLite', ofSingle!)}`);
+}
+if (values.only !== 'commands') {
+  console.log(requirePackage('drizzle-orm'));
+  const [ofPostgres] = await pairedRounds(rounds, [
+    () => measureDrizzle(drizzleOnKontiki),
+    () => measureDrizzle(drizzleOnPostgres),
+  ]);
+  console.log(`\n${tableOf('PostgreSQL', ofPostgres!)}`);
+}
+
+/** The leader comes first. */
+async function drizzleOnKontiki(testbed: Testbed): Promise<Worker[]> {
+  const nodes = new SqliteNodes(testbed, 'drizzle-kontiki');
+  const leader = nodes.workers.get(await nodes.startAll())!;
+  await leader.call('setUp');
+  return [...new Set([leader, ...nodes.workers.values()])];
+}
+
+async function drizzleOnPostgres(testbed: Testbed): Promise<Worker[]> {
+  const connection = await startPostgres(testbed);
+  await (await quorumOf(testbed, connection, 1)).call('setUp');
+  // The server's default allows 100 connections.
+  const start = (max: number) =>
+    testbed.startWorker('./sqlite/drizzle-postgres.mjs', { connection, max });
+  return Promise.all([32, 21, 21].map(start));
+}
+
+async function measureDrizzle(start: (testbed: Testbed) => Promise<Worker[]>): Promise<Figures> {
+  await using testbed = new Testbed();
+  const workers = await start(testbed);
+  const run = (call: string, callers: readonly number[], seconds: number) =>
+    Promise.all(callers.map((callers, i) => workers[i]!.call<Times>(call, { callers, seconds })));
+  await run('transfers', [16, 16, 16], Math.min(seconds, 3));
+  const figures: Figures = {};
+  for (const [title, call, callers] of DRIZZLE_ROWS) {
+    const before = testbed.cpuSeconds();
+    const times = await run(call, callers, seconds);
+    const total = (field: 'count' | 'rate') => times.reduce((sum, one) => sum + one[field], 0);
+    const cpuUs = (1e6 * (testbed.cpuSeconds() - before)) / total('count');
+    figures[`${title}: calls a second`] = { value: total('rate'), cpuUs };
+  }
+  return figures;
+}
 
 async function kontiki(testbed: Testbed): Promise<Worker> {
   const nodes = new SqliteNodes(testbed);
@@ -35,12 +95,20 @@ async function kontiki(testbed: Testbed): Promise<Worker> {
 }
 
 async function postgres(testbed: Testbed): Promise<Worker> {
-  const connection = await startPostgres(testbed);
-  for (const name of ['a', 'b']) await startStandby(testbed, connection, name);
-  const options = { connection, callers: Math.max(...CALLERS) };
-  const worker = await testbed.startWorker('./sqlite/postgres.mjs', options);
-  await until('both standbys stream', async () => (await worker.call('standbys')) === 2);
+  const worker = await quorumOf(testbed, await startPostgres(testbed), Math.max(...CALLERS));
   await worker.call('setUp');
+  return worker;
+}
+
+/** Adds the standbys, and resolves to a client with this many connections. */
+async function quorumOf(
+  testbed: Testbed,
+  connection: Awaited<ReturnType<typeof startPostgres>>,
+  callers: number,
+): Promise<Worker> {
+  for (const name of ['a', 'b']) await startStandby(testbed, connection, name);
+  const worker = await testbed.startWorker('./sqlite/postgres.mjs', { connection, callers });
+  await until('both standbys stream', async () => (await worker.call('standbys')) === 2);
   return worker;
 }
 
@@ -55,7 +123,6 @@ async function measure(start: (testbed: Testbed) => Promise<Worker>): Promise<Fi
   const figures: Figures = {};
   for (const callers of CALLERS) {
     const before = testbed.cpuSeconds();
-    type Times = Record<'count' | 'rate' | 'median' | 'p99', number>;
     const times = await worker.call<Times>('transfers', { callers, seconds });
     const cpuUs = (1e6 * (testbed.cpuSeconds() - before)) / times.count;
     const title = callers === 1 ? '1 caller' : `${callers} callers`;

@@ -1,4 +1,4 @@
-// Three nodes with sqliteMachine(), each in its own process.
+// Three nodes with SQLite, each in its own process.
 
 import { join } from 'node:path';
 import { freePorts } from '../../../test/support/process-ports.ts';
@@ -11,26 +11,34 @@ const IDS = [1, 2, 3];
 export class SqliteNodes {
   readonly workers = new Map<number, Worker>();
   readonly #testbed: Testbed;
+  readonly #program: string;
+  readonly #options: object;
   #peers: Record<number, string> = {};
 
-  constructor(testbed: Testbed) {
+  constructor(testbed: Testbed, program = 'kontiki', options = {}) {
+    this.#program = program;
+    this.#options = options;
     this.#testbed = testbed;
   }
 
   /** Resolves to the id of the leader. */
-  async startAll(): Promise<number> {
+  async startAll(waitMs?: number): Promise<number> {
     const ports = await freePorts(IDS.length);
     this.#peers = Object.fromEntries(IDS.map((id, i) => [id, `127.0.0.1:${ports[i]}`]));
     await Promise.all(IDS.map(async id => (await this.start(id)).call('ready')));
-    return until('a node leads', async () => {
-      for (const [id, worker] of this.workers) if (await worker.call('isLeader')) return id;
-      return null;
-    });
+    return until(
+      'a node leads',
+      async () => {
+        for (const [id, worker] of this.workers) if (await worker.call('isLeader')) return id;
+        return null;
+      },
+      waitMs,
+    );
   }
 
   async start(id: number): Promise<Worker> {
-    const options = { id, peers: this.#peers, directory: this.directoryOf(id) };
-    const worker = await this.#testbed.startWorker('./sqlite/kontiki.mjs', options);
+    const options = { ...this.#options, id, peers: this.#peers, directory: this.directoryOf(id) };
+    const worker = await this.#testbed.startWorker(`./sqlite/${this.#program}.mjs`, options);
     this.workers.set(id, worker);
     return worker;
   }

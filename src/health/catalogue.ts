@@ -218,7 +218,6 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     command: compact,
   },
   DISK_NEARLY_FULL: {
-    only: 'server',
     severity: 'warning',
     meaning: "The member's volume is nearly full. Without free space, the member cannot write.",
     advice:
@@ -349,7 +348,6 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     advice: 'The wait ends by itself. A shorter ttlMs shortens it.',
   },
   CERTIFICATE_EXPIRING: {
-    only: 'server',
     severity: 'warning',
     meaning:
       "The member's certificate expires soon or has expired. New connections fail from then on.",

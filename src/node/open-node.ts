@@ -6,7 +6,7 @@ import { checkNumber, invalid, wrongValue } from '../base/check-options.ts';
 import { type Clock, type Random, randomId } from '../base/clock.ts';
 import { KontikiError } from '../base/errors.ts';
 import { type Log, logTo } from '../base/log.ts';
-import type { ProcessStatus } from '../base/member-status.ts';
+import type { LocalProblem, ProcessStatus } from '../base/member-status.ts';
 import type { CreateCalendar } from '../coordination/schedules/calendar.ts';
 import type { LogIndex, NodeId } from '../raft/types.ts';
 import type { BackupParts } from '../replica/backup-location.ts';
@@ -160,6 +160,11 @@ export interface Surroundings {
   readonly hostName?: string;
   /** The uptime and memory of the process, for the console. */
   readonly processFacts?: () => Partial<ProcessStatus>;
+  /** @internal Returns a function that lists the problems of the node's volume and certificate. */
+  readonly watchResources?: (
+    kinds: Pick<ReplicaOptions, 'storage' | 'transport'>,
+    clock: Clock,
+  ) => () => readonly LocalProblem[];
   /** Returns the diagnostics channel with this name. If omitted, no events are published. */
   readonly channel?: (name: string) => Channel;
   /** Reports security warnings and errors in the user's own functions when there is no logger. */
@@ -246,6 +251,7 @@ export async function openReplica(
     signal,
     hostName,
     processFacts,
+    watchResources,
     named: { declares, words } = { declares: undefined, words: LIBRARY_WORDING },
   }: Omit<Surroundings, 'createCalendar'>,
   log: Log,
@@ -307,10 +313,11 @@ export async function openReplica(
       token: clusterId,
     };
     const system = { clock, random, store, transport, log, ...backups };
+    const resourceProblems = watchResources?.(options, clock);
     const describe = (report: NodeReport) => ({
       name: options.name ?? hostName ?? `node ${id}`,
       ...processFacts?.(),
-      ...processStatusOf(report, options.storage.recipe !== undefined),
+      ...processStatusOf(report, options.storage.recipe !== undefined, resourceProblems?.()),
     });
     return adaptToTransport({ ...place, ...system, driver, requestTimeoutMs, describe });
   });

@@ -8,6 +8,7 @@ import { clockInContext } from '../base/system-context.ts';
 import { processFacts } from '../base/system-memory.ts';
 import { systemCalendar } from '../coordination/system-calendar.ts';
 import type { Surroundings } from './open-node.ts';
+import { watchResources } from './system-resources.ts';
 import { sideFilesIn } from './system-side-files.ts';
 
 export const systemSurroundings: Surroundings = {
@@ -16,6 +17,7 @@ export const systemSurroundings: Surroundings = {
   createCalendar: systemCalendar,
   hostName: hostname(),
   processFacts,
+  watchResources,
   channel,
   sideFiles: ({ recipe }) => (typeof recipe === 'string' ? sideFilesIn(recipe) : undefined),
   warn: text => process.emitWarning(escapeControls(text), 'KontikiWarning'),

@@ -55,6 +55,8 @@ test('on a laptop the node keeps its data, says that it has no peers, and refuse
     `joining "orders": no peers, so this node has the only copy; data in ${dataDir}`,
   );
   await expect(joinCluster({ ...options(), name: 'mail' })).rejects.toThrow('another `name`');
+  const backups = { store: backupDirectory(join(dataDir, 'backups')) };
+  await expect(joinCluster({ ...options(), backups })).rejects.toThrow('is inside dataDir');
   const unused = join(dataDir, 'unused');
   await using isolated = await joinCluster({ ...options(), dataDir: unused, isolated: true });
   expect([await isolated.propose({ type: 'add' }), existsSync(unused)]).toEqual([1, false]);

@@ -1,6 +1,7 @@
 // The flags for scheduled backups.
 
-import { basename, isAbsolute, relative, resolve, sep } from 'node:path';
+import { basename, resolve } from 'node:path';
+import { isInside } from '../../base/system-path.ts';
 import { systemCalendar } from '../../coordination/system-calendar.ts';
 import { backupTimes } from '../../etcd/backup/scheduled/times.ts';
 import { type BackupConfig, type BackupSchedule, splitList } from '../../etcd/config/config.ts';
@@ -95,11 +96,6 @@ function clusterIds(value: GivenValue | undefined): number[] {
     if (/^[0-9a-f]{1,16}$/i.test(id)) return innerId(BigInt(`0x${id}`));
     throw usageError(`${value!.source}: ${JSON.stringify(id)} is not a cluster id in hexadecimal.`);
   });
-}
-
-function isInside(path: string, parent: string): boolean {
-  const way = relative(parent, path);
-  return way.split(sep)[0] !== '..' && !isAbsolute(way);
 }
 
 function schedule(value: GivenValue | undefined, zone: GivenValue | undefined): BackupSchedule {

@@ -1,10 +1,12 @@
 // Opens the node of joinCluster({ dataDir }).
 
-import { mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, realpathSync, rmSync } from 'node:fs';
 import { networkInterfaces, tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { isAbsolute, join, resolve } from 'node:path';
+import { invalid } from '../../base/check-options.ts';
 import { KontikiError } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
+import { isInside } from '../../base/system-path.ts';
 import { noMachine } from '../../node/machine/no-machine.ts';
 import type { AnyStateMachine } from '../../node/machine/state-machine.ts';
 import type { KontikiNode } from '../../node/node.ts';
@@ -15,6 +17,7 @@ import { fileStorage } from '../../replica/system-storage.ts';
 import { memoryTransport, tcpTransport } from '../../replica/system-transport.ts';
 import { readIdentity } from '../../storage/identity.ts';
 import { NodeDisk } from '../../storage/system/disk.ts';
+import { identityOf } from '../../stores/store-identity.ts';
 import { formatAddress, isLoopback, parseAddress } from '../../transport/address.ts';
 import { MemoryNetwork } from '../../transport/memory.ts';
 import { type DiskMembers, idOfName, loneMember } from './disk-members.ts';
@@ -32,6 +35,7 @@ export async function openOnDisk(
   signal: AbortSignal,
 ): Promise<Node> {
   const { dataDir, runJobs, refuseEmptyCluster = false, drainMs = DRAIN_MS } = options;
+  checkBackupPlace(options);
   const { address: _, ...shared } = nodeOptionsOf(options);
   const { members, settings } = await diskSetUp(options, planned);
   const all = {
@@ -94,6 +98,16 @@ export async function diskSetUp(options: AnyJoinOptions, planned: DiskMembers) {
     transport: transportOf(options, members),
   };
   return { members, settings };
+}
+
+/** A restore begins by moving the data directory away, and a lost volume would take the backups along. */
+function checkBackupPlace({ backups, dataDir }: AnyJoinOptions): void {
+  const place = backups?.store && identityOf(backups.store);
+  if (!place || !isAbsolute(place)) return;
+  if (!isInside(place, existsSync(dataDir!) ? realpathSync(dataDir!) : dataDir!)) return;
+  throw invalid(
+    `the backup directory ${place} is inside dataDir. Choose a directory on another volume.`,
+  );
 }
 
 /** Null also if the file can't be read: opening the storage then reports or repairs that. */

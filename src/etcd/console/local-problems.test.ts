@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { certificateProblems } from '../../health/resources.ts';
 import { selfSignedFiles } from '../../tls/self-signed.ts';
 import { systemMemberHost } from '../member/system-host.ts';
-import { expiryOf } from './local-problems.ts';
 
 test('a certificate of a year is reported in its last two weeks, and an unreadable one never', () => {
   const directory = mkdtempSync(join(tmpdir(), 'kontiki-expiry-'));
@@ -12,7 +12,9 @@ test('a certificate of a year is reported in its last two weeks, and an unreadab
   const { certFile, keyFile } = selfSignedFiles(directory, ['localhost'], 1);
   const afterDays = (days: number) => Date.now() + days * 86_400_000;
   expect(
-    [0, 345, 355, 400].map(days => expiryOf(systemMemberHost, certFile, afterDays(days)).length),
+    [0, 345, 355, 400].map(
+      days => certificateProblems(systemMemberHost, [certFile], afterDays(days)).length,
+    ),
   ).toEqual([0, 0, 1, 1]);
-  expect(expiryOf(systemMemberHost, keyFile, afterDays(400))).toEqual([]);
+  expect(certificateProblems(systemMemberHost, [keyFile], afterDays(400))).toEqual([]);
 });

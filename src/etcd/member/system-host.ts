@@ -1,8 +1,7 @@
 // The real machine of a running member.
 
-import { X509Certificate } from 'node:crypto';
-import { readFileSync } from 'node:fs';
 import { getHeapStatistics } from 'node:v8';
+import { certificateValidity } from '../../base/system-certificate.ts';
 import { systemHost } from '../../base/system-host.ts';
 import { memoryLimitBytes, processFacts } from '../../base/system-memory.ts';
 import { BcryptThread } from '../access/system-bcrypt.ts';
@@ -38,12 +37,5 @@ export const systemMemberHost: MemberHost = {
       descriptorsMax: descriptorsMax(),
     };
   },
-  certificateValidity(file) {
-    try {
-      const { validFrom, validTo } = new X509Certificate(readFileSync(file));
-      return { from: Date.parse(validFrom), to: Date.parse(validTo) };
-    } catch {
-      return null;
-    }
-  },
+  certificateValidity,
 };

@@ -4,12 +4,16 @@ import type { LocalProblem, ProcessStatus } from '../../base/member-status.ts';
 import { localProblem } from '../../health/problems.ts';
 import type { NodeReport } from '../../replica/replica.ts';
 
-export function processStatusOf(report: NodeReport, hasDisk: boolean): Partial<ProcessStatus> {
+export function processStatusOf(
+  report: NodeReport,
+  hasDisk: boolean,
+  ofResources: readonly LocalProblem[] = [],
+): Partial<ProcessStatus> {
   const checkpointTime = report.checkpoints?.lastCheckpointTime ?? 0;
   return {
     diskBytes: hasDisk ? report.logBytes : null,
     lastBackupAt: checkpointTime === 0 ? null : Math.round(1000 * checkpointTime),
-    problems: problemsOf(report),
+    problems: [...problemsOf(report), ...ofResources],
   };
 }
 

@@ -1,0 +1,7 @@
+import { isAbsolute, relative, sep } from 'node:path';
+
+/** Also true for `parent` itself. Follows no links. */
+export function isInside(path: string, parent: string): boolean {
+  const way = relative(parent, path);
+  return way.split(sep)[0] !== '..' && !isAbsolute(way);
+}

@@ -1,21 +1,22 @@
-// A booking service in three processes, with its seats in replicated SQLite. Needs Node 24.16 or newer.
+// A booking service with its seats in replicated SQLite. Needs Node 24.16 or newer.
 //
-//   node server.mjs            starts all three; in a clone, after `npm test` or `npm run build`
-//   curl -X PUT localhost:8001/seats/7A -H 'Idempotency-Key: order-1' -d Ada
-//   curl localhost:8002/seats
+//   node server.mjs            one node; in a clone, after `npm test` or `npm run build`
+//   curl -X PUT localhost:3000/seats/7A -H 'Idempotency-Key: order-1' -d Ada
+//   curl localhost:3000/seats
 //
-// Repeat the first request at any process: it gets the same answer. Kill one process: the other two go on.
-// `node server.mjs 2` starts a single one again.
+// compose.yaml and statefulset.yaml run three. Repeat the first request at any of them: it gets the same answer.
 
-import { fork } from 'node:child_process';
 import { createServer } from 'node:http';
-import { createNode, fileStorage, tcpTransport } from 'kontiki';
+import { backupDirectory, joinCluster } from 'kontiki';
+import { createConsole } from 'kontiki/console';
 import { sqliteMachine } from 'kontiki/sqlite';
 
 const {
-  FOLDER = 'data',
-  PORTS = '8001,8002,8003',
-  PEERS = '127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003',
+  HOST = '127.0.0.1',
+  PORT = 3000,
+  ADMIN_PORT = 3001,
+  DATA_DIR = 'data',
+  BACKUP_DIR,
 } = process.env;
 const OWNER_BYTES_MAX = 200;
 /** Any other error may pass, so the caller should repeat the request with its key. */
@@ -40,42 +41,29 @@ const machine = sqliteMachine({
   },
 });
 
-if (process.argv[2] === undefined) {
-  const children = ['1', '2', '3'].map(id => fork(import.meta.filename, [id]));
-  for (const signal of ['SIGINT', 'SIGTERM'])
-    process.once(signal, () => children.map(child => child.kill()));
-} else await serve(Number(process.argv[2]));
+const backups = BACKUP_DIR ? { store: backupDirectory(BACKUP_DIR), everyMs: 3_600_000 } : undefined;
+const node = await joinCluster({ name: 'seats', machine, dataDir: DATA_DIR, backups });
+// Only processes of this machine or pod reach the console. The check of the host keeps web pages out.
+const authorize = ({ headers }) => headers.host === `127.0.0.1:${ADMIN_PORT}`;
+createServer(createConsole(node, { authorize, admin: true })).listen(ADMIN_PORT, '127.0.0.1');
 
-async function serve(id) {
-  const node = await createNode({
-    id,
-    peers: Object.fromEntries(PEERS.split(',').map((address, i) => [i + 1, address])),
-    storage: fileStorage(`${FOLDER}/${id}`),
-    transport: tcpTransport(),
-    machine,
-  });
-  const server = createServer(async (request, response) => {
-    const [status, body] = await answer(node, request).catch(error => [
-      STATUS[error.code] ?? 503,
-      { error: error.message },
-    ]);
-    response.writeHead(status, { 'content-type': 'application/json' });
-    response.end(`${JSON.stringify(body)}\n`);
-  });
-  for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => node.close());
-  // A node that fails, as on a full disk, ends its process with the reason.
-  node.closed.then(() => process.exit(0));
-  await node.ready.catch(() => node.closed);
-  const port = PORTS.split(',')[id - 1];
-  server.listen(port, '127.0.0.1', () =>
-    console.log(`process ${process.pid} serves http://localhost:${port}/seats`),
-  );
-}
+createServer(async (request, response) => {
+  const [status, body] = await answer(request).catch(error => [
+    STATUS[error.code] ?? 503,
+    { error: error.message },
+  ]);
+  response.writeHead(status, { 'content-type': 'application/json' });
+  response.end(`${JSON.stringify(body)}\n`);
+}).listen(PORT, HOST, () => console.log(`serves http://localhost:${PORT}/seats`));
 
-async function answer(node, request) {
+// A node that fails, as on a full disk, ends its process with the reason.
+await node.closed;
+
+async function answer(request) {
   const { method, url, headers } = request;
   const [, seat] = /^\/seats\/(\w{1,10})$/.exec(url) ?? [];
   const options = { key: headers['idempotency-key'] };
+  if (url === '/ready') return [node.health().isReady ? 200 : 503, {}];
   if (method === 'GET' && url === '/seats')
     return [200, await node.read(({ db }) => db.prepare('SELECT * FROM seats ORDER BY id').all())];
   if (method === 'DELETE' && seat)

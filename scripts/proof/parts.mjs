@@ -141,6 +141,7 @@ export function proofParts(isNight) {
     ),
     replicas: part(30, SERVICES, proofs('instances/failures')),
     deployment: part(120, [...SERVICES, ...LAB], tsx('proof/deployment.ts')),
+    seats: part(45, [...SERVICES, ...LAB], tsx('proof/seats.ts')),
     frameworks: part(45, [...SERVICES, 'docs/guide/deployment.md'], tsx('proof/frameworks.ts')),
     chart: part(
       120,

@@ -1,10 +1,11 @@
-// The programs on the page about backups of embedded nodes.
+// The programs on the pages about backups of embedded nodes.
 
 import { expect, test } from 'vitest';
 import { Sandbox } from '../programs/sandbox.ts';
 import { samplesOf } from './pages.ts';
 
-const [program, ownStore] = samplesOf('docs/operate/library-backup.md', 'js');
+const [program] = samplesOf('docs/operate/library-backup.md', 'js');
+const [ownStore] = samplesOf('docs/reference/backups.md', 'js');
 
 /** Answers the three statements of the sample. */
 const DATABASE = `

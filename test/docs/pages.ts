@@ -15,6 +15,7 @@ export const PAGES = ['.', 'docs', ...SECTIONS].flatMap(folder => {
 export const WITH_OWN_TESTS = [
   'operate/backup',
   'operate/library-backup',
+  'reference/backups',
   'guide/client',
   'guide/stores',
   'operate/divergence',

@@ -33,12 +33,7 @@ export class Orders {
     for (const object of [service, claim, deployment]) await this.create(object);
     await this.rolledOut();
     const address = await this.#get('service/orders', '{.spec.clusterIP}');
-    // Only a node translates the address of a Service.
-    await this.#lab.run(['ip', 'route', 'add', address, 'via', '10.77.0.11']);
-    // Pods on other nodes must answer through that node too.
-    const chain =
-      'type nat hook postrouting priority 90; ip saddr 10.77.0.1 ct status dnat masquerade;';
-    await this.#lab.runOnNode('node1', ['nft', `table ip entry { chain out { ${chain} }; }`]);
+    await this.#lab.routeToService(address);
     const volume = await this.#get('pvc/orders-checkpoint', '{.spec.volumeName}');
     const journal = new Journal(join(this.#lab.directory, 'volumes', volume));
     return { origin: `http://${address}:3000`, journal };

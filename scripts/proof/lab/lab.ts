@@ -104,6 +104,16 @@ export class Lab implements AsyncDisposable {
     ]);
   }
 
+  /** Lets commands in the lab reach the cluster IP of a Service. */
+  async routeToService(address: string): Promise<void> {
+    // Only a node translates the address of a Service.
+    await this.run(['ip', 'route', 'add', address, 'via', '10.77.0.11']);
+    // Pods on other nodes must answer through that node too.
+    const chain =
+      'type nat hook postrouting priority 90; ip saddr 10.77.0.1 ct status dnat masquerade;';
+    await this.runOnNode('node1', ['nft', `table ip entry { chain out { ${chain} }; }`]);
+  }
+
   /** Starts a command in the lab's network. The caller ends it. */
   spawn(command: readonly string[]): ChildProcess {
     return spawn('nsenter', this.#inside(command), {

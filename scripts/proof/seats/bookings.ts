@@ -1,0 +1,57 @@
+// Steady writes to the seats example in a lab, and the check that none that was acknowledged is lost.
+
+import assert from 'node:assert/strict';
+import type { ChildProcess } from 'node:child_process';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { eventually } from '../deployment/steps.ts';
+import type { Lab } from '../lab/lab.ts';
+
+const PRINT = 'fetch(process.argv[1]).then(r => r.ok ? r.text() : "null").then(console.log)';
+
+export class Bookings implements Disposable {
+  /** In the order of their acknowledgements. */
+  readonly acknowledged: string[] = [];
+  readonly #lost = new Set<string>();
+  readonly #lab: Lab;
+  readonly #origin: string;
+  readonly #writer: ChildProcess;
+
+  constructor(lab: Lab, ...origins: [string, ...string[]]) {
+    this.#lab = lab;
+    this.#origin = origins[0];
+    this.#writer = lab.spawn([
+      process.execPath,
+      join(import.meta.dirname, 'bookings.mjs'),
+      ...origins,
+    ]);
+    createInterface(this.#writer.stdout!).on('line', seat => this.acknowledged.push(seat));
+  }
+
+  get lost(): number {
+    return this.#lost.size;
+  }
+
+  /**
+   * Waits for further writes, and then finds all seats.
+   * @param mayLose The range of `acknowledged` that a restore has dropped.
+   */
+  async check(mayLose: readonly [from: number, to: number] = [0, 0]): Promise<void> {
+    const wanted = this.acknowledged.length + 5;
+    await eventually('writes are acknowledged', () => this.acknowledged.length >= wanted);
+    const expected = [...this.acknowledged];
+    const stored = new Set((await this.rows()).map(({ id }) => id));
+    for (const seat of expected.slice(...mayLose)) if (!stored.has(seat)) this.#lost.add(seat);
+    const missing = expected.filter(seat => !stored.has(seat) && !this.#lost.has(seat));
+    assert.deepEqual(missing, [], 'acknowledged writes are missing');
+  }
+
+  rows(): Promise<Record<string, string>[]> {
+    const read = () => this.#lab.run([process.execPath, '-e', PRINT, `${this.#origin}/seats`]);
+    return eventually('the seats are read', () => read().then(JSON.parse, () => null));
+  }
+
+  [Symbol.dispose](): void {
+    this.#writer.stdin!.end();
+  }
+}

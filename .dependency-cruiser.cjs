@@ -66,7 +66,7 @@ const table = {
     'client',
   ],
   sqlite: ['base', 'node', 'storage'],
-  frameworks: ['base', 'node', 'entry', 'coordination', 'console', 'health'],
+  frameworks: ['base', 'node', 'entry', 'coordination', 'console', 'health', 'sqlite'],
   testing: ['base', 'raft', 'replica', 'node', 'stores', 'sim'],
   cli: [
     'base',

@@ -14,8 +14,8 @@ import { liveOnCompose } from './seats/compose.ts';
 import { liveOnKubernetes } from './seats/kubernetes.ts';
 
 /** The end of the example's list of migrations, and one more for its second release. */
-const LAST_MIGRATION = '    )`,\n';
-const MIGRATION = "    'ALTER TABLE seats ADD COLUMN price INTEGER',\n";
+const LAST_MIGRATION = '  )`,\n';
+const MIGRATION = "  'ALTER TABLE seats ADD COLUMN price INTEGER',\n";
 
 const PARTS: Record<string, (directory: string) => Promise<unknown>> = {
   async kubernetes(directory) {

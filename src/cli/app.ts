@@ -19,6 +19,7 @@ import { backupRoutes } from './backup/commands.ts';
 import { repairCommand } from './console/admin.ts';
 import { locksCommand } from './console/locks.ts';
 import { scheduleRoutes } from './console/schedules.ts';
+import { sqlCommand } from './console/sql.ts';
 import type { DemoFlags } from './demo/demo.ts';
 import type { PlaygroundFlags } from './demo/playground.ts';
 import { electCommand } from './locks/elect.ts';
@@ -193,6 +194,7 @@ const root = buildRouteMap({
     backup: backupRoutes,
     recover: recoverCommand,
     repair: repairCommand,
+    sql: sqlCommand,
     sim: simCommand,
     playground: playgroundCommand,
   },

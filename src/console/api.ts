@@ -61,6 +61,24 @@ export interface AdminCalls {
   'scale-down': { args: { keep: string }; answer: { removed: readonly string[] } };
   backup: { args: object; answer: { cluster: string; index: number; createdAt: number } };
   repair: { args: { keep: string }; answer: MemberName };
+  /** One statement that only reads, on a SQLite state machine. */
+  sql: { args: { sql: string }; answer: SqlRows };
+}
+
+/** An integer beyond 2^53 is given in decimal, and a BLOB in hexadecimal. */
+export type SqlCell =
+  | null
+  | number
+  | string
+  | { readonly integer: string }
+  | { readonly hex: string };
+
+export interface SqlRows {
+  /** Empty if there is no row. */
+  readonly columns: readonly string[];
+  readonly rows: readonly (readonly SqlCell[])[];
+  /** Rows were left out, because there are more than 1,000, or more than 4 Mi characters. */
+  readonly isCutOff: boolean;
 }
 
 export interface MemberName {

@@ -7,6 +7,7 @@ import { ApiError } from './source.ts';
 export const KEY_BYTES_MAX = 4096;
 export const VALUE_BYTES_MAX = 256 * 1024;
 const TEXT_LENGTH_MAX = 1024;
+const SQL_LENGTH_MAX = 65_536;
 
 interface ArgumentType {
   /** Completes the sentence "NAME must be ...". */
@@ -103,6 +104,7 @@ export const ADMIN_PARAMETERS: ParameterTable<AdminCalls> = {
   'scale-down': { keep: TEXT },
   backup: {},
   repair: { keep: TEXT },
+  sql: { sql: text(SQL_LENGTH_MAX) },
 };
 
 /** Ignores unknown arguments, which a newer page or command line may send. */

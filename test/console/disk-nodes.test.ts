@@ -10,7 +10,7 @@ import {
   readiness,
   recoverCluster,
 } from '../../src/entry/index.ts';
-import { sqliteMachine } from '../../src/sqlite/index.ts';
+import { database, sqliteDatabase, sqliteMachine } from '../../src/sqlite/index.ts';
 import { runHere } from '../cli/program.ts';
 import { HAS_SQLITE } from '../sqlite/bank.ts';
 import { removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
@@ -87,6 +87,8 @@ test
       expect(await recoverCluster(service.options(0), () => true)).toBe(true);
       await service.up([0, 1, 2]);
       expect(await count(2)).toBe(1);
+      const sql = await kontiki(service.urls[1]!, 'admin', 'sql', 'SELECT * FROM seats');
+      expect(sql.stdout).toBe("7A\tAda\tx'00ff'\tNULL\n");
     },
   );
 
@@ -115,6 +117,8 @@ test.concurrent("the operator's commands need `admin`, are logged, and keep the 
     const { code, stderr } = await kontiki(urls[0]!, 'actions', ...command);
     expect([code, stderr]).toEqual([1, expect.stringContaining('the option `admin`')]);
   }
+  expect((await admin('sql', 'SELECT 1')).stderr).toContain('no SQLite database');
+  log.length = 0;
   expect((await admin('schedules', 'pause', 'any')).stderr).toContain('read-only');
   const uses = () => log.filter(line => line.includes('an operator runs'));
   expect(uses()).toEqual([]);
@@ -167,3 +171,56 @@ test.concurrent("the operator's commands need `admin`, are logged, and keep the 
   stopping.abort();
   await expect(waiting).rejects.toThrow('removed');
 });
+
+test
+  .skipIf(!HAS_SQLITE)
+  .concurrent(
+    '`kontiki sql` only reads, is bounded, and is logged without its strings',
+    async ({ expect }) => {
+      await using service = new DiskService(sqliteDatabase);
+      await service.up([0], 1);
+      const db = database(service.nodes[0]!);
+      await db.exec(
+        "CREATE TABLE users (id INTEGER, token TEXT); INSERT INTO users VALUES (9007199254740993, 'hunter2')",
+      );
+      const sql = (...args: string[]) => kontiki(service.urls[0]!, 'admin', 'sql', ...args);
+      const forbidden = await kontiki(service.urls[0]!, 'actions', 'sql', 'SELECT * FROM users');
+      expect([forbidden.code, forbidden.stdout]).toEqual([1, '']);
+      const found = await sql(
+        "SELECT id, 1.5 AS n FROM users WHERE token = 'hunter2'; -- one row",
+        '-o',
+        'json',
+      );
+      expect(JSON.parse(found.stdout)).toEqual({
+        schema: 'kontiki.sql/1',
+        columns: ['id', 'n'],
+        rows: [[{ integer: '9007199254740993' }, 1.5]],
+        isCutOff: false,
+      });
+      const endless = await sql(
+        'WITH RECURSIVE n(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM n) SELECT i FROM n',
+      );
+      expect([endless.stdout.split('\n').length, endless.stderr]).toEqual([
+        1001,
+        expect.stringContaining('first 1000 rows'),
+      ]);
+      for (const [statement, text] of [
+        ['DELETE FROM users', 'only reads'],
+        ['SELECT 1; DELETE FROM users', 'only reads'],
+        ['', 'only reads'],
+        ['PRAGMA journal_mode = OFF', 'PRAGMA'],
+        ['SELECT * FROM missing', 'no such table: missing'],
+        ["SELECT 1 'hunter2' 'hunter2'", 'syntax error'],
+      ] as const)
+        expect(await sql(statement)).toMatchObject({
+          code: 1,
+          stderr: expect.stringContaining(text),
+        });
+      expect(await db.all('SELECT token FROM users')).toHaveLength(1);
+      const log = service.log.join('\n');
+      expect(log).toContain(
+        `an operator runs sql "SELECT id, 1.5 AS n FROM users WHERE token = '?'`,
+      );
+      expect(log).not.toContain('hunter2');
+    },
+  );

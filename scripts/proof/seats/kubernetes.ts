@@ -66,6 +66,7 @@ export async function liveOnKubernetes(lab: Lab, example: string) {
     await isHealthy(3);
     await bookings.check([inBackup, beforeLoss]);
     assert.ok(bookings.lost > 0, 'the data is that of the backup');
+    assert.ok(Number(await kontiki('sql', 'SELECT count(*) FROM seats')) > inBackup);
   });
   await change('back to one node', 1, async () => {
     await kontiki('member', 'scale-down', '--keep', 'seats-0');

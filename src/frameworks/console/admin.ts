@@ -1,11 +1,12 @@
 // The operator's commands on an embedded node. Each is logged before it runs, and again if it fails.
 
-import { KontikiError, messageOf } from '../../base/errors.ts';
+import { KontikiError } from '../../base/errors.ts';
 import type { MemberName } from '../../console/api.ts';
 import { ApiError, type ConsoleSource } from '../../console/source.ts';
 import type { AnyStateMachine } from '../../node/machine/state-machine.ts';
 import type { KontikiNode } from '../../node/node.ts';
 import { apiErrorOf } from './api-error.ts';
+import { readSql, withoutStrings } from './sql.ts';
 
 type Node = KontikiNode<AnyStateMachine>;
 type AdminSource = Awaited<ReturnType<NonNullable<ConsoleSource['admin']>>>;
@@ -35,6 +36,8 @@ export function adminCalls(node: Node): AdminSource {
         const { cluster, index, createdAt } = await inspector.saveBackup(stopped.signal);
         return { cluster: String(cluster), index, createdAt: createdAt.getTime() };
       }),
+    sql: ({ sql }) =>
+      logged(node, `sql ${JSON.stringify(withoutStrings(sql))}`, () => readSql(node, sql), false),
     repair: ({ keep }) =>
       logged(node, `repair --keep ${JSON.stringify(keep)}`, async () => {
         const found = memberOf(node, keep);
@@ -44,11 +47,15 @@ export function adminCalls(node: Node): AdminSource {
   };
 }
 
-/** A warning is shown by every logger, and without one too. */
+/**
+ * A warning is shown by every logger, and without one too.
+ * @param logsReason False if the error may quote what the command leaves out.
+ */
 async function logged<Answer>(
   { inspector }: Node,
   command: string,
   run: () => Promise<Answer>,
+  logsReason = true,
 ): Promise<Answer> {
   inspector.warn(`console: an operator runs ${command}`);
   try {
@@ -57,7 +64,9 @@ async function logged<Answer>(
     // The error of a backup store may have its credentials, so the handler only logs it.
     const failure = error instanceof KontikiError ? apiErrorOf(error) : error;
     if (failure instanceof ApiError)
-      inspector.warn(`console: ${command} has failed: ${messageOf(failure)}`);
+      inspector.warn(
+        `console: ${command} has failed: ${logsReason ? failure.message : failure.code}`,
+      );
     throw failure;
   }
 }

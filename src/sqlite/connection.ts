@@ -24,6 +24,7 @@ import {
 } from './user-statement.ts';
 
 const STATEMENTS_MAX = 500;
+const STATISTICS = /^sqlite_stat\d$/i;
 /** A table whose rows would change if the given one is dropped. */
 const CHILD_OF = `SELECT t.name FROM sqlite_schema t, pragma_foreign_key_list(t.name) k
   WHERE t.type = 'table' AND k."table" = ?1 COLLATE NOCASE AND t.name <> ?1
@@ -47,6 +48,8 @@ export class Connection {
   /** SQLite prepares a statement again after a change of the schema, so this is set while one runs too. */
   #current: UserStatement | null = null;
   #denial: string | null = null;
+  /** Whether the open transaction has changed the query planner's statistics. */
+  #hasNewStatistics = false;
 
   /** @param hasDrafts Selects the rules of sqliteDatabase(). */
   constructor(native: NativeDatabase, hasDrafts: boolean) {
@@ -60,6 +63,11 @@ export class Connection {
       const [code, table, column] = action;
       if (code === constants['SQLITE_ANALYZE'] && table === RECORDS_TABLE)
         return constants['SQLITE_IGNORE']!;
+      if (
+        code === constants['SQLITE_ANALYZE'] ||
+        (code !== constants['SQLITE_READ'] && STATISTICS.test(table ?? ''))
+      )
+        statement.changesStatistics = true;
       if (code === constants['SQLITE_DROP_TABLE']) statement.dropped = table;
       if (code === constants['SQLITE_CREATE_TABLE']) statement.createsTable = true;
       if (code === constants['SQLITE_INSERT'] || code === constants['SQLITE_UPDATE'])
@@ -83,6 +91,16 @@ export class Connection {
   /** Uses get(), because Node 26 throws from run() while the connection's last row id is above 2^53. */
   runOwn(sql: string, ...values: SqlValue[]): void {
     this.own(sql).get(...values);
+  }
+
+  /**
+   * Call it after any rollback, and after a commit. SQLite keeps statistics in memory that a rollback has removed from the
+   * database. This node would then choose other indexes than the others, and change other rows where their order matters.
+   */
+  reloadStatistics(): void {
+    if (!this.#hasNewStatistics) return;
+    this.native.exec('PRAGMA writable_schema = RESET');
+    this.#hasNewStatistics = this.native.isTransaction;
   }
 
   execAsUser(sql: string): void {
@@ -140,6 +158,10 @@ export class Connection {
       if (resultCodeOf(error) === SQLITE_ERROR) statement.forgetCheck();
       throw isFromSequenceGuard(error) ? new RowIdError() : error;
     } finally {
+      if (statement.changesStatistics) {
+        this.#hasNewStatistics = true;
+        this.reloadStatistics();
+      }
       // Also after an error, because OR FAIL keeps the earlier rows.
       if (this.native.isTransaction) statement.checkRowIds(this.native);
     }

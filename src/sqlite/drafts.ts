@@ -232,8 +232,10 @@ export class SqlDraft implements Draft {
 function writerOf(database: Transactions, query: Query): (connection: Connection) => Result {
   return connection => {
     if (query.kind === 'deferKeys') database.deferKeys();
-    else if (query.kind === 'savepoint') connection.native.exec(query.sql);
-    else return runQuery(connection, query);
+    else if (query.kind === 'savepoint') {
+      connection.native.exec(query.sql);
+      connection.reloadStatistics();
+    } else return runQuery(connection, query);
     return NO_RESULT;
   };
 }

@@ -315,7 +315,10 @@ export class Transactions {
     if (draft === null) return;
     this.draft = null;
     this.#own(writer => {
-      if (draft.hasOwnTransaction) return writer.runOwn('ROLLBACK');
+      if (draft.hasOwnTransaction) {
+        writer.runOwn('ROLLBACK');
+        return writer.reloadStatistics();
+      }
       rollBack(writer, DRAFT);
       writer.runOwn(`RELEASE ${DRAFT}`);
     });
@@ -404,6 +407,7 @@ export class Transactions {
       }
       this.#records.clear();
       writer.runOwn('COMMIT');
+      writer.reloadStatistics();
       this.#hasNewRows = false;
       this.#storage.committed();
     });
@@ -449,4 +453,5 @@ function rollBack(writer: Connection, savepoint: string): void {
     if (isLocalError(error)) throw error;
   }
   writer.runOwn(`ROLLBACK TO ${savepoint}`);
+  writer.reloadStatistics();
 }

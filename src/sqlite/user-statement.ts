@@ -55,6 +55,7 @@ export class UserStatement {
   /** The table that it would drop. */
   dropped: string | null = null;
   createsTable = false;
+  changesStatistics = false;
   hasColumns = false;
   /** The tables and columns that it has been compiled to write, also through triggers and foreign keys. */
   readonly #written = new Map<string, Set<string | null>>();

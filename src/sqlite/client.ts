@@ -17,6 +17,7 @@ import { originOf } from './call-origin.ts';
 import type { Database, Row, SqlParameters, SqlValue } from './database.ts';
 import { boundaryError, type SqlDraft } from './drafts.ts';
 import { resultCodeOf, SQLITE_CONSTRAINT } from './native.ts';
+import { Level } from './nesting.ts';
 import { NO_RESULT, type Query, queryOf, type Result } from './query.ts';
 import type { SqliteDatabase } from './sqlite-database.ts';
 import { statementsOf } from './statements.ts';
@@ -182,7 +183,9 @@ class NodeClient extends Client {
   ): Promise<T> {
     if (typeof callback !== 'function') throw invalid('transaction() needs a callback.');
     const run = (scope: Scope) =>
-      enclosing.run({ cluster: this.#cluster, scope }, callback, new TransactionClient(scope));
+      enclosing.run({ cluster: this.#cluster, scope }, () =>
+        new TransactionClient(scope, new Level()).call(callback),
+      );
     return this.#writer().run(run, options, originOf());
   }
 
@@ -225,17 +228,25 @@ class NodeClient extends Client {
 
 export class TransactionClient extends Client {
   readonly scope: Scope;
-  readonly #depth: number;
+  readonly #level: Level;
 
-  constructor(scope: Scope, depth = 0) {
+  constructor(scope: Scope, level: Level) {
     super();
     this.scope = scope;
-    this.#depth = depth;
+    this.#level = level;
+  }
+
+  /** Also waits for a nested transaction that the callback has not awaited, so that no part of one is committed. */
+  async call<T>(callback: (transaction: TransactionClient) => T | PromiseLike<T>): Promise<T> {
+    const result = await callback(this);
+    return this.#level.inTurn(async () => result);
   }
 
   execute(query: Query): Promise<Result> {
     const run = (draft: SqlDraft) => draft.execute(query);
-    return query.kind === 'keysOff' ? this.scope.useAlone(run) : this.scope.use(run);
+    return this.#level.inTurn(() =>
+      query.kind === 'keysOff' ? this.scope.useAlone(run) : this.scope.use(run),
+    );
   }
 
   async transaction<T>(
@@ -244,10 +255,18 @@ export class TransactionClient extends Client {
   ): Promise<T> {
     if (options.key !== undefined && options.key !== null)
       throw invalid('only the outermost transaction can have a key.');
-    const name = `"nested transaction ${this.#depth}"`;
+    return this.#level.nest(level =>
+      new TransactionClient(this.scope, level).#inSavepoint(callback),
+    );
+  }
+
+  async #inSavepoint<T>(
+    callback: (transaction: TransactionClient) => T | PromiseLike<T>,
+  ): Promise<T> {
+    const name = `"nested transaction ${this.#level.depth}"`;
     await this.run(`SAVEPOINT ${name}`);
     try {
-      const result = await callback(new TransactionClient(this.scope, this.#depth + 1));
+      const result = await this.call(callback);
       await this.run(`RELEASE ${name}`);
       return result;
     } catch (error) {

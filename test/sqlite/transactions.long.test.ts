@@ -103,6 +103,52 @@ describe.runIf(HAS_SQLITE)('the SQL of a transaction', { timeout: 180_000 }, () 
     expect((await db.values('SELECT n FROM t ORDER BY n')).flat()).toEqual([1, 3, 6]);
   });
 
+  test('runs nested transactions in turn, so that a rollback undoes only its own', async () => {
+    const { db } = await memoryCluster();
+    await db.exec('CREATE TABLE t (n NOT NULL)');
+    const insert = (client, n) => client.run('INSERT INTO t VALUES (?)', n);
+    const results = await db.transaction(tx =>
+      Promise.allSettled([
+        tx.transaction(inner => insert(inner, 1)),
+        tx.transaction(async inner => {
+          await insert(tx, -1);
+          await tx.transaction(deepest => insert(deepest, -2));
+          await insert(inner, null);
+        }),
+        insert(tx, 2),
+        tx.transaction(inner => insert(inner, 3)),
+      ]),
+    );
+    expect(results.map(one => one.status === 'fulfilled')).toEqual([true, false, true, true]);
+    await db.transaction(async tx => {
+      await insert(tx, 4);
+      tx.transaction(inner => insert(inner, -3).then(() => insert(inner, null))).catch(() => {});
+    });
+    expect((await db.values('SELECT n FROM t ORDER BY n')).flat()).toEqual([1, 2, 3, 4]);
+  });
+
+  test.each([
+    ['is rolled back', db => db.exec('ANALYZE; SELECT * FROM typo').catch(() => {}), 'SELECT 1'],
+    ['follows it', async () => {}, 'ANALYZE'],
+  ])('changes the same rows on all nodes if ANALYZE %s', async (_, before, after) => {
+    const { cluster, db } = await memoryCluster();
+    await db.exec(`CREATE TABLE jobs (id INTEGER PRIMARY KEY, a, b, worker);
+      CREATE INDEX by_a ON jobs (a, worker); CREATE INDEX by_b ON jobs (b, id DESC);
+      WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 200)
+      INSERT INTO jobs SELECT i, 1, i, NULL FROM n; ANALYZE`);
+    await db.run('UPDATE jobs SET b = 1, a = iif(id < 10, 1, id)');
+    await before(db);
+    const claimed = await db.transaction(async tx => {
+      const rows = await tx.all(
+        'UPDATE jobs SET worker = 1 WHERE id = (SELECT id FROM jobs WHERE a = 1 AND b = 1 LIMIT 1) RETURNING id',
+      );
+      await tx.run(after);
+      return rows;
+    });
+    for (const node of cluster.nodes)
+      expect(await database(node).all('SELECT id FROM jobs WHERE worker')).toEqual(claimed);
+  });
+
   test.each([
     ['declared', 'DEFERRABLE INITIALLY DEFERRED', 'SELECT 1'],
     ['set by a pragma', '', 'PRAGMA defer_foreign_keys = ON'],

@@ -1,0 +1,55 @@
+// Savepoints are a stack, but a program may start nested transactions at the same time. So each transaction runs one nested
+// transaction at a time, and its other calls wait for that one, whose rollback would undo them too.
+
+import { AsyncLocalStorage } from 'node:async_hooks';
+
+/** The nested transaction whose callback has made the current call. */
+const calling = new AsyncLocalStorage<Level>();
+
+/** A transaction, or a nested one. */
+export class Level {
+  readonly depth: number;
+  readonly #parent: Level | null;
+  #isOpen = true;
+  /** Resolves when the running nested transaction has ended. */
+  #nested: Promise<void> | null = null;
+
+  constructor(parent: Level | null = null) {
+    this.#parent = parent;
+    this.depth = parent === null ? 0 : parent.depth + 1;
+  }
+
+  /** Runs a call in its turn. One that a nested callback makes on an outer transaction belongs to the nested one. */
+  inTurn<T>(run: (level: Level) => Promise<T>): Promise<T> {
+    if (this.#nested === null) return run(this);
+    const caller = this.#innermost(calling.getStore());
+    return caller.#nested === null ? run(caller) : caller.#nested.then(() => this.inTurn(run));
+  }
+
+  nest<T>(run: (level: Level) => Promise<T>): Promise<T> {
+    return this.inTurn(async parent => {
+      const level = new Level(parent);
+      let ended!: () => void;
+      parent.#nested = new Promise(resolve => {
+        ended = resolve;
+      });
+      try {
+        return await calling.run(level, run, level);
+      } finally {
+        level.#isOpen = false;
+        parent.#nested = null;
+        ended();
+      }
+    });
+  }
+
+  /** The innermost open level from `caller` upwards, if that is within this one. */
+  #innermost(caller: Level | undefined): Level {
+    let open: Level | null = null;
+    for (let level = caller ?? null; level !== null; level = level.#parent) {
+      if (level === this) return open ?? this;
+      if (level.#isOpen) open ??= level;
+    }
+    return this;
+  }
+}

@@ -275,6 +275,7 @@ function contextAt(
   let used = 0;
   return {
     now: recording.time,
+    isLocal: position < 0,
     random() {
       if (used % 8 === 0) {
         recording.seed ??= newSeed();

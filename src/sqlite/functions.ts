@@ -5,7 +5,10 @@ import type { CommandContext } from '../node/machine/command-context.ts';
 import type { SqlValue } from './database.ts';
 import { type NativeDatabase, type NativeStatement, sqlite } from './native.ts';
 
-export type FunctionContext = Pick<CommandContext, 'now' | 'random'>;
+export interface FunctionContext extends Pick<CommandContext, 'now' | 'random'> {
+  /** True for a read within a transaction, which no other node repeats. */
+  readonly isLocal?: boolean;
+}
 
 /** The positions of the time values among the arguments. The arguments after them are modifiers. */
 const DATE_FUNCTIONS: Readonly<Record<string, readonly number[]>> = {
@@ -62,8 +65,8 @@ function callDateFunction(name: string, given: SqlValue[], context: FunctionCont
   const values = given.length === positions[0] ? [...given, 'now'] : [...given];
   const keywords = values.map(keywordOf);
   const zone = keywords.slice(positions.at(-1)! + 1).find(k => k === 'localtime' || k === 'utc');
-  if (zone !== undefined)
-    throw new Error(`a command can't use the modifier '${zone}': time zones differ between nodes.`);
+  if (zone !== undefined && !context.isLocal)
+    throw new Error(`a write can't use the modifier '${zone}': time zones differ between nodes.`);
   for (const at of positions) {
     const isSubsecond = keywords[at] === 'subsec' || keywords[at] === 'subsecond';
     if (keywords[at] !== 'now' && !isSubsecond) continue;

@@ -13,6 +13,11 @@ import { sqlite } from './native.ts';
 import { kindOf, splitStatements } from './statements.ts';
 import { CREATE_RECORDS, WITHOUT_RECORDS } from './storage.ts';
 
+/** In a default or a trigger, it would fail the table's writes. */
+const ZONE_MODIFIER =
+  /\b(date|time|datetime|julianday|unixepoch|strftime)\s*\(([^()]|\([^()]*\))*,\s*'(localtime|utc)'/i;
+const ZONES_DIFFER =
+  "the modifiers 'localtime' and 'utc' in a write: time zones differ between nodes";
 const MAGIC = 'SQLite format 3\0';
 /** The byte of the header that is 2 in WAL mode. */
 const MODE_AT = 18;
@@ -178,7 +183,8 @@ function checkSchema(copy: string): void {
       .prepare('SELECT type, name, sql FROM sqlite_schema WHERE sql IS NOT NULL')
       .all();
     for (const { type, name, sql } of definitions as Record<string, string>[]) {
-      const denial = deniedClauseIn(sql!, true) ?? deniedDefinition(sql!);
+      const zone = type !== 'view' && ZONE_MODIFIER.test(sql!) ? ZONES_DIFFER : null;
+      const denial = deniedClauseIn(sql!, true) ?? deniedDefinition(sql!) ?? zone;
       if (denial !== null)
         throw new Error(
           `change the ${type} ${name} in a copy of the file, because a replicated database can't use ${denial}`,

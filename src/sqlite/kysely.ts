@@ -17,7 +17,7 @@ import {
 } from 'kysely';
 import { checkNames } from '../base/check-options.ts';
 import type { TransactionOptions } from '../node/transactions/request.ts';
-import { quoted } from './allowed-sql.ts';
+import { quoted, RECORDS_TABLE } from './allowed-sql.ts';
 import {
   type Client,
   clientOf,
@@ -249,6 +249,6 @@ class Introspector extends SqliteIntrospector {
     ...given: Parameters<SqliteIntrospector['getTables']>
   ): ReturnType<SqliteIntrospector['getTables']> {
     if (given[0]?.withInternalKyselyTables) await this.#client.started();
-    return super.getTables(...given);
+    return (await super.getTables(...given)).filter(({ name }) => name !== RECORDS_TABLE);
   }
 }

@@ -384,6 +384,7 @@ describe.runIf(HAS_SQLITE)('the drivers', { timeout: 180_000 }, () => {
     const { cluster } = await memoryCluster();
     await database(cluster).exec(SCHEMA);
     const db = new Kysely<Loose>({ dialect: kontikiDialect(cluster) });
+    expect((await db.introspection.getTables()).map(({ name }) => name)).not.toContain('_kontiki');
     const add = (on: Kysely<Loose>, name: string) =>
       on.insertInto('users').values({ name }).execute();
     const careless = db.transaction().execute(async tx => [await add(tx, 'a'), await add(db, 'b')]);

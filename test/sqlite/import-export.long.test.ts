@@ -132,6 +132,7 @@ describe.runIf(HAS_SQLITE)('the file to import', { timeout: 180_000 }, () => {
     [Uint8Array.of(0x1f, 0x8b, 8), 'neither a SQLite database nor SQL'],
     ['CREATE TABLE t (a UNIQUE ON CONFLICT ROLLBACK);', 'change the table t'],
     ['CREATE TABLE t (a); CREATE INDEX days ON t (date(a));', 'change the index days'],
+    [`CREATE TABLE t (a DEFAULT (datetime('now', 'localtime')));`, 'time zones differ'],
   ])('is refused with a clear error (%#)', async (content, message) => {
     await expect(imported(fileOf(content))).rejects.toThrow(message);
   });

@@ -73,6 +73,10 @@ describe.runIf(HAS_SQLITE)('the SQL of a transaction', { timeout: 180_000 }, () 
       await tx.get('SELECT random()');
       return tx.all('INSERT INTO t (n) VALUES (random()), (random()) RETURNING *');
     });
+    await db.transaction(async tx => {
+      await tx.get(`SELECT datetime('now', 'localtime')`);
+      await expect(tx.run(`UPDATE t SET at = date(at, 'localtime')`)).rejects.toThrow('time zones');
+    });
     expect(seen[0]!['id']).not.toBe(seen[1]!['id']);
     for (const node of cluster.nodes)
       expect(await database(node).all('SELECT * FROM t')).toEqual(seen);
@@ -277,6 +281,9 @@ describe.runIf(HAS_SQLITE)('transactions together', { timeout: 180_000 }, () => 
     await cluster.startAll();
     expect(await pay(3, 5)).toBe(95);
     await expect(pay(3, 6)).rejects.toMatchObject({ code: 'KEY_REUSED' });
+    const ask = (request, answer) => cluster.db(1).transaction(() => answer, { key: 'a', request });
+    await ask({ a: [{ x: 1, y: 2n }], b: 2 }, 'first');
+    expect(await ask({ b: 2, a: [{ y: 2n, x: 1 }] }, 'second')).toBe('first');
     const unstorable = cluster
       .db(1)
       .transaction(async tx => ({ a: await transfer(tx), tx }), { key: 'other' });

@@ -60,10 +60,21 @@ export function keyOf({ key, request }: TransactionOptions): Request<Draft>['key
   if (key === undefined || key === null) return null;
   checkKey(key);
   try {
-    return { name: key, request: jsonCodec.encode(request) };
+    return {
+      name: key,
+      request: jsonCodec.encode(sorted(jsonCodec.decode(jsonCodec.encode(request)))),
+    };
   } catch (error) {
     throw invalid(`request can't be encoded: ${messageOf(error)}.`);
   }
+}
+
+/** A retry may have its properties in another order. */
+function sorted(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(sorted);
+  if (Object.prototype.toString.call(value) !== '[object Object]') return value;
+  const entries = Object.entries(value as object).sort(([a], [b]) => (a < b ? -1 : 1));
+  return Object.fromEntries(entries.map(([name, inner]) => [name, sorted(inner)]));
 }
 
 /** Encodes the result that is stored with a key. */

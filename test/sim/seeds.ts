@@ -656,4 +656,16 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     why: 'a bootstrap waited for the promise of a voter that had restarted',
     plan: NAMED_PLANS['single-service']!('core'),
   },
+  {
+    bug: 'oracle',
+    why: 'the last read of a run was the first to meet a flipped bit',
+    seed: 913200207,
+    plan: { singleFault: true, servers: true },
+  },
+  {
+    bug: 'oracle',
+    why: 'writes waited for a flush, because of a memory budget that no real server has',
+    seed: 913200391,
+    plan: { singleFault: true, servers: true },
+  },
 ];

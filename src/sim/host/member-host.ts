@@ -24,12 +24,22 @@ const RESIDENT_BYTES = HEAP_BYTES / 8;
 const [SALTED_CHARS, HASH_CHARS] = [29, 60];
 const AUDIT_LINES_KEPT = 20;
 
-export function simMemberHost(base: Host, process: Process, random: Prng): MemberHost {
+/** @param boundsOutages Set if the run limits the time for which writes may wait. */
+export function simMemberHost(
+  base: Host,
+  process: Process,
+  random: Prng,
+  boundsOutages = false,
+): MemberHost {
   const { clock } = base;
   const [startedAt, startedAtMs] = [clock.now(), clock.wall()];
   return {
     ...base,
-    budget: drawBudget(random),
+    budget: {
+      ...drawBudget(random),
+      // Any real limit is above the size at which the store flushes at once. Below it, writes wait for the store's timer.
+      ...(boundsOutages && { unflushed: memoryBudget(HEAP_BYTES, 0).unflushed }),
+    },
     heapBytes: HEAP_BYTES,
     workClock: workClock(base, process, random),
     jwt: jwtCodec(base),

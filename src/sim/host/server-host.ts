@@ -48,7 +48,7 @@ export function simServerHost(parts: HostParts): ServerHost {
     randomBytes: length => randomBytes(random, length),
   };
   return {
-    ...simMemberHost(base, process, random),
+    ...simMemberHost(base, process, random, plan.singleFault === true),
     lmdb: simLmdb(files, process, random),
     peers: simPeers(parts),
     backups: simBackups(base, parts),

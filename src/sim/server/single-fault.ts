@@ -71,6 +71,11 @@ export async function runSingleFault(target: FaultTarget, episodes: Episodes): P
   judge.check('noLoss', 0, !target.lineage.hasFormerClusters, () => {
     return `one ${name} has replaced the cluster`;
   });
+  // A flipped bit stays unnoticed until its record is read. That read fails, and the cluster must then heal.
+  if (name === 'bitRot') {
+    await victim.root?.range(PREFIX, { keysOnly: true });
+    await settle(target, episode);
+  }
   for (const pod of pods) await checkKept(pod, [...acknowledged], refused);
 }
 

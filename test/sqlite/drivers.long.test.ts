@@ -258,7 +258,7 @@ describe.runIf(HAS_SQLITE).each(SEEDS)('the program of seed %i', { timeout: 180_
       );
       const { cluster, db } = await memoryCluster();
       await db.exec(SCHEMA);
-      const all = cluster.nodes.map(create);
+      const all = cluster.nodes.map((node): Loose => create(node));
       // In memory, a read drops the draft, so that it is built again from its record.
       const disturb = async () =>
         cluster.nodes.map(node => node.localRead(({ db }) => db.prepare('SELECT 1').get()));

@@ -1,7 +1,7 @@
 // The transactions of sqliteDatabase(): their SQL, their isolation, and what happens around them on real files.
 
 import { describe, expect, test } from 'vitest';
-import { database, reports, sqliteDatabase } from '../../src/sqlite/index.ts';
+import { database, reports, type SqlClient, sqliteDatabase } from '../../src/sqlite/index.ts';
 import { sqlite } from '../../src/sqlite/native.ts';
 import { testCluster } from '../../src/testing/index.ts';
 import { until } from '../support/process-wait.ts';
@@ -110,7 +110,8 @@ describe.runIf(HAS_SQLITE)('the SQL of a transaction', { timeout: 180_000 }, () 
   test('runs nested transactions in turn, so that a rollback undoes only its own', async () => {
     const { db } = await memoryCluster();
     await db.exec('CREATE TABLE t (n NOT NULL)');
-    const insert = (client, n) => client.run('INSERT INTO t VALUES (?)', n);
+    const insert = (client: SqlClient, n: number | null) =>
+      client.run('INSERT INTO t VALUES (?)', n);
     const results = await db.transaction(tx =>
       Promise.allSettled([
         tx.transaction(inner => insert(inner, 1)),
@@ -132,7 +133,11 @@ describe.runIf(HAS_SQLITE)('the SQL of a transaction', { timeout: 180_000 }, () 
   });
 
   test.each([
-    ['is rolled back', db => db.exec('ANALYZE; SELECT * FROM typo').catch(() => {}), 'SELECT 1'],
+    [
+      'is rolled back',
+      (db: SqlClient) => db.exec('ANALYZE; SELECT * FROM typo').catch(() => {}),
+      'SELECT 1',
+    ],
     ['follows it', async () => {}, 'ANALYZE'],
   ])('changes the same rows on all nodes if ANALYZE %s', async (_, before, after) => {
     const { cluster, db } = await memoryCluster();
@@ -281,7 +286,8 @@ describe.runIf(HAS_SQLITE)('transactions together', { timeout: 180_000 }, () => 
     await cluster.startAll();
     expect(await pay(3, 5)).toBe(95);
     await expect(pay(3, 6)).rejects.toMatchObject({ code: 'KEY_REUSED' });
-    const ask = (request, answer) => cluster.db(1).transaction(() => answer, { key: 'a', request });
+    const ask = (request: object, answer: string) =>
+      cluster.db(1).transaction(() => answer, { key: 'a', request });
     await ask({ a: [{ x: 1, y: 2n }], b: 2 }, 'first');
     expect(await ask({ b: 2, a: [{ y: 2n, x: 1 }] }, 'second')).toBe('first');
     const unstorable = cluster

@@ -44,7 +44,7 @@ async function runAll(runner: Runner, options: Arguments): Promise<Outcome> {
     }
     if (seeds > 1) console.log(passedLine(words, fill(words.seed, { seed }), totals));
   }
-  console.log(fill(words.passed, { scenarios: scenarios.length, seeds }));
+  console.log(fill(words.passed, { raft: file ?? 'Kontiki', scenarios: scenarios.length, seeds }));
   return { scenario: scenarios.at(-1)!, seed: firstSeed + seeds - 1, status: 'passed' };
 }
 

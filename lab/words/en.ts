@@ -22,7 +22,7 @@ export const EN: Words = {
     oldVotesCounted:
       '{server} became leader of term {term} with {votes} vote(s) of that term, after a vote of an earlier term had arrived. After an await, check that the term is still the same.',
     majorityIgnored:
-      '{server} has received {votes} votes in term {term}, and is still a candidate. Count each vote when it arrives, without waiting for all replies as Promise.all() does.',
+      '{server} has received {votes} votes in term {term}, and is still a candidate. Await each host.call(), and count its vote when it arrives. Promise.all() would wait for all replies.',
     leaderNotFollowed:
       '{server} received AppendEntries from the leader of term {term}, and is still a candidate.',
     twoLeaders: '{server} and {other} both became leader of term {term}.',
@@ -151,7 +151,7 @@ export const EN: Words = {
     badNumber: '{option} needs a whole number from 1 to {limit}.',
     badLanguage: '--lang must be en or zh.',
     unknownPart:
-      '{name} is no part or scenario. The parts are 2A, 2B, 2C, 2D and 3, and `npm run lab -- --help` lists the scenarios. Name a file with its extension.',
+      '{name} is no part or scenario. The parts are 2A, 2B, 2C, 2D and 3, and `npm run lab -- --help` lists the scenarios. Name a file with its extension, and put `--` before the options.',
     twoFiles: 'The lab runs one file, but {first} and {second} were given.',
     serviceOnlyKontiki:
       'Part 3 runs only on Kontiki. For your own Raft, choose from 2A, 2B, 2C and 2D.',
@@ -174,7 +174,7 @@ export const EN: Words = {
   figures: '{seconds} s {messages} messages {kilobytes} kB',
   seed: 'seed {seed}',
   failedAt: 'failed at {seconds} s',
-  passed: 'Passed {scenarios} scenario(s) with {seeds} seed(s). Times are virtual.',
+  passed: '{raft} passed {scenarios} scenario(s) with {seeds} seed(s). Times are virtual.',
   playground: 'The playground shows this run at {url} until you press Ctrl-C.',
   usage: `Usage: npm run lab -- [FILE] [PART or SCENARIO ...] [OPTIONS]
 

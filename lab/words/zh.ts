@@ -21,7 +21,7 @@ export const ZH: Words = {
     oldVotesCounted:
       '{server} 在任期 {term} 只有 {votes} 票，却在收到更早任期的选票后成了领导者。await 之后要确认任期没有变。',
     majorityIgnored:
-      '{server} 在任期 {term} 已得到 {votes} 票，却仍是候选人。每到一票就要计数，不要像 Promise.all() 那样等待所有回复。',
+      '{server} 在任期 {term} 已得到 {votes} 票，却仍是候选人。要 await 每个 host.call()，每到一票就计数，不要像 Promise.all() 那样等待所有回复。',
     leaderNotFollowed: '{server} 收到了任期 {term} 的领导者发来的 AppendEntries，却仍是候选人。',
     twoLeaders: '{server} 和 {other} 都成了任期 {term} 的领导者。',
     sentByNonLeader:
@@ -135,7 +135,7 @@ export const ZH: Words = {
     badNumber: '{option} 需要一个 1 到 {limit} 之间的整数。',
     badLanguage: '--lang 只能是 en 或 zh。',
     unknownPart:
-      '{name} 不是部分或场景的名称。部分有 2A、2B、2C、2D 和 3，`npm run lab -- --help` 会列出所有场景。文件名要带扩展名。',
+      '{name} 不是部分或场景的名称。部分有 2A、2B、2C、2D 和 3，`npm run lab -- --help` 会列出所有场景。文件名要带扩展名，选项之前要有 `--`。',
     twoFiles: '一次只能运行一个文件，但给出了 {first} 和 {second}。',
     serviceOnlyKontiki:
       '第 3 部分只能在 Kontiki 上运行。你自己的 Raft 请从 2A、2B、2C 和 2D 中选择。',
@@ -158,7 +158,7 @@ export const ZH: Words = {
   figures: '{seconds} 秒 {messages} 条消息 {kilobytes} kB',
   seed: '种子 {seed}',
   failedAt: '在第 {seconds} 秒失败',
-  passed: '{scenarios} 个场景、{seeds} 个种子全部通过。以上均为虚拟时间。',
+  passed: '{raft}：{scenarios} 个场景、{seeds} 个种子全部通过。以上均为虚拟时间。',
   playground: '演练场在 {url} 展示这次运行，按 Ctrl-C 结束。',
   usage: `用法：npm run lab -- [文件] [部分或场景 ...] [选项]
 

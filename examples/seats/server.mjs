@@ -32,12 +32,8 @@ const MIGRATIONS = [
 ];
 
 const backups = BACKUP_DIR ? { store: backupDirectory(BACKUP_DIR), everyMs: 3_600_000 } : undefined;
-const node = await joinCluster({
-  name: 'seats',
-  machine: sqliteDatabase(),
-  dataDir: DATA_DIR,
-  backups,
-});
+const machine = sqliteDatabase();
+const node = await joinCluster({ name: 'seats', machine, dataDir: DATA_DIR, backups });
 // Only processes of this machine or pod reach the console. The check of the host keeps web pages out.
 const authorize = ({ headers }) => headers.host === `127.0.0.1:${ADMIN_PORT}`;
 createServer(createConsole(node, { authorize, admin: true })).listen(ADMIN_PORT, '127.0.0.1');

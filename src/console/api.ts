@@ -74,7 +74,6 @@ export type SqlCell =
   | { readonly hex: string };
 
 export interface SqlRows {
-  /** Empty if there is no row. */
   readonly columns: readonly string[];
   readonly rows: readonly (readonly SqlCell[])[];
   /** Rows were left out, because there are more than 1,000, or more than 4 Mi characters. */

@@ -12,6 +12,8 @@ export interface Query {
   /** The form of the rows. With `none` they are left out. */
   readonly shape: 'objects' | 'arrays' | 'none';
   readonly isFirstOnly?: boolean;
+  /** For a read of arrays: the first row has the names of the columns. */
+  readonly hasHeader?: boolean;
 }
 
 export interface Result {
@@ -51,6 +53,7 @@ export function runQuery(connection: Connection, query: Query): Result {
         return { rows: null, changes: count, lastInsertRowid: exact(lastInsertRowid) };
       }
       const rows = rowsOf(statement, query);
+      if (query.hasHeader) rows.unshift(statement.columns().map(({ name }) => name) as never);
       const isChange = kind === 'change';
       return {
         rows: shape === 'none' ? [] : rows.map(exactRow),

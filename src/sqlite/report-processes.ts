@@ -27,7 +27,7 @@ process.on('message', ({ path, query }) => {
     const statement = db.prepare(query.sql);
     statement.setReadBigInts(true);
     statement.setReturnArrays(query.shape !== 'objects');
-    const rows = [];
+    const rows = query.hasHeader ? [statement.columns().map(({ name }) => name)] : [];
     for (const row of statement.iterate(...query.parameters)) {
       if (rows.push(row) === ${ROWS_PER_MESSAGE}) process.send({ rows: rows.splice(0) });
       if (query.isFirstOnly) break;

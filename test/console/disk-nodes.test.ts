@@ -197,6 +197,7 @@ test
         rows: [[{ integer: '9007199254740993' }, 1.5]],
         isCutOff: false,
       });
+      expect((await sql('SELECT 10 "2026", 20 "2025"')).stdout).toBe('10\t20\n');
       const endless = await sql(
         'WITH RECURSIVE n(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM n) SELECT i FROM n',
       );
@@ -224,3 +225,27 @@ test
       expect(log).not.toContain('hunter2');
     },
   );
+
+test.concurrent('a member that has lost its list of peers refuses to start', async ({ expect }) => {
+  await using service = new DiskService(counter);
+  await service.up([0, 1], 2);
+  await service.nodes[0]!.close();
+  service.more = { peers: undefined, address: undefined, oneMachine: true } as never;
+  await expect(service.open(0)).rejects.toThrow('belongs to a cluster of 2 members');
+  service.more = {};
+  await service.up([0], 2);
+});
+
+test
+  .skipIf(!HAS_SQLITE)
+  .concurrent('a release without its SQLite machine is not told of damage', async ({ expect }) => {
+    await using service = new DiskService(sqliteDatabase);
+    await service.up([0], 1);
+    await database(service.nodes[0]!).exec('CREATE TABLE t (n)');
+    await service.nodes[0]!.close();
+    service.more = { machine: counter() };
+    await expect(service.open(0, 1)).rejects.toMatchObject({ code: 'STORAGE_MISMATCH' });
+    service.more = {};
+    await service.up([0], 1);
+    expect(await database(service.nodes[0]!).all('SELECT * FROM t')).toEqual([]);
+  });

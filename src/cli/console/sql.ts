@@ -25,9 +25,7 @@ function printRows(connection: ConsoleConnection, answer: SqlRows): void {
   if (connection.format === 'plain')
     connection.print(lines.map(cells => `${cells.join('\t')}\n`).join(''));
   else
-    connection.print(
-      columns.length === 0 ? 'No rows.\n' : formatTable(columns.map(printable), lines),
-    );
+    connection.print(rows.length === 0 ? 'No rows.\n' : formatTable(columns.map(printable), lines));
 }
 
 function textOf(cell: SqlCell): string {

@@ -4,9 +4,10 @@ import { existsSync, mkdtempSync, realpathSync, rmSync } from 'node:fs';
 import { networkInterfaces, tmpdir } from 'node:os';
 import { isAbsolute, join, resolve } from 'node:path';
 import { invalid } from '../../base/check-options.ts';
-import { KontikiError } from '../../base/errors.ts';
+import { KontikiError, messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
 import { isInside } from '../../base/system-path.ts';
+import { isDurable } from '../../node/machine/durable-state-machine.ts';
 import { noMachine } from '../../node/machine/no-machine.ts';
 import type { AnyStateMachine } from '../../node/machine/state-machine.ts';
 import type { KontikiNode } from '../../node/node.ts';
@@ -16,11 +17,12 @@ import type { TransportKind } from '../../replica/kinds.ts';
 import { fileStorage } from '../../replica/system-storage.ts';
 import { memoryTransport, tcpTransport } from '../../replica/system-transport.ts';
 import { readIdentity } from '../../storage/identity.ts';
+import { DATABASE_DIR } from '../../storage/set-aside.ts';
 import { NodeDisk } from '../../storage/system/disk.ts';
 import { identityOf } from '../../stores/store-identity.ts';
 import { formatAddress, isLoopback, parseAddress } from '../../transport/address.ts';
 import { MemoryNetwork } from '../../transport/memory.ts';
-import { type DiskMembers, idOfName, loneMember } from './disk-members.ts';
+import { DISK_GUIDE, type DiskMembers, idOfName, loneMember } from './disk-members.ts';
 import { memberOptionsOf, namedMembersOf } from './disk-settings.ts';
 import { DRAIN_MS } from './hosting.ts';
 import { type AnyJoinOptions, nodeOptionsOf } from './options.ts';
@@ -49,8 +51,15 @@ export async function openOnDisk(
   );
   try {
     node = await openNode(all, { ...nodeSurroundings(), signal, named });
-    return node;
   } catch (error) {
+    if (
+      error instanceof KontikiError &&
+      error.code === 'STORAGE_CORRUPT' &&
+      lacksItsMachine(options)
+    )
+      throw mismatch(
+        `${resolve(dataDir!)} has a database, but \`machine\` is no SQLite state machine. Start the release that has written the data. If this one is right, the data is damaged: ${messageOf(error)}`,
+      );
     const stored = await storedIdentity(dataDir!);
     const isMismatch = error instanceof KontikiError && error.code === 'STORAGE_MISMATCH';
     if (!isMismatch || stored === null || stored.nodeId === members.self.id) throw error;
@@ -59,6 +68,16 @@ export async function openOnDisk(
       `${resolve(dataDir!)} holds the data of ${owner}, but this process is ${members.self.name}. Mount this member's own volume, or move the directory away if other members have the data. A member can't be renamed, and one that began without peers has the host name of its first start. To move data to new names, restore a backup with \`backups.restoreFrom\`.`,
     );
   }
+  const count = node.members.list().length;
+  if (planned.declared !== null || count <= 1) return node;
+  await node.close();
+  throw invalid(
+    `${resolve(dataDir!)} belongs to a cluster of ${count} members, but this process has no peers. Set KONTIKI_PEERS and KONTIKI_SECRET as on the other members. ${DISK_GUIDE}`,
+  );
+}
+
+function lacksItsMachine({ machine, dataDir }: AnyJoinOptions): boolean {
+  return !(machine && isDurable(machine)) && existsSync(join(dataDir!, DATABASE_DIR));
 }
 
 /** An isolated node must not touch `dataDir`, so it gets a directory that ends with it. */

@@ -5,8 +5,9 @@ import type { SqlCell, SqlRows } from '../../console/api.ts';
 import { ApiError } from '../../console/source.ts';
 import type { AnyStateMachine } from '../../node/machine/state-machine.ts';
 import type { KontikiNode } from '../../node/node.ts';
-import { reports, type SqlNode } from '../../sqlite/client.ts';
+import { clientOf, reports, type SqlNode } from '../../sqlite/client.ts';
 import type { SqlValue } from '../../sqlite/database.ts';
+import { queryOf } from '../../sqlite/query.ts';
 import { kindOf, statementsOf } from '../../sqlite/statements.ts';
 
 const ROWS_MAX = 1000;
@@ -17,20 +18,22 @@ export async function readSql(node: KontikiNode<AnyStateMachine>, text: string):
   const [statement, ...others] = statementsOf(text);
   if (statement === undefined || others.length > 0 || kindOf(statement) !== 'read')
     throw new ApiError('BAD_REQUEST', 'Give one statement that only reads, such as a SELECT.');
-  const found = await reports(node as unknown as SqlNode)
-    .all(limited(statement))
+  // An object would put the columns whose names are numbers first.
+  const result = await clientOf(reports(node as unknown as SqlNode))
+    .execute({ ...queryOf(limited(statement), [], 'arrays'), hasHeader: true })
     .catch(error => {
       throw error instanceof KontikiError ? error : new ApiError('BAD_REQUEST', messageOf(error));
     });
+  const [columns, ...found] = result.rows as [string[], ...SqlValue[][]];
   const rows: SqlCell[][] = [];
   let chars = 0;
   for (const row of found.slice(0, ROWS_MAX)) {
-    const cells = Object.values(row).map(cellOf);
+    const cells = row.map(cellOf);
     chars += JSON.stringify(cells).length;
     if (chars > ANSWER_CHARS_MAX) break;
     rows.push(cells);
   }
-  return { columns: Object.keys(found[0] ?? {}), rows, isCutOff: rows.length < found.length };
+  return { columns, rows, isCutOff: rows.length < found.length };
 }
 
 /** Keeps a whole table from being loaded into the service. The line breaks end a trailing comment. */

@@ -292,8 +292,19 @@ test('its types serve strict TypeScript, from every entry point', {
     '--lib',
     'es2023,esnext.disposable',
   ];
-  const { stdout } = await run(process.execPath, [tsc, ...options.split(' '), ...types, file]);
-  expect(stdout).toBe('');
+  const { stdout, stderr } = await run(process.execPath, [
+    tsc,
+    ...options.split(' '),
+    ...types,
+    file,
+  ]).catch((error: { stdout: string; stderr: string }) =>
+    error.stdout ? error : Promise.reject(error),
+  );
+  // Drizzle's own declarations have errors, so its users set skipLibCheck.
+  const errors = stdout
+    .split('\n')
+    .filter(line => !/^(\s|$|\S*node_modules\/drizzle-orm\/)/.test(line));
+  expect([errors, stderr]).toEqual([[], '']);
 });
 
 test('publint and "Are the types wrong?" find no fault in it', { timeout: 120_000 }, async () => {

@@ -6,11 +6,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { type KontikiNode, openMetrics, type ProblemName } from '../../src/entry/index.ts';
 import { createConsole } from '../../src/frameworks/console.ts';
+import { certificateProblems, volumeProblems } from '../../src/health/resources.ts';
 import type { BackupSettings } from '../../src/node/backups/options.ts';
 import { SharedStates } from '../../src/node/machine/dev-checks.ts';
 import { objectMachine } from '../../src/node/machine/object-machine.ts';
 import { isStatusMessage } from '../../src/replica/status/status-message.ts';
-import { sqliteMachine } from '../../src/sqlite/index.ts';
+import { database, sqliteDatabase, sqliteMachine } from '../../src/sqlite/index.ts';
 import { MemoryTransport } from '../../src/transport/memory-transport.ts';
 import { listen } from '../console/service.ts';
 import { samplesOf } from '../docs/pages.ts';
@@ -146,9 +147,14 @@ async function instances(count: number) {
   return { service, observer, nodes };
 }
 
-test('every problem is raised here, but for those of mixed-service.proof.test.ts', () => {
+test('every problem is raised here, but for those of mixed-service.proof.test.ts and declared-members.test.ts', () => {
   const source = readFileSync(import.meta.filename, 'utf8');
-  expect(untested('library', source)).toEqual(['LINK_ONE_WAY', 'VERSIONS_MIXED', 'ALARM']);
+  expect(untested('library', source).sort()).toEqual([
+    'ALARM',
+    'LINK_ONE_WAY',
+    'SIZE_MISMATCH',
+    'VERSIONS_MIXED',
+  ]);
 });
 
 test('nodes that have not started, are cut off, or stop', async () => {
@@ -294,6 +300,37 @@ test.skipIf(!hasSqlite())('a migration that waits for a node with the old progra
   await observer.finds(await nodes(), 'healthy');
   await cluster.clock.advance(600_000);
   await observer.finds(await nodes(), 'healthy MIGRATION_PENDING');
+});
+
+test.skipIf(!hasSqlite())('a transaction that waits for a long one', async () => {
+  const machine = () => sqliteDatabase() as never as Counter;
+  const options = {
+    get machine() {
+      return machine();
+    },
+  };
+  const { cluster, observer, start, nodes } = fixedNodes(options);
+  cluster.surroundings = { devChecks: { create: machine, states: new SharedStates() } };
+  await start(...ALL);
+  const all = await nodes();
+  await observer.finds(all, 'healthy');
+  const long = { holdMs: 600_000, timeoutMs: 600_000 };
+  for (const node of all.slice(0, 2))
+    database(node as never)
+      .transaction(() => new Promise(() => {}), long)
+      .catch(() => {});
+  await observer.finds(all, 'healthy WRITE_LOCK_HELD');
+});
+
+test('a volume that fills up, and a certificate that runs out', async () => {
+  const { cluster, observer, start, nodes } = fixedNodes();
+  const problems = volumeProblems({ freeBytes: 1, totalBytes: 100 });
+  cluster.surroundings = { watchResources: () => () => problems };
+  await start(...ALL);
+  await observer.finds(await nodes(), 'healthy DISK_NEARLY_FULL');
+  const expired = { certificateValidity: () => ({ from: 0, to: 1 }) };
+  problems.splice(0, 1, ...certificateProblems(expired, ['node.pem'], 2));
+  await observer.finds(await nodes(), 'healthy CERTIFICATE_EXPIRING');
 });
 
 test("the mistakes of a state machine's program", async () => {

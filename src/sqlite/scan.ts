@@ -1,11 +1,11 @@
 // Hashes the rows of a database in slices, in the order of the tables' names and keys. Values are hashed with their types.
 // Text is read as hex, because releases of Node decode NUL and invalid UTF-8 differently. The query passes each row to a
-// function, which costs less than half of what returning the row would.
+// function, which costs less than half of what returning the row would. It passes no BigInt, which would double the cost.
 
 import { costOf, mixValue, type Slice } from '../node/consistency/state-scanner.ts';
 import { quoted, RECORDS_TABLE } from './allowed-sql.ts';
 import type { SqlValue } from './database.ts';
-import type { NativeDatabase } from './native.ts';
+import type { NativeDatabase, NativeStatement } from './native.ts';
 
 /** The size of a slice, and the cost of a row and a table besides their values, in units of the work for one number. */
 const SLICE_COST = 12_000;
@@ -20,19 +20,41 @@ const ARGUMENTS_MAX = 100;
 const TABLES_FROM = `SELECT name, wr FROM pragma_table_list WHERE schema = 'main' AND name >= ? AND name <> '${RECORDS_TABLE}'
   AND (name NOT GLOB 'sqlite_*' OR name = 'sqlite_sequence')
   AND (type = 'table' OR (type = 'shadow' AND name GLOB '*_content')) ORDER BY name`;
-const COLUMNS = 'SELECT name, hidden, pk FROM pragma_table_xinfo(?) ORDER BY cid';
+const COLUMNS = 'SELECT name, type, hidden, pk FROM pragma_table_xinfo(?) ORDER BY cid';
 const COMPUTED_ON_READ = 2;
+/** In a column of such a type, the value decides whether a number is stored as an integer or as a real. */
+const HAS_AFFINITY = /INT|CHAR|TEXT|^(REAL|FLOAT|DOUBLE)/i;
 const PRIMARY_KEY = `SELECT c.name, c.coll, c."desc" FROM pragma_index_list(?) i, pragma_index_xinfo(i.name) c
   WHERE i.origin = 'pk' AND c.key ORDER BY c.seqno`;
 
 /** A stored format: a table, and the key of its last row that was hashed. The key is empty before the first row. */
 type Cursor = readonly [table: string, after: readonly SqlValue[]];
-type Column = { readonly name: string; readonly hidden: number; readonly pk: number };
+type Column = {
+  readonly name: string;
+  readonly type: string;
+  readonly hidden: number;
+  readonly pk: number;
+};
 type Query = readonly [sql: string, values: SqlValue[]];
 type KeyColumn = { readonly name: string; readonly coll: string; readonly desc: number };
 
-/** The hash of the present table, and the rest of the slice. */
-type Progress = { hash: number; left: number };
+interface Layout {
+  /** The key by which the rows are stored. */
+  readonly key: readonly KeyColumn[];
+  /** The other stored columns. */
+  readonly columns: readonly string[];
+  /** The columns that may hold both 1 and 1.0. */
+  readonly untyped: readonly string[];
+}
+
+interface Progress {
+  /** The hash of the present table. */
+  hash: number;
+  /** The rest of the slice. */
+  left: number;
+  /** The last query. Compiling one for a wide table takes as long as running it. */
+  statement?: NativeStatement;
+}
 
 const progressByConnection = new WeakMap<NativeDatabase, Progress>();
 
@@ -44,11 +66,12 @@ export function scanRows(db: NativeDatabase, cursor: unknown, share = 1): Slice 
   for (const { name, wr } of db.prepare(TABLES_FROM).all(first) as { name: string; wr: number }[]) {
     if (progress.left <= 0) return { parts, next: [name, []] satisfies Cursor };
     progress.left -= share * TABLE_COST;
-    const { key, columns } = layoutOf(db, name, wr === 1);
+    const layout = layoutOf(db, name, wr === 1);
+    const { key, columns } = layout;
     progress.hash = [...key.map(one => one.name), ...columns].reduce(mixValue, 0);
     // A migration may have changed the key since the last slice.
     const from = name === first && after.length === key.length ? after : [];
-    const last = hashUntilFull(db, queriesAfter(name, key, columns, from));
+    const last = hashUntilFull(db, progress, queriesAfter(name, layout, from));
     parts.push([`the table ${name}`, progress.hash]);
     if (last !== null) return { parts, next: [name, last] satisfies Cursor };
   }
@@ -57,7 +80,7 @@ export function scanRows(db: NativeDatabase, cursor: unknown, share = 1): Slice 
 
 function defineHash(db: NativeDatabase): Progress {
   const progress = { hash: 0, left: 0 };
-  db.function(HASH, { varargs: true, useBigIntArguments: true }, (...values) => {
+  db.function(HASH, { varargs: true }, (...values) => {
     let { hash, left } = progress;
     for (const value of values) {
       hash = mixValue(hash, value);
@@ -72,9 +95,14 @@ function defineHash(db: NativeDatabase): Progress {
 }
 
 /** Returns the key of the row that has filled the slice; null if the table ends before. */
-function hashUntilFull(db: NativeDatabase, queries: readonly Query[]): SqlValue[] | null {
+function hashUntilFull(
+  db: NativeDatabase,
+  progress: Progress,
+  queries: readonly Query[],
+): SqlValue[] | null {
   for (const [sql, values] of queries) {
-    const statement = db.prepare(sql);
+    const statement = progress.statement?.sourceSQL === sql ? progress.statement : db.prepare(sql);
+    progress.statement = statement;
     statement.setReadBigInts(true);
     statement.setReturnArrays(true);
     const key = statement.get(...values) as SqlValue[] | undefined;
@@ -83,12 +111,7 @@ function hashUntilFull(db: NativeDatabase, queries: readonly Query[]): SqlValue[
   return null;
 }
 
-/** The key by which the rows are stored, and the other stored columns. */
-function layoutOf(
-  db: NativeDatabase,
-  table: string,
-  isWithoutRowId: boolean,
-): { key: KeyColumn[]; columns: string[] } {
+function layoutOf(db: NativeDatabase, table: string, isWithoutRowId: boolean): Layout {
   const all = db.prepare(COLUMNS).all(table) as Column[];
   const indexed = db.prepare(PRIMARY_KEY).all(table) as KeyColumn[];
   // A primary key without an index is another name of the row id.
@@ -99,6 +122,7 @@ function layoutOf(
   return {
     key: isWithoutRowId ? indexed : rowIdBeside(all),
     columns: others.map(({ name }) => name),
+    untyped: all.filter(({ type }) => !HAS_AFFINITY.test(type)).map(({ name }) => name),
   };
 }
 
@@ -111,20 +135,20 @@ function rowIdBeside(columns: readonly { readonly name: string }[]): KeyColumn[]
 /** The rows after the key (1, 2) are those with a = 1 and b > 2, and then those with a > 1. Each is a range of the index. */
 function queriesAfter(
   table: string,
-  key: readonly KeyColumn[],
-  columns: readonly string[],
+  { key, columns, untyped }: Layout,
   after: readonly SqlValue[],
 ): Query[] {
-  const selected = [...key.map(({ name }) => name), ...columns]
-    .map(quoted)
-    .map((name, i) => `${textAsHex(name)} AS c${i}`);
-  const names = selected.map((_, i) => `c${i}`);
+  const names = [...key.map(({ name }) => name), ...columns];
+  const selected = names.map((name, i) => `${quoted(name)} AS c${i}`);
+  const hashed = names.flatMap((name, i) =>
+    untyped.includes(name) ? [argumentOf(`c${i}`), `typeof(c${i}) = 'real'`] : argumentOf(`c${i}`),
+  );
   const terms = key.map(({ name, coll }) => `${quoted(name)} COLLATE ${quoted(coll)}`);
   const order = terms.map((term, i) => (key[i]!.desc ? `${term} DESC` : term));
   // The inner LIMIT keeps SQLite from moving the function into the subquery, where it might see the rows in another order.
-  const query = (where: string, from: number) => `SELECT ${names.slice(0, key.length)}
+  const query = (where: string, from: number) => `SELECT ${key.map((_, i) => textAsHex(`c${i}`))}
     FROM (SELECT ${selected} FROM main.${quoted(table)} WHERE ${where} ORDER BY ${order.slice(from)} LIMIT -1)
-    WHERE ${hashCallOf(names)} LIMIT 1`;
+    WHERE ${hashCallOf(hashed)} LIMIT 1`;
   if (after.length === 0) return [[query('1', 0), []]];
   const ranges = key.map(({ desc }, last): Query => {
     const values = after.slice(0, last + 1);
@@ -138,9 +162,14 @@ function queriesAfter(
   return ranges.reverse();
 }
 
-/** Numbers sort before all text, and that comparison is faster than typeof(). */
 function textAsHex(column: string): string {
-  return `CASE WHEN +${column} < '' THEN ${column} WHEN typeof(${column}) = 'text' THEN hex(${column}) ELSE ${column} END`;
+  return `CASE typeof(${column}) WHEN 'text' THEN hex(${column}) ELSE ${column} END`;
+}
+
+/** An integer that a JavaScript number can't hold becomes text. The comparison is faster than typeof(). */
+function argumentOf(column: string): string {
+  return `CASE WHEN +${column} BETWEEN -${Number.MAX_SAFE_INTEGER} AND ${Number.MAX_SAFE_INTEGER} THEN ${column}
+    ELSE CASE typeof(${column}) WHEN 'text' THEN hex(${column}) WHEN 'integer' THEN 'i' || ${column} ELSE ${column} END END`;
 }
 
 /** SQLite limits the number of arguments, so the calls for a wide row are nested. */

@@ -33,6 +33,18 @@ describe.skipIf(!HAS_SQLITE)('a pass', () => {
     }
   });
 
+  test.each(['', 'INTEGER', 'ANY', 'NUMERIC'])('tells all values of a column %s apart', type => {
+    const db = new (sqlite().DatabaseSync)(':memory:');
+    db.exec(`CREATE TABLE t (v ${type}); INSERT INTO t VALUES (NULL)`);
+    const large = ['9007199254740991', '9007199254740992', '9007199254740993', '-9007199254740993'];
+    const values = ['NULL', '1', '1.5', '1e300', '9e999', "'i9007199254740993'", "x'01'", ...large];
+    const hashes = values.map(value => {
+      db.exec(`UPDATE t SET v = ${value}`);
+      return JSON.stringify(pass(db, 1));
+    });
+    expect(new Set(hashes).size).toBe(values.length);
+  });
+
   test('covers each column of the widest table', () => {
     const db = new (sqlite().DatabaseSync)(':memory:');
     const columns = Array.from({ length: 1999 }, (_, i) => `c${i}`);
@@ -51,7 +63,7 @@ describe.skipIf(!HAS_SQLITE)('a pass', () => {
       CREATE VIRTUAL TABLE search USING fts5(text); INSERT INTO search VALUES ('a b');
       CREATE TABLE u AS WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 5000) SELECT i FROM n; ANALYZE`);
     expect(JSON.stringify(pass(db, 1))).toMatchInlineSnapshot(
-      `"[[["the table search_content",-1182199456],["the table sqlite_sequence",-1326607089],["the table t",62581830],["the table u",365627723]],[["the table u",-771518162]]]"`,
+      `"[[["the table search_content",352829777],["the table sqlite_sequence",1318210330],["the table t",641715324],["the table u",1608716639]],[["the table u",-149424176]],[["the table u",-1942056768]]]"`,
     );
   });
 });

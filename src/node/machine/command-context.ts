@@ -23,22 +23,25 @@ export interface StampedContext extends ApplyContext {
   readonly stamp?: Stamp;
 }
 
-export function commandContext({ stamp, ...context }: StampedContext): CommandContext {
-  return {
-    ...context,
-    random: generator(stamp?.seed ?? 0, stamp?.time ?? 0, context.index),
-    get now() {
-      if (stamp !== undefined) return stamp.time;
-      throw new Error(
-        'the command has no time, because a node without objectMachine() proposed it.',
-      );
-    },
-  };
+/** Avoids spreads and getters, each of which costs V8 as much as a simple command. */
+export function commandContext({ index, term, trace, stamp }: StampedContext): CommandContext {
+  const random = generator(stamp?.seed ?? 0, stamp?.time ?? 0, index);
+  const now = stamp?.time ?? 0;
+  const context =
+    trace === undefined ? { index, term, random, now } : { index, term, trace, random, now };
+  return stamp === undefined ? Object.defineProperty(context, 'now', { get: noTime }) : context;
+}
+
+function noTime(): never {
+  throw new Error('the command has no time, because a node without objectMachine() proposed it.');
 }
 
 /** Small Fast Counter, with 53 bits in each number. Logs are replayed with it, so its sequence must never change. */
 function generator(seed: number, time: number, index: number): () => number {
-  let [a, b, c, counter] = [seed | 0, time | 0, index | 0, 0];
+  let a = seed | 0;
+  let b = time | 0;
+  let c = index | 0;
+  let counter = 0;
   const next = (): number => {
     const sum = (a + b + ++counter) | 0;
     a = b ^ (b >>> 9);

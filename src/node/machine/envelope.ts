@@ -273,10 +273,8 @@ function tracedContent(data: Uint8Array, reader: ByteReader): UserCommand {
 
 /** The command that follows the reader's position, with the fields of its envelope. */
 function wrapped(data: Uint8Array, reader: ByteReader, fields: Partial<UserCommand>): UserCommand {
-  return {
-    ...(contentOf(data.subarray(data.length - reader.remaining)) as UserCommand),
-    ...fields,
-  };
+  const inner = contentOf(data.subarray(data.length - reader.remaining)) as UserCommand;
+  return Object.assign(inner, fields);
 }
 
 function framed(content: Uint8Array, head: (writer: ByteWriter) => void): Uint8Array {

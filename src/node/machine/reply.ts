@@ -24,6 +24,7 @@ const COORDINATION_RESULT = 6;
 const REPEATED = 7;
 const KEY_REUSED = 8;
 const COORDINATION_PREFIX = String.fromCharCode(COORDINATION_RESULT);
+const NO_RESULT_REPLY = Uint8Array.of(RESULT);
 const TRUE_REPLY = utf8Of('true', COORDINATION_PREFIX);
 
 /** Built-in error classes, which indicate a bug. A user's subclass of one of them counts as a refusal. */
@@ -66,6 +67,7 @@ export class RefusedError extends KontikiError {
 recogniseCopies(RefusedError, 'RefusedError');
 
 export function resultReply(result: unknown, codec: Codec<unknown>): Uint8Array {
+  if (result === undefined && codec === jsonCodec) return NO_RESULT_REPLY;
   try {
     if (codec === jsonCodec) return utf8Of(jsonTextOf(result), RESULT_PREFIX);
     return tagged(RESULT, codec.encode(result));
@@ -113,6 +115,7 @@ export function coordinationReply(answer: number | boolean | number[]): Uint8Arr
 /** Decodes the result, or throws a KontikiError if the command has none. */
 export function readReply(reply: Uint8Array, codec: Codec<unknown>): unknown {
   if (reply === TRUE_REPLY) return true;
+  if (reply === NO_RESULT_REPLY) return undefined;
   // A view would move a small array out of V8's heap.
   const content = reply.length <= IN_HEAP_BYTES_MAX ? reply.slice(1) : reply.subarray(1);
   switch (reply[0]) {

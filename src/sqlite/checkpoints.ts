@@ -30,8 +30,8 @@ export class Checkpoints {
     this.#events = events;
   }
 
-  startIfDue(): void {
-    if (this.running !== null || this.#walBytes() < this.#dueAtBytes) return;
+  startIfDue(walBytes: number): void {
+    if (this.running !== null || walBytes < this.#dueAtBytes) return;
     this.running = this.#run()
       .catch(error => this.#events.failed(error))
       .finally(() => {

@@ -4,10 +4,18 @@ import {
   denialOf,
   deniedClauseIn,
   deniedDefinition,
+  isPlainAction,
   RECORDS_TABLE,
   trimStart,
 } from './allowed-sql.ts';
-import type { Database, PrepareOptions, SqlParameters, SqlValue, Statement } from './database.ts';
+import type {
+  Database,
+  PrepareOptions,
+  Row,
+  SqlParameters,
+  SqlValue,
+  Statement,
+} from './database.ts';
 import {
   allRows,
   type NativeDatabase,
@@ -60,6 +68,7 @@ export class Connection {
       const statement = this.#current;
       if (statement === null) return constants['SQLITE_OK']!;
       statement.forgetCheck();
+      statement.isPlainQuery &&= isPlainAction(action);
       const [code, table, column] = action;
       if (code === constants['SQLITE_ANALYZE'] && table === RECORDS_TABLE)
         return constants['SQLITE_IGNORE']!;
@@ -118,8 +127,20 @@ export class Connection {
     }
   }
 
-  runAsUser<T>(sql: string, run: (statement: NativeStatement, hasColumns: boolean) => T): T {
+  runAsUser<T>(sql: string, run: (statement: UserStatement) => T): T {
     return this.#run(this.#users.get(sql) ?? this.#prepare(sql), run);
+  }
+
+  /** Whether the text is one valid query that can't write, so that a read may run it in this connection's transaction. */
+  isPlainQuery(sql: string): boolean {
+    try {
+      // Preparing a PRAGMA can already carry it out.
+      return (
+        this.#users.get(sql)?.isPlainQuery ?? (isQuery(sql) && this.#prepare(sql).isPlainQuery)
+      );
+    } catch {
+      return false;
+    }
   }
 
   /** Throws if the user's statement is invalid or not allowed. */
@@ -146,12 +167,9 @@ export class Connection {
     if (this.native.isOpen) this.native.close();
   }
 
-  #run<T>(
-    statement: UserStatement,
-    run: (statement: NativeStatement, hasColumns: boolean) => T,
-  ): T {
+  #run<T>(statement: UserStatement, run: (statement: UserStatement) => T): T {
     try {
-      const result = this.#asUser(statement, () => run(statement.native, statement.hasColumns));
+      const result = this.#asUser(statement, run);
       if (statement.createsTable && this.native.isTransaction) guardSequences(this.native);
       return result;
     } catch (error) {
@@ -163,7 +181,7 @@ export class Connection {
         this.reloadStatistics();
       }
       // Also after an error, because OR FAIL keeps the earlier rows.
-      if (this.native.isTransaction) statement.checkRowIds(this.native);
+      statement.checkRowIds(this.native);
     }
   }
 
@@ -176,6 +194,7 @@ export class Connection {
         `${this.#hasDrafts ? 'this call' : 'prepare()'} takes one statement. Use exec() for several.`,
       );
     statement.hasColumns = statement.native.columns().length > 0;
+    statement.isPlainQuery &&= isQuery(sql);
     if (statement.dropped !== null) return statement;
     if (this.#users.size === STATEMENTS_MAX) this.#users.delete(this.#users.keys().next().value!);
     this.#users.set(sql, statement);
@@ -212,11 +231,11 @@ export class Connection {
     );
   }
 
-  #asUser<T>(statement: UserStatement, run: () => T): T {
+  #asUser<T>(statement: UserStatement, run: (statement: UserStatement) => T): T {
     this.#current = statement;
     this.#denial = null;
     try {
-      return run();
+      return run(statement);
     } catch (error) {
       throw this.#denial === null ? error : deniedError(this.#denial);
     } finally {
@@ -229,26 +248,14 @@ export class Connection {
 export function guardedDatabase(guard: Guard): Database {
   const prepare = (sql: string, options?: PrepareOptions): Statement => {
     const { returnArrays = false, readBigInts = false } = options ?? {};
-    const use = <T>(
-      given: SqlParameters,
-      run: (one: NativeStatement, parameters: SqlParameters) => T,
-    ): T =>
+    const use = <T>(given: SqlParameters, run: Call<T>): T =>
       guard(sql, connection => {
         const parameters = bindable(given);
-        return connection.runAsUser(sql, one => {
-          if (!returnArrays && !readBigInts) return run(one, parameters);
-          // The statement is cached by its text, for callers with other options too.
-          setOptions(one, returnArrays, readBigInts);
-          try {
-            return run(one, parameters);
-          } finally {
-            setOptions(one, false, false);
-          }
-        });
+        return connection.runAsUser(sql, one => run(one, parameters, returnArrays, readBigInts));
       });
     return {
-      get: (...given) => use(given, (one, parameters) => one.get(...parameters)),
-      all: (...given) => use(given, allRows),
+      get: (...given) => use(given, getRow),
+      all: (...given) => use(given, getRows),
       run: (...given) => use(given, runExactly),
     };
   };
@@ -256,35 +263,35 @@ export function guardedDatabase(guard: Guard): Database {
   return { prepare: prepare as Database['prepare'], exec };
 }
 
-export function setOptions(
-  statement: NativeStatement,
+type Call<T> = (
+  statement: UserStatement,
+  parameters: SqlParameters,
   returnArrays: boolean,
   readBigInts: boolean,
-): void {
-  statement.setReturnArrays(returnArrays);
-  statement.setReadBigInts(readBigInts);
-}
+) => T;
+
+const getRow: Call<Row | undefined> = (statement, parameters, returnArrays, readBigInts) =>
+  statement.withOptions(returnArrays, readBigInts).get(...parameters);
+
+const getRows: Call<Row[]> = (statement, parameters, returnArrays, readBigInts) =>
+  allRows(statement.withOptions(returnArrays, readBigInts), parameters);
 
 /** By default `node:sqlite` rounds a row id above 2^53, or throws. */
 function runExactly(
-  statement: NativeStatement,
+  statement: UserStatement,
   parameters: SqlParameters,
 ): ReturnType<Statement['run']> {
-  statement.setReadBigInts(true);
-  try {
-    const { changes, lastInsertRowid } = statement.run(...parameters);
-    const id = Number(lastInsertRowid);
-    return {
-      changes: Number(changes),
-      lastInsertRowid: Number.isSafeInteger(id) ? id : lastInsertRowid,
-    };
-  } finally {
-    statement.setReadBigInts(false);
-  }
+  const { changes, lastInsertRowid } = statement.withOptions(false, true).run(...parameters);
+  const id = Number(lastInsertRowid);
+  return {
+    changes: Number(changes),
+    lastInsertRowid: Number.isSafeInteger(id) ? id : lastInsertRowid,
+  };
 }
 
 /** `node:sqlite` takes a Date in first place for named parameters, and its versions differ in what else they accept. */
 export function bindable(parameters: SqlParameters, bytesOf?: BytesOf): SqlParameters {
+  if (parameters.every(isBindable)) return parameters;
   return parameters.map((value: unknown, i) => {
     if (i > 0 || Object.prototype.toString.call(value) !== '[object Object]')
       return sqlValueOf(value, bytesOf);
@@ -296,16 +303,23 @@ export function bindable(parameters: SqlParameters, bytesOf?: BytesOf): SqlParam
 
 type BytesOf = (view: ArrayBufferView) => Uint8Array;
 
-function sqlValueOf(value: unknown, bytesOf?: BytesOf): unknown {
+function isBindable(value: unknown): boolean {
   const type = typeof value;
-  if (type === 'number' || type === 'string' || type === 'bigint') return value;
-  if (type === 'boolean') return Number(value);
-  if (value === null) return value;
+  return type === 'number' || type === 'string' || type === 'bigint' || value === null;
+}
+
+function sqlValueOf(value: unknown, bytesOf?: BytesOf): unknown {
+  if (isBindable(value)) return value;
+  if (typeof value === 'boolean') return Number(value);
   if (ArrayBuffer.isView(value)) return bytesOf?.(value) ?? value;
   const kind = Object.prototype.toString.call(value).slice(8, -1);
   throw new Error(
     `a parameter of SQL must be a string, number, bigint, boolean, bytes or null, but one is ${kind}.`,
   );
+}
+
+function isQuery(sql: string): boolean {
+  return /^(SELECT|VALUES|WITH)\b/i.test(trimStart(sql));
 }
 
 function deniedError(denial: string): Error {

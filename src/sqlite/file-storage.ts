@@ -36,11 +36,10 @@ const fdatasync = promisify(fs.fdatasync);
 
 export class FileStorage implements DatabaseStorage {
   readonly name: string;
-  /** Batches that share a transaction write each page once. */
-  readonly commitDelayMs = 20;
   writer!: Connection;
   #reader!: Connection;
   #wal = -1;
+  #walBytesAtCommit = 0;
   #checkpoints!: Checkpoints;
   readonly #directory: string;
   readonly #events: StorageEvents;
@@ -88,8 +87,12 @@ export class FileStorage implements DatabaseStorage {
     return join(this.#directory, `${TEMPORARY}${++this.#temporaryFiles}`);
   }
 
-  committed(): void {
-    if (this.#exports.size === 0 && !this.#isClosing) this.#checkpoints.startIfDue();
+  committed(): number {
+    const [before, bytes] = [this.#walBytesAtCommit, this.#walBytes()];
+    this.#walBytesAtCommit = bytes;
+    if (this.#exports.size === 0 && !this.#isClosing) this.#checkpoints.startIfDue(bytes);
+    // A checkpoint may have emptied the WAL.
+    return bytes < before ? bytes : bytes - before;
   }
 
   /** A transaction that has left the WAL is durable already, because a checkpoint syncs the database. */
@@ -191,8 +194,12 @@ export class FileStorage implements DatabaseStorage {
       this.#disconnect();
       throw error;
     }
-    const walBytes = () => fs.fstatSync(this.#wal).size;
+    const walBytes = () => this.#walBytes();
     this.#checkpoints = new Checkpoints(this.name, this.#background, walBytes, this.#events);
+  }
+
+  #walBytes(): number {
+    return fs.fstatSync(this.#wal).size;
   }
 
   /** The writer closes last, and so moves the WAL into the database. */

@@ -9,7 +9,6 @@ import { type DatabaseStorage, replaceRecords, type StorageEvents } from './stor
 export class MemoryStorage implements DatabaseStorage {
   readonly name = 'the database in memory';
   readonly paused = null;
-  readonly commitDelayMs = 0;
   writer: Connection;
   readonly #events: StorageEvents;
 
@@ -36,7 +35,9 @@ export class MemoryStorage implements DatabaseStorage {
     return null;
   }
 
-  committed(): void {}
+  committed(): number {
+    return 0;
+  }
 
   async flush(): Promise<void> {}
 

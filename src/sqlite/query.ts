@@ -1,6 +1,6 @@
 // One statement of sqliteDatabase() with its parameters, and its result. Integers are numbers, or BigInts beyond 2^53.
 
-import { bindable, type Connection, setOptions } from './connection.ts';
+import { bindable, type Connection } from './connection.ts';
 import type { Row, SqlParameters, SqlValue } from './database.ts';
 import { allRows, type NativeStatement } from './native.ts';
 import { kindOf, type StatementKind } from './statements.ts';
@@ -32,7 +32,7 @@ export function queryOf(
   shape: Query['shape'],
   isFirstOnly = false,
 ): Query {
-  const parameters = bindable(given as SqlParameters, copyOf);
+  const parameters = bindable([...given] as SqlParameters, copyOf);
   return { sql, parameters, kind: kindOf(sql), shape, isFirstOnly };
 }
 
@@ -43,26 +43,22 @@ function copyOf({ buffer, byteOffset, byteLength }: ArrayBufferView): Uint8Array
 /** A statement that writes takes the same steps whatever its shape, so that it has the same effect on every node. */
 export function runQuery(connection: Connection, query: Query): Result {
   const { sql, parameters, kind, shape } = query;
-  return connection.runAsUser(sql, (statement, hasColumns) => {
-    setOptions(statement, shape !== 'objects', true);
-    try {
-      if (!hasColumns) {
-        const { changes, lastInsertRowid } = statement.run(...parameters);
-        // After other statements, SQLite still has the count of the last change.
-        const count = kind === 'change' ? Number(changes) : 0;
-        return { rows: null, changes: count, lastInsertRowid: exact(lastInsertRowid) };
-      }
-      const rows = rowsOf(statement, query);
-      if (query.hasHeader) rows.unshift(statement.columns().map(({ name }) => name) as never);
-      const isChange = kind === 'change';
-      return {
-        rows: shape === 'none' ? [] : rows.map(exactRow),
-        changes: isChange ? rows.length : 0,
-        lastInsertRowid: isChange ? exact(connection.lastRowId()) : 0,
-      };
-    } finally {
-      setOptions(statement, false, false);
+  return connection.runAsUser(sql, prepared => {
+    const statement = prepared.withOptions(shape !== 'objects', true);
+    if (!prepared.hasColumns) {
+      const { changes, lastInsertRowid } = statement.run(...parameters);
+      // After other statements, SQLite still has the count of the last change.
+      const count = kind === 'change' ? Number(changes) : 0;
+      return { rows: null, changes: count, lastInsertRowid: exact(lastInsertRowid) };
     }
+    const rows = rowsOf(statement, query);
+    if (query.hasHeader) rows.unshift(statement.columns().map(({ name }) => name) as never);
+    const isChange = kind === 'change';
+    return {
+      rows: shape === 'none' ? [] : rows.map(exactRow),
+      changes: isChange ? rows.length : 0,
+      lastInsertRowid: isChange ? exact(connection.lastRowId()) : 0,
+    };
   });
 }
 

@@ -133,7 +133,8 @@ class Machine extends BaseMachine<{ readonly type: string }> {
   }
 
   #handlerOf(command: unknown): SqliteHandlers[string] | undefined {
-    const [type, { commands }] = [typeOf(command), this.#options];
+    const { commands } = this.#options;
+    const type = typeOf(command);
     const isKnown = typeof type === 'string' && Object.hasOwn(commands, type);
     return isKnown ? commands[type]!.bind(commands) : undefined;
   }

@@ -12,16 +12,14 @@ export interface DatabaseStorage {
   readonly writer: Connection;
   /** While this is a promise, the writer must not be used. */
   readonly paused: Promise<void> | null;
-  /** The longest time for which batches may share a transaction. */
-  readonly commitDelayMs: number;
   /** Calls `run` with a connection that can't write. */
   read<T>(run: (connection: Connection) => T): T;
   /** Runs a read off the event loop, if there is a file to read. */
   report(query: Query, ended: AbortSignal): Promise<Result>;
   /** A path for a file that the next start deletes; null in memory. */
   temporaryFile(): string | null;
-  /** Called after each transaction. */
-  committed(): void;
+  /** Called after each transaction. Returns about how many bytes it has written. */
+  committed(): number;
   flush(): Promise<void>;
   exportState(): AsyncIterable<Uint8Array>;
   importState(

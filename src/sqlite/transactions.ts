@@ -1,11 +1,13 @@
-// Runs commands and reads on a database. Each command is a savepoint in a transaction that one or more batches share, and
-// that ends before anything reads. A draft (drafts.ts) is a savepoint after those, and is never committed. After an error of this node's own disk, every further call throws.
+// Runs commands and reads on a database. Each command is a savepoint in a transaction that one or more batches share
+// (commit-timer.ts). A draft (drafts.ts) is a savepoint after those, and is never committed. After an error of this node's own
+// disk, every further call throws.
 
 import { invalid } from '../base/check-options.ts';
 import { KontikiError, messageOf, stoppedError } from '../base/errors.ts';
 import type { Slice } from '../node/consistency/state-scanner.ts';
 import type { RecordChanges } from '../node/machine/durable-state-machine.ts';
 import { RECORDS_TABLE } from './allowed-sql.ts';
+import { CommitTimer } from './commit-timer.ts';
 import { type Connection, guardedDatabase } from './connection.ts';
 import type { Database } from './database.ts';
 import { failureOf, isDamage, isLocalError, SQLITE_READONLY } from './failures.ts';
@@ -64,6 +66,7 @@ export class Transactions {
   readonly #storage: DatabaseStorage;
   /** The records of the batches in the open transaction. */
   readonly #records = new Map<string, Uint8Array | null>();
+  readonly #commitTimer = new CommitTimer(() => this.#commitWhenDue());
   #context: FunctionContext | null = null;
   #isMidBatch = false;
   /** Whether the open transaction has rows that a read must see. */
@@ -72,7 +75,6 @@ export class Transactions {
   #violatesDeferredKeys: () => boolean = () => false;
   /** Never rejects. */
   #importing: Promise<void> | null = null;
-  #commitTimer: NodeJS.Timeout | null = null;
   /** A command that catches one of these errors has still failed. */
   #failure: unknown = null;
   #commandError: Error | null = null;
@@ -127,7 +129,7 @@ export class Transactions {
     try {
       this.#inSavepoint(context, run, true);
     } finally {
-      if (this.#commitTimer === null) this.#settle();
+      if (!this.#commitTimer.isRunning) this.#settle();
     }
   }
 
@@ -148,7 +150,8 @@ export class Transactions {
   }
 
   report(query: Query, ended: AbortSignal): Promise<Result> {
-    // The report's own connection knows no rules.
+    // The report's own connection knows no rules, and sees only what is committed.
+    this.#commitForReader();
     this.#read(query.sql, connection => connection.compile(query.sql));
     return this.#storage.report(query, ended);
   }
@@ -240,14 +243,8 @@ export class Transactions {
     // The records can wait for a draft, because the log has their commands.
     if (this.isInMemory && this.draft !== null) return;
     const hasKeysOff = this.#storage.writer.hasKeysOff && this.draft === null;
-    if (this.#storage.commitDelayMs === 0 || hasKeysOff) return this.#settle();
-    this.#commitTimer ??= setTimeout(() => {
-      if (this.#keepsDraft) return void this.#commitTimer!.refresh();
-      // The host has been told of a failure.
-      try {
-        this.#settle();
-      } catch {}
-    }, this.#storage.commitDelayMs);
+    if (this.isInMemory || hasKeysOff) this.#settle();
+    else this.#commitTimer.batchEnded();
   }
 
   async flush(): Promise<void> {
@@ -286,7 +283,7 @@ export class Transactions {
       // The log has the commands, so the next start applies them again.
     }
     this.#failure ??= stoppedError('not-applied');
-    if (this.#commitTimer !== null) clearTimeout(this.#commitTimer);
+    this.#commitTimer.stop();
     await this.#storage.close();
   }
 
@@ -375,27 +372,42 @@ export class Transactions {
   #read<T>(sql: string, run: (connection: Connection) => T): T {
     if (this.#context !== null)
       throw new Error('a command must use the database that it is given.');
-    if (this.#keepsDraft) this.#check();
-    else this.#settle();
+    this.#check();
+    const { writer } = this.#storage;
+    // Only the writer sees the rows of its open transaction, which Raft has committed. It would see a draft too.
+    const isOnWriter =
+      this.#hasNewRows && !this.#isMidBatch && this.draft === null && writer.isPlainQuery(sql);
+    if (!isOnWriter) this.#commitForReader();
     try {
-      return this.timed(sql, () => this.#storage.read(run));
+      return this.timed(sql, () => (isOnWriter ? run(writer) : this.#storage.read(run)));
     } catch (error) {
       if (resultCodeOf(error) === SQLITE_READONLY)
         throw invalid(
           `a read can't write to the database. ${this.#host.hasDrafts ? 'Use database(node)' : 'Propose a command'} instead.`,
         );
-      throw isLocalError(error)
-        ? this.#fail(error)
-        : (this.#host.explain(sql, error, null) ?? error);
+      if (isLocalError(error) || (isOnWriter && !writer.native.isTransaction))
+        throw this.#fail(error);
+      throw this.#host.explain(sql, error, null) ?? error;
     }
+  }
+
+  #commitForReader(): void {
+    if (this.#hasNewRows || this.isInMemory) this.#settle();
+  }
+
+  #commitWhenDue(): void {
+    if (this.#keepsDraft && this.#failure === null) return;
+    // The host has been told of a failure.
+    try {
+      this.#settle();
+    } catch {}
   }
 
   /** Commits the batches that have ended. */
   #settle(): void {
+    const ageMs = this.#commitTimer.stop();
     this.#check();
     this.#dropDraft();
-    if (this.#commitTimer !== null) clearTimeout(this.#commitTimer);
-    this.#commitTimer = null;
     if (this.#records.size === 0 && !this.#storage.writer.native.isTransaction) return;
     // Only a batch that has stopped the node is still open when other code runs.
     if (this.#isMidBatch) throw stoppedError('not-applied');
@@ -409,7 +421,7 @@ export class Transactions {
       writer.runOwn('COMMIT');
       writer.reloadStatistics();
       this.#hasNewRows = false;
-      this.#storage.committed();
+      this.#commitTimer.committed(this.#storage.committed(), ageMs);
     });
     this.#setKeys(true);
   }

@@ -57,10 +57,23 @@ export class UserStatement {
   createsTable = false;
   changesStatistics = false;
   hasColumns = false;
+  /** False once it has been compiled to do more than to read rows. */
+  isPlainQuery = true;
+  #returnsArrays = false;
+  #readsBigInts = false;
   /** The tables and columns that it has been compiled to write, also through triggers and foreign keys. */
   readonly #written = new Map<string, Set<string | null>>();
   /** Null if it can't set a row id, and undefined until that is known. */
   #check: NativeStatement | null | undefined;
+
+  /** Call it before each run, because a statement is cached by its text, for callers with other options too. */
+  withOptions(returnsArrays: boolean, readsBigInts: boolean): NativeStatement {
+    if (returnsArrays !== this.#returnsArrays) this.native.setReturnArrays(returnsArrays);
+    if (readsBigInts !== this.#readsBigInts) this.native.setReadBigInts(readsBigInts);
+    this.#returnsArrays = returnsArrays;
+    this.#readsBigInts = readsBigInts;
+    return this.native;
+  }
 
   /** @param column Null for an insert. */
   writes(table: string, column: string | null): void {
@@ -73,7 +86,7 @@ export class UserStatement {
   }
 
   checkRowIds(db: NativeDatabase): void {
-    if (this.#written.size === 0) return;
+    if (this.#written.size === 0 || this.#check === null || !db.isTransaction) return;
     if (this.#check === undefined) this.#check = this.#prepareCheck(db);
     if (this.#check?.get() !== undefined) throw new RowIdError();
   }

@@ -43,12 +43,12 @@ export class PackedEntries {
     const { numbers } = block;
     const at = NUMBERS * i;
     return {
-      term: numbers[at]!,
+      term: integerAt(numbers, at),
       index: block.first + i,
       kind: block.kinds[i]!,
       data: block.data.subarray(startOf(block, i), startOf(block, i + 1)),
-      session: numbers[at + 1]!,
-      sequence: numbers[at + 2]!,
+      session: integerAt(numbers, at + 1),
+      sequence: integerAt(numbers, at + 2),
       config: null,
     };
   }
@@ -76,8 +76,16 @@ export class PackedEntries {
   }
 }
 
+/**
+ * V8 reads a Float64Array as floating-point numbers. One entry with such a field would change the layout of all entries in
+ * the process, and leave the code that handles them slow. Math.floor() returns a small integer where that is possible.
+ */
+function integerAt(numbers: Float64Array, at: number): number {
+  return Math.floor(numbers[at]!);
+}
+
 function startOf({ numbers }: PackedBlock, i: number): number {
-  return i === 0 ? 0 : numbers[NUMBERS * i - 1]!;
+  return i === 0 ? 0 : integerAt(numbers, NUMBERS * i - 1);
 }
 
 function pack(entries: Entry[]): Block {
@@ -86,10 +94,14 @@ function pack(entries: Entry[]): Block {
   const numbers = new Float64Array(NUMBERS * entries.length);
   const data = new Uint8Array(bytes);
   let end = 0;
-  entries.forEach((entry, i) => {
+  let at = 0;
+  for (const entry of entries) {
     data.set(entry.data, end);
     end += entry.data.length;
-    numbers.set([entry.term, entry.session, entry.sequence, end], NUMBERS * i);
-  });
+    numbers[at++] = entry.term;
+    numbers[at++] = entry.session;
+    numbers[at++] = entry.sequence;
+    numbers[at++] = end;
+  }
   return { first: entries[0]!.index, kinds: entries.map(({ kind }) => kind), numbers, data };
 }

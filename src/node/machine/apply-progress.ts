@@ -6,8 +6,9 @@ import type { LogIndex } from '../../raft/types.ts';
 import { typeOf } from '../durable/schema.ts';
 import { show } from './reply.ts';
 
-/** Also bounds the warnings after an ordinary crash. */
-const RANGE_LENGTH = 16;
+/** The length of a range grows with the load. It also bounds the warnings after an ordinary crash. */
+const RANGE_LENGTH = { min: 16, max: 256 };
+const WRITES_PER_TICK = 32;
 const NONE: IndexRange = [0, 0];
 
 export type IndexRange = readonly [first: LogIndex, last: LogIndex];
@@ -28,6 +29,8 @@ export class ApplyProgress {
   /** The range that this process has written since it was last idle. */
   #written = NONE;
   #isOnlySuspectNamed = false;
+  #rangeLength = RANGE_LENGTH.min;
+  #commandsInTick = 0;
 
   constructor(file: ProgressFile, warn: (text: string) => void) {
     this.#file = file;
@@ -64,6 +67,7 @@ export class ApplyProgress {
 
   /** Called before each command of the user. */
   applying(index: LogIndex, command: unknown): void {
+    this.#commandsInTick += 1;
     const first = this.#suspects[0];
     const last = this.#suspects[1];
     if (index >= first) this.#suspects = index < last ? [index + 1, last] : NONE;
@@ -74,12 +78,15 @@ export class ApplyProgress {
           `applying the command at ${describe(index, command)}. If the node hangs or ends here, start all nodes with skipCommands: [${index}].`,
         );
     } else if (index < this.#written[0] || index > this.#written[1]) {
-      this.#write(index, index + RANGE_LENGTH - 1);
+      this.#write(index, index + this.#rangeLength - 1);
     }
   }
 
-  /** Called regularly between two commands, so that the crash of an idle node accuses none. */
+  /** Called about once a second between two commands, so that the crash of an idle node accuses none. */
   clear(): void {
+    const length = Math.floor(this.#commandsInTick / WRITES_PER_TICK);
+    this.#rangeLength = Math.min(Math.max(length, RANGE_LENGTH.min), RANGE_LENGTH.max);
+    this.#commandsInTick = 0;
     if (this.#written !== NONE) this.#reset();
   }
 

@@ -24,6 +24,10 @@ test('bytes are decoded as by TextDecoder, which short ASCII never reaches', () 
   const valid = [...TEXTS, '\ufeffa', '\0'].map(text => utf8Of(text));
   for (const bytes of [...valid, Uint8Array.of(0x61, 0xff)])
     expect(textOfUtf8(bytes)).toBe(new TextDecoder().decode(bytes));
+  for (const text of [...TEXTS, `\ufeff${'a'.repeat(20)}`, 'a'.repeat(20)]) {
+    const view = utf8Of(text, '\0').subarray(1);
+    expect(textOfUtf8(view)).toBe(new TextDecoder().decode(view));
+  }
   const decode = vi.spyOn(TextDecoder.prototype, 'decode');
   expect(textOfUtf8(utf8Of('{"ok":true}'))).toBe('{"ok":true}');
   expect(decode).not.toHaveBeenCalled();

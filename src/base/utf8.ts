@@ -5,6 +5,8 @@ import { Slab } from './slab.ts';
 
 /** V8 keeps arrays up to this size in its heap. */
 export const IN_HEAP_BYTES_MAX = 64;
+/** Up to this size, a call of TextDecoder costs more than a loop. */
+const SHORT_BYTES_MAX = 16;
 const ASCII_MAX = 0x7f;
 
 const encoder = new TextEncoder();
@@ -27,7 +29,8 @@ export function utf8Of(text: string, prefix = ''): Uint8Array {
 
 /** Decodes UTF-8 as a TextDecoder does. */
 export function textOfUtf8(bytes: Uint8Array): string {
-  if (bytes.length > IN_HEAP_BYTES_MAX) return decoder.decode(bytes);
+  const isOutsideHeap = bytes.length > IN_HEAP_BYTES_MAX || bytes.byteOffset > 0;
+  if (isOutsideHeap && bytes.length > SHORT_BYTES_MAX) return decoder.decode(bytes);
   for (let i = 0; i < bytes.length; i++) if (bytes[i]! > ASCII_MAX) return decoder.decode(bytes);
   return Reflect.apply(String.fromCharCode, null, bytes);
 }

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { jsonCodec } from '../../base/json-codec.ts';
 import { readReply, resultReply } from './reply.ts';
 
 test.each([8, 200])(
@@ -16,3 +17,11 @@ test.each([8, 200])(
     }
   },
 );
+
+test('a result is read as it was, also from a copy of its reply', () => {
+  const numbers = [0, -0, 7, -7, 1.5, 1e21, 999_999_999_999_999, Number.MAX_SAFE_INTEGER, 2 ** 60];
+  for (const result of [...numbers, undefined, null, true, '', '7', [7], 7n]) {
+    const reply = resultReply(result, jsonCodec);
+    for (const one of [reply, reply.slice()]) expect(readReply(one, jsonCodec)).toEqual(result);
+  }
+});

@@ -24,6 +24,8 @@ const COORDINATION_RESULT = 6;
 const REPEATED = 7;
 const KEY_REUSED = 8;
 const COORDINATION_PREFIX = String.fromCharCode(COORDINATION_RESULT);
+const ZERO = '0'.charCodeAt(0);
+const EXACT_DIGITS_MAX = 15;
 const NO_RESULT_REPLY = Uint8Array.of(RESULT);
 const TRUE_REPLY = utf8Of('true', COORDINATION_PREFIX);
 
@@ -116,6 +118,8 @@ export function coordinationReply(answer: number | boolean | number[]): Uint8Arr
 export function readReply(reply: Uint8Array, codec: Codec<unknown>): unknown {
   if (reply === TRUE_REPLY) return true;
   if (reply === NO_RESULT_REPLY) return undefined;
+  const number = reply[0] === RESULT && codec === jsonCodec ? naturalNumberIn(reply) : null;
+  if (number !== null) return number;
   // A view would move a small array out of V8's heap.
   const content = reply.length <= IN_HEAP_BYTES_MAX ? reply.slice(1) : reply.subarray(1);
   switch (reply[0]) {
@@ -139,6 +143,18 @@ export function readReply(reply: Uint8Array, codec: Codec<unknown>): unknown {
     default:
       throw skippedError();
   }
+}
+
+/** Counts and ids are common results, and need no JSON parser. Returns null for any other result. */
+function naturalNumberIn(reply: Uint8Array): number | null {
+  if (reply.length === 1 || reply.length > 1 + EXACT_DIGITS_MAX) return null;
+  let number = 0;
+  for (let i = 1; i < reply.length; i++) {
+    const digit = reply[i]! - ZERO;
+    if (digit < 0 || digit > 9) return null;
+    number = 10 * number + digit;
+  }
+  return number;
 }
 
 /** Whether apply() accepted the command, so that it belongs in changes(). */

@@ -1,5 +1,5 @@
 // Moves SQLite's WAL into the database file, without blocking the event loop. Most of it is copied while commands go on.
-// The WAL can only be emptied while nothing writes, so commands pause for the rest.
+// The WAL can only begin again while nothing writes, so commands pause for the rest.
 
 import type { Background } from './background.ts';
 import type { Script, StorageEvents } from './storage.ts';
@@ -9,8 +9,15 @@ const WAL_BYTES_TARGET = 16 * 1024 * 1024;
 const REST_BYTES = 1024 * 1024;
 const ROUNDS = 3;
 
-/** The write begins the next WAL. SQLite syncs its header, which would otherwise block the event loop. */
-const EMPTY_WAL: Script = [['PRAGMA wal_checkpoint(TRUNCATE)'], ['PRAGMA application_id = 0']];
+/**
+ * The next WAL overwrites the file, because freeing its blocks would take most of the pause. The write begins that WAL. SQLite
+ * syncs its header, which would otherwise block the event loop.
+ */
+const RESTART_WAL: Script = [
+  ['PRAGMA wal_checkpoint(RESTART)'],
+  [`PRAGMA journal_size_limit = ${2 * WAL_BYTES_TARGET}`],
+  ['PRAGMA application_id = 0'],
+];
 
 export class Checkpoints {
   /** Set while the writer must not be used. Never rejects. */
@@ -19,19 +26,29 @@ export class Checkpoints {
   running: Promise<void> | null = null;
   readonly #path: string;
   readonly #background: Background;
-  readonly #walBytes: () => number;
   readonly #events: StorageEvents;
+  /** The used part of the WAL after the last commit. */
+  #walBytes = 0;
   #dueAtBytes = WAL_BYTES_TARGET;
 
-  constructor(path: string, background: Background, walBytes: () => number, events: StorageEvents) {
+  constructor(path: string, background: Background, events: StorageEvents) {
     this.#path = path;
     this.#background = background;
-    this.#walBytes = walBytes;
     this.#events = events;
   }
 
-  startIfDue(walBytes: number): void {
-    if (this.running !== null || walBytes < this.#dueAtBytes) return;
+  /** Returns the bytes that the commit has added. */
+  committed(walBytes: number): number {
+    const before = this.#walBytes;
+    this.#walBytes = walBytes;
+    if (walBytes >= before) return walBytes - before;
+    // SQLite begins the WAL again by itself, once all of it is copied.
+    this.#dueAtBytes = WAL_BYTES_TARGET;
+    return walBytes;
+  }
+
+  startIfDue(): void {
+    if (this.running !== null || this.#walBytes < this.#dueAtBytes) return;
     this.running = this.#run()
       .catch(error => this.#events.failed(error))
       .finally(() => {
@@ -41,19 +58,20 @@ export class Checkpoints {
 
   async #run(): Promise<void> {
     for (let round = 0, copied = 0; round < ROUNDS; round++) {
-      const bytes = this.#walBytes();
+      const bytes = this.#walBytes;
       if (bytes - copied < REST_BYTES) break;
       await this.#background.run(this.#path, [['PRAGMA wal_checkpoint(PASSIVE)']]);
       copied = bytes;
     }
     this.#events.settle();
-    const emptied = this.#background.run(this.#path, EMPTY_WAL).finally(() => {
+    const restarted = this.#background.run(this.#path, RESTART_WAL).finally(() => {
       this.paused = null;
     });
-    this.paused = emptied.then(ignore, ignore);
-    await emptied;
-    // Another program's long read keeps the WAL from being emptied.
-    this.#dueAtBytes = this.#walBytes() + WAL_BYTES_TARGET;
+    this.paused = restarted.then(ignore, ignore);
+    // A long read, such as a report, keeps the WAL from beginning again.
+    const isBusy = (await restarted)!['busy'] === 1;
+    if (!isBusy) this.#walBytes = 0;
+    this.#dueAtBytes = this.#walBytes + WAL_BYTES_TARGET;
   }
 }
 

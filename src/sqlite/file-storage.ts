@@ -32,6 +32,9 @@ const WRITER_SETTINGS = `
   PRAGMA wal_autocheckpoint = 0;
   PRAGMA cache_size = -16384;`;
 
+/** The size of the WAL's file says nothing, because the file is reused. */
+const WAL_PAGES = 'PRAGMA wal_checkpoint(NOOP)';
+
 const fdatasync = promisify(fs.fdatasync);
 
 export class FileStorage implements DatabaseStorage {
@@ -39,13 +42,13 @@ export class FileStorage implements DatabaseStorage {
   writer!: Connection;
   #reader!: Connection;
   #wal = -1;
-  #walBytesAtCommit = 0;
+  #pageBytes = 0;
   #checkpoints!: Checkpoints;
   readonly #directory: string;
   readonly #events: StorageEvents;
   readonly #reports: ReportProcesses;
   readonly #background = new Background();
-  /** The copies that still read the database, and so keep its WAL from being emptied. */
+  /** The copies that still read the database, and so keep its WAL from beginning again. */
   readonly #exports = new Set<FileExport>();
   /** The flushes and the import in progress. They never reject. */
   readonly #work = new Set<Promise<unknown>>();
@@ -88,11 +91,10 @@ export class FileStorage implements DatabaseStorage {
   }
 
   committed(): number {
-    const [before, bytes] = [this.#walBytesAtCommit, this.#walBytes()];
-    this.#walBytesAtCommit = bytes;
-    if (this.#exports.size === 0 && !this.#isClosing) this.#checkpoints.startIfDue(bytes);
-    // A checkpoint may have emptied the WAL.
-    return bytes < before ? bytes : bytes - before;
+    const pages = Math.max(0, Number(this.writer.own(WAL_PAGES).get()!['log']));
+    const bytes = this.#checkpoints.committed(pages * this.#pageBytes);
+    if (this.#exports.size === 0 && !this.#isClosing) this.#checkpoints.startIfDue();
+    return bytes;
   }
 
   /** A transaction that has left the WAL is durable already, because a checkpoint syncs the database. */
@@ -185,6 +187,7 @@ export class FileStorage implements DatabaseStorage {
       this.writer = new Connection(new DatabaseSync(this.name, { timeout: BUSY_MS }), hasDrafts);
       this.writer.native.exec(WRITER_SETTINGS);
       this.#events.connected(this.writer);
+      this.#pageBytes = Number(this.writer.own('PRAGMA page_size').get()!['page_size']);
       const options = { readOnly: true, timeout: BUSY_MS };
       this.#reader = new Connection(new DatabaseSync(this.name, options), hasDrafts);
       this.#reader.native.exec('PRAGMA temp_store = MEMORY');
@@ -194,12 +197,7 @@ export class FileStorage implements DatabaseStorage {
       this.#disconnect();
       throw error;
     }
-    const walBytes = () => this.#walBytes();
-    this.#checkpoints = new Checkpoints(this.name, this.#background, walBytes, this.#events);
-  }
-
-  #walBytes(): number {
-    return fs.fstatSync(this.#wal).size;
+    this.#checkpoints = new Checkpoints(this.name, this.#background, this.#events);
   }
 
   /** The writer closes last, and so moves the WAL into the database. */

@@ -1,13 +1,16 @@
 // Counts the commits and statements that SQLite gets for a load, and checks the reads that save commits.
 
+import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { Background } from '../../src/sqlite/background.ts';
 import { Connection } from '../../src/sqlite/connection.ts';
 import { DATABASE_FILE } from '../../src/sqlite/file-storage.ts';
 import { type NativeStatement, sqlite } from '../../src/sqlite/native.ts';
 import { queryOf } from '../../src/sqlite/query.ts';
 import { Transactions } from '../../src/sqlite/transactions.ts';
 import { removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
+import { until } from '../support/process-wait.ts';
 import { HAS_SQLITE } from './bank.ts';
 
 const CONTEXT = { now: 0, random: () => 0 };
@@ -51,6 +54,7 @@ function open(hasDrafts = false) {
     batch,
     read: (sql: string) => database.readOnly.prepare(sql).get(),
     commits: () => own.mock.calls.filter(([sql]) => sql === 'COMMIT').length,
+    walBytes: () => statSync(join(directory, `${DATABASE_FILE}-wal`)).size,
     countInFile() {
       const db = new (sqlite().DatabaseSync)(join(directory, DATABASE_FILE), { readOnly: true });
       onTestFinished(() => db.close());
@@ -90,6 +94,29 @@ describe.skipIf(!HAS_SQLITE)('the commits of SQLite', () => {
       vi.advanceTimersByTime(5);
     }
     expect(commits()).toBe(3);
+  });
+
+  test("the WAL's file is reused, and shrinks after a large write", async () => {
+    const { database, batch, read, walBytes } = open();
+    const runs = vi.spyOn(Background.prototype, 'run');
+    const restarts = () =>
+      runs.mock.calls.filter(([, [first]]) => /RESTART/.test(first![0])).length;
+    const write = async (megabytes: number) => {
+      await database.paused;
+      batch(`INSERT INTO files VALUES (zeroblob(${megabytes * 1e6}))`);
+      vi.advanceTimersByTime(20);
+    };
+    const restarted = async (count: number) => {
+      await until('the WAL begins again', () => restarts() === count && !database.paused);
+      expect(walBytes()).toBe(32 * 1024 * 1024);
+    };
+    await write(50);
+    await restarted(1);
+    for (let i = 0; i < 4; i++) await write(4);
+    expect(runs).toHaveBeenCalledTimes(2);
+    await write(4);
+    await restarted(2);
+    expect(read('SELECT sum(length(data)) AS bytes FROM files')).toEqual({ bytes: 70e6 });
   });
 
   test('a batch without rows is not committed for a read', () => {

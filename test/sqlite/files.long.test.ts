@@ -83,7 +83,7 @@ describe.skipIf(!HAS_SQLITE)('SQLite on disk', { timeout: 180_000 }, () => {
       await map.set('value', `${i}`.padEnd(100_000));
       await node!.propose({ type: 'store', bytes: 600_000 });
     }
-    await until('the WAL is emptied', () => statSync(`${cluster.file(1)}-wal`).size < 40e6);
+    await until('the WAL is small', () => statSync(`${cluster.file(1)}-wal`).size < 40e6);
     await cluster.stop();
     const db = new (sqlite().DatabaseSync)(cluster.file(1));
     expect(db.prepare('SELECT sum(length(value)) n FROM _kontiki').get()!['n']).toBeLessThan(2.5e6);
@@ -195,13 +195,13 @@ describe.skipIf(!HAS_SQLITE)('SQLite on disk', { timeout: 180_000 }, () => {
       const cluster = new FileCluster();
       await cluster.startAll();
       await cluster.fill(3);
-      await cluster.node(3).read(balances);
       const query = [
         '-readonly',
         cluster.file(3),
         'SELECT balance FROM accounts; PRAGMA user_version',
       ];
-      expect(execFileSync('sqlite3', query, { encoding: 'utf8' })).toBe('97\n103\n1\n');
+      const printed = () => execFileSync('sqlite3', query, { encoding: 'utf8', stdio: 'pipe' });
+      await until('the file has the transfers', () => printed() === '97\n103\n1\n');
       const shell = spawn('sqlite3', ['-cmd', '.timeout 5000', cluster.file(3)]);
       onTestFinished(() => void shell.kill());
       shell.stdin.write("BEGIN IMMEDIATE; SELECT 'locked';\n");

@@ -23,9 +23,23 @@ function lastSecondAt(rate: number): IndexRange[] {
 
 test.each([
   [100, 7, 16],
-  [3200, 32, 100],
+  [2048, 128, 16],
+  [6400, 128, 50],
   [40_000, 157, 256],
 ])('%i commands a second take %i writes for %i commands each', (rate, count, length) => {
   const lengths = lastSecondAt(rate).map(([first, last]) => last - first + 1);
   expect(lengths).toEqual(Array(count).fill(length));
+});
+
+test('the first warning after a crash joins the commands of one type', () => {
+  const warnings: string[] = [];
+  const file = { read: (): IndexRange => [10, 265], write() {}, close() {} };
+  new ApplyProgress(file, text => warnings.push(text)).begin({ applied: 19, last: 99 }, index => ({
+    command: { type: index === 50 ? 'b' : 'a' },
+  }));
+  expect(warnings).toEqual([
+    expect.stringContaining(
+      'at index 20 to 49 of the type "a", or index 50 of the type "b", or index 51 to 99 of the type "a".',
+    ),
+  ]);
 });

@@ -8,10 +8,12 @@ import { show } from './reply.ts';
 
 /** The length of a range grows with the load. It also bounds the warnings after an ordinary crash. */
 const RANGE_LENGTH = { min: 16, max: 256 };
-const WRITES_PER_TICK = 32;
+const WRITES_PER_TICK = 128;
 const NONE: IndexRange = [0, 0];
 
 export type IndexRange = readonly [first: LogIndex, last: LogIndex];
+
+type Suspect = { readonly index: LogIndex; readonly type: string };
 
 export interface ProgressFile {
   /** The range that the previous process left; [0, 0] if it was idle or has closed. */
@@ -48,10 +50,10 @@ export class ApplyProgress {
     commandAt: (index: LogIndex) => { readonly command: unknown } | null,
   ): void {
     const [first, end] = this.#suspects;
-    const found: { readonly index: LogIndex; readonly text: string }[] = [];
+    const found: Suspect[] = [];
     for (let index = Math.max(first, applied + 1); index <= Math.min(end, last); index++) {
       const entry = commandAt(index);
-      if (entry !== null) found.push({ index, text: describe(index, entry.command) });
+      if (entry !== null) found.push({ index, type: typeText(entry.command) });
     }
     this.#suspects = found.length === 0 ? NONE : [found[0]!.index, found.at(-1)!.index];
     this.#isOnlySuspectNamed = found.length === 1;
@@ -61,7 +63,7 @@ export class ApplyProgress {
       ? `start all nodes with skipCommands: [${found[0]!.index}], provided that the next start names the same index`
       : 'add the last index that it has logged to skipCommands on all nodes';
     this.#warn(
-      `the previous process may have ended within the command at ${found.map(({ text }) => text).join(', or ')}. After an ordinary crash that means nothing. If this node now hangs or ends again, correct the program, or ${step}.`,
+      `the previous process may have ended within the command at ${describe(found)}. After an ordinary crash that means nothing. If this node now hangs or ends again, correct the program, or ${step}.`,
     );
   }
 
@@ -75,7 +77,7 @@ export class ApplyProgress {
       this.#write(index, index);
       if (!this.#isOnlySuspectNamed)
         this.#warn(
-          `applying the command at ${describe(index, command)}. If the node hangs or ends here, start all nodes with skipCommands: [${index}].`,
+          `applying the command at index ${index}${typeText(command)}. If the node hangs or ends here, start all nodes with skipCommands: [${index}].`,
         );
     } else if (index < this.#written[0] || index > this.#written[1]) {
       this.#write(index, index + this.#rangeLength - 1);
@@ -107,7 +109,20 @@ export class ApplyProgress {
 }
 
 /** The rest of a command may be users' data. */
-function describe(index: LogIndex, command: unknown): string {
+function typeText(command: unknown): string {
   const type = typeOf(command);
-  return type === undefined ? `index ${index}` : `index ${index} of the type ${show(type)}`;
+  return type === undefined ? '' : ` of the type ${show(type)}`;
+}
+
+/** Joins neighbours of one type. */
+function describe(suspects: readonly Suspect[]): string {
+  const runs: { first: LogIndex; last: LogIndex; type: string }[] = [];
+  for (const { index, type } of suspects) {
+    const run = runs.at(-1);
+    if (run?.type === type) run.last = index;
+    else runs.push({ first: index, last: index, type });
+  }
+  return runs
+    .map(({ first, last, type }) => `index ${first}${last > first ? ` to ${last}` : ''}${type}`)
+    .join(', or ');
 }

@@ -16,6 +16,7 @@ import type {
   SqlValue,
   Statement,
 } from './database.ts';
+import { isLocalError } from './failures.ts';
 import {
   allRows,
   type NativeDatabase,
@@ -110,6 +111,20 @@ export class Connection {
     if (!this.#hasNewStatistics) return;
     this.native.exec('PRAGMA writable_schema = RESET');
     this.#hasNewStatistics = this.native.isTransaction;
+  }
+
+  /**
+   * A rollback does not reach a full-text table that the command has created, whose buffered rows would then fail the next
+   * command. Another savepoint makes the table write them first.
+   */
+  rollBackTo(savepoint: string): void {
+    try {
+      this.runOwn('SAVEPOINT buffers');
+    } catch (error) {
+      if (isLocalError(error)) throw error;
+    }
+    this.runOwn(`ROLLBACK TO ${savepoint}`);
+    this.reloadStatistics();
   }
 
   execAsUser(sql: string): void {

@@ -13,35 +13,21 @@ import type { Database } from './database.ts';
 import { failureOf, isDamage, isLocalError, SQLITE_READONLY } from './failures.ts';
 import { DATABASE_FILE, FileStorage } from './file-storage.ts';
 import { foreignKeyError, watchDeferredKeys } from './foreign-keys.ts';
-import { type FunctionContext, replaceFunctions } from './functions.ts';
+import type { FunctionContext } from './functions.ts';
 import { MemoryStorage } from './memory-storage.ts';
 import { resultCodeOf } from './native.ts';
 import { type Query, type Result, runQuery } from './query.ts';
 import { scanRows } from './scan.ts';
 import { SlowStatements } from './slow-statements.ts';
-import {
-  ALL_RECORDS,
-  CREATE_RECORDS,
-  type DatabaseStorage,
-  DELETE_RECORD,
-  PUT_RECORD,
-} from './storage.ts';
-import { guardSequences, RowIdError } from './user-statement.ts';
+import { ALL_RECORDS, type DatabaseStorage, DELETE_RECORD, PUT_RECORD } from './storage.ts';
+import { RowIdError } from './user-statement.ts';
+import { RESET_COUNTERS, setUpWriter } from './writer-set-up.ts';
 
-/** Gives last_insert_rowid() and changes() the same value on all nodes, whatever their connections did before. */
-const RESET_COUNTERS = `REPLACE INTO temp.${RECORDS_TABLE}_reset (rowid) VALUES (0)`;
-/** Has a row if the database has tables, but not that of the records. */
-const IS_FOREIGN = `SELECT count(*) FROM sqlite_schema HAVING max(name = '${RECORDS_TABLE}') = 0`;
 const HAS_DEFERRED = `SELECT 1 FROM sqlite_schema WHERE sql LIKE '%DEFERRED%'`;
 /** The names of the savepoints, which no user's can have. */
 const [COMMAND, DRAFT] = [`${RECORDS_TABLE}_command`, `${RECORDS_TABLE}_draft`];
 const BEGIN_COMMAND = `SAVEPOINT ${COMMAND}`;
 const END_COMMAND = `RELEASE ${COMMAND}`;
-const SET_UP = `
-  PRAGMA temp_store = MEMORY;
-  PRAGMA foreign_keys = ON;
-  CREATE TEMP TABLE ${RECORDS_TABLE}_reset (unused);
-  ${CREATE_RECORDS}`;
 
 export interface TransactionsHost {
   /** Returns the error that must replace that of a statement, if it fails only for lack of a later migration. */
@@ -208,7 +194,7 @@ export class Transactions {
 
   endSavepoint(isKept: boolean): void {
     this.#own(writer => {
-      if (!isKept) rollBack(writer, COMMAND);
+      if (!isKept) writer.rollBackTo(COMMAND);
       writer.runOwn(END_COMMAND);
     });
     this.#endDeferral();
@@ -288,13 +274,7 @@ export class Transactions {
   }
 
   #setUp(writer: Connection, directory: string | null): void {
-    if (writer.own(IS_FOREIGN).get() !== undefined) {
-      const text = `${directory}/${DATABASE_FILE} is a database that no node has made, so the other nodes would lack its rows. Move it away, and start a new cluster with sqliteDatabase({ importFrom }).`;
-      throw new KontikiError('STORAGE_MISMATCH', 'not-applied', text);
-    }
-    writer.native.exec(SET_UP);
-    guardSequences(writer.native);
-    replaceFunctions(writer.native, () => this.#context);
+    setUpWriter(writer, `${directory}/${DATABASE_FILE}`, () => this.#context);
     if (this.#host.hasDrafts) {
       this.#violatesDeferredKeys = watchDeferredKeys(writer.native);
       writer.mayDeferKeys = writer.own(HAS_DEFERRED).get() !== undefined;
@@ -316,7 +296,7 @@ export class Transactions {
         writer.runOwn('ROLLBACK');
         return writer.reloadStatistics();
       }
-      rollBack(writer, DRAFT);
+      writer.rollBackTo(DRAFT);
       writer.runOwn(`RELEASE ${DRAFT}`);
     });
     this.#endDeferral();
@@ -452,18 +432,4 @@ export class Transactions {
     queueMicrotask(() => this.#host.failed(this.#failure));
     return this.#failure;
   }
-}
-
-/**
- * A rollback does not reach a full-text table that the command has created, whose buffered rows would then fail the next
- * command. Another savepoint makes the table write them first.
- */
-function rollBack(writer: Connection, savepoint: string): void {
-  try {
-    writer.runOwn('SAVEPOINT buffers');
-  } catch (error) {
-    if (isLocalError(error)) throw error;
-  }
-  writer.runOwn(`ROLLBACK TO ${savepoint}`);
-  writer.reloadStatistics();
 }

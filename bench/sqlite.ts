@@ -2,7 +2,7 @@
 // SQLite with synchronous=FULL, in paired rounds. The callers are in the leader's process. Then the same transaction of
 // Drizzle on sqliteDatabase() and on that PostgreSQL, with the callers in one process and in three.
 //
-//   npm run bench -- sqlite [--rounds 5] [--seconds 5] [--only commands|drizzle]
+//   npm run bench -- sqlite [--rounds 5] [--seconds 5] [--warm-up 12] [--only commands|drizzle]
 
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -14,7 +14,13 @@ import { Testbed } from './peers/testbed.ts';
 import type { Worker } from './peers/worker.ts';
 import { type Figures, pairedRounds, positive, tableOf } from './versus/table.ts';
 
-const CALLERS = [1, 64];
+/** The title, the call, and the callers. */
+const COMMAND_ROWS = [
+  ['1 caller', 'transfers', 1],
+  ['64 callers', 'transfers', 64],
+  ['nine reads to one write, 64 callers', 'mixed', 64],
+] as const;
+const CALLERS_MAX = 64;
 /** The title, the call, and the callers in each process. */
 const DRIZZLE_ROWS = [
   ['Drizzle, 1 caller', 'transfers', [1]],
@@ -30,12 +36,14 @@ const { values } = parseArgs({
   options: {
     rounds: { type: 'string', default: '5' },
     seconds: { type: 'string', default: '5' },
+    'warm-up': { type: 'string', default: '12' },
     only: { type: 'string' },
   },
 });
 requireLinux();
 requireNode('24.16', 'kontiki/sqlite');
 const seconds = positive('seconds', values.seconds);
+const warmUpSeconds = positive('warm-up', values['warm-up']);
 console.log(`${requirePostgres()}, ${requirePackage('pg')}`);
 const rounds = positive('rounds', values.rounds);
 if (values.only !== 'drizzle') {
@@ -95,7 +103,7 @@ async function kontiki(testbed: Testbed): Promise<Worker> {
 }
 
 async function postgres(testbed: Testbed): Promise<Worker> {
-  const worker = await quorumOf(testbed, await startPostgres(testbed), Math.max(...CALLERS));
+  const worker = await quorumOf(testbed, await startPostgres(testbed), CALLERS_MAX);
   await worker.call('setUp');
   return worker;
 }
@@ -119,14 +127,14 @@ function single(testbed: Testbed): Promise<Worker> {
 async function measure(start: (testbed: Testbed) => Promise<Worker>): Promise<Figures> {
   await using testbed = new Testbed();
   const worker = await start(testbed);
-  await worker.call('transfers', { callers: 16, seconds: Math.min(seconds, 3) });
+  for (const [, call, callers] of COMMAND_ROWS.toReversed())
+    await worker.call(call, { callers, seconds: warmUpSeconds / COMMAND_ROWS.length });
   const figures: Figures = {};
-  for (const callers of CALLERS) {
+  for (const [title, call, callers] of COMMAND_ROWS) {
     const before = testbed.cpuSeconds();
-    const times = await worker.call<Times>('transfers', { callers, seconds });
+    const times = await worker.call<Times>(call, { callers, seconds });
     const cpuUs = (1e6 * (testbed.cpuSeconds() - before)) / times.count;
-    const title = callers === 1 ? '1 caller' : `${callers} callers`;
-    figures[`${title}: transfers a second`] = { value: times.rate, cpuUs };
+    figures[`${title}: calls a second`] = { value: times.rate, cpuUs };
     figures[`${title}: 99th percentile, ms`] = { value: times.p99, isLessBetter: true };
   }
   return figures;

@@ -9,6 +9,8 @@ export const SCHEMA = `
   WITH RECURSIVE n (id) AS (SELECT 0 UNION ALL SELECT id + 1 FROM n WHERE id < ${ACCOUNTS - 1})
   INSERT INTO accounts SELECT id, 1000000 FROM n`;
 
+export const BALANCE = 'SELECT balance FROM accounts WHERE id = ?';
+
 /** Works on a connection of `node:sqlite` too. */
 export function transfer(db, { source, target, amount }) {
   const take = db.prepare(
@@ -39,6 +41,12 @@ export async function runTransfers(send, callers, isOver, latencies) {
   }
   await Promise.all(Array.from({ length: callers }, caller));
   return (1000 * count) / (performance.now() - began);
+}
+
+/** The loads of a system that can transfer, and read the balance of `source`. */
+export function loadsFor(send, read) {
+  const mixed = (one, caller) => (Math.random() < 0.1 ? send : read)(one, caller);
+  return { transfers: transfersFor(send), mixed: transfersFor(mixed) };
 }
 
 export function transfersFor(send) {

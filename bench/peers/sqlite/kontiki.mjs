@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { createNode, fileStorage, tcpTransport } from '../../../dist/node/index.js';
 import { sqliteMachine } from '../../../dist/sqlite/index.js';
-import { runTransfers, SCHEMA, transfer, transfersFor } from './bank.mjs';
+import { BALANCE, loadsFor, runTransfers, SCHEMA, transfer } from './bank.mjs';
 
 const FILE_BYTES = 50_000;
 
@@ -15,6 +15,7 @@ export async function open({ id, peers, directory }) {
     machine: sqliteMachine({ migrations: [SCHEMA], commands: { transfer, store } }),
   });
   const send = command => node.propose({ type: 'transfer', ...command });
+  const read = ({ source }) => node.read(({ db }) => db.prepare(BALANCE).get(source));
   const delays = monitorEventLoopDelay({ resolution: 5 });
   delays.enable();
   let anonymousMb = 0;
@@ -27,7 +28,7 @@ export async function open({ id, peers, directory }) {
   return {
     ready: () => node.ready,
     isLeader: () => node.isLeader,
-    transfers: transfersFor(send),
+    ...loadsFor(send, read),
     beginLoad(callers) {
       isStopped = false;
       load = runTransfers(send, callers, () => isStopped);

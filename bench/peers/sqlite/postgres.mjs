@@ -1,7 +1,7 @@
 // A client of PostgreSQL with one connection for each caller. A transfer is one prepared call of a function.
 
 import pg from 'pg';
-import { ACCOUNTS, transfersFor } from './bank.mjs';
+import { ACCOUNTS, BALANCE, loadsFor } from './bank.mjs';
 
 const SCHEMA = `
   CREATE TABLE accounts (id integer PRIMARY KEY, balance bigint NOT NULL) WITH (fillfactor = 90);
@@ -30,9 +30,12 @@ export async function open({ connection, callers }) {
       text: 'SELECT transfer($1, $2, $3)',
       values: [source, target, amount],
     });
+  const text = BALANCE.replace('?', '$$1');
+  const read = ({ source }, caller) =>
+    clients[caller].query({ name: 'balance', text, values: [source] });
   return {
     standbys: async () => (await first.query(QUORUM)).rowCount,
     setUp: () => first.query(SCHEMA).then(() => {}),
-    transfers: transfersFor(send),
+    ...loadsFor(send, read),
   };
 }

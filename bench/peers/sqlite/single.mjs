@@ -1,7 +1,7 @@
 // One SQLite file without replication, in WAL mode, with a sync at each commit.
 
 import { DatabaseSync } from 'node:sqlite';
-import { SCHEMA, transfer, transfersFor } from './bank.mjs';
+import { BALANCE, loadsFor, SCHEMA, transfer } from './bank.mjs';
 
 export function open({ file }) {
   const native = new DatabaseSync(file);
@@ -13,5 +13,5 @@ export function open({ file }) {
     transfer({ prepare }, command);
     prepare('COMMIT').run();
   }
-  return { transfers: transfersFor(send) };
+  return loadsFor(send, ({ source }) => prepare(BALANCE).get(source));
 }

@@ -18,13 +18,6 @@ const PRAGMAS = new Set([
 const LOCAL_FUNCTIONS =
   /^(_kontiki\w+|total_changes|load_extension|fts5_source_id|sqlite_(version|source_id|offset|compileoption_\w+))$/i;
 
-/**
- * The functions that read a connection's counters or change something, and those that the writer replaces with slower ones
- * (functions.ts).
- */
-const NOT_IN_PLAIN_QUERY =
-  /^(changes|last_insert_rowid|optimize|fts3_tokenizer|random(blob)?|date|time|datetime|julianday|unixepoch|strftime|timediff|current_\w+)$/i;
-
 const DATE_CALL =
   /\b(date|time|datetime|julianday|unixepoch|strftime|timediff)\s*\(|\bcurrent_(date|time|timestamp)\b/i;
 const EXCERPT_LENGTH = 160;
@@ -60,16 +53,6 @@ export function denialOf(
   if (names.some(name => name?.startsWith(RECORDS_TABLE)))
     return `${RECORDS_TABLE}: that table belongs to the node`;
   return names.includes('dbstat') ? `dbstat: ${DIFFERS}` : null;
-}
-
-/** Whether an action of a query writes nothing, and works on the connection that writes as it does on a read-only one. */
-export function isPlainAction([action, , name]: Action): boolean {
-  const { constants } = sqlite();
-  if (action === constants['SQLITE_FUNCTION']) return !NOT_IN_PLAIN_QUERY.test(name!);
-  // Full-text tables ask for data_version while a query runs.
-  return ['SELECT', 'READ', 'RECURSIVE', 'PRAGMA'].some(
-    kind => action === constants[`SQLITE_${kind}`],
-  );
 }
 
 export function keywordsIn(sql: string): string {

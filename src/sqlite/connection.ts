@@ -4,7 +4,6 @@ import {
   denialOf,
   deniedClauseIn,
   deniedDefinition,
-  isPlainAction,
   RECORDS_TABLE,
   trimStart,
 } from './allowed-sql.ts';
@@ -18,6 +17,7 @@ import type {
 } from './database.ts';
 import { isLocalError } from './failures.ts';
 import {
+  type Action,
   allRows,
   type NativeDatabase,
   type NativeStatement,
@@ -34,6 +34,8 @@ import {
 
 const STATEMENTS_MAX = 500;
 const STATISTICS = /^sqlite_stat\d$/i;
+/** The command of FTS5 that sets a table's options. The authorizer sees only an insert. */
+const SETS_RANK = /\bINTO\W+(?:main\W+)?(\w+)\W*\(\W*(?:\1\W+rank|rank\W+\1)\W*\)/i;
 /** A table whose rows would change if the given one is dropped. */
 const CHILD_OF = `SELECT t.name FROM sqlite_schema t, pragma_foreign_key_list(t.name) k
   WHERE t.type = 'table' AND k."table" = ?1 COLLATE NOCASE AND t.name <> ?1
@@ -57,7 +59,8 @@ export class Connection {
   /** SQLite prepares a statement again after a change of the schema, so this is set while one runs too. */
   #current: UserStatement | null = null;
   #denial: string | null = null;
-  /** Whether the open transaction has changed the query planner's statistics. */
+  #actions: Action[] | null = null;
+  /** Whether the open transaction has changed the query planner's statistics, or how a full-text table ranks. */
   #hasNewStatistics = false;
 
   /** @param hasDrafts Selects the rules of sqliteDatabase(). */
@@ -69,7 +72,7 @@ export class Connection {
       const statement = this.#current;
       if (statement === null) return constants['SQLITE_OK']!;
       statement.forgetCheck();
-      statement.isPlainQuery &&= isPlainAction(action);
+      this.#actions?.push(action);
       const [code, table, column] = action;
       if (code === constants['SQLITE_ANALYZE'] && table === RECORDS_TABLE)
         return constants['SQLITE_IGNORE']!;
@@ -106,6 +109,7 @@ export class Connection {
   /**
    * Call it after any rollback, and after a commit. SQLite keeps statistics in memory that a rollback has removed from the
    * database. This node would then choose other indexes than the others, and change other rows where their order matters.
+   * FTS5 does the same with its ranking function.
    */
   reloadStatistics(): void {
     if (!this.#hasNewStatistics) return;
@@ -146,15 +150,16 @@ export class Connection {
     return this.#run(this.#users.get(sql) ?? this.#prepare(sql), run);
   }
 
-  /** Whether the text is one valid query that can't write, so that a read may run it in this connection's transaction. */
-  isPlainQuery(sql: string): boolean {
+  /** What SQLite's authorizer is asked for the user's statement, with the present schema; null if it is invalid. */
+  actionsOf(sql: string): readonly Action[] | null {
+    this.#actions = [];
     try {
-      // Preparing a PRAGMA can already carry it out.
-      return (
-        this.#users.get(sql)?.isPlainQuery ?? (isQuery(sql) && this.#prepare(sql).isPlainQuery)
-      );
+      this.#prepare(sql);
+      return this.#actions;
     } catch {
-      return false;
+      return null;
+    } finally {
+      this.#actions = null;
     }
   }
 
@@ -191,6 +196,7 @@ export class Connection {
       if (resultCodeOf(error) === SQLITE_ERROR) statement.forgetCheck();
       throw isFromSequenceGuard(error) ? new RowIdError() : error;
     } finally {
+      this.#hasNewStatistics ||= statement.setsRank;
       if (statement.changesStatistics) {
         this.#hasNewStatistics = true;
         this.reloadStatistics();
@@ -209,7 +215,6 @@ export class Connection {
         `${this.#hasDrafts ? 'this call' : 'prepare()'} takes one statement. Use exec() for several.`,
       );
     statement.hasColumns = statement.native.columns().length > 0;
-    statement.isPlainQuery &&= isQuery(sql);
     if (statement.dropped !== null) return statement;
     if (this.#users.size === STATEMENTS_MAX) this.#users.delete(this.#users.keys().next().value!);
     this.#users.set(sql, statement);
@@ -223,6 +228,7 @@ export class Connection {
       statement.native = this.#asUser(statement, () => this.native.prepare(rest));
       const denial = deniedDefinition(statement.native.sourceSQL);
       if (denial !== null) throw deniedError(denial);
+      statement.setsRank = SETS_RANK.test(statement.native.sourceSQL);
       if (statement.dropped !== null) this.#checkDrop(statement.dropped);
       yield statement;
       rest = trimStart(rest.slice(statement.native.sourceSQL.length));
@@ -331,10 +337,6 @@ function sqlValueOf(value: unknown, bytesOf?: BytesOf): unknown {
   throw new Error(
     `a parameter of SQL must be a string, number, bigint, boolean, bytes or null, but one is ${kind}.`,
   );
-}
-
-function isQuery(sql: string): boolean {
-  return /^(SELECT|VALUES|WITH)\b/i.test(trimStart(sql));
 }
 
 function deniedError(denial: string): Error {

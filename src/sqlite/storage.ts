@@ -12,8 +12,8 @@ export interface DatabaseStorage {
   readonly writer: Connection;
   /** While this is a promise, the writer must not be used. */
   readonly paused: Promise<void> | null;
-  /** Calls `run` with a connection that can't write. */
-  read<T>(run: (connection: Connection) => T): T;
+  /** Calls `run` with a connection that can't write. `sql` is the user's statement, if it runs one. */
+  read<T>(run: (connection: Connection) => T, sql?: string): T;
   /** Runs a read off the event loop, if there is a file to read. */
   report(query: Query, ended: AbortSignal): Promise<Result>;
   /** A path for a file that the next start deletes; null in memory. */

@@ -16,6 +16,7 @@ import { foreignKeyError, watchDeferredKeys } from './foreign-keys.ts';
 import type { FunctionContext } from './functions.ts';
 import { MemoryStorage } from './memory-storage.ts';
 import { resultCodeOf } from './native.ts';
+import { PlainQueries } from './plain-queries.ts';
 import { type Query, type Result, runQuery } from './query.ts';
 import { scanRows } from './scan.ts';
 import { SlowStatements } from './slow-statements.ts';
@@ -54,6 +55,7 @@ export class Transactions {
   readonly #records = new Map<string, Uint8Array | null>();
   readonly #commitTimer = new CommitTimer(() => this.#commitWhenDue());
   #context: FunctionContext | null = null;
+  #plainQueries!: PlainQueries;
   #isMidBatch = false;
   /** Whether the open transaction has rows that a read must see. */
   #hasNewRows = false;
@@ -275,6 +277,7 @@ export class Transactions {
 
   #setUp(writer: Connection, directory: string | null): void {
     setUpWriter(writer, `${directory}/${DATABASE_FILE}`, () => this.#context);
+    this.#plainQueries = new PlainQueries(writer);
     if (this.#host.hasDrafts) {
       this.#violatesDeferredKeys = watchDeferredKeys(writer.native);
       writer.mayDeferKeys = writer.own(HAS_DEFERRED).get() !== undefined;
@@ -352,14 +355,13 @@ export class Transactions {
   #read<T>(sql: string, run: (connection: Connection) => T): T {
     if (this.#context !== null)
       throw new Error('a command must use the database that it is given.');
-    this.#check();
     const { writer } = this.#storage;
     // Only the writer sees the rows of its open transaction, which Raft has committed. It would see a draft too.
-    const isOnWriter =
-      this.#hasNewRows && !this.#isMidBatch && this.draft === null && writer.isPlainQuery(sql);
+    const mayUseWriter = this.#hasNewRows && !this.#isMidBatch && this.draft === null;
+    const isOnWriter = this.#own(() => mayUseWriter && this.#plainQueries.includes(sql));
     if (!isOnWriter) this.#commitForReader();
     try {
-      return this.timed(sql, () => (isOnWriter ? run(writer) : this.#storage.read(run)));
+      return this.timed(sql, () => (isOnWriter ? run(writer) : this.#storage.read(run, sql)));
     } catch (error) {
       if (resultCodeOf(error) === SQLITE_READONLY)
         throw invalid(

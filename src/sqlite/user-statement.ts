@@ -56,9 +56,8 @@ export class UserStatement {
   dropped: string | null = null;
   createsTable = false;
   changesStatistics = false;
+  setsRank = false;
   hasColumns = false;
-  /** False once it has been compiled to do more than to read rows. */
-  isPlainQuery = true;
   #returnsArrays = false;
   #readsBigInts = false;
   /** The tables and columns that it has been compiled to write, also through triggers and foreign keys. */

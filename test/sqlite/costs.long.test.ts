@@ -19,6 +19,7 @@ const SCHEMA = `
   CREATE TABLE files (data BLOB);
   CREATE VIRTUAL TABLE search USING fts4(text);
   CREATE VIRTUAL TABLE search5 USING fts5(text);
+  CREATE VIRTUAL TABLE terms USING fts4aux(search);
   CREATE VIEW today AS SELECT date('now') AS day`;
 const INCREMENT = 'UPDATE counter SET n = n + 1';
 const COUNT = 'SELECT n FROM counter';
@@ -131,11 +132,10 @@ describe.skipIf(!HAS_SQLITE)('a read while a transaction of SQLite is open', () 
   test.each([
     'WITH c AS (SELECT n FROM counter) SELECT n FROM c',
     "/* first */ select n from counter, json_each('[1]')",
-    "SELECT count(*) AS n FROM search WHERE text MATCH 'word'",
-    "SELECT count(*) AS n FROM search5('word')",
+    'WITH RECURSIVE c (i) AS (SELECT 1 UNION SELECT i FROM c) SELECT count(*) AS n FROM c',
   ])('%s needs no commit', sql => {
     const { batch, read, commits } = open();
-    batch(`${INCREMENT}; INSERT INTO search VALUES ('word'); INSERT INTO search5 VALUES ('word')`);
+    batch(INCREMENT);
     expect([read(sql), read(sql), commits()]).toEqual([{ n: 1 }, { n: 1 }, 0]);
   });
 
@@ -170,6 +170,7 @@ describe.skipIf(!HAS_SQLITE)('a read while a transaction of SQLite is open', () 
     const { batch, read } = open();
     for (const [sql, row] of [
       ['SELECT last_insert_rowid() AS id', { id: 0 }],
+      ['SELECT count(*) AS count FROM sqlite_temp_schema', { count: 0 }],
       ['SELECT changes() AS count', { count: 0 }],
       ["SELECT day > '2020' AS isRecent FROM today", { isRecent: 1 }],
     ] as const) {
@@ -177,6 +178,38 @@ describe.skipIf(!HAS_SQLITE)('a read while a transaction of SQLite is open', () 
       expect(read(sql)).toEqual(row);
     }
   });
+
+  test.each([
+    "SELECT count(*) AS n FROM search WHERE text MATCH 'word'",
+    "SELECT count(*) AS n FROM search5('word')",
+    'SELECT count(*) / 2 AS n FROM TERMS',
+    "SELECT documents AS n FROM terms WHERE term = 'word'",
+  ])('%s sees the last write to a virtual table', sql => {
+    const { batch, read } = open();
+    batch("INSERT INTO search VALUES ('word'); INSERT INTO search5 VALUES ('word')");
+    expect(read(sql)).toEqual({ n: 1 });
+  });
+
+  test('follows a view that has changed', () => {
+    const { batch, read } = open();
+    for (const value of ['0', 'last_insert_rowid()']) {
+      batch(
+        `DROP VIEW today; CREATE VIEW today AS SELECT ${value} AS id; INSERT INTO files VALUES (1)`,
+      );
+      expect(read('SELECT id FROM today')).toEqual({ id: 0 });
+    }
+  });
+
+  test.each(['PRAGMA quick_check', 'SELECT * FROM pragma_quick_check'])(
+    '%s finds no damage in an intact FTS5 table',
+    sql => {
+      const { batch, read } = open();
+      for (const word of ['a', 'b', 'c']) {
+        batch(`INSERT INTO search5 VALUES ('${word}')`);
+        expect(read(sql)).toEqual({ quick_check: 'ok' });
+      }
+    },
+  );
 
   test('fails without harm to the commands before it', () => {
     const { batch, read, commits } = open();
@@ -237,6 +270,27 @@ test.skipIf(!HAS_SQLITE)(
     expect([...calls, ...compiles].map(({ mock }) => mock.calls.length)).toEqual([
       4, 0, 2, 0, 0, 0, 0,
     ]);
+  },
+);
+
+test.skipIf(!HAS_SQLITE).each(['command', 'draft'])(
+  'the ranking that a %s has set in vain changes no later command',
+  kind => {
+    const { database, batch, read } = open(true);
+    batch(
+      `CREATE VIRTUAL TABLE f USING fts5(title, body); INSERT INTO f VALUES ('raft', 'a'), ('b', 'raft raft'), ('c', 'd')`,
+    );
+    const best = `UPDATE counter SET n = (SELECT rowid FROM f('raft') ORDER BY rank LIMIT 1)`;
+    const sql = `INSERT INTO "f" (f, rank) VALUES ('rank', 'bm25(100.0, 1.0)'); ${best}`;
+    if (kind === 'command') database.tryOut(CONTEXT, () => database.writable.exec(sql));
+    else {
+      database.openDraft(false);
+      database.statement(CONTEXT, connection => connection.execAsUser(sql));
+    }
+    batch(best);
+    expect(read(COUNT)).toEqual({ n: 2 });
+    batch(`${sql}; INSERT INTO f VALUES ('e', 'f')`);
+    expect([read(COUNT), read('PRAGMA quick_check')]).toEqual([{ n: 1 }, { quick_check: 'ok' }]);
   },
 );
 

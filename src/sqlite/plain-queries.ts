@@ -1,0 +1,49 @@
+// Finds the queries that a read may run on the connection that writes, within its open transaction. Such a query can't write,
+// and gives there what a read-only connection would give after the commit.
+
+import { trimStart } from './allowed-sql.ts';
+import type { Connection } from './connection.ts';
+import { type Action, sqlite } from './native.ts';
+
+const TEXTS_MAX = 500;
+/** Preparing a PRAGMA can already carry it out. */
+const QUERY = /^(SELECT|VALUES|WITH)\b/i;
+/** These use the state of a connection, or the writer has replaced them with slower ones (functions.ts). */
+const SPECIAL_FUNCTIONS =
+  /^(changes|last_insert_rowid|rtreecheck|fts3_tokenizer|random(blob)?|date|time|datetime|julianday|unixepoch|strftime|timediff|current_\w+)$/i;
+const SPECIAL_TABLES = /^(pragma_|sqlite_temp_)/i;
+/** A virtual table keeps a part of its state in memory until the commit, and its functions may write. */
+const IS_VIRTUAL = `SELECT 1 FROM sqlite_schema WHERE name = ? COLLATE NOCASE AND type = 'table' AND rootpage = 0`;
+
+export class PlainQueries {
+  readonly #writer: Connection;
+  readonly #known = new Map<string, boolean>();
+  #schemaVersion: unknown = null;
+
+  constructor(writer: Connection) {
+    this.#writer = writer;
+  }
+
+  /** Call it only between two commands, and without a draft: a rollback would use a version of the schema again. */
+  includes(sql: string): boolean {
+    const version = this.#writer.own('PRAGMA schema_version').get()!['schema_version'];
+    if (version !== this.#schemaVersion || this.#known.size === TEXTS_MAX) this.#known.clear();
+    this.#schemaVersion = version;
+    if (!this.#known.has(sql)) this.#known.set(sql, this.#examine(sql));
+    return this.#known.get(sql)!;
+  }
+
+  #examine(sql: string): boolean {
+    if (typeof sql !== 'string' || !QUERY.test(trimStart(sql))) return false;
+    return this.#writer.actionsOf(sql)?.every(action => this.#isPlain(action)) ?? false;
+  }
+
+  #isPlain([code, table, name, schema]: Action): boolean {
+    const { constants } = sqlite();
+    if (code === constants['SQLITE_FUNCTION']) return !SPECIAL_FUNCTIONS.test(name!);
+    if (code !== constants['SQLITE_READ'])
+      return code === constants['SQLITE_SELECT'] || code === constants['SQLITE_RECURSIVE'];
+    const isSpecial = schema === 'temp' || SPECIAL_TABLES.test(table!);
+    return !isSpecial && this.#writer.own(IS_VIRTUAL).get(table) === undefined;
+  }
+}

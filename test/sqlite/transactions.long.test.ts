@@ -405,6 +405,26 @@ describe.runIf(HAS_SQLITE)('transactions together', { timeout: 180_000 }, () => 
     },
   );
 
+  test.each([0, 2])(
+    "go on when a dead holder's announced hold has ended, after %i writes that timed out",
+    async attempts => {
+      await using cluster = await virtualCluster();
+      cluster
+        .db(1)
+        .transaction(() => gate().opened, { holdMs: 60_000 })
+        .catch(() => {});
+      await cluster.tick(500);
+      const from = cluster.now.getTime();
+      await cluster.crash(1);
+      for (let i = 0; i < attempts; i++) {
+        await expect(cluster.run(cluster.db(2).transaction(transfer))).rejects.toThrow('LOCK_HELD');
+        await cluster.tick(500);
+      }
+      await cluster.tick(from + 60_000 - cluster.now.getTime());
+      expect(await cluster.run(cluster.db(2).transaction(transfer))).toBe(99);
+    },
+  );
+
   test('wait for an announced hold, show that in the verdict, and go on when its node restarts', async () => {
     await using cluster = await virtualCluster();
     cluster

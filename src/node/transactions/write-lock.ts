@@ -84,7 +84,7 @@ function holds(lock: WriteLock, writer: WriterId, base: number): boolean {
   return lock.version === base && isSame(lock.holder, writer);
 }
 
-export function isWaiting({ waiting }: WriteLock, writer: WriterId): boolean {
+function isWaiting({ waiting }: WriteLock, writer: WriterId): boolean {
   return waiting.some(other => isSame(other, writer));
 }
 
@@ -104,7 +104,7 @@ export interface WriterFacts {
   readonly failedBase: number | null;
   /** The time since this node's last batch. */
   readonly idleMs: number;
-  /** The time for which this node has waited on one version, under one leader. */
+  /** The time for which this node has seen one version, under one leader. */
   readonly silentMs: number;
   readonly takeoverMs: number;
 }

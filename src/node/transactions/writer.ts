@@ -30,14 +30,14 @@ import {
   type TransactionOptions,
 } from './request.ts';
 import type { TransactionCommand, TransactionTable } from './transaction-table.ts';
-import { isWaiting, nextAction, type WriterAction, type WriterId } from './write-lock.ts';
+import { nextAction, type WriterAction, type WriterId } from './write-lock.ts';
 
 const TICK_MS = 50;
 /** A waiter takes over from a holder that has been silent for this long, or for an election timeout if that is longer. */
 const TAKEOVER_MS = 1500;
 const WAITING_MAX = 10_000;
 /** close() lets the accepted transactions run for this long. */
-export const DRAIN_MS = 2000;
+const DRAIN_MS = 2000;
 
 export interface WriterHost extends Pick<BatchHost<Draft>, 'keys' | 'stamp' | 'warn'> {
   readonly id: NodeId;
@@ -96,6 +96,7 @@ export class Writer<D extends Draft = Draft> {
   begin(): void {
     const table = this.#table;
     table.onChanged = () => {
+      this.#noteProgress();
       if (this.#ticker !== null || table.lock.holder?.[0] === this.#host.id) this.#schedule();
     };
     table.onChanged();
@@ -201,11 +202,17 @@ export class Writer<D extends Draft = Draft> {
     this.#onDrained?.();
   }
 
+  /** The holder's silence counts also while nothing waits here. Each transaction may time out before an announced hold ends. */
+  #noteProgress(): void {
+    const { clock, hasLeader } = this.#host;
+    const { version } = this.#table.lock;
+    if (version !== this.#seen.version || !hasLeader()) this.#seen = { version, at: clock.now() };
+  }
+
   #nextAction(): WriterAction {
-    const { clock, electionMs, hasLeader } = this.#host;
+    const { clock, electionMs } = this.#host;
+    this.#noteProgress();
     const [{ lock }, self, now] = [this.#table, this.#self, clock.now()];
-    if (lock.version !== this.#seen.version || !isWaiting(lock, self) || !hasLeader())
-      this.#seen = { version: lock.version, at: now };
     return nextAction({
       ...{ lock, self, failedBase: this.#failedBase },
       hasTransactions: this.#queue.size > 0,

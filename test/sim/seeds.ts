@@ -668,4 +668,18 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     seed: 913200391,
     plan: { singleFault: true, servers: true },
   },
+  {
+    bug: 'B282',
+    why: "nobody took over from a dead holder, because each transaction timed out before the holder's announced hold ended",
+    seed: 798786116,
+    stack: 'node',
+    plan: NAMED_PLANS['transactions']!('node'),
+  },
+  {
+    bug: 'oracle',
+    why: 'a closing node refused calls while its last snapshot waited for the disk',
+    seed: 798785930,
+    stack: 'node',
+    plan: NAMED_PLANS['durable']!('node'),
+  },
 ];

@@ -3,7 +3,6 @@
 
 import { type ErrorCode, KontikiError } from '../../base/errors.ts';
 import type { SessionClient } from '../../node/calls/session-client.ts';
-import { DRAIN_MS } from '../../node/transactions/writer.ts';
 import type { Incarnation, Member } from '../cluster/member.ts';
 import { KeyedOutcome } from '../oracles/keyed-outcome.ts';
 import { Prng } from '../time/prng.ts';
@@ -146,7 +145,7 @@ export class NodeClients implements ClientPool {
     };
     deed.run(node).then(
       result => settled(() => this.#answered(call, deed, result)),
-      error => settled(() => this.#refused(call, deed, error)),
+      error => settled(() => this.#refused(call, deed, error, node)),
     );
     if (deed.kind !== 'propose' && deed.kind !== 'keyed' && deed.kind !== 'mistake') return;
     process.withPendingTurn(() => {
@@ -246,7 +245,7 @@ export class NodeClients implements ClientPool {
       );
   }
 
-  #refused(call: Call, deed: UserAction, error: unknown): void {
+  #refused(call: Call, deed: UserAction, error: unknown, node: JournalNode): void {
     const { kind } = deed;
     const { judge, applied } = this.#parts;
     const { id } = call.member;
@@ -254,7 +253,8 @@ export class NodeClients implements ClientPool {
     const isOurs = error instanceof KontikiError;
     judge.check('answer', id, isOurs, () => `a ${kind} was refused with ${textOf(error)}`);
     if (!isOurs) return;
-    if (error.code === 'STOPPED') this.#mustHaveEnded(call);
+    // A closing node refuses calls while it saves its state, for as long as its disk takes.
+    if (error.code === 'STOPPED' && !node.isClosing) this.#mustHaveEnded(call);
     if (error.outcome === 'not-applied') {
       this.counts.failed += 1;
       // KeyedOutcome checks the commands that have a key.
@@ -291,8 +291,7 @@ export class NodeClients implements ClientPool {
 
   #mustHaveEnded({ incarnation, member: { id } }: Call): void {
     const { world, judge } = this.#parts;
-    const drainUs = this.#workload.transactions === null ? 0 : 1000 * DRAIN_MS;
-    world.after(STOPPED_US + drainUs, 'check', incarnation.process, () => {
+    world.after(STOPPED_US, 'check', incarnation.process, () => {
       const state = incarnation.driver?.report().state;
       judge.check('stopped', id, state !== 'running', () => {
         return `node ${id} reports that it has stopped, but still runs`;

@@ -35,3 +35,9 @@ test('a joint configuration needs both majorities', () => {
   const facts = { id: 1, leader: 2, fault: 'resultDiffers', intact: [2, 3], stalled: [] } as const;
   expect(standingOf({ ...facts, config: { ...config, outgoing: [1, 2] } }).action).toBe('none');
 });
+
+test('a node finishes its copy, although a faster one has restored the majority', () => {
+  const facts = { id: 1, leader: 2, config, isFetching: true, intact: [2, 3], stalled: [] };
+  expect(standingOf({ ...facts, fault: 'cannotApply' }).action).toBe('fetch');
+  expect(standingOf({ ...facts, fault: 'outdated' }).action).toBe('stop');
+});

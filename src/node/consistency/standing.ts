@@ -8,7 +8,8 @@
 //                    otherwise                             yes      last resort
 //     resultDiffers  a majority of the voters is intact    no       no             stop
 //                    otherwise                             no       no
-//     cannotApply    a majority of the voters is intact    no       no             stop
+//     cannotApply    it fetches from an intact leader      no       no             fetch
+//                    a majority of the voters is intact    no       no             stop
 //                    all other voters have stalled too     no       no             stop
 //                    the leader is intact                  no       no             fetch
 //                    otherwise                             no       no
@@ -29,6 +30,8 @@ export interface StandingFacts {
   readonly fault: Fault;
   readonly config: Pick<Configuration, 'voters' | 'outgoing'>;
   readonly leader: NodeId;
+  /** The last decision was to fetch. Of two stalled nodes, the slower one would otherwise stop in the middle of its copy. */
+  readonly isFetching?: boolean;
   /** Other nodes, by their recent statuses. One that is silent is in neither list. */
   readonly intact: readonly NodeId[];
   readonly stalled: readonly NodeId[];
@@ -48,6 +51,7 @@ export function standingOf({
   fault,
   config,
   leader,
+  isFetching,
   intact,
   stalled,
 }: StandingFacts): Standing {
@@ -57,6 +61,7 @@ export function standingOf({
   const out = (action: Standing['action']) => ({ serves: false, givesCopies: false, action });
   if (fault === 'stateDiffers') return lastResort;
   if (fault === 'awaitsRepair') return intact.includes(leader) ? out('fetch') : lastResort;
+  if (fault === 'cannotApply' && isFetching && intact.includes(leader)) return out('fetch');
   const isIntact = (group: readonly NodeId[]) =>
     group.length === 0 || 2 * group.filter(node => intact.includes(node)).length > group.length;
   if (isIntact(voters) && isIntact(outgoing)) return out('stop');

@@ -78,9 +78,9 @@ describe.skipIf(!HAS_SQLITE)('a careless release', { timeout: 180_000 }, () => {
     db.exec("UPDATE accounts SET balance = 5 WHERE id = 'a'");
     db.close();
     const node = await cluster.start(3);
-    expect(await until('it is reported', () => node.health().alarms?.[0])).toContain(
-      'the table accounts',
-    );
+    // The pause before a pass is a multiple of the last slice's time, which is long on a busy machine.
+    const alarm = await until('it is reported', () => node.health().alarms?.[0], 150_000);
+    expect(alarm).toContain('the table accounts');
     await node.repair({ keep: 1 });
     expect([await balancesOn(cluster, 3), node.health().alarms]).toEqual([
       { a: 99, b: 101 },

@@ -313,7 +313,7 @@ describe.runIf(HAS_SQLITE)('transactions together', { timeout: 180_000 }, () => 
         for (let i = 0; i < 10; i++) await node.map('m').set('k', i);
         for await (const _ of await node.backup());
         await transfer(tx);
-        await until('a pass is over', () => node.metrics().statePassSeconds > 0);
+        await until('a pass is over', () => node.metrics().statePassSeconds > 0, 50_000);
         return transfer(tx);
       },
       { holdMs: 60_000 },

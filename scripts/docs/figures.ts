@@ -19,6 +19,7 @@ const COPIES: Readonly<Record<string, readonly string[]>> = {
   'objects a second, 64 in flight': ['commands a second, 64', 'commands, 64', '命令，64'],
   'objects a second, 1 in flight': ['commands a second, 1 ', 'commands, 1 ', '命令，1 '],
   '64 callers': ['SQLite transfers a second, 64'],
+  'nine reads to one write, 64 callers': ['nine linearizable reads to one transfer'],
   '1 caller': ['SQLite transfers a second, 1 '],
   'leader: locks a second, 256 names': ['locks a second, 256', 'locks, 256', '加锁，256'],
   'leader: lock and release, median ms': ['one lock and release'],

@@ -1,4 +1,17 @@
-// The import table of ARCHITECTURE.md, one row a folder. Anything outside it fails the check.
+// The allowed imports: between the six folders of src (ARCHITECTURE.md), and between the modules in them.
+
+const { readdirSync } = require('node:fs');
+
+/** The library and the etcd server never import each other, and the core imports neither. */
+const FOLDERS = {
+  core: [],
+  shared: ['core'],
+  library: ['core', 'shared'],
+  etcd: ['core', 'shared'],
+  verify: ['core', 'shared', 'library', 'etcd'],
+  cli: ['core', 'shared', 'library', 'etcd', 'verify'],
+};
+
 const BELOW_NODE = [
   'base',
   'health',
@@ -10,7 +23,7 @@ const BELOW_NODE = [
   'storage',
   'transport',
 ];
-const table = {
+const MODULES = {
   base: [],
   raft: [],
   check: [],
@@ -30,7 +43,7 @@ const table = {
   stores: ['base', 'raft', 'members', 'replica', 'storage', 'node'],
   instances: [...BELOW_NODE, 'node', 'stores'],
   entry: [...BELOW_NODE, 'node', 'stores', 'instances'],
-  etcd: [
+  server: [
     'base',
     'replica',
     'members',
@@ -62,7 +75,7 @@ const table = {
     'grpc',
     'console',
     'health',
-    'etcd',
+    'server',
     'client',
   ],
   sqlite: ['base', 'node', 'storage'],
@@ -78,7 +91,7 @@ const table = {
     'kv',
     'grpc',
     'api',
-    'etcd',
+    'server',
     'members',
     'coordination',
     'client',
@@ -92,38 +105,45 @@ const table = {
   ],
 };
 
-/** The tests of `node` and `stores` use the whole library. */
-const ABOVE_NODE = '^src/(node|stores)/.*\\.test\\.ts$';
+/** The tests of `node` and `stores` use the whole library, and `testCluster()`. */
+const ABOVE_NODE = '^src/library/(node|stores)/.*\\.test\\.ts$';
 
-const layer = ([folder, allowed]) => ({
-  name: `${folder}-imports`,
-  comment: `src/${folder} may import: ${allowed.join(', ') || 'nothing of ours'}`,
+/** The path in `src` of each module. `cli` is both a folder and a module. */
+const PATHS = Object.fromEntries(
+  Object.keys(FOLDERS).flatMap(folder =>
+    folder === 'cli'
+      ? [[folder, folder]]
+      : readdirSync(`${__dirname}/src/${folder}`).map(name => [name, `${folder}/${name}`]),
+  ),
+);
+
+const importsOnly = (path, allowed) => ({
+  name: `${path}-imports`,
+  comment: `src/${path} may import: ${allowed.join(', ') || 'nothing of ours'}`,
   severity: 'error',
-  from: { path: `^src/${folder}/`, pathNot: ABOVE_NODE },
-  to: { path: '^src/', pathNot: `^src/(${[folder, ...allowed].join('|')})/` },
+  from: { path: `^src/${path}/`, pathNot: ABOVE_NODE },
+  to: { path: '^src/', pathNot: `^src/(${[path, ...allowed].join('|')})/` },
 });
 
-const pure = [
-  'raft',
-  'members',
-  'instances/(core|lease)',
-  'wire',
-  'api',
-  'kv',
-  'sim',
-  'check',
-].join('|');
+const pure =
+  'core/(raft|members|wire)|library/instances/(core|lease)|etcd/(api|kv)|verify/(sim|check)';
 
 module.exports = {
   forbidden: [
-    ...Object.entries(table).map(layer),
+    ...Object.entries(FOLDERS).map(([folder, allowed]) => importsOnly(folder, allowed)),
+    ...Object.entries(PATHS).map(([name, path]) =>
+      importsOnly(
+        path,
+        (MODULES[name] ?? []).map(other => PATHS[other]),
+      ),
+    ),
     {
       name: 'the-core-of-instances-knows-no-host',
       severity: 'error',
-      from: { path: '^src/instances/core/' },
+      from: { path: '^src/library/instances/core/' },
       to: {
         path: '^src/',
-        pathNot: '^src/(base|raft|wire|members|stores|instances/(core|lease))/',
+        pathNot: '^src/(core/(base|raft|wire|members)|library/(stores|instances/(core|lease)))/',
       },
     },
     {
@@ -145,7 +165,8 @@ module.exports = {
       from: { path: '^ui/', pathNot: 'vite\\.config\\.ts$' },
       to: {
         path: '^src/',
-        pathNot: '^src/(raft|wire|sim|check|replica|console/api|base/member-status)',
+        pathNot:
+          '^src/(core/(raft|wire|replica|base/member-status)|verify/(sim|check)|shared/console/api)',
       },
     },
     {
@@ -157,7 +178,7 @@ module.exports = {
     {
       name: 'core-has-no-dependencies',
       severity: 'error',
-      from: { path: '^src/(raft|check|wire|api)/', pathNot: '\\.test\\.ts$' },
+      from: { path: '^src/(core/(raft|wire)|verify/check|etcd/api)/', pathNot: '\\.test\\.ts$' },
       to: { dependencyTypes: ['npm', 'npm-dev', 'core', 'npm-peer', 'npm-optional'] },
     },
     {
@@ -169,8 +190,8 @@ module.exports = {
     {
       name: 'takes-only-types-from-raft',
       severity: 'error',
-      from: { path: '^src/(etcd|coordination)/', pathNot: '\\.test\\.ts$' },
-      to: { path: '^src/raft/', dependencyTypesNot: ['type-only'] },
+      from: { path: '^src/(etcd/server|shared/coordination)/', pathNot: '\\.test\\.ts$' },
+      to: { path: '^src/core/raft/', dependencyTypesNot: ['type-only'] },
     },
     {
       name: 'no-orphans',

@@ -4,18 +4,18 @@
 //   npm run bench -- check [operations]
 
 import { performance } from 'node:perf_hooks';
-import { explainRevisions, explanationText } from '../src/check/explain.ts';
-import { generateHistory, type Random, seededRandom } from '../src/check/generate.ts';
-import type { KvOperation, KvOutput, KvRequest } from '../src/check/kv-history.ts';
-import { applyKv, EMPTY_KV } from '../src/check/kv-model.ts';
-import { checkLinearizable } from '../src/check/linearizability/wgl.ts';
+import { explainRevisions, explanationText } from '../src/verify/check/explain.ts';
+import { generateHistory, type Random, seededRandom } from '../src/verify/check/generate.ts';
+import type { KvOperation, KvOutput, KvRequest } from '../src/verify/check/kv-history.ts';
+import { applyKv, EMPTY_KV } from '../src/verify/check/kv-model.ts';
+import { checkLinearizable } from '../src/verify/check/linearizability/wgl.ts';
 import {
   type RegisterInput,
   type RegisterOutput,
   type RegisterValue,
   registerModel,
-} from '../src/check/models.ts';
-import { checkRevisions } from '../src/check/revisions/revision.ts';
+} from '../src/verify/check/models.ts';
+import { checkRevisions } from '../src/verify/check/revisions/revision.ts';
 
 const million = Number(process.argv[2] ?? 1_000_000);
 const hundredThousand = Math.min(100_000, million);

@@ -5,7 +5,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { cpus, loadavg } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { EtcdClient } from '../src/client/index.ts';
+import { EtcdClient } from '../src/etcd/client/index.ts';
 import { ProcessCluster } from '../test/support/processes.ts';
 
 const LOAD = { calls: 10_000, callers: 64, watches: 200, events: 1000 };
@@ -45,7 +45,7 @@ function goWorker(): Record<string, string[]> {
   const program = join(root, 'node_modules/.cache/bench-client');
   const args = ['build', '-o', program, join(root, 'bench/client/main.go')];
   const { status } = spawnSync('go', args, {
-    cwd: join(root, 'test/clients/go'),
+    cwd: join(root, 'test/platforms/etcd-tools/clients/go'),
     stdio: 'inherit',
   });
   if (status === 0) return { Go: [program] };

@@ -5,7 +5,7 @@
 
 import { fileURLToPath } from 'node:url';
 import protobuf from 'protobufjs';
-import { CompareResult, CompareTarget, type TxnRequest } from '../src/api/kv.ts';
+import { CompareResult, CompareTarget, type TxnRequest } from '../src/etcd/api/kv.ts';
 import {
   decodePutRequest,
   decodePutResponse,
@@ -14,17 +14,21 @@ import {
   emptyRangeRequest,
   encodePutRequest,
   encodeRangeRequest,
-} from '../src/api/kv-codec.ts';
-import { type Encode, ProtoWriter } from '../src/api/proto-writer.ts';
-import type { TxnResult } from '../src/api/results.ts';
+} from '../src/etcd/api/kv-codec.ts';
+import { type Encode, ProtoWriter } from '../src/etcd/api/proto-writer.ts';
+import type { TxnResult } from '../src/etcd/api/results.ts';
 import {
   encodePutResult,
   encodeRangeResult,
   encodeTxnResult,
   HeaderEncoder,
-} from '../src/api/results-codec.ts';
-import { toStoredKeyValue } from '../src/api/stored-key-value.ts';
-import { decodeTxnRequest, decodeTxnResponse, encodeTxnRequest } from '../src/api/txn-codec.ts';
+} from '../src/etcd/api/results-codec.ts';
+import { toStoredKeyValue } from '../src/etcd/api/stored-key-value.ts';
+import {
+  decodeTxnRequest,
+  decodeTxnResponse,
+  encodeTxnRequest,
+} from '../src/etcd/api/txn-codec.ts';
 
 const rounds = Number(process.argv[2] ?? 200_000);
 const { Long } = protobuf.util;

@@ -5,8 +5,8 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { EtcdClient } from '../src/client/client.ts';
-import { op } from '../src/client/operations.ts';
+import { EtcdClient } from '../src/etcd/client/client.ts';
+import { op } from '../src/etcd/client/operations.ts';
 import { ConsoleClient } from '../test/support/console-client.ts';
 import { b64 } from '../test/support/json-calls.ts';
 import { ProcessCluster } from '../test/support/processes.ts';

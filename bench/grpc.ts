@@ -7,8 +7,8 @@ import { createServer as createHttp2Server } from 'node:http2';
 import { createServer, type Server } from 'node:net';
 import { cpus } from 'node:os';
 import { fileURLToPath } from 'node:url';
-import { GrpcChannel } from '../src/grpc/client/channel.ts';
-import { createGrpcServer } from '../src/grpc/server/server.ts';
+import { GrpcChannel } from '../src/etcd/grpc/client/channel.ts';
+import { createGrpcServer } from '../src/etcd/grpc/server/server.ts';
 
 const PATH = '/etcdserverpb.KV/Put';
 const REQUEST = new Uint8Array(256 + 16);

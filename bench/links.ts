@@ -8,9 +8,9 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { cpus } from 'node:os';
 import { fileURLToPath } from 'node:url';
-import type { Message } from '../src/raft/messages.ts';
-import type { Entry } from '../src/raft/types.ts';
-import { TcpTransport } from '../src/transport/tcp/system-transport.ts';
+import type { Message } from '../src/core/raft/messages.ts';
+import type { Entry } from '../src/core/raft/types.ts';
+import { TcpTransport } from '../src/core/transport/tcp/system-transport.ts';
 
 const ENTRY_BYTES = 256;
 /** Fewer appends when they are large: the link's queue is bounded in bytes. */

@@ -2,8 +2,8 @@
 // clients in a closed loop over a few connections. Requests are encoded by hand into one buffer a
 // client, so that the generator takes less of the machine than what it measures.
 
-import { GrpcChannel } from '../src/grpc/client/channel.ts';
-import type { CallError } from '../src/grpc/status.ts';
+import { GrpcChannel } from '../src/etcd/grpc/client/channel.ts';
+import type { CallError } from '../src/etcd/grpc/status.ts';
 
 export type LoadKind = 'put' | 'read' | 'serializable';
 

@@ -16,7 +16,11 @@ const ANSWER_MS_MAX = 10_000;
 const REPORTER = `import { getHeapStatistics } from 'node:v8';
   process.on('SIGUSR2', () => console.log('usage', getHeapStatistics().total_physical_size, process.memoryUsage().arrayBuffers))`;
 
-const program = builtByGo('bench-load', 'bench/versus/load', 'test/clients/go');
+const program = builtByGo(
+  'bench-load',
+  'bench/versus/load',
+  'test/platforms/etcd-tools/clients/go',
+);
 await using cluster = await ProcessCluster.start({
   nodeFlags: () => ['--import', `data:text/javascript,${encodeURIComponent(REPORTER)}`],
 });

@@ -5,8 +5,8 @@
 
 import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
-import { EtcdClient } from '../src/client/client.ts';
-import { op, prefixRange } from '../src/client/operations.ts';
+import { EtcdClient } from '../src/etcd/client/client.ts';
+import { op, prefixRange } from '../src/etcd/client/operations.ts';
 import { until } from '../test/support/process-wait.ts';
 import { ProcessCluster } from '../test/support/processes.ts';
 

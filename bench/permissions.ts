@@ -4,9 +4,9 @@
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
-import { fromJson } from '../src/etcd/gateway/from-json.ts';
-import { ROUTES } from '../src/etcd/gateway/routes.ts';
-import { GrpcChannel } from '../src/grpc/client/channel.ts';
+import { GrpcChannel } from '../src/etcd/grpc/client/channel.ts';
+import { fromJson } from '../src/etcd/server/gateway/from-json.ts';
+import { ROUTES } from '../src/etcd/server/gateway/routes.ts';
 import { addUser, b64, type Door, must, signedIn } from '../test/support/json-calls.ts';
 import { ProcessCluster } from '../test/support/processes.ts';
 

@@ -14,9 +14,9 @@ import {
   mutate,
   type Random,
   seededRandom,
-} from '../src/check/generate.ts';
-import type { Operation, Verdict } from '../src/check/history.ts';
-import { checkLinearizable } from '../src/check/linearizability/wgl.ts';
+} from '../src/verify/check/generate.ts';
+import type { Operation, Verdict } from '../src/verify/check/history.ts';
+import { checkLinearizable } from '../src/verify/check/linearizability/wgl.ts';
 import {
   type AppendInput,
   type AppendOutput,
@@ -25,8 +25,8 @@ import {
   type RegisterInput,
   type RegisterOutput,
   registerModel,
-} from '../src/check/models.ts';
-import { readJepsenAppend, readJepsenRegister } from '../src/check/readers/jepsen.ts';
+} from '../src/verify/check/models.ts';
+import { readJepsenAppend, readJepsenRegister } from '../src/verify/check/readers/jepsen.ts';
 
 const MODULE = 'github.com/anishathalye/porcupine';
 const VERSION = 'v1.3.1';

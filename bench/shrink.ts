@@ -1,5 +1,5 @@
 // How small the shrinker makes the failures of planted bugs, and how long it takes. Each mutant of
-// test/mutants is planted into a bundle of its own, hunted, and its failing run is shrunk.
+// test/verify/mutants is planted into a bundle of its own, hunted, and its failing run is shrunk.
 //
 //   npm run bench -- shrink [mutant,mutant,...] [CPU seconds for each]
 
@@ -7,9 +7,9 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Mutant } from '../test/mutants/mutant.ts';
-import { MUTANTS } from '../test/mutants/mutants.ts';
-import { plant } from '../test/mutants/plant.ts';
+import type { Mutant } from '../test/verify/mutants/mutant.ts';
+import { MUTANTS } from '../test/verify/mutants/mutants.ts';
+import { plant } from '../test/verify/mutants/plant.ts';
 
 const DEFAULT = [
   ...['vote-twice', 'own-vote-before-durable', 'half-is-a-quorum', 'no-consistency-check'],
@@ -32,7 +32,7 @@ try {
 
 async function row(mutant: Mutant): Promise<string> {
   const outfile = join(dir, `${mutant.name}.mjs`);
-  await plant(mutant.edits, 'test/mutants/shrink.ts', outfile);
+  await plant(mutant.edits, 'test/verify/mutants/shrink.ts', outfile);
   const args = [outfile, mutant.stack, String(seconds)];
   const { stdout, stderr, status } = spawnSync(process.execPath, args, { encoding: 'utf8' });
   if (status !== 0) return `| ${mutant.name} | ${stderr.trim().split('\n').at(-1)} |`;

@@ -6,7 +6,7 @@ import { randomBytes } from 'node:crypto';
 import { closeSync, openSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { sqlite } from '../src/sqlite/native.ts';
+import { sqlite } from '../src/library/sqlite/native.ts';
 import { until } from '../test/support/process-wait.ts';
 import { requireLinux, requireNode, requirePackage } from './peers/set-up.ts';
 import { SqliteNodes } from './peers/sqlite/nodes.ts';

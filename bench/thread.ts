@@ -7,7 +7,12 @@
 
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { createNode, fileStorage, type KontikiNode, tcpTransport } from '../src/entry/index.ts';
+import {
+  createNode,
+  fileStorage,
+  type KontikiNode,
+  tcpTransport,
+} from '../src/library/entry/index.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../test/support/process-ports.ts';
 
 const AT_ONCE = 100;

@@ -4,7 +4,12 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { createNode, fileStorage, MemoryNetwork, memoryTransport } from '../src/entry/index.ts';
+import {
+  createNode,
+  fileStorage,
+  MemoryNetwork,
+  memoryTransport,
+} from '../src/library/entry/index.ts';
 import { Turns } from './turn-meter.ts';
 
 const ENTRIES_A_PART = 500;

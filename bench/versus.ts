@@ -11,8 +11,8 @@ import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { fetchNode } from '../scripts/proof/fetch-tools.mjs';
-import { newestEtcd } from '../scripts/proof/newest-etcd.ts';
+import { fetchNode } from '../test/support/fetch-tools.mjs';
+import { newestEtcd } from '../test/support/newest-etcd.ts';
 import { ProcessCluster } from '../test/support/processes.ts';
 import { Contender } from './versus/contender.ts';
 import { builtByGo } from './versus/go.ts';
@@ -47,7 +47,11 @@ if (number('keys') < KEYS_MIN || chosen.some(name => !Object.hasOwn(ROWS, name))
   console.error(`--keys is at least ${KEYS_MIN}, and --rows any of ${Object.keys(ROWS).join()}.`);
   process.exit(64);
 }
-const program = builtByGo('bench-load', 'bench/versus/load', 'test/clients/go');
+const program = builtByGo(
+  'bench-load',
+  'bench/versus/load',
+  'test/platforms/etcd-tools/clients/go',
+);
 const peers = values.peer.map(peerOf);
 const sides = peers.map(peer => () => round(peer));
 const rounds = await pairedRounds(number('rounds'), [() => round(), ...sides]);

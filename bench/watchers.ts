@@ -5,14 +5,17 @@
 
 import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
-import { encodeLeaseGrantRequest, encodeLeaseKeepAliveRequest } from '../src/api/lease-codec.ts';
-import { methods } from '../src/api/methods.ts';
-import { toBytes } from '../src/api/proto-writer.ts';
-import { decodeWatchResponse, emptyWatchCreateRequest } from '../src/api/watch-codec.ts';
-import { encodeWatchRequest } from '../src/api/watch-request-codec.ts';
-import { EtcdClient } from '../src/client/client.ts';
-import { prefixRange } from '../src/client/operations.ts';
-import { GrpcChannel } from '../src/grpc/client/channel.ts';
+import {
+  encodeLeaseGrantRequest,
+  encodeLeaseKeepAliveRequest,
+} from '../src/etcd/api/lease-codec.ts';
+import { methods } from '../src/etcd/api/methods.ts';
+import { toBytes } from '../src/etcd/api/proto-writer.ts';
+import { decodeWatchResponse, emptyWatchCreateRequest } from '../src/etcd/api/watch-codec.ts';
+import { encodeWatchRequest } from '../src/etcd/api/watch-request-codec.ts';
+import { EtcdClient } from '../src/etcd/client/client.ts';
+import { prefixRange } from '../src/etcd/client/operations.ts';
+import { GrpcChannel } from '../src/etcd/grpc/client/channel.ts';
 import { removeDirectory, temporaryDirectory } from '../test/support/process-ports.ts';
 import { pause, until } from '../test/support/process-wait.ts';
 import { ProcessCluster } from '../test/support/processes.ts';

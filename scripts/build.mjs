@@ -1,7 +1,7 @@
 // Makes dist/: the package as it is published, and proves that the core still fits a browser.
 
-import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { build } from 'esbuild';
 import { bin, packageJson, root, run } from './lib.mjs';
@@ -56,7 +56,10 @@ const bundling = {
 
 rmSync(dist, { recursive: true, force: true });
 run(bin('tsc'), ['-p', 'tsconfig.build.json']);
-writeFileSync(join(dist, 'node/index.d.ts'), `export * from '../${sourceOf('node/index')}.js';\n`);
+for (const entry of libraries) {
+  mkdirSync(join(dist, dirname(entry)), { recursive: true });
+  writeFileSync(join(dist, `${entry}.d.ts`), `export * from '../types/${sourceOf(entry)}.js';\n`);
+}
 const declarations = readdirSync(dist, { recursive: true, encoding: 'utf8' })
   .filter(name => name.endsWith('.d.ts'))
   .map(name => join(dist, name));
@@ -77,8 +80,11 @@ const { metafile } = await build({
     })),
     // Beside the module that starts it.
     { in: join(root, 'src/cli/sim/sim-worker.ts'), out: 'shared/sim-worker' },
-    { in: join(root, 'src/etcd/backup/scheduled/verify-worker.ts'), out: 'shared/verify-worker' },
-    { in: join(root, 'src/etcd/access/password-worker.ts'), out: 'shared/password-worker' },
+    {
+      in: join(root, 'src/etcd/server/backup/scheduled/verify-worker.ts'),
+      out: 'shared/verify-worker',
+    },
+    { in: join(root, 'src/etcd/server/access/password-worker.ts'), out: 'shared/password-worker' },
   ],
   chunkNames: 'shared/[name]-[hash]',
   outdir: dist,

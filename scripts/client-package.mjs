@@ -10,7 +10,7 @@ const { bundle, bundleTypes, emitTypes } = await import('./package/client-bundle
 
 const home = join(root, 'packages/client');
 const dist = join(home, 'dist');
-const ENTRIES = { index: 'client/index', etcd3: 'client/etcd3/index' };
+const ENTRIES = { index: 'etcd/client/index', etcd3: 'etcd/client/etcd3/index' };
 const write = (name, text) => writeFileSync(join(dist, name), text);
 const entriesIn = (folder, ending) =>
   Object.fromEntries(

@@ -1,4 +1,4 @@
-// `npm run generate -- codecs`: writes the codecs of the messages in src/api, one file for each file of messages,
+// `npm run generate -- codecs`: writes the codecs of the messages in src/etcd/api, one file for each file of messages,
 // from their interfaces (names, order of the fields, number or bigint) and from proto/ (field numbers and
 // types). Messages with a oneof, and those with a bound of their own, are coded by hand.
 
@@ -67,15 +67,15 @@ export function codecs(): Map<string, string> {
   const messages = new Map(FILES.map(file => [file, messagesOf(file, proto)]));
   for (const [file, list] of messages) for (const { name } of list) homes.set(name, file);
   for (const [file, list] of messages) {
-    const path = `src/api/${file}-codec.ts`;
+    const path = `src/etcd/api/${file}-codec.ts`;
     files.set(path, formatted(path, fileOf(file, list, homes)));
   }
-  const schema = 'src/etcd/gateway/schema.ts';
+  const schema = 'src/etcd/server/gateway/schema.ts';
   return files.set(schema, formatted(schema, gatewaySchema()));
 }
 
 function messagesOf(file: string, proto: protobuf.Root): Message[] {
-  const path = join(root, 'src', 'api', `${file}.ts`);
+  const path = join(root, 'src/etcd/api', `${file}.ts`);
   const source = ts.createSourceFile(path, readFileSync(path, 'utf8'), ts.ScriptTarget.Latest);
   const messages: Message[] = [];
   for (const node of source.statements) {

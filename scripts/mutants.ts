@@ -1,8 +1,8 @@
-// `npm run mutants`: plants each bug of test/mutants/mutants.ts into a bundle of the production code
+// `npm run mutants`: plants each bug of test/verify/mutants/mutants.ts into a bundle of the production code
 // and lets the simulator look for it. Ends with `caught N of M`; exit code 1 when one escapes.
 //
 //   --only NAME,NAME   these mutants        --seeds N   seeds for each (2000)
-//   --jobs N           at once (2)          --write     hunt from seed 1, and renew the rows in test/mutants/README.md
+//   --jobs N           at once (2)          --write     hunt from seed 1, and renew the rows in test/verify/mutants/README.md
 //   --property ID      with this property as the only one that is judged
 
 import { spawn } from 'node:child_process';
@@ -10,17 +10,17 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import type { Hunt } from '../test/mutants/hunt.ts';
-import type { Mutant, Scene } from '../test/mutants/mutant.ts';
-import { MUTANTS } from '../test/mutants/mutants.ts';
-import { plant } from '../test/mutants/plant.ts';
-import { failsWith } from '../test/mutants/scene.ts';
+import type { Hunt } from '../test/verify/mutants/hunt.ts';
+import type { Mutant, Scene } from '../test/verify/mutants/mutant.ts';
+import { MUTANTS } from '../test/verify/mutants/mutants.ts';
+import { plant } from '../test/verify/mutants/plant.ts';
+import { failsWith } from '../test/verify/mutants/scene.ts';
 
 /** A mutant that stays this long in one seed is caught: it has hung. On a busy machine, a sound seed can take minutes. */
 const SEED_TIMEOUT_MS = 600_000;
 /** A hunt with `needs` skips most seeds, so it looks at this many times more. */
 const SKIPPING_FACTOR = 100;
-const README = 'test/mutants/README.md';
+const README = 'test/verify/mutants/README.md';
 const [HEAD, TABLE] = readFileSync(README, 'utf8').split('<!-- table -->') as [string, string];
 
 interface Outcome {
@@ -86,7 +86,7 @@ async function hunt(mutant: Mutant, seeds: number): Promise<Outcome> {
 /** These hunts reach seeds that no other check runs, and one that fails without the planted bug shows nothing. */
 async function checkPassesUnchanged(mutant: Mutant, seed: number): Promise<void> {
   const file = join(dir, `${mutant.name}-unchanged.mjs`);
-  await plant([], 'test/mutants/hunt.ts', file);
+  await plant([], 'test/verify/mutants/hunt.ts', file);
   const { property, message } = await runHunt(file, mutant, seed, seed);
   if (property !== null) throw new Error(`seed ${seed} fails without ${mutant.name}: ${message}`);
 }
@@ -99,7 +99,7 @@ async function playScene(name: string, scene: Scene): Promise<Hunt> {
 /** Tries the seed of the table, then all from 1. */
 async function simulate(mutant: Mutant, seeds: number): Promise<Hunt> {
   const file = join(dir, `${mutant.name}.mjs`);
-  await plant(mutant.edits, 'test/mutants/hunt.ts', file);
+  await plant(mutant.edits, 'test/verify/mutants/hunt.ts', file);
   const recorded = values.write ? 0 : seedOf(recordedRow(mutant));
   const found = recorded > 1 ? await runHunt(file, mutant, recorded, recorded) : null;
   return found?.property ? found : runHunt(file, mutant, 1, seeds);

@@ -3,7 +3,7 @@
 //   git worktree add DIRECTORY COMMIT, then there: npm ci && npm run build
 //   npx tsx scripts/samples.ts DIRECTORY NAME
 //
-// It goes to test/samples/NAME: data directories of a server's three members, stopped in order and killed,
+// It goes to test/compat/samples/NAME: data directories of a server's three members, stopped in order and killed,
 // those of an embedded cluster, a backup of each, a checkpoint, and what the build itself answered about them.
 // The build must be 0.4 or later.
 
@@ -11,8 +11,8 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { systemHost } from '../src/base/system-host.ts';
-import { listBackups } from '../src/etcd/backup/backup-dir.ts';
+import { systemHost } from '../src/core/base/system-host.ts';
+import { listBackups } from '../src/etcd/server/backup/backup-dir.ts';
 import { removeDirectory, temporaryDirectory } from '../test/support/process-ports.ts';
 import { until } from '../test/support/process-wait.ts';
 import { ProcessCluster } from '../test/support/processes.ts';
@@ -105,7 +105,7 @@ if (build === undefined || name === undefined) {
   console.error('usage: npx tsx scripts/samples.ts BUILD_DIRECTORY NAME');
   process.exit(2);
 }
-const into = join(root, 'test', 'samples', name);
+const into = join(root, 'test/compat/samples', name);
 mkdirSync(into, { recursive: true });
 const expected = {
   server: await sampleServer(resolve(build), into),

@@ -12,12 +12,12 @@ import { build, transformSync } from 'esbuild';
 import { parseSeeds } from '../src/cli/sim/sim-flags.ts';
 import { ALL_PLANS, variantOf } from '../src/cli/sim/sim-mix.ts';
 import { namedPlan } from '../src/cli/sim/sim-plan.ts';
-import type * as Simulator from '../src/sim/index.ts';
+import type * as Simulator from '../src/verify/sim/index.ts';
 import { linesBySource } from './sim-coverage/lines.ts';
 import { coverageReport } from './sim-coverage/report.ts';
 
 const SOURCE = join(import.meta.dirname, '../src');
-const MEASURED = /^(etcd|kv|members|replica)\/.*(?<!\.test)\.ts$/;
+const MEASURED = /^(etcd\/(server|kv)|core\/(members|replica))\/.*(?<!\.test)\.ts$/;
 const BUNDLE = 'simulator.js';
 const PROGRESS_SEEDS = 10;
 

@@ -1,4 +1,4 @@
-// `npm run generate -- surface` records the package's public API in test/surface, as a difference from the last
+// `npm run generate -- surface` records the package's public API in test/compat/surface, as a difference from the last
 // release. `npx tsx scripts/surface.ts COMMIT...`, with all released commits in order, also rewrites the files of the
 // releases.
 
@@ -14,7 +14,7 @@ const git = (...args: string[]) => execFileSync('git', args, { cwd: root, stdio:
 
 function write(name: string, older: Surface, newer: Surface): void {
   writeFileSync(join(FOLDER, name), textOfChange(older, newer));
-  console.error(`written: test/surface/${name}`);
+  console.error(`written: test/compat/surface/${name}`);
 }
 
 async function surfaceAt(commit: string): Promise<Surface> {

@@ -8,16 +8,16 @@ import { GROUPS, groupOf, groupsOf, readTable } from '../scripts/checks/groups.m
 import { projectFiles, unmatched } from '../scripts/checks/inputs.mjs';
 import { hashOfPart, proofParts } from '../scripts/proof/parts.mjs';
 import { isStale } from '../scripts/proof/record.mjs';
-import { DIRECTED_MUTANTS } from './mutants/directed-mutants.ts';
-import { IDENTITY_MUTANTS } from './mutants/identity-mutants.ts';
-import { MUTANTS } from './mutants/mutants.ts';
-import { KEPT_SEEDS } from './sim/seeds.ts';
 import { removeDirectory, temporaryDirectory } from './support/process-ports.ts';
 import { hasHistory } from './support/released.ts';
+import { DIRECTED_MUTANTS } from './verify/mutants/directed-mutants.ts';
+import { IDENTITY_MUTANTS } from './verify/mutants/identity-mutants.ts';
+import { MUTANTS } from './verify/mutants/mutants.ts';
+import { KEPT_SEEDS } from './verify/sim/seeds.ts';
 
 test('a change of a file with a planted bug makes the long test due that catches the bug', () => {
-  const seeds = 'test/sim/kept-seeds.long.test.ts';
-  const storm = 'test/scenarios/identity-storm.long.test.ts';
+  const seeds = 'test/verify/sim/kept-seeds.long.test.ts';
+  const storm = 'test/core/scenarios/identity-storm.long.test.ts';
   const guarded = [
     ...[...MUTANTS, ...DIRECTED_MUTANTS].map(({ scene, edits }) => ({
       by: scene?.[0] ?? seeds,
@@ -37,7 +37,7 @@ test('a change of a file with a planted bug makes the long test due that catches
 
 test('the tests of stored data are in no group, so they always run', () => {
   const tests = readdirSync(join(import.meta.dirname, 'samples'));
-  expect(tests.filter(name => groupOf(`test/samples/${name}`) !== undefined)).toEqual([]);
+  expect(tests.filter(name => groupOf(`test/compat/samples/${name}`) !== undefined)).toEqual([]);
 });
 
 describe.runIf(hasHistory())('in a repository', () => {

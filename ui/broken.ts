@@ -1,8 +1,8 @@
 // The planted bugs that the page offers: a core for each is built from the production source with the
-// edits of test/mutants. Each has a lesson or a seed with which the search for harm begins, and the kinds
+// edits of test/verify/mutants. Each has a lesson or a seed with which the search for harm begins, and the kinds
 // of trouble that bring it out.
 
-import type { Rule } from '../src/raft/trace.ts';
+import type { Rule } from '../src/core/raft/trace.ts';
 import type { Hint } from './engine/hunt.ts';
 
 export const BROKEN_RULES = {

@@ -1,14 +1,14 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { defineConfig, type Plugin } from 'vite';
-import { MUTANTS } from '../test/mutants/mutants.ts';
-import { plant } from '../test/mutants/plant.ts';
+import { MUTANTS } from '../test/verify/mutants/mutants.ts';
+import { plant } from '../test/verify/mutants/plant.ts';
 import { BROKEN_RULES, type BrokenCores, type Piece } from './broken.ts';
 
 const root = import.meta.dirname;
 const outDir = resolve(root, '../dist/ui');
 
-const CORE = resolve(root, '../src/raft/raft.ts');
+const CORE = resolve(root, '../src/core/raft/raft.ts');
 
 /** What few visitors need, beside the page: the cores with a rule taken out, and the simulator. */
 function partsOnDemand(): Plugin {
@@ -19,7 +19,7 @@ function partsOnDemand(): Plugin {
       writeFileSync(resolve(outDir, 'broken-cores.json'), JSON.stringify(await brokenCores()));
       writeFileSync(
         resolve(outDir, 'simulator.js'),
-        await bundled('simulator', [], resolve(root, '../src/sim/run.ts'), true),
+        await bundled('simulator', [], resolve(root, '../src/verify/sim/run.ts'), true),
       );
     },
   };

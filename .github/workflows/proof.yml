@@ -50,7 +50,7 @@ jobs:
         with:
           go-version: stable
           cache: false
-      # The packages that scripts/proof/lab/lab.ts and systemd.ts name, and those of the clients in Python.
+      # The packages that test/platforms/lab/lab.ts and systemd.ts name, and those of the clients in Python.
       - run: |
           .ci/install
           apt-get update -qq

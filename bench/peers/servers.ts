@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { chownSync, mkdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { dirname, join } from 'node:path';
-import { INITDB } from '../../test/instances/postgres-server.ts';
+import { INITDB } from '../../test/library/instances/postgres-server.ts';
 import { freePorts } from '../../test/support/process-ports.ts';
 import { until } from '../../test/support/process-wait.ts';
 import { findProgram } from '../../test/support/requirements.ts';

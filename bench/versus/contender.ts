@@ -3,7 +3,7 @@
 import { execFile } from 'node:child_process';
 import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { EtcdClient } from '../../src/client/index.ts';
+import { EtcdClient } from '../../src/etcd/client/index.ts';
 import type { ProcessCluster } from '../../test/support/processes.ts';
 import { cpuSeconds, type Resident, residentMegabytes } from './process-usage.ts';
 

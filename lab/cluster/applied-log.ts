@@ -1,7 +1,7 @@
 // The service on top of Raft in parts 2A to 2D. Its state is a digest of the commands that a server has applied.
 // It checks that all servers apply the same commands in the same order (State Machine Safety, §5.4.3).
 
-import { hashText } from '../../src/sim/time/prng.ts';
+import { hashText } from '../../src/verify/sim/time/prng.ts';
 import { type Failure, serverName } from './failure.ts';
 
 interface State {

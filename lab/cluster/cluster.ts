@@ -1,7 +1,7 @@
 // Servers on one virtual clock and one network, with the faults that a scenario can inject.
 
-import { Prng } from '../../src/sim/time/prng.ts';
-import type { World } from '../../src/sim/time/world.ts';
+import { Prng } from '../../src/verify/sim/time/prng.ts';
+import type { World } from '../../src/verify/sim/time/world.ts';
 import { AppliedLog } from './applied-log.ts';
 import { type Details, type Failure, type FailureKind, ScenarioFailed } from './failure.ts';
 import { Network, RELIABLE } from './network.ts';

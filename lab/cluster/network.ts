@@ -1,8 +1,8 @@
 // The lab's network. It delays, loses and duplicates single messages, so it keeps no order unless it is reliable.
 
-import type { Message } from '../../src/raft/messages.ts';
-import type { Prng } from '../../src/sim/time/prng.ts';
-import type { World } from '../../src/sim/time/world.ts';
+import type { Message } from '../../src/core/raft/messages.ts';
+import type { Prng } from '../../src/verify/sim/time/prng.ts';
+import type { World } from '../../src/verify/sim/time/world.ts';
 
 export interface Conditions {
   /** The one-way delay of every message. */

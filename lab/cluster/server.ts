@@ -1,7 +1,7 @@
 // The interface between the scenarios and the two kinds of server: Kontiki's and a student's.
 
-import type { RoleName } from '../../src/raft/report.ts';
-import type { World } from '../../src/sim/time/world.ts';
+import type { RoleName } from '../../src/core/raft/report.ts';
+import type { World } from '../../src/verify/sim/time/world.ts';
 import type { AppliedLog } from './applied-log.ts';
 import type { Failure } from './failure.ts';
 import type { Conditions, Network } from './network.ts';

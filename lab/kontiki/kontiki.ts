@@ -1,12 +1,12 @@
 // Kontiki as the Raft under test. The simulator's reference model checks every step of every server.
 
-import type { NodeId } from '../../src/raft/types.ts';
-import type { Machine } from '../../src/replica/driver/machine.ts';
-import { Judge } from '../../src/sim/oracles/judge.ts';
-import { Shadow } from '../../src/sim/oracles/shadow.ts';
-import { Prng } from '../../src/sim/time/prng.ts';
-import type { Process } from '../../src/sim/time/process.ts';
-import { World } from '../../src/sim/time/world.ts';
+import type { NodeId } from '../../src/core/raft/types.ts';
+import type { Machine } from '../../src/core/replica/driver/machine.ts';
+import { Judge } from '../../src/verify/sim/oracles/judge.ts';
+import { Shadow } from '../../src/verify/sim/oracles/shadow.ts';
+import { Prng } from '../../src/verify/sim/time/prng.ts';
+import type { Process } from '../../src/verify/sim/time/process.ts';
+import { World } from '../../src/verify/sim/time/world.ts';
 import type { Failure } from '../cluster/failure.ts';
 import { RaftLab } from '../cluster/raft-lab.ts';
 import type { Implementation, Surroundings } from '../cluster/server.ts';

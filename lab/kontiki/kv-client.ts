@@ -1,15 +1,15 @@
 // A client of the key/value service, which retries each operation until it is answered. Writes go through a
 // production session, so a retry is applied once. Gets are linearizable reads. Calls cross the lab's network.
 
-import type { Clock } from '../../src/base/clock.ts';
-import { KontikiError } from '../../src/base/errors.ts';
-import type { HistoryRecorder } from '../../src/check/history.ts';
-import type { AppendInput, AppendOutput } from '../../src/check/models.ts';
-import { SessionClient, type SessionTarget } from '../../src/node/calls/session-client.ts';
-import type { Driver } from '../../src/replica/driver/driver.ts';
-import type { ProposalSink } from '../../src/replica/driver/driver-types.ts';
-import type { Process } from '../../src/sim/time/process.ts';
-import { SimClock } from '../../src/sim/time/sim-clock.ts';
+import type { Clock } from '../../src/core/base/clock.ts';
+import { KontikiError } from '../../src/core/base/errors.ts';
+import type { Driver } from '../../src/core/replica/driver/driver.ts';
+import type { ProposalSink } from '../../src/core/replica/driver/driver-types.ts';
+import { SessionClient, type SessionTarget } from '../../src/library/node/calls/session-client.ts';
+import type { HistoryRecorder } from '../../src/verify/check/history.ts';
+import type { AppendInput, AppendOutput } from '../../src/verify/check/models.ts';
+import type { Process } from '../../src/verify/sim/time/process.ts';
+import { SimClock } from '../../src/verify/sim/time/sim-clock.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { encodeKvCommand, type KvCommand, type KvMachine } from './kv-machine.ts';
 import type { KontikiServer } from './server.ts';

@@ -1,6 +1,6 @@
 // Kontiki's state machine in parts 2A to 2D. It passes commands and snapshots to the lab's AppliedLog.
 
-import type { Process } from '../../src/sim/time/process.ts';
+import type { Process } from '../../src/verify/sim/time/process.ts';
 import type { AppliedLog } from '../cluster/applied-log.ts';
 import { MemoryMachine } from './memory-machine.ts';
 

@@ -1,8 +1,8 @@
 // The part that the lab's two state machines share: they live in memory, and their snapshot is JSON.
 
-import { type Entry, type LogId, ORIGIN } from '../../src/raft/types.ts';
-import type { BookkeepingChanges, Machine } from '../../src/replica/driver/machine.ts';
-import type { Process } from '../../src/sim/time/process.ts';
+import { type Entry, type LogId, ORIGIN } from '../../src/core/raft/types.ts';
+import type { BookkeepingChanges, Machine } from '../../src/core/replica/driver/machine.ts';
+import type { Process } from '../../src/verify/sim/time/process.ts';
 
 type Image<State> = [applied: LogId, bookkeeping: [string, string][], state: State];
 

@@ -1,21 +1,21 @@
 // One Kontiki server of the lab. Driver, core, write-ahead log and snapshot files are the production code.
 // Clock, disk and network are simulated, and the disk outlives each crash.
 
-import { jsonCodec } from '../../src/node/machine/state-machine.ts';
-import { DEFAULTS, type RaftConfig } from '../../src/raft/config.ts';
-import type { RaftReport } from '../../src/raft/report.ts';
-import { type Entry, type LogIndex, NO_NODE, type NodeId } from '../../src/raft/types.ts';
-import { Driver } from '../../src/replica/driver/driver.ts';
-import type { DriverLimits, ReplyCodec } from '../../src/replica/driver/driver-types.ts';
-import type { Machine } from '../../src/replica/driver/machine.ts';
-import { SimDisk } from '../../src/sim/environment/sim-disk.ts';
-import { tracked, WatchedCore, WatchedStore } from '../../src/sim/oracles/watched.ts';
-import { Prng } from '../../src/sim/time/prng.ts';
-import { Process } from '../../src/sim/time/process.ts';
-import { SimClock } from '../../src/sim/time/sim-clock.ts';
-import type { World } from '../../src/sim/time/world.ts';
-import type { Loss } from '../../src/storage/memory/inode.ts';
-import { openLogStore } from '../../src/storage/open.ts';
+import { DEFAULTS, type RaftConfig } from '../../src/core/raft/config.ts';
+import type { RaftReport } from '../../src/core/raft/report.ts';
+import { type Entry, type LogIndex, NO_NODE, type NodeId } from '../../src/core/raft/types.ts';
+import { Driver } from '../../src/core/replica/driver/driver.ts';
+import type { DriverLimits, ReplyCodec } from '../../src/core/replica/driver/driver-types.ts';
+import type { Machine } from '../../src/core/replica/driver/machine.ts';
+import type { Loss } from '../../src/core/storage/memory/inode.ts';
+import { openLogStore } from '../../src/core/storage/open.ts';
+import { jsonCodec } from '../../src/library/node/machine/state-machine.ts';
+import { SimDisk } from '../../src/verify/sim/environment/sim-disk.ts';
+import { tracked, WatchedCore, WatchedStore } from '../../src/verify/sim/oracles/watched.ts';
+import { Prng } from '../../src/verify/sim/time/prng.ts';
+import { Process } from '../../src/verify/sim/time/process.ts';
+import { SimClock } from '../../src/verify/sim/time/sim-clock.ts';
+import type { World } from '../../src/verify/sim/time/world.ts';
 import type { Server, ServerView, Settings } from '../cluster/server.ts';
 import { LabTransport, type TransportParts } from './transport.ts';
 

@@ -1,9 +1,9 @@
 // The steps from which the scenarios of part 3 are written: clients of a key/value service on Kontiki.
 
-import { HistoryRecorder } from '../../src/check/history.ts';
-import { checkLinearizable } from '../../src/check/linearizability/wgl.ts';
-import { appendModel } from '../../src/check/models.ts';
-import { Process } from '../../src/sim/time/process.ts';
+import { HistoryRecorder } from '../../src/verify/check/history.ts';
+import { checkLinearizable } from '../../src/verify/check/linearizability/wgl.ts';
+import { appendModel } from '../../src/verify/check/models.ts';
+import { Process } from '../../src/verify/sim/time/process.ts';
 import { shortened } from '../cluster/applied-log.ts';
 import { Cluster } from '../cluster/cluster.ts';
 import { ScenarioFailed } from '../cluster/failure.ts';

@@ -1,13 +1,13 @@
 // Kontiki's Transport on the lab's network, for one incarnation of a server. Node ids are server ids plus one.
 
-import type { Message } from '../../src/raft/messages.ts';
-import type { NodeId } from '../../src/raft/types.ts';
-import type { Shadow } from '../../src/sim/oracles/shadow.ts';
-import type { Prng } from '../../src/sim/time/prng.ts';
-import type { Process } from '../../src/sim/time/process.ts';
-import type { PeerLink, Transport, TransportEvents } from '../../src/transport/transport.ts';
-import { ByteWriter } from '../../src/wire/bytes.ts';
-import { encodeMessages } from '../../src/wire/message.ts';
+import type { Message } from '../../src/core/raft/messages.ts';
+import type { NodeId } from '../../src/core/raft/types.ts';
+import type { PeerLink, Transport, TransportEvents } from '../../src/core/transport/transport.ts';
+import { ByteWriter } from '../../src/core/wire/bytes.ts';
+import { encodeMessages } from '../../src/core/wire/message.ts';
+import type { Shadow } from '../../src/verify/sim/oracles/shadow.ts';
+import type { Prng } from '../../src/verify/sim/time/prng.ts';
+import type { Process } from '../../src/verify/sim/time/process.ts';
 import type { Network } from '../cluster/network.ts';
 
 /** A sender learns that a peer is unreachable after a delay in this range. */

@@ -1,9 +1,9 @@
 // The globals that a student's Raft sees in place of Node's: virtual timers and clocks, seeded randomness, a console.
 
 import { format } from 'node:util';
-import type { SimEvent } from '../../src/sim/time/event-queue.ts';
-import type { Prng } from '../../src/sim/time/prng.ts';
-import type { Process } from '../../src/sim/time/process.ts';
+import type { SimEvent } from '../../src/verify/sim/time/event-queue.ts';
+import type { Prng } from '../../src/verify/sim/time/prng.ts';
+import type { Process } from '../../src/verify/sim/time/process.ts';
 
 export const GLOBAL_NAMES = [
   ...['setTimeout', 'setInterval', 'setImmediate', 'queueMicrotask'],

@@ -1,8 +1,8 @@
 // A student's Raft from its start to its crash. Every entry into the student's code goes through `#run()`.
 // Once the promises of that event have settled, `endEvent()` checks it against the rules.
 
-import { Prng } from '../../src/sim/time/prng.ts';
-import { Process } from '../../src/sim/time/process.ts';
+import { Prng } from '../../src/verify/sim/time/prng.ts';
+import { Process } from '../../src/verify/sim/time/process.ts';
 import { type Activity, type Failure, serverName } from '../cluster/failure.ts';
 import type { Surroundings } from '../cluster/server.ts';
 import { InputError } from '../command/input-error.ts';

@@ -1,6 +1,6 @@
 // A student's Raft as the Raft under test: its servers, their budgets, and the time between their events.
 
-import { World } from '../../src/sim/time/world.ts';
+import { World } from '../../src/verify/sim/time/world.ts';
 import { Votes } from '../../ui/engine/figure-2.ts';
 import { type Activity, type Failure, RULE_OF } from '../cluster/failure.ts';
 import type { Implementation, Surroundings } from '../cluster/server.ts';

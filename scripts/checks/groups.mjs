@@ -1,5 +1,5 @@
 // The groups of long tests that CI runs only when their inputs have changed, and the record of their last pass.
-// A long test that is in no group always runs, as those of test/samples do.
+// A long test that is in no group always runs, as those of test/compat/samples do.
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -16,91 +16,101 @@ const CALENDAR = ['calendar', 'cron-syntax', 'daylight-saving', 'interval', 'sto
  */
 export const GROUPS = {
   documents: {
-    tests: ['test/docs/', 'test/examples.', 'test/instances/examples.', 'test/alerts/'],
+    tests: [
+      'test/compat/docs/',
+      'test/examples.',
+      'test/library/instances/examples.',
+      'test/shared/alerts/',
+    ],
     inputs: [...MANUAL, ...src('cli entry frameworks testing health etcd/metrics node/observed')],
   },
   packages: {
-    tests: ['test/package.', 'test/client/package.', 'test/permission-model.'],
-    inputs: [...BUILD, 'packages/', 'scripts/client-package.mjs', 'test/surface/now.txt'],
+    tests: ['test/package.', 'test/etcd/client/package.', 'test/permission-model.'],
+    inputs: [...BUILD, 'packages/', 'scripts/client-package.mjs', 'test/compat/surface/now.txt'],
   },
   frameworks: {
-    tests: ['test/instances/framework-versions.'],
+    tests: ['test/library/instances/framework-versions.'],
     inputs: src('frameworks entry'),
   },
   charts: {
-    tests: ['test/deploy/'],
+    tests: ['test/platforms/deploy/'],
     inputs: ['deploy/', '.github/', ...src('cli/serve etcd/config etcd/metrics node/observed')],
   },
   playground: {
-    tests: ['test/playground/'],
+    tests: ['test/verify/playground/'],
     inputs: ['ui/', ...src('raft')],
   },
   browsers: {
-    tests: ['test/console/'],
-    inputs: ['ui/', ...src('raft console health etcd/console'), 'src/frameworks/console'],
+    tests: ['test/shared/console/'],
+    inputs: ['ui/', ...src('raft console health etcd/console'), 'src/library/frameworks/console'],
   },
   programs: {
-    tests: ['test/programs/programs.'],
-    inputs: ['test/programs/', ...BUILD, ...REPLICA, ...LIBRARY, ...src('testing check')],
+    tests: ['test/compat/programs/programs.'],
+    inputs: ['test/compat/programs/', ...BUILD, ...REPLICA, ...LIBRARY, ...src('testing check')],
   },
   commands: {
-    tests: ['test/programs/'],
-    inputs: ['test/programs/', ...src('base cli client etcd/config sim')],
+    tests: ['test/compat/programs/'],
+    inputs: ['test/compat/programs/', ...src('base cli client etcd/config sim')],
   },
   'old-nodes': {
-    tests: ['library.', 'locks-and-jobs.', 'rollback.'].map(name => `test/released/${name}`),
+    tests: ['library.', 'locks-and-jobs.', 'rollback.'].map(name => `test/compat/released/${name}`),
     inputs: [...REPLICA, ...src('node instances stores entry coordination')],
   },
   'old-servers': {
-    tests: ['test/released/', 'test/etcd/catch-up.'],
+    tests: ['test/compat/released/', 'test/etcd/server/catch-up.'],
     inputs: [...REPLICA, ...src('etcd kv api cli/serve node/thread')],
   },
   sweeps: {
-    tests: ['test/sim/sweep.', 'test/cli/sim.', 'test/mutants/'],
-    inputs: ['test/mutants/', ...REPLICA, ...src('sim check cli/sim')],
+    tests: ['test/verify/sim/sweep.', 'test/cli/sim.', 'test/verify/mutants/'],
+    inputs: ['test/verify/mutants/', ...REPLICA, ...src('sim check cli/sim')],
   },
   simulator: {
-    tests: ['src/sim/', 'test/sim/'],
+    tests: ['src/verify/sim/', 'test/verify/sim/'],
     inputs: [
-      ...['test/mutants/', ...REPLICA],
+      ...['test/verify/mutants/', ...REPLICA],
       ...src('sim check node instances stores coordination health etcd kv api'),
     ],
   },
   scenarios: {
-    tests: ['test/scenarios/', 'test/chaos/service.', 'test/chaos/thread-start.'],
+    tests: ['test/core/scenarios/', 'test/etcd/chaos/service.', 'test/etcd/chaos/thread-start.'],
     inputs: [...REPLICA, ...src('node entry coordination kv etcd/startup')],
   },
   lab: {
-    tests: ['test/lab-kit/'],
+    tests: ['test/verify/lab-kit/'],
     inputs: ['lab/', 'ui/', 'scripts/lab.mjs', ...REPLICA, ...src('sim check node/calls cli/demo')],
   },
   chaos: {
-    tests: ['test/chaos/', 'test/combination/'],
+    tests: ['test/etcd/chaos/', 'test/etcd/combination/'],
     inputs: [
       ...REPLICA,
       ...src('kv etcd/startup etcd/corruption etcd/member node/backups node/thread'),
     ],
   },
   clients: {
-    tests: ['test/cli/', 'test/client/'],
+    tests: ['test/cli/', 'test/etcd/client/'],
     inputs: [...REPLICA, ...SERVER],
   },
   server: {
-    tests: ['test/etcd/', 'test/access/'],
+    tests: ['test/etcd/server/', 'test/etcd/access/'],
     // Of the coordination module, the server uses only the calendar, for its backups.
     inputs: [
       ...REPLICA,
-      ...SERVER.filter(path => path !== 'src/coordination/'),
-      'src/coordination/system-calendar',
-      ...CALENDAR.map(name => `src/coordination/schedules/${name}`),
+      ...SERVER.filter(path => path !== 'src/shared/coordination/'),
+      'src/shared/coordination/system-calendar',
+      ...CALENDAR.map(name => `src/shared/coordination/schedules/${name}`),
     ],
   },
   'other-nodes': {
     tests: ['test/sqlite-on-other-nodes.'],
-    inputs: ['test/sqlite/', ...src('sqlite node/durable node/transactions')],
+    inputs: ['test/library/sqlite/', ...src('sqlite node/durable node/transactions')],
   },
   library: {
-    tests: ['test/instances/', 'test/health/', 'test/sqlite/', 'src/node/'],
+    tests: [
+      'test/library/instances/',
+      'test/shared/health/',
+      'test/library/sqlite/',
+      'src/library/node/',
+    ],
     inputs: [...REPLICA, ...LIBRARY, ...src('testing')],
   },
 };

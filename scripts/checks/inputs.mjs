@@ -29,7 +29,7 @@ export function projectFiles(directory = root) {
 
 /**
  * @typedef {object} Inputs
- * @property {readonly string[]} paths The beginnings of paths, such as `src/raft/`. They do not match the tests in src/.
+ * @property {readonly string[]} paths The beginnings of paths, such as `src/core/raft/`. They do not match the tests in src/.
  * @property {readonly string[]} programs Tests and scripts. They are inputs, and so are the files outside of src/ that
  *   they import or name, directly or not.
  * @property {string} [settings] Anything else that the result depends on.

@@ -1,7 +1,7 @@
 // The rows of the table of problems in docs/operate/health.md, from the catalogue.
 
-import type { Problem } from '../../src/console/api.ts';
-import { kindsWith, makeProblem, PROBLEM_NAMES } from '../../src/health/problems.ts';
+import type { Problem } from '../../src/shared/console/api.ts';
+import { kindsWith, makeProblem, PROBLEM_NAMES } from '../../src/shared/health/problems.ts';
 
 const LABELS = { server: '**Server:**', library: '**Library:**' };
 /** Quoted commands, options, calls and names of options in the catalogue's plain text. */

@@ -1,12 +1,12 @@
 // The pages of the manual whose tables come from the sources.
 
 import { readFileSync } from 'node:fs';
-import { CONFIG_DEFAULTS as SERVER } from '../../src/etcd/config/config.ts';
-import { REWRITTEN_BYTES_MAX } from '../../src/kv/commands/append.ts';
-import { SESSIONS_MAX } from '../../src/kv/commands/session-responses.ts';
-import { ANSWER_BYTES_MAX } from '../../src/kv/mvcc/response-budget.ts';
-import { DEFAULTS } from '../../src/raft/config.ts';
-import { LIMITS } from '../../src/replica/driver/driver-types.ts';
+import { DEFAULTS } from '../../src/core/raft/config.ts';
+import { LIMITS } from '../../src/core/replica/driver/driver-types.ts';
+import { REWRITTEN_BYTES_MAX } from '../../src/etcd/kv/commands/append.ts';
+import { SESSIONS_MAX } from '../../src/etcd/kv/commands/session-responses.ts';
+import { ANSWER_BYTES_MAX } from '../../src/etcd/kv/mvcc/response-budget.ts';
+import { CONFIG_DEFAULTS as SERVER } from '../../src/etcd/server/config/config.ts';
 import { alternativesOf, membersOf, type Row } from './comments.ts';
 import { pagesWithFigures } from './figures.ts';
 import { bytes, count, libraryLimits, serverAndToolLimits } from './fixed-limits.ts';
@@ -17,46 +17,49 @@ const MARKER =
 
 /** For each call, the interfaces of its options: a file below src, and a name. */
 const OPTIONS: Readonly<Record<string, readonly string[]>> = {
-  'joinCluster()': ['entry/join/options JoinOptions'],
-  'createNode()': ['node/open-node OpenOptions', 'entry/create-node NodeOptions'],
+  'joinCluster()': ['library/entry/join/options JoinOptions'],
+  'createNode()': ['library/node/open-node OpenOptions', 'library/entry/create-node NodeOptions'],
   'createNode() with instances': [
-    'instances/options InstanceOptions',
-    'entry/create-node InstanceNodeOptions',
+    'library/instances/options InstanceOptions',
+    'library/entry/create-node InstanceNodeOptions',
   ],
-  'readiness()': ['node/system-readiness ReadinessOptions'],
-  'the probes of kontiki/fastify': ['frameworks/fastify ProbeRoutes'],
-  'createConsole()': ['frameworks/console ConsoleOptions'],
-  backups: ['node/backups/options BackupSettings'],
-  checkpoint: ['stores/checkpoint-options CheckpointSettings'],
-  'postgresStore()': ['stores/system-postgres-store PostgresStoreOptions'],
-  'backup()': ['node/backups/options BackupCallOptions'],
-  'dnsInstances()': ['replica/system-dns DnsOptions'],
-  'createNode() and devCluster()': ['replica/settings Timing', 'replica/settings Settings'],
+  'readiness()': ['library/node/system-readiness ReadinessOptions'],
+  'the probes of kontiki/fastify': ['library/frameworks/fastify ProbeRoutes'],
+  'createConsole()': ['library/frameworks/console ConsoleOptions'],
+  backups: ['library/node/backups/options BackupSettings'],
+  checkpoint: ['library/stores/checkpoint-options CheckpointSettings'],
+  'postgresStore()': ['library/stores/system-postgres-store PostgresStoreOptions'],
+  'backup()': ['library/node/backups/options BackupCallOptions'],
+  'dnsInstances()': ['core/replica/system-dns DnsOptions'],
+  'createNode() and devCluster()': [
+    'core/replica/settings Timing',
+    'core/replica/settings Settings',
+  ],
   'tcpTransport()': [
-    'replica/system-transport TcpTransportOptions',
-    'replica/peer-options MemberProof',
+    'core/replica/system-transport TcpTransportOptions',
+    'core/replica/peer-options MemberProof',
   ],
-  'propose(), read() and calls of maps': ['base/call CallOptions'],
-  'propose()': ['node/node ProposeOptions'],
-  'changes()': ['node/calls/change-feed ChangesOptions'],
-  'objectMachine()': ['node/machine/object-machine ObjectMachineOptions'],
-  'session()': ['node/calls/session-client SessionOptions'],
-  'lock()': ['coordination/locks/lock LockOptions'],
-  'elect()': ['coordination/locks/election ElectOptions'],
+  'propose(), read() and calls of maps': ['core/base/call CallOptions'],
+  'propose()': ['library/node/node ProposeOptions'],
+  'changes()': ['library/node/calls/change-feed ChangesOptions'],
+  'objectMachine()': ['library/node/machine/object-machine ObjectMachineOptions'],
+  'session()': ['library/node/calls/session-client SessionOptions'],
+  'lock()': ['shared/coordination/locks/lock LockOptions'],
+  'elect()': ['shared/coordination/locks/election ElectOptions'],
   'schedule()': [
-    'coordination/schedules/definition ScheduleOptions',
-    'coordination/schedules/definition IntervalOptions',
+    'shared/coordination/schedules/definition ScheduleOptions',
+    'shared/coordination/schedules/definition IntervalOptions',
   ],
-  'schedules.upsert()': ['coordination/schedules/stored/options UpsertOptions'],
-  'members.add()': ['replica/members/members AddOptions'],
-  'devCluster()': ['node/dev-cluster DevClusterOptions'],
-  'checkStore()': ['testing/store-check CheckStoreOptions'],
-  'testCluster()': ['testing/test-cluster TestClusterOptions'],
+  'schedules.upsert()': ['shared/coordination/schedules/stored/options UpsertOptions'],
+  'members.add()': ['core/replica/members/members AddOptions'],
+  'devCluster()': ['library/node/dev-cluster DevClusterOptions'],
+  'checkStore()': ['verify/testing/store-check CheckStoreOptions'],
+  'testCluster()': ['verify/testing/test-cluster TestClusterOptions'],
 };
 
 /** The whole text of each page, by its file. */
 export function referencePages(): [file: string, text: string][] {
-  const codes = alternativesOf('src/base/errors.ts', 'ErrorCode').sort();
+  const codes = alternativesOf('src/core/base/errors.ts', 'ErrorCode').sort();
   const options = Object.entries(OPTIONS).flatMap(([call, sources]) => [
     `## ${call}`,
     table(['option', 'meaning'], sources.flatMap(optionsIn)),

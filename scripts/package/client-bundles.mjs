@@ -52,7 +52,7 @@ export async function bundleTypes(input, output) {
 
 /** For Jest, whose require() takes no ES module. Node's own gets the ES module, and so the same classes as import. */
 export async function buildCommonJsClient(dist) {
-  const entryPoints = [join(root, 'src/client/index.ts')];
+  const entryPoints = [join(root, 'src/etcd/client/index.ts')];
   await bundle({
     entryPoints,
     outfile: join(dist, 'client/index.cjs'),

@@ -1,9 +1,23 @@
+/** The module in `src` for each folder of entry points in `dist`, which keep the paths with which they were released. */
+const MODULES = {
+  raft: 'core/raft',
+  node: 'library/node',
+  sqlite: 'library/sqlite',
+  frameworks: 'library/frameworks',
+  client: 'etcd/client',
+  sim: 'verify/sim',
+  check: 'verify/check',
+  testing: 'verify/testing',
+  cli: 'cli',
+};
+
 /**
- * The source of an entry point, by its name in `dist`. The package's index keeps the path with which it was released.
+ * The source of an entry point, by its name in `dist`.
  *
  * @param {string} entry such as `sqlite/index`
  * @returns {string} relative to `src`, without an extension
  */
 export function sourceOf(entry) {
-  return entry === 'node/index' ? 'entry/index' : entry;
+  if (entry === 'node/index') return 'library/entry/index';
+  return entry.replace(/^[^/]+/, folder => MODULES[folder]);
 }

@@ -23,7 +23,7 @@ const part = (limitMinutes, inputs, ...steps) => ({ limitMinutes, inputs, steps 
 // Inputs are the beginnings of paths. The tests and scripts of a part's steps count without being listed.
 const ALL = [''];
 const SERVERS = [...REPLICA, ...SERVER, ...BUILD];
-const SERVICES = [...REPLICA, ...LIBRARY, 'src/console/', 'examples/', ...BUILD];
+const SERVICES = [...REPLICA, ...LIBRARY, 'src/shared/console/', 'examples/', ...BUILD];
 const BOTH = [...SERVERS, ...SERVICES];
 const SIMULATOR = [
   ...REPLICA,
@@ -33,7 +33,9 @@ const SIMULATOR = [
 ];
 const LAB = ['scripts/proof/', 'deploy/'];
 
-const STORMS = ['identity', 'recovery'].map(name => `test/scenarios/${name}-storm.long.test.ts`);
+const STORMS = ['identity', 'recovery'].map(
+  name => `test/core/scenarios/${name}-storm.long.test.ts`,
+);
 const storms = (size, range) => [
   ...vitest(...STORMS, '-t', `${size} (machines|members)`),
   { KONTIKI_SEED: range },
@@ -63,14 +65,14 @@ export function proofParts(isNight) {
     'long-tests': part(60, ALL, [...node('long-tests.mjs', '--all'), { KONTIKI_PROOF: '0' }]),
     mutants: part(
       40,
-      [...SIMULATOR, 'test/mutants/'],
+      [...SIMULATOR, 'test/verify/mutants/'],
       tsx('mutants.ts'),
       proofs('mutants/directed-mutants', 'mutants/identity-mutants'),
     ),
     lab: part(
       40,
-      [...SIMULATOR, 'lab/', 'ui/engine/figure-2.ts', 'test/mutants/'],
-      node('lab.mjs', 'test/lab-kit/fixture-raft.ts', '--seeds', '200'),
+      [...SIMULATOR, 'lab/', 'ui/engine/figure-2.ts', 'test/verify/mutants/'],
+      node('lab.mjs', 'test/verify/lab-kit/fixture-raft.ts', '--seeds', '200'),
       node('lab.mjs', '--seeds', '10'),
       proofs('lab-kit/planted-bugs'),
     ),
@@ -137,7 +139,7 @@ export function proofParts(isNight) {
           name => `instances/${name}`,
         ),
       ),
-      oneByOne('test/instances/lease-model.long.test.ts'),
+      oneByOne('test/library/instances/lease-model.long.test.ts'),
     ),
     replicas: part(30, SERVICES, proofs('instances/failures')),
     deployment: part(120, [...SERVICES, ...LAB], tsx('proof/deployment.ts')),
@@ -150,10 +152,14 @@ export function proofParts(isNight) {
     ),
     compose: part(30, [...SERVERS, ...LAB], tsx('proof/server.ts', 'compose')),
     systemd: part(60, [...SERVERS, ...LAB], tsx('proof/systemd.ts')),
-    client: part(20, [...SERVERS, 'packages/', 'test/clients/'], tsx('proof/typescript-client.ts')),
+    client: part(
+      20,
+      [...SERVERS, 'packages/', 'test/platforms/etcd-tools/clients/'],
+      tsx('proof/typescript-client.ts'),
+    ),
     snapshots: part(30, SERVERS, tsx('proof/snapshot-round-trip.ts', '--etcd', 'newest')),
     backups: part(30, BOTH, proofs('etcd/backups', 'etcd/restore-at-start'), [
-      ...vitest('test/scenarios/lineage.test.ts', '-t', 'seed'),
+      ...vitest('test/library/scenarios/lineage.long.test.ts', '-t', 'seed'),
       { KONTIKI_SEED: '4-300' },
     ]),
     damage: part(30, BOTH, proofs('chaos/damage-matrix', 'chaos/salvage', 'chaos/auto-repair')),
@@ -161,11 +167,18 @@ export function proofParts(isNight) {
     problems: part(15, [...BOTH, 'ui/console/'], proofs('health/server', 'health/mixed-service')),
     audit: part(10 + minutes, SERVERS, tsx('proof/audit-log.ts', '--minutes', `${minutes}`)),
     storms: part(40, SIMULATOR, storms(3, '1-1000'), storms(5, '1001-2000'), [
-      ...vitest('test/scenarios/membership-storm.long.test.ts'),
+      ...vitest('test/core/scenarios/membership-storm.long.test.ts'),
       { KONTIKI_SEED: '1-500' },
     ]),
-    combinations: part(40, BOTH, [...vitest('test/combination'), { KONTIKI_COMBINATIONS: 'all' }]),
-    sqlite: part(15, [...REPLICA, ...LIBRARY], vitest('test/sqlite/processes.long.test.ts')),
+    combinations: part(40, BOTH, [
+      ...vitest('test/etcd/combination'),
+      { KONTIKI_COMBINATIONS: 'all' },
+    ]),
+    sqlite: part(
+      15,
+      [...REPLICA, ...LIBRARY],
+      vitest('test/library/sqlite/processes.long.test.ts'),
+    ),
     limits: part(
       20,
       BOTH,
@@ -179,19 +192,19 @@ export function proofParts(isNight) {
       10 + 5 * chaosRounds,
       BOTH,
       proofs('chaos/thread'),
-      ...Array(chaosRounds).fill(vitest('test/chaos/chaos.alone.test.ts')),
+      ...Array(chaosRounds).fill(vitest('test/etcd/chaos/chaos.alone.test.ts')),
     ),
     clients: part(
       20 + clientSeconds / 10,
-      [...SERVERS, 'test/clients/'],
+      [...SERVERS, 'test/platforms/etcd-tools/clients/'],
       ...['etcd3', 'etcdctl', 'go', 'python', 'etcd3gw'].map(client =>
         tsx('proof/etcd-clients.ts', client, '--seconds', `${clientSeconds}`),
       ),
     ),
-    coredns: part(20, [...SERVERS, 'test/coredns/'], tsx('proof/coredns.ts')),
+    coredns: part(20, [...SERVERS, 'test/platforms/etcd-tools/coredns/'], tsx('proof/coredns.ts')),
     kubernetes: part(
       60,
-      [...SERVERS, 'test/kubernetes/'],
+      [...SERVERS, 'test/platforms/etcd-tools/kubernetes/'],
       tsx('proof/kubernetes-suites.ts', 'storage'),
       tsx('proof/kubernetes-suites.ts', 'api'),
       tsx('proof/kubernetes-control-plane.ts'),
@@ -208,7 +221,7 @@ export function proofParts(isNight) {
       10 + fuzzRounds / 5,
       ['src/'],
       [
-        ...vitest('test/fuzz'),
+        ...vitest('test/verify/fuzz'),
         { KONTIKI_FUZZ_ROUNDS: `${fuzzRounds}`, NODE_OPTIONS: '--max-old-space-size=512' },
       ],
     ),
@@ -218,7 +231,7 @@ export function proofParts(isNight) {
     ]),
     'node-versions': part(15, [...SIMULATOR, ...SERVERS], node('proof/node-versions.mjs')),
     'oldest-node': part(15, ALL, node('proof/oldest-node.mjs')),
-    runtimes: part(20, [...BOTH, 'test/runtimes/'], proofs('runtimes/bun-and-deno')),
+    runtimes: part(20, [...BOTH, 'test/platforms/runtimes/'], proofs('runtimes/bun-and-deno')),
     site: part(
       15,
       [

@@ -23,8 +23,8 @@ export function coverageReport(
 
 /** The module, and its subfolder if the file is in one. */
 function foldersOf(file: string): string[] {
-  const [module, folder] = file.split('/').slice(0, -1);
-  return folder === undefined ? [module!] : [module!, `${module}/${folder}`];
+  const folders = file.split('/').slice(0, -1);
+  return [2, 3].map(depth => folders.slice(0, depth).join('/'));
 }
 
 function row(folder: string, simulated: ReadonlyMap<string, Lines>): string {
@@ -33,5 +33,5 @@ function row(folder: string, simulated: ReadonlyMap<string, Lines>): string {
   );
   const reached = lines.filter(hasRun => hasRun).length;
   const percent = ((100 * reached) / lines.length).toFixed(1);
-  return `  ${folder.padEnd(20)}${percent.padStart(6)} %  ${reached} of ${lines.length}`;
+  return `  ${folder.padEnd(28)}${percent.padStart(6)} %  ${reached} of ${lines.length}`;
 }

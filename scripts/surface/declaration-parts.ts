@@ -14,7 +14,7 @@ export function partsOf(text: string): string[][] {
     if (ts.isExportDeclaration(node)) {
       return all((node.exportClause as ts.NamedExports).elements).map(exported);
     }
-    // An augmentation of another package's types, which test/types.test.ts checks.
+    // An augmentation of another package's types, which test/library/types.test.ts checks.
     if (ts.isModuleDeclaration(node)) return [];
     if (ts.isImportDeclaration(node)) {
       const { elements } = node.importClause!.namedBindings as ts.NamedImports;

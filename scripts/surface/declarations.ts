@@ -40,9 +40,11 @@ function entriesOf(root: string): Map<string, string> {
     exports: Record<string, { types?: string }>;
   };
   const typed = Object.entries(exports).filter(([, { types }]) => types !== undefined);
-  // Up to 0.6, every source had the path of its entry point.
+  // Up to 0.7, the sources had the paths of their entry points, except for the index of 0.7.
   const source = (entry: string) =>
-    existsSync(join(root, 'src', `${entry}.ts`)) ? entry : sourceOf(entry);
+    [sourceOf(entry), entry, 'entry/index'].find(one =>
+      existsSync(join(root, 'src', `${one}.ts`)),
+    )!;
   return new Map(
     typed.map(([name, { types }]) => [name, source(types!.slice('./dist/'.length, -5))]),
   );

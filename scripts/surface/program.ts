@@ -32,10 +32,10 @@ export async function programOf(root: string): Promise<string[][]> {
   const config = await at('cli/serve/serve-config.ts', 'cli/serve-config.ts');
   const { serveSettings } = config as { serveSettings: Settings };
   const { ExitCode } = await at('cli/terminal/exit-codes.ts', 'cli/exit-codes.ts');
-  const { etcdErrors } = await at('api/errors.ts');
-  const { EtcdServer } = await at('etcd/server.ts');
+  const { etcdErrors } = await at('etcd/api/errors.ts', 'api/errors.ts');
+  const { EtcdServer } = await at('etcd/server/server.ts', 'etcd/server.ts');
   const http = ['probes', 'http']
-    .map(name => join(root, `src/etcd/${name}.ts`))
+    .flatMap(name => ['etcd/server', 'etcd'].map(folder => join(root, 'src', folder, `${name}.ts`)))
     .filter(existsSync)
     .map(path => readFileSync(path, 'utf8'))
     .join('');

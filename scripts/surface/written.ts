@@ -1,4 +1,4 @@
-// Where the surface is written down: test/surface has a text for each released commit, in their order, and `now.txt`.
+// Where the surface is written down: test/compat/surface has a text for each released commit, in their order, and `now.txt`.
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -6,7 +6,7 @@ import { declarationsOf } from './declarations.ts';
 import { programOf } from './program.ts';
 import { readSurface, type Surface, surfaceOf } from './surface-text.ts';
 
-export const FOLDER = join(import.meta.dirname, '../../test/surface');
+export const FOLDER = join(import.meta.dirname, '../../test/compat/surface');
 export const NOW = 'now.txt';
 
 /** `1-18599c6.txt` and so on. */

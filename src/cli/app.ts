@@ -10,8 +10,8 @@ import {
   ExitCode as StricliCode,
   text_en,
 } from '@stricli/core';
-import { VERSION } from '../base/version.ts';
-import { API_VERSION } from '../etcd/config/version.ts';
+import { VERSION } from '../core/base/version.ts';
+import { API_VERSION } from '../etcd/server/config/version.ts';
 import { authRoutes } from './access/auth.ts';
 import { roleRoutes } from './access/role.ts';
 import { userRoutes } from './access/user.ts';

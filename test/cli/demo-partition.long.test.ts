@@ -1,7 +1,7 @@
 // The demo's key `p`, as docs/guide/learn.md describes it.
 
 import { expect, onTestFinished, test } from 'vitest';
-import { hasTerminal, inTerminal, pressAtLeader, pressCtrlC } from '../programs/terminal.ts';
+import { hasTerminal, inTerminal, pressAtLeader, pressCtrlC } from '../compat/programs/terminal.ts';
 import { freeBasePort, runHere, succeeds } from './program.ts';
 
 test.runIf(hasTerminal())(

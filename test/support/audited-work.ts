@@ -4,8 +4,8 @@
 import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
-import { EtcdClient } from '../../src/client/client.ts';
-import { op, prefixRange } from '../../src/client/operations.ts';
+import { EtcdClient } from '../../src/etcd/client/client.ts';
+import { op, prefixRange } from '../../src/etcd/client/operations.ts';
 import { text } from './kv-commands.ts';
 import { pause, until } from './process-wait.ts';
 import { clientOptions, TlsCluster } from './tls-cluster.ts';

@@ -1,6 +1,6 @@
-// A process that embeds a node and has its event loop blocked. Started by test/chaos/thread.proof.test.ts.
+// A process that embeds a node and has its event loop blocked. Started by test/library/thread.proof.test.ts.
 
-import { createNode, fileStorage, tcpTransport } from '../../src/entry/index.ts';
+import { createNode, fileStorage, tcpTransport } from '../../src/library/entry/index.ts';
 
 export interface BlockedSettings {
   readonly id: number;

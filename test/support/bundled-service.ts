@@ -7,8 +7,8 @@ import { build } from 'esbuild';
 
 const root = resolve(import.meta.dirname, '../..');
 const sources = {
-  'kontiki/testing': join(root, 'src/testing/index.ts'),
-  kontiki: join(root, 'src/entry/index.ts'),
+  'kontiki/testing': join(root, 'src/verify/testing/index.ts'),
+  kontiki: join(root, 'src/library/entry/index.ts'),
 };
 
 export class BundledService {
@@ -31,7 +31,7 @@ export class BundledService {
     const common = { ...settings, alias: sources, packages: 'external' } as const;
     await build({ ...common, stdin, outfile: service.file });
     if (!text.includes('thread')) return service;
-    const thread = join(root, 'src/node/thread.ts');
+    const thread = join(root, 'src/library/node/thread.ts');
     await build({ ...common, entryPoints: [thread], outdir: service.#directory });
     return service;
   }

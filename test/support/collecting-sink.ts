@@ -1,7 +1,7 @@
 // A sink for a range that keeps copies of its results.
 
-import { ProtoReader } from '../../src/api/proto-reader.ts';
-import type { KvSink } from '../../src/kv/mvcc/range.ts';
+import { ProtoReader } from '../../src/etcd/api/proto-reader.ts';
+import type { KvSink } from '../../src/etcd/kv/mvcc/range.ts';
 
 const RANGE_KVS = 2;
 

@@ -1,6 +1,6 @@
 // Calls a console's JSON API as the page does.
 
-import type { Actions, ApiFailure, Reads } from '../../src/console/api.ts';
+import type { Actions, ApiFailure, Reads } from '../../src/shared/console/api.ts';
 
 /** Rejects with an error whose message begins with the API's error code. */
 export class ConsoleClient {

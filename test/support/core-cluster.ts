@@ -4,13 +4,13 @@
 
 import assert from 'node:assert/strict';
 import { expect } from 'vitest';
-import { DEFAULTS, type RaftConfig } from '../../src/raft/config.ts';
-import { checkState, checkTransition } from '../../src/raft/invariants.ts';
-import type { Halt, Input, Ready } from '../../src/raft/io.ts';
-import type { Message } from '../../src/raft/messages.ts';
-import { Raft } from '../../src/raft/raft.ts';
-import type { RaftReport } from '../../src/raft/report.ts';
-import type { TraceEvent } from '../../src/raft/trace.ts';
+import { DEFAULTS, type RaftConfig } from '../../src/core/raft/config.ts';
+import { checkState, checkTransition } from '../../src/core/raft/invariants.ts';
+import type { Halt, Input, Ready } from '../../src/core/raft/io.ts';
+import type { Message } from '../../src/core/raft/messages.ts';
+import { Raft } from '../../src/core/raft/raft.ts';
+import type { RaftReport } from '../../src/core/raft/report.ts';
+import type { TraceEvent } from '../../src/core/raft/trace.ts';
 import {
   type Configuration,
   type Entry,
@@ -21,7 +21,7 @@ import {
   ORIGIN,
   type PersistentState,
   type SnapshotMeta,
-} from '../../src/raft/types.ts';
+} from '../../src/core/raft/types.ts';
 
 export interface ClusterOptions extends Partial<Omit<RaftConfig, 'id' | 'random'>> {
   /** Storage confirms at once; false leaves it to persist(). */

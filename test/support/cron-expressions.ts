@@ -1,6 +1,6 @@
 // Random cron expressions of five and six fields, in the syntax of several schedulers.
 
-import { seededRandom } from '../../src/testing/virtual-clock.ts';
+import { seededRandom } from '../../src/verify/testing/virtual-clock.ts';
 
 const RANGES = [
   [0, 59],

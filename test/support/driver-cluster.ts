@@ -1,18 +1,18 @@
 // Drivers with real cores on one virtual clock, linked in memory, each with a disk that survives
 // kill(). Everything that happens is decided by the seed and the test.
 
-import type { KontikiError } from '../../src/base/errors.ts';
-import { jsonCodec } from '../../src/node/machine/state-machine.ts';
-import { DEFAULTS, type RaftConfig } from '../../src/raft/config.ts';
-import type { Configuration, NodeId } from '../../src/raft/types.ts';
-import { Driver } from '../../src/replica/driver/driver.ts';
+import type { KontikiError } from '../../src/core/base/errors.ts';
+import { DEFAULTS, type RaftConfig } from '../../src/core/raft/config.ts';
+import type { Configuration, NodeId } from '../../src/core/raft/types.ts';
+import { Driver } from '../../src/core/replica/driver/driver.ts';
 import type {
   DriverLimits,
   ProposalSink,
   ReadSink,
   ReplyCodec,
-} from '../../src/replica/driver/driver-types.ts';
-import { MemoryNetwork, memoryAddress } from '../../src/transport/memory.ts';
+} from '../../src/core/replica/driver/driver-types.ts';
+import { MemoryNetwork, memoryAddress } from '../../src/core/transport/memory.ts';
+import { jsonCodec } from '../../src/library/node/machine/state-machine.ts';
 import { FakeDisk, FakeStore } from './fake-store.ts';
 import { JournalDisk, JournalMachine } from './journal-machine.ts';
 import { seededRandom, VirtualClock } from './virtual-clock.ts';

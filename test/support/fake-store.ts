@@ -9,16 +9,16 @@ import type {
   NodeId,
   PersistentState,
   SnapshotMeta,
-} from '../../src/raft/types.ts';
-import type { Done } from '../../src/storage/disk.ts';
+} from '../../src/core/raft/types.ts';
+import type { Done } from '../../src/core/storage/disk.ts';
 import type {
   Identity,
   LogBatch,
   LogStore,
   SnapshotReader,
   SnapshotWriter,
-} from '../../src/storage/log-store.ts';
-import { StorageError } from '../../src/storage/log-store.ts';
+} from '../../src/core/storage/log-store.ts';
+import { StorageError } from '../../src/core/storage/log-store.ts';
 
 export class FakeDisk {
   hardState: HardState | null = null;

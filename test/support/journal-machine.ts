@@ -1,13 +1,13 @@
 // A state machine for tests that shows what it was given: it keeps every command and batch. Durable
 // or in memory, as a test asks; a durable one keeps its state in a JournalDisk.
 
-import type { Entry, LogId } from '../../src/raft/types.ts';
-import { ORIGIN } from '../../src/raft/types.ts';
+import type { Entry, LogId } from '../../src/core/raft/types.ts';
+import { ORIGIN } from '../../src/core/raft/types.ts';
 import type {
   AwaitedResults,
   BookkeepingChanges,
   Machine,
-} from '../../src/replica/driver/machine.ts';
+} from '../../src/core/replica/driver/machine.ts';
 
 interface State {
   applied: LogId;

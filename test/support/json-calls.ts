@@ -3,10 +3,10 @@
 import http from 'node:http';
 import https from 'node:https';
 import { connect } from 'node:tls';
-import { fromJson } from '../../src/etcd/gateway/from-json.ts';
-import { ROUTES, type Route } from '../../src/etcd/gateway/routes.ts';
-import { toJson } from '../../src/etcd/gateway/to-json.ts';
-import { GrpcChannel } from '../../src/grpc/client/channel.ts';
+import { GrpcChannel } from '../../src/etcd/grpc/client/channel.ts';
+import { fromJson } from '../../src/etcd/server/gateway/from-json.ts';
+import { ROUTES, type Route } from '../../src/etcd/server/gateway/routes.ts';
+import { toJson } from '../../src/etcd/server/gateway/to-json.ts';
 import { until } from './process-wait.ts';
 
 export interface Door {

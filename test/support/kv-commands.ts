@@ -1,20 +1,20 @@
 // Commands of the key-value store as text, for tests of what sits on top of it.
 
-import { decodeKeyValue } from '../../src/api/common-codec.ts';
-import type { RequestOp } from '../../src/api/kv.ts';
+import { decodeKeyValue } from '../../src/etcd/api/common-codec.ts';
+import type { RequestOp } from '../../src/etcd/api/kv.ts';
 import {
   emptyRangeRequest,
   encodeCompactionRequest,
   encodeDeleteRangeRequest,
   encodePutRequest,
-} from '../../src/api/kv-codec.ts';
-import { toBytes } from '../../src/api/proto-writer.ts';
-import { encodeAppendRequest } from '../../src/api/store-codec.ts';
-import { encodeTxnRequest } from '../../src/api/txn-codec.ts';
-import { CommandTag, encodeCommand } from '../../src/kv/commands/command.ts';
-import type { KvMachine } from '../../src/kv/kv-machine.ts';
-import type { WatchBatch } from '../../src/kv/watch/hub.ts';
-import type { WatchOptions } from '../../src/kv/watch/watcher.ts';
+} from '../../src/etcd/api/kv-codec.ts';
+import { toBytes } from '../../src/etcd/api/proto-writer.ts';
+import { encodeAppendRequest } from '../../src/etcd/api/store-codec.ts';
+import { encodeTxnRequest } from '../../src/etcd/api/txn-codec.ts';
+import { CommandTag, encodeCommand } from '../../src/etcd/kv/commands/command.ts';
+import type { KvMachine } from '../../src/etcd/kv/kv-machine.ts';
+import type { WatchBatch } from '../../src/etcd/kv/watch/hub.ts';
+import type { WatchOptions } from '../../src/etcd/kv/watch/watcher.ts';
 import { applyBatch } from './apply-batch.ts';
 
 export const bytes = (text: string) => new TextEncoder().encode(text);

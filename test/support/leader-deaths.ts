@@ -1,12 +1,12 @@
 // How long a cluster is without a leader when its leader dies: cores with the production settings, over
 // links and disks that take time, on a virtual clock. Thousands of deaths take a second.
 
-import type { Message } from '../../src/raft/messages.ts';
-import { Raft } from '../../src/raft/raft.ts';
-import { type NodeId, ORIGIN } from '../../src/raft/types.ts';
-import { driverSettings } from '../../src/replica/settings.ts';
-import { EventQueue } from '../../src/sim/time/event-queue.ts';
-import { Prng } from '../../src/sim/time/prng.ts';
+import type { Message } from '../../src/core/raft/messages.ts';
+import { Raft } from '../../src/core/raft/raft.ts';
+import { type NodeId, ORIGIN } from '../../src/core/raft/types.ts';
+import { driverSettings } from '../../src/core/replica/settings.ts';
+import { EventQueue } from '../../src/verify/sim/time/event-queue.ts';
+import { Prng } from '../../src/verify/sim/time/prng.ts';
 
 export interface Circumstances {
   readonly nodes: number;

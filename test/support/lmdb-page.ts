@@ -2,8 +2,8 @@
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { LmdbBackend } from '../../src/kv/lmdb/backend.ts';
-import { systemDatabaseHost } from '../../src/kv/lmdb/system-host.ts';
+import { LmdbBackend } from '../../src/etcd/kv/lmdb/backend.ts';
+import { systemDatabaseHost } from '../../src/etcd/kv/lmdb/system-host.ts';
 import { removeDirectory, temporaryDirectory } from './process-ports.ts';
 
 const PAGE_SIZE_OFFSET = 48;

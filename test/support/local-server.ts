@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import { serveSettings } from '../../src/cli/serve/serve-config.ts';
-import { EtcdServer } from '../../src/etcd/server.ts';
+import { EtcdServer } from '../../src/etcd/server/server.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from './process-ports.ts';
 
 const QUIET = { debug() {}, info() {}, warn() {}, error() {} };

@@ -1,8 +1,8 @@
 // A backup store in memory, as a user would write one over a database.
 
-import type { Backup, BackupSaveOptions, BackupStore } from '../../src/entry/index.ts';
-import type { Lineage } from '../../src/members/lineage.ts';
-import { CATALOGS, describeBackup } from '../../src/node/backups/catalog.ts';
+import type { Lineage } from '../../src/core/members/lineage.ts';
+import type { Backup, BackupSaveOptions, BackupStore } from '../../src/library/entry/index.ts';
+import { CATALOGS, describeBackup } from '../../src/library/node/backups/catalog.ts';
 
 export async function bytesOf(pieces: AsyncIterable<Uint8Array>): Promise<Buffer> {
   const all: Uint8Array[] = [];

@@ -1,14 +1,14 @@
 // The nodes that users embed, in virtual time: each with a disk of its own that outlives it, and that a
 // test may lose, and an address that a test may change.
 
-import { systemCalendar } from '../../src/coordination/system-calendar.ts';
-import type { KontikiNode } from '../../src/node/node.ts';
-import { type OpenOptions, openNode, type Surroundings } from '../../src/node/open-node.ts';
-import type { NodeId } from '../../src/raft/types.ts';
-import { storageOn } from '../../src/replica/system-storage.ts';
-import { memoryTransport } from '../../src/replica/system-transport.ts';
-import { MemoryDisk } from '../../src/storage/memory/disk.ts';
-import { MemoryNetwork } from '../../src/transport/memory.ts';
+import type { NodeId } from '../../src/core/raft/types.ts';
+import { storageOn } from '../../src/core/replica/system-storage.ts';
+import { memoryTransport } from '../../src/core/replica/system-transport.ts';
+import { MemoryDisk } from '../../src/core/storage/memory/disk.ts';
+import { MemoryNetwork } from '../../src/core/transport/memory.ts';
+import type { KontikiNode } from '../../src/library/node/node.ts';
+import { type OpenOptions, openNode, type Surroundings } from '../../src/library/node/open-node.ts';
+import { systemCalendar } from '../../src/shared/coordination/system-calendar.ts';
 import { seededRandom, VirtualClock } from './virtual-clock.ts';
 
 export class Counter {

@@ -2,8 +2,8 @@
 // send must reach the server for its answer to be seen.
 
 import { connect, type Socket } from 'node:net';
-import { GrpcChannel } from '../../src/grpc/client/channel.ts';
-import { CallError } from '../../src/grpc/status.ts';
+import { GrpcChannel } from '../../src/etcd/grpc/client/channel.ts';
+import { CallError } from '../../src/etcd/grpc/status.ts';
 
 const CALL_MS = 15_000;
 const BYTES_KEPT_MAX = 1_000_000;

@@ -4,8 +4,8 @@
 
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import type { StatusResponse } from '../../src/api/maintenance.ts';
-import { EtcdClient } from '../../src/client/client.ts';
+import type { StatusResponse } from '../../src/etcd/api/maintenance.ts';
+import { EtcdClient } from '../../src/etcd/client/client.ts';
 import { MemberProcess } from './process-member.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from './process-ports.ts';
 import { serverCommand } from './process-program.ts';

@@ -15,7 +15,7 @@ export function loadProto(options: protobuf.IParseOptions = {}): protobuf.Root {
   return root;
 }
 
-/** A field's name in src/api: peerURLs is peerUrls there, remaining_TTL remainingTtl, targetID targetId. */
+/** A field's name in src/etcd/api: peerURLs is peerUrls there, remaining_TTL remainingTtl, targetID targetId. */
 export function nameInCode(name: string): string {
   const words = name
     .replace('URLs', 'Urls')

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { build } from 'esbuild';
 import { requirement } from './requirements.ts';
 
-const root = join(import.meta.dirname, '..', '..');
+const root = join(import.meta.dirname, '../..');
 const SOURCES_BYTES_MAX = 64 * 1024 * 1024;
 
 /** `18599c6` wrote databases of format 1, the later ones of format 2. */

@@ -1,14 +1,14 @@
 // A simulated machine whose virtual time passes by itself until the current test ends.
 
 import { onTestFinished } from 'vitest';
-import type { DatabaseHost } from '../../src/kv/lmdb/host.ts';
-import { simLmdb } from '../../src/sim/host/database/lmdb.ts';
-import { SimFiles } from '../../src/sim/host/files/files.ts';
-import { SimVolume } from '../../src/sim/host/files/volume.ts';
-import { Prng } from '../../src/sim/time/prng.ts';
-import { Process } from '../../src/sim/time/process.ts';
-import { SimClock } from '../../src/sim/time/sim-clock.ts';
-import { World } from '../../src/sim/time/world.ts';
+import type { DatabaseHost } from '../../src/etcd/kv/lmdb/host.ts';
+import { simLmdb } from '../../src/verify/sim/host/database/lmdb.ts';
+import { SimFiles } from '../../src/verify/sim/host/files/files.ts';
+import { SimVolume } from '../../src/verify/sim/host/files/volume.ts';
+import { Prng } from '../../src/verify/sim/time/prng.ts';
+import { Process } from '../../src/verify/sim/time/process.ts';
+import { SimClock } from '../../src/verify/sim/time/sim-clock.ts';
+import { World } from '../../src/verify/sim/time/world.ts';
 
 const STEP_US = 10_000;
 

@@ -1,7 +1,7 @@
 // What the tests of backups and their proof at a large size share.
 
 import { randomBytes } from 'node:crypto';
-import { EtcdClient, op, prefixRange } from '../../src/client/index.ts';
+import { EtcdClient, op, prefixRange } from '../../src/etcd/client/index.ts';
 import type { ProcessCluster } from './processes.ts';
 
 const KEYS_A_REVISION = 100;

@@ -1,9 +1,9 @@
 // All that clients can see of a server's store, small enough to compare however large the store is.
 
 import { createHash, type Hash } from 'node:crypto';
-import { encodeKeyValue } from '../../src/api/common-codec.ts';
-import { toBytes } from '../../src/api/proto-writer.ts';
-import { EtcdClient } from '../../src/client/index.ts';
+import { encodeKeyValue } from '../../src/etcd/api/common-codec.ts';
+import { toBytes } from '../../src/etcd/api/proto-writer.ts';
+import { EtcdClient } from '../../src/etcd/client/index.ts';
 
 const EVERYTHING = { key: '\0', rangeEnd: '\0' };
 const PAGE_KEYS = 500;

@@ -1,9 +1,9 @@
 // Makes the store of a stopped server differ from its peers', with valid checksums.
 
 import { join } from 'node:path';
-import { KvMachine } from '../../src/kv/kv-machine.ts';
-import { LmdbBackend } from '../../src/kv/lmdb/backend.ts';
-import { systemDatabaseHost } from '../../src/kv/lmdb/system-host.ts';
+import { KvMachine } from '../../src/etcd/kv/kv-machine.ts';
+import { LmdbBackend } from '../../src/etcd/kv/lmdb/backend.ts';
+import { systemDatabaseHost } from '../../src/etcd/kv/lmdb/system-host.ts';
 import { entry } from './core-cluster.ts';
 import { put } from './kv-commands.ts';
 

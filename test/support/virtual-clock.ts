@@ -1,3 +1,3 @@
 // The time of this project's own tests is that of everybody's.
 
-export { seededRandom, VirtualClock } from '../../src/testing/virtual-clock.ts';
+export { seededRandom, VirtualClock } from '../../src/verify/testing/virtual-clock.ts';

@@ -2,7 +2,7 @@
 
 import { signal } from '@preact/signals';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import type { Actions, ApiErrorCode, ApiFailure, Reads } from '../../src/console/api.ts';
+import type { Actions, ApiErrorCode, ApiFailure, Reads } from '../../src/shared/console/api.ts';
 import { recall, remember } from '../page/memory.ts';
 
 const READ_TIMEOUT_MS = 5000;

@@ -2,7 +2,7 @@
 
 import type { JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import type { ClusterReport, Session } from '../../src/console/api.ts';
+import type { ClusterReport, Session } from '../../src/shared/console/api.ts';
 import { switchTheme } from '../page/theme.ts';
 import { act, type CallError, hasToken, type Polled, setToken, usePoll } from './api.ts';
 import { visible } from './bytes.ts';

@@ -1,6 +1,6 @@
 // Keys and values are bytes. This file converts them to text that shows every byte, and back.
 
-import type { Base64 } from '../../src/console/api.ts';
+import type { Base64 } from '../../src/shared/console/api.ts';
 
 /** Control and formatting characters, such as those that reverse the direction of text. Joiners are part of emoji. */
 const INVISIBLE = /(?![\u200c\u200d])[\p{Cc}\p{Cf}\u2028\u2029]/gu;

@@ -1,7 +1,7 @@
 // Small charts of the last ten minutes.
 
 import type { JSX } from 'preact';
-import type { Sample } from '../../src/console/api.ts';
+import type { Sample } from '../../src/shared/console/api.ts';
 import { clockTime, count, duration, words } from './language.ts';
 
 const WINDOW_MS = 600_000;

@@ -1,7 +1,7 @@
 // The cluster page below its summary: problems, members, links and charts.
 
 import type { JSX } from 'preact';
-import type { ClusterReport, MemberRow, Session } from '../../src/console/api.ts';
+import type { ClusterReport, MemberRow, Session } from '../../src/shared/console/api.ts';
 import { visible } from './bytes.ts';
 import { Charts } from './charts.tsx';
 import { count, roughDuration, size, words } from './language.ts';

@@ -2,7 +2,7 @@
 
 import type { JSX } from 'preact';
 import { useRef, useState } from 'preact/hooks';
-import type { Base64, ChangeRow, Session } from '../../src/console/api.ts';
+import type { Base64, ChangeRow, Session } from '../../src/shared/console/api.ts';
 import { type CallError, read, usePoll, useRepeat } from './api.ts';
 import { base64Of, bytesOf, display, keyText, textOf, visible } from './bytes.ts';
 import { KeyPanel, NewKey } from './key.tsx';

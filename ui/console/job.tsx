@@ -1,7 +1,7 @@
 // One schedule with its next and last run, a timeline of its recent runs, and its actions.
 
 import type { JSX } from 'preact';
-import type { JobRow, RunRow, RunSummary } from '../../src/console/api.ts';
+import type { JobRow, RunRow, RunSummary } from '../../src/shared/console/api.ts';
 import { act, usePoll } from './api.ts';
 import { visible } from './bytes.ts';
 import { clockTime, duration, relative, roughDuration, words } from './language.ts';

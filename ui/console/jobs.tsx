@@ -2,7 +2,7 @@
 
 import type { JSX } from 'preact';
 import { useRef, useState } from 'preact/hooks';
-import type { JobPage, Session } from '../../src/console/api.ts';
+import type { JobPage, Session } from '../../src/shared/console/api.ts';
 import { usePoll } from './api.ts';
 import { visible } from './bytes.ts';
 import { Job } from './job.tsx';

@@ -2,7 +2,7 @@
 
 import type { JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import type { Base64, KeyHistory, KeyVersion, Session } from '../../src/console/api.ts';
+import type { Base64, KeyHistory, KeyVersion, Session } from '../../src/shared/console/api.ts';
 import { act, CallError, read, usePoll } from './api.ts';
 import {
   base64Of,

@@ -1,7 +1,7 @@
 // The members and the links between them: as a ring like the playground's, and as a matrix.
 
 import type { JSX } from 'preact';
-import type { MemberRow } from '../../src/console/api.ts';
+import type { MemberRow } from '../../src/shared/console/api.ts';
 import { visible } from './bytes.ts';
 import { duration, words } from './language.ts';
 import type { Words } from './words/en.ts';

@@ -1,7 +1,7 @@
 // The tables of locks and leases.
 
 import type { JSX } from 'preact';
-import type { LockRequestRow } from '../../src/console/api.ts';
+import type { LockRequestRow } from '../../src/shared/console/api.ts';
 import { usePoll } from './api.ts';
 import { keyText, visible } from './bytes.ts';
 import { roughDuration, words } from './language.ts';

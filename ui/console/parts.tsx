@@ -3,7 +3,7 @@
 import { signal } from '@preact/signals';
 import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import type { Listing } from '../../src/console/api.ts';
+import type { Listing } from '../../src/shared/console/api.ts';
 import { CallError, type Polled } from './api.ts';
 import { visible } from './bytes.ts';
 import { clockTime, words } from './language.ts';

@@ -1,5 +1,5 @@
 import type { JSX } from 'preact';
-import type { Problem, Session } from '../../src/console/api.ts';
+import type { Problem, Session } from '../../src/shared/console/api.ts';
 import { consoleUrl } from './api.ts';
 import { visible } from './bytes.ts';
 import { words } from './language.ts';

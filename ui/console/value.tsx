@@ -3,7 +3,7 @@
 import { diffLines } from 'diff';
 import type { JSX } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
-import type { Base64, KeyVersion } from '../../src/console/api.ts';
+import type { Base64, KeyVersion } from '../../src/shared/console/api.ts';
 import { bytesOf, display, hexLines, indentJson, textOf, visible } from './bytes.ts';
 import { size, words } from './language.ts';
 

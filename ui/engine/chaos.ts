@@ -1,7 +1,7 @@
 // What goes wrong in the runs in which harm is looked for. Each run has only some kinds of trouble: with
 // all of them at once the ones get in the way of the others.
 
-import { Prng } from '../../src/sim/time/prng.ts';
+import { Prng } from '../../src/verify/sim/time/prng.ts';
 import { type Act, NEWEST, type Settings, USUAL } from './run.ts';
 
 /** What brings a bug out sooner than chance alone. */

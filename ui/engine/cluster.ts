@@ -1,11 +1,11 @@
 // The simulated world of one run: servers with the production core, a clock, a network and disks. It
 // goes on from step to step; the same run always gives the same steps and the same hashes.
 
-import type { Ready } from '../../src/raft/io.ts';
-import type { TraceEvent } from '../../src/raft/trace.ts';
-import { type Entry, NO_DATA, type NodeId } from '../../src/raft/types.ts';
-import { EventQueue } from '../../src/sim/time/event-queue.ts';
-import { mix32, Prng } from '../../src/sim/time/prng.ts';
+import type { Ready } from '../../src/core/raft/io.ts';
+import type { TraceEvent } from '../../src/core/raft/trace.ts';
+import { type Entry, NO_DATA, type NodeId } from '../../src/core/raft/types.ts';
+import { EventQueue } from '../../src/verify/sim/time/event-queue.ts';
+import { mix32, Prng } from '../../src/verify/sim/time/prng.ts';
 import type { Broken, Cause, Frame, Step } from './frame.ts';
 import { bytesOf, textOf } from './machine.ts';
 import { Network, type Travelling } from './network.ts';

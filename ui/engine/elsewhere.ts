@@ -1,14 +1,14 @@
 // A seed of the simulator, run again in the browser.
 
-import type { SimulateOptions, Violation } from '../../src/sim/types.ts';
+import type { SimulateOptions, Violation } from '../../src/verify/sim/types.ts';
 import { STEPS_MAX } from './log-file.ts';
 import { Problem } from './problem.ts';
 import { Recording } from './recording.ts';
 import type { Seen } from './seen.ts';
 import { TraceReader } from './trace-lines.ts';
 
-/** src/sim/run.ts, as far as it is needed. */
-export type Simulator = Pick<typeof import('../../src/sim/run.ts'), 'simulate'>;
+/** src/verify/sim/run.ts, as far as it is needed. */
+export type Simulator = Pick<typeof import('../../src/verify/sim/run.ts'), 'simulate'>;
 
 export interface Verdict {
   readonly hash: string;

@@ -1,11 +1,17 @@
 // What the page draws: plain data that crosses from the worker. Frames share what has not changed.
 
-import type { RaftProperty } from '../../src/check/raft-spec/properties.ts';
-import type { Halt } from '../../src/raft/io.ts';
-import type { Message } from '../../src/raft/messages.ts';
-import type { ProgressState, RoleName } from '../../src/raft/report.ts';
-import type { Citation, TraceState } from '../../src/raft/trace.ts';
-import type { Configuration, EntryKind, LogId, LogIndex, NodeId } from '../../src/raft/types.ts';
+import type { Halt } from '../../src/core/raft/io.ts';
+import type { Message } from '../../src/core/raft/messages.ts';
+import type { ProgressState, RoleName } from '../../src/core/raft/report.ts';
+import type { Citation, TraceState } from '../../src/core/raft/trace.ts';
+import type {
+  Configuration,
+  EntryKind,
+  LogId,
+  LogIndex,
+  NodeId,
+} from '../../src/core/raft/types.ts';
+import type { RaftProperty } from '../../src/verify/check/raft-spec/properties.ts';
 import type { Act } from './run.ts';
 
 export interface Cell {

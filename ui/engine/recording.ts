@@ -1,8 +1,8 @@
 // A run that happened elsewhere, to walk through like one of our own: nothing can be done in it, and the
 // properties of Figure 3 are judged by what was seen.
 
-import { RaftProperties } from '../../src/check/raft-spec/properties.ts';
-import type { TraceState } from '../../src/raft/trace.ts';
+import type { TraceState } from '../../src/core/raft/trace.ts';
+import { RaftProperties } from '../../src/verify/check/raft-spec/properties.ts';
 import { Causes, type Misstep } from './causes.ts';
 import { Coverage, isLogInDoubt, type Uncovered } from './coverage.ts';
 import type { Broken, Cell, Flight, Frame, ServerView, Size, Spell, Step } from './frame.ts';

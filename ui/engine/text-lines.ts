@@ -1,6 +1,6 @@
 // Log lines of any Raft: as lines/ understands them, or by the named groups of a regular expression.
 
-import type { RoleName } from '../../src/raft/report.ts';
+import type { RoleName } from '../../src/core/raft/report.ts';
 import { Claims } from './lines/claims.ts';
 import { type Correction, correctedParts } from './lines/corrections.ts';
 import { type Example, Kinds } from './lines/kinds.ts';

@@ -1,7 +1,7 @@
 // Links that open the same run at the same step: `#lesson=cut-off&step=62&hash=1f…`. The user's own
 // actions go along as JSON in base64url.
 
-import type { SimulateOptions } from '../../src/sim/types.ts';
+import type { SimulateOptions } from '../../src/verify/sim/types.ts';
 import type { Shown } from '../engine/player.ts';
 import type { Place } from '../engine/studio.ts';
 

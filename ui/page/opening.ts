@@ -1,6 +1,6 @@
 // Opens another run: a lesson, a broken rule, a log, a seed, or what a link names.
 
-import type { SimulateOptions } from '../../src/sim/types.ts';
+import type { SimulateOptions } from '../../src/verify/sim/types.ts';
 import { LAB_RECORDING } from '../engine/lab-lines.ts';
 import { checkedCorrections } from '../engine/lines/corrections.ts';
 import type { Shown } from '../engine/player.ts';

@@ -1,7 +1,7 @@
 // What the page knows.
 
 import { computed, effect, signal } from '@preact/signals';
-import type { SimulateOptions } from '../../src/sim/types.ts';
+import type { SimulateOptions } from '../../src/verify/sim/types.ts';
 import type { Verdict } from '../engine/elsewhere.ts';
 import type { Size } from '../engine/frame.ts';
 import type { LogFinding } from '../engine/log-file.ts';

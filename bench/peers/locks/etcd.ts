@@ -5,11 +5,11 @@ import {
   decodeLockResponse,
   encodeLockRequest,
   encodeUnlockRequest,
-} from '../../../src/api/concurrency-codec.ts';
-import { encodeLeaseGrantRequest } from '../../../src/api/lease-codec.ts';
-import { methods } from '../../../src/api/methods.ts';
-import { toBytes } from '../../../src/api/proto-writer.ts';
-import { GrpcChannel } from '../../../src/grpc/client/channel.ts';
+} from '../../../src/etcd/api/concurrency-codec.ts';
+import { encodeLeaseGrantRequest } from '../../../src/etcd/api/lease-codec.ts';
+import { methods } from '../../../src/etcd/api/methods.ts';
+import { toBytes } from '../../../src/etcd/api/proto-writer.ts';
+import { GrpcChannel } from '../../../src/etcd/grpc/client/channel.ts';
 
 interface Locks {
   lock(name: string, caller: number): Promise<{ release(): Promise<unknown> }>;

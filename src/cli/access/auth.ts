@@ -1,9 +1,9 @@
 // `kontiki auth enable | disable | status`. Deployment tools run `enable` again and again.
 
 import { buildCommand, buildRouteMap } from '@stricli/core';
-import { etcdErrors } from '../../api/errors.ts';
-import { ClientError } from '../../client/client-error.ts';
-import type { CallSettings } from '../../client/rpc/caller.ts';
+import { etcdErrors } from '../../etcd/api/errors.ts';
+import { ClientError } from '../../etcd/client/client-error.ts';
+import type { CallSettings } from '../../etcd/client/rpc/caller.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { type CliError, usageError } from '../terminal/report.ts';
 import { printDone, printResult } from '../terminal/result.ts';

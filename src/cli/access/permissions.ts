@@ -1,7 +1,7 @@
 // The permissions of roles: their key ranges from the command line, and their output.
 
-import type { Grant } from '../../client/access.ts';
-import { type KeyRange, keyRange, prefixRange, rangeOf } from '../../client/operations.ts';
+import type { Grant } from '../../etcd/client/access.ts';
+import { type KeyRange, keyRange, prefixRange, rangeOf } from '../../etcd/client/operations.ts';
 import { usageError } from '../terminal/report.ts';
 import { asLines } from '../terminal/result.ts';
 import { formatTable, printable, printableBytes } from '../terminal/table.ts';

@@ -1,8 +1,8 @@
 // Code shared by `kontiki user` and `kontiki role`.
 
-import { shellWord } from '../../base/shell-word.ts';
-import { prefixRange } from '../../client/operations.ts';
-import type { CallSettings } from '../../client/rpc/caller.ts';
+import { shellWord } from '../../core/base/shell-word.ts';
+import { prefixRange } from '../../etcd/client/operations.ts';
+import type { CallSettings } from '../../etcd/client/rpc/caller.ts';
 import { argument } from '../terminal/flags.ts';
 import { asLines } from '../terminal/result.ts';
 import { request, type Session } from '../terminal/session.ts';

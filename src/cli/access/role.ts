@@ -1,7 +1,7 @@
 // `kontiki role add | delete | get | list | grant-permission | revoke-permission`.
 
 import { buildCommand, buildRouteMap } from '@stricli/core';
-import type { Access } from '../../client/access.ts';
+import type { Access } from '../../etcd/client/access.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { argument, flag } from '../terminal/flags.ts';
 import { usageError } from '../terminal/report.ts';

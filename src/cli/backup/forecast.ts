@@ -1,14 +1,14 @@
 // Predicts an automatic restore, with the decision that the members themselves use.
 
-import type { Wording } from '../../base/advice/wording.ts';
-import type { Voter } from '../../members/lineage.ts';
+import type { Wording } from '../../core/base/advice/wording.ts';
+import type { Voter } from '../../core/members/lineage.ts';
 import {
   type BackupChoice,
   chooseBackup,
   type DeclaredCluster,
   type LocationContent,
-} from '../../members/start/choose-backup.ts';
-import { describeBackup, explainRestoreWait } from '../../replica/members/restore-texts.ts';
+} from '../../core/members/start/choose-backup.ts';
+import { describeBackup, explainRestoreWait } from '../../core/replica/members/restore-texts.ts';
 
 export interface Forecast {
   readonly outcome: 'restores' | 'waits' | 'startsEmpty';

@@ -2,28 +2,34 @@
 
 import { createReadStream } from 'node:fs';
 import { setImmediate } from 'node:timers/promises';
-import { LIBRARY_WORDING, type Wording } from '../../base/advice/wording.ts';
-import { systemClock } from '../../base/system-clock.ts';
-import { backupDirLocation } from '../../etcd/backup/location.ts';
-import { readLineage } from '../../etcd/backup/scheduled/verify.ts';
-import { withSnapshot } from '../../etcd/backup/snapshot-file.ts';
+import { LIBRARY_WORDING, type Wording } from '../../core/base/advice/wording.ts';
+import { systemClock } from '../../core/base/system-clock.ts';
+import type { Voter } from '../../core/members/lineage.ts';
+import type { DeclaredCluster, StoredBackup } from '../../core/members/start/choose-backup.ts';
+import type { BackupLocation } from '../../core/replica/backup-location.ts';
+import { backupDirLocation } from '../../etcd/server/backup/location.ts';
+import { readLineage } from '../../etcd/server/backup/scheduled/verify.ts';
+import { withSnapshot } from '../../etcd/server/backup/snapshot-file.ts';
 import {
   CONFIG_DEFAULTS,
   parseInitialCluster,
   peerAddress,
   splitList,
-} from '../../etcd/config/config.ts';
-import { clusterName, hexId, innerId, memberId, tokenId } from '../../etcd/config/identity.ts';
-import { silentLogger } from '../../etcd/config/logger.ts';
-import { wordsFor } from '../../etcd/config/wording.ts';
-import { systemServerHost } from '../../etcd/system-host.ts';
-import type { Voter } from '../../members/lineage.ts';
-import type { DeclaredCluster, StoredBackup } from '../../members/start/choose-backup.ts';
-import { describeBackup } from '../../node/backups/catalog.ts';
-import { verifyBackup } from '../../node/backups/format.ts';
-import { backupPartsOf } from '../../node/backups/location.ts';
-import type { BackupLocation } from '../../replica/backup-location.ts';
-import { backupDirectory } from '../../stores/system-backup-directory.ts';
+} from '../../etcd/server/config/config.ts';
+import {
+  clusterName,
+  hexId,
+  innerId,
+  memberId,
+  tokenId,
+} from '../../etcd/server/config/identity.ts';
+import { silentLogger } from '../../etcd/server/config/logger.ts';
+import { wordsFor } from '../../etcd/server/config/wording.ts';
+import { systemServerHost } from '../../etcd/server/system-host.ts';
+import { describeBackup } from '../../library/node/backups/catalog.ts';
+import { verifyBackup } from '../../library/node/backups/format.ts';
+import { backupPartsOf } from '../../library/node/backups/location.ts';
+import { backupDirectory } from '../../library/stores/system-backup-directory.ts';
 import { parseCount, parseId } from '../terminal/values.ts';
 
 export interface MemberFlags {

@@ -2,9 +2,9 @@
 
 import { readdir } from 'node:fs/promises';
 import { basename } from 'node:path';
-import { messageOf } from '../../base/errors.ts';
-import { splitList } from '../../etcd/config/config.ts';
-import type { DeclaredCluster } from '../../members/start/choose-backup.ts';
+import { messageOf } from '../../core/base/errors.ts';
+import type { DeclaredCluster } from '../../core/members/start/choose-backup.ts';
+import { splitList } from '../../etcd/server/config/config.ts';
 import type { CliContext, CliProcess } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { Progress } from '../terminal/progress.ts';

@@ -2,9 +2,9 @@
 
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { messageOf } from '../../base/errors.ts';
-import { hasCode } from '../../base/files.ts';
-import type { DeclaredCluster, StoredBackup } from '../../members/start/choose-backup.ts';
+import { messageOf } from '../../core/base/errors.ts';
+import { hasCode } from '../../core/base/files.ts';
+import type { DeclaredCluster, StoredBackup } from '../../core/members/start/choose-backup.ts';
 import { describeVoter, type Forecast, forecast } from './forecast.ts';
 import type { BackupFormat } from './formats.ts';
 

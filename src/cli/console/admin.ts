@@ -1,7 +1,7 @@
 // The operator's commands for a service, through its console: `kontiki member` with --url, `backup now` and `repair`.
 
 import { buildCommand } from '@stricli/core';
-import type { AdminCalls, MemberRow } from '../../console/api.ts';
+import type { AdminCalls, MemberRow } from '../../shared/console/api.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { usageError } from '../terminal/report.ts';

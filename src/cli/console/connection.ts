@@ -3,8 +3,10 @@
 import type { IncomingMessage } from 'node:http';
 import https from 'node:https';
 import { unescape as unescapeUrl } from 'node:querystring';
-import { http } from '../../base/system-http.ts';
-import type { ClientTls } from '../../client/rpc/tls.ts';
+import { http } from '../../core/base/system-http.ts';
+import { tlsProblem } from '../../core/tls/problems.ts';
+import { trustedAuthorities } from '../../core/tls/trust.ts';
+import type { ClientTls } from '../../etcd/client/rpc/tls.ts';
 import {
   type Actions,
   type AdminCalls,
@@ -13,9 +15,7 @@ import {
   ERROR_STATUS,
   type Reads,
   type Session,
-} from '../../console/api.ts';
-import { tlsProblem } from '../../tls/problems.ts';
-import { trustedAuthorities } from '../../tls/trust.ts';
+} from '../../shared/console/api.ts';
 import type { CliContext, Environment } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { option } from '../terminal/flags.ts';

@@ -1,6 +1,6 @@
 // Prints the lists of a console as a table, as tab-separated lines or as JSON.
 
-import type { Listing } from '../../console/api.ts';
+import type { Listing } from '../../shared/console/api.ts';
 import { formatTable, printable } from '../terminal/table.ts';
 import { formatCount, formatDuration } from '../terminal/values.ts';
 import type { ConsoleConnection } from './connection.ts';

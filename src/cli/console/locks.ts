@@ -1,7 +1,7 @@
 // `kontiki locks`: lists the locks and elections that a console shows.
 
 import { buildCommand } from '@stricli/core';
-import type { LockRow } from '../../console/api.ts';
+import type { LockRow } from '../../shared/console/api.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { clientAliases } from '../terminal/session.ts';

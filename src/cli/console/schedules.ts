@@ -1,8 +1,8 @@
 // `kontiki schedules`: lists and manages the cron jobs of an embedded cluster, through its console.
 
 import { buildCommand, buildRouteMap } from '@stricli/core';
-import { shellWord } from '../../base/shell-word.ts';
-import type { RunRow, ScheduleRow } from '../../console/api.ts';
+import { shellWord } from '../../core/base/shell-word.ts';
+import type { RunRow, ScheduleRow } from '../../shared/console/api.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { option } from '../terminal/flags.ts';

@@ -1,7 +1,7 @@
 // `kontiki sql`: reads the SQLite database of a service, through its console.
 
 import { buildCommand } from '@stricli/core';
-import type { SqlCell, SqlRows } from '../../console/api.ts';
+import type { SqlCell, SqlRows } from '../../shared/console/api.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { argument } from '../terminal/flags.ts';
 import { clientAliases } from '../terminal/session.ts';

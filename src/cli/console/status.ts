@@ -7,9 +7,9 @@ import type {
   MemberRow,
   Problem,
   Session,
-} from '../../console/api.ts';
-import { reportedProblem } from '../../health/problems.ts';
-import { verdictOf } from '../../health/verdict.ts';
+} from '../../shared/console/api.ts';
+import { reportedProblem } from '../../shared/health/problems.ts';
+import { verdictOf } from '../../shared/health/verdict.ts';
 import { formatProblems } from '../store/status-problems.ts';
 import { HEALTH_EXIT, healthLabel } from '../store/status-report.ts';
 import type { CliContext } from '../terminal/context.ts';

@@ -5,11 +5,11 @@ import { rmSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { CONFIG_DEFAULTS, type ServerConfig } from '../../etcd/config/config.ts';
-import type { Logger } from '../../etcd/config/logger.ts';
-import type { ServerHost } from '../../etcd/host.ts';
-import { EtcdServer } from '../../etcd/server.ts';
-import type { NodeDriver } from '../../replica/replica.ts';
+import type { NodeDriver } from '../../core/replica/replica.ts';
+import { CONFIG_DEFAULTS, type ServerConfig } from '../../etcd/server/config/config.ts';
+import type { Logger } from '../../etcd/server/config/logger.ts';
+import type { ServerHost } from '../../etcd/server/host.ts';
+import { EtcdServer } from '../../etcd/server/server.ts';
 import { DemoNetwork } from './demo-network.ts';
 import type { NodePorts } from './demo-ports.ts';
 

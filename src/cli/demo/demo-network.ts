@@ -1,9 +1,9 @@
 // The demo's partitions. They wrap the host that the demo gives its servers, so a server has no way to cause one.
 
-import type { ServerHost } from '../../etcd/host.ts';
-import { systemServerHost } from '../../etcd/system-host.ts';
-import type { NodeId } from '../../raft/types.ts';
-import type { TransportKind } from '../../replica/kinds.ts';
+import type { NodeId } from '../../core/raft/types.ts';
+import type { TransportKind } from '../../core/replica/kinds.ts';
+import type { ServerHost } from '../../etcd/server/host.ts';
+import { systemServerHost } from '../../etcd/server/system-host.ts';
 
 export class DemoNetwork {
   /** These nodes exchange messages only with each other. The connections to the others stay open, but lose every message. */

@@ -1,13 +1,13 @@
 // The demo's key `p`: cuts the leader off with a minority, writes on both sides, and reports what the nodes do.
 // The demo makes these writes itself, because the old leader steps down faster than anybody can type.
 
-import { emptyPutRequest, encodePutRequest } from '../../api/kv-codec.ts';
-import { toBytes } from '../../api/proto-writer.ts';
-import { call } from '../../base/call.ts';
-import type { KontikiError } from '../../base/errors.ts';
-import { encodeCommand } from '../../kv/commands/command.ts';
-import { CommandTag } from '../../kv/commands/command-tag.ts';
-import type { LogId } from '../../raft/types.ts';
+import { call } from '../../core/base/call.ts';
+import type { KontikiError } from '../../core/base/errors.ts';
+import type { LogId } from '../../core/raft/types.ts';
+import { emptyPutRequest, encodePutRequest } from '../../etcd/api/kv-codec.ts';
+import { toBytes } from '../../etcd/api/proto-writer.ts';
+import { encodeCommand } from '../../etcd/kv/commands/command.ts';
+import { CommandTag } from '../../etcd/kv/commands/command-tag.ts';
 import type { DemoCluster, DemoNode } from './demo-cluster.ts';
 
 const KEY = 'demo/side';

@@ -1,10 +1,10 @@
 // `kontiki demo`: a whole cluster in one process, with keys to break it. Shows leader changes as they
 // happen.
 
-import { KontikiError } from '../../base/errors.ts';
-import { systemHost } from '../../base/system-host.ts';
-import { VERSION } from '../../base/version.ts';
-import { jsonLogger, silentLogger } from '../../etcd/config/logger.ts';
+import { KontikiError } from '../../core/base/errors.ts';
+import { systemHost } from '../../core/base/system-host.ts';
+import { VERSION } from '../../core/base/version.ts';
+import { jsonLogger, silentLogger } from '../../etcd/server/config/logger.ts';
 import { nodeFailureReport } from '../serve/node-advice.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';

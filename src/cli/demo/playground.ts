@@ -1,6 +1,6 @@
 // `kontiki playground`: opens the lessons, the sandbox and the simulation viewer in a local browser.
 
-import { silentLogger } from '../../etcd/config/logger.ts';
+import { silentLogger } from '../../etcd/server/config/logger.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { CliError, reporting } from '../terminal/report.ts';

@@ -1,9 +1,9 @@
 // `kontiki elect`: campaigns in a leader election, or observes one.
 
 import { buildCommand } from '@stricli/core';
-import { shellWord } from '../../base/shell-word.ts';
-import type { Leader } from '../../client/coordination/election.ts';
-import type { Lock } from '../../client/coordination/lock.ts';
+import { shellWord } from '../../core/base/shell-word.ts';
+import type { Leader } from '../../etcd/client/coordination/election.ts';
+import type { Lock } from '../../etcd/client/coordination/lock.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { flag, option } from '../terminal/flags.ts';

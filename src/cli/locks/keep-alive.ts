@@ -1,8 +1,8 @@
 // The renewals of `kontiki lease keep-alive`, which go on through an outage for as long as the lease's TTL.
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ClientError } from '../../client/client-error.ts';
-import { isUnanswered } from '../../client/coordination/wait.ts';
+import { ClientError } from '../../etcd/client/client-error.ts';
+import { isUnanswered } from '../../etcd/client/coordination/wait.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { CliError } from '../terminal/report.ts';
 import { request, type Session } from '../terminal/session.ts';

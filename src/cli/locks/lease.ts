@@ -1,9 +1,9 @@
 // `kontiki lease`: manages leases manually. Programs use client.lease(), which renews automatically.
 
 import { buildCommand, buildRouteMap } from '@stricli/core';
-import { etcdErrors } from '../../api/errors.ts';
-import type { LeaseTimeToLiveResponse } from '../../api/lease.ts';
-import { isRefusal } from '../../client/coordination/leases.ts';
+import { etcdErrors } from '../../etcd/api/errors.ts';
+import type { LeaseTimeToLiveResponse } from '../../etcd/api/lease.ts';
+import { isRefusal } from '../../etcd/client/coordination/leases.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { flag } from '../terminal/flags.ts';

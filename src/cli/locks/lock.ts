@@ -1,10 +1,10 @@
 // `kontiki lock`: holds a lock while a command runs, or until it is interrupted.
 
 import { buildCommand } from '@stricli/core';
-import { shellWord } from '../../base/shell-word.ts';
-import type { Lock } from '../../client/coordination/lock.ts';
-import { LockError } from '../../client/coordination/lock-error.ts';
-import { prefixRange } from '../../client/operations.ts';
+import { shellWord } from '../../core/base/shell-word.ts';
+import type { Lock } from '../../etcd/client/coordination/lock.ts';
+import { LockError } from '../../etcd/client/coordination/lock-error.ts';
+import { prefixRange } from '../../etcd/client/operations.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { CliError, usageError } from '../terminal/report.ts';

@@ -2,7 +2,7 @@
 // SIGTERM when the lock is lost, and SIGKILL before the lease expires.
 
 import { constants } from 'node:os';
-import type { Lock } from '../../client/coordination/lock.ts';
+import type { Lock } from '../../etcd/client/coordination/lock.ts';
 import type { Environment } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { hasTerminal, notStarted } from '../terminal/programs.ts';

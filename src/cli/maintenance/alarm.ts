@@ -1,7 +1,7 @@
 // `kontiki alarm list | disarm`.
 
 import { buildCommand, buildRouteMap } from '@stricli/core';
-import type { Alarm } from '../../client/alarms.ts';
+import type { Alarm } from '../../etcd/client/alarms.ts';
 import type { CliContext } from '../terminal/context.ts';
 import type { ExitCode } from '../terminal/exit-codes.ts';
 import { asLines, printResult } from '../terminal/result.ts';

@@ -1,8 +1,8 @@
 // `kontiki compact`: discards the history before a revision.
 
 import { buildCommand } from '@stricli/core';
-import { etcdErrors } from '../../api/errors.ts';
-import { ClientError } from '../../client/client-error.ts';
+import { etcdErrors } from '../../etcd/api/errors.ts';
+import { ClientError } from '../../etcd/client/client-error.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { argument, flag } from '../terminal/flags.ts';
 import { printDone } from '../terminal/result.ts';

@@ -1,7 +1,7 @@
 // `kontiki defrag`: shrinks the database files of members, one member at a time.
 
 import { buildCommand } from '@stricli/core';
-import type { Member } from '../../api/cluster.ts';
+import type { Member } from '../../etcd/api/cluster.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { flag } from '../terminal/flags.ts';

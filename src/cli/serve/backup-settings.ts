@@ -1,12 +1,16 @@
 // The flags for scheduled backups.
 
 import { basename, resolve } from 'node:path';
-import { isInside } from '../../base/system-path.ts';
-import { systemCalendar } from '../../coordination/system-calendar.ts';
-import { backupTimes } from '../../etcd/backup/scheduled/times.ts';
-import { type BackupConfig, type BackupSchedule, splitList } from '../../etcd/config/config.ts';
-import { innerId } from '../../etcd/config/identity.ts';
-import { memberDir } from '../../etcd/startup/data-dir.ts';
+import { isInside } from '../../core/base/system-path.ts';
+import { backupTimes } from '../../etcd/server/backup/scheduled/times.ts';
+import {
+  type BackupConfig,
+  type BackupSchedule,
+  splitList,
+} from '../../etcd/server/config/config.ts';
+import { innerId } from '../../etcd/server/config/identity.ts';
+import { memberDir } from '../../etcd/server/startup/data-dir.ts';
+import { systemCalendar } from '../../shared/coordination/system-calendar.ts';
 import { usageError } from '../terminal/report.ts';
 import { dataDirOf } from './given-settings.ts';
 import {

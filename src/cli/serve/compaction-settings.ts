@@ -1,6 +1,6 @@
 // The flags for automatic compaction and for the progress notifications of watches.
 
-import { CONFIG_DEFAULTS, type Retention } from '../../etcd/config/config.ts';
+import { CONFIG_DEFAULTS, type Retention } from '../../etcd/server/config/config.ts';
 import { usageError } from '../terminal/report.ts';
 import { durationOf, type GivenValue, integerOf } from './go-flags.ts';
 import type { Given } from './serve-flags.ts';

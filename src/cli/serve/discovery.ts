@@ -1,12 +1,12 @@
 // --discovery-srv: the SRV records of a domain take the place of --initial-cluster.
 
 import { lookup } from 'node:dns/promises';
-import { messageOf } from '../../base/errors.ts';
-import { systemHost } from '../../base/system-host.ts';
-import { ConfigError, parseUrl, type ServerConfig } from '../../etcd/config/config.ts';
-import type { Logger } from '../../etcd/config/logger.ts';
-import { hasMember } from '../../etcd/startup/data-dir.ts';
-import { dnsInstances } from '../../replica/system-dns.ts';
+import { messageOf } from '../../core/base/errors.ts';
+import { systemHost } from '../../core/base/system-host.ts';
+import { dnsInstances } from '../../core/replica/system-dns.ts';
+import { ConfigError, parseUrl, type ServerConfig } from '../../etcd/server/config/config.ts';
+import type { Logger } from '../../etcd/server/config/logger.ts';
+import { hasMember } from '../../etcd/server/startup/data-dir.ts';
 import { usageError } from '../terminal/report.ts';
 import type { Given } from './serve-flags.ts';
 

@@ -1,8 +1,8 @@
 // ETCD_* variables for the flags that 0.4 added. etcd and 0.3 ignore them, so they may belong to another program, such as
 // the operator's backup script. An unusable value gives a warning. Flags and KONTIKI_* variables stay strict.
 
-import { ConfigError, type ServerConfig } from '../../etcd/config/config.ts';
-import { checkAutoMembers } from '../../etcd/startup/auto-members.ts';
+import { ConfigError, type ServerConfig } from '../../etcd/server/config/config.ts';
+import { checkAutoMembers } from '../../etcd/server/startup/auto-members.ts';
 import { CliError } from '../terminal/report.ts';
 import { BACKUP_CHECKS, mayBeForeignBackup } from './backup-settings.ts';
 import type { GivenSettings } from './given-settings.ts';

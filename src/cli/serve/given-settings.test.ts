@@ -1,4 +1,4 @@
-// Variables as an env file passes them on. src/entry/join/hosting.test.ts has the same forms for the library.
+// Variables as an env file passes them on. src/library/entry/join/hosting.test.ts has the same forms for the library.
 
 import { expect, test } from 'vitest';
 import { givenSettings } from './given-settings.ts';

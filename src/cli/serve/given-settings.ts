@@ -3,9 +3,9 @@
 
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { systemHost } from '../../base/system-host.ts';
-import { literalValueWarning, plainValue } from '../../base/variables.ts';
-import { hasMember } from '../../etcd/startup/data-dir.ts';
+import { systemHost } from '../../core/base/system-host.ts';
+import { literalValueWarning, plainValue } from '../../core/base/variables.ts';
+import { hasMember } from '../../etcd/server/startup/data-dir.ts';
 import type { Environment } from '../terminal/context.ts';
 import { readConfigFile } from './config-file.ts';
 import { environmentFlags, parseFlags } from './go-flags.ts';

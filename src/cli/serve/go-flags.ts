@@ -1,7 +1,7 @@
 // Parses Go-style flags, as etcd does: -x v, --x v, --x=v, and booleans without a value. Stricli, which the other
 // commands use, does not support the single-dash long flags found in scripts and manifests written for etcd.
 
-import { splitList } from '../../etcd/config/config.ts';
+import { splitList } from '../../etcd/server/config/config.ts';
 import { usageError } from '../terminal/report.ts';
 import { closest, parseDuration } from '../terminal/values.ts';
 import { FLAGS_WITH_ETCD_VARIABLE } from './etcd-variables.ts';

@@ -1,6 +1,6 @@
 // Parses the logging flags: level, format, outputs and rotation.
 
-import { isLevel, type Level, type LogFormat } from '../../etcd/config/logger.ts';
+import { isLevel, type Level, type LogFormat } from '../../etcd/server/config/logger.ts';
 import { usageError } from '../terminal/report.ts';
 import { type GivenValue, isOn, listOf } from './go-flags.ts';
 import type { Rotation } from './log-file.ts';

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { KontikiError } from '../../base/errors.ts';
-import { failureAdvice } from '../../etcd/advice/failure-advice.ts';
-import { LostLogError, NotRepairedError } from '../../replica/driver/errors.ts';
-import { haltError } from '../../replica/driver/halt-error.ts';
-import { RemovedError } from '../../storage/data-loss-marker.ts';
+import { KontikiError } from '../../core/base/errors.ts';
+import { LostLogError, NotRepairedError } from '../../core/replica/driver/errors.ts';
+import { haltError } from '../../core/replica/driver/halt-error.ts';
+import { RemovedError } from '../../core/storage/data-loss-marker.ts';
+import { failureAdvice } from '../../etcd/server/advice/failure-advice.ts';
 import { formatReport } from '../terminal/report.ts';
 import { nodeFailureReport, stopReport } from './node-advice.ts';
 

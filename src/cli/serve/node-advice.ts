@@ -1,8 +1,8 @@
 // The report of a server that has failed to start, or had to stop.
 
-import { clausesOf } from '../../base/advice/advice.ts';
-import type { KontikiError } from '../../base/errors.ts';
-import { nextSteps, type Phase } from '../../etcd/advice/failure-advice.ts';
+import { clausesOf } from '../../core/base/advice/advice.ts';
+import type { KontikiError } from '../../core/base/errors.ts';
+import { nextSteps, type Phase } from '../../etcd/server/advice/failure-advice.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import type { Detail, Report } from '../terminal/report.ts';
 

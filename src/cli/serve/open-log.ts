@@ -1,7 +1,7 @@
 // The logger of a server, with all of its outputs.
 
-import { systemHost } from '../../base/system-host.ts';
-import { jsonLogger, type Logger } from '../../etcd/config/logger.ts';
+import { systemHost } from '../../core/base/system-host.ts';
+import { jsonLogger, type Logger } from '../../etcd/server/config/logger.ts';
 import type { CliProcess } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { CliError } from '../terminal/report.ts';

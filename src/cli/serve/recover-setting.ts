@@ -1,6 +1,6 @@
 // Parses --recover-from.
 
-import type { RecoverFrom } from '../../etcd/config/config.ts';
+import type { RecoverFrom } from '../../etcd/server/config/config.ts';
 import { usageError } from '../terminal/report.ts';
 import type { GivenValue } from './go-flags.ts';
 

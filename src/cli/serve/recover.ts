@@ -1,11 +1,11 @@
 // `kontiki recover`: reports the possible data loss, and recovers only with --accept-data-loss.
 
-import { KontikiError } from '../../base/errors.ts';
-import { ConfigError } from '../../etcd/config/config.ts';
-import { describeLoss } from '../../etcd/startup/loss-report.ts';
-import { type NamedLoss, recoverData } from '../../etcd/startup/recover.ts';
-import { systemServerHost } from '../../etcd/system-host.ts';
-import type { MemberProof } from '../../replica/peer-options.ts';
+import { KontikiError } from '../../core/base/errors.ts';
+import type { MemberProof } from '../../core/replica/peer-options.ts';
+import { ConfigError } from '../../etcd/server/config/config.ts';
+import { describeLoss } from '../../etcd/server/startup/loss-report.ts';
+import { type NamedLoss, recoverData } from '../../etcd/server/startup/recover.ts';
+import { systemServerHost } from '../../etcd/server/system-host.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { CliError, reporting, usageError } from '../terminal/report.ts';

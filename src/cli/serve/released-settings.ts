@@ -1,8 +1,8 @@
 // Values that an earlier release ignored and that are invalid today. A start script that worked with that release
 // must keep working, so such a value is dropped with a warning.
 
-import { systemHost } from '../../base/system-host.ts';
-import { hasMember } from '../../etcd/startup/data-dir.ts';
+import { systemHost } from '../../core/base/system-host.ts';
+import { hasMember } from '../../etcd/server/startup/data-dir.ts';
 import { CliError } from '../terminal/report.ts';
 import { progressInterval, retention } from './compaction-settings.ts';
 import { dataDirOf, type GivenSettings } from './given-settings.ts';

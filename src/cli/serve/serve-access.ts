@@ -1,6 +1,6 @@
 // Parses the flags for HTTP access, the audit log and password hashing.
 
-import type { AuditConfig, HttpConfig, ServerConfig } from '../../etcd/config/config.ts';
+import type { AuditConfig, HttpConfig, ServerConfig } from '../../etcd/server/config/config.ts';
 import { usageError } from '../terminal/report.ts';
 import { type GivenValue, integerOf, isOn, listOf } from './go-flags.ts';
 import type { Given } from './serve-flags.ts';

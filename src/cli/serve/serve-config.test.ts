@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { CONFIG_DEFAULTS } from '../../etcd/config/config.ts';
+import { CONFIG_DEFAULTS } from '../../etcd/server/config/config.ts';
 import { CliError } from '../terminal/report.ts';
 import { serveSettings } from './serve-config.ts';
 

@@ -1,7 +1,7 @@
 // Builds the server's configuration from flags and environment variables. All checks that need no open file or socket
 // are made here, so that they exit with the usage code.
 
-import { systemHost } from '../../base/system-host.ts';
+import { systemHost } from '../../core/base/system-host.ts';
 import {
   CONFIG_DEFAULTS,
   ConfigError,
@@ -11,16 +11,16 @@ import {
   parseUrl,
   type ServerConfig,
   socketFileOf,
-} from '../../etcd/config/config.ts';
-import { sharePort } from '../../etcd/shared-port.ts';
-import { checkAutoMembers } from '../../etcd/startup/auto-members.ts';
+} from '../../etcd/server/config/config.ts';
+import { sharePort } from '../../etcd/server/shared-port.ts';
+import { checkAutoMembers } from '../../etcd/server/startup/auto-members.ts';
 import {
   hasMember,
   holdsEtcdData,
   isFile,
   unfinishedRestore,
-} from '../../etcd/startup/data-dir.ts';
-import { openPeersWarnings } from '../../etcd/startup/open-peers.ts';
+} from '../../etcd/server/startup/data-dir.ts';
+import { openPeersWarnings } from '../../etcd/server/startup/open-peers.ts';
 import { usageError } from '../terminal/report.ts';
 import { backupConfig } from './backup-settings.ts';
 import { progressInterval, retention } from './compaction-settings.ts';

@@ -1,7 +1,7 @@
 // The texts of `kontiki serve --help` and `--version`.
 
-import { VERSION } from '../../base/version.ts';
-import { API_VERSION } from '../../etcd/config/version.ts';
+import { VERSION } from '../../core/base/version.ts';
+import { API_VERSION } from '../../etcd/server/config/version.ts';
 import { runtimeLines } from '../terminal/version.ts';
 import { IGNORED_FLAGS, REFUSED_FLAGS } from './other-flags.ts';
 import { USED_FLAGS } from './serve-flags.ts';

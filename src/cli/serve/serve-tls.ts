@@ -1,10 +1,10 @@
 // Parses the TLS flags. A combination that would be less secure than one of its flags implies is a usage error, not a
 // warning.
 
-import { isSecure, type ServerConfig, type TlsConfig } from '../../etcd/config/config.ts';
-import type { MemberProof } from '../../replica/peer-options.ts';
-import type { AllowedNames, TlsFiles, TlsLimits } from '../../tls/settings.ts';
-import { ciphersOf, versionOf } from '../../tls/suites.ts';
+import type { MemberProof } from '../../core/replica/peer-options.ts';
+import type { AllowedNames, TlsFiles, TlsLimits } from '../../core/tls/settings.ts';
+import { ciphersOf, versionOf } from '../../core/tls/suites.ts';
+import { isSecure, type ServerConfig, type TlsConfig } from '../../etcd/server/config/config.ts';
 import { usageError } from '../terminal/report.ts';
 import { integerOf, isOn, listOf } from './go-flags.ts';
 import type { Given } from './serve-flags.ts';

@@ -2,8 +2,12 @@
 
 import { createPrivateKey, createPublicKey, createSecretKey, type KeyObject } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { CONFIG_DEFAULTS, type JwtKeys, type TokenConfig } from '../../etcd/config/config.ts';
-import { normalizePem } from '../../tls/pem.ts';
+import { normalizePem } from '../../core/tls/pem.ts';
+import {
+  CONFIG_DEFAULTS,
+  type JwtKeys,
+  type TokenConfig,
+} from '../../etcd/server/config/config.ts';
 import { usageError } from '../terminal/report.ts';
 import { durationOf, type GivenValue, integerOf, listOf } from './go-flags.ts';
 import type { Given } from './serve-flags.ts';

@@ -1,10 +1,10 @@
 // `kontiki serve`: runs a server until a signal or a failure ends it.
 
-import { KontikiError } from '../../base/errors.ts';
-import { ConfigError } from '../../etcd/config/config.ts';
-import type { Logger } from '../../etcd/config/logger.ts';
-import { serveUntilEnd } from '../../etcd/serve-loop.ts';
-import { EtcdServer } from '../../etcd/server.ts';
+import { KontikiError } from '../../core/base/errors.ts';
+import { ConfigError } from '../../etcd/server/config/config.ts';
+import type { Logger } from '../../etcd/server/config/logger.ts';
+import { serveUntilEnd } from '../../etcd/server/serve-loop.ts';
+import { EtcdServer } from '../../etcd/server/server.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { ownCommand } from '../terminal/own-command.ts';

@@ -3,7 +3,7 @@
 // the message unless the unit has NotifyAccess=all.
 
 import { execFile } from 'node:child_process';
-import type { Logger } from '../../etcd/config/logger.ts';
+import type { Logger } from '../../etcd/server/config/logger.ts';
 import type { Environment } from '../terminal/context.ts';
 
 const NOTIFY_MS_MAX = 10_000;

@@ -1,7 +1,7 @@
 // The stacks and plans among which a sweep divides its seeds.
 
-import { NAMED_PLANS, type SimulateOptions, type Stack } from '../../sim/index.ts';
-import { Prng } from '../../sim/time/prng.ts';
+import { NAMED_PLANS, type SimulateOptions, type Stack } from '../../verify/sim/index.ts';
+import { Prng } from '../../verify/sim/time/prng.ts';
 import { STACKS } from './sim-flags.ts';
 
 export type Variant = Pick<SimulateOptions, 'stack' | 'plan'>;

@@ -2,8 +2,8 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { Explanation } from '../../check/index.ts';
-import type { SimResult } from '../../sim/index.ts';
+import type { Explanation } from '../../verify/check/index.ts';
+import type { SimResult } from '../../verify/sim/index.ts';
 import { writePage } from './sim-page.ts';
 
 const explanation: Explanation = {

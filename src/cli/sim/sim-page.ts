@@ -1,8 +1,8 @@
 // Writes the HTML report of a non-linearizable history: a bar for each operation, with the violation in red.
 
 import { writeFileSync } from 'node:fs';
-import { explanationHtml } from '../../check/html.ts';
-import type { SimResult } from '../../sim/index.ts';
+import { explanationHtml } from '../../verify/check/html.ts';
+import type { SimResult } from '../../verify/sim/index.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { CliError } from '../terminal/report.ts';
 

@@ -1,6 +1,6 @@
 // Resolves and validates the value of `kontiki sim --plan`.
 
-import { THEMES } from '../../sim/faults/themes.ts';
+import { THEMES } from '../../verify/sim/faults/themes.ts';
 import {
   CLIENT_FAULT_CLASSES,
   drawPlan,
@@ -14,7 +14,7 @@ import {
   type Plan,
   RESIZE_FAULT_CLASSES,
   type Stack,
-} from '../../sim/index.ts';
+} from '../../verify/sim/index.ts';
 import { usageError } from '../terminal/report.ts';
 import { closest } from '../terminal/values.ts';
 

@@ -2,7 +2,7 @@
 // run of the same seed must repeat.
 
 import { closeSync, openSync, writeSync } from 'node:fs';
-import { silentLogger } from '../../etcd/config/logger.ts';
+import { silentLogger } from '../../etcd/server/config/logger.ts';
 import {
   failureReport,
   type SimResult,
@@ -10,8 +10,8 @@ import {
   shrink,
   simulateWorkload,
   workloadFor,
-} from '../../sim/index.ts';
-import { stepLine, verdictLine } from '../../sim/trace-text.ts';
+} from '../../verify/sim/index.ts';
+import { stepLine, verdictLine } from '../../verify/sim/trace-text.ts';
 import { showPage } from '../demo/playground.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';

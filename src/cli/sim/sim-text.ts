@@ -1,13 +1,13 @@
 // The output of `kontiki sim`, except for failure reports, which the simulator formats.
 
-import { shellWord } from '../../base/shell-word.ts';
+import { shellWord } from '../../core/base/shell-word.ts';
 import {
   LONG_SWEEP_SEEDS,
   type SimResult,
   type SimulateOptions,
   type SweepSummary,
   summaryText,
-} from '../../sim/index.ts';
+} from '../../verify/sim/index.ts';
 import type { Environment } from '../terminal/context.ts';
 import type { Style } from '../terminal/style.ts';
 import { printable, shortened } from '../terminal/table.ts';

@@ -8,7 +8,7 @@ import {
   type SweepSummary,
   sweep,
   workloadFor,
-} from '../../sim/index.ts';
+} from '../../verify/sim/index.ts';
 import { type Mix, variantOf } from './sim-mix.ts';
 
 /** A job from the parent: the seeds `first`, `first + step`, ... up to `last`. */

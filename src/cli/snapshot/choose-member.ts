@@ -2,9 +2,9 @@
 // backup is needed most when the cluster has no quorum, but its data may be old.
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { onAbort } from '../../base/abort.ts';
-import type { EtcdClient } from '../../client/client.ts';
-import { ClientError } from '../../client/client-error.ts';
+import { onAbort } from '../../core/base/abort.ts';
+import type { EtcdClient } from '../../etcd/client/client.ts';
+import { ClientError } from '../../etcd/client/client-error.ts';
 import { connect } from '../terminal/connect.ts';
 import { isNoLeader } from '../terminal/failure.ts';
 import type { Session } from '../terminal/session.ts';

@@ -1,16 +1,16 @@
 // `kontiki snapshot restore`.
 
-import { systemHost } from '../../base/system-host.ts';
-import { type RestoreSettings, restoreSnapshot } from '../../etcd/backup/restore.ts';
-import { withSnapshot } from '../../etcd/backup/snapshot-file.ts';
+import { systemHost } from '../../core/base/system-host.ts';
+import { type RestoreSettings, restoreSnapshot } from '../../etcd/server/backup/restore.ts';
+import { withSnapshot } from '../../etcd/server/backup/snapshot-file.ts';
 import {
   CONFIG_DEFAULTS,
   type InitialCluster,
   initialCluster,
   listedUrls,
   splitList,
-} from '../../etcd/config/config.ts';
-import { systemServerHost } from '../../etcd/system-host.ts';
+} from '../../etcd/server/config/config.ts';
+import { systemServerHost } from '../../etcd/server/system-host.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { reporting, usageError } from '../terminal/report.ts';
 import { runSnapshotTask } from './snapshot-task.ts';

@@ -4,9 +4,13 @@
 import { randomUUID } from 'node:crypto';
 import { statSync } from 'node:fs';
 import { open, rm } from 'node:fs/promises';
-import { systemHost } from '../../base/system-host.ts';
-import { type Pause, type SnapshotSummary, withSnapshot } from '../../etcd/backup/snapshot-file.ts';
-import { renameDurably } from '../../etcd/startup/durable-files.ts';
+import { systemHost } from '../../core/base/system-host.ts';
+import {
+  type Pause,
+  type SnapshotSummary,
+  withSnapshot,
+} from '../../etcd/server/backup/snapshot-file.ts';
+import { renameDurably } from '../../etcd/server/startup/durable-files.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { usageError } from '../terminal/report.ts';
 import { type ClientFlags, request, runClientCommand, type Session } from '../terminal/session.ts';

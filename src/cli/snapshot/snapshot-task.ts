@@ -1,11 +1,11 @@
 // Code shared by the snapshot commands: progress, Ctrl-C, error messages and the final summary.
 
 import { setImmediate } from 'node:timers/promises';
-import { SnapshotError } from '../../etcd/backup/bolt-format.ts';
-import type { Pause, SnapshotSummary } from '../../etcd/backup/snapshot-file.ts';
-import { ConfigError } from '../../etcd/config/config.ts';
-import { BackendError } from '../../kv/backend/backend.ts';
-import { StorageError } from '../../storage/log-store.ts';
+import { StorageError } from '../../core/storage/log-store.ts';
+import { BackendError } from '../../etcd/kv/backend/backend.ts';
+import { SnapshotError } from '../../etcd/server/backup/bolt-format.ts';
+import type { Pause, SnapshotSummary } from '../../etcd/server/backup/snapshot-file.ts';
+import { ConfigError } from '../../etcd/server/config/config.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { Progress } from '../terminal/progress.ts';

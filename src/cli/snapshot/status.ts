@@ -1,7 +1,7 @@
 // `kontiki snapshot status`.
 
-import { systemHost } from '../../base/system-host.ts';
-import { withSnapshot } from '../../etcd/backup/snapshot-file.ts';
+import { systemHost } from '../../core/base/system-host.ts';
+import { withSnapshot } from '../../etcd/server/backup/snapshot-file.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { reporting } from '../terminal/report.ts';
 import type { OutputFormat } from '../terminal/session.ts';

@@ -1,7 +1,7 @@
 // `kontiki append`: appends to the value of a key.
 
 import { buildCommand } from '@stricli/core';
-import { shellWord } from '../../base/shell-word.ts';
+import { shellWord } from '../../core/base/shell-word.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { KV_SCHEMA } from '../terminal/kv-output.ts';

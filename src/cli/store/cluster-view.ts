@@ -1,11 +1,11 @@
 // Collects the status of a cluster: fetches the member list from the endpoints, then each member's status. Every
 // request has a timeout.
 
-import type { Member } from '../../api/cluster.ts';
-import type { StatusResponse } from '../../api/maintenance.ts';
-import { ClientError } from '../../client/client-error.ts';
-import { addressOf } from '../../client/rpc/endpoints.ts';
-import { innerId } from '../../etcd/config/identity.ts';
+import type { Member } from '../../etcd/api/cluster.ts';
+import type { StatusResponse } from '../../etcd/api/maintenance.ts';
+import { ClientError } from '../../etcd/client/client-error.ts';
+import { addressOf } from '../../etcd/client/rpc/endpoints.ts';
+import { innerId } from '../../etcd/server/config/identity.ts';
 import { connect } from '../terminal/connect.ts';
 import { describeConnectionError } from '../terminal/failure.ts';
 import type { Session } from '../terminal/session.ts';

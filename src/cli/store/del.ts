@@ -1,8 +1,8 @@
 // `kontiki del`: deletes a key, or all keys with a prefix.
 
 import { buildCommand } from '@stricli/core';
-import { shellWord } from '../../base/shell-word.ts';
-import { prefixRange } from '../../client/operations.ts';
+import { shellWord } from '../../core/base/shell-word.ts';
+import { prefixRange } from '../../etcd/client/operations.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { flag } from '../terminal/flags.ts';

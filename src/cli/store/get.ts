@@ -1,8 +1,8 @@
 // `kontiki get`: reads a key, or all keys with a prefix, now or at an earlier revision.
 
 import { buildCommand } from '@stricli/core';
-import { type RangeResponse, SortOrder, SortTarget } from '../../api/kv.ts';
-import { type Keys, prefixRange } from '../../client/operations.ts';
+import { type RangeResponse, SortOrder, SortTarget } from '../../etcd/api/kv.ts';
+import { type Keys, prefixRange } from '../../etcd/client/operations.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { flag, option } from '../terminal/flags.ts';

@@ -1,9 +1,9 @@
 // `kontiki member add | promote | update | remove` and `kontiki transfer-leader`.
 
 import { buildCommand } from '@stricli/core';
-import type { Member } from '../../api/cluster.ts';
-import { shellWord } from '../../base/shell-word.ts';
-import type { EtcdClient } from '../../client/client.ts';
+import { shellWord } from '../../core/base/shell-word.ts';
+import type { Member } from '../../etcd/api/cluster.ts';
+import type { EtcdClient } from '../../etcd/client/client.ts';
 import { removeMember } from '../console/admin.ts';
 import { asksConsole, checkNoUrlFlags, type UrlFlags, urlFlags } from '../console/connection.ts';
 import { connect } from '../terminal/connect.ts';

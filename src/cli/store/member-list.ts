@@ -1,7 +1,7 @@
 // `kontiki member list`: lists the members and their URLs.
 
 import { buildCommand, buildRouteMap } from '@stricli/core';
-import type { Member } from '../../api/cluster.ts';
+import type { Member } from '../../etcd/api/cluster.ts';
 import { listMembers } from '../console/admin.ts';
 import { asksConsole, checkNoUrlFlags, type UrlFlags, urlFlags } from '../console/connection.ts';
 import type { CliContext } from '../terminal/context.ts';

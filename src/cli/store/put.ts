@@ -1,9 +1,9 @@
 // `kontiki put`: writes a key, on a condition if one is given (compare-and-set).
 
 import { buildCommand } from '@stricli/core';
-import type { KeyValue } from '../../api/common.ts';
-import { shellWord } from '../../base/shell-word.ts';
-import { op, when } from '../../client/operations.ts';
+import { shellWord } from '../../core/base/shell-word.ts';
+import type { KeyValue } from '../../etcd/api/common.ts';
+import { op, when } from '../../etcd/client/operations.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import type { Action } from '../terminal/failure.ts';

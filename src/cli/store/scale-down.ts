@@ -1,11 +1,16 @@
 // `kontiki member scale-down`: removes all members but the named ones, before their processes are stopped.
 
 import { buildCommand } from '@stricli/core';
-import type { Member } from '../../api/cluster.ts';
-import type { EtcdClient } from '../../client/client.ts';
-import { ClientError } from '../../client/client-error.ts';
-import { Status } from '../../grpc/status.ts';
-import { nextStep, type PlannedMember, type Step, surplus } from '../../members/scale-down-plan.ts';
+import {
+  nextStep,
+  type PlannedMember,
+  type Step,
+  surplus,
+} from '../../core/members/scale-down-plan.ts';
+import type { Member } from '../../etcd/api/cluster.ts';
+import type { EtcdClient } from '../../etcd/client/client.ts';
+import { ClientError } from '../../etcd/client/client-error.ts';
+import { Status } from '../../etcd/grpc/status.ts';
 import { keepMembers } from '../console/admin.ts';
 import { asksConsole, checkNoUrlFlags, type UrlFlags, urlFlags } from '../console/connection.ts';
 import { connect } from '../terminal/connect.ts';

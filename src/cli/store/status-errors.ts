@@ -1,9 +1,9 @@
 // Reads the field `errors` of a status. Its texts are part of etcd's API, and the only report that etcd and releases
 // before 0.4 give of their problems.
 
-import { etcdErrors } from '../../api/errors.ts';
-import type { StatusResponse } from '../../api/maintenance.ts';
-import type { LocalProblem } from '../../base/member-status.ts';
+import type { LocalProblem } from '../../core/base/member-status.ts';
+import { etcdErrors } from '../../etcd/api/errors.ts';
+import type { StatusResponse } from '../../etcd/api/maintenance.ts';
 
 /** An alarm that blocks writes has a colon. That of diverged stores has a space, and blocks none. */
 const ALARM = /\balarm([: ])([A-Z]+)/;

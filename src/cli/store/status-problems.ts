@@ -1,8 +1,8 @@
 // Formats the named problems in the output of `kontiki status`.
 
-import { escapeControls } from '../../base/escape.ts';
-import { problemTitle } from '../../health/problems.ts';
-import type { Problem } from '../../health/report.ts';
+import { escapeControls } from '../../core/base/escape.ts';
+import { problemTitle } from '../../shared/health/problems.ts';
+import type { Problem } from '../../shared/health/report.ts';
 import type { Style } from '../terminal/style.ts';
 import { printable } from '../terminal/table.ts';
 

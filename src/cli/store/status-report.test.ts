@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import type { StatusResponse } from '../../api/maintenance.ts';
-import { problemTitle } from '../../health/problems.ts';
+import type { StatusResponse } from '../../etcd/api/maintenance.ts';
+import { problemTitle } from '../../shared/health/problems.ts';
 import { formatReport } from '../terminal/report.ts';
 import { NO_STYLE } from '../terminal/style.ts';
 import type { ClusterView, MemberView } from './cluster-view.ts';

@@ -1,10 +1,10 @@
 // Formats a cluster's verdict as a summary line, reasons and a member table. Pure, so that the output
 // can be tested.
 
-import type { StatusResponse } from '../../api/maintenance.ts';
-import { type ProblemContext, problemTitle } from '../../health/problems.ts';
-import type { ClusterHealth, Problem, Verdict } from '../../health/report.ts';
-import { failureSentence, quorumOf } from '../../health/verdict.ts';
+import type { StatusResponse } from '../../etcd/api/maintenance.ts';
+import { type ProblemContext, problemTitle } from '../../shared/health/problems.ts';
+import type { ClusterHealth, Problem, Verdict } from '../../shared/health/report.ts';
+import { failureSentence, quorumOf } from '../../shared/health/verdict.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { certificateCause, isAuthProblem } from '../terminal/failure.ts';
 import type { Report } from '../terminal/report.ts';

@@ -1,14 +1,14 @@
 // Merges the problems that the members report to `kontiki status` with those that only the command sees, for the verdict.
 
-import type { StatusProblem } from '../../api/maintenance.ts';
+import type { StatusProblem } from '../../etcd/api/maintenance.ts';
 import {
   makeProblem,
   type ProblemContext,
   problemTitle,
   reportedProblem,
-} from '../../health/problems.ts';
-import type { Problem, Verdict } from '../../health/report.ts';
-import { quorumOf, verdictOf } from '../../health/verdict.ts';
+} from '../../shared/health/problems.ts';
+import type { Problem, Verdict } from '../../shared/health/report.ts';
+import { quorumOf, verdictOf } from '../../shared/health/verdict.ts';
 import type { ClusterView, MemberView } from './cluster-view.ts';
 import { problemsInErrors } from './status-errors.ts';
 

@@ -4,8 +4,8 @@
 //      "success": [{"put": {"key": "lock", "value": "me"}}],
 //      "failure": [{"get": {"key": "lock"}}]}
 
-import type { Compare, RequestOp, TxnRequest } from '../../api/kv.ts';
-import { op, prefixRange, type Relation } from '../../client/operations.ts';
+import type { Compare, RequestOp, TxnRequest } from '../../etcd/api/kv.ts';
+import { op, prefixRange, type Relation } from '../../etcd/client/operations.ts';
 import { comparison, targetOf } from './txn-text.ts';
 
 const RELATIONS: readonly string[] = ['=', '!=', '<', '>'] satisfies Relation[];

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { op, prefixRange, when } from '../../client/operations.ts';
+import { op, prefixRange, when } from '../../etcd/client/operations.ts';
 import { parseTxnJson } from './txn-json.ts';
 import { parseTxnText } from './txn-text.ts';
 

@@ -9,7 +9,7 @@
 //
 //     get lock
 
-import type { Compare, RequestOp, TxnRequest } from '../../api/kv.ts';
+import type { Compare, RequestOp, TxnRequest } from '../../etcd/api/kv.ts';
 import {
   type Bytes,
   op,
@@ -17,7 +17,7 @@ import {
   type Relation,
   textOf,
   when,
-} from '../../client/operations.ts';
+} from '../../etcd/client/operations.ts';
 import { printable } from '../terminal/table.ts';
 import { parseCount } from '../terminal/values.ts';
 import { unescapeWord } from './txn-escapes.ts';

@@ -1,8 +1,8 @@
 // `kontiki txn`: one atomic transaction, read from standard input.
 
 import { buildCommand } from '@stricli/core';
-import type { ResponseOp, TxnRequest, TxnResponse } from '../../api/kv.ts';
-import { escapeControls } from '../../base/escape.ts';
+import { escapeControls } from '../../core/base/escape.ts';
+import type { ResponseOp, TxnRequest, TxnResponse } from '../../etcd/api/kv.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { jsonKeyValue, jsonRange, kvTable, plainKeyValues } from '../terminal/kv-output.ts';

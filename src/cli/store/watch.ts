@@ -2,10 +2,10 @@
 
 import { spawn } from 'node:child_process';
 import { buildCommand } from '@stricli/core';
-import { shellWord } from '../../base/shell-word.ts';
-import { ClientError } from '../../client/client-error.ts';
-import { prefixRange } from '../../client/operations.ts';
-import type { WatchEvent } from '../../client/watch/watch.ts';
+import { shellWord } from '../../core/base/shell-word.ts';
+import { ClientError } from '../../etcd/client/client-error.ts';
+import { prefixRange } from '../../etcd/client/operations.ts';
+import type { WatchEvent } from '../../etcd/client/watch/watch.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { flag, option } from '../terminal/flags.ts';

@@ -1,9 +1,9 @@
 // Creates the etcd client that all commands use.
 
-import { EtcdClient } from '../../client/client.ts';
-import { ClientError } from '../../client/client-error.ts';
-import type { ClientAuth } from '../../client/rpc/auth-token.ts';
-import type { ClientTls } from '../../client/rpc/tls.ts';
+import { EtcdClient } from '../../etcd/client/client.ts';
+import { ClientError } from '../../etcd/client/client-error.ts';
+import type { ClientAuth } from '../../etcd/client/rpc/auth-token.ts';
+import type { ClientTls } from '../../etcd/client/rpc/tls.ts';
 import { usageError } from './report.ts';
 
 export interface Credentials {

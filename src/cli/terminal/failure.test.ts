@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { Code, etcdErrors } from '../../api/errors.ts';
-import { ClientError, type Outcome } from '../../client/client-error.ts';
+import { Code, etcdErrors } from '../../etcd/api/errors.ts';
+import { ClientError, type Outcome } from '../../etcd/client/client-error.ts';
 import { explainFailure, type Probe, unreachableReport } from './failure.ts';
 import { formatReport } from './report.ts';
 

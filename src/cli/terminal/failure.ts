@@ -1,10 +1,10 @@
 // Turns a failed call into a report: what happened, whether a write took effect, each server's state, and what to do
 // next. The raw text of an RPC error is never shown alone.
 
-import { Code, etcdErrors, kontikiErrors } from '../../api/errors.ts';
-import { ClientError } from '../../client/client-error.ts';
-import { LockError } from '../../client/coordination/lock-error.ts';
-import { CERTIFICATE_REQUIRED, HANDSHAKE_FAILURE } from '../../grpc/client/channel.ts';
+import { Code, etcdErrors, kontikiErrors } from '../../etcd/api/errors.ts';
+import { ClientError } from '../../etcd/client/client-error.ts';
+import { LockError } from '../../etcd/client/coordination/lock-error.ts';
+import { CERTIFICATE_REQUIRED, HANDSHAKE_FAILURE } from '../../etcd/grpc/client/channel.ts';
 import { type Credentials, connect } from './connect.ts';
 import { ExitCode } from './exit-codes.ts';
 import type { Detail, Report } from './report.ts';

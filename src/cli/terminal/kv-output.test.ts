@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { KeyValue } from '../../api/common.ts';
+import type { KeyValue } from '../../etcd/api/common.ts';
 import { jsonKeyValue, jsonRange, kvTable, plainKeyValues } from './kv-output.ts';
 
 const bytes = (text: string) => new TextEncoder().encode(text);

@@ -1,8 +1,8 @@
 // Keys and values as the commands print them: a table for people, lines as etcdctl's for scripts,
 // JSON with a versioned schema for programs.
 
-import type { KeyValue } from '../../api/common.ts';
-import type { RangeResponse } from '../../api/kv.ts';
+import type { KeyValue } from '../../etcd/api/common.ts';
+import type { RangeResponse } from '../../etcd/api/kv.ts';
 import { formatTable, printableBytes, shortened } from './table.ts';
 import { formatLease, utf8OrNull } from './values.ts';
 

@@ -1,10 +1,10 @@
 // Code shared by all client commands: endpoints, timeouts and output format.
 
-import { shellWord } from '../../base/shell-word.ts';
-import type { EtcdClient } from '../../client/client.ts';
-import { ClientError } from '../../client/client-error.ts';
-import type { ClientAuth } from '../../client/rpc/auth-token.ts';
-import type { ClientTls } from '../../client/rpc/tls.ts';
+import { shellWord } from '../../core/base/shell-word.ts';
+import type { EtcdClient } from '../../etcd/client/client.ts';
+import { ClientError } from '../../etcd/client/client-error.ts';
+import type { ClientAuth } from '../../etcd/client/rpc/auth-token.ts';
+import type { ClientTls } from '../../etcd/client/rpc/tls.ts';
 import { connect } from './connect.ts';
 import type { CliContext } from './context.ts';
 import {

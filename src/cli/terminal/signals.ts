@@ -1,6 +1,6 @@
 // The first SIGTERM or SIGINT starts a graceful shutdown of a long-running command. The second exits immediately.
 
-import { type Logger, silentLogger } from '../../etcd/config/logger.ts';
+import { type Logger, silentLogger } from '../../etcd/server/config/logger.ts';
 
 const SIGNALS = { SIGTERM: 15, SIGINT: 2 } as const;
 type StopSignal = keyof typeof SIGNALS;

@@ -2,9 +2,9 @@
 
 import { readFileSync } from 'node:fs';
 import { createSecureContext } from 'node:tls';
-import { shellWord } from '../../base/shell-word.ts';
-import type { ClientTls } from '../../client/rpc/tls.ts';
-import { normalizePem } from '../../tls/pem.ts';
+import { shellWord } from '../../core/base/shell-word.ts';
+import { normalizePem } from '../../core/tls/pem.ts';
+import type { ClientTls } from '../../etcd/client/rpc/tls.ts';
 import type { Environment } from './context.ts';
 import { usageError } from './report.ts';
 

@@ -1,7 +1,7 @@
 // The authentication flags and environment variables of client commands, as in etcdctl.
 
-import { shellWord } from '../../base/shell-word.ts';
-import type { ClientAuth } from '../../client/rpc/auth-token.ts';
+import { shellWord } from '../../core/base/shell-word.ts';
+import type { ClientAuth } from '../../etcd/client/rpc/auth-token.ts';
 import type { Environment } from './context.ts';
 import { option } from './flags.ts';
 import { usageError } from './report.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { shellWord } from '../../base/shell-word.ts';
+import { shellWord } from '../../core/base/shell-word.ts';
 import {
   closest,
   formatBytes,

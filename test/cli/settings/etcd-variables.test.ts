@@ -6,8 +6,8 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { environmentFlags } from '../../../src/cli/serve/go-flags.ts';
 import { serveSettings } from '../../../src/cli/serve/serve-config.ts';
 import { SERVE_FLAGS, USED_FLAGS } from '../../../src/cli/serve/serve-flags.ts';
-import { backupDirLocation } from '../../../src/etcd/backup/location.ts';
-import { systemServerHost } from '../../../src/etcd/system-host.ts';
+import { backupDirLocation } from '../../../src/etcd/server/backup/location.ts';
+import { systemServerHost } from '../../../src/etcd/server/system-host.ts';
 import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 
 const DEFAULTS = serveSettings([], {}).config;

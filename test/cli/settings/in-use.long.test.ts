@@ -7,7 +7,7 @@ import { get } from 'node:http';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { EtcdClient } from '../../../src/client/index.ts';
+import { EtcdClient } from '../../../src/etcd/client/index.ts';
 import { Authority, hasOpenssl } from '../../support/certificates.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { hasProgram } from '../../support/requirements.ts';

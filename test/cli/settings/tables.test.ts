@@ -2,14 +2,14 @@
 
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { methods } from '../../../src/api/methods.ts';
 import { MISSING_FLAGS, OLD_NAMES, REFUSED_FLAGS } from '../../../src/cli/serve/other-flags.ts';
 import { serveSettings } from '../../../src/cli/serve/serve-config.ts';
 import { SERVE_FLAGS, USED_FLAGS } from '../../../src/cli/serve/serve-flags.ts';
-import type { Member } from '../../../src/etcd/member/member.ts';
-import { systemMemberHost } from '../../../src/etcd/member/system-host.ts';
-import { createServices } from '../../../src/etcd/services/services.ts';
-import type { ClusterMonitor } from '../../../src/health/monitor.ts';
+import { methods } from '../../../src/etcd/api/methods.ts';
+import type { Member } from '../../../src/etcd/server/member/member.ts';
+import { systemMemberHost } from '../../../src/etcd/server/member/system-host.ts';
+import { createServices } from '../../../src/etcd/server/services/services.ts';
+import type { ClusterMonitor } from '../../../src/shared/health/monitor.ts';
 
 const linesOf = (path: string) =>
   readFileSync(new URL(path, import.meta.url), 'utf8')

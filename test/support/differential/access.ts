@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { isDeepStrictEqual } from 'node:util';
-import { Prng } from '../../../src/sim/time/prng.ts';
+import { Prng } from '../../../src/verify/sim/time/prng.ts';
 import { tour } from '../gateway-tour.ts';
 import { addUser, ask, b64, type Door, type Json, must } from '../json-calls.ts';
 import { freePorts } from '../process-ports.ts';

@@ -1,11 +1,11 @@
 // What of an answer must be equal on both servers: all but ids, addresses, sizes, times and versions, and
 // what docs/reference/etcd.md lists as meant.
 
-import type { Member } from '../../../src/api/cluster.ts';
-import type { ResponseHeader } from '../../../src/api/common.ts';
-import type { CampaignResponse } from '../../../src/api/concurrency.ts';
-import type { LeaseLeasesResponse, LeaseTimeToLiveResponse } from '../../../src/api/lease.ts';
-import type { HashKVResponse, StatusResponse } from '../../../src/api/maintenance.ts';
+import type { Member } from '../../../src/etcd/api/cluster.ts';
+import type { ResponseHeader } from '../../../src/etcd/api/common.ts';
+import type { CampaignResponse } from '../../../src/etcd/api/concurrency.ts';
+import type { LeaseLeasesResponse, LeaseTimeToLiveResponse } from '../../../src/etcd/api/lease.ts';
+import type { HashKVResponse, StatusResponse } from '../../../src/etcd/api/maintenance.ts';
 import type { RawAnswer } from '../process-raw.ts';
 import { type Call, show } from './steps.ts';
 

@@ -1,6 +1,6 @@
 // Two servers are asked the same, one call after another, and have to answer the same.
 
-import { Prng } from '../../../src/sim/time/prng.ts';
+import { Prng } from '../../../src/verify/sim/time/prng.ts';
 import { until, WaitError } from '../process-wait.ts';
 import { randomStep } from './random-steps.ts';
 import { isOver, type Server } from './server.ts';

@@ -1,7 +1,7 @@
 // A Kontiki and an etcd, both new, for one seed.
 
 import { spawnSync } from 'node:child_process';
-import { compareBytes } from '../../../src/kv/bytes.ts';
+import { compareBytes } from '../../../src/etcd/kv/bytes.ts';
 import { ProcessCluster } from '../processes.ts';
 import { compareServers, type Release } from './compare.ts';
 import { Server } from './server.ts';

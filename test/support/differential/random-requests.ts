@@ -8,8 +8,8 @@ import type {
   RangeRequest,
   RequestOp,
   TxnRequest,
-} from '../../../src/api/kv.ts';
-import type { Prng } from '../../../src/sim/time/prng.ts';
+} from '../../../src/etcd/api/kv.ts';
+import type { Prng } from '../../../src/verify/sim/time/prng.ts';
 import type { World } from './steps.ts';
 
 /** Of those that exist now and then; a fifth never does. */

@@ -1,18 +1,18 @@
 // Draws the next step from a seed and from what the servers have answered so far.
 
-import * as cluster from '../../../src/api/cluster-codec.ts';
-import { decodeMembersResponse } from '../../../src/api/cluster-codec.ts';
-import { decodeHeaderOnlyResponse } from '../../../src/api/common-codec.ts';
-import * as concurrency from '../../../src/api/concurrency-codec.ts';
-import * as health from '../../../src/api/health-codec.ts';
-import * as kv from '../../../src/api/kv-codec.ts';
-import * as lease from '../../../src/api/lease-codec.ts';
-import * as maintenance from '../../../src/api/maintenance-codec.ts';
-import { methods } from '../../../src/api/methods.ts';
-import type { Decode } from '../../../src/api/proto-reader.ts';
-import { type Encode, toBytes } from '../../../src/api/proto-writer.ts';
-import { decodeTxnResponse, encodeTxnRequest } from '../../../src/api/txn-codec.ts';
-import type { Prng } from '../../../src/sim/time/prng.ts';
+import * as cluster from '../../../src/etcd/api/cluster-codec.ts';
+import { decodeMembersResponse } from '../../../src/etcd/api/cluster-codec.ts';
+import { decodeHeaderOnlyResponse } from '../../../src/etcd/api/common-codec.ts';
+import * as concurrency from '../../../src/etcd/api/concurrency-codec.ts';
+import * as health from '../../../src/etcd/api/health-codec.ts';
+import * as kv from '../../../src/etcd/api/kv-codec.ts';
+import * as lease from '../../../src/etcd/api/lease-codec.ts';
+import * as maintenance from '../../../src/etcd/api/maintenance-codec.ts';
+import { methods } from '../../../src/etcd/api/methods.ts';
+import type { Decode } from '../../../src/etcd/api/proto-reader.ts';
+import { type Encode, toBytes } from '../../../src/etcd/api/proto-writer.ts';
+import { decodeTxnResponse, encodeTxnRequest } from '../../../src/etcd/api/txn-codec.ts';
+import type { Prng } from '../../../src/verify/sim/time/prng.ts';
 import {
   isOverlooked,
   LEASES,

@@ -1,8 +1,11 @@
 // One of the two servers: does what a step says, and keeps what it has told its watches.
 
-import type { Event, KeyValue } from '../../../src/api/common.ts';
-import { decodeLeaderResponse, encodeLeaderRequest } from '../../../src/api/concurrency-codec.ts';
-import type { RangeRequest, RangeResponse } from '../../../src/api/kv.ts';
+import type { Event, KeyValue } from '../../../src/etcd/api/common.ts';
+import {
+  decodeLeaderResponse,
+  encodeLeaderRequest,
+} from '../../../src/etcd/api/concurrency-codec.ts';
+import type { RangeRequest, RangeResponse } from '../../../src/etcd/api/kv.ts';
 import {
   decodeRangeResponse,
   decodeRangeStreamResponse,
@@ -10,18 +13,22 @@ import {
   emptyRangeRequest,
   encodePutRequest,
   encodeRangeRequest,
-} from '../../../src/api/kv-codec.ts';
+} from '../../../src/etcd/api/kv-codec.ts';
 import {
   decodeLeaseKeepAliveResponse,
   encodeLeaseKeepAliveRequest,
-} from '../../../src/api/lease-codec.ts';
-import { methods } from '../../../src/api/methods.ts';
-import { toBytes } from '../../../src/api/proto-writer.ts';
-import type { WatchCreateRequest, WatchRequest, WatchResponse } from '../../../src/api/watch.ts';
-import { decodeWatchResponse } from '../../../src/api/watch-codec.ts';
-import { encodeWatchRequest } from '../../../src/api/watch-request-codec.ts';
-import type { ClientCall, ClientStream } from '../../../src/grpc/calls.ts';
-import { GrpcChannel } from '../../../src/grpc/client/channel.ts';
+} from '../../../src/etcd/api/lease-codec.ts';
+import { methods } from '../../../src/etcd/api/methods.ts';
+import { toBytes } from '../../../src/etcd/api/proto-writer.ts';
+import type {
+  WatchCreateRequest,
+  WatchRequest,
+  WatchResponse,
+} from '../../../src/etcd/api/watch.ts';
+import { decodeWatchResponse } from '../../../src/etcd/api/watch-codec.ts';
+import { encodeWatchRequest } from '../../../src/etcd/api/watch-request-codec.ts';
+import type { ClientCall, ClientStream } from '../../../src/etcd/grpc/calls.ts';
+import { GrpcChannel } from '../../../src/etcd/grpc/client/channel.ts';
 import { type RawAnswer, RawClient } from '../process-raw.ts';
 import { until } from '../process-wait.ts';
 import { comparable } from './comparable.ts';

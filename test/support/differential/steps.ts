@@ -1,7 +1,7 @@
 // What is done to both servers: one call each, as data that can be printed.
 
-import type { RangeRequest } from '../../../src/api/kv.ts';
-import type { WatchCreateRequest } from '../../../src/api/watch.ts';
+import type { RangeRequest } from '../../../src/etcd/api/kv.ts';
+import type { WatchCreateRequest } from '../../../src/etcd/api/watch.ts';
 
 export interface Call {
   /** Service and method, as people name them. */

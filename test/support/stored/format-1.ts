@@ -2,11 +2,11 @@
 
 import { join } from 'node:path';
 import { open } from 'lmdb';
-import type { Table } from '../../../src/kv/backend/backend.ts';
-import { EMPTY } from '../../../src/kv/bytes.ts';
-import type { LmdbBackend } from '../../../src/kv/lmdb/backend.ts';
-import { BlobWriter } from '../../../src/kv/lmdb/blobs.ts';
-import { encodePosition } from '../../../src/kv/lmdb/layer-writer.ts';
+import type { Table } from '../../../src/etcd/kv/backend/backend.ts';
+import { EMPTY } from '../../../src/etcd/kv/bytes.ts';
+import type { LmdbBackend } from '../../../src/etcd/kv/lmdb/backend.ts';
+import { BlobWriter } from '../../../src/etcd/kv/lmdb/blobs.ts';
+import { encodePosition } from '../../../src/etcd/kv/lmdb/layer-writer.ts';
 
 export const RECORDS = 600;
 export const AT = { term: 3, index: 700 };

@@ -1,6 +1,6 @@
 // Samples of a library's backups and checkpoints: written with any build since 0.4, read with any.
 
-import type * as library from '../../../src/entry/index.ts';
+import type * as library from '../../../src/library/entry/index.ts';
 import { freePorts } from '../process-ports.ts';
 import { until } from '../process-wait.ts';
 import { Ledger } from './library-data.ts';

@@ -1,4 +1,4 @@
-// The samples in test/samples, which scripts/samples.ts made with released builds.
+// The samples in test/compat/samples, which scripts/samples.ts made with released builds.
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -29,7 +29,7 @@ interface Expected {
   readonly state?: object;
 }
 
-const samples = join(import.meta.dirname, '../../samples');
+const samples = join(import.meta.dirname, '../../compat/samples');
 
 export class Sample implements Disposable {
   readonly directory = temporaryDirectory();

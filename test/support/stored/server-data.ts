@@ -2,21 +2,24 @@
 // plain JSON. Only calls of the wire are used, so that the same code asks an old build and today's.
 
 import { createHash } from 'node:crypto';
-import { decodeMembersResponse, encodeMemberListRequest } from '../../../src/api/cluster-codec.ts';
-import type { KeyValue } from '../../../src/api/common.ts';
-import { Code } from '../../../src/api/errors.ts';
-import { methods } from '../../../src/api/methods.ts';
-import { toBytes } from '../../../src/api/proto-writer.ts';
-import { SESSION_METADATA } from '../../../src/api/store.ts';
+import {
+  decodeMembersResponse,
+  encodeMemberListRequest,
+} from '../../../src/etcd/api/cluster-codec.ts';
+import type { KeyValue } from '../../../src/etcd/api/common.ts';
+import { Code } from '../../../src/etcd/api/errors.ts';
+import { methods } from '../../../src/etcd/api/methods.ts';
+import { toBytes } from '../../../src/etcd/api/proto-writer.ts';
+import { SESSION_METADATA } from '../../../src/etcd/api/store.ts';
 import {
   decodeAppendResponse,
   decodeOpenSessionResponse,
   encodeAppendRequest,
-} from '../../../src/api/store-codec.ts';
-import { EtcdClient } from '../../../src/client/client.ts';
-import { ClientError } from '../../../src/client/client-error.ts';
-import { op, prefixRange, when } from '../../../src/client/operations.ts';
-import { GrpcChannel } from '../../../src/grpc/client/channel.ts';
+} from '../../../src/etcd/api/store-codec.ts';
+import { EtcdClient } from '../../../src/etcd/client/client.ts';
+import { ClientError } from '../../../src/etcd/client/client-error.ts';
+import { op, prefixRange, when } from '../../../src/etcd/client/operations.ts';
+import { GrpcChannel } from '../../../src/etcd/grpc/client/channel.ts';
 
 interface StoredKey {
   readonly key: string;

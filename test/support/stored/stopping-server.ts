@@ -2,10 +2,10 @@
 
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
-import { ZERO_POSITION } from '../../../src/kv/backend/backend.ts';
-import type { Changes } from '../../../src/kv/lmdb/blobs.ts';
-import { LmdbEnvironment } from '../../../src/kv/lmdb/environment.ts';
-import { Format1 } from '../../../src/kv/lmdb/native/format-1.ts';
+import { ZERO_POSITION } from '../../../src/etcd/kv/backend/backend.ts';
+import type { Changes } from '../../../src/etcd/kv/lmdb/blobs.ts';
+import { LmdbEnvironment } from '../../../src/etcd/kv/lmdb/environment.ts';
+import { Format1 } from '../../../src/etcd/kv/lmdb/native/format-1.ts';
 
 /** Large databases are written in many transactions, and so are the small ones of samples here. */
 const TRANSACTION_RECORDS = 24;

@@ -1,4 +1,4 @@
-import type { ClusterReport, Problem, Session } from '../../../src/console/api.ts';
+import type { ClusterReport, Problem, Session } from '../../../src/shared/console/api.ts';
 
 const plural = (n: number, noun: string) =>
   `${n.toLocaleString('en')} ${noun}${n === 1 ? '' : 's'}`;

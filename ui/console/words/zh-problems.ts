@@ -1,6 +1,6 @@
-// The meanings and advice of src/health/catalogue.ts in Chinese.
+// The meanings and advice of src/shared/health/catalogue.ts in Chinese.
 
-import type { Problem, ProblemName, Session } from '../../../src/console/api.ts';
+import type { Problem, ProblemName, Session } from '../../../src/shared/console/api.ts';
 
 /** The advice for a library follows that for a server, where they differ. */
 type Entry = readonly [meaning: string, advice: string, libraryAdvice?: string];

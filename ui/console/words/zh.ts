@@ -1,8 +1,8 @@
-import type { ClusterReport } from '../../../src/console/api.ts';
+import type { ClusterReport } from '../../../src/shared/console/api.ts';
 import type { Words } from './en.ts';
 import { explain } from './zh-problems.ts';
 
-/** The sentences of src/health/verdict.ts, by the worst problem. */
+/** The sentences of src/shared/health/verdict.ts, by the worst problem. */
 const FAILURES: Record<string, string> = {
   NO_LEADER: '不可用：本成员不知道谁是领导者。',
   NOT_JOINED: '不可用：本成员尚未加入集群。',

@@ -1,0 +1,180 @@
+// --backup-dir as a member's backup location. To become the first snapshot of a new cluster, a backup is imported into a
+// temporary database, whose image is the snapshot.
+
+import { withAdvice } from '../../../core/base/advice/advice.ts';
+import { hasCode } from '../../../core/base/files.ts';
+import { basename, join } from '../../../core/base/path.ts';
+import type { StoredBackup } from '../../../core/members/start/choose-backup.ts';
+import type { BackupLocation, OpenBackupRequest } from '../../../core/replica/backup-location.ts';
+import { sequenceOf } from '../../../core/replica/backup-order.ts';
+import { describeBackups, readBackupDirectory } from '../../../core/replica/backup-store.ts';
+import { lineageRecordsIn } from '../../../core/replica/lineage-records.ts';
+import { KvMachine } from '../../kv/kv-machine.ts';
+import { openDatabase } from '../../kv/lmdb/open.ts';
+import { REVISION_MAX } from '../../kv/mvcc/record.ts';
+import { clusterName, innerId } from '../config/identity.ts';
+import type { Logger } from '../config/logger.ts';
+import type { ServerHost } from '../host.ts';
+import { importingDir, RESTORED_AT } from '../startup/data-dir.ts';
+import { backupFileName, isBackup, parseBackupName } from './backup-dir.ts';
+import { SnapshotError } from './bolt-format.ts';
+import { importSnapshot } from './restore.ts';
+import type { LineageResult } from './scheduled/verify.ts';
+import { type Pause, type SnapshotFile, withSnapshot } from './snapshot-file.ts';
+
+const PROGRESS_MS = 5000;
+const CHECKED = { skipHashCheck: false };
+const REVISION_EPOCH = Date.UTC(2025, 0, 1);
+const REVISIONS_PER_MS = 100;
+/** The number of revisions to skip if the data is ahead of the clock. etcd's documentation recommends the same for a restore. */
+export const REVISION_BUMP = 1_000_000_000;
+
+export interface LocationParts {
+  readonly backupDir: string;
+  readonly isDirOptional: boolean;
+  readonly dataDir: string;
+  readonly logger: Logger;
+}
+
+/** The directory looks like that of another program, such as a backup script. An I/O error is no such sign. */
+class ForeignDirError extends Error {}
+
+export function backupDirLocation(host: ServerHost, parts: LocationParts): BackupLocation {
+  let hasWarned = false;
+  const ignoreIfOptional = (error: unknown): [] => {
+    if (!parts.isDirOptional || !(error instanceof ForeignDirError)) throw error;
+    if (!hasWarned) {
+      parts.logger.warn(
+        'nothing can be restored from ETCD_BACKUP_DIR, so a new cluster starts empty. To wait for the backups instead, rename the variable to KONTIKI_BACKUP_DIR',
+        { why: error.message },
+      );
+    }
+    hasWarned = true;
+    return [];
+  };
+  return {
+    ...lineageRecordsIn(host, parts.backupDir, clusterName),
+    list: signal => storedBackups(host, parts.backupDir, signal).catch(ignoreIfOptional),
+    async verify(id, signal) {
+      const path = join(parts.backupDir, id);
+      const pause = pauseFor(host, parts.logger, signal);
+      const { checksum, revision } = await withBackup(host, path, file =>
+        file.check(CHECKED, pause),
+      );
+      return { checksum, name: `${path} (revision ${revision})` };
+    },
+    async open(request, signal) {
+      const content = imageOf(host, parts, request, pauseFor(host, parts.logger, signal));
+      return { index: RESTORED_AT.index, content };
+    },
+  };
+}
+
+/**
+ * The revision of a restored or recovered cluster. It follows the clock, so it exceeds the revisions of lost writes, and
+ * also those of a cluster that was made from the same data before, up to an average of 100,000 writes a second.
+ */
+export function restoredRevision(inBackup: number, wall: number): number {
+  const byClock = Math.min((wall - REVISION_EPOCH) * REVISIONS_PER_MS, REVISION_MAX / 2);
+  const revision = byClock > inBackup ? byClock : inBackup + REVISION_BUMP;
+  if (revision <= REVISION_MAX / 2) return revision;
+  throw new Error(`the backup's revision ${inBackup} leaves too few revisions for later writes`);
+}
+
+async function* imageOf(
+  host: ServerHost,
+  { backupDir, dataDir, logger }: LocationParts,
+  { id, checksum, book }: OpenBackupRequest,
+  pause: Pause,
+): AsyncGenerator<Uint8Array, void> {
+  const path = join(backupDir, id);
+  const directory = importingDir(dataDir);
+  await host.files.rmTree(directory);
+  const backend = await openDatabase(host, directory, text => logger.info(text));
+  try {
+    await withBackup(host, path, async file => {
+      const found = await file.check(CHECKED, pause);
+      if (found.checksum !== checksum)
+        throw new Error(`${path} has changed since the members agreed on it`);
+      const revision = restoredRevision(found.revision, host.clock.wall());
+      logger.info('the revision moves ahead, and the history is compacted', {
+        from: found.revision,
+        to: revision,
+      });
+      const summary = { ...found, revision, compactRevision: revision };
+      await importSnapshot(backend, book, { file, summary, pause, dropPermissions: false });
+    });
+    await backend.flush();
+    yield* new KvMachine(backend).snapshot().content();
+  } finally {
+    await backend.close().finally(() => host.files.rmTree(directory));
+  }
+}
+
+/** A file that is named for cluster 0 is the operator's choice, so its lineage does not count. */
+export function storedBackups(
+  host: ServerHost,
+  dir: string,
+  signal: AbortSignal,
+): Promise<StoredBackup[]> {
+  const results = new Map<string, LineageResult>();
+  const list = async (): Promise<string[]> => {
+    const ids = await backupsIn(host, dir);
+    const unread = ids.filter(id => !results.has(id));
+    const paths = unread.map(id => join(dir, id));
+    for (const [i, result] of (await host.backups.readLineages(paths, signal)).entries())
+      results.set(unread[i]!, result);
+    return ids;
+  };
+  const describe = async (id: string): Promise<StoredBackup> => {
+    const { time, revision: position, ...name } = parseBackupName(id)!;
+    const cluster = innerId(BigInt(`0x${name.cluster}`));
+    // A damaged file, or one of another user, is listed all the same. If it is chosen, its verification fails.
+    const { lineage: found, ioError } = results.get(id)!;
+    if (ioError !== undefined) throw new Error(ioError);
+    return { id, cluster, position, time, lineage: found?.cluster === cluster ? found : null };
+  };
+  return describeBackups(host, list, describe);
+}
+
+/** Empty only if the directory exists and holds nothing that looks like a backup. */
+async function backupsIn(host: ServerHost, dir: string): Promise<string[]> {
+  const files = await readBackupDirectory(host, dir).catch((cause: Error) => {
+    const isForeign = hasCode(cause.cause, 'ENOENT', 'EACCES', 'EPERM', 'ENOTDIR');
+    throw new (isForeign ? ForeignDirError : Error)(`--backup-dir: ${cause.message}`, { cause });
+  });
+  if (files.some(isBackup)) return [...sequenceOf(files, isBackup).keys()];
+  const misnamed = files.find(name => name.endsWith('.db'));
+  if (misnamed === undefined) return [];
+  const name = backupFileName({ time: host.clock.wall(), cluster: '0', revision: 0 });
+  throw withAdvice(
+    new ForeignDirError(`${join(dir, misnamed)} is not named like a scheduled backup`),
+    { action: 'renameBackup', file: misnamed, to: name },
+  );
+}
+
+function withBackup<T>(
+  host: ServerHost,
+  path: string,
+  use: (file: SnapshotFile) => Promise<T>,
+): Promise<T> {
+  return withSnapshot(host, path, use).catch(error => {
+    if (hasCode(error, 'EACCES', 'EPERM')) withAdvice(error, { action: 'makeBackupReadable' });
+    if (!(error instanceof SnapshotError)) throw error;
+    throw withAdvice(new Error(`${path} ${error.message}`), {
+      action: 'removeDamagedBackup',
+      file: basename(path),
+    });
+  });
+}
+
+function pauseFor(host: ServerHost, logger: Logger, signal: AbortSignal): Pause {
+  let loggedAt = host.clock.now();
+  return async step => {
+    await new Promise<void>(resolve => host.clock.endOfTurn(resolve));
+    signal.throwIfAborted();
+    if (host.clock.now() - loggedAt < PROGRESS_MS) return;
+    loggedAt = host.clock.now();
+    logger.info('reading the backup', { step });
+  };
+}

@@ -1,0 +1,41 @@
+// The real machine of a running member.
+
+import { getHeapStatistics } from 'node:v8';
+import { certificateValidity } from '../../../core/base/system-certificate.ts';
+import { systemHost } from '../../../core/base/system-host.ts';
+import { memoryLimitBytes, processFacts } from '../../../core/base/system-memory.ts';
+import { BcryptThread } from '../access/system-bcrypt.ts';
+import { systemJwt } from '../access/system-jwt.ts';
+import { AuditFile } from '../audit/system-audit-file.ts';
+import { memoryBudget } from '../config/memory-budget.ts';
+import { descriptorsMax, openDescriptors } from '../descriptors.ts';
+import type { MemberHost } from './host.ts';
+
+const heapBytes = getHeapStatistics().heap_size_limit;
+
+export const systemMemberHost: MemberHost = {
+  ...systemHost,
+  budget: memoryBudget(heapBytes, memoryLimitBytes()),
+  heapBytes,
+  workClock: {
+    now: () => performance.now(),
+    nextTurn: run => void setImmediate(run),
+    later: (run, ms) => void setTimeout(run, ms).unref(),
+  },
+  jwt: systemJwt,
+  passwordHasher: () => new BcryptThread(),
+  auditSink: config => new AuditFile(config),
+  processFacts,
+  processUsage() {
+    const { user, system } = process.cpuUsage();
+    const cpuSeconds = (user + system) / 1e6;
+    return {
+      memoryBytes: process.memoryUsage.rss(),
+      startedAtMs: Date.now() - 1000 * process.uptime(),
+      cpuSeconds,
+      openDescriptors: openDescriptors(),
+      descriptorsMax: descriptorsMax(),
+    };
+  },
+  certificateValidity,
+};

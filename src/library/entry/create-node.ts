@@ -1,0 +1,87 @@
+// createNode(): opens one node of a cluster in this process, on the system clock.
+
+import { checkSignal } from '../../core/base/call.ts';
+import { checkNames, wrongValue } from '../../core/base/check-options.ts';
+import type { InstanceOptions } from '../instances/options.ts';
+import { openSystemInstance } from '../instances/system-instances.ts';
+import { type NoMachine, noMachine } from '../node/machine/no-machine.ts';
+import type { AnyStateMachine, NotPromised, Synchronous } from '../node/machine/state-machine.ts';
+import type { KontikiNode } from '../node/node.ts';
+import { OPEN_OPTIONS, type OpenOptions, openNode } from '../node/open-node.ts';
+import { nodeSurroundings, systemSurroundings } from '../node/system-surroundings.ts';
+import { warnWithoutLogger } from '../node/without-logger.ts';
+
+export interface NodeOptions<M extends AnyStateMachine> extends OpenOptions<M> {
+  /** Closes the node when aborted; createNode() rejects with its reason when that comes first. */
+  readonly signal?: AbortSignal;
+  /**
+   * Runs the log, consensus and peer connections in a worker thread, so that they continue while the main event loop is
+   * blocked. Needs fileStorage() and tcpTransport(). Default false. With a bundler, pass the URL of the bundled
+   * `kontiki/thread` module.
+   */
+  readonly thread?: boolean | URL;
+}
+
+export interface InstanceNodeOptions<M extends AnyStateMachine>
+  extends InstanceOptions<M>,
+    Pick<NodeOptions<M>, 'signal'> {
+  /**
+   * With false, createNode() resolves before service discovery lists this instance. The node then keeps looking for its
+   * address without a time limit, and health() gives the reason. Default true: it waits up to 60 seconds, then rejects.
+   */
+  readonly waitForAddress?: boolean;
+}
+
+type NamedNodeOptions = Omit<NodeOptions<AnyStateMachine>, 'machine'>;
+type AnyInstanceOptions = Omit<InstanceNodeOptions<AnyStateMachine>, 'machine'>;
+
+/** One of several interchangeable instances: no id, no peers, no disk. */
+export function createNode<M extends AnyStateMachine, Promised = NotPromised>(
+  options: InstanceNodeOptions<M> & { readonly machine: Synchronous<Promised> },
+): Promise<KontikiNode<M>>;
+/** An instance without a state machine. */
+export function createNode(
+  options: Omit<InstanceNodeOptions<NoMachine>, 'machine'>,
+): Promise<KontikiNode<NoMachine>>;
+/** Creates and starts a node. Rejects with a KontikiError that names the option, file or address at fault. */
+export function createNode<M extends AnyStateMachine, Promised = NotPromised>(
+  options: NodeOptions<M> & { readonly machine: Synchronous<Promised> },
+): Promise<KontikiNode<M>>;
+/** Without a state machine: for locks, elections and maps alone. */
+export function createNode(
+  options: Omit<NodeOptions<NoMachine>, 'machine'>,
+): Promise<KontikiNode<NoMachine>>;
+export async function createNode(
+  options: NamedNodeOptions | AnyInstanceOptions,
+): Promise<KontikiNode<AnyStateMachine>> {
+  const signal = options?.signal;
+  checkSignal(signal);
+  signal?.throwIfAborted();
+  const node = await (isInstanceOptions(options)
+    ? openSystemInstance({ machine: noMachine(), ...options })
+    : openNamed(options));
+  if (signal?.aborted === true) await node.close();
+  signal?.throwIfAborted();
+  signal?.addEventListener('abort', () => void node.close(), { once: true });
+  if (options.logger?.error === undefined) warnWithoutLogger(node, systemSurroundings);
+  return node;
+}
+
+function isInstanceOptions(
+  options: NamedNodeOptions | AnyInstanceOptions,
+): options is AnyInstanceOptions {
+  return Object.hasOwn(options ?? {}, 'instances');
+}
+
+async function openNamed(given: NamedNodeOptions): Promise<KontikiNode<AnyStateMachine>> {
+  checkNames(given, [...OPEN_OPTIONS, 'signal', 'thread', 'instances']);
+  const { signal, thread = false, ...rest } = given;
+  if (typeof thread !== 'boolean' && !(thread instanceof URL)) {
+    throw wrongValue('thread', thread, 'true, false, or the URL of the bundled kontiki/thread');
+  }
+  const options: OpenOptions<AnyStateMachine> = { machine: noMachine(), ...rest };
+  if (thread === false) return openNode(options, { ...nodeSurroundings(), signal });
+  // Imported lazily: most nodes use no thread.
+  const { openNodeInThread } = await import('../node/system-thread.ts');
+  return openNodeInThread(options, thread === true ? undefined : thread);
+}

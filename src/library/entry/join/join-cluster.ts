@@ -1,0 +1,101 @@
+// joinCluster(): createNode() with safe defaults, settings from the environment, and one node for each name in a process.
+
+import { invalid } from '../../../core/base/check-options.ts';
+import { type Logger, logTo } from '../../../core/base/log.ts';
+import type { NoMachine } from '../../node/machine/no-machine.ts';
+import type {
+  AnyStateMachine,
+  NotPromised,
+  Synchronous,
+} from '../../node/machine/state-machine.ts';
+import type { KontikiNode } from '../../node/node.ts';
+import { openPlanned } from './open-planned.ts';
+import { type AnyJoinOptions, checkJoinOptions, type JoinOptions } from './options.ts';
+import { diskMembersOf, planJoin } from './plan.ts';
+import { systemPlatform } from './platform.ts';
+import { type Joined, processState } from './process-state.ts';
+import { updateSignalHandlers } from './signals.ts';
+
+/** A later call must not change these, and may leave them out. */
+const FIXED = {
+  role: 'member',
+  runJobs: true,
+  isolated: false,
+  peers: null,
+  store: null,
+  dataDir: null,
+} as const;
+
+/** With a replicated state machine. */
+export function joinCluster<M extends AnyStateMachine, Promised = NotPromised>(
+  options: JoinOptions<M> & { readonly machine: M & Synchronous<Promised> },
+): Promise<KontikiNode<M>>;
+/**
+ * Joins the cluster of this service's replicas, without waiting for it. Later calls with the same name return the same
+ * node until it is closed. With `dataDir`, a node whose data is damaged or was removed first waits to be replaced. Rejects with a KontikiError that says what to set if the set-up is not safe.
+ */
+export function joinCluster(options: Omit<JoinOptions, 'machine'>): Promise<KontikiNode<NoMachine>>;
+export async function joinCluster(options: object): Promise<KontikiNode<AnyStateMachine>> {
+  return (await join(options as AnyJoinOptions)).node;
+}
+
+export async function join(options: AnyJoinOptions): Promise<Joined> {
+  checkJoinOptions(options);
+  for (;;) {
+    const known = processState().joined.get(options.name);
+    if (known === undefined) return open(options);
+    const node = await known.node;
+    if (!node.isClosing) return checkedAgainst(known, options);
+    await node.closed.catch(() => {});
+  }
+}
+
+function open(given: AnyJoinOptions): Joined {
+  const { joined } = processState();
+  const plan = planJoin(given, systemPlatform());
+  // biome-ignore lint/suspicious/noConsole: unlike a direct write, it survives a closed pipe.
+  const print = (text: string) => console.error(`kontiki: ${text}`);
+  // Elections and changes of the members are routine for instances, but not for nodes with disks.
+  const info = diskMembersOf(plan)?.declared ? { info: print } : {};
+  const logger: Logger = given.logger ?? { ...info, warn: print, error: print };
+  const log = logTo(given.logger ?? { ...logger, info: print });
+  const stopping = new AbortController();
+  const node = openPlanned(plan, logger, text => log('info', text), stopping.signal);
+  const entry: Joined = {
+    options: plan.options,
+    node,
+    log,
+    closers: [],
+    stopWaiting: () => stopping.abort(),
+    requestsMs: plan.stop?.requestsMs,
+  };
+  const forget = (): void => {
+    joined.delete(given.name);
+    updateSignalHandlers();
+  };
+  node.then(opened => {
+    entry.opened = opened;
+    return opened.closed.then(forget, forget);
+  }, forget);
+  joined.set(given.name, entry);
+  updateSignalHandlers();
+  return entry;
+}
+
+function checkedAgainst(known: Joined, options: AnyJoinOptions): Joined {
+  const first = known.options;
+  const differs = (option: keyof typeof FIXED): boolean => {
+    const value = options[option];
+    if (value === undefined || (first.isolated === true && option !== 'isolated')) return false;
+    // A reload makes new objects and functions, which can't be compared.
+    if (Object(value) === value) return first[option] === undefined;
+    return value !== (first[option] ?? FIXED[option]);
+  };
+  const lacksMachine = options.machine !== undefined && first.machine === undefined;
+  const names = Object.keys(FIXED) as (keyof typeof FIXED)[];
+  const option = lacksMachine ? 'machine' : names.find(differs);
+  if (option === undefined) return known;
+  throw invalid(
+    `this process has already joined ${JSON.stringify(options.name)} with another \`${option}\`. Set it in the first call or by its KONTIKI_* variable, and restart the process.`,
+  );
+}

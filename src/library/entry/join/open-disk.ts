@@ -1,0 +1,165 @@
+// Opens the node of joinCluster({ dataDir }).
+
+import { existsSync, mkdtempSync, realpathSync, rmSync } from 'node:fs';
+import { networkInterfaces, tmpdir } from 'node:os';
+import { isAbsolute, join, resolve } from 'node:path';
+import { invalid } from '../../../core/base/check-options.ts';
+import { KontikiError, messageOf } from '../../../core/base/errors.ts';
+import type { Logger } from '../../../core/base/log.ts';
+import { isInside } from '../../../core/base/system-path.ts';
+import type { TransportKind } from '../../../core/replica/kinds.ts';
+import { fileStorage } from '../../../core/replica/system-storage.ts';
+import { memoryTransport, tcpTransport } from '../../../core/replica/system-transport.ts';
+import { readIdentity } from '../../../core/storage/identity.ts';
+import { DATABASE_DIR } from '../../../core/storage/set-aside.ts';
+import { NodeDisk } from '../../../core/storage/system/disk.ts';
+import { formatAddress, isLoopback, parseAddress } from '../../../core/transport/address.ts';
+import { MemoryNetwork } from '../../../core/transport/memory.ts';
+import { isDurable } from '../../node/machine/durable-state-machine.ts';
+import { noMachine } from '../../node/machine/no-machine.ts';
+import type { AnyStateMachine } from '../../node/machine/state-machine.ts';
+import type { KontikiNode } from '../../node/node.ts';
+import { type OpenOptions, openNode } from '../../node/open-node.ts';
+import { nodeSurroundings } from '../../node/system-surroundings.ts';
+import { identityOf } from '../../stores/store-identity.ts';
+import { DISK_GUIDE, type DiskMembers, idOfName, loneMember } from './disk-members.ts';
+import { memberOptionsOf, namedMembersOf } from './disk-settings.ts';
+import { DRAIN_MS } from './hosting.ts';
+import { type AnyJoinOptions, nodeOptionsOf } from './options.ts';
+
+type Node = KontikiNode<AnyStateMachine>;
+
+/** @param signal Ends the wait of a damaged or removed node for its cluster. */
+export async function openOnDisk(
+  options: AnyJoinOptions,
+  planned: DiskMembers,
+  logger: Logger,
+  signal: AbortSignal,
+): Promise<Node> {
+  const { dataDir, runJobs, refuseEmptyCluster = false, drainMs = DRAIN_MS } = options;
+  checkBackupPlace(options);
+  const { address: _, ...shared } = nodeOptionsOf(options);
+  const { members, settings } = await diskSetUp(options, planned);
+  const all = {
+    ...{ machine: noMachine(), ...shared, ...settings, logger, refuseEmptyCluster, drainMs },
+    ...(runJobs !== undefined && { runJobs }),
+  } as OpenOptions<AnyStateMachine>;
+  let node: Node | undefined;
+  const named = namedMembersOf(
+    members,
+    id => node?.members.list().find(one => one.id === id)?.address,
+  );
+  try {
+    node = await openNode(all, { ...nodeSurroundings(), signal, named });
+  } catch (error) {
+    if (
+      error instanceof KontikiError &&
+      error.code === 'STORAGE_CORRUPT' &&
+      lacksItsMachine(options)
+    )
+      throw mismatch(
+        `${resolve(dataDir!)} has a database, but \`machine\` is no SQLite state machine. Start the release that has written the data. If this one is right, the data is damaged: ${messageOf(error)}`,
+      );
+    const stored = await storedIdentity(dataDir!);
+    const isMismatch = error instanceof KontikiError && error.code === 'STORAGE_MISMATCH';
+    if (!isMismatch || stored === null || stored.nodeId === members.self.id) throw error;
+    const owner = named.words.nameOf(stored.nodeId);
+    throw mismatch(
+      `${resolve(dataDir!)} holds the data of ${owner}, but this process is ${members.self.name}. Mount this member's own volume, or move the directory away if other members have the data. A member can't be renamed, and one that began without peers has the host name of its first start. To move data to new names, restore a backup with \`backups.restoreFrom\`.`,
+    );
+  }
+  const count = node.members.list().length;
+  if (planned.declared !== null || count <= 1) return node;
+  await node.close();
+  throw invalid(
+    `${resolve(dataDir!)} belongs to a cluster of ${count} members, but this process has no peers. Set KONTIKI_PEERS and KONTIKI_SECRET as on the other members. ${DISK_GUIDE}`,
+  );
+}
+
+function lacksItsMachine({ machine, dataDir }: AnyJoinOptions): boolean {
+  return !(machine && isDurable(machine)) && existsSync(join(dataDir!, DATABASE_DIR));
+}
+
+/** An isolated node must not touch `dataDir`, so it gets a directory that ends with it. */
+export async function openIsolatedOnDisk(
+  options: AnyJoinOptions,
+  logger: Logger,
+  signal: AbortSignal,
+): Promise<Node> {
+  const dataDir = mkdtempSync(join(tmpdir(), 'kontiki-isolated-'));
+  const remove = (): void => {
+    process.off('exit', remove);
+    rmSync(dataDir, { recursive: true, force: true });
+  };
+  process.on('exit', remove);
+  const opening = openOnDisk({ ...options, dataDir }, loneMember('localhost'), logger, signal);
+  opening
+    .then(node => node.closed)
+    .finally(remove)
+    .catch(() => {});
+  return opening;
+}
+
+/** The identity, storage and transport of the node. Rejects if the directory belongs to another service. */
+export async function diskSetUp(options: AnyJoinOptions, planned: DiskMembers) {
+  const { name, dataDir } = options;
+  const stored = await storedIdentity(dataDir!);
+  if (stored !== null && stored.clusterId !== idOfName(name))
+    throw mismatch(
+      `${resolve(dataDir!)} was created with another \`name\` than ${JSON.stringify(name)}, or by createNode(). Use that name, or another directory. To move data to a new name, restore a backup with \`backups.restoreFrom\`.`,
+    );
+  // Among peers the name decides the id, so that a copy of a volume can't run as a second replica of its member.
+  const keepsId = planned.declared === null && stored !== null;
+  const members = keepsId ? { ...planned, self: { ...planned.self, id: stored.nodeId } } : planned;
+  const settings = {
+    ...memberOptionsOf(name, members),
+    storage: fileStorage(dataDir!),
+    transport: transportOf(options, members),
+  };
+  return { members, settings };
+}
+
+/** A restore begins by moving the data directory away, and a lost volume would take the backups along. */
+function checkBackupPlace({ backups, dataDir }: AnyJoinOptions): void {
+  const place = backups?.store && identityOf(backups.store);
+  if (!place || !isAbsolute(place)) return;
+  if (!isInside(place, existsSync(dataDir!) ? realpathSync(dataDir!) : dataDir!)) return;
+  throw invalid(
+    `the backup directory ${place} is inside dataDir. Choose a directory on another volume.`,
+  );
+}
+
+/** Null also if the file can't be read: opening the storage then reports or repairs that. */
+async function storedIdentity(dataDir: string) {
+  const disk = new NodeDisk(dataDir);
+  try {
+    return await readIdentity(disk, await disk.list(''));
+  } catch {
+    return null;
+  }
+}
+
+function transportOf(
+  { secret, tls }: AnyJoinOptions,
+  { self, declared }: DiskMembers,
+): TransportKind {
+  if (declared === null) return memoryTransport(new MemoryNetwork({ schedule: setImmediate }));
+  const { host, port } = parseAddress(self.address);
+  // A pod's name may not resolve yet, or to its previous address, and Debian resolves a host's own name to loopback.
+  const listen = isLoopback(host) ? self.address : formatAddress({ host: anyHost(), port });
+  return tcpTransport({
+    listen,
+    ...(secret !== undefined && { secret }),
+    ...(tls !== undefined && { tls }),
+  });
+}
+
+/** `::` accepts IPv4 too, but needs a kernel with IPv6. */
+function anyHost(): string {
+  const addresses = Object.values(networkInterfaces()).flat();
+  return addresses.some(one => one?.family === 'IPv6') ? '::' : '0.0.0.0';
+}
+
+function mismatch(text: string): KontikiError {
+  return new KontikiError('STORAGE_MISMATCH', 'not-applied', text);
+}

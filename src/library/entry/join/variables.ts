@@ -1,0 +1,78 @@
+// The environment variables that supply the options of joinCluster().
+
+import { invalid, wrongValue } from '../../../core/base/check-options.ts';
+import { literalValueWarning, plainValue } from '../../../core/base/variables.ts';
+import { runsJobs } from '../../node/backups/options.ts';
+import type { AnyJoinOptions, Variables } from './options.ts';
+
+export interface WithVariables {
+  readonly options: AnyJoinOptions;
+  readonly warnings: readonly string[];
+}
+
+/**
+ * Fills the options that are undefined from the environment. An empty variable counts as unset.
+ * @param exists Whether a file or directory has this path.
+ */
+export function withVariables(
+  given: AnyJoinOptions,
+  variables: Variables,
+  exists: (path: string) => boolean,
+): WithVariables {
+  const warnings = byteOrderMarkWarnings(variables);
+  /** `isLiteral` says whether 0.5 could use the value with its quotes and comment. */
+  const text = (name: string, isLiteral = (_: string): boolean => false): string | undefined => {
+    const literal = variables[name]?.trim() ?? '';
+    const plain = plainValue(literal);
+    if (plain === literal || !isLiteral(literal)) return plain || undefined;
+    warnings.push(`${literalValueWarning(name)}.`);
+    return literal;
+  };
+  const flag = (name: string): boolean | undefined => parseFlag(name, text(name));
+  const secret = (): AnyJoinOptions['secret'] =>
+    secretOf(
+      text('KONTIKI_SECRET', value => !/^(""|'')$/.test(value)),
+      text('KONTIKI_SECRET_FILE', exists),
+    );
+  const role = given.role ?? text('KONTIKI_ROLE')?.toLowerCase() ?? 'member';
+  if (role !== 'member' && role !== 'client')
+    throw wrongValue('role (KONTIKI_ROLE)', role, 'member or client');
+  const options: AnyJoinOptions = {
+    ...given,
+    role,
+    peers: given.peers ?? text('KONTIKI_PEERS', value => /^([./]|[a-z]:[\\/])/i.test(value)),
+    store: given.store ?? text('KONTIKI_STORE', exists),
+    zone: given.zone ?? text('KONTIKI_ZONE', () => true),
+    secret: given.secret ?? (given.tls ? undefined : secret()),
+    oneMachine: given.oneMachine ?? flag('KONTIKI_ONE_MACHINE'),
+    // A rehearsal often has a copy of production's variables, so only the option lets it run jobs.
+    runJobs: given.runJobs ?? (runsJobs(given) && flag('KONTIKI_RUN_JOBS')),
+    isolated: given.isolated ?? flag('KONTIKI_ISOLATED'),
+    ...(given.dataDir !== undefined && {
+      refuseEmptyCluster: given.refuseEmptyCluster ?? flag('KONTIKI_REFUSE_EMPTY_CLUSTER'),
+    }),
+  };
+  return { options, warnings };
+}
+
+/** `node --env-file` keeps a file's byte order mark in the name of its first variable. */
+function byteOrderMarkWarnings(variables: Variables): string[] {
+  return Object.keys(variables).flatMap(key => {
+    const name = /^\ufeff(?:export )?(\w+)$/.exec(key)?.[1];
+    if (name === undefined || variables[name] !== undefined) return [];
+    return `${name} is not set, because its .env file begins with a byte order mark. Save the file as UTF-8 without BOM.`;
+  });
+}
+
+function secretOf(secret: string | undefined, file: string | undefined): AnyJoinOptions['secret'] {
+  if (file === undefined) return secret;
+  if (secret === undefined) return { file };
+  throw invalid('KONTIKI_SECRET and KONTIKI_SECRET_FILE are both set. Keep one of them.');
+}
+
+function parseFlag(name: string, text: string | undefined): boolean | undefined {
+  if (text === undefined) return undefined;
+  if (/^(true|1|yes|on)$/i.test(text)) return true;
+  if (/^(false|0|no|off)$/i.test(text)) return false;
+  throw wrongValue(name, text, 'true or false');
+}

@@ -1,0 +1,55 @@
+// `kontiki sql` on an embedded node: one statement that only reads. It runs as a report, so a slow one causes no election.
+
+import { KontikiError, messageOf } from '../../../core/base/errors.ts';
+import type { SqlCell, SqlRows } from '../../../shared/console/api.ts';
+import { ApiError } from '../../../shared/console/source.ts';
+import type { AnyStateMachine } from '../../node/machine/state-machine.ts';
+import type { KontikiNode } from '../../node/node.ts';
+import { clientOf, reports, type SqlNode } from '../../sqlite/client.ts';
+import type { SqlValue } from '../../sqlite/database.ts';
+import { queryOf } from '../../sqlite/query.ts';
+import { kindOf, statementsOf } from '../../sqlite/statements.ts';
+
+const ROWS_MAX = 1000;
+const ANSWER_CHARS_MAX = 4 * 1024 * 1024;
+const LOGGED_CHARS_MAX = 500;
+
+export async function readSql(node: KontikiNode<AnyStateMachine>, text: string): Promise<SqlRows> {
+  const [statement, ...others] = statementsOf(text);
+  if (statement === undefined || others.length > 0 || kindOf(statement) !== 'read')
+    throw new ApiError('BAD_REQUEST', 'Give one statement that only reads, such as a SELECT.');
+  // An object would put the columns whose names are numbers first.
+  const result = await clientOf(reports(node as unknown as SqlNode))
+    .execute({ ...queryOf(limited(statement), [], 'arrays'), hasHeader: true })
+    .catch(error => {
+      throw error instanceof KontikiError ? error : new ApiError('BAD_REQUEST', messageOf(error));
+    });
+  const [columns, ...found] = result.rows as [string[], ...SqlValue[][]];
+  const rows: SqlCell[][] = [];
+  let chars = 0;
+  for (const row of found.slice(0, ROWS_MAX)) {
+    const cells = row.map(cellOf);
+    chars += JSON.stringify(cells).length;
+    if (chars > ANSWER_CHARS_MAX) break;
+    rows.push(cells);
+  }
+  return { columns, rows, isCutOff: rows.length < found.length };
+}
+
+/** Keeps a whole table from being loaded into the service. The line breaks end a trailing comment. */
+function limited(statement: string): string {
+  if (/^(EXPLAIN|PRAGMA)\b/i.test(statement)) return statement;
+  return `SELECT * FROM (\n${statement.replace(/;$/, '')}\n) LIMIT ${ROWS_MAX + 1}`;
+}
+
+function cellOf(value: SqlValue): SqlCell {
+  if (typeof value === 'bigint') return { integer: String(value) };
+  if (value instanceof Uint8Array) return { hex: Buffer.from(value).toString('hex') };
+  // JSON has no infinity.
+  return typeof value === 'number' && !Number.isFinite(value) ? String(value) : value;
+}
+
+/** The statement for the log. Its strings are left out, because they may be passwords or personal data. */
+export function withoutStrings(sql: string): string {
+  return sql.replace(/'(?:[^']|'')*(?:'|$)/g, "'?'").slice(0, LOGGED_CHARS_MAX);
+}

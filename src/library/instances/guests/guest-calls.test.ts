@@ -1,0 +1,24 @@
+import { expect, test, vi } from 'vitest';
+import { VirtualClock } from '../../../../test/support/virtual-clock.ts';
+import { NO_NODE } from '../../../core/raft/types.ts';
+import { IGNORING_SINK } from '../../../core/replica/driver/driver-types.ts';
+import { GuestCalls } from './guest-calls.ts';
+import { callerOf } from './requests.ts';
+
+test('calls wait in order while a new replica would refuse them as overloaded', async () => {
+  const [clock, sent, isCatchingUp] = [new VirtualClock(), [] as number[], vi.fn(() => true)];
+  const calls = new GuestCalls({
+    ...{ clock, isCatchingUp, birth: 1, requestTimeoutMs: 5000, entryBytesMax: 100 },
+    links: { isUp: () => true, post() {} },
+    guest: { leader: NO_NODE, index: 0, page: null },
+    driver: { ...callerOf(({ data }) => void sent.push(...data)), whenApplied() {} },
+    hasState: () => true,
+    exposed() {},
+  });
+  for (const byte of [1, 2]) calls.caller.propose(Uint8Array.of(byte), IGNORING_SINK);
+  await clock.advance(2000);
+  expect(sent).toEqual([]);
+  isCatchingUp.mockReturnValue(false);
+  await clock.advance(50);
+  expect(sent).toEqual([1, 2]);
+});

@@ -1,0 +1,117 @@
+// The state in the checkpoint store: the newest checkpoint, and the records of the journal that continue it. A bootstrap
+// and a standby load it into the state machine.
+
+import { KontikiError, messageOf } from '../../core/base/errors.ts';
+import { paced } from '../../core/base/pace.ts';
+import type { Entry, LogIndex } from '../../core/raft/types.ts';
+import { HalfAppliedError, machineError } from '../../core/replica/driver/errors.ts';
+import type { BackupHeader } from '../node/backups/format.ts';
+import { type Checkpoint, infoOf, streamOf } from './checkpoint-format.ts';
+import type { CheckpointInfo } from './core/io.ts';
+import { EMPTY_HEAD, type RecordHeader, type StoredOutcomes } from './journal/record.ts';
+import { entriesOf, outcomesOf, type ReplayHost, replay } from './journal/replay.ts';
+import { continuationOf } from './journal/rules.ts';
+import type { JournalStore } from './journal/store.ts';
+import { damagedText } from './journal/texts.ts';
+
+export interface StoredState {
+  readonly checkpoint: Checkpoint | null;
+  /** With the index at which the journal ends. Null if there is no checkpoint. */
+  readonly info: CheckpointInfo | null;
+  readonly entries: readonly Entry[];
+  readonly outcomes: readonly StoredOutcomes[];
+  readonly head: RecordHeader;
+  /** The first record whose entries do not continue the checkpoint. */
+  readonly gap: RecordHeader | null;
+}
+
+export type ReadCheckpoint = (
+  needsImage: (header: BackupHeader) => boolean,
+) => Promise<Checkpoint | null>;
+
+/**
+ * Keeps the checkpoint's image only if the store has more than `ownIndex`. The journal is read first: a checkpoint is saved
+ * before the records that follow it, and before those that it covers are pruned, so no race can leave a gap.
+ */
+export async function loadState(
+  journal: Pick<JournalStore, 'all'> | null,
+  readCheckpoint: ReadCheckpoint,
+  ownIndex: LogIndex,
+): Promise<StoredState> {
+  const records = (await journal?.all()) ?? [];
+  const read = await readCheckpoint(
+    header => continuationOf(startOf(withCluster(header, records)), records).index > ownIndex,
+  );
+  const checkpoint = read && { ...read, header: withCluster(read.header, records) };
+  const { records: used, index, obstacle } = continuationOf(startOf(checkpoint?.header), records);
+  if (obstacle?.cluster === 0) throw new Error(damagedText(obstacle));
+  const base = checkpoint && infoOf(checkpoint.header);
+  return {
+    checkpoint,
+    info: base && { ...base, index, token: base.token + index - base.index },
+    entries: entriesOf(used),
+    outcomes: outcomesOf(records, startOf(checkpoint?.header).cluster),
+    head: records.at(-1) ?? EMPTY_HEAD,
+    gap: obstacle,
+  };
+}
+
+/** An instance of 0.6 that stopped between two clusters named none in its checkpoint. Clusters share no indexes. */
+function withCluster(header: BackupHeader, records: readonly RecordHeader[]): BackupHeader {
+  if (header.cluster !== 0) return header;
+  const next = records.find(({ after, last }) => after <= header.index && header.index < last);
+  return { ...header, cluster: next?.cluster ?? 0 };
+}
+
+/** No record continues a backup that an operator has put in the place of the checkpoints. */
+function startOf(header: BackupHeader | undefined): { cluster: number; index: LogIndex } {
+  return { cluster: header?.generation ? header.cluster : -1, index: header?.index ?? 0 };
+}
+
+export interface RestoreHost extends ReplayHost {
+  /** Called before the checkpoint replaces the state. */
+  discarding(): void;
+}
+
+/** Brings the state machine to the stored state. No replica may have it. */
+export async function restoreState(
+  { checkpoint, entries, outcomes }: StoredState,
+  host: RestoreHost,
+  mayContinue = true,
+): Promise<void> {
+  const { machine } = host;
+  const { header } = checkpoint!;
+  const { index } = machine.applied;
+  // Readers of a state that the journal continues must not see it go back.
+  let isContinued =
+    mayContinue &&
+    machine.isSettled &&
+    index >= header.index &&
+    index <= (entries.at(-1) ?? header).index;
+  for (; ; isContinued = false) {
+    if (!isContinued) await restoreCheckpoint(checkpoint!, host);
+    try {
+      return await replay(entries, outcomes, host);
+    } catch (error) {
+      if (!(error instanceof HalfAppliedError)) throw machineError(error);
+    }
+  }
+}
+
+async function restoreCheckpoint(
+  { header, image }: Checkpoint,
+  { machine, clock, discarding }: RestoreHost,
+): Promise<void> {
+  discarding();
+  if (header.index >= machine.lastCommandIndex) machine.divergenceCheck?.replay.forget();
+  try {
+    await machine.restore({ term: 1, index: header.index }, paced(streamOf(image), clock));
+  } catch (cause) {
+    const text = `the state machine's restore() or codec failed on ${checkpointName(header)}: ${messageOf(cause)}. The checkpoint is intact: deploy a release that can read it.`;
+    throw new KontikiError('MACHINE_FAILED', 'not-applied', text, { cause });
+  }
+}
+
+export function checkpointName({ time }: BackupHeader): string {
+  return `the checkpoint of ${new Date(time).toISOString()}`;
+}

@@ -1,0 +1,196 @@
+// The format of a library backup:
+//
+//     "KONTIKI-BACKUP\n" version(1)
+//     length(4) bytes crc(4)      blocks: the header as JSON, then the state machine's image (machine-image.ts)
+//     0(4) crc(4)                 the end
+//
+// Numbers are little-endian. Each CRC-32C covers everything before it except earlier CRCs, so a block is verified before
+// it is used, and a missing or misplaced block is detected.
+
+import { KontikiError } from '../../../core/base/errors.ts';
+import { newerFormat, RELEASE_BYTES } from '../../../core/base/newer-data.ts';
+import { type Lineage, parseLineage } from '../../../core/members/lineage.ts';
+import type { LogIndex } from '../../../core/raft/types.ts';
+import { crc32c } from '../../../core/wire/crc32c.ts';
+import { ByteQueue } from '../machine/machine-image.ts';
+
+/** The property names are stored. */
+export interface BackupHeader {
+  readonly cluster: number;
+  readonly index: LogIndex;
+  /** No fencing token above this one had been given out. */
+  readonly token: number;
+  /** Milliseconds since 1970. */
+  readonly time: number;
+  /** Only in a checkpoint: its generation, the format version of its cluster, and the option `cluster`. */
+  readonly generation?: number;
+  readonly formats?: number;
+  readonly service?: string;
+  /** Absent in the backups of instances and of 0.4, which ignores it. */
+  readonly lineage?: Lineage;
+}
+
+/** The bytes of a backup, whole or as a stream. */
+export type BackupBytes = Uint8Array | Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
+
+const encoder = new TextEncoder();
+const MAGIC = encoder.encode('KONTIKI-BACKUP\n');
+const VERSION = 1;
+const BLOCK_BYTES_MAX = 64 * 1024;
+const WORD_BYTES = 4;
+/** The last millisecond of the year 2200. Later times would give log indexes that are no safe integers. */
+const TIME_MAX = 7_289_654_399_999;
+
+/** @param image Chunks of at most 64 KiB. */
+export async function* writeBackup(
+  header: BackupHeader,
+  image: AsyncIterable<Uint8Array>,
+): AsyncGenerator<Uint8Array, void> {
+  const head = Uint8Array.of(...MAGIC, VERSION);
+  let crc = crc32c(head);
+  const block = (bytes: Uint8Array): Uint8Array => {
+    const out = new Uint8Array(bytes.length + 2 * WORD_BYTES);
+    const view = new DataView(out.buffer);
+    view.setUint32(0, bytes.length, true);
+    out.set(bytes, WORD_BYTES);
+    crc = crc32c(out, 0, out.length - WORD_BYTES, crc);
+    view.setUint32(out.length - WORD_BYTES, crc, true);
+    return out;
+  };
+  yield head;
+  yield block(encoder.encode(JSON.stringify(header)));
+  for await (const piece of image) if (piece.length > 0) yield block(piece);
+  yield block(new Uint8Array(0));
+}
+
+/** Reads one backup: first header(), then image(). Both throw a KontikiError for a damaged or newer backup. */
+export class BackupReader {
+  readonly #pieces: AsyncGenerator<Uint8Array, void>;
+  readonly #queue = new ByteQueue();
+  #crc = 0;
+  #bytes = 0;
+
+  constructor(content: BackupBytes) {
+    this.#pieces = piecesOf(content);
+  }
+
+  /** Identifies the backup, once the image has been read to its end. */
+  get checksum(): string {
+    return `${this.#crc.toString(16).padStart(8, '0')}-${this.#bytes}`;
+  }
+
+  async header(): Promise<BackupHeader> {
+    try {
+      await this.#readVersion();
+      return parseHeader(await this.#block());
+    } catch (error) {
+      await this.close();
+      throw error;
+    }
+  }
+
+  async *image(): AsyncGenerator<Uint8Array, void> {
+    try {
+      for (let block = await this.#block(); block.length > 0; block = await this.#block())
+        yield block;
+      if (await this.#fill(1)) throw damaged('more bytes follow its end');
+    } finally {
+      await this.close();
+    }
+  }
+
+  async close(): Promise<void> {
+    await this.#pieces.return();
+  }
+
+  async #readVersion(): Promise<void> {
+    const head = await this.#take(MAGIC.length + 1);
+    const found = head[MAGIC.length]!;
+    if (MAGIC.some((byte, i) => byte !== head[i]) || found < VERSION)
+      throw damaged('it does not begin like a backup of a node');
+    this.#crc = crc32c(head);
+    if (found === VERSION) return;
+    const text = newerFormat(
+      'the backup',
+      { found, known: VERSION },
+      await this.#take(RELEASE_BYTES),
+    );
+    throw new KontikiError('STORAGE_VERSION', 'not-applied', text);
+  }
+
+  async #block(): Promise<Uint8Array> {
+    const at = this.#bytes;
+    const head = await this.#take(WORD_BYTES);
+    if (wordOf(head) > BLOCK_BYTES_MAX) throw damaged(`the block at byte ${at} is too long`);
+    const bytes = await this.#take(wordOf(head));
+    this.#crc = crc32c(bytes, 0, bytes.length, crc32c(head, 0, WORD_BYTES, this.#crc));
+    if (wordOf(await this.#take(WORD_BYTES)) === this.#crc) return bytes;
+    throw damaged(`the block at byte ${at} does not match its checksum`);
+  }
+
+  async #take(length: number): Promise<Uint8Array> {
+    if (!(await this.#fill(length)))
+      throw damaged(`it is cut short after ${this.#bytes + this.#queue.length} bytes`);
+    this.#bytes += length;
+    return this.#queue.take(length);
+  }
+
+  /** Returns false if the content ends before `length` bytes are queued. */
+  async #fill(length: number): Promise<boolean> {
+    while (this.#queue.length < length) {
+      const { done, value } = await this.#pieces.next();
+      if (done === true) return false;
+      this.#queue.push(value);
+    }
+    return true;
+  }
+}
+
+/** Reads the whole backup, and throws if it is damaged. */
+export async function verifyBackup(
+  content: BackupBytes,
+): Promise<BackupHeader & { readonly checksum: string }> {
+  const reader = new BackupReader(content);
+  const header = await reader.header();
+  for await (const _ of reader.image());
+  return { ...header, checksum: reader.checksum };
+}
+
+async function* piecesOf(content: BackupBytes): AsyncGenerator<Uint8Array, void> {
+  for await (const chunk of ArrayBuffer.isView(content) ? [content] : content) {
+    if (!ArrayBuffer.isView(chunk)) {
+      const text = `a backup consists of bytes (Uint8Array or Buffer), but a ${typeof chunk} was read.`;
+      throw new KontikiError('INVALID_OPTION', 'not-applied', text);
+    }
+    for (let at = 0; at < chunk.length; at += BLOCK_BYTES_MAX)
+      yield chunk.subarray(at, at + BLOCK_BYTES_MAX);
+  }
+}
+
+function parseHeader(bytes: Uint8Array): BackupHeader {
+  try {
+    const fields = JSON.parse(new TextDecoder().decode(bytes));
+    const { cluster, index, token, time, generation, formats, service } = fields;
+    const lineage = parseLineage(fields.lineage);
+    const more = generation === undefined ? {} : { generation, formats };
+    const header = { cluster, index, token, time, ...more };
+    const isCount = (value: number) => Number.isSafeInteger(value) && value >= 0;
+    if (Object.values(header).every(isCount) && time <= TIME_MAX)
+      return {
+        ...header,
+        ...(typeof service === 'string' && { service }),
+        ...(lineage && { lineage }),
+      };
+  } catch {
+    // Reported below, like a header with wrong values.
+  }
+  throw damaged('its header is invalid');
+}
+
+function wordOf(bytes: Uint8Array): number {
+  return new DataView(bytes.buffer, bytes.byteOffset).getUint32(0, true);
+}
+
+function damaged(why: string): KontikiError {
+  return new KontikiError('STORAGE_CORRUPT', 'not-applied', `the backup is damaged: ${why}.`);
+}

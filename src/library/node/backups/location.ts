@@ -1,0 +1,127 @@
+// A node's backup store as its backup location. Turns a backup into the first snapshot of a new cluster.
+
+import { type Clock, wallOf } from '../../../core/base/clock.ts';
+import { TOKEN_MARGIN } from '../../../core/members/token-margin.ts';
+import type { LogIndex } from '../../../core/raft/types.ts';
+import type { BackupLocation, BackupParts } from '../../../core/replica/backup-location.ts';
+import { CONFIG_DATA } from '../../../core/replica/driver/apply/apply-batch.ts';
+import { SCHEDULES } from '../../../shared/coordination/schedules/schedule-table.ts';
+import { STORED_SCHEDULES } from '../../../shared/coordination/schedules/stored/image.ts';
+import { SCHEMA } from '../durable/schema.ts';
+import { KEYS } from '../machine/key-table.ts';
+import { DURABLE_STATE, rewriteImage } from '../machine/machine-image.ts';
+import { INITIAL_FIELDS, MAPS } from '../machine/node-tables.ts';
+import { STATE_VERSION } from '../machine/state-version.ts';
+import { HAS_TRANSACTIONS } from '../transactions/transaction-table.ts';
+import { backupId, CATALOGS, describeBackup } from './catalog.ts';
+import { type BackupHeader, BackupReader, verifyBackup } from './format.ts';
+import { BACKUP_TIMEOUT_MS, type BackupSettings } from './options.ts';
+import { loadFrom, withAdvice } from './store-calls.ts';
+import { TimeLimit } from './time-limit.ts';
+
+/** Locks, sessions and announced versions belong to the processes of the old cluster, and are dropped. */
+const RESTORED_NAMES: readonly string[] = [
+  INITIAL_FIELDS,
+  ...[MAPS, SCHEDULES, STORED_SCHEDULES, KEYS],
+  ...[STATE_VERSION, DURABLE_STATE, SCHEMA, HAS_TRANSACTIONS],
+];
+
+/** The replica's parts for the option `backups`. */
+export function backupPartsOf(settings: BackupSettings | undefined, clock: Clock): BackupParts {
+  if (settings === undefined) return {};
+  const {
+    restore = true,
+    restoreFrom,
+    ignoreClusters: ignoredClusters,
+    rehearsal: isRehearsal,
+  } = settings;
+  const choices = { restoreFrom: restoreFrom || undefined, ignoredClusters, isRehearsal };
+  return { backupLocation: locationOf(settings, clock), restores: restore, choices };
+}
+
+function locationOf(
+  { store, timeoutMs = BACKUP_TIMEOUT_MS }: BackupSettings,
+  clock: Clock,
+): BackupLocation {
+  const catalog = CATALOGS.get(store.load);
+  const limited = async <T>(signal: AbortSignal, read: (limit: TimeLimit) => Promise<T>) => {
+    const limit = new TimeLimit(clock, timeoutMs, signal);
+    try {
+      return await read(limit);
+    } catch (error) {
+      throw withAdvice(error, 'backup');
+    } finally {
+      limit.end();
+    }
+  };
+  const load = async (id: string, limit: TimeLimit) => {
+    const bytes = await loadFrom(catalog?.only(id) ?? store, limit, clock);
+    if (bytes === null) throw changedError();
+    return bytes;
+  };
+  const list: BackupLocation['list'] = signal =>
+    limited(signal, async limit => {
+      if (catalog !== undefined) return limit.race(catalog.list(signal));
+      const bytes = await loadFrom(store, limit, clock);
+      return bytes === null ? [] : [await describeBackup(bytes)];
+    });
+  return {
+    list,
+    readRecords:
+      catalog?.readRecords ??
+      (async signal => (await list(signal)).flatMap(({ lineage }) => lineage ?? [])),
+    writeRecord: catalog?.writeRecord ?? (async () => {}),
+    verify: (id, signal) =>
+      limited(signal, async limit => {
+        const header = await verifyBackup(await load(id, limit));
+        if (catalog === undefined && backupId(header) !== id) throw changedError();
+        const { checksum, time, index } = header;
+        return { checksum, name: `the backup of ${new Date(time).toISOString()} (index ${index})` };
+      }),
+    async open({ id, checksum, book }, signal) {
+      const limit = new TimeLimit(clock, timeoutMs, signal);
+      try {
+        const bytes = await load(id, limit);
+        const reader = new BackupReader(bytes);
+        const index = firstIndex(await reader.header(), wallOf(clock));
+        const image = checkedImage(reader, checksum, limit);
+        return { index, content: rewriteImage(image, names => restoredNames(names, book)) };
+      } catch (error) {
+        limit.end();
+        throw error;
+      }
+    },
+  };
+}
+
+/**
+ * The first log index of the restored cluster, and so the floor of its fencing tokens. Microseconds of the wall clock
+ * exceed the tokens that the old cluster gave out after the backup, because no cluster commits a million entries a second.
+ */
+export function firstIndex(
+  { token, time }: Pick<BackupHeader, 'token' | 'time'>,
+  wall: number,
+): LogIndex {
+  return Math.max(Math.floor(Math.max(wall, time) * 1000), token + TOKEN_MARGIN);
+}
+
+function restoredNames(names: Map<string, Uint8Array>, book: Uint8Array): [string, Uint8Array][] {
+  return [[CONFIG_DATA, book], ...[...names].filter(([name]) => RESTORED_NAMES.includes(name))];
+}
+
+async function* checkedImage(
+  reader: BackupReader,
+  checksum: string,
+  limit: TimeLimit,
+): AsyncGenerator<Uint8Array, void> {
+  try {
+    yield* reader.image();
+    if (reader.checksum !== checksum) throw changedError();
+  } finally {
+    limit.end();
+  }
+}
+
+function changedError(): Error {
+  return new Error('the newest backup has changed since the members agreed on it');
+}

@@ -1,0 +1,153 @@
+// Timed backups. The leader makes each one, and then writes its time to a replicated map, so that the schedule carries
+// on across restarts and leader changes, and a backup that was missed meanwhile is made up for.
+
+import { type Clock, type Timer, wallOf } from '../../../core/base/clock.ts';
+import { messageOf } from '../../../core/base/errors.ts';
+import type { Log } from '../../../core/base/log.ts';
+import type { ServiceStatus } from '../../../core/base/member-status.ts';
+import type { Lineage } from '../../../core/members/lineage.ts';
+import {
+  type BackupTimes,
+  isBackupDue,
+  isFromFuture,
+  retryDelayMs,
+} from '../../../core/replica/backup-policy.ts';
+import type { MapTable } from '../../../shared/coordination/maps/map-table.ts';
+import { localProblem } from '../../../shared/health/problems.ts';
+import type { Backup, BackupSettings } from './options.ts';
+import { saveToStore } from './save.ts';
+
+/** The map entry with the time of the last good backup, in milliseconds since 1970. */
+export const LAST_BACKUP = { map: 'kontiki/backups', key: 'last' } as const;
+/** The key under which a restored or recovered cluster notes its id with its first backup. It inherits the time. */
+const BACKED_UP_CLUSTER = 'cluster';
+
+export interface TimedBackupsHost {
+  readonly clock: Clock;
+  readonly maps: Pick<MapTable, 'get'>;
+  readonly log: Log;
+  /** Reports a failure, even when there is no logger. */
+  failed(text: string): void;
+  isLeader(): boolean;
+  /** Resolves once the local state has everything that was committed. */
+  catchUp(): Promise<unknown>;
+  backup(): Promise<Backup>;
+  lineage(): Lineage | undefined;
+  /** Sets an entry of the map LAST_BACKUP. */
+  record(key: string, value: number): Promise<void>;
+}
+
+export interface BackupCounts {
+  readonly backups: number;
+  readonly backupsFailed: number;
+  /** Seconds since 1970; 0 before the first timed backup. */
+  readonly lastBackupTime: number;
+}
+
+const CHECK_MS = 500;
+
+export class TimedBackups {
+  readonly #host: TimedBackupsHost;
+  readonly #settings: BackupSettings;
+  readonly #dueAfter: BackupTimes;
+  readonly #stopped = new AbortController();
+  #timer: Timer | null = null;
+  #saved = 0;
+  #failed = 0;
+  #retries = 0;
+  /** The last failure, with the time of the last good backup before it. */
+  #failure: { readonly detail: string; readonly after: number } | null = null;
+  /** The time of this node's last good backup, which counts even if the map could not be written. */
+  #ownLast = 0;
+  #lineage: Lineage | undefined;
+
+  constructor(host: TimedBackupsHost, settings: BackupSettings, dueAfter: BackupTimes) {
+    this.#host = host;
+    this.#settings = settings;
+    this.#dueAfter = dueAfter;
+  }
+
+  get counts(): BackupCounts {
+    return { backups: this.#saved, backupsFailed: this.#failed, lastBackupTime: this.#last / 1000 };
+  }
+
+  /** A failure stays a problem until any node has made a backup, or a corrected clock says that none is due. */
+  get status(): ServiceStatus {
+    const last = this.#last;
+    const detail = this.#failure?.after === last && this.#isWanted && this.#failure.detail;
+    return { lastBackupAt: last || null, problems: localProblem('BACKUP_FAILING', detail) };
+  }
+
+  begin(): void {
+    if (this.#settings.rehearsal !== true) this.#checkAfter(CHECK_MS);
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+    this.#stopped.abort(new Error('the node has stopped'));
+  }
+
+  get #last(): number {
+    const recorded = Number(this.#host.maps.get(LAST_BACKUP.map, LAST_BACKUP.key)) || 0;
+    const isPlausible = (time: number) =>
+      !isFromFuture(time, wallOf(this.#host.clock), this.#dueAfter);
+    return Math.max(0, ...[recorded, this.#ownLast].filter(isPlausible));
+  }
+
+  get #isDue(): boolean {
+    return this.#host.isLeader() && this.#isWanted;
+  }
+
+  get #isWanted(): boolean {
+    if (this.#ownLast === 0 && this.#lacksFirstBackup) return true;
+    const last = this.#last;
+    return last === 0 || isBackupDue(last, wallOf(this.#host.clock), this.#dueAfter);
+  }
+
+  get #lacksFirstBackup(): boolean {
+    this.#lineage ??= this.#host.lineage();
+    if (!this.#lineage?.predecessors.length) return false;
+    return (
+      Number(this.#host.maps.get(LAST_BACKUP.map, BACKED_UP_CLUSTER)) !== this.#lineage.cluster
+    );
+  }
+
+  #checkAfter(ms: number): void {
+    if (this.#stopped.signal.aborted) return;
+    this.#timer = this.#host.clock.after(ms, () => {
+      if (!this.#isDue) return this.#checkAfter(CHECK_MS);
+      this.#run().then(
+        () => this.#checkAfter(CHECK_MS),
+        error => this.#retry(error),
+      );
+    });
+  }
+
+  async #run(): Promise<void> {
+    const host = this.#host;
+    // A new leader may not have applied its predecessor's record yet.
+    await host.catchUp();
+    if (!this.#isDue) return;
+    const backup = await host.backup();
+    await saveToStore(backup, this.#settings, host.clock, this.#stopped.signal);
+    this.#saved += 1;
+    this.#retries = 0;
+    this.#ownLast = backup.createdAt.getTime();
+    host.log('info', `saved a backup at index ${backup.index}`);
+    // Without the record, the next leader only makes its first backup early.
+    await host.record(LAST_BACKUP.key, this.#ownLast).catch(() => {});
+    if (this.#lacksFirstBackup)
+      await host.record(BACKED_UP_CLUSTER, backup.cluster).catch(() => {});
+  }
+
+  #retry(error: unknown): void {
+    if (this.#stopped.signal.aborted) return;
+    const ms = retryDelayMs(this.#retries++, wallOf(this.#host.clock), this.#dueAfter);
+    this.#failed += 1;
+    this.#failure = { detail: `a timed backup failed: ${messageOf(error)}`, after: this.#last };
+    this.#host.failed(
+      `a timed backup failed, and is retried in ${Math.ceil(ms / 1000)} s: ${messageOf(error)}`,
+    );
+    this.#checkAfter(ms);
+  }
+}

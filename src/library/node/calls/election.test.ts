@@ -1,0 +1,84 @@
+import { expect, test } from 'vitest';
+import { NodeCluster } from '../../../../test/support/node-cluster.ts';
+import type { Lock } from '../../../shared/coordination/locks/lock.ts';
+
+const TTL_MS = 1000;
+
+/** Works until it is told to stop. */
+function workOf(id: number, book: string[]) {
+  return (leadership: Lock) =>
+    new Promise<void>(resolve => {
+      book.push(`${id} begins`);
+      leadership.signal.addEventListener('abort', () => {
+        book.push(`${id} ends`);
+        resolve();
+      });
+    });
+}
+
+test('the work goes on where it is won next, and is never done twice at a time', async () => {
+  const cluster = new NodeCluster();
+  await cluster.found(1, 2, 3);
+  const book: string[] = [];
+  const stops = [1, 2, 3].map(() => new AbortController());
+  const standing: Promise<unknown>[] = [];
+  for (const id of [1, 2, 3]) {
+    const options = { ttlMs: TTL_MS, signal: stops[id - 1]!.signal };
+    standing.push(cluster.node(id).elect('mail', workOf(id, book), options));
+    await cluster.clock.advance(50);
+  }
+  cluster.network.isolate(1);
+  await cluster.clock.until(() => book.length === 3);
+  cluster.network.healAll();
+  await cluster.clock.advance(3 * TTL_MS);
+  stops[1]!.abort();
+  await cluster.clock.until(() => book.length === 5);
+  for (const stop of stops) stop.abort();
+  await cluster.run(Promise.all(standing));
+  expect(book).toEqual(['1 begins', '1 ends', '2 begins', '2 ends', '3 begins', '3 ends']);
+  await cluster.close();
+});
+
+test('a node that is closed ends its election without an error, and does not begin the work again', async () => {
+  const cluster = new NodeCluster();
+  await cluster.found(1, 2, 3);
+  const book: string[] = [];
+  const ended = cluster.node(1).elect('mail', workOf(1, book), { ttlMs: TTL_MS });
+  await cluster.clock.until(() => book.length === 1);
+  const waiting = cluster.node(2).elect('mail', () => 'won', { ttlMs: TTL_MS });
+  await cluster.stop(1);
+  expect(await cluster.run(ended)).toBeUndefined();
+  expect(await cluster.run(waiting)).toBe('won');
+  expect(book).toEqual(['1 begins', '1 ends']);
+  await cluster.close();
+});
+
+test('an election ends with what the work returns or throws, and the next one is elected', async () => {
+  const cluster = new NodeCluster();
+  await cluster.found(1, 2, 3);
+  const elect = (id: number, run: (leadership: Lock) => unknown) =>
+    cluster.run(cluster.node(id).elect('mail', run, { ttlMs: TTL_MS }));
+  const tokens: number[] = [];
+  expect(await elect(1, ({ token }) => tokens.push(token))).toBe(1);
+  const fail = () => {
+    throw new Error('no mail server');
+  };
+  await expect(elect(2, fail)).rejects.toThrow('no mail server');
+  const count = await elect(3, lock => cluster.node(3).propose(5, { lock }));
+  expect(count).toBe(5);
+  await cluster.close();
+});
+
+test('a node whose work fails because it was suspended, and has lost the election, stands again', async () => {
+  const cluster = new NodeCluster();
+  await cluster.found(1, 2, 3);
+  const tokens: number[] = [];
+  const work = ({ token }: Lock) => {
+    if (tokens.push(token) === 2) return 'done';
+    cluster.clock.suspend(TTL_MS);
+    throw new Error('what is written under the lock is refused');
+  };
+  expect(await cluster.run(cluster.node(1).elect('mail', work, { ttlMs: TTL_MS }))).toBe('done');
+  expect(tokens[1]).toBeGreaterThan(tokens[0]!);
+  await cluster.close();
+});

@@ -1,0 +1,36 @@
+// Checks a session command's version at each attempt. An instance's session outlives its cluster, and the next cluster
+// may have members that run an older state machine.
+
+import type { Clock } from '../../../core/base/clock.ts';
+import type { KontikiError } from '../../../core/base/errors.ts';
+import { refusalError } from '../../../core/replica/driver/errors.ts';
+import type { Announcer } from '../consistency/announcer.ts';
+import { contentOf, type UserCommand } from '../machine/envelope.ts';
+import type { SessionTarget } from './session-client.ts';
+
+export function versionGate(
+  target: SessionTarget,
+  announcer: Announcer,
+  clock: Clock,
+): SessionTarget {
+  return {
+    openSession: sink => target.openSession(sink),
+    closeSession: (session, sink) => target.closeSession(session, sink),
+    proposeInSession(session, sequence, data, sink) {
+      const error = refusalOf(announcer, (contentOf(data) as UserCommand).version);
+      if (error === null) return target.proposeInSession(session, sequence, data, sink);
+      // Fail asynchronously: each failure starts the next waiting command, so thousands would overflow the stack.
+      clock.endOfTurn(() => sink.failed(error));
+    },
+  };
+}
+
+/** The error for an unsupported version. Between clusters it is NO_LEADER, which makes the session retry. */
+function refusalOf(announcer: Announcer, version: number): KontikiError | null {
+  try {
+    announcer.checkVersion(version);
+    return null;
+  } catch (error) {
+    return announcer.lacksVersions ? refusalError('noLeader') : (error as KontikiError);
+  }
+}

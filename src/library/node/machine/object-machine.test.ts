@@ -1,0 +1,90 @@
+import { expect, test } from 'vitest';
+import { checkMachine, checkUpgrade, testCluster } from '../../../verify/testing/index.ts';
+import { commandContext } from './command-context.ts';
+import { objectMachine } from './object-machine.ts';
+
+const INITIAL = { draws: [] as number[] };
+const lottery = () =>
+  objectMachine({
+    state: INITIAL,
+    commands: {
+      draw(state, _, { now, random }) {
+        state.draws = [now, random(), random()];
+        return state.draws;
+      },
+    },
+  });
+const draw = { type: 'draw' } as const;
+
+test("a command has its proposer's time and new random numbers, on all nodes and in a replay", async () => {
+  await using cluster = await testCluster(3, { machine: lottery });
+  const first = await cluster.propose(draw);
+  await cluster.tick(1000);
+  const now = Math.floor(cluster.now.getTime());
+  const second = await cluster.run(cluster.node(2).propose(draw));
+  expect(second[0]).toBe(now);
+  expect(new Set([...first, ...second]).size).toBe(6);
+  await cluster.crash(3);
+  await cluster.restart(3);
+  for (const node of cluster.nodes)
+    expect(await cluster.run(node.read(({ state }) => state.draws))).toEqual(second);
+  expect(INITIAL).toEqual({ draws: [] });
+});
+
+test('the sequence of random numbers, with which logs are replayed, stays the same', () => {
+  const { random } = commandContext({
+    index: 7,
+    term: 1,
+    stamp: { time: 1_800_000_000_000, seed: 5 },
+  });
+  expect([random(), random()]).toMatchInlineSnapshot(`
+    [
+      0.40928719729840946,
+      0.04909183967721964,
+    ]
+  `);
+});
+
+test.each([{ type: 'toString' }, { type: 'drw' }, {}, null])('%j is refused', async command => {
+  await using cluster = await testCluster(1, { machine: lottery });
+  await expect(cluster.propose(command as never)).rejects.toMatchObject({
+    code: 'REFUSED',
+    message: expect.stringContaining('The types are draw.'),
+  });
+});
+
+test('a command without a stamp has no time', () => {
+  expect(() => lottery().apply(draw, { index: 1, term: 1 })).toThrow('has no time');
+});
+
+test.each([
+  [{ state: 0, commands: { a() {} } }, 'state is 0'],
+  [{ state: { at: new URL('a:b') }, commands: { a() {} } }, 'plain data'],
+  [{ state: {}, commands: {} }, 'commands is'],
+  [{ state: {}, commands: { a: 1 } }, 'commands.a is 1'],
+  [{ state: {}, commands: { async a() {} } }, 'commands.a is async'],
+  [{ state: {}, command: { a() {} } }, 'Did you mean commands'],
+])('wrong options are refused: %#', (options, message) => {
+  expect(() => objectMachine(options as never)).toThrow(message);
+});
+
+test('checkMachine() and checkUpgrade() supply the context', { timeout: 60_000 }, async () => {
+  let draws = 0;
+  const to = () =>
+    objectMachine({
+      state: { last: [] as number[] },
+      commands: {
+        draw(state, _, { now, random }) {
+          draws += 1;
+          return (state.last = [now, random(), random()]);
+        },
+      },
+      commandVersion: 2,
+      snapshotReadableFrom: 2,
+      migrate: saved => ({ last: saved.last ?? saved.draws }),
+    });
+  await checkMachine({ create: to, command: () => draw }, { seeds: 1, plan: { durationMs: 3000 } });
+  expect(draws).toBeGreaterThan(0);
+  const result = await checkUpgrade({ from: lottery, to, command: () => draw }, { seeds: 2 });
+  expect(result).toEqual({ canRollBack: false });
+});

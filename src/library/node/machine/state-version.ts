@@ -1,0 +1,64 @@
+// The record in a snapshot that names the version of the state machine that wrote it. Backups and checkpoints hold the
+// same image, and so the same record. Version 1 writes none, because no older version can exist.
+
+import { KontikiError } from '../../../core/base/errors.ts';
+import { jsonCodec } from '../../../core/base/json-codec.ts';
+import type { Versioned } from './state-machine.ts';
+
+export const STATE_VERSION = 'state-version';
+
+/** The property names are a stored format. */
+export interface StateVersion {
+  /** The writer's `commandVersion`. */
+  readonly version: number;
+  /** The writer's `snapshotReadableFrom`, if it declares that. */
+  readonly readableFrom?: number;
+  /** The state descends from an undeclared snapshot of this version, which is newer than the writer's. */
+  readonly restoredFrom?: number;
+}
+
+/** A state that its machine may have misread. */
+export interface NewerState {
+  readonly version: number;
+  /** Another process has restored the newer snapshot, and this one a later snapshot of that process. */
+  readonly isInherited: boolean;
+}
+
+type Declaration = Pick<Versioned<never>, 'commandVersion' | 'snapshotReadableFrom'>;
+
+/** Returns null if the snapshot needs no record. */
+export function encodeStateVersion(
+  { commandVersion: version = 1, snapshotReadableFrom: readableFrom }: Declaration,
+  newer: NewerState | null,
+): Uint8Array | null {
+  if (version === 1 && newer === null) return null;
+  return jsonCodec.encode({
+    version,
+    ...(readableFrom !== undefined && { readableFrom }),
+    ...(newer !== null && { restoredFrom: newer.version }),
+  } satisfies StateVersion);
+}
+
+/** Whether some program that can read a snapshot with this record could not read one of this machine. */
+export function isNewShape(
+  record: Uint8Array | undefined,
+  { commandVersion = 1, snapshotReadableFrom = commandVersion }: Declaration,
+): boolean {
+  const saved = record && (jsonCodec.decode(record) as StateVersion);
+  return snapshotReadableFrom > (saved?.readableFrom ?? saved?.version ?? 1);
+}
+
+/** Throws VERSION_AHEAD if the writer has declared that this machine can't read the snapshot. */
+export function checkStateVersion(
+  record: Uint8Array | undefined,
+  { commandVersion: own = 1 }: Declaration,
+): NewerState | null {
+  if (record === undefined) return null;
+  const { version, readableFrom, restoredFrom = 0 } = jsonCodec.decode(record) as StateVersion;
+  if (readableFrom !== undefined && readableFrom > own) {
+    const text = `the snapshot was written by version ${version} of the state machine, and can be read from version ${readableFrom} on. This node has version ${own}. No data is lost: upgrade the application on this node.`;
+    throw new KontikiError('VERSION_AHEAD', 'unknown', text);
+  }
+  if (readableFrom === undefined && version > own) return { version, isInherited: false };
+  return restoredFrom > own ? { version: restoredFrom, isInherited: true } : null;
+}

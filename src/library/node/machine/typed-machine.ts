@@ -1,0 +1,431 @@
+// Adapts a user's state machine to the driver: decodes commands, encodes results, and writes and restores snapshots. Only
+// the log and its snapshots survive a restart, unless a durable backend keeps the state on disk.
+
+import type { KontikiError } from '../../../core/base/errors.ts';
+import { type Codec, stateCodec } from '../../../core/base/json-codec.ts';
+import type { Entry, LogId, LogIndex } from '../../../core/raft/types.ts';
+import { ORIGIN } from '../../../core/raft/types.ts';
+import { HalfAppliedError } from '../../../core/replica/driver/errors.ts';
+import type { BookkeepingChanges, Machine } from '../../../core/replica/driver/machine.ts';
+import { DurableBackend } from '../durable/durable-machine.ts';
+import type { OpenedState } from '../durable/open-state.ts';
+import { otherFormError } from '../transactions/transaction-table.ts';
+import type { StampedContext } from './command-context.ts';
+import { DevChecks } from './dev-checks.ts';
+import { isDurable } from './durable-state-machine.ts';
+import {
+  type Content,
+  contentOf,
+  isInternal,
+  isTransaction,
+  runsAlone,
+  type UserCommand,
+} from './envelope.ts';
+import { traitsOf } from './internal-commands.ts';
+import {
+  chain,
+  DURABLE_STATE,
+  type Frame,
+  otherKindError,
+  readImage,
+  takeNames,
+  writeImage,
+} from './machine-image.ts';
+import type { MachineSettings } from './machine-settings.ts';
+import {
+  type CaptureNames,
+  INITIAL_FIELDS,
+  type Names,
+  NodeTables,
+  RECENT_CHANGES,
+} from './node-tables.ts';
+import { RecentOutcomes } from './outcomes.ts';
+import {
+  applyBugError,
+  applyBugMessage,
+  failsOnAllNodes,
+  isApplyBug,
+  isPromise,
+  KEY_REUSED_REPLY,
+  lockLostReply,
+  OutdatedError,
+  promiseError,
+  refusalReply,
+  repeatedReply,
+  resultReply,
+  SKIPPED_REPLY,
+  show,
+  tookEffect,
+  tooNewError,
+  undecodableError,
+} from './reply.ts';
+import { type AnyStateMachine, type Codecs, jsonCodec } from './state-machine.ts';
+import {
+  checkStateVersion,
+  encodeStateVersion,
+  isNewShape,
+  type NewerState,
+  STATE_VERSION,
+} from './state-version.ts';
+import { UserState } from './user-state.ts';
+
+const DEFAULT_SETTINGS: MachineSettings = { now: () => 0, log: () => {} };
+
+export class TypedMachine<M extends AnyStateMachine> implements Machine {
+  readonly user: M;
+  readonly state: UserState;
+  readonly tables: NodeTables;
+  readonly locks: NodeTables['locks'];
+  readonly maps: NodeTables['maps'];
+  readonly schedules: NodeTables['schedules'];
+  /** Null for a state machine in memory. */
+  readonly backend: DurableBackend | null;
+  readonly outcomes = new RecentOutcomes();
+  readonly runsAlone: Machine['runsAlone'];
+  isReadyForSnapshot: () => boolean = () => true;
+  /** The last index that changed more than the expiry times of locks. */
+  changedIndex: LogIndex = 0;
+  /** The last command of the user that this process has applied or refused. */
+  lastCommandIndex: LogIndex = 0;
+  /** Whether the last failure of apply() needs a newer program. */
+  isOutdated = false;
+  /** The program that wrote the restored snapshot could not read one of this program. */
+  hasNewShape = false;
+  readonly #settings: MachineSettings;
+  readonly #command: Codec<unknown>;
+  readonly #result: Codec<unknown>;
+  readonly #skipped: ReadonlySet<LogIndex>;
+  readonly #devChecks: DevChecks | null;
+  /** A snapshot of the state before the first command; null if that state could not be encoded. */
+  readonly #initial: readonly Frame[] | null;
+  /** The reply for each command on which apply() crashed, by log index. */
+  readonly #broken = new Map<LogIndex, Uint8Array>();
+  #applied: LogId = ORIGIN;
+  /** The batch that waits for the backend's pause to end. */
+  #waiting: readonly Entry[] | null = null;
+  #newerState: NewerState | null = null;
+  /** The state is ahead of `applied`, or is being replaced. With `thread`, other code runs meanwhile. */
+  #isChanging = false;
+  #whenSettled: { readonly index: LogIndex; readonly run: (isStopped: boolean) => void }[] = [];
+  #isStopped = false;
+
+  constructor(
+    user: M,
+    codecs: Codecs<M> = {},
+    settings: MachineSettings = DEFAULT_SETTINGS,
+    opened?: OpenedState,
+  ) {
+    this.#settings = settings;
+    this.tables = new NodeTables(settings);
+    ({ locks: this.locks, maps: this.maps, schedules: this.schedules } = this.tables);
+    this.backend =
+      opened && isDurable(user) ? new DurableBackend(user, this.tables, settings, opened) : null;
+    this.user = user;
+    this.runsAlone = this.backend === null ? undefined : ({ data }) => runsAlone(data);
+    this.#skipped = new Set(settings.skipCommands);
+    this.#result = (codecs.result as Codec<unknown> | undefined) ?? jsonCodec;
+    const part = codecOfState(codecs.part);
+    this.#command = (codecs.command as Codec<unknown> | undefined) ?? jsonCodec;
+    const state = codecOfState(codecs.state);
+    const { devChecks } = settings;
+    this.#devChecks = devChecks === undefined ? null : new DevChecks(devChecks, state);
+    this.state = new UserState(user, { state, part }, settings);
+    this.#initial = this.state.encodeInitial();
+  }
+
+  get applied(): LogId {
+    return this.#applied;
+  }
+
+  /** Whether the state is exactly that of `applied`. */
+  get isSettled(): boolean {
+    return !this.#isChanging;
+  }
+
+  get durable(): LogId {
+    return this.backend?.durable ?? ORIGIN;
+  }
+
+  get obsoleteIndex(): LogIndex {
+    return this.backend?.obsoleteIndex ?? 0;
+  }
+
+  get working(): Promise<void> | null | undefined {
+    return this.backend?.working;
+  }
+
+  get divergenceCheck(): MachineSettings['divergenceCheck'] {
+    return this.#settings.divergenceCheck;
+  }
+
+  /** Rebuilds the tables from the backend's records. Call it once, before any other method. */
+  async load(onFailure: OpenedState['onFailure']): Promise<void> {
+    const { last, newer } = await this.backend!.load(onFailure);
+    if (last.index === 0) return;
+    this.#loaded(last, newer);
+    // After a crash of the process, the last batches may be in the operating system's cache only.
+    await this.flush();
+  }
+
+  /** The highest command version that the user's state machine supports. */
+  get version(): number {
+    return this.user.commandVersion ?? 1;
+  }
+
+  /** Formats an encoded command for a message. */
+  describe(data: Uint8Array): string {
+    return show(this.#command.decode(data));
+  }
+
+  /** Applies the entries, and returns their encoded replies (reply.ts). */
+  apply(commands: readonly Entry[]): Uint8Array[] | null {
+    this.#waiting = this.backend?.beginBatch() === false ? commands : null;
+    if (this.#waiting !== null) return null;
+    const replies: Uint8Array[] = [];
+    this.#isChanging = true;
+    try {
+      for (let i = 0; i < commands.length; i++) {
+        const entry = commands[i]!;
+        const content = this.#read(entry);
+        const { note } = content;
+        if (note === null || traitsOf(note).checkpoint !== 'none') this.changedIndex = entry.index;
+        if (note === null) {
+          this.lastCommandIndex = entry.index;
+          replies.push(this.#applyUserCommand(entry, content));
+        } else replies.push((this.backend ?? this.tables).apply(entry, note));
+      }
+      return replies;
+    } catch (error) {
+      this.isOutdated = error instanceof OutdatedError;
+      throw error;
+    }
+  }
+
+  resume(): Uint8Array[] | null {
+    return this.apply(this.#waiting!);
+  }
+
+  setLazily(name: string, encode: () => Uint8Array): void {
+    if (this.backend === null) this.tables.names.setLazily(name, encode);
+    else this.backend.setName(name, encode());
+  }
+
+  bookkeeping(prefix: string): Iterable<[name: string, value: Uint8Array]> {
+    return this.tables.names.entries(prefix);
+  }
+
+  isInternal(commands: readonly Entry[]): boolean {
+    return commands.every(({ data }) => isInternal(data) || isTransaction(data));
+  }
+
+  commit(last: LogId, names: BookkeepingChanges): void {
+    this.backend?.commit(last, names);
+    this.tables.names.change(names);
+    this.#applied = last;
+    this.#settled();
+    this.backend?.committed(this.#captureNames);
+  }
+
+  /** Calls `run` as soon as the state is exactly that of `index` or a later one, or the node has stopped. */
+  whenSettled(index: LogIndex, run: (isStopped: boolean) => void): void {
+    const isSettled = !this.#isChanging && this.#applied.index >= index;
+    if (isSettled || this.#isStopped) run(this.#isStopped);
+    else this.#whenSettled.push({ index, run });
+  }
+
+  /** Ends the waits of whenSettled(). */
+  stopped(): void {
+    this.#isStopped = true;
+    for (const { run } of this.#whenSettled.splice(0)) run(true);
+  }
+
+  #settled(): void {
+    this.#isChanging = false;
+    if (this.#whenSettled.length === 0) return;
+    for (const { index, run } of this.#whenSettled.splice(0)) this.whenSettled(index, run);
+  }
+
+  async reset(): Promise<void> {
+    await this.restore(ORIGIN, writeImage(this.#initial!));
+    this.tables.lastChangeIndex = 0;
+  }
+
+  flush(): Promise<LogId> {
+    return this.backend?.flush() ?? Promise.resolve(ORIGIN);
+  }
+
+  snapshot({ withChanges = false } = {}): {
+    readonly last: LogId;
+    content(): AsyncIterable<Uint8Array>;
+  } {
+    if (this.backend !== null) return this.backend.snapshot(this.#captureNames);
+    const names = this.#captureNames(withChanges);
+    const state = this.state.frames();
+    async function* content(): AsyncIterable<Uint8Array> {
+      yield* writeImage(chain(await names(), state));
+    }
+    return { last: this.#applied, content };
+  }
+
+  readonly #captureNames = (withChanges = false): ReturnType<CaptureNames> => {
+    const more: Names = new Map();
+    const changes = this.#settings.recentChanges?.(withChanges);
+    if (changes) more.set(RECENT_CHANGES, changes);
+    if (this.state.initialFields) more.set(INITIAL_FIELDS, this.state.initialFields);
+    return this.tables.capture(encodeStateVersion(this.user, this.#newerState), more);
+  };
+
+  async restore(last: LogId, content: AsyncIterable<Uint8Array>): Promise<void> {
+    const frames = readImage(content);
+    try {
+      await this.#restoreFrames(last, frames);
+    } finally {
+      await frames.return(undefined);
+    }
+  }
+
+  /** Has the effects of restoring a snapshot of the present state, without its cost. */
+  restoreInPlace(): void {
+    this.hasNewShape = false;
+    this.locks.moved(null);
+    this.schedules.announceLoad();
+    this.#loaded(this.#applied, this.#newerState);
+  }
+
+  async #restoreFrames(last: LogId, frames: AsyncGenerator<Frame>): Promise<void> {
+    const { names, frame } = await takeNames(frames);
+    const newer = checkStateVersion(names.get(STATE_VERSION), this.user);
+    const loadTables = await this.tables.decode(names);
+    this.#isChanging = true;
+    if (this.backend !== null) await this.backend.restore(frame, frames, { last, names, newer });
+    else if (names.has(DURABLE_STATE)) throw otherKindError('on disk', 'in memory');
+    else await this.state.restore(frame, frames);
+    this.state.addNewFields(names.get(INITIAL_FIELDS));
+    this.hasNewShape = isNewShape(names.get(STATE_VERSION), this.user);
+    loadTables(last.index);
+    this.#loaded(last, newer, names.get(RECENT_CHANGES));
+  }
+
+  /** Called when the state and the tables have been replaced by those of `last`. */
+  #loaded(last: LogId, newer: NewerState | null, recentChanges?: Uint8Array): void {
+    this.backend?.loaded(last);
+    this.#applied = last;
+    this.tables.sharedIndex = last.index;
+    this.changedIndex = last.index;
+    this.tables.runEndedIndex = 0;
+    this.outcomes.restored(last.index);
+    this.#newerState = newer;
+    this.#settings.onRestored?.(newer, recentChanges);
+    this.#devChecks?.forget();
+    this.#settings.divergenceCheck?.restored(last.index);
+    this.#settled();
+    this.backend?.schemaChanged();
+  }
+
+  close(): Promise<void> {
+    return this.backend?.close() ?? Promise.resolve();
+  }
+
+  #read({ index, data }: Entry): Content {
+    try {
+      return contentOf(data);
+    } catch (error) {
+      throw undecodableError(error, index);
+    }
+  }
+
+  /** A retry gets the first reply, even if its proposer has lost a lock since. */
+  #replyToRepeat(index: LogIndex, key: string, { command, stamp }: UserCommand): Uint8Array | null {
+    this.tables.keys.advance(stamp?.time ?? 0);
+    const first = this.tables.keys.find(key, command);
+    if (first === null) return null;
+    const reply = first === 'other' ? KEY_REUSED_REPLY : repeatedReply(first);
+    this.#settings.divergenceCheck?.recordResult(index, reply);
+    return reply;
+  }
+
+  #applyUserCommand(entry: Entry, userCommand: UserCommand): Uint8Array {
+    const { version, fence, key } = userCommand;
+    const repeated = key === undefined ? null : this.#replyToRepeat(entry.index, key, userCommand);
+    if (repeated !== null) return repeated;
+    if (fence !== null && !this.locks.isHeldBy(fence)) return lockLostReply(fence);
+    const { index } = entry;
+    const isSkipped = this.#skipped.has(index);
+    if (!isSkipped && version > this.version) throw tooNewError(index, version, this.version);
+    if (isSkipped && userCommand.isTransaction)
+      this.backend?.transactions?.skip(userCommand.command);
+    const known = isSkipped ? SKIPPED_REPLY : this.#broken.get(index);
+    const reply = known ?? this.#applyOne(entry, userCommand);
+    if (tookEffect(reply)) this.tables.lastChangeIndex = index;
+    else this.outcomes.refused(index);
+    if (key !== undefined && !isSkipped)
+      this.tables.keys.add(key, userCommand.command, reply, this.#settings.onKeyEvicted);
+    this.#settings.divergenceCheck?.recordResult(index, reply);
+    if (this.#devChecks === null) this.state.testEncoding();
+    else {
+      const describe = () =>
+        `the command at index ${index}, ${this.describe(userCommand.command)},`;
+      this.#devChecks.afterCommand(this.state, { index, wasRefused: !tookEffect(reply), describe });
+    }
+    return reply;
+  }
+
+  #applyOne({ index, term }: Entry, userCommand: UserCommand): Uint8Array {
+    if (this.backend?.transactions) {
+      this.#settings.progress?.applying(index, null);
+      return this.backend.transactions.apply(userCommand, index);
+    }
+    if (userCommand.isTransaction) throw otherFormError(true);
+    const { command: data, trace, stamp } = userCommand;
+    const command = this.decode(data, index);
+    this.#settings.progress?.applying(index, command);
+    const plain = trace === undefined ? { index, term } : { index, term, trace };
+    const context: StampedContext = stamp === undefined ? plain : Object.assign(plain, { stamp });
+    let result: unknown;
+    try {
+      this.backend?.schema?.checkEnabled(command);
+      result = this.user.apply(command as never, context);
+    } catch (error) {
+      if (this.backend !== null) return this.backend.replyToError(error, index, command);
+      if (isApplyBug(error)) throw this.#handleApplyBug(error, index, command);
+      return refusalReply(error);
+    }
+    if (!isPromise(result)) return resultReply(result, this.#result);
+    // The promise's value is not used, but an unhandled rejection would end the process.
+    result.then(undefined, () => {});
+    throw promiseError(index, command);
+  }
+
+  /** Handles a crash of apply(). The command may be half applied, so every node rebuilds its state without it. */
+  #handleApplyBug(error: unknown, index: LogIndex, command: unknown): KontikiError {
+    const text = applyBugMessage(error, index, command);
+    if (this.#initial === null || !failsOnAllNodes(error)) return applyBugError(text, index, error);
+    this.#broken.set(index, refusalReply(error));
+    this.#settings.divergenceCheck?.recordCrash(index, this.#broken.get(index)!);
+    this.#settings.log(
+      'error',
+      `${text} The state is being rebuilt without this command, which takes as long as a restart. To refuse a command, throw an Error or your own subclass of it.`,
+    );
+    return new HalfAppliedError('MACHINE_FAILED', 'not-applied', text, { cause: error });
+  }
+
+  decode(data: Uint8Array, index: LogIndex): unknown {
+    try {
+      return this.#command.decode(this.#command === jsonCodec ? data : detached(data));
+    } catch (error) {
+      throw undecodableError(error, index);
+    }
+  }
+}
+
+function codecOfState(given: unknown): Codec<unknown> {
+  return (given ?? jsonCodec) === jsonCodec ? stateCodec : (given as Codec<unknown>);
+}
+
+/**
+ * Copies a command out of a large network buffer. A codec may return a view of its input, and a state that keeps the
+ * view must not keep the whole buffer alive.
+ */
+function detached(data: Uint8Array): Uint8Array {
+  return data.buffer.byteLength <= 2 * data.length ? data : data.slice();
+}

@@ -1,0 +1,285 @@
+// Writes the state of a user's state machine to a snapshot and restores it, either whole or in parts.
+
+import { KontikiError, messageOf } from '../../../core/base/errors.ts';
+import { type Codec, stateCodec } from '../../../core/base/json-codec.ts';
+import type { Log } from '../../../core/base/log.ts';
+import { crc32c } from '../../../core/wire/crc32c.ts';
+import { NO_SLICE, SCANNER, type Slice, type StateScanner } from '../consistency/state-scanner.ts';
+import { isLocalFailure } from '../durable/open-state.ts';
+import { isDurable } from './durable-state-machine.ts';
+import { type Frame, FrameKind, invalidSnapshotError, nextFrame } from './machine-image.ts';
+import { isNoMachine } from './no-machine.ts';
+import { encodingMs } from './snapshot-cost.ts';
+import { type AnyStateMachine, type StateMachine, snapshotsInParts } from './state-machine.ts';
+import {
+  addNewFields,
+  COMMANDS,
+  encodeFieldNames,
+  hasSharedObject,
+  INITIAL_STATE,
+} from './state-shape.ts';
+
+/** A warning is logged, once, if encoding or restoring a state or one of its parts blocks for longer than this. */
+const BLOCK_WARN_MS = 10;
+/** One slow call with less data than this was a pause of the process, or the compilation of its code. */
+const SMALL_BYTES = 64 * 1024;
+/** As a test, a new state is encoded after the 1st, 2nd, 4th, ... command, up to this count. */
+const TRIALS_MAX = 1024;
+
+interface Settings {
+  now(): number;
+  readonly log: Log;
+}
+
+export class UserState {
+  readonly user: AnyStateMachine;
+  /** Null if only the results of this state machine can be compared. */
+  readonly scanner: StateScanner | null;
+  /** The names in the initial state of an objectMachine(). */
+  readonly initialFields: Uint8Array | undefined;
+  /** Differs between programs whose states may differ on purpose. */
+  readonly program: string;
+  /** The reason why the last attempt to encode the state has failed; null if it has not. */
+  unsavable: string | null = null;
+  readonly #initialState: (() => unknown) | undefined;
+  readonly #state: Codec<unknown>;
+  readonly #part: Codec<unknown>;
+  readonly #settings: Settings;
+  #codeChecksum: number | undefined;
+  #hasWarned = false;
+  /** The methods whose last call was slow. */
+  readonly #slow = new Set<string>();
+  /** How long the last snapshot() or restore() took with its codec. */
+  #tookMs = 0;
+  /** The number of commands applied since the state was empty. Set to TRIALS_MAX to end the test encodings. */
+  #commands = 0;
+
+  constructor(
+    user: AnyStateMachine,
+    codecs: Record<'state' | 'part', Codec<unknown>>,
+    settings: Settings,
+  ) {
+    this.user = user;
+    this.#state = codecs.state;
+    this.#part = codecs.part;
+    this.#settings = settings;
+    const own = user as { [SCANNER]?: StateScanner; [INITIAL_STATE]?: () => unknown };
+    // Only the user's codec knows what belongs to such a state.
+    this.scanner = codecs.state === stateCodec ? (own[SCANNER] ?? null) : null;
+    this.#initialState = own[INITIAL_STATE];
+    this.initialFields = this.#initialState && encodeFieldNames(this.#initialState());
+    this.program = `${user.commandVersion ?? 1} ${this.initialFields ? crc32c(this.initialFields) : 0}`;
+  }
+
+  /** A checksum of `program` and of the source text of the commands. It misses changes in the functions that they call. */
+  get codeChecksum(): number {
+    const user: AnyStateMachine & { [COMMANDS]?: object } = this.user;
+    const code = () => Object.entries(user[COMMANDS] ?? [user.constructor, user.apply]);
+    this.#codeChecksum ??= crc32c(new TextEncoder().encode(`${this.program} ${code()}`));
+    return this.#codeChecksum;
+  }
+
+  /** Only a failure of the disk may stop a node for a comparison. */
+  scan(cursor: unknown, share?: number): Slice {
+    try {
+      return this.scanner?.scan(cursor, share) ?? NO_SLICE;
+    } catch (error) {
+      if (isLocalFailure(error)) throw error;
+      return NO_SLICE;
+    }
+  }
+
+  /** Whether a snapshot would turn one object into two. */
+  get hasSharedObject(): boolean {
+    try {
+      return (
+        this.#state === stateCodec &&
+        !snapshotsInParts(this.user) &&
+        hasSharedObject(this.user.snapshot())
+      );
+    } catch {
+      return false;
+    }
+  }
+
+  /** @param savedFields The `initialFields` of the program that saved the restored state. */
+  addNewFields(savedFields: Uint8Array | undefined): void {
+    if (savedFields && this.#initialState && 'snapshot' in this.user)
+      addNewFields(this.user.snapshot(), this.#initialState(), savedFields);
+  }
+
+  /** Brings `unsavable` up to date for an objectMachine() or after a failure, unless that would block the event loop. */
+  checkSavable(): void {
+    const { user } = this;
+    if (!('snapshot' in user) || (!this.#initialState && this.unsavable === null)) return;
+    try {
+      if (this.unsavable !== null || encodingMs(user.snapshot()) <= BLOCK_WARN_MS)
+        this.#encodeOrThrow('snapshot()', () => this.#state.encode(user.snapshot()));
+    } catch {}
+  }
+
+  /** Returns the current state as snapshot frames. */
+  frames(): Iterable<Frame> {
+    const { user } = this;
+    if (isDurable(user)) return [];
+    if (!snapshotsInParts(user)) return [this.#stateFrame(user)];
+    return this.#partFrames(
+      this.#encodeOrThrow('snapshotParts()', () => user.snapshotParts()[Symbol.iterator]()),
+    );
+  }
+
+  restore(first: Frame, rest: AsyncGenerator<Frame>): Promise<void> {
+    this.#commands = TRIALS_MAX;
+    return first.kind === FrameKind.STATE
+      ? this.#restoreWhole(first, rest)
+      : this.#restoreParts(first, rest);
+  }
+
+  /**
+   * Estimates how long frames() will block the event loop. Reuses the last measurement if that was `knownFromMs` or
+   * more.
+   */
+  expectedMs(knownFromMs: number): number {
+    const { user } = this;
+    if (snapshotsInParts(user)) return 0;
+    try {
+      return this.#tookMs >= knownFromMs ? this.#tookMs : encodingMs(user.snapshot());
+    } catch {
+      // frames() will get the same error, and report it.
+      return 0;
+    }
+  }
+
+  /**
+   * Test-encodes the state after the first commands, to report an unserializable state long before the first snapshot.
+   */
+  testEncoding(): void {
+    this.#commands += 1;
+    const isDoubled = (this.#commands & (this.#commands - 1)) === 0;
+    if (this.#commands > TRIALS_MAX || !isDoubled || !('snapshot' in this.user)) return;
+    try {
+      if (this.expectedMs(BLOCK_WARN_MS) > BLOCK_WARN_MS) this.#commands = TRIALS_MAX;
+      else this.#stateFrame(this.user);
+    } catch (error) {
+      this.#commands = TRIALS_MAX;
+      this.#settings.log('error', `${messageOf(error)} The first snapshot will fail.`);
+    }
+  }
+
+  /** Encodes the initial state. Returns null if that fails, which testEncoding() reports later. */
+  encodeInitial(): readonly Frame[] | null {
+    try {
+      return [...this.frames()];
+    } catch {
+      return null;
+    }
+  }
+
+  #stateFrame(user: StateMachine<never, unknown, unknown>): Frame {
+    const encode = () =>
+      this.#encodeOrThrow('snapshot()', () => this.#state.encode(user.snapshot()));
+    return { kind: FrameKind.STATE, bytes: this.#timed('snapshot()', encode) };
+  }
+
+  /** Pulls the first part immediately, so that a generator copies the state before the next command is applied. */
+  #partFrames(parts: Iterator<unknown>): Iterable<Frame> {
+    const following = (): Frame | null => {
+      const take = () => {
+        const { done, value } = parts.next();
+        return done === true ? null : this.#part.encode(value);
+      };
+      const step = this.#timed('a part of snapshotParts()', () =>
+        this.#encodeOrThrow('snapshotParts()', take),
+      );
+      return step === null ? null : { kind: FrameKind.PART, bytes: step };
+    };
+    return framesOf(following(), following, () => parts.return?.());
+  }
+
+  async #restoreWhole({ bytes }: Frame, frames: AsyncGenerator<Frame>): Promise<void> {
+    await nextFrame(frames, FrameKind.END);
+    const { user } = this;
+    if (!('restore' in user)) throw wrongSnapshotKindError('as a whole', 'restore()');
+    this.#timed('restore()', () => user.restore(this.#state.decode(bytes) as never), bytes);
+  }
+
+  async #restoreParts(first: Frame, frames: AsyncGenerator<Frame>): Promise<void> {
+    const { user } = this;
+    if (!snapshotsInParts(user)) throw wrongSnapshotKindError('in parts', 'restoreParts()');
+    const progress = { isComplete: false };
+    await user.restoreParts(this.#decodeParts(first, frames, progress));
+    if (progress.isComplete) return;
+    const text = 'restoreParts() resolved before it had read all parts of the state.';
+    throw new KontikiError('MACHINE_FAILED', 'unknown', text);
+  }
+
+  async *#decodeParts(
+    first: Frame,
+    frames: AsyncGenerator<Frame>,
+    progress: { isComplete: boolean },
+  ): AsyncGenerator<unknown, void> {
+    let frame = first;
+    while (frame.kind === FrameKind.PART) {
+      const { bytes } = frame;
+      yield this.#timed('a part of restoreParts()', () => this.#part.decode(bytes), bytes);
+      frame = await nextFrame(frames);
+    }
+    if (frame.kind !== FrameKind.END) throw invalidSnapshotError();
+    progress.isComplete = true;
+  }
+
+  /** Turns errors of the user's method or codec into INVALID_STATE. Unlike a disk error, that does not stop the node. */
+  #encodeOrThrow<T>(method: string, encode: () => T): T {
+    try {
+      this.unsavable = null;
+      return encode();
+    } catch (error) {
+      this.unsavable = `${method} returned a state that can't be encoded: ${messageOf(error)}.`;
+      throw new KontikiError('INVALID_STATE', 'not-applied', this.unsavable, { cause: error });
+    }
+  }
+
+  /** @param input The bytes that `run` decodes. Otherwise it returns those that it has encoded. */
+  #timed<T>(what: string, run: () => T, input?: Uint8Array): T {
+    const from = this.#settings.now();
+    const result = run();
+    this.#tookMs = this.#settings.now() - from;
+    const wasSlow = this.#slow.delete(what);
+    if (this.#tookMs <= BLOCK_WARN_MS || this.#hasWarned) return result;
+    const bytes = input ?? (result instanceof Uint8Array ? result : null);
+    if (wasSlow || (bytes?.length ?? 0) >= SMALL_BYTES) this.#warn(what, this.#tookMs);
+    this.#slow.add(what);
+    return result;
+  }
+
+  #warn(what: string, tookMs: number): void {
+    this.#hasWarned = true;
+    // Without a state machine, the time was a pause of the process.
+    if (isNoMachine(this.user)) return;
+    const next = snapshotsInParts(this.user)
+      ? 'Make the parts smaller.'
+      : 'Give the state machine snapshotParts() and restoreParts().';
+    this.#settings.log(
+      'warn',
+      `${what} and its codec blocked the event loop for ${Math.round(tookMs)} ms. ${next}`,
+    );
+  }
+}
+
+function* framesOf(
+  first: Frame | null,
+  following: () => Frame | null,
+  giveUp: () => void,
+): Iterable<Frame> {
+  let frame = first;
+  try {
+    for (; frame !== null; frame = following()) yield frame;
+  } finally {
+    if (frame !== null) giveUp();
+  }
+}
+
+function wrongSnapshotKindError(how: string, method: string): KontikiError {
+  const text = `the snapshot holds the state ${how}, and the state machine has no ${method}.`;
+  return new KontikiError('STORAGE_CORRUPT', 'unknown', text);
+}

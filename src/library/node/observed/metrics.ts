@@ -1,0 +1,179 @@
+// A node's metrics, as plain numbers and in the OpenMetrics text format that Prometheus scrapes.
+
+import type { NodeReport } from '../../../core/replica/replica.ts';
+import type { LockCounts } from '../../../shared/coordination/locks/log-locks.ts';
+import { HEALTH_METRIC, levelsOf } from '../../../shared/health/metric.ts';
+import type { BackupCounts } from '../backups/timed-backups.ts';
+import type { AnyStateMachine } from '../machine/state-machine.ts';
+import type { KontikiNode } from '../node.ts';
+import type { Meter } from './meter.ts';
+import type { ScheduleMetrics } from './schedule-meter.ts';
+
+type Definition = readonly [kind: 'gauge' | 'counter', name: string, help: string];
+
+const METRICS = {
+  hasLeader: ['gauge', 'has_leader', 'Whether a leader is known.'],
+  isLeader: ['gauge', 'is_leader', 'Whether this node is the leader.'],
+  term: ['gauge', 'term', 'The current term.'],
+  commitIndex: [
+    'gauge',
+    'commit_index',
+    'The index of the last entry that is known to be committed.',
+  ],
+  appliedIndex: ['gauge', 'applied_index', 'The index of the last applied entry.'],
+  logBytes: ['gauge', 'log_bytes', 'Bytes of the log on disk.'],
+  sessions: ['gauge', 'sessions', 'Open client sessions.'],
+  peersConnected: ['gauge', 'peers_connected', 'Peers that this node is connected to.'],
+  pendingProposals: ['gauge', 'pending_proposals', 'Proposals in flight.'],
+  pendingReads: ['gauge', 'pending_reads', 'Reads in flight.'],
+  leaderChanges: ['counter', 'leader_changes', 'Changes of leadership that this node has seen.'],
+  proposals: ['counter', 'proposals', 'Completed proposals, successful or not.'],
+  proposalsFailed: ['counter', 'proposals_failed', 'Proposals that were refused or failed.'],
+  proposalSeconds: [
+    'counter',
+    'proposal_seconds',
+    'The total duration of all completed proposals.',
+  ],
+  ticksSkipped: ['counter', 'ticks_skipped', 'Ticks skipped because the event loop was blocked.'],
+  sentBytes: ['counter', 'sent_bytes', 'Bytes sent to other nodes.'],
+  receivedBytes: ['counter', 'received_bytes', 'Bytes received from other nodes.'],
+  backups: ['counter', 'backups', 'Timed backups that this node has saved.'],
+  backupsFailed: ['counter', 'backups_failed', 'Timed backups that failed on this node.'],
+  lastBackupTime: [
+    'gauge',
+    'last_backup_timestamp_seconds',
+    "The time of the cluster's last good timed backup, in seconds since 1970; 0 if none is known.",
+  ],
+  checkpoints: ['counter', 'checkpoints', 'Checkpoints that this instance has saved.'],
+  checkpointsFailed: [
+    'counter',
+    'checkpoints_failed',
+    'Checkpoints that this instance could not save.',
+  ],
+  lastCheckpointTime: [
+    'gauge',
+    'last_checkpoint_timestamp_seconds',
+    'When this instance last saved a checkpoint, in seconds since 1970; 0 if it never has.',
+  ],
+  locksHeld: ['gauge', 'locks_held', 'Locks and elections that this node holds.'],
+  locksWaiting: ['gauge', 'locks_waiting', 'Locks and elections that this node waits for.'],
+  locksAcquired: ['counter', 'locks_acquired', 'Locks and elections that this node has acquired.'],
+  locksRefused: ['counter', 'locks_refused', 'Calls of lock() that did not get the lock in time.'],
+  locksLost: ['counter', 'locks_lost', 'Locks and elections that were lost before their release.'],
+  lockWaitSeconds: ['counter', 'lock_wait_seconds', 'The total wait for all acquired locks.'],
+  keysForgotten: [
+    'counter',
+    'keys_forgotten',
+    'Idempotency keys that were dropped before 24 hours.',
+  ],
+  statePassSeconds: [
+    'gauge',
+    'state_pass_seconds',
+    'The duration of the last comparison of the whole state; 0 if there was none.',
+  ],
+} as const satisfies Record<string, Definition>;
+
+const SCHEDULE_METRICS = {
+  runs: ['counter', 'runs', 'Attempts that have ended on this node.'],
+  runsFailed: ['counter', 'runs_failed', 'Attempts on this node that threw or timed out.'],
+  runSeconds: ['counter', 'run_seconds', 'The total duration of those attempts.'],
+  latenessSeconds: ['counter', 'lateness_seconds', 'The total time from due time to start.'],
+  running: ['gauge', 'running', 'Attempts in progress on this node.'],
+  lastSuccessTime: [
+    'gauge',
+    'last_success_timestamp_seconds',
+    'The end of the last successful run on any node; 0 if none is known.',
+  ],
+  lastRunFailed: ['gauge', 'last_run_failed', 'Whether the last run failed after all retries.'],
+  overdueSeconds: ['gauge', 'overdue_seconds', 'The time since the oldest unfinished run was due.'],
+  isPaused: ['gauge', 'paused', 'Whether the schedule is paused.'],
+  lacksFunction: [
+    'gauge',
+    'lacks_function',
+    'Whether a run is due that no node has a function for.',
+  ],
+} as const satisfies Record<Exclude<keyof ScheduleMetrics, 'schedule'>, Definition>;
+
+/** A node's metrics. Counters start at 0 with each process. */
+export type Metrics = Readonly<Record<keyof typeof METRICS, number>>;
+
+const NO_CHECKPOINTS = { checkpoints: 0, checkpointsFailed: 0, lastCheckpointTime: 0 };
+const NO_BACKUPS: BackupCounts = { backups: 0, backupsFailed: 0, lastBackupTime: 0 };
+
+export function metricsOf(
+  report: NodeReport,
+  meter: Meter,
+  counts: LockCounts & Pick<Metrics, 'keysForgotten' | 'statePassSeconds'>,
+  backups = NO_BACKUPS,
+): Metrics {
+  const { raft, links, logBytes, sessions, pendingProposals, pendingReads, ticksSkipped } = report;
+  const { leaderChanges, proposals, proposalsFailed, proposalSeconds } = meter;
+  const sum = (bytes: 'sentBytes' | 'receivedBytes') =>
+    meter.totals[bytes].update(links.map(link => [link.id, link[bytes]]));
+  // A stopped node's last view of the cluster is out of date.
+  const runs = report.state === 'running';
+  return {
+    hasLeader: runs && raft.leader !== 0 ? 1 : 0,
+    isLeader: runs && raft.role === 'leader' ? 1 : 0,
+    term: raft.currentTerm,
+    commitIndex: raft.commitIndex,
+    appliedIndex: raft.appliedIndex,
+    peersConnected: runs ? links.filter(({ state }) => state === 'connected').length : 0,
+    logBytes,
+    sessions,
+    pendingProposals,
+    pendingReads,
+    // An instance counts from zero with each replica.
+    ticksSkipped: meter.totals.ticksSkipped.update([[raft.id, ticksSkipped]]),
+    leaderChanges,
+    proposals,
+    proposalsFailed,
+    proposalSeconds,
+    sentBytes: sum('sentBytes'),
+    receivedBytes: sum('receivedBytes'),
+    ...backups,
+    ...(report.checkpoints ?? NO_CHECKPOINTS),
+    ...counts,
+  };
+}
+
+/** The media type of openMetrics(). */
+export const OPEN_METRICS_TYPE = 'application/openmetrics-text; version=1.0.0; charset=utf-8';
+
+/** Formats the metrics of one or more nodes of this process in the text format that Prometheus scrapes. */
+export function openMetrics<M extends AnyStateMachine>(
+  ...nodes: readonly KontikiNode<M>[]
+): string {
+  const own = nodes.map(node => ({ labels: `node="${node.id}"`, values: node.metrics() }));
+  const schedules = nodes.flatMap(node =>
+    node.scheduleMetrics().map(({ schedule, ...values }) => {
+      const label = schedule.replace(/[\\"]/g, '\\$&').replaceAll('\n', '\\n');
+      return { labels: `node="${node.id}",schedule="${label}"`, values };
+    }),
+  );
+  const { name, help } = HEALTH_METRIC;
+  const levels = nodes.flatMap(node =>
+    levelsOf('library', node.health().problems).map(
+      ([problem, level]) => `${name}{node="${node.id}",problem="${problem}"} ${level}`,
+    ),
+  );
+  const lines = [
+    ...families('kontiki_node', METRICS, own),
+    ...[`# TYPE ${name} gauge`, `# HELP ${name} ${help}`, ...levels],
+    ...(schedules.length > 0 ? families('kontiki_schedule', SCHEDULE_METRICS, schedules) : []),
+  ];
+  return `${[...lines, '# EOF'].join('\n')}\n`;
+}
+
+function families(
+  prefix: string,
+  definitions: Readonly<Record<string, Definition>>,
+  series: readonly { readonly labels: string; readonly values: Readonly<Record<string, number>> }[],
+): string[] {
+  return Object.entries(definitions).flatMap(([key, [kind, name, help]]) => {
+    const family = `${prefix}_${name}`;
+    const sample = kind === 'counter' ? `${family}_total` : family;
+    const samples = series.map(({ labels, values }) => `${sample}{${labels}} ${values[key]}`);
+    return [`# TYPE ${family} ${kind}`, `# HELP ${family} ${help}`, ...samples];
+  });
+}

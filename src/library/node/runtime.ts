@@ -1,0 +1,436 @@
+// The running parts of a node around its replica: the state machine, locks, schedules, backups and monitoring. This
+// class connects, starts and stops them; KontikiNode is the application's interface to it.
+
+import { type CallOptions, call } from '../../core/base/call.ts';
+import type { Clock, Random } from '../../core/base/clock.ts';
+import { wallOf } from '../../core/base/clock.ts';
+import type { KontikiError } from '../../core/base/errors.ts';
+import type { Codec } from '../../core/base/json-codec.ts';
+import type { ServiceStatus } from '../../core/base/member-status.ts';
+import { type Feature, supports } from '../../core/members/features.ts';
+import type { Driver } from '../../core/replica/driver/driver.ts';
+import { startError } from '../../core/replica/driver/errors.ts';
+import { handOver } from '../../core/replica/hand-over.ts';
+import type { NodeDriver, NodeReplica, ReplicaEvents } from '../../core/replica/replica.ts';
+import { listLocks } from '../../shared/coordination/locks/lock-list.ts';
+import { Locks } from '../../shared/coordination/locks/log-locks.ts';
+import { CronWarnings } from '../../shared/coordination/schedules/cron-warnings.ts';
+import { Schedules } from '../../shared/coordination/schedules/log-schedules.ts';
+import {
+  type Backup,
+  type BackupCallOptions,
+  type BackupSettings,
+  dueTimes,
+} from './backups/options.ts';
+import { saveExtraBackup } from './backups/save.ts';
+import { takeBackup } from './backups/take-backup.ts';
+import { LAST_BACKUP, TimedBackups } from './backups/timed-backups.ts';
+import { ChangeFeed } from './calls/change-feed.ts';
+import { FormatGate } from './calls/format-gate.ts';
+import { StateAccess } from './calls/state-access.ts';
+import { leaderProposer, proposerFor, TypedDriver } from './calls/typed-driver.ts';
+import type { Announcer } from './consistency/announcer.ts';
+import { Consistency } from './consistency/consistency.ts';
+import { Migrator } from './durable/migrator.ts';
+import { WARN_WITH, type WarningMachine } from './machine/durable-state-machine.ts';
+import type { Stamp } from './machine/envelope.ts';
+import { StaggeredSnapshots, type StaggerHost } from './machine/staggered-snapshots.ts';
+import {
+  type AnyStateMachine,
+  type CommandOf,
+  jsonCodec,
+  type ResultOf,
+} from './machine/state-machine.ts';
+import type { NewerState } from './machine/state-version.ts';
+import { TypedMachine } from './machine/typed-machine.ts';
+import { ForgottenKeys } from './observed/forgotten-keys.ts';
+import { type HealthWithVerdict, healthOf, RolloutGate, withVerdict } from './observed/health.ts';
+import type { Inspector } from './observed/inspector.ts';
+import { LeaderListeners } from './observed/leader-listeners.ts';
+import { Meter } from './observed/meter.ts';
+import { NodeMonitor } from './observed/node-monitor.ts';
+import { ScheduleMeter } from './observed/schedule-meter.ts';
+import type { NodeParts } from './parts.ts';
+import { scaleDown } from './scale-down.ts';
+import { Writer } from './transactions/writer.ts';
+
+/** Keeps locks and schedules from advancing the replicated clock when the replica does that itself. */
+const FOLLOWER = { isLeader: false, term: 0, propose() {} };
+
+export class NodeRuntime<M extends AnyStateMachine> {
+  readonly machine: TypedMachine<M>;
+  readonly driver: NodeDriver;
+  readonly commands: TypedDriver;
+  readonly inspector: Inspector;
+  /** Null unless the node waits for more than its membership. */
+  readonly ready: Promise<void> | null;
+  /** Null unless the state machine has transactions. */
+  readonly writer: Writer | null;
+  readonly #migrator: Migrator | null;
+  readonly #monitor: NodeMonitor;
+  readonly #rollout = new RolloutGate();
+  readonly clock: Clock;
+  readonly replica: NodeReplica;
+  readonly #advancesClock: boolean;
+  readonly announcer: Announcer;
+  readonly locks: Locks;
+  readonly schedules: Schedules;
+  readonly #staggeredSnapshots: StaggeredSnapshots;
+  readonly timedBackups: TimedBackups | null;
+  readonly meter: Meter;
+  readonly scheduleMeter: ScheduleMeter;
+  readonly #logError: (text: string) => void;
+  /** Logs a warning, or emits it as a process warning if there is no logger. */
+  readonly warn: (text: string) => void;
+  readonly #random: Random;
+  readonly consistency: Consistency;
+  readonly forgottenKeys: ForgottenKeys;
+  #savesState = false;
+  readonly command: Codec<unknown>;
+  readonly changes: ChangeFeed<CommandOf<M>, ResultOf<M>>;
+  readonly access: StateAccess<M>;
+  readonly leaderListeners: LeaderListeners;
+  #closing: Promise<void> | null = null;
+  #hasEnded = false;
+
+  constructor(parts: NodeParts<M>) {
+    const { machine, codecs, clock } = parts;
+    this.clock = clock;
+    this.meter = new Meter(parts);
+    this.#logError = parts.failed;
+    this.warn = parts.warn;
+    this.#random = parts.random;
+    this.#advancesClock = parts.advancesClock;
+    this.command = (codecs.command as Codec<unknown> | undefined) ?? jsonCodec;
+    const result = (codecs.result as Codec<unknown> | undefined) ?? jsonCodec;
+    this.changes = new ChangeFeed(this.command, result);
+    const { log, skipCommands, devChecks } = parts;
+    this.leaderListeners = new LeaderListeners(clock, log);
+    const now = () => clock.now();
+    const version = machine.commandVersion ?? 1;
+    this.consistency = new Consistency(parts, version);
+    this.announcer = this.consistency.announcer;
+    this.forgottenKeys = new ForgottenKeys(clock, parts.warn);
+    const { versionProblems } = this.announcer;
+    const settings = {
+      now,
+      endOfTurn: (run: () => void) => clock.endOfTurn(run),
+      log,
+      skipCommands,
+      devChecks,
+      ...this.consistency.machineSettings,
+      recentChanges: (isAsked: boolean) =>
+        (isAsked || this.#savesState) && !parts.durableState ? this.changes.encodeHistory() : null,
+      onRestored: (newer: NewerState | null, history?: Uint8Array) => {
+        versionProblems.restored(newer);
+        this.changes.loaded(
+          this.machine.applied.index,
+          this.machine.tables.lastChangeIndex,
+          history,
+        );
+      },
+      onKeyEvicted: (ageMs: number) => this.forgottenKeys.evicted(ageMs),
+    };
+    this.machine = new TypedMachine(machine, codecs, settings, parts.durableState);
+    this.timedBackups = this.#createTimedBackups(parts);
+    this.replica = parts.createReplica(this.machine, this.#replicaEvents());
+    this.driver = this.replica.driver;
+    this.consistency.attach({
+      ...{ machine: this.machine, replica: this.replica },
+      serviceStatus: () => this.#serviceStatus(),
+      serviceChanged: refusal => {
+        if (refusal === null) {
+          log('info', 'this node serves calls again');
+          return this.schedules.redefineAll();
+        }
+        this.warn(`this node still votes, but serves no calls, because ${refusal}.`);
+        this.locks.forfeit('its node is out of service');
+      },
+    });
+    const gate = new FormatGate({
+      ...parts,
+      reader: this.replica.guest ?? this.driver,
+      hasStamps: () => supports(this.replica.membership.formats, 'commandStamps'),
+    });
+    this.#migrator = this.#createMigrator(parts, gate);
+    this.ready = this.#migrator?.ready ?? null;
+    this.commands = new TypedDriver(this.driver, result, clock, this.#migrator ?? gate);
+    const isBinary = () => supports(this.replica.membership.formats, 'binaryCommands');
+    const propose = proposerFor(this.commands, sink => this.meter.timed(sink), isBinary);
+    this.access = new StateAccess({
+      ...{ clock, propose, machine: this.machine, replica: this.replica },
+      migrator: this.#migrator,
+      logError: this.#logError,
+      hasEnded: () => this.#hasEnded,
+    });
+    const allows = (feature: Feature) => supports(this.replica.membership.formats, feature);
+    const transactions = this.machine.backend?.transactions;
+    this.writer = transactions
+      ? new Writer(transactions, {
+          ...{ ...parts, commands: this.commands },
+          keys: () => this.machine.tables.keys,
+          stamp: () => this.stamp(),
+          hasLeader: () => this.driver.leader !== 0,
+          catchUp: () => this.access.read(() => null),
+          isSupported: () => allows('transactions'),
+          checkServes: () => this.consistency.checkServes(),
+        })
+      : null;
+    (machine as WarningMachine)[WARN_WITH]?.(parts.warn);
+    const host = () => (allows('nodeNames') ? parts.name : undefined);
+    const delay = this.replica.lockDelay?.bind(this.replica);
+    const { locks, schedules: table } = this.machine;
+    this.locks = new Locks({ ...parts, propose, supports: allows, host, delay, table: locks });
+    this.scheduleMeter = new ScheduleMeter(parts, table);
+    const read = <R>(query: () => R) =>
+      this.access.readOn(this.replica.guest ?? this.driver, query, {});
+    this.schedules = new Schedules({
+      ...parts,
+      propose,
+      table,
+      read,
+      locks: this.locks,
+      lockTable: locks,
+      observer: this.scheduleMeter,
+      saveStart: this.replica.saveRunStart?.bind(this.replica),
+      isLeader: () => this.driver.isLeader,
+      supports: allows,
+    });
+    this.#monitor = new NodeMonitor({
+      ...parts,
+      replica: this.replica,
+      meter: this.meter,
+      jobProblems: () => this.schedules.problems.all(),
+      serviceStatus: () => this.#serviceStatus(),
+    });
+    this.inspector = this.#createInspector(log, parts.backups);
+    this.#staggeredSnapshots = new StaggeredSnapshots(this.#staggerHost(parts.electionMs));
+    this.machine.isReadyForSnapshot = () => this.#staggeredSnapshots.maySnapshotNow();
+  }
+
+  async start(): Promise<void> {
+    if (this.machine.backend !== null) await this.#loadRecords();
+    await this.replica.start();
+    if (!this.#hasEnded) this.#beginTimers();
+    await this.consistency.started(this.#recovered());
+  }
+
+  async #loadRecords(): Promise<void> {
+    const fail = (error: unknown) => (this.driver as Driver).fail(startError(error));
+    try {
+      await this.machine.load(fail);
+    } catch (error) {
+      fail(error);
+      throw await this.driver.closed;
+    }
+  }
+
+  /** Must not run on a node that failed during startup: nothing would stop the timers, so the process would hang. */
+  #beginTimers(): void {
+    this.consistency.begin();
+    const leader = this.#advancesClock ? leaderProposer(this.driver) : FOLLOWER;
+    this.locks.begin(leader);
+    this.schedules.begin(leader);
+    this.timedBackups?.begin();
+    this.#migrator?.begin();
+    this.writer?.begin();
+    this.#monitor.cluster.start();
+  }
+
+  stamp(): Stamp {
+    const time = Math.max(0, Math.floor(wallOf(this.clock)));
+    return { time, seed: Math.floor(this.#random() * 2 ** 32) };
+  }
+
+  async backup(options: BackupCallOptions = {}): Promise<Backup> {
+    this.consistency.checkGivesCopies();
+    const read = <R>(query: () => R, options: CallOptions) => this.access.read(query, options);
+    const parts = { machine: this.machine, replica: this.replica, clock: this.clock };
+    return takeBackup({ ...parts, read, warn: this.#logError }, options);
+  }
+
+  health(): HealthWithVerdict {
+    const alarms = this.#serviceStatus().problems.map(({ detail }) => detail);
+    const instances = () => this.replica.membership.instances ?? [];
+    const own = healthOf(
+      this.replica.report(),
+      [...this.schedules.alarms, ...alarms],
+      instances,
+      this.consistency.faults?.refusal,
+    );
+    const gated = this.#rollout.apply(own, this.replica.membership);
+    return withVerdict(gated, () => this.#monitor.cluster.report('none'));
+  }
+
+  #serviceStatus(): ServiceStatus {
+    const { problems = [], lastBackupAt = null } = this.timedBackups?.status ?? {};
+    const ofMachine = [
+      ...this.consistency.problems,
+      ...this.forgottenKeys.problems,
+      ...(this.#migrator?.problems ?? []),
+      ...(this.writer?.problems ?? []),
+    ];
+    return { problems: [...problems, ...ofMachine], lastBackupAt };
+  }
+
+  get isClosing(): boolean {
+    return this.#closing !== null || this.#hasEnded;
+  }
+
+  async close(): Promise<void> {
+    const closeLocks = async () => {
+      if (this.writer !== null) await this.writer.close();
+      await this.locks.close();
+    };
+    this.#closing ??= this.schedules.close(closeLocks).then(() => {
+      // Save now: a replica's thread closes its files before the service's thread learns that it has stopped.
+      this.announcer.saveChecksums();
+      this.#savesState = !this.#hasEnded && this.consistency.canSaveState();
+      return this.replica.close(this.#savesState);
+    });
+    await this.#closing;
+  }
+
+  async kill(): Promise<void> {
+    this.consistency.stop();
+    this.timedBackups?.stop();
+    this.#monitor.cluster.stop();
+    await this.replica.kill();
+    // A killed process would release the files too.
+    await this.machine.backend?.close();
+  }
+
+  /**
+   * Waits for the log replay. Otherwise the first localRead() would see the last snapshot, and changes() old commands.
+   */
+  async #recovered(): Promise<void> {
+    const { commitIndex, lacksState } = this.replica.report().raft;
+    // The state must come from a leader, and electing one may need this node, so do not wait.
+    if (lacksState) return;
+    try {
+      await call<void>({}, 'unknown', sink => this.driver.whenApplied(commitIndex, sink));
+    } catch (error) {
+      throw this.replica.report().error ?? error;
+    }
+  }
+
+  #createTimedBackups({
+    backups,
+    clock,
+    createCalendar,
+    log,
+    failed,
+    warn,
+  }: Omit<
+    NodeParts<AnyStateMachine>,
+    'machine' | 'codecs' | 'createReplica'
+  >): TimedBackups | null {
+    const due = backups && dueTimes(backups, createCalendar, wallOf(clock));
+    if (!due) return null;
+    new CronWarnings({ clock, createCalendar, warn }).check(backups);
+    const host = {
+      ...{ clock, log, failed, maps: this.machine.maps },
+      isLeader: () => this.driver.isLeader,
+      catchUp: () => this.access.read(() => null),
+      backup: () => this.backup(),
+      lineage: () => this.replica.membership.lineage,
+      record: (key: string, value: number) => this.access.map(LAST_BACKUP.map).set(key, value),
+    };
+    return new TimedBackups(host, backups, due);
+  }
+
+  #createMigrator(
+    parts: Omit<NodeParts<AnyStateMachine>, 'machine' | 'codecs' | 'createReplica'>,
+    gate: FormatGate,
+  ): Migrator | null {
+    const { machine, replica } = this;
+    const schema = machine.backend?.schema;
+    if (!schema) return null;
+    const isSupported = () => supports(replica.membership.formats, 'commandStamps');
+    const host = { ...parts, replica, gate, isSupported, stamp: () => this.stamp() };
+    return new Migrator(machine, schema, host);
+  }
+
+  #createInspector(log: Inspector['log'], backups: BackupSettings | undefined): Inspector {
+    const reader = this.replica.guest ?? this.driver;
+    return {
+      clock: this.clock,
+      log,
+      logError: this.#logError,
+      warn: this.warn,
+      maps: this.machine.maps,
+      appliedIndex: () => this.machine.applied.index,
+      statuses: () => this.replica.statuses.all(),
+      clusterReport: () => this.#monitor.cluster.report(),
+      syncTables: timeoutMs => this.access.readOn(reader, () => {}, { timeoutMs }),
+      locks: () => listLocks(this.machine.locks),
+      schedules: () => this.schedules.search,
+      scheduleCount: () => this.machine.schedules.size,
+      saveBackup: signal => saveExtraBackup(() => this.backup(), backups, this.clock, signal),
+      scaleDown: keep =>
+        this.access.readOn(reader, () => {}, {}).then(() => scaleDown(this.replica, keep)),
+    };
+  }
+
+  #staggerHost(electionMs: number): StaggerHost {
+    return {
+      clock: this.clock,
+      electionMs,
+      expectedMs: knownFromMs => this.machine.state.expectedMs(knownFromMs),
+      canTakeTurns: () =>
+        supports(this.replica.membership.formats, 'staggeredSnapshots') &&
+        this.replica.report().raft.config.voters.length > 2,
+      isLeader: () => this.driver.isLeader,
+      handOver: () => handOver(this.driver),
+      catchUp: () => this.access.read(() => null),
+      lock: (name, options) => this.locks.lock(name, options),
+    };
+  }
+
+  #replicaEvents(): ReplicaEvents {
+    return {
+      joined: index => this.announcer.divergenceCheck.joined(index),
+      leaderChanged: (leader, term) => {
+        this.announcer.leaderChanged();
+        this.schedules.leaderChanged(leader !== 0 && leader !== this.driver.id);
+        this.#migrator?.leaderChanged();
+        this.writer?.leaderChanged();
+        this.meter.leaderChanged(leader, term);
+        this.#monitor.leaderChanged(leader);
+        this.leaderListeners.notify(leader, term);
+      },
+      applied: (commands, results) => {
+        this.announcer.applied();
+        this.changes.publish(commands, results, this.replica.guest?.pastIndex() ?? 0);
+      },
+      stalled: (error, index) => this.consistency.stalled(error, index),
+      restored: meta => {
+        this.consistency.restored(meta.last.index);
+        this.writer?.restored();
+        this.#staggeredSnapshots.endTurn();
+        const past = this.replica.guest?.pastIndex();
+        this.changes.restored(meta.last.index, this.machine.tables.lastChangeIndex, past);
+      },
+      displaced: (why, keepsLocks) => {
+        this.locks.forfeit(why, keepsLocks);
+        this.schedules.redefineAll();
+      },
+      stopped: error => this.#stopped(error),
+    };
+  }
+
+  #stopped(error: KontikiError | null): void {
+    if (error === null) this.announcer.saveChecksums();
+    this.consistency.stop();
+    this.#migrator?.stop(error);
+    this.writer?.stop(error);
+    this.schedules.stop();
+    this.timedBackups?.stop();
+    this.#monitor.cluster.stop();
+    this.machine.stopped();
+    this.locks.stop(error);
+    this.#hasEnded = true;
+    this.machine.maps.end(error);
+    this.changes.end(error);
+  }
+}

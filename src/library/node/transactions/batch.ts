@@ -1,0 +1,272 @@
+// The transactions that the holder of the write lock runs in a row and commits together. Each sees the drafts of the earlier
+// ones, so no caller is answered before the commit, not even with a refusal or the result of a read.
+
+import { onAbort } from '../../../core/base/abort.ts';
+import { type Clock, every } from '../../../core/base/clock.ts';
+import { KontikiError } from '../../../core/base/errors.ts';
+import { jsonCodec } from '../../../core/base/json-codec.ts';
+import { ownError } from '../../../core/base/own-error.ts';
+import { crc32c } from '../../../core/wire/crc32c.ts';
+import type { Stamp } from '../machine/envelope.ts';
+import type { KeyTable } from '../machine/key-table.ts';
+import { keyReusedError } from '../machine/reply.ts';
+import type { Draft, TransactionEngine, Writes } from './engine.ts';
+import { type OpenHost, OpenTransaction } from './open-transaction.ts';
+import { abortedError, encodeResult, HOLD_MS, type Request } from './request.ts';
+import type { StoredKey, TransactionCommand } from './transaction-table.ts';
+import type { AfterCommit, WriterId } from './write-lock.ts';
+
+/** A batch takes no further transaction after this time or size. The time is also that of one turn of the event loop. */
+const BATCH_MS = 20;
+const BATCH_BYTES = 1024 * 1024;
+const RENEW_MS = 250;
+
+export interface BatchHost<D extends Draft> {
+  readonly clock: Clock;
+  readonly self: WriterId;
+  readonly engine: TransactionEngine<D>;
+  version(): number;
+  keys(): KeyTable;
+  stamp(): Stamp;
+  /** Takes the next waiting transaction, unless it has announced a long hold. */
+  takeShort(): Request<D> | undefined;
+  hasMore(): boolean;
+  /** Applies the command at most once, and resolves to whether it was accepted. */
+  commit(command: TransactionCommand, runsAlone: boolean): Promise<boolean>;
+  warn(text: string): void;
+}
+
+interface Finished {
+  readonly caller: Pick<Request<Draft>, 'resolve' | 'reject'>;
+  readonly outcome: { readonly value: unknown } | { readonly error: unknown };
+  readonly writes?: Writes | null;
+  readonly key?: StoredKey | null;
+}
+
+export class Batch<D extends Draft> {
+  /** The version of the lock on which the drafts are based. */
+  base: number;
+  /** Set when no further transaction of this batch can commit. */
+  error: KontikiError | null = null;
+  readonly #host: BatchHost<D>;
+  readonly #first: Request<D>;
+  #finished: Finished[] = [];
+  #bytes = 0;
+  #isFull: boolean;
+  /** The commit in progress. Never rejects. */
+  #sending: Promise<void> | null = null;
+  #sentAt: number;
+  #turnAt: number;
+  #open: {
+    readonly request: Request<D>;
+    readonly transaction: OpenTransaction<D>;
+    readonly ended: () => void;
+    startedAt: number;
+  } | null = null;
+
+  constructor(host: BatchHost<D>, first: Request<D>) {
+    this.#host = host;
+    this.#first = first;
+    this.#isFull = first.holdMs > 0;
+    this.base = host.version();
+    this.#sentAt = this.#turnAt = host.clock.now();
+  }
+
+  /** Resolves when all its callers are answered. Never rejects. */
+  async run(): Promise<void> {
+    const { clock, engine, takeShort, hasMore } = this.#host;
+    if (this.#first.holdMs > 0) await this.#commit('keep');
+    const until = clock.now() + BATCH_MS;
+    const timer = every(clock, BATCH_MS, () => this.#tick());
+    for (let request: Request<D> | undefined = this.#first; request !== undefined; ) {
+      await this.#runOne(request);
+      const hasRoom = !this.#isFull && this.#bytes < BATCH_BYTES && clock.now() < until;
+      request = hasRoom && this.error === null ? takeShort() : undefined;
+    }
+    timer.cancel();
+    engine.discard();
+    await this.#commit(hasMore() ? 'queue' : 'pass');
+  }
+
+  fail(error: KontikiError): void {
+    this.error ??= error;
+    this.#abort(ownError(this.error));
+  }
+
+  /** While a callback is slow, commits the earlier transactions, for which it may be waiting, and renews the lock. */
+  #tick(): void {
+    this.#turnAt = this.#host.clock.now();
+    this.#checkOpen(this.#turnAt);
+    const isDue = this.#finished.length > 0 || this.#turnAt - this.#sentAt >= RENEW_MS;
+    if (isDue && this.#sending === null && this.error === null) void this.#commit('keep');
+  }
+
+  async #runOne(request: Request<D>): Promise<void> {
+    // A commit in progress has taken keys that the table does not have yet.
+    while (this.#sending !== null) await this.#sending;
+    if (this.#host.version() !== this.base) this.fail(lockLostError());
+    if (this.error !== null) return request.reject(ownError(this.error));
+    const known = request.key && this.#outcomeOfKey(request.key);
+    if (known) return void this.#finished.push({ caller: request, outcome: known });
+    const transaction = new OpenTransaction(this.#openHost);
+    let forget = () => {};
+    await new Promise<void>(ended => {
+      this.#open = { request, transaction, ended, startedAt: this.#host.clock.now() };
+      forget = onAbort(request.signal, () => this.#abort(abortedError(request.signal!)));
+      if (transaction.isOpen) void this.#callBack(request, transaction);
+    });
+    forget();
+  }
+
+  async #callBack(request: Request<D>, transaction: OpenTransaction<D>): Promise<void> {
+    try {
+      const value = await request.callback(transaction);
+      await transaction.use(draft => {
+        const key = request.key && this.#storedKey(request.key, value);
+        this.#add({ caller: request, outcome: { value }, writes: draft.finish(), key });
+        this.#close();
+      });
+    } catch (error) {
+      if (!transaction.isOpen) return;
+      transaction.draft?.rollBack();
+      this.#add({ caller: request, outcome: { error } });
+      this.#close();
+    }
+  }
+
+  #add(finished: Finished): void {
+    this.#finished.push(finished);
+    this.#bytes += (finished.writes?.bytes ?? 0) + (finished.key?.[3].length ?? 0);
+  }
+
+  #close(abortedBy?: KontikiError): void {
+    const { transaction, ended } = this.#open!;
+    this.#open = null;
+    transaction.end(abortedBy);
+    ended();
+  }
+
+  /** The error does not depend on any draft, so the caller gets it at once. */
+  #abort(error: KontikiError): void {
+    if (this.#open === null) return;
+    const { request, transaction } = this.#open;
+    transaction.draft?.rollBack();
+    this.#close(error);
+    request.reject(error);
+  }
+
+  #checkOpen(now: number): void {
+    if (this.#open === null) return;
+    const { request, transaction, startedAt } = this.#open;
+    const limitMs = request.holdMs || HOLD_MS;
+    if (now - startedAt > limitMs) {
+      const names = [request.origin?.(), transaction.draft?.describe()].filter(Boolean);
+      const which = names.length === 0 ? '' : ` (${names.join('; ')})`;
+      const text = `a transaction${which} was rolled back, because it has held the write lock for more than ${limitMs} ms. All other writes wait meanwhile. Do slow work before or after the transaction, or announce it with holdMs.`;
+      this.#host.warn(text);
+      this.#abort(new KontikiError('TIMEOUT', 'not-applied', text));
+    } else if (this.#sending === null && this.#host.version() !== this.base)
+      this.fail(lockLostError());
+  }
+
+  readonly #earlier = (): Writes[] => this.#finished.flatMap(({ writes }) => writes ?? []);
+
+  readonly #openHost: OpenHost<D> = {
+    obstacle: () => {
+      const { clock, engine } = this.#host;
+      const now = clock.now();
+      this.#checkOpen(now);
+      // Statements resolve at once, so a long loop over them would keep the node from its timers and messages.
+      return (
+        this.#sending ?? engine.paused ?? (now - this.#turnAt > BATCH_MS ? this.#turn() : null)
+      );
+    },
+    begin: () => this.#host.engine.begin(this.#host.stamp(), this.#earlier),
+    isolate: async () => {
+      this.#isFull = true;
+      if (this.#finished.length > 0) await this.#commit('keep');
+    },
+    commit: draft => {
+      const writes = draft.finish();
+      this.#open!.startedAt = this.#host.clock.now();
+      return new Promise((resolve, reject) => {
+        this.#add({ caller: { resolve, reject }, outcome: { value: undefined }, writes });
+        void this.#commit('keep');
+      });
+    },
+  };
+
+  async #turn(): Promise<void> {
+    const { clock } = this.#host;
+    await new Promise<void>(resolve => clock.endOfTurn(resolve));
+    this.#turnAt = clock.now();
+  }
+
+  #outcomeOfKey({ name, request }: NonNullable<Request<D>['key']>): Finished['outcome'] | null {
+    const drafted = this.#finished.find(({ key }) => key?.[0] === name)?.key;
+    const ofDraft = drafted && (drafted[1] === crc32c(request) ? drafted[3] : 'other');
+    const result = ofDraft ?? this.#host.keys().find(name, request);
+    if (result === null) return null;
+    return result === 'other' ? { error: keyReusedError() } : { value: jsonCodec.decode(result) };
+  }
+
+  #storedKey({ name, request }: NonNullable<Request<D>['key']>, value: unknown): StoredKey {
+    return [name, crc32c(request), this.#host.stamp().time, encodeResult(value)];
+  }
+
+  async #commit(next: AfterCommit): Promise<void> {
+    while (this.#sending !== null) await this.#sending;
+    const finished = this.#finished;
+    [this.#finished, this.#bytes, this.#sentAt] = [[], 0, this.#host.clock.now()];
+    const sent = this.error === null ? this.#propose(finished, next) : Promise.resolve(this.error);
+    this.#sending = sent.then(error => {
+      this.#sending = null;
+      this.#turnAt = this.#host.clock.now();
+      for (const one of finished) answer(one, error);
+      if (error === null) this.base += 1;
+      else this.fail(error.outcome === 'unknown' ? unconfirmedError(error) : error);
+    });
+    await this.#sending;
+  }
+
+  /** Resolves to the error, or to null if the commit was applied. */
+  async #propose(finished: readonly Finished[], next: AfterCommit): Promise<KontikiError | null> {
+    const { self, engine, commit } = this.#host;
+    const { holdMs } = this.#first;
+    const writes = finished.flatMap(one => one.writes ?? []);
+    const keys = finished.flatMap(({ key }) => (key ? [key] : []));
+    const command: TransactionCommand = {
+      ...{ do: 'commit', writer: self, base: this.base, next },
+      ...(next === 'keep' && holdMs > 0 && { holdMs }),
+      ...(writes.length > 0 && { writes: engine.pack(writes) }),
+      ...(keys.length > 0 && { keys }),
+    };
+    const runsAlone = writes.some(one => one.runsAlone);
+    return commit(command, runsAlone).then(
+      isAccepted => (isAccepted ? null : lockLostError()),
+      error => error,
+    );
+  }
+}
+
+function answer({ caller, outcome, writes, key }: Finished, error: KontikiError | null): void {
+  if (error !== null)
+    caller.reject(
+      writes || key || error.outcome === 'not-applied' ? ownError(error) : unconfirmedError(error),
+    );
+  else if ('error' in outcome) caller.reject(outcome.error);
+  else caller.resolve(outcome.value);
+}
+
+export function lockLostError(): KontikiError {
+  const text =
+    'the transaction has changed nothing, because this node lost the write lock while it was blocked or cut off. Try again. Announce a slow statement with holdMs.';
+  return new KontikiError('LOCK_LOST', 'not-applied', text);
+}
+
+/** For a transaction that has no writes in a commit whose outcome is unknown. */
+function unconfirmedError(cause: KontikiError): KontikiError {
+  const text =
+    'the transaction has changed nothing, because the cluster did not confirm the write lock of this node. Try again.';
+  return new KontikiError(cause.code, 'not-applied', text, { cause });
+}

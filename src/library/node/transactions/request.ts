@@ -1,0 +1,101 @@
+// A caller's transaction until it is answered, and its options.
+
+import type { Signal } from '../../../core/base/abort.ts';
+import { checkSignal } from '../../../core/base/call.ts';
+import {
+  checkNames,
+  checkNumber,
+  checkPositive,
+  invalid,
+} from '../../../core/base/check-options.ts';
+import { KontikiError, messageOf } from '../../../core/base/errors.ts';
+import { jsonCodec } from '../../../core/base/json-codec.ts';
+import { checkKey } from '../machine/envelope.ts';
+import type { Draft } from './engine.ts';
+import type { TransactionScope } from './open-transaction.ts';
+
+/** The time for which a callback may hold the write lock, unless it announces another. */
+export const HOLD_MS = 5000;
+const HOLD_MS_MAX = 600_000;
+const RESULT_BYTES_MAX = 1024 * 1024;
+
+export interface TransactionOptions {
+  /**
+   * An idempotency key. If a transaction with this key has committed, the callback does not run, and the call resolves to
+   * the first result. A transaction that fails leaves the key unused.
+   */
+  readonly key?: string | null | undefined;
+  /** Plain data that describes what is asked under `key`. If the key was used with another, the call rejects with KEY_REUSED. */
+  readonly request?: unknown;
+  /**
+   * Announces a long transaction, such as a migration. It may hold the write lock for this long in place of 5 seconds, also
+   * within one statement. If its node dies, the others wait that long. At most 600,000.
+   */
+  readonly holdMs?: number;
+  /** The longest wait for the write lock. Default: the node's requestTimeoutMs, plus 5 seconds or twice `holdMs`. */
+  readonly timeoutMs?: number;
+  /** Rolls the transaction back when it is aborted, unless the callback has already returned. */
+  readonly signal?: Signal;
+}
+
+export interface Request<D extends Draft> {
+  readonly callback: (scope: TransactionScope<D>) => unknown;
+  readonly key: { readonly name: string; readonly request: Uint8Array } | null;
+  /** 0 unless it was announced. */
+  readonly holdMs: number;
+  readonly signal: Signal | undefined;
+  /** Returns the place of the call in the user's code, or null. */
+  readonly origin: (() => string | null) | undefined;
+  resolve(value: unknown): void;
+  reject(error: unknown): void;
+}
+
+const OPTIONS = ['key', 'request', 'holdMs', 'timeoutMs', 'signal'];
+
+export function checkTransactionOptions(options: TransactionOptions): void {
+  checkNames(options, OPTIONS);
+  const { holdMs = 1, timeoutMs = 1, signal } = options;
+  const isHold = holdMs > 0 && holdMs <= HOLD_MS_MAX;
+  checkNumber('holdMs', holdMs, isHold, `positive, and at most ${HOLD_MS_MAX}`);
+  checkPositive('timeoutMs', timeoutMs);
+  checkSignal(signal);
+}
+
+export function keyOf({ key, request }: TransactionOptions): Request<Draft>['key'] {
+  if (key === undefined || key === null) return null;
+  checkKey(key);
+  try {
+    return {
+      name: key,
+      request: jsonCodec.encode(sorted(jsonCodec.decode(jsonCodec.encode(request)))),
+    };
+  } catch (error) {
+    throw invalid(`request can't be encoded: ${messageOf(error)}.`);
+  }
+}
+
+/** A retry may have its properties in another order. */
+function sorted(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(sorted);
+  if (Object.prototype.toString.call(value) !== '[object Object]') return value;
+  const entries = Object.entries(value as object).sort(([a], [b]) => (a < b ? -1 : 1));
+  return Object.fromEntries(entries.map(([name, inner]) => [name, sorted(inner)]));
+}
+
+/** Encodes the result that is stored with a key. */
+export function encodeResult(value: unknown): Uint8Array {
+  let problem = `it has more than ${RESULT_BYTES_MAX} bytes`;
+  try {
+    const bytes = jsonCodec.encode(value);
+    if (bytes.length <= RESULT_BYTES_MAX) return bytes;
+  } catch (error) {
+    problem = messageOf(error);
+  }
+  const text = `the transaction was rolled back, because its result can't be stored with its key: ${problem}.`;
+  throw new KontikiError('INVALID_RESULT', 'not-applied', text);
+}
+
+export function abortedError({ reason }: Signal): KontikiError {
+  const text = 'the transaction was aborted, and has changed nothing.';
+  return new KontikiError('ABORTED', 'not-applied', text, { cause: reason });
+}

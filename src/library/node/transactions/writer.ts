@@ -1,0 +1,335 @@
+// A node's queue of transactions. It carries out nextAction() of write-lock.ts, and runs a batch whenever it has the lock.
+
+import { onAbort } from '../../../core/base/abort.ts';
+import { call } from '../../../core/base/call.ts';
+import {
+  type Clock,
+  contextOf,
+  every,
+  type Random,
+  type Timer,
+  waitAtMost,
+} from '../../../core/base/clock.ts';
+import { endedError, KontikiError, TRANSIENT_CODES } from '../../../core/base/errors.ts';
+import { jsonCodec } from '../../../core/base/json-codec.ts';
+import type { LocalProblem } from '../../../core/base/member-status.ts';
+import { ownError } from '../../../core/base/own-error.ts';
+import type { NodeId } from '../../../core/raft/types.ts';
+import { localProblem } from '../../../shared/health/problems.ts';
+import { SessionClient } from '../calls/session-client.ts';
+import { encodeCommand, type TypedDriver } from '../calls/typed-driver.ts';
+import { transactionData } from '../machine/envelope.ts';
+import { Batch, type BatchHost, lockLostError } from './batch.ts';
+import type { Draft, TransactionEngine } from './engine.ts';
+import {
+  abortedError,
+  checkTransactionOptions,
+  HOLD_MS,
+  keyOf,
+  type Request,
+  type TransactionOptions,
+} from './request.ts';
+import type { TransactionCommand, TransactionTable } from './transaction-table.ts';
+import { nextAction, type WriterAction, type WriterId } from './write-lock.ts';
+
+const TICK_MS = 50;
+/** A waiter takes over from a holder that has been silent for this long, or for an election timeout if that is longer. */
+const TAKEOVER_MS = 1500;
+const WAITING_MAX = 10_000;
+/** close() lets the accepted transactions run for this long. */
+const DRAIN_MS = 2000;
+
+export interface WriterHost extends Pick<BatchHost<Draft>, 'keys' | 'stamp' | 'warn'> {
+  readonly id: NodeId;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly electionMs: number;
+  readonly requestTimeoutMs: number;
+  readonly commands: TypedDriver;
+  hasLeader(): boolean;
+  /** A linearizable read, after which the cluster's format is known. */
+  catchUp(): Promise<unknown>;
+  isSupported(): boolean;
+  /** Throws while the node is out of service. */
+  checkServes(): void;
+}
+
+interface Waiting<D extends Draft> extends Request<D> {
+  readonly since: number;
+  readonly timeoutMs: number;
+  /** Removes the listener of its signal. */
+  forget(): void;
+}
+
+type Session = SessionClient<Uint8Array, boolean>;
+
+export class Writer<D extends Draft = Draft> {
+  readonly #host: WriterHost;
+  readonly #table: TransactionTable;
+  readonly #self: WriterId;
+  /** A session makes the retry of a commit safe, and tells its outcome. */
+  readonly #session: Session;
+  readonly #queue = new Set<Waiting<D>>();
+  #batch: Batch<D> | null = null;
+  /** A batch or a command for the lock is in progress. */
+  #isBusy = false;
+  #isScheduled = false;
+  #ticker: Timer | null = null;
+  #hasCaughtUp = false;
+  /** The error of the last command for the lock. The next one waits for a tick. */
+  #lastError: KontikiError | null = null;
+  #retryAt = 0;
+  #failedBase: number | null = null;
+  #ranAt = 0;
+  #seen = { version: -1, at: 0 };
+  /** Set from close() on. */
+  #onDrained: (() => void) | null = null;
+  #ended: KontikiError | null = null;
+
+  constructor(table: TransactionTable, host: WriterHost) {
+    this.#host = host;
+    this.#table = table;
+    this.#self = [host.id, Math.floor(host.random() * 2 ** 48)];
+    this.#session = this.#openSession(0);
+  }
+
+  begin(): void {
+    const table = this.#table;
+    table.onChanged = () => {
+      this.#noteProgress();
+      if (this.#ticker !== null || table.lock.holder?.[0] === this.#host.id) this.#schedule();
+    };
+    table.onChanged();
+  }
+
+  /** Runs the callback once it has the write lock, and resolves to its result once that is committed. */
+  run<T>(
+    callback: (...scope: Parameters<Request<D>['callback']>) => T,
+    options: TransactionOptions = {},
+    origin?: Request<D>['origin'],
+  ): Promise<Awaited<T>> {
+    return new Promise((resolve, reject) => {
+      const { clock, requestTimeoutMs, checkServes } = this.#host;
+      checkTransactionOptions(options);
+      if (this.#ended !== null || this.#onDrained !== null)
+        throw ownError(this.#ended ?? endedError(null, 'not-applied'));
+      checkServes();
+      if (this.#queue.size >= WAITING_MAX) throw overloadedError();
+      const { holdMs = 0, signal } = options;
+      const inContext = contextOf(clock);
+      const request: Waiting<D> = {
+        ...{ holdMs, signal, origin, resolve, reject, key: keyOf(options), since: clock.now() },
+        callback: scope => inContext(() => callback(scope)),
+        timeoutMs: options.timeoutMs ?? requestTimeoutMs + Math.max(HOLD_MS, 2 * holdMs),
+        forget() {},
+      };
+      this.#queue.add(request);
+      request.forget = onAbort(signal, () => this.#reject(request, abortedError(signal!)));
+      this.#schedule();
+    });
+  }
+
+  get problems(): LocalProblem[] {
+    const [first] = this.#queue;
+    const { holder } = this.#table.lock;
+    const isLong = first !== undefined && this.#host.clock.now() - first.since > HOLD_MS;
+    const isHeld = isLong && holder !== null && this.#host.hasLeader();
+    return localProblem('WRITE_LOCK_HELD', isHeld && `It is held by ${this.#describeHolder()}.`);
+  }
+
+  /** The holder can't renew during an election, so the wait for a takeover begins again. */
+  leaderChanged(): void {
+    this.#seen.at = this.#host.clock.now();
+  }
+
+  /** Called when another node's snapshot has replaced the state. After a repair, the same version has other rows. */
+  restored(): void {
+    this.#batch?.fail(lockLostError());
+  }
+
+  /** Lets the accepted transactions finish, and gives up the lock, so that no other node waits for a takeover. */
+  async close(): Promise<void> {
+    if (this.#ended !== null) return;
+    const drained = new Promise<void>(resolve => {
+      this.#onDrained = resolve;
+    });
+    this.#advance();
+    await waitAtMost(this.#host.clock, DRAIN_MS, drained);
+  }
+
+  stop(error: KontikiError | null): void {
+    this.#ended ??= endedError(error, 'not-applied');
+    this.#rejectAll(this.#ended);
+    this.#batch?.fail(this.#ended);
+    this.#rest();
+  }
+
+  /** Waits for the end of the turn, so that the callers that were just answered can join the next batch. */
+  #schedule(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    this.#host.clock.endOfTurn(() => {
+      this.#isScheduled = false;
+      this.#advance();
+    });
+  }
+
+  #tick(): void {
+    const now = this.#host.clock.now();
+    for (const request of this.#queue)
+      if (now - request.since >= request.timeoutMs)
+        this.#reject(request, this.#timeoutError(request));
+    this.#advance();
+  }
+
+  #advance(): void {
+    if (this.#ended !== null || this.#isBusy) return;
+    const { clock } = this.#host;
+    const action = this.#nextAction();
+    if (action === 'none') return this.#rest();
+    this.#ticker ??= every(clock, TICK_MS, () => this.#tick());
+    if (action === 'wait' || (action !== 'run' && clock.now() < this.#retryAt)) return;
+    this.#isBusy = true;
+    void (action === 'run' ? this.#runBatch() : this.#ask(action)).then(() => {
+      this.#isBusy = false;
+      this.#schedule();
+    });
+  }
+
+  #rest(): void {
+    this.#ticker?.cancel();
+    this.#ticker = null;
+    this.#onDrained?.();
+  }
+
+  /** The holder's silence counts also while nothing waits here. Each transaction may time out before an announced hold ends. */
+  #noteProgress(): void {
+    const { clock, hasLeader } = this.#host;
+    const { version } = this.#table.lock;
+    if (version !== this.#seen.version || !hasLeader()) this.#seen = { version, at: clock.now() };
+  }
+
+  #nextAction(): WriterAction {
+    const { clock, electionMs } = this.#host;
+    this.#noteProgress();
+    const [{ lock }, self, now] = [this.#table, this.#self, clock.now()];
+    return nextAction({
+      ...{ lock, self, failedBase: this.#failedBase },
+      hasTransactions: this.#queue.size > 0,
+      isClosing: this.#onDrained !== null,
+      idleMs: now - this.#ranAt,
+      silentMs: now - this.#seen.at,
+      takeoverMs: Math.max(TAKEOVER_MS, electionMs),
+    });
+  }
+
+  async #ask(action: 'acquire' | 'takeOver' | 'release'): Promise<void> {
+    const { clock, commands, catchUp, isSupported } = this.#host;
+    const [writer, { version }] = [this.#self, this.#table.lock];
+    const command: TransactionCommand =
+      action === 'release'
+        ? { do: 'release', writer, base: version }
+        : { do: 'acquire', writer, ...(action === 'takeOver' && { expired: version }) };
+    try {
+      // This node may have joined a cluster of another kind of state machine, which must not get the command.
+      if (this.#hasCaughtUp)
+        await call({}, 'unknown', sink => commands.propose(dataOf(command), sink));
+      else await catchUp();
+      if (!isSupported()) throw formatError();
+      this.#hasCaughtUp = true;
+      this.#lastError = null;
+    } catch (caught) {
+      const error = caught as KontikiError;
+      this.#lastError = error;
+      this.#retryAt = clock.now() + TICK_MS;
+      if (!TRANSIENT_CODES.has(error.code)) this.#rejectAll(error.withOutcome('not-applied'));
+    }
+  }
+
+  async #runBatch(): Promise<void> {
+    const { clock, keys, stamp, warn } = this.#host;
+    const first = this.#take(() => true)!;
+    // Each node blocks for as long as the holder did when it repeats the statements.
+    const session = first.holdMs > 0 ? this.#openSession(2 * first.holdMs) : this.#session;
+    const host: BatchHost<D> = {
+      ...{ clock, keys, stamp, warn, self: this.#self },
+      engine: this.#table.engine as TransactionEngine<D>,
+      version: () => this.#table.lock.version,
+      takeShort: () => this.#take(({ holdMs }) => holdMs === 0),
+      hasMore: () => this.#queue.size > 0,
+      commit: async (command, runsAlone) => session.propose(dataOf(command, runsAlone) as never),
+    };
+    const batch = new Batch(host, first);
+    this.#batch = batch;
+    await batch.run();
+    this.#batch = null;
+    this.#ranAt = clock.now();
+    if (batch.error !== null) this.#failedBase = batch.base;
+    if (session !== this.#session) session.close().catch(() => {});
+  }
+
+  #openSession(moreMs: number): Session {
+    const { commands, clock, requestTimeoutMs } = this.#host;
+    const options = { timeoutMs: 2 * requestTimeoutMs + moreMs };
+    return new SessionClient(commands, clock, data => data, options, commands.pending);
+  }
+
+  #take(fits: (request: Waiting<D>) => boolean): Waiting<D> | undefined {
+    const [first] = this.#queue;
+    if (first === undefined || !fits(first)) return undefined;
+    this.#queue.delete(first);
+    first.forget();
+    return first;
+  }
+
+  #reject(request: Waiting<D>, error: KontikiError): void {
+    this.#queue.delete(request);
+    request.forget();
+    request.reject(ownError(error));
+  }
+
+  #rejectAll(error: KontikiError): void {
+    for (const request of this.#queue) this.#reject(request, error);
+  }
+
+  #timeoutError({ timeoutMs }: Waiting<D>): KontikiError {
+    const waited = `the transaction has not run, because it did not get the write lock within ${timeoutMs} ms`;
+    const cause = this.#lastError;
+    if (cause !== null || !this.#host.hasLeader()) {
+      const why = cause?.text ?? 'no leader is known. Check that a majority runs.';
+      return new KontikiError(cause?.code ?? 'NO_LEADER', 'not-applied', `${waited}: ${why}`, {
+        cause,
+      });
+    }
+    if (this.#table.lock.holder === null)
+      return new KontikiError('TIMEOUT', 'not-applied', `${waited}. Try again.`);
+    const text = `${waited}. The lock is held by ${this.#describeHolder()}. Try again.`;
+    return new KontikiError('LOCK_HELD', 'not-applied', text);
+  }
+
+  #describeHolder(): string {
+    const { holder, holdMs } = this.#table.lock;
+    const hold = holdMs > 0 ? `, which has announced a hold of up to ${holdMs} ms` : '';
+    return `node ${holder![0]}${hold}`;
+  }
+}
+
+/** Null unless the node's state machine has transactions. */
+export function writerOf<D extends Draft>(node: { readonly writer: unknown }): Writer<D> | null {
+  return (node.writer ?? null) as Writer<D> | null;
+}
+
+function dataOf(command: TransactionCommand, runsAlone = false): Uint8Array {
+  return transactionData(encodeCommand(command, jsonCodec), runsAlone);
+}
+
+function overloadedError(): KontikiError {
+  const text = `${WAITING_MAX} transactions wait for the write lock on this node. Try again after a pause.`;
+  return new KontikiError('OVERLOADED', 'not-applied', text);
+}
+
+function formatError(): KontikiError {
+  const text =
+    'sqliteDatabase() needs cluster format 8. Start all nodes without finishUpgrade: false (docs/operate/upgrade.md).';
+  return new KontikiError('VERSION_AHEAD', 'not-applied', text);
+}

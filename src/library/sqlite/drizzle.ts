@@ -1,0 +1,208 @@
+/**
+ * Drizzle ORM on a sqliteDatabase().
+ *
+ * @module kontiki/drizzle
+ */
+
+import {
+  createTableRelationsHelpers,
+  DefaultLogger,
+  type DrizzleConfig,
+  type ExtractTablesWithRelations,
+  extractTablesRelationalConfig,
+  type RelationalSchemaConfig,
+  type TablesRelationalConfig,
+} from 'drizzle-orm';
+import { type MigrationConfig, type MigrationMeta, readMigrationFiles } from 'drizzle-orm/migrator';
+import {
+  BaseSQLiteDatabase,
+  SQLiteAsyncDialect,
+  SQLiteTransaction,
+  type SQLiteTransactionConfig,
+} from 'drizzle-orm/sqlite-core';
+import {
+  type AsyncRemoteCallback,
+  SQLiteRemoteSession,
+  type SQLiteRemoteSessionOptions,
+} from 'drizzle-orm/sqlite-proxy';
+import { invalid } from '../../core/base/check-options.ts';
+import type { TransactionOptions } from '../node/transactions/request.ts';
+import { quoted } from './allowed-sql.ts';
+import {
+  type Client,
+  clientOf,
+  MIGRATION_HOLD_MS,
+  type RunResult,
+  type SqlClient,
+  type SqlNode,
+} from './client.ts';
+import { queryOf } from './query.ts';
+import { isRebuild, statementsOf } from './statements.ts';
+
+type Tables = Record<string, unknown>;
+
+export interface KontikiDrizzle<UserTables extends Tables = Record<string, never>>
+  extends BaseSQLiteDatabase<'async', RunResult, UserTables> {
+  /** The same database, for plain SQL. */
+  readonly $client: SqlClient;
+  /** Every transaction behaves as `immediate`. */
+  transaction<T>(
+    callback: (
+      transaction: SQLiteTransaction<
+        'async',
+        RunResult,
+        UserTables,
+        ExtractTablesWithRelations<UserTables>
+      >,
+    ) => Promise<T>,
+    options?: SQLiteTransactionConfig & TransactionOptions,
+  ): Promise<T>;
+}
+
+/** @param source A node or a devCluster(), or a client such as reports(node). */
+export function drizzle<UserTables extends Tables = Record<string, never>>(
+  source: SqlNode | SqlClient,
+  config: DrizzleConfig<UserTables> = {},
+): KontikiDrizzle<UserTables> {
+  const { schema: fullSchema, casing, cache } = config;
+  const logger = config.logger === true ? new DefaultLogger() : config.logger;
+  const tables =
+    fullSchema && extractTablesRelationalConfig(fullSchema, createTableRelationsHelpers);
+  const setup: Setup = {
+    dialect: new SQLiteAsyncDialect(casing && { casing }),
+    schema: tables && { fullSchema, schema: tables.tables, tableNamesMap: tables.tableNamesMap },
+    options: { ...(logger && { logger }), ...(cache && { cache }) },
+  };
+  const client = clientOf(source);
+  const db = new BaseSQLiteDatabase(
+    'async',
+    setup.dialect,
+    new Session(client, setup),
+    setup.schema,
+  );
+  if (cache) db.$cache = { invalidate: cache.onMutate.bind(cache) };
+  return Object.assign(db, { $client: client }) as unknown as KontikiDrizzle<UserTables>;
+}
+
+/**
+ * Runs the new migrations of drizzle-kit's folder. All nodes may call it at once. It first waits until the node has joined
+ * its cluster. `holdMs` limits the time of the migrations, and defaults to a minute.
+ */
+export async function migrate(
+  db: { readonly $client: SqlClient },
+  config: MigrationConfig & Pick<TransactionOptions, 'holdMs'>,
+): Promise<void> {
+  if (db?.$client === undefined) throw invalid('migrate() needs what drizzle(node) returns.');
+  const { migrationsTable = '__drizzle_migrations', holdMs = MIGRATION_HOLD_MS } = config;
+  const [client, migrations] = [clientOf(db.$client), readMigrationFiles(config)];
+  const pendingIn = (source: SqlClient) => pendingMigrations(source, migrationsTable, migrations);
+  await client.started();
+  while ((await pendingIn(client)).length > 0) {
+    const run = async (transaction: SqlClient) =>
+      runMigrations(transaction, quoted(migrationsTable), await pendingIn(transaction));
+    await client.transaction(run, { holdMs });
+  }
+}
+
+async function pendingMigrations(
+  client: SqlClient,
+  table: string,
+  all: readonly MigrationMeta[],
+): Promise<readonly MigrationMeta[]> {
+  if (!(await client.get('SELECT 1 FROM pragma_table_info(?)', table))) return all;
+  const last = await client.get(`SELECT max(created_at) AS time FROM ${quoted(table)}`);
+  return all.filter(({ folderMillis }) => Number(last!['time'] ?? -1) < folderMillis);
+}
+
+/** Stops where foreign keys must be turned on or off, which holds for a whole transaction. */
+async function runMigrations(
+  transaction: SqlClient,
+  table: string,
+  pending: readonly MigrationMeta[],
+): Promise<void> {
+  const rebuilds = pending.map(({ sql }) => sql.some(isRebuild));
+  const newest = (list: readonly MigrationMeta[]) => Math.max(...list.map(one => one.folderMillis));
+  // Drizzle runs only what is newer than the newest applied migration, so the others must not be left for later.
+  const end = pending.findIndex(
+    (_, i) =>
+      rebuilds[i] !== rebuilds[0] &&
+      pending.slice(i).every(({ folderMillis }) => folderMillis > newest(pending.slice(0, i))),
+  );
+  const now = end < 0 ? pending : pending.slice(0, end);
+  if (rebuilds.slice(0, now.length).includes(true))
+    await transaction.run('PRAGMA foreign_keys = OFF');
+  // The table is Drizzle's own, so that a database can come from its other drivers and return to them.
+  await transaction.run(
+    `CREATE TABLE IF NOT EXISTS ${table} (id SERIAL PRIMARY KEY, hash text NOT NULL, created_at numeric)`,
+  );
+  for (const { sql, hash, folderMillis } of now) {
+    for (const statement of sql.flatMap(statementsOf)) await transaction.run(statement);
+    await transaction.run(
+      `INSERT INTO ${table} (hash, created_at) VALUES (?, ?)`,
+      hash,
+      folderMillis,
+    );
+  }
+}
+
+interface Setup {
+  readonly dialect: SQLiteAsyncDialect;
+  readonly schema: RelationalSchemaConfig<TablesRelationalConfig> | undefined;
+  readonly options: SQLiteRemoteSessionOptions;
+}
+
+type RemoteSession = SQLiteRemoteSession<Tables, TablesRelationalConfig>;
+
+/** Each transaction has a session of its own, because the statements of all callers would otherwise share one. */
+class Session extends SQLiteRemoteSession<Tables, TablesRelationalConfig> {
+  readonly #client: Client;
+  readonly #setup: Setup;
+
+  constructor(client: Client, setup: Setup) {
+    super(callbackOf(client, 'arrays'), setup.dialect, setup.schema, undefined, setup.options);
+    this.#client = client;
+    this.#setup = setup;
+  }
+
+  /** Raw SQL gets its rows as objects, as with Drizzle's local drivers. */
+  override prepareQuery: RemoteSession['prepareQuery'] = (...given) => {
+    const [, fields, , , mapper] = given;
+    if (fields || mapper) return super.prepareQuery(...given);
+    const { dialect, schema, options } = this.#setup;
+    const callback = callbackOf(this.#client, 'objects');
+    return new SQLiteRemoteSession(callback, dialect, schema, undefined, options).prepareQuery(
+      ...given,
+    );
+  };
+
+  override transaction<T>(
+    callback: (transaction: Transaction) => Promise<T>,
+    { behavior: _, ...options }: SQLiteTransactionConfig & TransactionOptions = {},
+  ): Promise<T> {
+    const { dialect, schema } = this.#setup;
+    return this.#client.transaction(client => {
+      const session = new Session(client, this.#setup);
+      return callback(new Transaction('async', dialect, session, schema));
+    }, options);
+  }
+}
+
+class Transaction extends SQLiteTransaction<
+  'async',
+  { rows?: unknown[] },
+  Tables,
+  TablesRelationalConfig
+> {}
+
+function callbackOf(client: Client, shape: 'arrays' | 'objects'): AsyncRemoteCallback {
+  return async (sql, parameters, method) => {
+    const wanted = method === 'run' ? 'none' : method === 'values' ? 'arrays' : shape;
+    const { rows, ...counts } = await client.execute(
+      queryOf(sql, parameters, wanted, method === 'get'),
+    );
+    // Drizzle hands on whatever it gets for `run`, and takes one row for `get`.
+    return (method === 'run' ? counts : { rows: method === 'get' ? rows?.[0] : (rows ?? []) }) as {
+      rows: [];
+    };
+  };
+}

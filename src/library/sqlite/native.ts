@@ -1,0 +1,111 @@
+// Loads `node:sqlite` when it is first needed, so that older Nodes can import this package. The types are declared here
+// because those of Node 20 lack the module.
+
+import { invalid } from '../../core/base/check-options.ts';
+import type { Row, SqlParameters, SqlValue } from './database.ts';
+
+export interface NativeStatement {
+  readonly sourceSQL: string;
+  get(...parameters: SqlParameters): Row | undefined;
+  all(...parameters: SqlParameters): Row[];
+  iterate(...parameters: SqlParameters): IterableIterator<Row>;
+  run(...parameters: SqlParameters): { changes: number | bigint; lastInsertRowid: number | bigint };
+  columns(): { name: string }[];
+  setReturnArrays(enabled: boolean): void;
+  setReadBigInts(enabled: boolean): void;
+}
+
+/** SQLite's code of the action, two names that depend on it, and the name of the database. */
+export type Action = [
+  code: number,
+  first: string | null,
+  second: string | null,
+  schema: string | null,
+];
+
+export interface NativeDatabase {
+  readonly isOpen: boolean;
+  readonly isTransaction: boolean;
+  prepare(sql: string): NativeStatement;
+  exec(sql: string): void;
+  function(
+    name: string,
+    options: { varargs: boolean; useBigIntArguments?: boolean; deterministic?: boolean },
+    run: (...values: SqlValue[]) => SqlValue,
+  ): void;
+  setAuthorizer(authorizer: (...action: Action) => number): void;
+  serialize(): Uint8Array;
+  deserialize(bytes: Uint8Array): void;
+  close(): void;
+}
+
+interface NativeModule {
+  readonly DatabaseSync: {
+    readonly prototype: Partial<NativeDatabase>;
+    new (path: string | URL, options?: { readOnly?: boolean; timeout?: number }): NativeDatabase;
+  };
+  readonly constants: Readonly<Record<string, number>>;
+  backup(
+    source: NativeDatabase,
+    path: string,
+    options: {
+      rate: number;
+      progress(pages: { totalPages: number; remainingPages: number }): void;
+    },
+  ): Promise<number>;
+}
+
+let loaded: NativeModule | undefined;
+
+export function sqlite(): NativeModule {
+  loaded ??= process.getBuiltinModule?.('node:sqlite') as NativeModule | undefined;
+  const { setAuthorizer, serialize } = loaded?.DatabaseSync.prototype ?? {};
+  if (setAuthorizer !== undefined && serialize !== undefined) return loaded!;
+  throw invalid(
+    `kontiki/sqlite needs the node:sqlite of Node 24.16, 26.1 or newer, but this is Node ${process.versions.node}. objectMachine() works on every supported Node.`,
+  );
+}
+
+let hasStaleColumns: boolean | undefined;
+
+/**
+ * In Node 24.16, all() counts the columns before SQLite prepares the statement again for a changed schema. So `SELECT *`
+ * would depend on what a node has cached. iterate() is right there, but slower.
+ */
+export function allRows(statement: NativeStatement, parameters: SqlParameters): Row[] {
+  hasStaleColumns ??= missesNewColumn();
+  if (!hasStaleColumns) return statement.all(...parameters);
+  const rows = statement.iterate(...parameters);
+  try {
+    return [...rows];
+  } finally {
+    rows.return?.();
+  }
+}
+
+function missesNewColumn(): boolean {
+  const db = new (sqlite().DatabaseSync)(':memory:');
+  try {
+    db.exec('CREATE TABLE t AS SELECT 1 AS a');
+    const statement = db.prepare('SELECT * FROM t');
+    db.exec('ALTER TABLE t ADD b');
+    return !('b' in statement.all()[0]!);
+  } finally {
+    db.close();
+  }
+}
+
+export const SQLITE_ERROR = 1;
+export const SQLITE_CONSTRAINT = 19;
+/** A full-text index that does not match its content table. That is a mistake in the user's SQL, and no damage. */
+const CORRUPT_VIRTUAL_TABLE = 267;
+
+/** A statement that writes to an R*Tree while it reads it. No other connection is involved. */
+const LOCKED_VIRTUAL_TABLE = 518;
+
+/** SQLite's primary result code; null for any other error. */
+export function resultCodeOf(error: unknown): number | null {
+  const { errcode } = (error ?? {}) as { readonly errcode?: unknown };
+  if (errcode === CORRUPT_VIRTUAL_TABLE || errcode === LOCKED_VIRTUAL_TABLE) return SQLITE_ERROR;
+  return typeof errcode === 'number' ? errcode & 0xff : null;
+}

@@ -1,0 +1,177 @@
+// The public types of checkpoints, and the validation of the `checkpoint` option. A checkpoint is a backup that
+// instances save and load by themselves, with a condition on each save.
+
+import { checkNames, checkNumber, invalid, wrongValue } from '../../core/base/check-options.ts';
+import type { LogIndex } from '../../core/raft/types.ts';
+import type { Backup, BackupSaveOptions, BackupStore } from '../node/backups/options.ts';
+import { builtInLoadOf } from './store-identity.ts';
+
+/** Checkpoints are ordered by generation, then by index. Each bootstrap begins a higher generation. */
+export interface CheckpointVersion {
+  readonly generation: number;
+  readonly index: LogIndex;
+}
+
+/** The state of a cluster of instances. Iterate over it, once, to get its bytes. */
+export interface InstanceCheckpoint extends Backup, CheckpointVersion {}
+
+export interface CheckpointSaveOptions extends BackupSaveOptions {
+  /** The newest version that may be replaced. Compare the generations, and the indexes if those are equal. */
+  readonly replacesUpTo: CheckpointVersion;
+}
+
+/** The lease record beside the checkpoint. A store keeps both fields as they are. */
+export interface StoredLease {
+  /** 1 for the first record, and one more for each later one. */
+  readonly revision: number;
+  /** A line of JSON, usually a few hundred characters long. */
+  readonly value: string;
+}
+
+/** A record of the journal beside the checkpoint. A store keeps both fields as they are. */
+export interface JournalRecord {
+  /** 1 for the first record, and one more for each later one. */
+  readonly sequence: number;
+  /** Usually a few hundred bytes, and at most 18 MiB. */
+  readonly data: Uint8Array;
+}
+
+export interface StoreCallOptions {
+  /** Aborted when the call has timed out or the instance has stopped. */
+  readonly signal: AbortSignal;
+}
+
+/** A place for checkpoints that all instances can reach, such as a database table. One service per store. */
+export interface CheckpointStore extends Pick<BackupStore, 'load'> {
+  /**
+   * Compare-and-set, in one atomic step: if the store is empty or its newest checkpoint is at most `replacesUpTo`, it
+   * stores this one with its `generation` and `index`, and returns true. Otherwise it returns false.
+   */
+  save(checkpoint: InstanceCheckpoint, options: CheckpointSaveOptions): Promise<boolean>;
+  /** The newest lease record, or null if there is certainly none. A store has both lease methods or neither. */
+  loadLease?(options: StoreCallOptions): Promise<StoredLease | null>;
+  /**
+   * Compare-and-set, in one atomic step: if the stored revision is `lease.revision - 1`, where an empty store has 0, it
+   * stores this record and returns true. Otherwise it returns false.
+   */
+  saveLease?(lease: StoredLease, options: StoreCallOptions): Promise<boolean>;
+  /** Keeps the last state of a cluster that was replaced, for an operator. load() never returns it. */
+  saveAside?(checkpoint: InstanceCheckpoint, options: StoreCallOptions): Promise<void>;
+  /**
+   * The records above this sequence number in order, or only the first few of them; with `'last'`, the last record.
+   * Null if the store can't keep a journal. A store has all three journal methods or none.
+   */
+  loadJournal?(
+    after: number | 'last',
+    options: StoreCallOptions,
+  ): Promise<readonly JournalRecord[] | null>;
+  /**
+   * Compare-and-set, in one atomic step: if the last sequence number is `record.sequence - 1`, where an empty journal has
+   * 0, it stores this record durably and returns true. Otherwise it returns false.
+   */
+  appendJournal?(record: JournalRecord, options: StoreCallOptions): Promise<boolean>;
+  /** Deletes the records below this sequence number, but never the last record. */
+  pruneJournal?(before: number, options: StoreCallOptions): Promise<void>;
+  /** Whether load() would return anything. With a journal, the leader asks every few seconds, and saves a missing checkpoint again. */
+  hasCheckpoint?(options: StoreCallOptions): Promise<boolean>;
+  /** Adds a message to the mailbox with this name, for the calls of standbys. A store has both message methods or neither. */
+  sendMessage?(mailbox: string, data: Uint8Array, options: StoreCallOptions): Promise<void>;
+  /** Removes and returns the messages of a mailbox, those of one sender in order. No message is ever returned twice. */
+  takeMessages?(mailbox: string, options: StoreCallOptions): Promise<readonly Uint8Array[]>;
+}
+
+export interface CheckpointSettings {
+  /** postgresStore(pool), backupDirectory(path), or your own. */
+  readonly store: CheckpointStore;
+  /**
+   * Recommended, and needed for the journal. While the store is down, no cluster starts and a single instance stops working, so that a failing store
+   * causes no split brain. A peer connection that is reset, as by a service mesh, counts as refused. Default false.
+   */
+  readonly requireLease?: boolean;
+  /** The duration of the lease, from 1000 to 600,000. Each lease call of the store must finish within a quarter of it. Default 10,000. */
+  readonly leaseMs?: number;
+  /** The interval at which the leader saves a changed state, at least 1000. Default 10,000; with a journal, whenever that has grown by the size of the state. */
+  readonly everyMs?: number;
+  /** The time limit for saving or loading one checkpoint. Default 60,000. */
+  readonly timeoutMs?: number;
+}
+
+export const CHECKPOINT_DEFAULTS = { everyMs: 10_000, timeoutMs: 60_000, leaseMs: 10_000 } as const;
+const EVERY_MS_MIN = 1000;
+
+export interface LeaseOptions {
+  readonly durationMs: number;
+  readonly isRequired: boolean;
+  /** The instance writes a journal when it leads. Default false. */
+  readonly hasJournal?: boolean;
+}
+
+/** Undefined unless there is a store with a lease. */
+export function leaseOf(settings: CheckpointSettings | undefined): LeaseOptions | undefined {
+  if (settings?.store.loadLease === undefined) return undefined;
+  const { leaseMs = CHECKPOINT_DEFAULTS.leaseMs, requireLease = false, store } = settings;
+  const durationMs = Math.ceil(leaseMs);
+  return { durationMs, isRequired: requireLease, hasJournal: requireLease && hasJournal(store) };
+}
+
+/**
+ * False for a copy of a built-in store that replaces load(), for example to decrypt: the journal would bypass what that
+ * does to the state, unless the copy replaces the journal's methods too.
+ */
+export function hasJournal({ load, loadJournal }: CheckpointStore): boolean {
+  return loadJournal !== undefined && (builtInLoadOf(loadJournal) ?? load) === load;
+}
+
+export function isNewer(a: CheckpointVersion, b: CheckpointVersion): boolean {
+  return (a.generation - b.generation || a.index - b.index) > 0;
+}
+
+/** Throws unless a stored checkpoint belongs to this service. A backup names none, and may serve any. */
+export function checkService(stored: string | undefined, own: string | undefined): void {
+  if (stored === undefined || stored === own) return;
+  throw new Error(
+    `the store holds a checkpoint of the service ${JSON.stringify(stored)}, and this is ${JSON.stringify(own)}. Give each service its own store`,
+  );
+}
+
+/** Throws INVALID_OPTION. */
+export function checkCheckpointSettings(settings: CheckpointSettings): void {
+  if (typeof settings !== 'object' || settings === null)
+    throw wrongValue('checkpoint', settings, 'an object: { store: backupDirectory(path) }');
+  if ('save' in settings)
+    throw invalid('checkpoint is a store. Pass it as `checkpoint: { store }`.');
+  checkNames(settings, ['store', 'requireLease', 'leaseMs', 'everyMs', 'timeoutMs']);
+  const { store, everyMs = EVERY_MS_MIN, timeoutMs = 1 } = settings;
+  if (typeof store?.save !== 'function' || typeof store.load !== 'function')
+    throw wrongValue('checkpoint.store', store, 'backupDirectory(path), or have save() and load()');
+  const isInterval = everyMs >= EVERY_MS_MIN && Number.isFinite(everyMs);
+  checkNumber('checkpoint.everyMs', everyMs, isInterval, `at least ${EVERY_MS_MIN}, and finite`);
+  const isTimeout = timeoutMs > 0 && timeoutMs < 2 ** 31;
+  checkNumber('checkpoint.timeoutMs', timeoutMs, isTimeout, 'positive, and less than 2^31');
+  checkLease(settings);
+  checkMethods(store, ['loadJournal', 'appendJournal', 'pruneJournal']);
+  checkMethods(store, ['sendMessage', 'takeMessages']);
+}
+
+function checkMethods(store: CheckpointStore, names: readonly (keyof CheckpointStore)[]): void {
+  const present = names.filter(name => typeof store[name] === 'function');
+  if (present.length === names.length || names.every(name => store[name] === undefined)) return;
+  throw invalid(
+    `checkpoint.store must have all of these methods or none: ${names.join('(), ')}().`,
+  );
+}
+
+function checkLease({ store, requireLease = false, leaseMs = 1000 }: CheckpointSettings): void {
+  if (typeof requireLease !== 'boolean')
+    throw wrongValue('checkpoint.requireLease', requireLease, 'true or false');
+  const isDuration = leaseMs >= 1000 && leaseMs <= 600_000;
+  checkNumber('checkpoint.leaseMs', leaseMs, isDuration, 'from 1000 to 600,000');
+  const methods = [store.loadLease, store.saveLease];
+  if (methods.every(method => typeof method === 'function')) return;
+  if (methods.some(method => method !== undefined))
+    throw invalid('checkpoint.store must have both loadLease() and saveLease(), or neither.');
+  if (requireLease)
+    throw invalid(
+      'checkpoint.requireLease needs a store with loadLease() and saveLease(), such as postgresStore(pool) or backupDirectory(path).',
+    );
+}

@@ -1,0 +1,284 @@
+// The library's backups in a directory (replica/backup-store.ts). Each is a file whose name holds its time.
+// Checkpoints are numbered instead: creating the next number fails if another process has done so, which makes a save
+// a compare-and-set without a lock. The lease and the states that were saved aside are in subdirectories.
+
+import { randomBytes } from 'node:crypto';
+import { createReadStream, existsSync, realpathSync } from 'node:fs';
+import { readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
+import { checkNumber, wrongValue } from '../../core/base/check-options.ts';
+import { KontikiError } from '../../core/base/errors.ts';
+import { hasCode } from '../../core/base/files.ts';
+import { systemHost } from '../../core/base/system-host.ts';
+import { isFromElsewhere } from '../../core/members/lineage.ts';
+import { type StoredBackup, UNKNOWN_CLUSTER } from '../../core/members/start/choose-backup.ts';
+import { sequenceOf } from '../../core/replica/backup-order.ts';
+import {
+  describeBackups,
+  prepareDirectory,
+  readBackupDirectory,
+  saveBackup,
+  writeAtomically,
+} from '../../core/replica/backup-store.ts';
+import { lineageRecordsIn } from '../../core/replica/lineage-records.ts';
+import { CATALOGS, describeBackup } from '../node/backups/catalog.ts';
+import { type BackupHeader, BackupReader, verifyBackup } from '../node/backups/format.ts';
+import type { Backup, BackupStore } from '../node/backups/options.ts';
+import type { CheckpointVersion } from './checkpoint-options.ts';
+import {
+  type CheckpointSaveOptions,
+  type CheckpointStore,
+  checkService,
+  type InstanceCheckpoint,
+  isNewer,
+  type StoreCallOptions,
+  type StoredLease,
+} from './checkpoint-options.ts';
+import { ASIDE_KEPT, type JournalMethods } from './common.ts';
+import { withIdentity } from './store-identity.ts';
+import { hardLink } from './system-hard-links.ts';
+import { appendJournal, loadJournal, pruneJournal } from './system-journal-files.ts';
+import { loadLease, saveLease, subdirectory } from './system-lease-files.ts';
+import { sendMessage, takeMessages } from './system-message-files.ts';
+
+/** The backups and checkpoints of a directory. The methods can be called without options. */
+export interface BackupDirectory extends BackupStore {
+  /**
+   * Writes the backup atomically and verifies the file. Without `keep`, no older backup is deleted. Returns false only
+   * for a checkpoint whose condition does not hold.
+   */
+  save(backup: Backup, options?: Partial<CheckpointSaveOptions>): Promise<boolean>;
+  /** The newest checkpoint or, if there is none, the newest backup. */
+  load(): Promise<AsyncIterable<Uint8Array> | null>;
+}
+
+/** The store that backupDirectory() returns. These methods reject if the directory does not exist. */
+export interface DirectoryStore extends BackupDirectory, JournalMethods {
+  loadLease(options?: Partial<StoreCallOptions>): Promise<StoredLease | null>;
+  saveLease(lease: StoredLease, options?: Partial<StoreCallOptions>): Promise<boolean>;
+  /** Writes the state to the subdirectory `aside`, which keeps the last ten. */
+  saveAside(checkpoint: InstanceCheckpoint, options?: Partial<StoreCallOptions>): Promise<void>;
+}
+
+const EXTENSION = '.kbackup';
+const NAME = /^(\d{4}-\d\d-\d\dT\d\d)-(\d\d)-(\d\d\.\d{3}Z)\.kbackup$/;
+const CHECKPOINT = /^checkpoint-\d{12}\.kbackup$/;
+const ASIDE = /^[\dT.-]+Z-\d+-\d+\.kbackup$/;
+const TEMPORARY = /^\.[0-9a-f]{16}\.kbackup\.tmp$/;
+/** A temporary file that has not grown for this long was left by a crash. */
+const ABANDONED_MS = 3_600_000;
+/** The directory of each store, by its save(), so that a copy of the store is recognized too. */
+const DIRECTORIES = new WeakMap<CheckpointStore['save'], string>();
+
+/** Keeps backups as files in a directory that all nodes share, outside their own volumes. */
+export function backupDirectory(path: string): DirectoryStore {
+  if (typeof path !== 'string' || path === '') throw wrongValue('path', path, "a directory's path");
+  const dir = resolve(path);
+  let hasLease = false;
+  const store: DirectoryStore = {
+    async save(backup, options = {}) {
+      // The directory may be on a volume that is no longer mounted. A new one would get a second lease and journal.
+      if (hasLease) await readBackupDirectory(systemHost, dir);
+      return save(dir, backup, options);
+    },
+    load: () => load(dir),
+    loadLease(options) {
+      hasLease = true;
+      return loadLease(dir, options?.signal);
+    },
+    saveLease: (lease, options) => saveLease(dir, lease, options?.signal),
+    saveAside: (checkpoint, options) => saveAside(dir, checkpoint, options?.signal),
+    loadJournal: (after, options) => loadJournal(dir, after, options?.signal),
+    appendJournal: (record, options) => appendJournal(dir, record, options?.signal),
+    pruneJournal: (before, options) => pruneJournal(dir, before, options?.signal),
+    hasCheckpoint: async () => (await restorable(dir)).length > 0,
+    sendMessage: (mailbox, data, options) => sendMessage(dir, mailbox, data, options?.signal),
+    takeMessages: (mailbox, options) => takeMessages(dir, mailbox, options?.signal),
+  };
+  DIRECTORIES.set(store.save, dir);
+  const only = (id: string) => ({ load: async () => contentOf(join(dir, id)) });
+  CATALOGS.set(store.load, {
+    ...lineageRecordsIn(systemHost, dir, String),
+    list: () => list(dir),
+    only,
+  });
+  return withIdentity(store, () => (existsSync(dir) ? realpathSync(dir) : dir));
+}
+
+/** Creates and removes a hard link, if the store is a directory. */
+export async function probeHardLinks(store: CheckpointStore): Promise<void> {
+  const dir = DIRECTORIES.get(store.save);
+  if (dir === undefined) return;
+  const [file, link] = [join(dir, temporaryName()), join(dir, temporaryName())];
+  await writeFile(file, '', { flag: 'wx', mode: 0o600 });
+  try {
+    await hardLink(file, link);
+  } finally {
+    await Promise.allSettled([rm(file), rm(link)]);
+  }
+}
+
+async function save(
+  dir: string,
+  backup: Backup,
+  { keep = Number.POSITIVE_INFINITY, signal, replacesUpTo }: Partial<CheckpointSaveOptions>,
+): Promise<boolean> {
+  checkNumber('keep', keep, keep >= 1, 'at least 1');
+  await prepare(dir);
+  const file = { temporary: temporaryName(), content: backup, signal };
+  const verify = (path: string) => verifyBackup(contentOf(path));
+  if (replacesUpTo === undefined) {
+    const name = freeName(await readdir(dir), backup.createdAt.getTime());
+    const isOwn = async (id: string) => {
+      const found = await describeBackup(contentOf(join(dir, id))).catch(() => null);
+      return (
+        found?.cluster === backup.cluster && !isFromElsewhere(found.lineage, backup.lineage ?? null)
+      );
+    };
+    await saveBackup(systemHost, dir, { ...file, name, keep, isBackup, isOwn, verify });
+    return true;
+  }
+  const publish = async (path: string) =>
+    linkCheckpoint(dir, path, replacesUpTo, (await verify(path)).service);
+  if (!(await writeAtomically(systemHost, dir, file, publish))) return false;
+  for (const old of checkpointsOf(await readdir(dir)).slice(0, -keep))
+    await rm(join(dir, old), { force: true });
+  return true;
+}
+
+async function saveAside(
+  dir: string,
+  state: InstanceCheckpoint,
+  signal?: AbortSignal,
+): Promise<void> {
+  const folder = await subdirectory(dir, 'aside');
+  await prepare(folder);
+  const time = state.createdAt.toISOString().replaceAll(':', '-');
+  const name = `${time}-${state.generation}-${state.index}${EXTENSION}`;
+  await writeAtomically(
+    systemHost,
+    folder,
+    { temporary: temporaryName(), content: state, signal },
+    async path => {
+      await verifyBackup(contentOf(path));
+      await rename(path, join(folder, name));
+    },
+  );
+  // The new file stays even if this machine's clock is behind.
+  const others = (await readdir(folder)).filter(other => ASIDE.test(other) && other !== name);
+  for (const old of others.sort().slice(0, 1 - ASIDE_KEPT))
+    await rm(join(folder, old), { force: true });
+}
+
+function prepare(dir: string): Promise<void> {
+  return prepareDirectory(
+    systemHost,
+    dir,
+    name => TEMPORARY.test(name) && isAbandoned(join(dir, name)),
+  );
+}
+
+function temporaryName(): string {
+  return `.${randomBytes(8).toString('hex')}${EXTENSION}.tmp`;
+}
+
+/** Gives the file the next number, unless a checkpoint newer than `replacesUpTo` is there. */
+async function linkCheckpoint(
+  dir: string,
+  file: string,
+  replacesUpTo: CheckpointVersion,
+  service: string | undefined,
+): Promise<boolean> {
+  for (;;) {
+    const names = checkpointsOf(await readdir(dir));
+    const number = Number(names.at(-1)?.replace(/\D/g, '') ?? 0) + 1;
+    const name = `checkpoint-${String(number).padStart(12, '0')}${EXTENSION}`;
+    try {
+      const { generation = 0, index = 0, service: stored } = await newestHeader(dir, names);
+      checkService(stored, service);
+      if (isNewer({ generation, index }, replacesUpTo)) return false;
+      await hardLink(file, join(dir, name));
+    } catch (error) {
+      const { code } = error as NodeJS.ErrnoException;
+      const hasChanged = checkpointsOf(await readdir(dir)).at(-1) !== names.at(-1);
+      if (code === 'EEXIST' || (code === 'ENOENT' && hasChanged)) continue;
+      throw error;
+    }
+    // After a long pause, the number may be one that newer checkpoints have since passed and freed.
+    if (checkpointsOf(await readdir(dir)).at(-1) === name) return true;
+  }
+}
+
+/** A checkpoint whose header is damaged is passed over, so that a running cluster can replace it. */
+async function newestHeader(dir: string, names: readonly string[]): Promise<Partial<BackupHeader>> {
+  for (const name of names.toReversed()) {
+    const reader = new BackupReader(contentOf(join(dir, name)));
+    try {
+      return await reader.header();
+    } catch (error) {
+      if (!(error instanceof KontikiError) || error.code !== 'STORAGE_CORRUPT') throw error;
+    } finally {
+      await reader.close();
+    }
+  }
+  return {};
+}
+
+function checkpointsOf(names: readonly string[]): string[] {
+  return names.filter(name => CHECKPOINT.test(name)).sort();
+}
+
+async function load(dir: string): Promise<AsyncIterable<Uint8Array> | null> {
+  let newest = (await restorable(dir)).at(-1);
+  // Only a future date makes the headers matter for the order.
+  if (timeOf(newest ?? '') > Date.now()) newest = (await list(dir)).at(-1)?.id;
+  return newest === undefined ? null : contentOf(join(dir, newest));
+}
+
+/** A file with a damaged header, or of another user, is listed too, so that it is not passed over in silence. */
+function list(dir: string): Promise<StoredBackup[]> {
+  const describe = async (id: string): Promise<StoredBackup> => {
+    const found = await describeBackup(contentOf(join(dir, id))).catch(error => {
+      if (!(error instanceof KontikiError || hasCode(error, 'EACCES', 'EPERM'))) throw error;
+      return { cluster: UNKNOWN_CLUSTER, position: 0, lineage: null };
+    });
+    return { ...found, id, time: timeOf(id) || 0 };
+  };
+  return describeBackups(systemHost, () => restorable(dir), describe);
+}
+
+/** The name of the newest checkpoint or, if there is none, the names of the backups, oldest first. */
+async function restorable(dir: string): Promise<string[]> {
+  const names = await readBackupDirectory(systemHost, dir);
+  const checkpoints = checkpointsOf(names);
+  if (checkpoints.length > 0) return checkpoints.slice(-1);
+  if (names.some(isBackup)) return [...sequenceOf(names, isBackup).keys()];
+  const misnamed = names.find(name => name.endsWith(EXTENSION));
+  if (misnamed === undefined) return [];
+  throw new Error(
+    `${join(dir, misnamed)} has no time in its name. Rename it to ${freeName([], Date.now())}`,
+  );
+}
+
+async function* contentOf(path: string): AsyncGenerator<Uint8Array, void> {
+  yield* createReadStream(path);
+}
+
+function isBackup(name: string): boolean {
+  return timeOf(name) > 0;
+}
+
+/** NaN for a name that is not that of a backup. */
+function timeOf(name: string): number {
+  return NAME.test(name) ? Date.parse(name.replace(NAME, '$1:$2:$3')) : Number.NaN;
+}
+
+function freeName(taken: readonly string[], time: number): string {
+  const name = new Date(Math.max(time, 1)).toISOString().replaceAll(':', '-') + EXTENSION;
+  return taken.includes(name) ? freeName(taken, timeOf(name) + 1) : name;
+}
+
+async function isAbandoned(path: string): Promise<boolean> {
+  const file = await stat(path).catch(() => null);
+  return file !== null && Date.now() - file.mtimeMs > ABANDONED_MS;
+}

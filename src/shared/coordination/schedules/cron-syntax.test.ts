@@ -1,0 +1,76 @@
+import { Cron } from 'croner';
+import { createTask, validate } from 'node-cron';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { generatedCrons } from '../../../../test/support/cron-expressions.ts';
+import { systemCalendar } from '../system-calendar.ts';
+import { ambiguityOf, portableCron } from './cron-syntax.ts';
+import { CronWarnings } from './cron-warnings.ts';
+import { parsePolicy } from './definition.ts';
+
+const NOW = Date.parse('2026-03-04T10:07:20Z');
+const SYSTEM = { clock: { now: () => NOW }, createCalendar: systemCalendar };
+const stored = (cron: string) => parsePolicy('job', { cron }, SYSTEM).definition.cron;
+
+test.each([
+  ['0/15 * * * *', '0-59/15 * * * *'],
+  ['0 0/5 * 1/1 * ?', '0 0-59/5 * 1-31/1 * ?'],
+  ['0 9 * January-March Monday#2', '0 9 * Jan-Mar Mon#2'],
+  ['0 22-2 * * FRI-MON', '0 22,23,0,1,2 * * 5,6,0,1'],
+  ['0 22-4/3 1 nov-feb +Monday', '0 22,1,4 1 11,12,1,2 +Mon'],
+  ['@weekdays', '0 0 * * 1-5'],
+])('%s is stored as %s, which older releases read', (cron, expected) => {
+  expect(stored(cron)).toBe(expected);
+});
+
+test.each([
+  ['0/15 * * * ? *', 'EventBridge'],
+  ['0 12 ? * MON *', 'EventBridge'],
+  ['0 9 1-7 * Monday', 'node-cron'],
+  ['0 25-2 * * *', 'not a valid schedule'],
+  ['0 22-2/0 * * *', 'not a valid schedule'],
+  ['*/90 * * * *', 'not a valid schedule'],
+])('%s is refused', (cron, text) => expect(() => stored(cron)).toThrow(text));
+
+test.each([
+  ['0 12 * * ? *', /03-04T10:12.*T11:12.*T12:12.*EventBridge/],
+  ['0 9 1-7 * 1', /03-05T09:00.*node-cron/],
+  ['0 0 9 ? * 2', /03-10T09:00.*Quartz/],
+  ['0 9 1-7 * +1', null],
+  ['0 0 9 ? * MON#2', null],
+  ['Tue, 01 Jan 2030 09:00:00 GMT', null],
+])('%s keeps its meaning, with the warning %s', (cron, warning) => {
+  const warn = vi.fn();
+  const warnings = new CronWarnings({ ...SYSTEM, warn });
+  for (let i = 0; i < 2; i++) warnings.check({ cron });
+  expect(stored(cron)).toBe(cron);
+  expect(warn.mock.calls.flat()).toEqual(warning ? [expect.stringMatching(warning)] : []);
+});
+
+test('a generated expression that earlier releases accepted is not changed', () => {
+  const accepted = generatedCrons(1000).filter(cron => {
+    try {
+      return new Cron(cron);
+    } catch {
+      return false;
+    }
+  });
+  expect(accepted.length).toBeGreaterThan(100);
+  expect(accepted.map(portableCron)).toEqual(accepted);
+});
+
+test('a generated expression is ambiguous, or has the due times that node-cron gives it', () => {
+  vi.useFakeTimers({ toFake: ['Date'], now: NOW });
+  onTestFinished(() => void vi.useRealTimers());
+  const compared = generatedCrons(150).filter(cron => ambiguityOf(cron) === null && validate(cron));
+  expect(compared.length).toBeGreaterThan(50);
+  for (const cron of compared) {
+    const task = createTask(cron, () => {}, { timezone: 'UTC' });
+    const theirs = task.getNextRuns(4).map(Number);
+    void task.destroy();
+    const calendar = systemCalendar(cron, 'UTC');
+    expect(
+      [NOW, ...theirs.slice(0, -1)].map(time => calendar.next(time)),
+      cron,
+    ).toEqual(theirs);
+  }
+});

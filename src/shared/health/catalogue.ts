@@ -1,0 +1,501 @@
+// The catalogue of problems. The console, `kontiki status`, the log and the troubleshooting page all take a problem's
+// meaning, advice and command from here.
+
+import { adviceText, type PlainAdvice } from '../../core/base/advice/advice.ts';
+import type { Impact } from '../../core/base/member-status.ts';
+import { shellWord } from '../../core/base/shell-word.ts';
+import type { Problem, ProblemName } from './report.ts';
+
+/** The cluster for which advice and commands are written. */
+export interface ProblemContext {
+  readonly kind: 'server' | 'library';
+  /** The console's URL, or a server's comma-separated endpoints. Without it, a library's commands say `--url URL`. */
+  readonly target?: string;
+  /** Further options for a server's commands, quoted and with a leading space. */
+  readonly flags?: string;
+  /** A server's current revision. */
+  readonly revision?: number;
+  /** The absolute path of a server's data directory. */
+  readonly dataDir?: string | undefined;
+}
+
+export interface ProblemFacts {
+  readonly subject?: string;
+  readonly detail?: string;
+  readonly peer?: string;
+  /** The host:port that cannot be reached. */
+  readonly address?: string;
+  /** The key of the run that hangs. */
+  readonly run?: string;
+  /** The number of jobs in a group. */
+  readonly count?: number;
+  /** Overrides the problem's usual impact. A value that this release does not know is ignored. */
+  readonly impact?: string | undefined;
+}
+
+type Command = (context: ProblemContext, facts: ProblemFacts) => string | null;
+type ByKind<Value> = Value | { readonly server: Value; readonly library: Value };
+
+interface Entry {
+  /** Set if the other kind of cluster cannot have the problem. */
+  readonly only?: ProblemContext['kind'];
+  readonly severity: Problem['severity'];
+  /** Default `none`. */
+  readonly impact?: Impact;
+  readonly meaning: ByKind<string>;
+  readonly advice: ByKind<string>;
+  readonly command?: ByKind<Command>;
+}
+
+/** A command of `kontiki` that connects to the cluster. */
+function client(
+  words: string,
+  { kind, target, flags = '' }: ProblemContext,
+  name?: string,
+): string {
+  const endpoints = target === undefined ? '' : ` --endpoints ${shellWord(target)}`;
+  const options = kind === 'library' ? ` --url ${shellWord(target ?? 'URL')}` : endpoints + flags;
+  if (name === undefined) return words + options;
+  // A name that begins with a dash would be taken for an option.
+  if (name.startsWith('-')) return `${words}${options} -- ${shellWord(name)}`;
+  return `${words} ${shellWord(name)}${options}`;
+}
+
+function plain(words: string): Command {
+  return context => client(words, context);
+}
+
+function onSubject(words: string): Command {
+  return (context, { subject = '' }) => client(words, context, subject);
+}
+
+/** Needs no program that the server's image lacks. */
+const connectToPeer: Command = (_, { address = '' }) => {
+  const [, host, port] = /^\[?([\w:][\w.:%-]*)\]?:(\w+)$/.exec(address) ?? [];
+  return host === undefined
+    ? null
+    : `timeout 5 bash -c '</dev/tcp/${host}/${port}' && echo open || echo unreachable`;
+};
+
+const compact: Command = context =>
+  client(`kontiki compact ${context.revision ?? 'REVISION'}`, context);
+const none: Command = () => null;
+
+/** The problems of a server that need an operator, and about which no other message gives advice. */
+export const SERVER_ADVICE: Partial<Record<ProblemName, readonly PlainAdvice[]>> = {
+  NO_QUORUM: [{ action: 'startDownMembers' }, { when: 'mostDisksLost', action: 'inspectSurvivor' }],
+  MEMBER_UNREACHABLE: [
+    { action: 'startUnreachableMember' },
+    { when: 'memberGone', action: 'replaceLostMember' },
+  ],
+  DATABASE_FULL: [{ action: 'compactHistory' }],
+  BACKUP_FAILING: [{ action: 'checkBackupSettings' }],
+  SIZE_MISMATCH: [{ action: 'startDeclaredMembers' }, { when: 'resize', action: 'rollOutList' }],
+  ALARM: [{ action: 'findAlarmCause' }, { when: 'causeGone', action: 'disarmAlarm' }],
+};
+
+function serverText(name: ProblemName): string {
+  return `${adviceText(SERVER_ADVICE[name]!)}.`;
+}
+
+export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
+  NO_QUORUM: {
+    severity: 'critical',
+    impact: 'unavailable',
+    meaning: 'No majority of the voters can be reached, so writes and linearizable reads fail.',
+    advice: {
+      server: serverText('NO_QUORUM'),
+      library:
+        'Start the nodes that are down, or repair the network. Instances form a new cluster by themselves once discovery no longer lists the lost ones. Nodes with fixed ids need recoverCluster() if most disks are lost for good.',
+    },
+    command: {
+      server: ({ dataDir }) => `kontiki recover --data-dir ${shellWord(dataDir || 'DIR')}`,
+      library: none,
+    },
+  },
+  NO_LEADER: {
+    severity: 'critical',
+    impact: 'unavailable',
+    meaning: 'A majority of the voters is running, but no leader is known, so writes fail.',
+    advice:
+      'An election takes a second or two. If this lasts longer, check the links between the members and their logs.',
+    command: plain('kontiki status'),
+  },
+  NOT_JOINED: {
+    severity: 'critical',
+    impact: 'degraded',
+    meaning: 'The member has not joined a cluster yet, and serves no requests.',
+    advice: 'The log of the member says what it waits for, and what to do.',
+  },
+  MEMBER_STOPPED: {
+    severity: 'critical',
+    impact: 'degraded',
+    meaning: 'The member was closed or has failed, and no longer takes part in the cluster.',
+    advice: 'If it has failed, fix the cause that its log names, and restart the process.',
+  },
+  MEMBER_UNREACHABLE: {
+    severity: 'warning',
+    impact: 'degraded',
+    meaning: 'The member does not answer: it is down, or cut off from the network.',
+    advice: {
+      server: serverText('MEMBER_UNREACHABLE'),
+      library:
+        'Start the node, or repair its network. A lost instance is replaced automatically. If a node with a fixed id is lost for good, call node.members.remove(). With joinCluster(), start it with an empty volume instead.',
+    },
+    command: connectToPeer,
+  },
+  LINK_DOWN: {
+    severity: 'warning',
+    impact: 'degraded',
+    meaning: 'The member cannot send to a peer that is running, so neither can lead the other.',
+    advice:
+      "Check firewalls, network policies, the peer's address, and both members' secrets or certificates. Run the command on the member's machine.",
+    command: connectToPeer,
+  },
+  LINK_ONE_WAY: {
+    severity: 'warning',
+    meaning:
+      'The member cannot connect to a peer, and uses the connection that the peer has opened.',
+    advice:
+      "Allow connections to the peer's port in the firewall or network policy, and check its address. Run the command on the member's machine.",
+    command: connectToPeer,
+  },
+  MEMBER_LAGGING: {
+    severity: 'warning',
+    meaning: 'The member is far behind the leader, so its reads are slow or stale.',
+    advice:
+      'A member that has just started catches up by itself. Otherwise check its disk, CPU and network.',
+    command: plain('kontiki status'),
+  },
+  MEMBER_ERROR: {
+    only: 'server',
+    severity: 'warning',
+    impact: 'degraded',
+    meaning: 'A member that runs etcd or an older release reports an error without a name.',
+    advice: 'Read the log of the member.',
+  },
+  LEADER_FLAPPING: {
+    severity: 'warning',
+    meaning: 'The leader changes often, and writes pause at each change.',
+    advice: {
+      server:
+        'Look for slow disks, CPU throttling and packet loss. On a slow network, raise --election-timeout.',
+      library:
+        'Look for a blocked event loop, CPU throttling and packet loss. Give the node its own thread, or raise electionMs.',
+    },
+  },
+  DISK_STALLED: {
+    severity: 'critical',
+    impact: 'degraded',
+    meaning: "A write to the member's disk does not finish, so it acknowledges no new entries.",
+    advice: 'Check the volume and its latency. The member continues when the write finishes.',
+  },
+  WRITES_STALLED: {
+    severity: 'critical',
+    impact: 'impaired',
+    meaning: 'The leader has completed none of its pending writes for five seconds.',
+    advice: {
+      server: "Check the members' disks and links, and the leader's log.",
+      library:
+        "Check the nodes' disks and links, and whether apply(), snapshot() or a blocked event loop holds up the leader.",
+    },
+    command: plain('kontiki status'),
+  },
+  DATABASE_FULL: {
+    only: 'server',
+    severity: 'critical',
+    impact: 'impaired',
+    meaning: 'The database has filled its quota or its volume, so writes that add data fail.',
+    advice: `${serverText('DATABASE_FULL')} After a deletion, take the new revision from \`kontiki status -o table\`: an earlier one does not free the deleted keys.`,
+    command: compact,
+  },
+  DATABASE_NEARLY_FULL: {
+    only: 'server',
+    severity: 'warning',
+    meaning: 'The database is close to its quota, at which writes fail.',
+    advice:
+      'Discard the history with the command. To prevent this, set --auto-compaction-retention or raise --quota-backend-bytes.',
+    command: compact,
+  },
+  DISK_NEARLY_FULL: {
+    severity: 'warning',
+    meaning: "The member's volume is nearly full. Without free space, the member cannot write.",
+    advice:
+      "Enlarge the volume, or remove other files from it. Run the command on the member's machine.",
+    command: () => 'df -h',
+  },
+  DATA_DIVERGED: {
+    severity: 'critical',
+    impact: 'impaired',
+    meaning: "A member's data differs from that of the others, so its answers may be wrong.",
+    advice: {
+      server:
+        'Copy a data directory from each side first. To keep the data of the others, stop the member, move its directory away, and start it again.',
+      library:
+        'Make sure that apply() is deterministic. Then move the data directory of the node away, and start it with rejoin: true.',
+    },
+  },
+  SET_ASIDE_UNVERIFIED: {
+    severity: 'warning',
+    meaning:
+      'The member was replaced, and could not prove that the cluster has every write in its old files.',
+    advice:
+      'If no member was started from an old copy of its volume, and nothing was restored or recovered, delete the folder in the details. Otherwise copy it away first. To keep it in place, delete only its file UNVERIFIED.',
+  },
+  TWO_CLUSTERS: {
+    severity: 'critical',
+    impact: 'impaired',
+    meaning:
+      'Another cluster has some of the members, or has replaced this cluster. Each may have writes that the other lacks.',
+    advice: {
+      server:
+        'Choose one cluster. Stop the members of the other, move their data directories away, and start them again.',
+      library:
+        'Instances move to one of the clusters by themselves, if they can. With fixed ids, choose one cluster: stop the nodes of the other, move their data directories away, and start them again.',
+    },
+  },
+  INSTANCES_LEFT_OUT: {
+    only: 'library',
+    severity: 'critical',
+    impact: 'degraded',
+    meaning:
+      'Listed instances refuse connections. If they are running, they may have a cluster of their own.',
+    advice: 'Open their peer port, or remove them from service discovery.',
+  },
+  BACKUP_FAILING: {
+    severity: 'warning',
+    meaning:
+      'Backups, or the record of a restore, cannot be written. More writes than planned may be lost.',
+    advice: {
+      server: serverText('BACKUP_FAILING'),
+      library: 'Check that the store is reachable and has room. Saving is retried automatically.',
+    },
+    command: { server: plain('kontiki snapshot save backup.db'), library: none },
+  },
+  RESTORE_IGNORED: {
+    severity: 'warning',
+    meaning: 'The member is set to restore a backup, but its cluster has other data.',
+    advice: {
+      server:
+        'To go back to that backup, follow the steps in the details. Otherwise remove --restore-from.',
+      library:
+        'To go back to that backup, follow the steps in the details. Otherwise remove backups.restoreFrom.',
+    },
+  },
+  CHECKPOINT_FAILING: {
+    only: 'library',
+    severity: 'critical',
+    impact: 'degraded',
+    meaning:
+      'Checkpoints fail. Writes since the last one that no journal has are lost if all instances stop.',
+    advice:
+      'Check that the store is reachable and has room, and keep the instances running until then. Saving is retried automatically.',
+  },
+  STANDBY: {
+    only: 'library',
+    severity: 'warning',
+    meaning:
+      'The instance cannot reach listed peers or the holder of the lease, so its calls go through the checkpoint store and take longer.',
+    advice:
+      'Check that network policies allow the peer port, and that all instances have the same secret.',
+  },
+  JOURNAL_FAILING: {
+    only: 'library',
+    severity: 'critical',
+    impact: 'degraded',
+    meaning:
+      'The leader cannot write the journal in the checkpoint store. A single instance then waits. Several continue, and lose their latest writes if they crash.',
+    advice:
+      'Check that the store is reachable and has room, and keep the instances running until then. Writing is retried automatically.',
+  },
+  STORE_LOST_DATA: {
+    only: 'library',
+    severity: 'critical',
+    impact: 'degraded',
+    meaning:
+      'The checkpoint store has lost data in the last ten minutes. A cluster that was running saves its state again.',
+    advice:
+      'Find what has dropped the tables, emptied the directory or restored the database. If no instance was running, the state is lost, and only a backup has it.',
+  },
+  LEASE_FAILING: {
+    only: 'library',
+    severity: 'critical',
+    impact: 'degraded',
+    meaning: "The instance cannot renew the cluster's lease in the checkpoint store.",
+    advice: 'Check that the instance reaches the store. Renewing is retried automatically.',
+  },
+  LEASE_EXPIRED: {
+    only: 'library',
+    severity: 'critical',
+    impact: 'impaired',
+    meaning:
+      'The leader is not sure that its cluster still holds the lease, so it acknowledges no writes.',
+    advice: 'Make the checkpoint store reachable again. The cluster then continues by itself.',
+  },
+  LEASE_UNUSED: {
+    only: 'library',
+    severity: 'critical',
+    impact: 'degraded',
+    meaning: 'The lease prevents no split brain until the upgrade is finished.',
+    advice: 'Update all instances, and remove the option finishUpgrade.',
+  },
+  LOCKS_DELAYED: {
+    only: 'library',
+    severity: 'warning',
+    impact: 'degraded',
+    meaning:
+      'The cluster has taken over from one whose locks may still be held, so locks and jobs wait.',
+    advice: 'The wait ends by itself. A shorter ttlMs shortens it.',
+  },
+  CERTIFICATE_EXPIRING: {
+    severity: 'warning',
+    meaning:
+      "The member's certificate expires soon or has expired. New connections fail from then on.",
+    advice: 'Renew the certificate, and replace its files.',
+  },
+  VERSIONS_MIXED: {
+    severity: 'warning',
+    meaning: 'The members run different releases, so new features stay off.',
+    advice: {
+      server:
+        'Update the remaining members one at a time. The command shows the progress, and with --finish completes the upgrade.',
+      library: 'This is normal during a deployment. Otherwise update the remaining nodes.',
+    },
+    command: { server: plain('kontiki upgrade'), library: none },
+  },
+  STATE_FROM_NEWER_VERSION: {
+    only: 'library',
+    severity: 'warning',
+    meaning: 'The node has restored the state of a newer state machine, and may have misread it.',
+    advice:
+      "If the snapshot's shape is unchanged, nothing is wrong. Otherwise upgrade the node and start it empty with rejoin: true, or restore a backup if all nodes were rolled back. Declare snapshotReadableFrom in the newer version.",
+  },
+  VERSIONS_DISAGREE: {
+    only: 'library',
+    severity: 'warning',
+    meaning: 'Two versions of the state machine answer the same command differently.',
+    advice:
+      'If the change is intended, finish the deployment. Otherwise compare the states of the nodes, and test both versions with checkUpgrade().',
+  },
+  STATE_DIFFERS: {
+    only: 'library',
+    severity: 'critical',
+    impact: 'impaired',
+    meaning:
+      "The node's state or results differ from those of other nodes, so answers may be wrong.",
+    advice:
+      'Run the same deterministic program on all nodes. Then run `kontiki repair --keep NAME`, or call node.repair({ keep: ID }), with a node whose state is right. Without disks, restart the other replicas instead.',
+  },
+  MACHINE_STALLED: {
+    only: 'library',
+    severity: 'critical',
+    impact: 'degraded',
+    meaning:
+      "The node's program can't apply a command. It serves no calls, but keeps voting while the quorum needs it.",
+    advice:
+      'Deploy a program that can apply the command, such as the previous release. If the command waits for a migration, finishing the deployment helps too.',
+  },
+  REPLAY_DIFFERS: {
+    only: 'library',
+    severity: 'warning',
+    impact: 'degraded',
+    meaning:
+      'At its start the node replayed old commands with other results than their callers got.',
+    advice:
+      'Check the data, and use node.repair() if another node still has the right state. To accept this state, restart the node. Await close() before each deploy, so that new code replays nothing.',
+  },
+  STATE_UNSAVABLE: {
+    only: 'library',
+    severity: 'critical',
+    impact: 'degraded',
+    meaning:
+      "The node can't save its state. Nothing is lost, because the log or journal keeps every command.",
+    advice:
+      "Correct what the detail names. For a value that can't be encoded, deploy a release whose command stores plain data there.",
+  },
+  KEYS_FORGOTTEN: {
+    only: 'library',
+    severity: 'warning',
+    meaning:
+      'The table of idempotency keys is full, and has dropped keys early within the last hour. A later retry is applied again.',
+    advice:
+      'Use keys only for commands that need them, and return smaller results. Or keep the keys in your own state.',
+  },
+  MIGRATION_PENDING: {
+    only: 'library',
+    severity: 'warning',
+    meaning:
+      'A migration or a new command of the SQLite state machine has failed or waited for ten minutes. Calls that need it are refused.',
+    advice:
+      'Deploy the same program on every member, and start or remove those that are down. If a migration has failed, it has changed nothing: correct it or the data, and restart the nodes one by one.',
+  },
+  WRITE_LOCK_HELD: {
+    only: 'library',
+    severity: 'warning',
+    meaning:
+      'A transaction has waited more than 5 seconds for the write lock of the database. Reads continue.',
+    advice:
+      'An announced hold, as of a migration, ends by itself. If its node has died, start that node to end it sooner. Otherwise keep slow work out of transactions.',
+  },
+  SIZE_MISMATCH: {
+    severity: 'warning',
+    meaning: {
+      server:
+        'The members differ from --initial-cluster. That is normal during a rollout; otherwise a member is down, or kubectl scale was used.',
+      library:
+        'The members differ from KONTIKI_PEERS. That is normal during a rollout; otherwise a member is down, or kubectl scale was used.',
+    },
+    advice: {
+      server: serverText('SIZE_MISMATCH'),
+      library:
+        'Start the declared members. To resize the cluster, run `kontiki member scale-down --keep NAME,...` and give every member the new list.',
+    },
+    command: plain('kontiki member list'),
+  },
+  JOB_FAILING: {
+    only: 'library',
+    severity: 'warning',
+    meaning: "The job's last run has failed.",
+    advice: 'The command shows the errors of the last runs. Fix the cause, then run the job again.',
+    command: onSubject('kontiki schedules history'),
+  },
+  JOB_HUNG: {
+    only: 'library',
+    severity: 'warning',
+    meaning: 'A run of the job takes far longer than usual, and holds up all later runs.',
+    advice: 'Cancel the run with the command. To prevent this, give the schedule a timeoutMs.',
+    // With its key, a command that is pasted late does not cancel a later run.
+    command(context, { subject = '', run = '' }) {
+      const only = run && ` --run${run.startsWith('-') ? '=' : ' '}${shellWord(run)}`;
+      return client(`kontiki schedules cancel${only}`, context, subject);
+    },
+  },
+  JOB_NOT_RUNNING: {
+    only: 'library',
+    severity: 'warning',
+    meaning: "No running node has the job's function, so its runs do not start.",
+    advice:
+      'Start a node that calls schedule() with this name, or schedules.handle() with its handler. If the job is obsolete, call node.schedules.remove(). The command shows where it last ran.',
+    command: onSubject('kontiki schedules history'),
+  },
+  ALARM: {
+    severity: 'critical',
+    impact: 'degraded',
+    meaning: {
+      server: 'An alarm is active, and writes may be refused until it is disarmed.',
+      library: 'A node of release 0.4 reports an alarm in health().alarms.',
+    },
+    advice: {
+      server: serverText('ALARM'),
+      library: 'Follow the text of the alarm. The log of the node has more.',
+    },
+    command: { server: plain('kontiki alarm disarm'), library: none },
+  },
+};
+
+/** Replaces these parts of an entry for a group of jobs. */
+export const JOB_GROUP: Pick<Entry, 'advice' | 'command'> = {
+  advice:
+    'Look for a cause that the jobs share. The command lists the jobs, those with a problem first.',
+  command: plain('kontiki schedules list'),
+};

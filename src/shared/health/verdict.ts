@@ -1,0 +1,92 @@
+// The one decision about a cluster's health. `kontiki status`, the console, health(), the log and the metric
+// `kontiki_health` all show its result. Pure.
+
+import type { Impact } from '../../core/base/member-status.ts';
+import { worstFirst } from './problems.ts';
+import type { ClusterHealth, Problem, ProblemName, Verdict } from './report.ts';
+
+export interface Voter {
+  readonly name: string;
+  readonly isUp: boolean;
+}
+
+const HEALTH: Readonly<Record<Impact, ClusterHealth>> = {
+  none: 'healthy',
+  degraded: 'degraded',
+  impaired: 'degraded',
+  unavailable: 'unavailable',
+};
+
+const SENTENCES: Partial<Record<ProblemName, string>> = {
+  NO_LEADER: 'Unavailable: this member knows no leader.',
+  NOT_JOINED: 'Unavailable: this member has not joined a cluster yet.',
+  MEMBER_STOPPED: 'Unavailable: this member has stopped.',
+  DATABASE_FULL: 'Writes are refused: the database is full.',
+  DATA_DIVERGED: "Answers may be wrong: the members' data differs.",
+  TWO_CLUSTERS: 'Answers may be wrong: there are two clusters.',
+  ALARM: 'Writes are refused: an alarm is active.',
+  DISK_STALLED: 'Writes wait: too many disks do not respond.',
+  WRITES_STALLED: 'Writes wait: the leader completes none.',
+  JOURNAL_FAILING: 'Writes wait: the journal in the checkpoint store takes none.',
+  LEASE_EXPIRED: 'Writes wait: the lease in the checkpoint store has expired.',
+};
+
+export function verdictOf(voters: readonly Voter[], found: readonly Problem[]): Verdict {
+  const up = voters.filter(({ isUp }) => isUp).map(({ name }) => name);
+  const stalled = found.filter(one => one.name === 'DISK_STALLED' && up.includes(one.subject));
+  const writing = up.filter(name => stalled.every(({ subject }) => subject !== name));
+  const spare = writing.length - quorumOf(voters);
+  const problems = worstFirst(
+    found.map(one => (spare < 0 && stalled.includes(one) ? { ...one, impact: 'impaired' } : one)),
+  );
+  const impact = problems[0]?.impact ?? 'none';
+  const canLose = impact === 'unavailable' ? 0 : Math.max(0, spare - cutOffCount(writing, found));
+  const numbers = { voters: voters.length, votersUp: up.length, canLose };
+  const verdict = { health: HEALTH[impact], ...numbers, problems };
+  if (impact === 'impaired' || impact === 'unavailable')
+    return { ...verdict, state: impact, sentence: failureSentence(problems[0]!) };
+  const state = canLose > 0 ? 'healthy' : 'fragile';
+  return { ...verdict, state, sentence: workingSentence(verdict) };
+}
+
+/** A standby is no outage, even if its own calls fail, because the cluster which holds the lease is running. */
+export function standbyVerdict(problems: readonly Problem[]): Verdict {
+  return {
+    ...verdictOf([], problems),
+    sentence: 'This instance is a standby: the cluster that holds the lease is running.',
+  };
+}
+
+export function quorumOf(voters: readonly unknown[]): number {
+  return Math.floor(voters.length / 2) + 1;
+}
+
+/** Counts the voters that must be left out so that all remaining ones can send to each other. */
+function cutOffCount(up: readonly string[], problems: readonly Problem[]): number {
+  let cuts = problems
+    .filter(({ name }) => name === 'LINK_DOWN')
+    .map(({ subject, peer = '' }) => [subject, peer])
+    .filter(ends => ends.every(end => up.includes(end)));
+  let count = 0;
+  for (; cuts.length > 0; count++) {
+    const ends = cuts.flat();
+    const cutsOf = (name: string) => ends.filter(end => end === name).length;
+    const worst = ends.reduce((a, b) => (cutsOf(b) > cutsOf(a) ? b : a));
+    cuts = cuts.filter(cut => !cut.includes(worst));
+  }
+  return count;
+}
+
+/** The summary of a cluster that this problem impairs or makes unavailable. */
+export function failureSentence({ name, detail, meaning }: Problem): string {
+  return name === 'NO_QUORUM' ? `Unavailable: ${detail}` : (SENTENCES[name] ?? meaning);
+}
+
+function workingSentence(verdict: Omit<Verdict, 'state' | 'sentence'>): string {
+  const { health, voters, votersUp, canLose } = verdict;
+  const [word, link] = health === 'healthy' ? ['Healthy', 'but'] : ['Degraded', 'and'];
+  const count = `${votersUp} of ${voters} voters are up`;
+  if (canLose > 0) return `${word}: ${count}, and ${canLose} may fail.`;
+  if (voters === 1) return `${word}, ${link} the cluster cannot lose its only voter.`;
+  return `${word}, ${link} cannot lose another member: ${count}.`;
+}

@@ -1,0 +1,55 @@
+// The releases of a careless application. Each is the journal with undeclared changes.
+
+import { KontikiError } from '../../../core/base/errors.ts';
+import { SCANNER, type StateScanner } from '../../../library/node/consistency/state-scanner.ts';
+import { isDurable } from '../../../library/node/machine/durable-state-machine.ts';
+import type { ApplyContext } from '../../../library/node/machine/state-machine.ts';
+import type { Prng } from '../time/prng.ts';
+import type { JournalCommand } from '../workloads/journal.ts';
+import type { AnyJournal } from '../workloads/task.ts';
+
+export interface Release {
+  /** These change the state, a result and a refusal's text. */
+  readonly fee: number;
+  readonly answer: number;
+  readonly wording: number;
+  /** The effect of the command `rare`. */
+  readonly bug?: 'random' | 'throws' | 'cannotApply' | undefined;
+}
+
+/** `place` returns the state, so that a difference in it shows in a result too. */
+export const COMMAND_TYPES = ['quiet', 'answer', 'refuse', 'rare', 'place'] as const;
+
+/** Lets the nodes compare the journal, in two slices. */
+export function withScanner(journal: AnyJournal): AnyJournal {
+  const scan: StateScanner['scan'] = cursor =>
+    cursor === null
+      ? { parts: [['the count', journal.place.count]], next: 1 }
+      : { parts: [['the hash', journal.place.hash]], next: null };
+  return Object.assign(journal, { [SCANNER]: { engine: '', scan } });
+}
+
+/** @param parents Gets the hash of each state, with that of the state before. */
+export function asRelease(
+  journal: AnyJournal,
+  release: Release,
+  chance: Prng,
+  parents: Map<number, number>,
+): AnyJournal {
+  const append = journal.apply.bind(journal);
+  const apply = (command: JournalCommand, context: ApplyContext): unknown => {
+    const bug = command.type === 'rare' ? release.bug : undefined;
+    if (command.type === 'refuse') throw new Error(`refusal ${release.wording}`);
+    if (bug === 'throws') throw new TypeError('a bug');
+    if (bug === 'cannotApply' && isDurable(journal))
+      throw new KontikiError('VERSION_AHEAD', 'unknown', 'a column is missing.');
+    const { hash } = journal.place;
+    const operation = command.operation + release.fee + (bug === 'random' ? chance.below(3) : 0);
+    const place = append({ ...command, operation }, context);
+    parents.set(place.hash, hash);
+    if (bug === 'cannotApply') return Promise.resolve();
+    if (command.type === 'place') return place;
+    return command.type === 'answer' ? release.answer : null;
+  };
+  return Object.assign(withScanner(journal), { apply });
+}

@@ -1,0 +1,112 @@
+// Named plans, for comparable runs: `kontiki sim --plan usual`. Each seed still draws its own faults and their rates.
+
+import { BATCH_BYTES_TARGET } from '../../../core/storage/open.ts';
+import { SINGLE_FAULTS } from '../single/plan.ts';
+import {
+  CLIENT_FAULT_CLASSES,
+  INSTANCE_FAULT_CLASSES,
+  PAST_FAULT_CLASSES,
+  type Plan,
+  RESIZE_FAULT_CLASSES,
+  type Stack,
+} from '../types.ts';
+
+/** Three nodes with etcd's default timing, which every fault class can affect. */
+const USUAL: Partial<Plan> = {
+  nodes: 3,
+  tickMs: 100,
+  heartbeatTicks: 1,
+  electionTicks: 10,
+  segmentBytes: 131_072,
+  alignBytes: 512,
+  batchBytesTarget: BATCH_BYTES_TARGET,
+  turnUs: 0,
+};
+
+/** About twelve rounds of operation, with backup mistakes while the cluster is down between them. */
+const YESTERDAY: Partial<Plan> = {
+  nodes: 3,
+  tickMs: 20,
+  heartbeatTicks: 2,
+  electionTicks: 10,
+  durationMs: 20_000,
+  classes: [...PAST_FAULT_CLASSES, 'snapshot'],
+};
+
+/** A service of instances: its start, then one to three platform events such as scaling or a rollout. */
+const INSTANCES: Partial<Plan> = {
+  tickMs: 50,
+  heartbeatTicks: 5,
+  electionTicks: 20,
+  delayMs: 3,
+  queueMessagesMax: 4096,
+  snapshotCount: 150,
+  durationMs: 10_000,
+  classes: INSTANCE_FAULT_CLASSES,
+};
+
+/** Frequent damage in nodes that repair themselves, so that a run can damage every node in turn. */
+const REPAIR: Partial<Plan> = {
+  autoRepair: true,
+  durationMs: 15_000,
+  faultEveryMs: 700,
+  operationsPerSecond: 8,
+  clients: 3,
+  classes: [
+    'bitRot',
+    'bitRot',
+    'staleSector',
+    'oldImage',
+    'crash',
+    'crashAtOperation',
+    'partition',
+    'tornWrites',
+    'snapshot',
+  ],
+};
+
+/** Servers with automatic membership in a StatefulSet: about five changes of its size. */
+const RESIZE: Partial<Plan> = {
+  nodes: 3,
+  durationMs: 150_000,
+  operationsPerSecond: 1,
+  classes: ['resize', ...RESIZE_FAULT_CLASSES, 'crash', 'partition', 'lostDisk'],
+};
+
+/** Stored schedules on the stack `node`, with frequent snapshots. */
+const STORED: Partial<Plan> = {
+  storedSchedules: true,
+  durationMs: 10_000,
+  operationsPerSecond: 2,
+  snapshotCount: 60,
+  trailingEntries: 10,
+};
+
+export const NAMED_PLANS: Readonly<Record<string, (stack: Stack) => Partial<Plan>>> = {
+  usual: stack => ({ ...USUAL, operationsPerSecond: stack === 'kv' ? 50 : 10 }),
+  yesterday: () => YESTERDAY,
+  instances: () => INSTANCES,
+  clients: () => ({ ...INSTANCES, classes: [...INSTANCE_FAULT_CLASSES, ...CLIENT_FAULT_CLASSES] }),
+  repair: () => REPAIR,
+  resize: () => RESIZE,
+  stored: () => STORED,
+  durable: () => ({ ...STORED, durableMachine: true, operationsPerSecond: 10 }),
+  migrations: () => ({
+    migrations: true,
+    durableMachine: true,
+    durationMs: 20_000,
+    operationsPerSecond: 5,
+  }),
+  careless: () => ({ careless: true, durationMs: 20_000, operationsPerSecond: 5 }),
+  transactions: () => ({
+    transactions: true,
+    durableMachine: true,
+    durationMs: 20_000,
+    operationsPerSecond: 15,
+    clients: 8,
+  }),
+  production: () => ({ servers: true }),
+  'single-node': () => ({ singleFault: true }),
+  'single-service': () => ({ singleFault: true, classes: SINGLE_FAULTS.service }),
+  'single-server': () => ({ singleFault: true, servers: true }),
+};

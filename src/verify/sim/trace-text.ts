@@ -1,0 +1,21 @@
+// Encodes a run as a trace file for the playground: one JSON line per step, and a last one for the violation.
+
+import type { TraceEvent } from '../../core/raft/trace.ts';
+import type { Violation } from './types.ts';
+
+export function stepLine(
+  timeMs: number,
+  event: TraceEvent,
+  sentMs: number | null,
+  down: readonly number[] = [],
+): string {
+  const sent = sentMs === null ? {} : { sentMs };
+  return `${JSON.stringify({ timeMs, ...sent, ...event, ...(down.length > 0 && { down }) })}\n`;
+}
+
+/** Returns an empty string for a run without a violation. */
+export function verdictLine(violation: Violation | null): string {
+  if (violation === null) return '';
+  const { timeMs, property, message } = violation;
+  return `${JSON.stringify({ timeMs, violation: `${property}: ${message}` })}\n`;
+}

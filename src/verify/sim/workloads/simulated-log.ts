@@ -1,0 +1,21 @@
+// The parts of a log that a node supplies, for tests that feed a state machine without one.
+
+import { encodeAddressBook } from '../../../core/members/address-book.ts';
+import { CONFIG_DATA } from '../../../core/replica/driver/apply/apply-batch.ts';
+import type { BookkeepingChanges } from '../../../core/replica/driver/machine.ts';
+import { WIRE_VERSION } from '../../../core/wire/message.ts';
+import type { Stamp } from '../../../library/node/machine/envelope.ts';
+
+/** The start of 2026. */
+const START_MS = 1_767_225_600_000;
+
+/** The first configuration of a cluster in the newest format. */
+export function simulatedBookkeeping(): BookkeepingChanges {
+  const book = encodeAddressBook({ cluster: 1, members: new Map(), formats: WIRE_VERSION });
+  return new Map([[CONFIG_DATA, book]]);
+}
+
+/** Commands are a second apart. */
+export function simulatedStamp(number: number, random: () => number): Stamp {
+  return { time: START_MS + 1000 * number, seed: Math.floor(random() * 2 ** 32) };
+}

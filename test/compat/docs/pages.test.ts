@@ -1,0 +1,96 @@
+import { existsSync, readdirSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { expect, test } from 'vitest';
+import { referencePages } from '../../../scripts/docs/reference.ts';
+import { allSamples, commandsIn, originalOf, PAGES, samplesOf, textOf } from './pages.ts';
+
+const found = (page: string, form: RegExp) => [...textOf(page).matchAll(form)].map(m => m[1]!);
+
+function anchorsOf(page: string): string[] {
+  const titles = found(page, /^#+ (.*)$/gm).map(title => title.toLowerCase());
+  return titles.map(title => title.replace(/[^\p{L}\d -]/gu, '').replaceAll(' ', '-'));
+}
+
+function leadsSomewhere(page: string, link: string): boolean {
+  const [path, anchor] = link.split('#');
+  const target = path === '' ? page : join(dirname(page), path!);
+  return existsSync(target) && (anchor === undefined || anchorsOf(target).includes(anchor));
+}
+
+test.each(PAGES)('the links, files and scripts that %s names are there', page => {
+  const { scripts } = JSON.parse(textOf('package.json'));
+  const files = found(page, /[` ]((?:src|test|docs|scripts|examples)\/[\w./-]+\.(?:ts|mjs|md))\b/g);
+  const benches = found(page, /npm run bench -- (\w[\w-]*)/g).map(name => `bench/${name}.ts`);
+  expect([
+    ...found(page, /\]\((?!https?:)([^)\s]+)\)/g).filter(link => !leadsSomewhere(page, link)),
+    ...[...files, ...benches].filter(file => !existsSync(file) && file !== 'test/stock.test.ts'),
+    ...found(page, /npm run ([\w:-]+)/g).filter(name => !(name in scripts)),
+  ]).toEqual([]);
+});
+
+const linksOf = (text: string) =>
+  [...text.matchAll(/\]\((.+)\)/g)].map(([, link]) => join('docs', link!));
+const CONTENTS = textOf('docs/contents.md');
+
+test('the contents list each English page once', () => {
+  // Released versions name these paths, so each of them points to its page.
+  const pointers = ['docs/divergence.md', 'docs/etcd.md', 'docs/upgrade.md'];
+  const listed = [...linksOf(CONTENTS), ...pointers, 'docs/index.md', 'docs/contents.md'];
+  const english = PAGES.filter(page => page.startsWith('docs/') && originalOf(page) === page);
+  expect(listed.sort()).toEqual([...english, 'ARCHITECTURE.md'].sort());
+});
+
+test('among the paths, only the upgrade guide names older releases', () => {
+  const paths = linksOf(CONTENTS.split('\n## Reference\n')[0]!);
+  const release =
+    /\b(?:of|from|to|before|since|until|runs?|release|Kontiki) 0\.[1-5]\b(?![.\d]| [s%m])/;
+  expect(paths.filter(page => release.test(textOf(page)))).toEqual(['docs/operate/upgrade.md']);
+});
+
+test('the addresses that messages name are there', () => {
+  const ofReleases = [
+    'guide/checkpoints',
+    'guide/join',
+    'guide/stores',
+    'operate/divergence',
+    'operate/upgrade',
+  ];
+  const sources = readdirSync('src', { recursive: true, encoding: 'utf8' }).filter(file =>
+    file.endsWith('.ts'),
+  );
+  const named = sources.flatMap(file => found(`src/${file}`, /\b(docs\/[\w/-]+\.md(?:#[\w-]+)?)/g));
+  expect(named).toContain('docs/guide/instances.md#split-brain');
+  const addresses = [...named, ...ofReleases.map(name => `docs/${name}.md`)];
+  expect(addresses.filter(address => !leadsSomewhere('README.md', address))).toEqual([]);
+});
+
+const TRANSLATIONS = PAGES.filter(page => originalOf(page) !== page);
+
+test.each(TRANSLATIONS)('%s marks its links to English pages', page => {
+  const unmarked = found(page, /(?<!English)\]\(([^)#]+\.md)[^)]*\)(?!（英文）)/g);
+  expect(unmarked.filter(link => !TRANSLATIONS.includes(join(dirname(page), link)))).toEqual([]);
+});
+
+test.each(TRANSLATIONS)(
+  '%s has the commands, programs and outputs of the English page',
+  translation => {
+    const codeOf = (page: string) =>
+      commandsIn(samplesOf(page, 'sh', 'js', 'ts', 'text', 'console'));
+    expect(codeOf(translation)).toEqual(codeOf(originalOf(translation)));
+  },
+);
+
+test('the cron job of the README is the one that test/library/instances/examples.long.test.ts starts', () => {
+  expect(samplesOf('README.md', 'js')[1]!.text).toBe(
+    samplesOf('docs/guide/join.md', 'js')[0]!.text,
+  );
+});
+
+test('the tables of errors, options and figures are those of the sources (npm run generate -- docs)', () => {
+  for (const [file, text] of referencePages()) expect(textOf(file)).toBe(text);
+});
+
+test('no command stands in a block without a language, where no test would run it', () => {
+  const blocks = allSamples('').filter(({ page }) => page !== 'CONTRIBUTING.md');
+  expect(blocks.filter(({ text }) => /^(npm|npx|kontiki|etcdctl) /m.test(text))).toEqual([]);
+});

@@ -1,0 +1,41 @@
+// The checksums of the applied position and the undo journal (src/etcd/kv/lmdb/journal.ts) across a rollback and an upgrade.
+
+import { expect, onTestFinished, test } from 'vitest';
+import { Table } from '../../../src/etcd/kv/backend/backend.ts';
+import { Overlay } from '../../../src/etcd/kv/backend/overlay.ts';
+import * as current from '../../../src/etcd/kv/lmdb/environment.ts';
+import { systemDatabaseHost } from '../../../src/etcd/kv/lmdb/system-host.ts';
+import { bytes } from '../../support/kv-commands.ts';
+import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
+import { buildReleased, hasHistory, RELEASED } from '../../support/released.ts';
+
+function layer(value: string): Overlay {
+  const changes = new Overlay();
+  changes.put(Table.LIVE, bytes('key'), bytes(value), false);
+  return changes;
+}
+
+test.runIf(hasHistory()).each(RELEASED.slice(1))(
+  '%s and this release take turns with a database, each ending in the middle of a command',
+  async commit => {
+    const older: typeof current = await import(await buildReleased(commit, 'kv/lmdb/environment'));
+    const path = temporaryDirectory();
+    onTestFinished(() => removeDirectory(path));
+    for (const [index, release] of [current, older, current, older, current].entries()) {
+      const environment = release.openNewest(path, {
+        host: systemDatabaseHost,
+        mapBytes: 2 ** 24,
+        viewsMax: 4,
+      });
+      const found = environment.view();
+      expect(environment.position().index).toBe(index);
+      if (index > 0) expect(found.get(Table.LIVE, bytes('key'))).toEqual(bytes(`${index}`));
+      found.release();
+      await environment.write(layer(`${index + 1}`), { term: 1, index: index + 1 });
+      const before = environment.view();
+      await environment.writePart(layer('unfinished'), before);
+      before.release();
+      await environment.release();
+    }
+  },
+);

@@ -1,0 +1,24 @@
+// Whole clusters of servers open what released builds have stored, though all members have moved.
+
+import { describe, test } from 'vitest';
+import { ProcessCluster } from '../../support/processes.ts';
+import { compareMember, expectedOf, RELEASES, Sample } from '../../support/stored/samples.ts';
+
+describe.each(RELEASES)('data that the members of %s have stored', release => {
+  const { server } = expectedOf(release);
+
+  test.each([
+    ['when they were stopped in order', 'server'],
+    ['when they were killed, with more in their logs than in their databases', 'server-killed'],
+  ] as const)(
+    'opens whole %s',
+    async (_, name) => {
+      using sample = new Sample(release, name);
+      await using cluster = await ProcessCluster.start(sample);
+      await cluster.explain(async () => {
+        for (const member of [0, 1, 2]) await compareMember(cluster, member, server);
+      });
+    },
+    60_000,
+  );
+});

@@ -1,0 +1,237 @@
+// Existing data in a new cluster, and a plain file out of one.
+
+import { copyFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { backupDirectory, devCluster } from '../../../src/library/entry/index.ts';
+import { importedBytes } from '../../../src/library/sqlite/import-database.ts';
+import { database, exportDatabase, sqliteDatabase } from '../../../src/library/sqlite/index.ts';
+import { sqlite } from '../../../src/library/sqlite/native.ts';
+import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
+import { until } from '../../support/process-wait.ts';
+import { FileCluster, HAS_SQLITE } from './bank.ts';
+import { ACCOUNTS, balancesIn, DatabaseCluster, transfer } from './database.ts';
+
+/** In the form of `sqlite3 .dump`. No order of its inserts satisfies the foreign keys. */
+const DUMP = `PRAGMA foreign_keys=OFF;
+BEGIN TRANSACTION;
+CREATE TABLE shop (id INTEGER PRIMARY KEY AUTOINCREMENT, boss INTEGER NOT NULL REFERENCES clerk (id), name TEXT);
+INSERT INTO shop VALUES(1,1,'a;'' -- é');
+CREATE TABLE clerk (id INTEGER PRIMARY KEY, shop INTEGER NOT NULL REFERENCES shop (id));
+INSERT INTO clerk VALUES(1,1);
+PRAGMA writable_schema=ON;
+INSERT INTO sqlite_schema(type,name,tbl_name,rootpage,sql)VALUES('table','places','places',0,'CREATE VIRTUAL TABLE places USING fts4(body)');
+CREATE TABLE IF NOT EXISTS 'places_content'(docid INTEGER PRIMARY KEY, 'c0body');
+CREATE TABLE IF NOT EXISTS 'places_segments'(blockid INTEGER PRIMARY KEY, block BLOB);
+CREATE TABLE IF NOT EXISTS 'places_segdir'(level INTEGER,idx INTEGER,start_block INTEGER,leaves_end_block INTEGER,end_block INTEGER,root BLOB,PRIMARY KEY(level, idx));
+CREATE TABLE IF NOT EXISTS 'places_docsize'(docid INTEGER PRIMARY KEY, size BLOB);
+CREATE TABLE IF NOT EXISTS 'places_stat'(id INTEGER PRIMARY KEY, value BLOB);
+DELETE FROM sqlite_sequence;
+INSERT INTO sqlite_sequence VALUES('shop',7);
+CREATE TRIGGER named AFTER INSERT ON shop BEGIN
+  INSERT INTO places VALUES (CASE WHEN NEW.name IS NULL THEN 'none' ELSE NEW.name END); -- END;
+END;
+PRAGMA writable_schema=OFF;
+COMMIT;
+`;
+
+function folder(): string {
+  const path = temporaryDirectory();
+  onTestFinished(() => removeDirectory(path));
+  return path;
+}
+
+function fileOf(content: string | Uint8Array): string {
+  const path = join(folder(), 'shop #1?.sql');
+  writeFileSync(path, content);
+  return path;
+}
+
+function databaseFile(script: string): string {
+  const path = join(folder(), 'bank #1?.db');
+  const db = new (sqlite().DatabaseSync)(path);
+  db.exec(script);
+  db.close();
+  return path;
+}
+
+function rowsOf(path: string, query: string): unknown[] {
+  const db = new (sqlite().DatabaseSync)(path, { readOnly: true });
+  try {
+    return db.prepare(query).all().flatMap(Object.values);
+  } finally {
+    db.close();
+  }
+}
+
+async function imported(source: string, log: string[] = []): Promise<string> {
+  const pieces = [];
+  const context = {
+    signal: new AbortController().signal,
+    log: (_: string, text: string) => void log.push(text),
+  };
+  for await (const piece of importedBytes(source, null, context)) pieces.push(piece);
+  return fileOf(Buffer.concat(pieces));
+}
+
+function importing(importFrom: string, options = {}, ids = [1, 2, 3]): DatabaseCluster {
+  const cluster = new DatabaseCluster(options, ids);
+  cluster.machine = () => sqliteDatabase({ importFrom });
+  return cluster;
+}
+
+describe.runIf(HAS_SQLITE)('the file to import', { timeout: 180_000 }, () => {
+  test.each([
+    ['as it is', DUMP],
+    ['with a byte order mark and CRLF', `\ufeff${DUMP.replaceAll('\n', '\r\n')}`],
+    ['in UTF-16', Buffer.from(`\ufeff${DUMP}`, 'utf16le')],
+    [
+      'without a transaction or a last semicolon',
+      DUMP.replace('BEGIN TRANSACTION;', '').replace(';\nCOMMIT;\n', ''),
+    ],
+    [
+      'across many pieces',
+      DUMP.replace('DELETE', `${"SELECT ';é';".repeat(1000)} SELECT '${'é;'.repeat(1e6)}'; DELETE`),
+    ],
+  ])('may be a dump %s', async (_, content) => {
+    const copy = await imported(fileOf(content));
+    expect(rowsOf(copy, 'SELECT name, (SELECT count(*) FROM places) FROM shop')).toEqual([
+      "a;' -- é",
+      0,
+    ]);
+  });
+
+  test('may be in WAL mode and in use, and is left untouched', async () => {
+    const source = databaseFile(`PRAGMA journal_mode = WAL; ${ACCOUNTS}`);
+    const before = readFileSync(source);
+    expect(rowsOf(await imported(source), 'SELECT count(*) FROM accounts')).toEqual([2]);
+    expect(readdirSync(join(source, '..'))).toHaveLength(1);
+    expect(readFileSync(source).equals(before)).toBe(true);
+    const open = new (sqlite().DatabaseSync)(source);
+    onTestFinished(() => open.close());
+    open.exec("INSERT INTO accounts VALUES ('c', 1)");
+    expect(rowsOf(await imported(source), 'SELECT count(*) FROM accounts')).toEqual([3]);
+  });
+
+  test('may have rows without a parent, which the log names', async () => {
+    const log: string[] = [];
+    await imported(fileOf(DUMP.replace('clerk VALUES(1,1)', 'clerk VALUES(1,5)')), log);
+    expect(log.join()).toContain('rows of clerk refer to missing rows of shop');
+  });
+
+  test.each([
+    ['', 'the file is empty'],
+    ['-- nothing', 'no SQL statement'],
+    [DUMP.slice(0, DUMP.indexOf('CREATE TABLE clerk')), 'cut short'],
+    [DUMP.slice(0, DUMP.indexOf(' -- é')), 'cut short'],
+    [DUMP.replace('COMMIT;', 'ROLLBACK; -- due to errors'), 'ends with ROLLBACK'],
+    [
+      "CREATE TABLE t (a); INSERT INTO u VALUES ('secret');",
+      "no such table: u, in `INSERT INTO u VALUES ('...');`",
+    ],
+    [Uint8Array.of(0x1f, 0x8b, 8), 'neither a SQLite database nor SQL'],
+    ['CREATE TABLE t (a UNIQUE ON CONFLICT ROLLBACK);', 'change the table t'],
+    ['CREATE TABLE t (a); CREATE INDEX days ON t (date(a));', 'change the index days'],
+    [`CREATE TABLE t (a DEFAULT (datetime('now', 'localtime')));`, 'time zones differ'],
+  ])('is refused with a clear error (%#)', async (content, message) => {
+    await expect(imported(fileOf(content))).rejects.toThrow(message);
+  });
+
+  test('is refused if it is damaged', async () => {
+    const bytes = readFileSync(databaseFile(ACCOUNTS));
+    await expect(imported(fileOf(bytes.fill(0xff, 4096, 4200)))).rejects.toThrow(
+      /damaged|malformed/,
+    );
+  });
+});
+
+describe.runIf(HAS_SQLITE)('importFrom', { timeout: 180_000 }, () => {
+  test('starts a devCluster() from a dump', async () => {
+    const importFrom = fileOf(DUMP);
+    await using cluster = await devCluster(3, {
+      machine: () => sqliteDatabase({ importFrom }),
+      requestTimeoutMs: 30_000,
+    });
+    const db = database(cluster);
+    expect(await db.get("INSERT INTO shop (boss, name) VALUES (1, 'corner') RETURNING id")).toEqual(
+      { id: 8 },
+    );
+    expect(await db.all("SELECT body FROM places WHERE body MATCH 'corner'")).toHaveLength(1);
+  });
+
+  test('acts once: existing data and a backup come first', async () => {
+    const backups = { store: backupDirectory(folder()) };
+    const cluster = importing(databaseFile(ACCOUNTS), { backups, rejoin: true });
+    await cluster.startAll();
+    const pay = (id: number) => cluster.db(id).transaction(transfer, { key: 'k' });
+    await pay(3);
+    await backups.store.save(await cluster.node(3).backup(), {
+      keep: 1,
+      signal: new AbortController().signal,
+    });
+    await cluster.db(3).transaction(transfer);
+    await cluster.stop();
+    removeDirectory(cluster.directory(1));
+    await cluster.startAll();
+    expect(await balancesIn(cluster.db(1))).toEqual([98, 102]);
+    await cluster.stop();
+    for (const id of [1, 2, 3]) removeDirectory(cluster.directory(id));
+    await cluster.startAll();
+    expect(await pay(2)).toBe(99);
+    expect(await balancesIn(cluster.db(2))).toEqual([99, 101]);
+    expect(cluster.log.filter(line => line.includes('as a new cluster'))).toMatchObject([
+      expect.stringContaining('importing'),
+      expect.stringContaining('restoring'),
+    ]);
+  });
+
+  test('names a missing file, and imports it once it is there', async () => {
+    const path = join(folder(), 'late.db');
+    const cluster = importing(path, {}, [1]);
+    const node = await cluster.start(1);
+    await until('it names the file', () =>
+      /can't be imported.*late\.db/.test(node.health().problem ?? ''),
+    );
+    copyFileSync(databaseFile(ACCOUNTS), path);
+    await node.ready;
+    expect(await balancesIn(cluster.db(1))).toEqual([100, 100]);
+  });
+});
+
+describe.runIf(HAS_SQLITE)('exportDatabase()', { timeout: 180_000 }, () => {
+  test('takes the data of sqliteMachine() to sqliteDatabase()', async () => {
+    const old = new FileCluster({}, [1]);
+    await old.startAll();
+    await old.fill(3);
+    const file = join(folder(), 'bank.db');
+    await exportDatabase(await old.node(1).backup(), file);
+    expect(readdirSync(join(file, '..'))).toEqual(['bank.db']);
+    expect(rowsOf(file, "SELECT name FROM sqlite_schema WHERE type = 'table'")).toEqual([
+      'accounts',
+      'files',
+    ]);
+    await expect(exportDatabase(await old.node(1).backup(), file)).rejects.toThrow(
+      'exists already',
+    );
+    const cluster = importing(file, {}, [1]);
+    await cluster.startAll();
+    expect(await cluster.db(1).transaction(transfer)).toBe(96);
+  });
+
+  test('reads a stored backup, and leaves nothing of a damaged one', async () => {
+    await using cluster = await devCluster(1, { machine: () => sqliteDatabase() });
+    await database(cluster).exec(ACCOUNTS);
+    const pieces = [];
+    for await (const piece of await cluster.node(1).backup()) pieces.push(piece);
+    const [bytes, target] = [Buffer.concat(pieces), folder()];
+    await expect(
+      exportDatabase(fileOf(bytes.subarray(0, -3)), join(target, 'a.db')),
+    ).rejects.toThrow('cut short');
+    await expect(exportDatabase(join(target, 'missing'), join(target, 'a.db'))).rejects.toThrow(
+      'ENOENT',
+    );
+    expect(readdirSync(target)).toEqual([]);
+    await exportDatabase(fileOf(bytes), join(target, 'a.db'));
+    expect(rowsOf(join(target, 'a.db'), 'SELECT balance FROM accounts')).toEqual([100, 100]);
+  });
+});

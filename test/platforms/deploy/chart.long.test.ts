@@ -1,0 +1,154 @@
+// Lints and renders the Helm chart. test/platforms/server.ts runs it on Kubernetes.
+
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { gunzipSync } from 'node:zlib';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { serveSettings } from '../../../src/cli/serve/serve-config.ts';
+import { samplesOf, textOf } from '../../compat/docs/pages.ts';
+import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
+import { hasProgram } from '../../support/requirements.ts';
+import { template } from './charts.ts';
+import { run } from './tools.ts';
+
+const CHART = 'deploy/helm/kontiki';
+const PAGE = 'docs/operate/kubernetes.md';
+const EXAMPLES = readdirSync(`${CHART}/examples`);
+const example = (name: string) => `--values=${CHART}/examples/${name}`;
+
+const render = (...args: string[]) => template('kontiki', CHART, '--namespace=shop', ...args);
+
+/** The arguments after `serve`, as the kubelet expands them for the first pod. */
+function serverArgs(objects: ReturnType<typeof render>): string[] {
+  const { args } = objects['StatefulSet/kontiki'].spec.template.spec.containers[0];
+  const expand = (text: string) => (text === '$$' ? '$' : 'kontiki-0');
+  return args.slice(1).map((arg: string) => arg.replace(/\$\$|\$\(POD_NAME\)/g, expand));
+}
+
+function temporaryFile(text: string): string {
+  const directory = temporaryDirectory();
+  onTestFinished(() => removeDirectory(directory));
+  writeFileSync(join(directory, 'file'), text);
+  return join(directory, 'file');
+}
+
+describe.runIf(hasProgram('helm'))('helm', () => {
+  test.each([[[]], ...EXAMPLES.map(name => [[example(name)]])] as [string[]][])(
+    'the values %j pass the lint, and the server accepts their flags',
+    args => {
+      run('helm', 'lint', '--strict', CHART, ...args);
+      // The certificates exist only in a pod.
+      const flags = serverArgs(render(...args))
+        .filter(flag => !flag.includes('/etc/kontiki/tls/'))
+        .map(flag => flag.replace('https:', 'http:'))
+        .map(flag => flag.replace('/etc/kontiki/peer/secret', () => temporaryFile('x'.repeat(32))));
+      const { config, warnings } = serveSettings(flags, {});
+      expect([config.name, warnings]).toEqual(['kontiki-0', []]);
+    },
+  );
+
+  test('the values that the Kubernetes page sets are rendered', () => {
+    const text = samplesOf(PAGE, 'sh')
+      .map(sample => sample.text)
+      .join('');
+    const settings = [...text.matchAll(/--set (\S+)/g)].map(([, setting]) =>
+      setting!.replace('$CLUSTER_ID', 'abc').replace(/\$\w+/, 'name'),
+    );
+    expect(settings.length).toBeGreaterThan(8);
+    const objects = render('--is-upgrade', `--set=${settings.join(',')}`);
+    for (const hook of ['restore', 'recover', 'scale-down', 'bootstrapped'])
+      expect(objects).toHaveProperty([`Job/kontiki-${hook}`]);
+  });
+
+  test('the server gets its scope, its password file and the record of the bootstrap', () => {
+    const objects = render(example('gitops.yaml'));
+    const { env } = objects['StatefulSet/kontiki'].spec.template.spec.containers[0];
+    const [, marker] = objects['Job/kontiki-bootstrapped'].spec.template.spec.containers[0].args;
+    const configMapKeyRef = { name: marker, key: 'bootstrapped', optional: true };
+    expect(env).toContainEqual({ name: 'KONTIKI_PEER_SCOPE', value: 'shop/kontiki' });
+    expect(env).toContainEqual({
+      name: 'KONTIKI_ROOT_PASSWORD_FILE',
+      value: '/etc/kontiki/root/password',
+    });
+    expect(env).toContainEqual({
+      name: 'KONTIKI_REFUSE_EMPTY_CLUSTER',
+      valueFrom: { configMapKeyRef },
+    });
+    expect(objects).not.toHaveProperty(['Job/kontiki-auth']);
+  });
+
+  test.each(['tag=0.4.0', 'tag=mine', `digest=sha256:${'a'.repeat(64)}`])(
+    'a Job turns authentication on for the image with %s, which may ignore the password file',
+    image => {
+      expect(render(`--set=auth.enabled=true,image.${image}`)).toHaveProperty(['Job/kontiki-auth']);
+    },
+  );
+
+  test('the values for 0.3 give only flags that it has', () => {
+    const flags = serverArgs(render(example('release-0.3.yaml'))).map(flag => flag.split('=')[0]);
+    expect(flags.join(' ')).toBe(
+      '--name --data-dir --listen-client-urls --advertise-client-urls --listen-peer-urls ' +
+        '--initial-advertise-peer-urls --listen-metrics-urls --initial-cluster --peer-secret-file ' +
+        '--quota-backend-bytes --auto-compaction-mode --auto-compaction-retention --log-level --log-format',
+    );
+  });
+
+  test('text and large numbers reach the server unchanged', () => {
+    const command = 'cp "$BACKUP_FILE" "/x/$(POD_NAME): $$ #" {{ a }}';
+    const compaction = { mode: 'revision', retention: 10_000_000 };
+    const values = { backup: { enabled: true, command }, compaction, quotaBytes: 2 ** 33 };
+    expect(serverArgs(render(`--values=${temporaryFile(JSON.stringify(values))}`))).toEqual(
+      expect.arrayContaining([
+        `--backup-command=${command}`,
+        '--auto-compaction-retention=10000000',
+        '--quota-backend-bytes=8589934592',
+      ]),
+    );
+  });
+
+  test.each([
+    ['replicaCount=3', 'replicaCount'],
+    ['replicas=0', 'replicas'],
+    ['fullnameOverride=1st', 'fullnameOverride'],
+    ['tls.enabled=true', 'needs either tls.existingSecret or'],
+    ['ui.actions=true', 'needs ui.enabled'],
+    ['backup.timeZone=CET', 'needs a cron expression'],
+    ['restore.id=a', 'go together'],
+    ['restore.id=a,restore.file=b', 'needs backup.enabled'],
+    ['restore.id=a,restore.file=b,backup.enabled=true', 'needs backup.existingClaim'],
+    ['recovery.from=kontiki-3', 'one of kontiki-0,kontiki-1,kontiki-2'],
+  ])('%s is refused', (setting, reason) => {
+    expect(() => render(`--set=${setting}`)).toThrow(reason);
+  });
+
+  test('the network policy has no rule that admits everybody', () => {
+    const empty = '--set-json=networkPolicy={"scrapers":[],"allowSameNamespace":false}';
+    const { ingress } = render(example('monitoring.yaml'), empty)['NetworkPolicy/kontiki'].spec;
+    expect(ingress.map((rule: { from: object[] }) => rule.from.length)).toEqual([1, 1]);
+  });
+
+  test.runIf(hasProgram('promtool'))('the alert rules fire for the job of the PodMonitor', () => {
+    const objects = render(example('monitoring.yaml'));
+    const [{ replacement }] = objects['PodMonitor/kontiki'].spec.podMetricsEndpoints[0].relabelings;
+    const hour = gunzipSync(readFileSync('test/shared/alerts/hours/full-disk.tsv.gz')).toString();
+    const input = [...hour.matchAll(/^(up\{.*)\t(.*)/gm)].map(([, series, values]) => ({
+      series: series!.replace('"etcd"', `"${replacement}"`),
+      values,
+    }));
+    const firing = {
+      expr: 'group by (alertname) (ALERTS{alertstate="firing"})',
+      eval_time: '35m',
+      exp_samples: [{ labels: '{alertname="etcdMembersDown"}', value: 1 }],
+    };
+    const rules = temporaryFile(JSON.stringify(objects['PrometheusRule/kontiki'].spec));
+    const tests = [{ interval: '1m', input_series: input, promql_expr_test: [firing] }];
+    run('promtool', 'test', 'rules', temporaryFile(JSON.stringify({ rule_files: [rules], tests })));
+  });
+});
+
+test('the pages on Kubernetes name every example', () => {
+  const text = [PAGE, 'docs/reference/helm.md', 'docs/reference/older-releases.md']
+    .map(textOf)
+    .join('');
+  expect(EXAMPLES.filter(name => !text.includes(`examples/${name}`))).toEqual([]);
+});

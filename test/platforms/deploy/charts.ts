@@ -1,0 +1,38 @@
+// Renders charts, and writes those that tests install: the released one, and parents with it as a subchart.
+
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { parseAllDocuments } from 'yaml';
+import { root } from '../../../scripts/lib.mjs';
+import { run } from './tools.ts';
+
+/** Returns the objects of `helm template` by `Kind/name`. The parser refuses duplicate keys. */
+export function template(...args: string[]) {
+  const documents = parseAllDocuments(run('helm', 'template', ...args), { version: '1.1' });
+  assert.deepEqual(
+    documents.flatMap(document => document.errors),
+    [],
+  );
+  const objects = documents.map(document => document.toJS()).filter(object => object !== null);
+  return Object.fromEntries(objects.map(one => [`${one.kind}/${one.metadata.name}`, one]));
+}
+
+/** Writes the chart of 0.4 to a new directory, and returns that. */
+export function writeReleasedChart(directory: string): string {
+  mkdirSync(directory);
+  const input = execFileSync('git', ['archive', 'de3bbbd:deploy/helm/kontiki'], { cwd: root });
+  execFileSync('tar', ['-x', '-C', directory], { input });
+  return directory;
+}
+
+/** Writes a chart that includes `chart` once for each key of `values`, with that key as its alias. */
+export function writeParentChart(directory: string, chart: string, values: object): string {
+  cpSync(chart, join(directory, 'charts/kontiki'), { recursive: true });
+  const dependencies = Object.keys(values).map(alias => ({ name: 'kontiki', version: '*', alias }));
+  const parent = { apiVersion: 'v2', name: 'shop', version: '1.0.0', dependencies };
+  writeFileSync(join(directory, 'Chart.yaml'), JSON.stringify(parent));
+  writeFileSync(join(directory, 'values.yaml'), JSON.stringify(values));
+  return directory;
+}

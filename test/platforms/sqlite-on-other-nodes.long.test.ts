@@ -1,0 +1,22 @@
+// `node:sqlite` and its SQLite change between releases of Node, so their tests also run on the oldest and the newest.
+
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
+import { expect, onTestFinished, test } from 'vitest';
+import { fetchNode } from '../support/fetch-tools.mjs';
+import { removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
+
+const TESTS = ['src/library/sqlite/', 'test/library/sqlite/', 'test/compat/samples/sqlite.'];
+
+test.each(['24.16.0', '26'])(
+  "SQLite's tests pass on Node %s",
+  { timeout: 900_000 },
+  async release => {
+    const directory = temporaryDirectory();
+    onTestFinished(() => removeDirectory(directory));
+    const args = ['node_modules/vitest/vitest.mjs', 'run', '--maxWorkers=1', ...TESTS];
+    const env = { ...process.env, KONTIKI_NO_SKIPS: '1', KONTIKI_PROOF: '0', NO_COLOR: '1' };
+    const { stdout } = await promisify(execFile)(fetchNode(release, directory), args, { env });
+    expect(stdout).toMatch(/Tests +\d+ passed \(/);
+  },
+);

@@ -1,0 +1,154 @@
+// `npm run lab` as a process.
+
+import { spawn } from 'node:child_process';
+import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { afterAll, describe, expect, test } from 'vitest';
+import { SCENARIOS } from '../../../lab/scenarios/index.ts';
+import { commandsIn, samplesOf } from '../../compat/docs/pages.ts';
+import { browserPath, launchBrowser } from '../../support/browser.ts';
+import { endWithThisProcess } from '../../support/process-children.ts';
+import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
+import { CLASSIC_BUGS, type Edit, editedFixture } from './student-bugs.ts';
+
+const TEST_MS = 300_000;
+const PAGE = 'docs/guide/lab.md';
+const STALE_VOTE = CLASSIC_BUGS.find(({ kind }) => kind === 'votedForStale')!.edits;
+const directory = temporaryDirectory();
+afterAll(() => removeDirectory(directory));
+
+function start(args: readonly string[], locale = 'en_US.UTF-8') {
+  const env = { ...process.env, INIT_CWD: directory, LC_ALL: locale };
+  const child = spawn(process.execPath, [resolve('scripts/lab.mjs'), ...args], { env });
+  endWithThisProcess(child);
+  let output = '';
+  for (const stream of [child.stdout, child.stderr]) {
+    stream.setEncoding('utf8').on('data', text => (output += text));
+  }
+  const ended = new Promise<{ code: number | null; output: string }>(done => {
+    child.on('close', code => done({ code, output }));
+  });
+  return { child, ended, output: () => output };
+}
+
+const lab = (...args: string[]) => start(args).ended;
+
+function write(source: string | readonly Edit[]): string {
+  const text = typeof source === 'string' ? source : editedFixture(source);
+  writeFileSync(join(directory, 'my-raft.ts'), text);
+  return 'my-raft.ts';
+}
+
+/** Returns the arguments of a printed `npm run lab` command. */
+const argumentsOf = (command: string) => command.split(' ').slice(4);
+
+describe('npm run lab', { timeout: TEST_MS }, () => {
+  test('prints one line for each scenario that Kontiki passes', async () => {
+    const { code, output } = await lab('2a', 'write-latency');
+    const lines = output.match(/^✓ (2A|3 ) [\w-]+ +\d+\.\d s +\d+ messages +\d+ kB$/gm);
+    expect(lines).toHaveLength(SCENARIOS.filter(({ part }) => part === '2A').length + 1);
+    expect(code).toBe(0);
+  });
+
+  test('prints one line for each seed', async () => {
+    const { code, output } = await lab(write([]), 'burst', '--seed', '7', '--seeds', '3');
+    expect(output.match(/seed \d+/g)).toEqual(['seed 7', 'seed 8', 'seed 9']);
+    expect(code).toBe(0);
+  });
+
+  test('prints the failure of the page, and its command repeats it', async () => {
+    const { code, output } = await lab(write(STALE_VOTE), '2B');
+    const [failure] = samplesOf(PAGE, 'text');
+    expect(output).toContain(failure!.text);
+    expect(code).toBe(1);
+    const again = await lab(...argumentsOf(/repeat +(.*)/.exec(output)![1]!));
+    expect(again.output).toContain(failure!.text);
+  });
+
+  test('runs the first commands of the page, and the skeleton fails at its first task', async () => {
+    const [copy, first] = commandsIn(samplesOf(PAGE, 'sh'));
+    const [, from, to] = copy!.split(' ');
+    copyFileSync(from!, join(directory, to!));
+    const { code, output } = await lab(...argumentsOf(first!));
+    expect(output).toMatch(/S0 has heard no leader for \d+ ms, and has not started an election/);
+    expect(code).toBe(1);
+  });
+
+  test('speaks Chinese by option or by locale', async () => {
+    const args = [write(STALE_VOTE), 'longer-older-log'];
+    expect((await lab(...args, '--lang', 'zh')).output).toContain('把票投给了');
+    expect((await start(args, 'zh_CN.UTF-8').ended).output).toContain('把票投给了');
+  });
+
+  test('lists all scenarios in its help', async () => {
+    const words = (await lab('--help')).output.split(/\s+/);
+    expect(words).toEqual(expect.arrayContaining(SCENARIOS.map(({ name }) => name)));
+  });
+
+  test.each([
+    ['a loop', 'for (;;);'],
+    ['a loop of awaits', 'void (async () => { for (;;) await null; })();'],
+    ['a loop that allocates', 'for (const all = []; ; ) all.push({ all });'],
+  ])('ends %s', async (_, loop) => {
+    const file = write([['if (voteGranted) {', `if (voteGranted) { ${loop}`]]);
+    const { code, output } = await lab(file);
+    expect(output).toMatch(/S\d is in an endless loop.*requestVote from S\d.*--seed 1/s);
+    expect(code).toBe(1);
+  });
+
+  test.each([
+    ['an exception', 'null.x;', 'TypeError'],
+    ['an unhandled rejection', 'void (async () => { await null; null.x; })();', 'TypeError'],
+    ['real randomness', 'crypto.randomUUID();', 'crypto.randomUUID is not available in the lab'],
+  ])('reports %s with its line and the last prints', async (_, code, text) => {
+    const file = write([
+      ['if (voteGranted) {', `if (voteGranted) { console.log('%d!', 7); ${code}`],
+    ]);
+    const lines = readFileSync(join(directory, file), 'utf8').split('\n');
+    const { output } = await lab(file);
+    expect(output).toContain(text);
+    expect(output).toContain(`(my-raft.ts:${lines.findIndex(line => line.includes(code)) + 1})`);
+    expect(output).toMatch(/S\d 7!.*requestVote from S\d/s);
+  });
+
+  test.each([
+    [['missing.ts'], 'There is no file missing.ts'],
+    [['2E'], '2E is no part or scenario'],
+    [['a.ts', 'b.ts'], 'The lab runs one file'],
+    [['a.ts', '3'], 'Part 3 runs only on Kontiki'],
+    [['--seeds', '0'], '--seeds needs a whole number'],
+    [['--seed'], '--seed needs a whole number'],
+    [['--lang', 'fr'], '--lang must be en or zh'],
+    [['--fast'], 'Unknown option --fast'],
+  ])('refuses the arguments %j', async (args, text) => {
+    expect(await lab(...args)).toEqual({ code: 2, output: expect.stringContaining(text) });
+  });
+
+  test.each([
+    ['export class Raft {\n  start( {\n', 'my-raft.ts:3:1 does not compile'],
+    ['export default class {}', 'must export a class named Raft'],
+    ['export class Raft {}', 'has no method requestVote()'],
+    ["export { Stats as Raft } from 'node:fs';", 'my-raft.ts imports node:fs'],
+  ])('refuses the file %j', async (source, text) => {
+    expect(await lab(write(source))).toEqual({ code: 2, output: expect.stringContaining(text) });
+  });
+
+  const browser = browserPath();
+  test.skipIf(browser === null)('--open shows the failure in the playground', async () => {
+    const run = start([write(STALE_VOTE), 'longer-older-log', '--open']);
+    const chromium = await launchBrowser(browser!, TEST_MS);
+    try {
+      await expect.poll(run.output, { timeout: TEST_MS }).toContain('http://127.0.0.1');
+      const page = await chromium.newPage({ locale: 'en' });
+      page.setDefaultTimeout(TEST_MS);
+      await page.goto(/http:\S+/.exec(run.output())![0]);
+      expect(await page.textContent('form.tool .broken')).toContain('Compare the last terms first');
+      await page.waitForURL(/step=/);
+      await page.reload();
+      expect(await page.textContent('.cause')).toMatch(/S\d ← S\d voteRequest/);
+    } finally {
+      run.child.kill('SIGTERM');
+      await Promise.all([chromium.close(), run.ended]);
+    }
+  });
+});

@@ -1,0 +1,11 @@
+import { expect, test } from 'vitest';
+import { runKontiki } from '../../../lab/run.ts';
+import { SCENARIOS } from '../../../lab/scenarios/index.ts';
+
+test.each(SCENARIOS.filter(({ part }) => part !== '3'))('Kontiki passes $part $name', async one => {
+  expect((await runKontiki(one, { seed: 1 })).failure).toBeNull();
+});
+
+test('each scenario has its own name, by which a failure is repeated', () => {
+  expect(new Set(SCENARIOS.map(({ name }) => name)).size).toBe(SCENARIOS.length);
+});

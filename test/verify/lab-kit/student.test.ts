@@ -1,0 +1,36 @@
+import { expect, test } from 'vitest';
+import { runStudent } from '../../../lab/run.ts';
+import { WORDS } from '../../../lab/words/words.ts';
+import { CLASSIC_BUGS } from './student-bugs.ts';
+import { expectNamed, firstFailure, moduleOf, scenarioNamed } from './students.ts';
+
+test('a correct Raft passes', { timeout: 120_000 }, async () => {
+  expect(await firstFailure([], 1)).toBeNull();
+});
+
+test.each(CLASSIC_BUGS)('the lab names the bug: $name', expectNamed);
+
+test('a seed repeats its run, also with a recorder, and another seed gives another run', async () => {
+  const [scenario, module] = [scenarioNamed('behind-after-crash-lossy'), await moduleOf([])];
+  const { hash } = await runStudent(scenario, module, { seed: 1 });
+  expect((await runStudent(scenario, module, { seed: 1, record: String })).hash).toBe(hash);
+  expect((await runStudent(scenario, module, { seed: 2 })).hash).not.toBe(hash);
+});
+
+test('servers share no module-level variable, and a restart keeps only what was saved', async () => {
+  const module = await moduleOf([
+    ['const BATCH_MAX', 'let starts = 0; const BATCH_MAX'],
+    ['this.host = host;', 'this.host = host; console.log(++starts, host.load()?.added);'],
+    ['this.host.save({', "this.host.save({ added: 'kept',"],
+  ]);
+  const { prints } = await runStudent(scenarioNamed('restarts'), module, { seed: 1 });
+  expect(new Set(prints.map(({ text }) => text))).toEqual(new Set(['1 undefined', '1 kept']));
+});
+
+test('both languages have the same placeholders', () => {
+  const placeholders = (texts: Readonly<Record<string, string>>) =>
+    Object.entries(texts).map(([name, text]) => [name, new Set(text.match(/\{\w+\}/g))]);
+  for (const table of ['failures', 'activities', 'inputErrors'] as const) {
+    expect(placeholders(WORDS.zh[table])).toEqual(placeholders(WORDS.en[table]));
+  }
+});

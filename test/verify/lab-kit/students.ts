@@ -1,0 +1,53 @@
+// Runs edited copies of the fixture in this process.
+
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect } from 'vitest';
+import type { Failure } from '../../../lab/cluster/failure.ts';
+import { runStudent } from '../../../lab/run.ts';
+import { SCENARIOS } from '../../../lab/scenarios/index.ts';
+import type { RaftScenario } from '../../../lab/scenarios/scenario.ts';
+import { compile } from '../../../lab/student/compile.ts';
+import { StudentModule } from '../../../lab/student/student-module.ts';
+import { describeFailure, WORDS } from '../../../lab/words/words.ts';
+import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
+import { type Edit, editedFixture, type StudentBug } from './student-bugs.ts';
+
+export const RAFT_SCENARIOS = SCENARIOS.filter(scenario => scenario.part !== '3');
+
+export function scenarioNamed(name: string): RaftScenario {
+  return RAFT_SCENARIOS.find(scenario => scenario.name === name)!;
+}
+
+export async function moduleOf(edits: readonly Edit[]): Promise<StudentModule> {
+  const directory = temporaryDirectory();
+  try {
+    writeFileSync(join(directory, 'raft.ts'), editedFixture(edits));
+    return new StudentModule(await compile('raft.ts', directory));
+  } finally {
+    removeDirectory(directory);
+  }
+}
+
+export async function expectNamed({ edits, scenario, kind }: StudentBug): Promise<void> {
+  const { failure } = await runStudent(scenarioNamed(scenario), await moduleOf(edits), { seed: 1 });
+  expect(failure?.kind).toBe(kind);
+  for (const words of Object.values(WORDS)) {
+    expect(describeFailure(words, failure!), 'each placeholder is filled').not.toMatch(/\{\w+\}/);
+  }
+}
+
+/** Runs parts 2A to 2D with the seeds from 1 on, in the order of `npm run lab`. */
+export async function firstFailure(
+  edits: readonly Edit[],
+  seeds: number,
+): Promise<(Failure & { readonly seed: number; readonly scenario: string }) | null> {
+  const module = await moduleOf(edits);
+  for (let seed = 1; seed <= seeds; seed++) {
+    for (const scenario of RAFT_SCENARIOS) {
+      const { failure } = await runStudent(scenario, module, { seed });
+      if (failure !== null) return { ...failure, seed, scenario: scenario.name };
+    }
+  }
+  return null;
+}

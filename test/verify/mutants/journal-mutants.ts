@@ -1,0 +1,182 @@
+// Bugs in the rules of the journal (docs/internals/acknowledging.md), each with the test that notices it.
+
+import type { DirectedMutant } from './directed-mutants.ts';
+import { bug } from './instance-mutants.ts';
+
+const JOURNAL = 'test/library/instances/journal.long.test.ts';
+const MODEL = ['test/library/instances/journal-model.long.test.ts', 'of 2 instances'] as const;
+const STANDBY = 'test/library/instances/standby.long.test.ts';
+const FAILING = 'test/library/instances/failing-store.long.test.ts';
+const DEPLOYS = 'test/library/instances/deploys.long.test.ts';
+const WRITER = 'library/instances/journal/writer';
+const RULES = 'library/instances/journal/rules';
+const KEEP_ALIVES = 'library/instances/journal/keep-alives';
+const NEXT = 'library/instances/lease/next-record';
+const LOCKS = 'shared/coordination/locks/lock-table';
+
+export const JOURNAL_MUTANTS: readonly DirectedMutant[] = [
+  bug(
+    'commit-before-the-journal',
+    'J1: a write is acknowledged before the store has it',
+    ['core/raft/replication', 'core.config.commitLimit?.(n) ?? n', 'n'],
+    [JOURNAL, 'crash of all 1 '],
+  ),
+  bug(
+    'expiry-is-a-keep-alive',
+    'J1: a waiter gets a lock that the journal shows with its old holder',
+    [KEEP_ALIVES, 'locks.mayExpireWithin(passedMs)', 'false'],
+    [JOURNAL, 'expiry of a lock'],
+  ),
+  bug(
+    'first-renewal-is-a-keep-alive',
+    'J1: a lock that its holder has renewed gets no full TTL at the next takeover',
+    [KEEP_ALIVES, 'locks.isInherited(token)', 'false'],
+    [JOURNAL, 'at the next takeover too'],
+  ),
+  bug(
+    'append-after-a-fence',
+    "J2: a replaced leader appends after its successor's fence",
+    [RULES, '!facts.hasRenewedSinceHead', 'false'],
+    MODEL,
+  ),
+  bug(
+    'start-without-a-fence',
+    'J2: a cluster starts although its fence was not stored',
+    ['library/instances/core/joiner', "(plan.hasJournal && outcome === 'failed')", 'false'],
+    [JOURNAL, 'until its fence'],
+  ),
+  bug(
+    'append-after-a-gap',
+    'J3: the journal goes on without the entries that the log has dropped',
+    [
+      RULES,
+      "{ kind: 'append', after: checkpointIndex } : { kind: 'checkpoint' }",
+      "{ kind: 'append', after: checkpointIndex } : { kind: 'append', after: quorumIndex }",
+    ],
+    MODEL,
+  ),
+  bug(
+    'prune-up-to-the-newest-checkpoint',
+    'J3: the checkpoint before a damaged one can no longer be continued',
+    [WRITER, 'Math.min(before.covered, covered)', 'covered + 1'],
+    [JOURNAL, 'before the newest'],
+  ),
+  bug(
+    'lost-checkpoint-goes-unnoticed',
+    'J3: the leader appends to a journal whose checkpoint is gone',
+    ['library/instances/journal/host', 'isMissing && writer', 'false && writer'],
+    [JOURNAL, 'only the checkpoint'],
+  ),
+  bug(
+    'quick-takeover-right-after-an-upgrade',
+    'J5: the lease allows a quick takeover while an instance relies on a renewal from before the journal',
+    [NEXT, '!reliesOnLongRenewal(state, settings)', 'true'],
+    [JOURNAL, 'takeover stays slow'],
+  ),
+  bug(
+    'lost-lease-goes-unnoticed',
+    'J3: an idle cluster does not save its state into an emptied store',
+    ['library/instances/lease/core', 'isOwn && revision < seen.revision', 'false'],
+    [JOURNAL, 'lost the checkpoint and'],
+  ),
+  bug(
+    'single-instance-continues',
+    'J4: one instance counts as a quorum that may do without the journal',
+    [WRITER, 'hasOtherVoters() &&', ''],
+    [JOURNAL, 'shows no write while the store is down'],
+  ),
+  bug(
+    'slow-checkpoint-is-an-outage',
+    'J4: a quorum acknowledges without a store that works',
+    [WRITER, 'isLeaseFresh()) return false', 'isLeaseFresh()) return true'],
+    [JOURNAL, 'slow checkpoint'],
+  ),
+  bug(
+    'evidence-ends-the-wait',
+    'J5: a candidate takes over while the holder may still read',
+    [NEXT, 'journalTimes(durationMs).freshMs * (1 + MARGIN)', '0'],
+    ['test/library/instances/lease-model.long.test.ts', 'schedule of 2 instances'],
+  ),
+  bug(
+    'inherited-lock-keeps-its-expiry',
+    'J5: a successor grants a lock whose last renewal it does not know',
+    [LOCKS, 'this.#extend(request).isInherited = true', 'request.isInherited = true'],
+    [JOURNAL, 'for a full TTL'],
+  ),
+  bug(
+    'each-takeover-extends-a-lock',
+    'J5: the lock of a dead process never expires in a crash loop',
+    [LOCKS, ' && !request.isInherited', ''],
+    [JOURNAL, 'in a crash loop'],
+  ),
+  bug(
+    'any-voter-takes-over-at-once',
+    'J6: a voter that has left takes the lease from a working quorum',
+    ['library/instances/core/core', 'config.voters.length === 2', 'true'],
+    [JOURNAL, 'leaves a working quorum'],
+  ),
+  bug(
+    'two-silent-instances-are-gone',
+    'J7: a takeover does not wait for instances that may be a quorum',
+    ['library/instances/core/peer-table', 'isOnly || this.isUnlisted(address)', 'true'],
+    [JOURNAL, 'two that are listed'],
+  ),
+  bug(
+    'silence-counts-without-the-store',
+    'J7: a voter ends its cluster when no other can start',
+    [
+      'library/instances/lease/view',
+      'failure === null &&\n      seen?.record.journal !== undefined',
+      'true',
+    ],
+    [JOURNAL, 'stays in its cluster'],
+  ),
+  bug(
+    'standby-answers-before-it-has-applied',
+    'a standby reads a state that lacks an acknowledged write',
+    ['library/instances/standby/calls', 'this.#host.hasApplied(answer.needs)', 'true'],
+    [STANDBY, 'an answer waits'],
+  ),
+  bug(
+    'refusal-ends-the-journal',
+    'one refused read turns the journal off',
+    ['library/instances/journal/store', 'throw new Error(JOURNAL_WITHDRAWN)', ''],
+    [FAILING, 'refused for two seconds'],
+  ),
+  bug(
+    'slow-store-is-down',
+    'J4: a quorum acknowledges ahead of a store that works',
+    [WRITER, '!this.#isStoreDown', 'false'],
+    [FAILING, 'appends take 2400'],
+  ),
+  bug(
+    'standby-sends-a-write-again',
+    'a write is applied twice because its message was stored and reported as failed',
+    ['library/instances/standby/calls', 'wasNotPerformed(error)', 'true'],
+    [FAILING, 'message was stored'],
+  ),
+  bug(
+    'handover-from-an-old-state',
+    'a standby takes over without the end of the journal',
+    ['library/instances/first-state', 'header.index !== head.last', 'false'],
+    [STANDBY, 'lacks the end'],
+  ),
+  bug(
+    'blind-instance-takes-over',
+    'an instance that cannot read the journal starts from the checkpoint alone',
+    ['library/instances/first-state', '!isReadable && needsJournal()', 'false'],
+    [JOURNAL, 'cannot read the journal'],
+  ),
+  bug(
+    'last-outcomes-are-not-stored',
+    'J8: the outcomes of the last commands wait for the next write',
+    [WRITER, 'this.#outcomeDelay === null && this.#hasNewOutcomes', 'false'],
+    [DEPLOYS, 'the last before a crash'],
+  ),
+  bug(
+    'other-code-decides-an-outcome',
+    'J8: a changed program refuses a command whose outcome the journal lacks',
+    ['library/instances/first-state', 'code !== machine.state.codeChecksum', 'false'],
+    [DEPLOYS, 'must not refuse'],
+  ),
+];

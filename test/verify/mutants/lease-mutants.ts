@@ -1,0 +1,135 @@
+// Bugs in the rules of the instances' lease (docs/adr/0036), each with the test that notices it.
+
+import type { DirectedMutant } from './directed-mutants.ts';
+import { bug } from './instance-mutants.ts';
+
+const LEASE = 'test/library/instances/lease.long.test.ts';
+const MODEL = 'test/library/instances/lease-model.long.test.ts';
+const SEEDS = ['test/library/instances/lease-seeds.proof.test.ts', 'one cluster'] as const;
+const CORE = 'library/instances/lease/core';
+const NEXT = 'library/instances/lease/next-record';
+
+export const LEASE_MUTANTS: readonly DirectedMutant[] = [
+  bug(
+    'only-the-leader-renews',
+    'lease, rule 1: a quorum is replaced because its leader has lost the store',
+    [CORE, 'age >= stepInMs + (votes ? 0 : pollMs)', 'false'],
+    SEEDS,
+  ),
+  bug(
+    'renewal-without-quorum',
+    'lease, rule 1: a cluster that cannot work keeps its successor waiting',
+    [NEXT, '!role.mayRenew', 'false'],
+    [LEASE, 'without a quorum let'],
+  ),
+  bug(
+    'any-voter-releases',
+    'lease, rule 1: an instance that is cut off frees the lease of a working cluster',
+    ['library/instances/store-host', 'maySave && isOnlyVoter', 'maySave'],
+    [LEASE, 'stops while cut off'],
+  ),
+  bug(
+    'takeover-at-once',
+    'lease, rule 2: a candidate does not wait for the holder to answer',
+    [NEXT, 'last - since < takeoverMs(record, position)', 'false'],
+    SEEDS,
+  ),
+  bug(
+    'renewal-goes-unnoticed',
+    "lease, rule 2: a candidate takes another's later challenge for its own",
+    [CORE, 'seen?.revision === revision &&', 'seen !== null &&'],
+    ['src/library/instances/lease/core.test.ts', 'between two loads'],
+  ),
+  bug(
+    'outage-counts-as-waiting',
+    'lease, rule 2: a holder is replaced as soon as the store is back',
+    [CORE, 'state.seen = { ...seen, last: LONG_AGO };', ';'],
+    [LEASE, 'starts again after a failed'],
+  ),
+  bug(
+    'first-candidate-wins',
+    'lease, rule 2: an empty standby takes over although a survivor has newer writes',
+    [
+      'library/instances/lease/record',
+      'position === 0 && challenges.length > 0',
+      'challenges.length > 0',
+    ],
+    [LEASE, 'newest state wins'],
+  ),
+  bug(
+    'stale-holder-acknowledges',
+    'lease, rule 3: a holder that was paused answers without asking the store',
+    ['library/instances/lease/view', 'isFresh(this.#state) || this.toleratesOutage', 'true'],
+    SEEDS,
+  ),
+  bug(
+    'lease-counts-from-the-answer',
+    'lease, rule 3: a late answer of the store makes an expired lease fresh',
+    [CORE, 'sentAt.elapsed + freshMs', 'time.elapsed + freshMs'],
+    [MODEL, 'with 1 of three'],
+  ),
+  bug(
+    'relayed-lease-counts-from-arrival',
+    "lease, rule 3: a leader's late answer makes an expired lease fresh",
+    [CORE, 'this.#learn(askedAt +', 'this.#learn(time.elapsed +'],
+    [MODEL, 'with 2 of three'],
+  ),
+  bug(
+    'single-instance-ignores-outage',
+    'lease, rule 3: one instance counts as a quorum that may do without the store',
+    ['library/instances/lease/state', 'voters.length > 1 &&', ''],
+    [LEASE, 'stops while the store is down'],
+  ),
+  bug(
+    'result-skips-the-lease',
+    'lease, rule 3: a call from before a pause is acknowledged after it',
+    ['library/instances/lease/gate', 'if (this.#isFree) sink.applied', 'if (true) sink.applied'],
+    [LEASE, 'in flight'],
+  ),
+  bug(
+    'lease-ignores-suspension',
+    'lease, rule 3: the lease stays fresh while the machine is suspended',
+    ['library/instances/lease/host', 'monotonic + this.#suspendedMs', 'monotonic'],
+    [LEASE, 'in flight'],
+  ),
+  bug(
+    'successor-grants-at-once',
+    'lease, rule 4: locks of the replaced cluster are still held',
+    ['library/instances/lease/record', 'Math.max(record.lockWaitMs, record.lockTtlMs)', '0'],
+    SEEDS,
+  ),
+  bug(
+    'lock-precedes-its-record',
+    'lease, rule 4: a long lock is granted before the lease has its TTL',
+    ['library/instances/lease/view', 'ttlMs <= this.#state.tenure.grantTtlMs', 'true'],
+    [MODEL, 'with 2 of three'],
+  ),
+  bug(
+    'replaced-cluster-returns',
+    'lease, rule 4: an old cluster takes the lease that its successor has released',
+    [CORE, 'if (record.cluster === own.cluster) return false;', 'return false;'],
+    [LEASE, 'saves its state aside'],
+  ),
+  bug(
+    'lease-token-ignored',
+    "lease, rule 4: a successor's tokens are below those of the last holder",
+    ['library/instances/core/bootstrap-plan', 'Math.max(known, leaseToken)', 'known'],
+    [LEASE, 'tokens grow even'],
+  ),
+  bug(
+    'reset-blocks-a-bootstrap',
+    'lease, rule 5: one dead pod behind a mesh stops the service',
+    ['library/instances/core/peer-table', 'isReset && this.#trustsResets', 'false'],
+    [LEASE, 'only with requireLease'],
+  ),
+  bug(
+    'reset-counts-before-the-upgrade',
+    'lease, rule 5: a cluster that renews nothing is taken for dead',
+    [
+      'library/instances/core/local-instance',
+      "isRequired && supports(formats, 'storeLease')",
+      'isRequired',
+    ],
+    [LEASE, 'before the upgrade'],
+  ),
+];

@@ -11,8 +11,18 @@ const root = join(import.meta.dirname, '../..');
 const SOURCES_BYTES_MAX = 64 * 1024 * 1024;
 
 /** `18599c6` wrote databases of format 1, the later ones of format 2. */
-export const RELEASED = ['18599c6', '9cc92a9', '02e9781', 'de3bbbd', '2d14de7', '949c39d'] as const;
+export const RELEASED = [
+  '18599c6',
+  '9cc92a9',
+  '02e9781',
+  'de3bbbd',
+  '2d14de7',
+  '949c39d',
+  'be93170',
+] as const;
 export type Released = (typeof RELEASED)[number];
+/** CI runs the programs and rollbacks of this release, and the proof those of all. */
+export const LAST_RELEASE: Released = RELEASED.at(-1)!;
 
 /** False in a copy of the project without its history. */
 export function hasHistory(): boolean {
@@ -49,7 +59,10 @@ async function buildOnce(commit: Released, entry: string, name: string): Promise
   mkdirSync(own, { recursive: true });
   try {
     unpack(commit, own);
-    await bundle(join(own, 'src', `${entry}.ts`), join(own, built));
+    const main = join(own, 'src', `${entry}.ts`);
+    // In 0.7, the package's index has moved.
+    const hasMoved = entry === 'node/index' && !existsSync(main);
+    await bundle(hasMoved ? join(own, 'src/entry/index.ts') : main, join(own, built));
     for (const [file, source] of Object.entries(WORKERS[entry] ?? {})) {
       const path = join(own, 'src', source);
       if (existsSync(path)) await bundle(path, join(own, 'dist', file));

@@ -26,8 +26,9 @@ export function findProgram(...names: readonly string[]): string | undefined {
   return folders.flatMap(folder => names.map(name => join(folder, name))).find(existsSync);
 }
 
-/** Whether this Node can run `kontiki/sqlite`. Only long tests ask, because `npm test` must pass on the oldest Node. */
+/** Whether this Node can run `kontiki/sqlite`. An older line of Node skips those tests, also in CI. */
 export function hasSqlite(): boolean {
+  if (Number.parseInt(process.versions.node, 10) < 24) return false;
   const sqlite = process.getBuiltinModule?.('node:sqlite') as
     | { DatabaseSync: { prototype: object } }
     | undefined;

@@ -9,7 +9,7 @@ import { endWithThisProcess } from '../../support/process-children.ts';
 import { freePorts } from '../../support/process-ports.ts';
 import { until } from '../../support/process-wait.ts';
 import { sampledInCi } from '../../support/proof.ts';
-import { RELEASED } from '../../support/released.ts';
+import { LAST_RELEASE } from '../../support/released.ts';
 import { hasProgram } from '../../support/requirements.ts';
 import { RunningProgram, releasedSimulations, Sandbox } from '../programs/sandbox.ts';
 import { allSamples, commandsIn, installCommands, samplesOf } from './pages.ts';
@@ -199,8 +199,8 @@ test(
 const SIMULATIONS = ['simulator', 'server-simulation'].flatMap(page =>
   commandsOf(`docs/internals/${page}.md`),
 );
-/** test/compat/programs/commands.long.test.ts runs these, because a release has documented them. */
-const RELEASED_SIMULATIONS = RELEASED.flatMap(releasedSimulations);
+/** test/compat/programs/commands.long.test.ts runs these, because the last release has documented them. */
+const RELEASED_SIMULATIONS = releasedSimulations(LAST_RELEASE);
 for (const line of RELEASED_SIMULATIONS) tried.add(line);
 /** test/verify/lab-kit/command.long.test.ts runs these. */
 for (const line of commandsOf('docs/guide/lab.md')) tried.add(line);

@@ -4,8 +4,10 @@ import { spawnSync } from 'node:child_process';
 import { dirname, resolve } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { freePorts } from '../../support/process-ports.ts';
-import { Sandbox } from '../programs/sandbox.ts';
-import { allSamples, samplesOf } from './pages.ts';
+import { sampledInCi } from '../../support/proof.ts';
+import { LAST_RELEASE } from '../../support/released.ts';
+import { programsOf, Sandbox } from '../programs/sandbox.ts';
+import { allSamples, type Sample, samplesOf } from './pages.ts';
 
 const sandbox = new Sandbox();
 afterAll(() => sandbox[Symbol.asyncDispose]());
@@ -29,7 +31,12 @@ for (const { file } of programs.filter(({ text }) => text.includes('migrationsFo
   write('seats.sql', 'CREATE TABLE seats (id text PRIMARY KEY, owner text, ticket text);');
 }
 
-test.each(programs)(
+/** ../programs/programs.long.test.ts runs these. */
+const released = [...programsOf(LAST_RELEASE).values()];
+const isChanged = ({ text, prints = '' }: Sample) =>
+  !released.some(one => one.text === text && one.prints === prints);
+
+test.each(sampledInCi(programs, isChanged))(
   '$page: $file prints what the page says',
   async ({ file, prints }) => {
     const output = await sandbox.start(file).ended();

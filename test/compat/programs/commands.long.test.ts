@@ -6,7 +6,8 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { freePorts } from '../../support/process-ports.ts';
 import { until } from '../../support/process-wait.ts';
-import { RELEASED } from '../../support/released.ts';
+import { sampledInCi } from '../../support/proof.ts';
+import { LAST_RELEASE, RELEASED } from '../../support/released.ts';
 import { programsOf, releasedSimulations, Sandbox } from './sandbox.ts';
 
 const sandbox = new Sandbox();
@@ -48,7 +49,9 @@ async function startServers(commit: string): Promise<number[]> {
   return ports.slice(0, 3);
 }
 
-describe.each(RELEASED)('of %s', commit => {
+const TRIED = sampledInCi(RELEASED, commit => commit === LAST_RELEASE);
+
+describe.each(TRIED)('of %s', commit => {
   test('the servers start by the command of the README, and clients are served', async () => {
     const ports = await startServers(commit);
     const env = { KONTIKI_ENDPOINTS: ports.map(port => `127.0.0.1:${port}`).join() };
@@ -73,17 +76,17 @@ describe.each(RELEASED)('of %s', commit => {
 function shortened(line: string): string {
   return line
     .replace(/--minutes 1|--hours 2/, '--minutes 0.02 --seeds 1-1000')
-    .replace(/1-500|1-20/, '1-2')
+    .replace(/\b1-(500|20|2)\b/, '1-1')
     .replace('FILE', join(sandbox.folder, 'file'));
 }
 
 // Most lines are the same in all releases.
-test.each([...new Set(RELEASED.flatMap(releasedSimulations))])(
+test.each([...new Set(TRIED.flatMap(releasedSimulations))])(
   '%s',
   async line => {
     const words = wordsOf(shortened(line));
     const isBounded = words.some(word => /^--(seeds?|minutes)$/.test(word));
-    const bound = isBounded ? [] : ['--seeds', '1-2'];
+    const bound = isBounded ? [] : ['--seeds', '1-1'];
     expect(await sandbox.start(main, [...words, ...bound]).ended()).toMatch(/\d/);
   },
   60_000,

@@ -1,14 +1,15 @@
-// A cluster of release 0.3 to 0.6 is updated to today's build and rolled back, one member at a time, and then updated
+// A service of 0.3 or later is updated to today's build and rolled back, one member at a time, and then updated
 // for good.
 
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { WIRE_VERSION } from '../../../src/core/wire/message.ts';
 import * as present from '../../../src/library/entry/index.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { pause, until } from '../../support/process-wait.ts';
-import { buildReleased, type Released } from '../../support/released.ts';
-import { change, MEMBERS, underLoad } from './under-load.ts';
+import { sampledInCi } from '../../support/proof.ts';
+import { buildReleased, LAST_RELEASE, type Released } from '../../support/released.ts';
 
 type Release = typeof present;
 type Node = present.KontikiNode<Counter>;
@@ -67,7 +68,7 @@ class Service {
     expect(formats()).toEqual([format]);
     await this.#deploy(release, all);
     await this.#deploy(present, all);
-    await expect.poll(formats, { timeout: 30_000 }).toEqual([8]);
+    await expect.poll(formats, { timeout: 30_000 }).toEqual([WIRE_VERSION]);
     await this.useEveryFeature();
   }
 
@@ -96,45 +97,43 @@ class Service {
   }
 }
 
-test('servers lose no acknowledged write', { timeout: 300_000 }, () =>
-  underLoad('02e9781', async ({ before, now, client }) => {
-    for (const member of MEMBERS) await change(before, now, member);
-    expect(await client.upgrade()).toMatchObject({ formats: 4, newest: 8 });
-    for (const member of MEMBERS) await change(now, before, member);
-    for (const member of MEMBERS) await change(before, now, member);
-    await until('the upgrade is finished', () =>
-      client.upgrade({ finish: true }).catch(() => null),
-    );
-    expect(await client.upgrade()).toMatchObject({ formats: 8 });
-  }),
+const FORMATS = [
+  ['02e9781', 4],
+  ['de3bbbd', 5],
+  ['2d14de7', 6],
+  ['949c39d', 7],
+  ['be93170', 8],
+] as const;
+
+describe.each(sampledInCi(FORMATS, ([commit]) => commit === LAST_RELEASE))(
+  'from %s',
+  { timeout: 600_000 },
+  async (commit, format) => {
+    const release = await load(commit);
+
+    test('nodes with fixed ids keep their state', async () => {
+      await using service = await Service.of(3, await nodeStarter(), release);
+      await service.updateRollBackAndFinish(release, format);
+      await service.nodes[0]!.close();
+      await expect(service.start(release, 0, {})).rejects.toMatchObject({
+        code: 'STORAGE_VERSION',
+      });
+    });
+
+    test('seven instances, guests among them, keep their state', async () => {
+      await using service = await Service.of(7, await instanceStarter(7), release);
+      await service.updateRollBackAndFinish(release, format);
+    });
+
+    test(`a mix of releases bootstraps in format ${format}`, async () => {
+      const start = await instanceStarter(3);
+      const mixed: Start = (_, i, extra) => start(i === 2 ? release : present, i, extra);
+      await using service = await Service.of(3, mixed);
+      await service.useEveryFeature();
+      expect(service.nodes[0]!.clusterFormat).toBe(format);
+    });
+  },
 );
-
-describe.each([
-  ['0.3', older, 4],
-  ['0.4', await load('de3bbbd'), 5],
-  ['0.5', await load('2d14de7'), 6],
-  ['0.6', await load('949c39d'), 7],
-])('from %s', { timeout: 600_000 }, (_, release, format) => {
-  test('nodes with fixed ids keep their state', async () => {
-    await using service = await Service.of(3, await nodeStarter(), release);
-    await service.updateRollBackAndFinish(release, format);
-    await service.nodes[0]!.close();
-    await expect(service.start(release, 0, {})).rejects.toMatchObject({ code: 'STORAGE_VERSION' });
-  });
-
-  test('seven instances, guests among them, keep their state', async () => {
-    await using service = await Service.of(7, await instanceStarter(7), release);
-    await service.updateRollBackAndFinish(release, format);
-  });
-
-  test(`a mix of releases bootstraps in format ${format}`, async () => {
-    const start = await instanceStarter(3);
-    const mixed: Start = (_, i, extra) => start(i === 2 ? release : present, i, extra);
-    await using service = await Service.of(3, mixed);
-    await service.useEveryFeature();
-    expect(service.nodes[0]!.clusterFormat).toBe(format);
-  });
-});
 
 test('instances of 0.3 are refused after the upgrade, and start no cluster of their own', {
   timeout: 120_000,
@@ -160,7 +159,9 @@ test('instances of 0.3 are refused after the upgrade, and start no cluster of th
   await until('all three are reported', () => errors.length >= 3);
   await pause(2 * WOULD_FINISH_MS);
   expect(late.map(node => node.health().isReady)).toEqual([false, false, false]);
-  expect(errors).toEqual(late.map(() => expect.stringContaining("can't read cluster format 8")));
+  expect(errors).toEqual(
+    late.map(() => expect.stringContaining(`can't read cluster format ${WIRE_VERSION}`)),
+  );
   await service.useEveryFeature();
   expect(service.nodes[0]!.members.list()).toHaveLength(3);
 });

@@ -4,11 +4,13 @@ import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
+import { WIRE_VERSION } from '../../../src/core/wire/message.ts';
 import type { EtcdClient } from '../../../src/etcd/client/client.ts';
 import { removeDirectory } from '../../support/process-ports.ts';
 import { until } from '../../support/process-wait.ts';
 import type { ProcessCluster } from '../../support/processes.ts';
-import { hasHistory } from '../../support/released.ts';
+import { sampledInCi } from '../../support/proof.ts';
+import { hasHistory, LAST_RELEASE } from '../../support/released.ts';
 import { change, MEMBERS, underLoad } from './under-load.ts';
 
 async function finish(client: EtcdClient) {
@@ -78,21 +80,30 @@ test.skipIf(!hasHistory())(
   300_000,
 );
 
-test.skipIf(!hasHistory()).each([
-  ['de3bbbd', 5],
-  ['2d14de7', 6],
-  ['949c39d', 7],
-] as const)(
+test.skipIf(!hasHistory()).each(
+  sampledInCi(
+    [
+      ['02e9781', 4],
+      ['de3bbbd', 5],
+      ['2d14de7', 6],
+      ['949c39d', 7],
+      ['be93170', 8],
+    ] as const,
+    ([commit]) => commit === LAST_RELEASE,
+  ),
+)(
   'members of %s are updated and rolled back, until the upgrade is finished',
   (commit, formats) =>
     underLoad(commit, async ({ before, now, client }) => {
       for (const member of MEMBERS) await change(before, now, member);
-      expect(await client.upgrade()).toMatchObject({ formats, newest: 8 });
+      expect(await client.upgrade()).toMatchObject({ formats, newest: WIRE_VERSION });
       for (const member of MEMBERS) await change(now, before, member);
       for (const member of MEMBERS) await change(before, now, member);
       await finish(client);
       const identity = `${now.member(0).dataDir}/member/identity`;
-      await until('it is marked', () => readFileSync(identity, 'utf8').includes('format 8\n'));
+      await until('it is marked', () =>
+        readFileSync(identity, 'utf8').includes(`format ${WIRE_VERSION}\n`),
+      );
       await now.member(0).terminate();
       await refusesTheData(before, 0, 'newer Kontiki');
       await now.restart(0);

@@ -9,6 +9,7 @@ import {
   sqliteMachine,
 } from '../../../src/library/sqlite/index.ts';
 import { sqlite } from '../../../src/library/sqlite/native.ts';
+import { bootstrapInFormat } from '../../support/older-format.ts';
 import { until } from '../../support/process-wait.ts';
 import {
   balances,
@@ -72,6 +73,7 @@ describe.skipIf(!HAS_SQLITE)('migrations', { timeout: 180_000 }, () => {
   });
 
   test('rebuild no table before the upgrade is finished', async () => {
+    bootstrapInFormat(7);
     const cluster = new FileCluster({ finishUpgrade: false }, [1]);
     cluster.machine = rebuilding(REBUILT.slice(0, 2));
     await cluster.startAll();

@@ -9,6 +9,7 @@ import {
 } from '../../../src/library/sqlite/index.ts';
 import { sqlite } from '../../../src/library/sqlite/native.ts';
 import { testCluster } from '../../../src/verify/testing/index.ts';
+import { bootstrapInFormat } from '../../support/older-format.ts';
 import { until } from '../../support/process-wait.ts';
 import { bank, HAS_SQLITE } from './bank.ts';
 import {
@@ -373,7 +374,7 @@ describe.runIf(HAS_SQLITE)('transactions together', { timeout: 180_000 }, () => 
     expect(await cluster.run(cluster.db(2).transaction(transfer))).toBe(99);
     await expect(stuck).rejects.toMatchObject({ code: 'TIMEOUT', outcome: 'not-applied' });
     expect(cluster.log.join()).toMatch(
-      /transactions\.long\.test\.ts.*SET balance = 0 WHERE id = '\.\.\.'.*5000 ms/,
+      /transactions\.test\.ts.*SET balance = 0 WHERE id = '\.\.\.'.*5000 ms/,
     );
   });
 
@@ -518,6 +519,7 @@ describe.runIf(HAS_SQLITE)('a node of sqliteDatabase()', { timeout: 180_000 }, (
   });
 
   test('runs no transaction in the format of the previous release', async () => {
+    bootstrapInFormat(7);
     const cluster = await fileCluster({ finishUpgrade: false }, [1]);
     await expect(cluster.db(1).exec(ACCOUNTS)).rejects.toThrow('needs cluster format 8');
   });

@@ -238,7 +238,8 @@ test.each([
   ['of 0.4', 5, ({ card }: Actor) => ({ card: { ...card, reads: 5 } })],
   ['of 0.5', 6, ({ card }: Actor) => ({ card: { ...card, reads: 6 } })],
   ['of 0.6', 7, ({ card }: Actor) => ({ card: { ...card, reads: 7 } })],
-  ['that holds the upgrade', 7, asHolding],
+  ['of 0.7', 8, ({ card }: Actor) => ({ card: { ...card, reads: 8 } })],
+  ['that holds the upgrade', 8, asHolding],
 ])('one instance %s makes a bootstrap use format %d', (_, formats, as) => {
   const [a, b, c] = actors('abc');
   for (let i = 0; i < 5; i++) for (const one of [a, b, c]) one.hears(a, b, as(c));

@@ -1,4 +1,4 @@
-// Scenarios Z01 to Z05: the leader moves the time of leases on, while leaders change, proposals are late
+// The leader moves the time of leases on, while leaders change, proposals are late
 // and answers get lost. The keepers of the time are the server's own; the log and the clock are the test's.
 
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
@@ -79,7 +79,7 @@ class Leader {
   }
 }
 
-test('Z01 expiry_deletes_in_one_revision', () => {
+test('expiry deletes in one revision', () => {
   grant(1n);
   for (const key of ['a', 'b', 'c']) {
     const request = { ...emptyPutRequest(), key: bytes(key), lease: key === 'b' ? 0n : 1n };
@@ -97,14 +97,14 @@ test('Z01 expiry_deletes_in_one_revision', () => {
   ]);
 });
 
-test('Z02 stale_leader_cannot_revoke_15247: an end that comes after a renewal does nothing', () => {
+test('stale leader cannot revoke (etcd #15247): an end that comes after a renewal does nothing', () => {
   grant(1n);
   apply(kv, encodeRenewal([1n]));
   apply(kv, encodeExpiry(1n));
   expect(leaseOf(kv.view, 1n)).toBeDefined();
 });
 
-test('Z05 lock_needs_fencing_demo: who slept through its lease overwrites, unless its write names its key', () => {
+test('lock needs fencing demo: who slept through its lease overwrites, unless its write names its key', () => {
   const leader = new Leader(new Prng(1));
   leader.isLeader = true;
   const lock = (id: bigint) => {
@@ -136,7 +136,7 @@ test('Z05 lock_needs_fencing_demo: who slept through its lease overwrites, unles
 });
 
 test.each(Array.from({ length: 8 }, (_, i) => i + 1))(
-  'Z03 ttl_on_leader_change_and_checkpoint, Z04 keepalive_through_partition: seed %i',
+  'ttl on leader change and checkpoint, keepalive through partition: seed %i',
   seed => {
     const prng = new Prng(seed);
     const leaders = [new Leader(prng), new Leader(prng), new Leader(prng)];

@@ -195,7 +195,7 @@ async function checkRecovery(disk: MemoryDisk, witness: Witness, where: string):
   await again.close();
 }
 
-describe.each(LOSSES)('P01: after a crash at any operation in which %s', (_, lossOf) => {
+describe.each(LOSSES)('after a crash at any operation in which %s', (_, lossOf) => {
   test('recovery gives a legal state that has all that was acknowledged', async () => {
     const all = await moments();
     expect(all.length).toBeGreaterThan(300);
@@ -237,7 +237,7 @@ async function crashDuringRecovery(
   await checkRecovery(disk, witness, `${where}, then operation ${number} of recovery`);
 }
 
-test('D07: a full disk at any operation stops the log and loses nothing acknowledged', async () => {
+test('a full disk at any operation stops the log and loses nothing acknowledged', async () => {
   const peer = await sender(snapshotAt(17, 3), snapshotAt(40, 4));
   const writing = /^(open|makeDir|write|writeAndSync|allocate)$/;
   const numbers: number[] = [];
@@ -267,7 +267,7 @@ test('D07: a full disk at any operation stops the log and loses nothing acknowle
   }
 });
 
-test('D06: after a failed write or sync nothing is ever acknowledged again', async () => {
+test('after a failed write or sync nothing is ever acknowledged again', async () => {
   const disk = new MemoryDisk();
   const store = await open(disk);
   await store.bootstrap(FIRST_STATE);

@@ -66,7 +66,7 @@ describe('a log whose last batch was acknowledged', () => {
     intact = image((await open(disk.clone())).recovered);
   });
 
-  test('D02: a flipped bit anywhere is refused or harmless, in the last batch too', async () => {
+  test('a flipped bit anywhere is refused or harmless, in the last batch too', async () => {
     const paths = segments(disk);
     expect(paths.length).toBe(3);
     let refused = 0;
@@ -105,7 +105,7 @@ describe('a log whose last batch was acknowledged', () => {
     expect(found?.message).toContain('data/log/0000000001.log is damaged at offset 1024');
   });
 
-  test('D03: a batch that was written in the place of another is refused', async () => {
+  test('a batch that was written in the place of another is refused', async () => {
     const copy = disk.clone();
     const path = segments(copy).at(-1)!;
     const used = Math.ceil(usedBytes(copy, path) / 512) * 512;
@@ -167,13 +167,13 @@ describe('a tail that was never acknowledged', () => {
     return { disk, path, at };
   }
 
-  test('D01: is kept when it is whole', async () => {
+  test('is kept when it is whole', async () => {
     const { disk } = await withUnacknowledged();
     const { recovered } = await open(disk);
     expect(recovered!.entries.at(-1)!.index).toBe(16);
   });
 
-  test('D04: is cut when any of its sectors is missing, and stays away', async () => {
+  test('is cut when any of its sectors is missing, and stays away', async () => {
     const { disk, path, at } = await withUnacknowledged();
     const total = batchBytes(1200, 512);
     expect(total).toBe(3 * 512);
@@ -189,7 +189,7 @@ describe('a tail that was never acknowledged', () => {
     }
   });
 
-  test('D04: is cut when its write stopped at any byte', async () => {
+  test('is cut when its write stopped at any byte', async () => {
     const { disk, path, at } = await withUnacknowledged();
     const whole = disk.peek(path)!.slice(at, at + 3 * 512);
     for (let length = 0; length < whole.length; length += 7) {
@@ -200,7 +200,7 @@ describe('a tail that was never acknowledged', () => {
     }
   });
 
-  test('B18: is dropped when the header of a new segment is missing, and its first batch is not', async () => {
+  test('is dropped when the header of a new segment is missing, and its first batch is not', async () => {
     const disk = await crashedLog();
     const options = { ...OPTIONS, segmentBytes: 65_536 };
     const start = () => openLogStore({ disk, identity: IDENTITY, options });
@@ -232,7 +232,7 @@ describe('a tail that was never acknowledged', () => {
   });
 });
 
-test('D05: a disk that lies about one sync is caught once the next batch was written', async () => {
+test('a disk that lies about one sync is caught once the next batch was written', async () => {
   const disk = new MemoryDisk();
   const store = await open(disk);
   await store.bootstrap(FIRST_STATE);
@@ -250,7 +250,7 @@ test('D05: a disk that lies about one sync is caught once the next batch was wri
   expect((await problem(disk))?.code).toBe('CORRUPT');
 });
 
-test('B23: an identity that a killed process left unsynced is durable before there is a log', async () => {
+test('an identity that a killed process left unsynced is durable before there is a log', async () => {
   const disk = new MemoryDisk();
   let named = false;
   disk.fault = ({ kind }) => {
@@ -277,7 +277,7 @@ test('a crash that leaves the mark of condemned data empty still keeps it closed
   expect((await problem(disk))?.message).toMatch(/condemned says: .*the log of its last run/);
 });
 
-test('D05: condemned data is never opened again, and says why', async () => {
+test('condemned data is never opened again, and says why', async () => {
   const disk = await crashedLog();
   await (await open(disk)).condemn('entries 4 to 9 are lost.');
   disk.crash({ unsynced: 'lost' });
@@ -315,7 +315,7 @@ test('a process crash does not make unsynced bytes count as durable', async () =
   expect((await open(disk)).recovered!.entries.length).toBe(1);
 });
 
-describe('B29: after a sync that failed, pages count as clean, and the next sync writes nothing', () => {
+describe('after a sync that failed, pages count as clean, and the next sync writes nothing', () => {
   /** The first write there reaches the page cache only; then the node stops and is started again. */
   async function restarted(
     disk: MemoryDisk,
@@ -382,7 +382,7 @@ describe('B29: after a sync that failed, pages count as clean, and the next sync
   });
 });
 
-test('B34: what a peer has sent in part makes way for the log when a start lacks room', async () => {
+test('what a peer has sent in part makes way for the log when a start lacks room', async () => {
   const disk = await crashedLog();
   await (await open(disk)).receiveSnapshot(1, snapshotAt(20, 2));
   disk.crash({ unsynced: 'kept' });
@@ -400,7 +400,7 @@ test('IDENTITY_MISMATCH names both nodes', async () => {
   await expect(open(disk, 9)).rejects.toThrow(/node 2 of cluster 4711.*node 9 of cluster 4711/s);
 });
 
-test('S04: a snapshot file newer than the log changes nothing in what is recovered', async () => {
+test('a snapshot file newer than the log changes nothing in what is recovered', async () => {
   const disk = await crashedLog();
   const store = await open(disk);
   const before = image(store.recovered);

@@ -311,7 +311,7 @@ describe('a restore among other work', () => {
     return machine;
   }
 
-  test('B4: a sweep meanwhile writes nothing of the old store into the new one', async () => {
+  test('a sweep meanwhile writes nothing of the old store into the new one', async () => {
     const from = inMemory();
     fill(from, 300);
     const chunks = await imageOf(from);

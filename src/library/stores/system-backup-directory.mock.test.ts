@@ -169,6 +169,7 @@ test('a missing directory is an error until it is created', async () => {
   expect(await backupDirectory(dir).load()).toBeNull();
 });
 
+// The directory is missing when its volume is, so a new one would be on the wrong disk.
 test('a save does not create the directory of a lease again', async () => {
   const dir = directory();
   mkdirSync(dir);

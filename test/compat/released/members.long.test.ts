@@ -65,6 +65,7 @@ describe.skipIf(!hasHistory())('in the middle of an upgrade', { timeout: 60_000 
     removeDirectory(directory);
   });
 
+  // Finishing at once would lock that node out before it learns of its removal.
   test('the last older node hears of its removal, and the upgrade is finished then', async () => {
     await update(1, 2);
     if (node(3).isLeader) await node(3).transferLeadership(1);

@@ -186,7 +186,7 @@ export function logStoreConformance(name: string, create: () => Promise<StoreSub
       expect(store.recovered!.snapshot).toEqual(snapshotAt(5, 1));
     });
 
-    test('S06: an installed snapshot keeps a suffix that matches, and drops any other', async () => {
+    test('an installed snapshot keeps a suffix that matches, and drops any other', async () => {
       await store.bootstrap(FIRST_STATE);
       await append(store, { entries: entries(1, 9, 1) });
       await append(store, { snapshot: snapshotAt(6, 1) });
@@ -289,7 +289,7 @@ export function logStoreConformance(name: string, create: () => Promise<StoreSub
       expect(store.newestSnapshot).toBeNull();
     });
 
-    test('S07: an older snapshot that is finished last does not become the newest', async () => {
+    test('an older snapshot that is finished last does not become the newest', async () => {
       await writeSnapshot(store, snapshotAt(9, 2), Uint8Array.of(1));
       await writeSnapshot(store, snapshotAt(5, 2), Uint8Array.of(2));
       expect(store.newestSnapshot).toEqual(snapshotAt(9, 2));
@@ -359,7 +359,7 @@ export function logStoreConformance(name: string, create: () => Promise<StoreSub
         expect((await store.receiveSnapshot(1, meta)).offset).toBe(0);
       });
 
-      test('S09: refuses a changed byte, and can be begun anew', async () => {
+      test('refuses a changed byte, and can be begun anew', async () => {
         const raw = await reader.read(0, reader.size);
         const damaged = raw.slice();
         damaged[80_000]! ^= 4;

@@ -238,7 +238,7 @@ describe('Beyond the paper', () => {
     assert.equal(c.report(1).role, 'leader');
   });
 
-  test('§9.6: of two nodes that ask at the same moment the lower id steps back (B36)', () => {
+  test('§9.6: of two nodes that ask at the same moment the lower id steps back', () => {
     const c = new CoreCluster([1, 2, 3]);
     c.elect(1);
     c.isolate(1);
@@ -250,7 +250,7 @@ describe('Beyond the paper', () => {
     assert.equal(c.report(3).currentTerm, 2);
   });
 
-  test('§9.6: of two nodes that ask at the same moment the shorter log steps back (B36)', () => {
+  test('§9.6: of two nodes that ask at the same moment the shorter log steps back', () => {
     const c = new CoreCluster([1, 2, 3]);
     c.elect(1);
     c.cut(1, 3);
@@ -264,7 +264,7 @@ describe('Beyond the paper', () => {
     assert.equal(c.report(2).currentTerm, 2);
   });
 
-  test('a long message that gets on is contact: neither side gives the other up (B54)', () => {
+  test('a long message that gets on is contact: neither side gives the other up', () => {
     const c = new CoreCluster([1, 2, 3]);
     c.elect(1);
     for (let i = 0; i < 100; i++) {
@@ -279,7 +279,7 @@ describe('Beyond the paper', () => {
     assert.equal(c.report(1).role, 'follower', 'until it stops');
   });
 
-  test('who hears from its leader that it leads no more does not wait for it, whatever moves (B65)', () => {
+  test('who hears from its leader that it leads no more does not wait for it, whatever moves', () => {
     const c = new CoreCluster([1, 2, 3]);
     c.elect(1);
     c.isolate(1);
@@ -295,7 +295,7 @@ describe('Beyond the paper', () => {
     assert.notEqual(c.report(2).role, 'follower');
   });
 
-  test('a leader whose writes wait behind others leads while they get on (B65)', () => {
+  test('a leader whose writes wait behind others leads while they get on', () => {
     const c = new CoreCluster([1, 2, 3], { autoPersist: false });
     c.campaign(1);
     for (let i = 0; i < 6; i++) {

@@ -36,7 +36,7 @@ describe('Single changes', () => {
     assert.deepEqual(c.report(1).config.voters, [1, 2, 3]);
   });
 
-  test('§4.1: one change at a time, and none before the first commit of the term (M01-M03)', () => {
+  test('§4.1: one change at a time, and none before the first commit of the term', () => {
     const c = withFresh([1, 2, 3, 4], [5]);
     c.campaign(1);
     c.deliverAll(m => m.kind === 'voteRequest' || m.kind === 'voteReply');
@@ -74,7 +74,7 @@ describe('Single changes', () => {
     assert.equal(c.receipt(1, batch)?.refusal, 'invalidChange');
   });
 
-  test('§4.2.1: a learner that lacks much of the log is not promoted (M11)', () => {
+  test('§4.2.1: a learner that lacks much of the log is not promoted', () => {
     const c = withFresh([1, 2, 3], [4], { promoteLagMax: 5 });
     c.elect(1);
     c.change(1, [{ kind: 'addLearner', node: 4 }]);
@@ -114,7 +114,7 @@ describe('Single changes', () => {
     assert.equal(c.report(1).commitIndex, 1);
   });
 
-  test('a learner does not campaign, and does vote when it is asked (M10)', () => {
+  test('a learner does not campaign, and does vote when it is asked', () => {
     const configuration = { ...voters(1, 2), learners: [3] };
     const c = new CoreCluster([1, 2, 3], { ...plain, configuration });
     c.tick(3, 100);
@@ -146,7 +146,7 @@ describe('Joint consensus', () => {
     assert.deepEqual(c.report(1).config, voters(1, 4, 5));
   });
 
-  test('§4.3: a new leader leaves the joint configuration that the old one began (M06)', () => {
+  test('§4.3: a new leader leaves the joint configuration that the old one began', () => {
     const c = withFresh([1, 2, 3], [4, 5]);
     c.elect(1);
     c.change(1, [
@@ -183,7 +183,7 @@ describe('Joint consensus', () => {
     assert.deepEqual(c.report(1).config, { ...voters(1, 2), learners: [3, 4] });
   });
 
-  test('a candidate that leaves counts its own vote in the outgoing half (M07)', () => {
+  test('a candidate that leaves counts its own vote in the outgoing half', () => {
     const c = new CoreCluster([], plain);
     const joint = { voters: [2, 3], outgoing: [1, 2, 3], learners: [], learnersNext: [] };
     for (const id of [1, 2, 3]) c.add(id, joint);
@@ -199,7 +199,7 @@ describe('Joint consensus', () => {
 });
 
 describe('Removal', () => {
-  test('§4.2.2: a leader that is removed steps down once that is committed (M04)', () => {
+  test('§4.2.2: a leader that is removed steps down once that is committed', () => {
     const c = new CoreCluster([1, 2, 3]);
     c.elect(1);
     c.change(1, [{ kind: 'remove', node: 1 }]);
@@ -213,7 +213,7 @@ describe('Removal', () => {
     assert.equal(c.report(next).commitIndex, c.report(next).last.index);
   });
 
-  test('§4.2.3: a removed node can not end the term of the others (M12)', () => {
+  test('§4.2.3: a removed node can not end the term of the others', () => {
     const c = new CoreCluster([1, 2, 3]);
     c.elect(1);
     c.isolate(3);

@@ -15,7 +15,7 @@ describe('ReadIndex', () => {
     assert.equal(c.readState(1, read)?.index, c.report(1).commitIndex);
   });
 
-  test('§6.4: answers to older rounds do not confirm a newer read (L02)', () => {
+  test('§6.4: answers to older rounds do not confirm a newer read', () => {
     const c = new CoreCluster([1, 2, 3]);
     c.elect(1);
     c.tick(1);
@@ -28,7 +28,7 @@ describe('ReadIndex', () => {
     assert.ok(c.readState(1, read));
   });
 
-  test('§6.4: an early read of a new leader waits for the first commit of the term (L01)', () => {
+  test('§6.4: an early read of a new leader waits for the first commit of the term', () => {
     const c = new CoreCluster([1, 2, 3], { checkQuorum: false, preVote: false });
     c.elect(1);
     c.propose(1, 'a');
@@ -42,7 +42,7 @@ describe('ReadIndex', () => {
     assert.equal(c.readState(2, read)?.index, 3);
   });
 
-  test('§6.4: a deposed leader answers none of its reads (L03)', () => {
+  test('§6.4: a deposed leader answers none of its reads', () => {
     const c = new CoreCluster([1, 2, 3], { checkQuorum: false, preVote: false });
     c.elect(1);
     c.isolate(1);
@@ -95,7 +95,7 @@ describe('Leases', () => {
     assert.ok(c.readState(1, c.read(1)));
   });
 
-  test('§6.4.1: the lease ends before a quorum could elect another leader (L05)', () => {
+  test('§6.4.1: the lease ends before a quorum could elect another leader', () => {
     const c = leasedLeader();
     c.isolate(1);
     c.tick(1, 18);
@@ -103,7 +103,7 @@ describe('Leases', () => {
     assert.equal(c.readState(1, c.read(1)), undefined);
   });
 
-  test('§6.4.1: a lease lasts no longer than the others are patient, whose settings may differ (B38)', () => {
+  test('§6.4.1: a lease lasts no longer than the others are patient, whose settings may differ', () => {
     const c = leasedLeader();
     const { electionTicks, tickMs } = DEFAULTS;
     const patienceMs = (electionTicks * tickMs) / 2;
@@ -126,7 +126,7 @@ describe('Leases', () => {
     for (const m of acks) assert.ok(m.kind === 'appendAccepted' && m.patienceMs === 0);
   });
 
-  test('§6.4.1: no lease holds that began before the machine was suspended (B39)', () => {
+  test('§6.4.1: no lease holds that began before the machine was suspended', () => {
     const c = leasedLeader();
     assert.ok(c.readState(1, c.read(1)), 'it has a lease');
     c.step(1, { kind: 'suspended' });
@@ -145,7 +145,8 @@ describe('Leases', () => {
     assert.equal(c.readState(1, c.read(1)), undefined);
   });
 
-  describe('B28: a newer term that comes with a late answer', () => {
+  // A voter must not vote within a leader's lease, whichever message or restart has raised its term.
+  describe('a newer term that comes with a late answer', () => {
     const last = { term: 9, index: 9 };
     const ask = { kind: 'voteRequest', from: 2, to: 3, term: 2, last, preVote: false } as const;
 

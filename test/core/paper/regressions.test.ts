@@ -1,5 +1,4 @@
-// Bugs that reviews and simulations found in the core, each as the shortest run that shows it.
-// test/BUGS.md tells their stories.
+// Regression tests of the core, each the shortest run that shows its bug.
 
 import assert from 'node:assert/strict';
 import { describe, test } from 'vitest';
@@ -21,7 +20,8 @@ function append(
 const START = { term: 0, index: 0 };
 
 describe('Found and fixed', () => {
-  test('B1: the answer to an append of an older term confirms no read of the newer one', () => {
+  // Rounds count within a term, so a leader that is elected again could mistake an echoed round for a current one.
+  test('the answer to an append of an older term confirms no read of the newer one', () => {
     const c = new CoreCluster([1, 2, 3]);
     c.elect(1);
     for (let i = 0; i < 20; i++) {
@@ -45,7 +45,7 @@ describe('Found and fixed', () => {
     assert.equal(c.readState(1, read), undefined);
   });
 
-  test('B1: neither does the answer to a snapshot chunk of an older term', () => {
+  test('neither does the answer to a snapshot chunk of an older term', () => {
     const c = new CoreCluster([1, 2, 3]);
     c.deliver({ ...append(2, 7, START, []), round: 3 } as Message);
     c.take();
@@ -56,7 +56,7 @@ describe('Found and fixed', () => {
     assert.equal(reply?.kind === 'snapshotReply' && reply.round, 0);
   });
 
-  test('B2: an index written, replaced and written again is durable with the last write only', () => {
+  test('an index written, replaced and written again is durable with the last write only', () => {
     const options = { configuration: voters(1, 2, 3, 4, 5), autoPersist: false };
     const c = new CoreCluster([1], options);
     const prev = { term: 1, index: 1 };
@@ -80,7 +80,7 @@ describe('Found and fixed', () => {
     assert.equal(c.report(1).stableIndex, 3);
   });
 
-  test('B3: a snapshot over a log that is still being written waits for its own record', () => {
+  test('a snapshot over a log that is still being written waits for its own record', () => {
     const c = new CoreCluster([1], { configuration: voters(1, 2, 3), autoPersist: false });
     const meta = { last: { term: 1, index: 3 }, config: voters(1, 2, 3), configIndex: 0 };
     const chunk = { kind: 'snapshot' as const, from: 2, to: 1, term: 1, round: 1 };
@@ -95,7 +95,7 @@ describe('Found and fixed', () => {
     assert.equal(raft.report().last.index, 5);
   });
 
-  test('B9: a follower whose whole window was lost and compacted is sent the snapshot', () => {
+  test('a follower whose whole window was lost and compacted is sent the snapshot', () => {
     const c = new CoreCluster([1, 2, 3], { inflightMessagesMax: 4, trailingEntries: 0 });
     c.elect(1);
     c.cut(1, 3, true);
@@ -113,7 +113,8 @@ describe('Found and fixed', () => {
     assert.equal(c.node(1).snapshotReads.at(-1)?.to, 3);
   });
 
-  test('B12: the commit hint that rides with entries speaks of durable ones before them only', () => {
+  // A crash can split a large append. The replaced entries must not lie under the new hint, or they would be applied.
+  test('the commit hint that rides with entries speaks of durable ones before them only', () => {
     const c = new CoreCluster([1, 2, 3], { autoPersist: false });
     c.deliver(append(2, 1, START, [entry(1, 1), entry(2, 1, 'a')]));
     c.persist(1);
@@ -124,7 +125,7 @@ describe('Found and fixed', () => {
     assert.ok(ready.hardState!.commitIndex < 2, `hint ${ready.hardState!.commitIndex}`);
   });
 
-  test('B13, B27: damage in the first chunk of a snapshot has the leader make a new file', () => {
+  test('damage in the first chunk of a snapshot has the leader make a new file', () => {
     const c = new CoreCluster([1, 2, 3], { trailingEntries: 0 });
     c.elect(1);
     c.isolate(3);
@@ -146,13 +147,13 @@ describe('Found and fixed', () => {
     c.step(3, { ...from, next: 3, done: true, ok: false });
     c.deliverAll();
     assert.deepEqual(c.node(1).snapshotReads.at(-1)?.afresh, true);
-    // B27: what is asked until that file is there must not name the damaged one.
+    // what is asked until that file is there must not name the damaged one.
     c.run(12);
     const next = { to: 3, meta: null, offset: 0, afresh: false };
     assert.deepEqual(c.node(1).snapshotReads.at(-1), next);
   });
 
-  test('B14: a write under way does not look stalled because the process stood still', () => {
+  test('a write under way does not look stalled because the process stood still', () => {
     const c = new CoreCluster([1], { autoPersist: false });
     c.campaign(1);
     c.persist(1);
@@ -163,7 +164,7 @@ describe('Found and fixed', () => {
     assert.equal(c.report(1).role, 'leader');
   });
 
-  test('B15: a late refusal of an older question does not hide the grant of this one', () => {
+  test('a late refusal of an older question does not hide the grant of this one', () => {
     const c = new CoreCluster([1, 2, 3], { preVote: false });
     c.campaign(1);
     const reply = { kind: 'voteReply' as const, from: 2, to: 1, term: 1, preVote: false };
@@ -172,7 +173,7 @@ describe('Found and fixed', () => {
     assert.equal(c.report(1).role, 'leader');
   });
 
-  test('B17: a late answer to a question about an older term raises no term', () => {
+  test('a late answer to a question about an older term raises no term', () => {
     const c = new CoreCluster([1, 2, 3]);
     c.campaign(1);
     const late = { kind: 'voteReply' as const, from: 2, to: 1, term: 1, preVote: true };
@@ -187,7 +188,7 @@ describe('Found and fixed', () => {
     assert.equal(c.report(1).currentTerm, 2);
   });
 
-  test("B21: the late vote of a removed node ends nobody's term", () => {
+  test("the late vote of a removed node ends nobody's term", () => {
     const c = new CoreCluster([1, 2, 3]);
     c.elect(1);
     c.isolate(3);
@@ -202,7 +203,8 @@ describe('Found and fixed', () => {
     assert.equal(c.report(1).currentTerm, 9, 'a member may');
   });
 
-  describe('B19: a snapshot on its way', () => {
+  // If each repeated answer caused another chunk, the traffic of one transfer would grow without bound.
+  describe('a snapshot on its way', () => {
     const sent = { last: { term: 1, index: 5 }, config: voters(1, 2, 3), configIndex: 0 };
     const part = { kind: 'snapshotChunk' as const, to: 3, meta: sent, done: false };
 

@@ -60,7 +60,7 @@ describe('AppendEntries receiver', () => {
     assert.deepEqual(c.terms(1), [1, 3]);
   });
 
-  test('AE3: a delayed append that the log agrees with deletes nothing (R04)', () => {
+  test('AE3: a delayed append that the log agrees with deletes nothing', () => {
     const c = follower([1, 1, 1, 1]);
     const reply = answer(c, append(1, [1, 1], [entry(2, 1, '1.2')]));
     assert.deepEqual(c.terms(1), [1, 1, 1, 1]);
@@ -78,7 +78,7 @@ describe('AppendEntries receiver', () => {
   });
 
   test.each([
-    { leaderCommit: 9, commit: 3, what: 'no further than the last new entry (R05)' },
+    { leaderCommit: 9, commit: 3, what: 'no further than the last new entry' },
     { leaderCommit: 2, commit: 2, what: 'no further than the leader' },
   ])('AE5: the commit goes $what', ({ leaderCommit, commit }) => {
     const c = follower([1, 1, 1, 1, 1]);
@@ -202,7 +202,7 @@ describe('Leaders', () => {
     assert.equal(c.report(2).last.index, 3);
   });
 
-  test('reordered acks never take a match back (R06)', () => {
+  test('reordered acks never take a match back', () => {
     const c = new CoreCluster([1, 2, 3], plain);
     c.elect(1);
     c.propose(1, 'a');
@@ -213,7 +213,7 @@ describe('Leaders', () => {
     assert.equal(c.report(1).progress.find(p => p.id === 2)?.matchIndex, 3);
   });
 
-  test('a stale rejection takes neither match nor commit back (R07)', () => {
+  test('a stale rejection takes neither match nor commit back', () => {
     const c = new CoreCluster([1, 2, 3], plain);
     c.elect(1);
     c.propose(1, 'a');
@@ -224,7 +224,7 @@ describe('Leaders', () => {
     assert.deepEqual([progress.matchIndex, progress.nextIndex], [2, 3]);
   });
 
-  test('an ack of a rewritten index is not taken for the new entry (P06)', () => {
+  test('an ack of a rewritten index is not taken for the new entry', () => {
     const c = new CoreCluster([1, 2, 3], { ...plain, autoPersist: false });
     c.deliver(append(1, [0, 0], [entry(1, 1, 'old')]));
     c.deliver({ ...append(2, [0, 0], [entry(1, 2, 'new')]), from: 3 });
@@ -238,7 +238,7 @@ describe('Leaders', () => {
     );
   });
 
-  test('a leader without commits refuses more than its bound of proposals (X08)', () => {
+  test('a leader without commits refuses more than its bound of proposals', () => {
     const c = new CoreCluster([1, 2, 3], { ...plain, uncommittedBytesMax: 1000 });
     c.elect(1);
     c.isolate(1);
@@ -251,7 +251,7 @@ describe('Leaders', () => {
     assert.equal(c.receipt(1, c.propose(1, 'again'))?.refusal, null);
   });
 
-  test('a proposal at a follower goes to the leader once, with a receipt (C05)', () => {
+  test('a proposal at a follower goes to the leader once, with a receipt', () => {
     const c = new CoreCluster([1, 2, 3], plain);
     c.elect(1);
     const batch = c.propose(2, 'a', 'b');

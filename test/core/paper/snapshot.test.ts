@@ -97,7 +97,7 @@ describe('InstallSnapshot receiver', () => {
     assert.deepEqual(c.node(1).stored.snapshot.last, { term: 4, index: 9 });
   });
 
-  test('IS5: an older snapshot than what is committed changes nothing (S07)', () => {
+  test('IS5: an older snapshot than what is committed changes nothing', () => {
     const c = follower([1, 1, 4]);
     install(c, meta(4, 9));
     c.deliver(chunk(meta(4, 5), 0, 'old', true));
@@ -105,7 +105,7 @@ describe('InstallSnapshot receiver', () => {
     assert.equal(replies(c).at(-1)?.next, -1);
   });
 
-  test('IS6: a log that holds the last entry of the snapshot keeps what follows it (S06)', () => {
+  test('IS6: a log that holds the last entry of the snapshot keeps what follows it', () => {
     const c = follower([1, 1, 4, 4, 4]);
     install(c, meta(4, 3));
     assert.deepEqual(c.report(1).last, { term: 4, index: 5 });
@@ -131,7 +131,7 @@ describe('InstallSnapshot receiver', () => {
     assert.deepEqual(now.voters, [1, 2, 4]);
   });
 
-  test('a snapshot whose file is damaged is asked for again (S09)', () => {
+  test('a snapshot whose file is damaged is asked for again', () => {
     const c = follower([1]);
     const only = chunk(meta(4, 9), 0, 'state', true);
     c.deliver(only);
@@ -140,7 +140,7 @@ describe('InstallSnapshot receiver', () => {
     assert.equal(c.report(1).commitIndex, 0);
   });
 
-  test('B33: a file that ends elsewhere than expected is gone on with from there', () => {
+  test('a file that ends elsewhere than expected is gone on with from there', () => {
     const c = follower([1]);
     const first = chunk(meta(4, 9), 0, 'abcdef');
     c.deliver(first);
@@ -154,7 +154,7 @@ describe('InstallSnapshot receiver', () => {
     assert.equal(c.node(1).snapshotWrites.at(-1)?.offset, 3);
   });
 
-  test('a node restarts from a snapshot that is newer than its log (S04)', () => {
+  test('a node restarts from a snapshot that is newer than its log', () => {
     const c = new CoreCluster([2, 3], plain);
     const hardState = { currentTerm: 5, votedFor: 0, commitIndex: 1 };
     c.add(1, config, { hardState, snapshot: meta(4, 9), entries: logOf(1, 1) });
@@ -246,6 +246,7 @@ describe('Leader and compaction', () => {
     c.step(1, { kind: 'snapshotTaken', meta: { last, config: now, configIndex } });
   }
 
+  // Otherwise a follower under steady writes gets one snapshot after another, and never catches up.
   test('the log behind a snapshot on its way is kept until the follower has gone on from it', () => {
     const c = behind(5);
     for (let i = 0; i < 5; i++) writeAndCompact(c);
@@ -264,7 +265,7 @@ describe('Leader and compaction', () => {
     assert.equal(c.report(3).last.index, c.report(1).last.index);
   });
 
-  test('B26: the log behind a snapshot that is still being made is kept as well', () => {
+  test('the log behind a snapshot that is still being made is kept as well', () => {
     const c = behind(5);
     c.run(3);
     const last = { term: 1, index: c.report(1).appliedIndex };
@@ -281,7 +282,7 @@ describe('Leader and compaction', () => {
     assert.equal(c.report(3).last.index, c.report(1).last.index);
   });
 
-  test('B35: the log is kept however much is written while a snapshot is on its way', () => {
+  test('the log is kept however much is written while a snapshot is on its way', () => {
     const c = behind(5);
     c.run(3);
     const part = {

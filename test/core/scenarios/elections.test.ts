@@ -1,4 +1,4 @@
-// Scenarios E01 to E08: elections, over production servers in virtual time where time matters, over
+// Elections, over production servers in virtual time where time matters, over
 // bare cores where a single message does.
 
 import assert from 'node:assert/strict';
@@ -12,7 +12,7 @@ const ELECTION_MS = ELECTION_TICKS * TICK_MS;
 const plain = { preVote: false, checkQuorum: false };
 
 describe('Elections', () => {
-  test('E01 initial_leader_within_two_timeouts', async () => {
+  test('initial leader within two timeouts', async () => {
     for (let seed = 1; seed <= 20; seed++) {
       const lab = await kontikiLab({ servers: 5, seed }).open();
       const hasLeader = () => lab.servers.some(({ driver }) => driver?.isLeader);
@@ -25,17 +25,17 @@ describe('Elections', () => {
   test.each([
     { nodes: 3, deaths: 1, delayMs: 10 },
     { nodes: 3, deaths: 1, delayMs: 30 },
-  ])('E01 a dead leader is followed within three timeouts, with links of $delayMs ms', how => {
+  ])('a dead leader is followed within three timeouts, with links of $delayMs ms', how => {
     const times = leaderDeaths(1000, { ...how, syncMs: 2 });
     expect(times.at(-1)).toBeLessThan(3000);
   });
 
-  test('E01 nodes that all start at once commit within three timeouts', () => {
+  test('nodes that all start at once commit within three timeouts', () => {
     const times = coldStarts(500, { nodes: 3, deaths: 0, delayMs: 10, syncMs: 2 });
     expect(times.at(-1)).toBeLessThan(3000);
   });
 
-  test('E02 leader_cut_and_return: the term of the new leader is not disturbed', async () => {
+  test('leader cut and return: the term of the new leader is not disturbed', async () => {
     const lab = await kontikiLab({ servers: 3 }).open();
     const old = await lab.leader();
     lab.isolate(old);
@@ -48,7 +48,7 @@ describe('Elections', () => {
     lab.finish();
   });
 
-  test('E03 no_quorum_no_leader: and no term is used up meanwhile', async () => {
+  test('no quorum no leader: and no term is used up meanwhile', async () => {
     const lab = await kontikiLab({ servers: 5 }).open();
     const leader = await lab.leader();
     const { term } = lab.server(leader);
@@ -63,7 +63,7 @@ describe('Elections', () => {
     lab.finish();
   });
 
-  test('E04 seven_nodes_three_cut_x100', async () => {
+  test('seven nodes three cut x100', async () => {
     const lab = await kontikiLab({ servers: 7, patience: 2 }).open();
     await lab.leader();
     for (let round = 0; round < 100; round++) {
@@ -76,7 +76,7 @@ describe('Elections', () => {
     lab.finish();
   });
 
-  test('E05 split_vote_resolves', () => {
+  test('split vote resolves', () => {
     const c = new CoreCluster([1, 2, 3, 4], plain);
     c.campaign(1);
     c.campaign(2);
@@ -97,7 +97,7 @@ describe('Elections', () => {
     assert.ok(c.report(leaders[0]!).currentTerm > currentTerm);
   });
 
-  test('E06 longer_but_older_log_loses', () => {
+  test('longer but older log loses', () => {
     const c = new CoreCluster([], plain);
     const logs = { 1: logOf(1, 1, 1, 1, 1), 2: logOf(1, 2), 3: logOf(1, 2) };
     for (const [id, entries] of Object.entries(logs)) {
@@ -112,7 +112,7 @@ describe('Elections', () => {
     assert.equal(c.terms(1)[1], 2, 'the older entries are gone');
   });
 
-  test('E07 transfer_to_uptodate_lagging_removed_self', () => {
+  test('transfer to uptodate lagging removed self', () => {
     const c = new CoreCluster([1, 2, 3]);
     c.elect(1);
     c.run(2);
@@ -137,7 +137,7 @@ describe('Elections', () => {
     assert.equal(c.report(3).role, 'leader');
   });
 
-  test('E07 a target that is removed meanwhile gets no leadership', () => {
+  test('a target that is removed meanwhile gets no leadership', () => {
     const c = new CoreCluster([1, 2, 3, 4]);
     c.elect(1);
     c.run(2);
@@ -149,7 +149,7 @@ describe('Elections', () => {
     assert.equal(c.report(1).transferTarget, 0);
   });
 
-  test('E08 transfer_timeout_restores_proposals', () => {
+  test('transfer timeout restores proposals', () => {
     const c = new CoreCluster([1, 2, 3]);
     c.elect(1);
     c.run(2);

@@ -5,7 +5,7 @@ import { liveThrough } from '../../support/identity-storm.ts';
 import { seedsIn } from '../../support/storm-seeds.ts';
 
 const RANGE = process.env['KONTIKI_SEED'];
-/** See test/BUGS.md. */
+/** A wiped member replays a configuration in which it votes (434), or has no log while another one moves (560). */
 const KEPT = [434, 560];
 const SEEDS = RANGE === undefined ? [...seedsIn('1-2'), ...KEPT] : seedsIn(RANGE);
 

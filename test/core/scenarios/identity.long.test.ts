@@ -320,6 +320,7 @@ describe('a member on its way', () => {
 });
 
 describe('addresses', () => {
+  // A voter that refuses new members still counts for the quorum, so the next failure would leave no leader.
   test('a voter that was away finds members that it never heard of', async () => {
     await cluster.found(1, 2, 3);
     await add(1);
@@ -382,6 +383,7 @@ describe('addresses', () => {
     await cluster.clock.until(() => cluster.node(3).leader !== 0);
   });
 
+  // If the quorum needed its vote, the cluster could not even remove it again.
   test('a new member that does not answer is refused before anything is changed', async () => {
     await cluster.found(1, 2, 3);
     const leader = await cluster.leader();

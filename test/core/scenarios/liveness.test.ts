@@ -15,7 +15,7 @@ function newestTerm(lab: KontikiLab): number {
 }
 
 describe('Liveness', () => {
-  test('X01 core_quorum_converges_with_rest_dead', async () => {
+  test('core quorum converges with rest dead', async () => {
     const lab = await kontikiLab({ servers: 5, network: LOSSY, snapshotEvery: 10 }).open();
     const leader = await lab.leader();
     lab.crash(leader);
@@ -24,7 +24,7 @@ describe('Liveness', () => {
     lab.finish();
   });
 
-  test('X02 asymmetric_link_leader_cannot_hear: it makes way', async () => {
+  test('asymmetric link leader cannot hear: it makes way', async () => {
     const lab = await kontikiLab({ servers: 3 }).open();
     await lab.agree(3);
     const deaf = await lab.leader();
@@ -36,7 +36,7 @@ describe('Liveness', () => {
     lab.finish();
   });
 
-  test('X03 partial_mesh_cloudflare: one cut link does not cost the leader', async () => {
+  test('partial mesh cloudflare: one cut link does not cost the leader', async () => {
     const lab = await kontikiLab({ servers: 3 }).open();
     await lab.agree(3);
     const leader = await lab.leader();
@@ -51,7 +51,7 @@ describe('Liveness', () => {
     lab.finish();
   });
 
-  test('X04 bridge_node_majorities_ring: who reaches a majority leads', async () => {
+  test('bridge node majorities ring: who reaches a majority leads', async () => {
     const lab = await kontikiLab({ servers: 5, patience: 2 }).open();
     await lab.agree(5);
     // 0 and 1, 3 and 4: only 2 hears both sides.
@@ -72,7 +72,7 @@ describe('Liveness', () => {
     lab.finish();
   });
 
-  test('X05 prevote_mixed_enabled', async () => {
+  test('prevote mixed enabled', async () => {
     for (let seed = 1; seed <= 5; seed++) {
       const raftOf = (id: number) => ({ preVote: id % 2 === seed % 2 });
       const lab = await kontikiLab({ servers: 5, seed, raftOf, network: LOSSY }).open();
@@ -87,7 +87,7 @@ describe('Liveness', () => {
     }
   });
 
-  test('X06 swizzle_clog: links stop one by one and come back in another order', async () => {
+  test('swizzle clog: links stop one by one and come back in another order', async () => {
     const lab = await kontikiLab({ servers: 5, patience: 3 }).open();
     for (let round = 0; round < 10; round++) {
       const some = lab.random.shuffle([0, 1, 2, 3, 4]).slice(0, 1 + lab.random.below(5));
@@ -104,7 +104,7 @@ describe('Liveness', () => {
     lab.finish();
   });
 
-  test('X07 pause_every_node_random', async () => {
+  test('pause every node random', async () => {
     const lab = await kontikiLab({ servers: 3, patience: 3 }).open();
     for (let round = 0; round < 20; round++) {
       const i = lab.random.below(3);
@@ -116,7 +116,7 @@ describe('Liveness', () => {
     lab.finish();
   });
 
-  test('X09 chubby_quiet_period_no_stress: idle servers stay idle', async () => {
+  test('chubby quiet period no stress: idle servers stay idle', async () => {
     const lab = await kontikiLab({ servers: 5 }).open();
     await lab.agree(5);
     const leader = await lab.leader();

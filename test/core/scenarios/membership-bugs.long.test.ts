@@ -1,4 +1,4 @@
-// Scenarios M01 to M03: the bug of single-server changes (Ongaro, 2015). A leader of term 1 has a
+// The bug of single-server changes (Ongaro, 2015). A leader of term 1 has a
 // change in its own log and at one more server only; another is elected and wants its own change;
 // the first one wants to come back. Without the rule that a leader commits an entry of its own term
 // first, both changes find majorities that do not meet.
@@ -35,7 +35,7 @@ interface Move {
 }
 
 const SCRIPTS: Record<string, Script> = {
-  'M01 add_add_2015': {
+  'add add 2015': {
     members: [1, 2, 3, 4],
     joiners: [5, 6],
     first: { kind: 'addVoter', node: 5 },
@@ -43,7 +43,7 @@ const SCRIPTS: Record<string, Script> = {
     hasNoop: 3,
     second: { kind: 'addVoter', node: 6 },
   },
-  'M02 add_remove_2015': {
+  'add remove 2015': {
     members: [1, 2, 3, 4],
     joiners: [5],
     first: { kind: 'addVoter', node: 5 },
@@ -51,7 +51,7 @@ const SCRIPTS: Record<string, Script> = {
     hasNoop: 3,
     second: { kind: 'remove', node: 1 },
   },
-  'M03 remove_remove_2015': {
+  'remove remove 2015': {
     members: [1, 2, 3, 4],
     joiners: [],
     first: { kind: 'remove', node: 4 },

@@ -33,7 +33,7 @@ function configsOf(lab: KontikiLab): string[] {
 }
 
 describe('Membership', () => {
-  test('M05 replace_dead_member_wiped_disk: a new identity takes the place', async () => {
+  test('replace dead member wiped disk: a new identity takes the place', async () => {
     const lab = await kontikiLab({ servers: 3, snapshotEvery: 10, noop: true }).open();
     for (let i = 0; i < 25; i++) await lab.agree(3);
     const leader = await lab.leader();
@@ -56,7 +56,7 @@ describe('Membership', () => {
     lab.finish();
   });
 
-  test('M08 no_campaign_with_unapplied_conf: not needed where a change counts from the append', () => {
+  test('no campaign with unapplied conf: not needed where a change counts from the append', () => {
     const c = new CoreCluster([1, 2, 3, 4], { ...plain, autoPersist: false });
     const config = voters(1, 2, 3);
     const change = { ...entry(1, 1, '', 'config'), config };
@@ -70,10 +70,10 @@ describe('Membership', () => {
     c.step(3, { kind: 'receive', message: { ...append, to: 3 } });
     assert.equal(c.report(3).appliedIndex, 0);
     c.campaign(3);
-    assert.equal(c.report(3).role, 'candidate', 'perhaps only its log can win (B37)');
+    assert.equal(c.report(3).role, 'candidate', 'perhaps only its log can win');
   });
 
-  test('M09 old_config_minority_cannot_elect_12359', () => {
+  test('old config minority cannot elect (etcd #12359)', () => {
     const c = new CoreCluster([1, 2, 3], plain);
     for (const id of [4, 5]) c.add(id, voters(1, 2, 3));
     c.elect(1);
@@ -95,7 +95,7 @@ describe('Membership', () => {
     assert.deepEqual(c.report(3).config.voters, [1, 2, 3, 4, 5]);
   });
 
-  test('M13 member_change_during_partition_and_kill', async () => {
+  test('member change during partition and kill', async () => {
     for (let seed = 1; seed <= 5; seed++) {
       const lab = await kontikiLab({ servers: 3, seed, noop: true, patience: 2 }).open();
       await lab.agree(3);

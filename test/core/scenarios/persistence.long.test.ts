@@ -5,7 +5,7 @@ import { kontikiLab } from '../../../lab/kontiki/kontiki.ts';
 import { ServiceLab } from '../../../lab/kontiki/service-lab.ts';
 
 describe('Persistence', () => {
-  test('P03 all_restart_terms_survive', async () => {
+  test('all restart terms survive', async () => {
     const lab = await kontikiLab({ servers: 3 }).open();
     for (let round = 0; round < 5; round++) {
       await lab.agree(3);
@@ -23,7 +23,7 @@ describe('Persistence', () => {
     lab.finish();
   });
 
-  test('P05 power_loss_all_nodes_acked_survive', async () => {
+  test('power loss all nodes acked survive', async () => {
     const lab = await new ServiceLab({ servers: 3, snapshotEvery: 16 }).open();
     for (let round = 0; round < 10; round++) {
       let stop = false;
@@ -43,7 +43,7 @@ describe('Persistence', () => {
     lab.finish();
   });
 
-  test('P07 single_node_lost_write_14370: nothing is applied before it is durable', async () => {
+  test('single node lost write (etcd #14370): nothing is applied before it is durable', async () => {
     const lab = await kontikiLab({ servers: 1, syncMs: 50, patience: 5 }).open();
     for (let round = 0; round < 30; round++) {
       const server = lab.server(0);

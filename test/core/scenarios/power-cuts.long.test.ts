@@ -1,4 +1,4 @@
-// Scenario P01: a power cut between every two operations of a disk. The others are in persistence.long.test.ts.
+// A power cut between every two operations of a disk. The others are in persistence.long.test.ts.
 
 import { expect, test } from 'vitest';
 import { kontikiLab } from '../../../lab/kontiki/kontiki.ts';
@@ -71,7 +71,7 @@ async function dieAgainAndAgain(first: number, death: Death): Promise<Mortal[]> 
 }
 
 test.each(sampledInCi(DEATHS, ([loss, dieBefore]) => dieBefore === (loss === 'torn')))(
-  'P01 crash_between_every_two_storage_ops (unsynced writes are %s, dies before the operation: %s)',
+  'crash between every two storage ops (unsynced writes are %s, dies before the operation: %s)',
   {
     timeout: 60_000,
   },

@@ -39,7 +39,7 @@ async function appendTen(client: KvClient): Promise<void> {
 }
 
 describe('Reads', () => {
-  test('L02 readindex_reused_id_after_pause_20418: an answer from before the pause is void', async () => {
+  test('readindex reused id after pause (etcd #20418): an answer from before the pause is void', async () => {
     const lab = await new ServiceLab({ servers: 3 }).open();
     await lab.run(client => client.put('k', 'old'));
     const leader = leaderOf(lab);
@@ -55,7 +55,7 @@ describe('Reads', () => {
     lab.finish();
   });
 
-  test('L04 follower_read_after_transfer: the old leader can not tell', () => {
+  test('follower read after transfer: the old leader can not tell', () => {
     const c = new CoreCluster([1, 2, 3]);
     c.elect(1);
     c.run(2);
@@ -74,7 +74,7 @@ describe('Reads', () => {
     assert.ok(state.index === null || state.index >= committed);
   });
 
-  test('L06 lease_read_clock_drift_at_and_over_bound', () => {
+  test('lease read clock drift at and over bound', () => {
     // Ticks of another node for ten of the leader. Up to the bound of 10 % no lease is held when the
     // other one leads; far beyond it one still is, which is what the bound is for.
     for (const [ticksForTen, isHeld] of [
@@ -106,7 +106,7 @@ describe('Reads', () => {
     }
   });
 
-  test('L07 restart_singleton_read_after_replay', async () => {
+  test('restart singleton read after replay', async () => {
     const lab = await new ServiceLab({ servers: 1 }).open();
     for (let round = 0; round < 10; round++) {
       await lab.run(client => client.append('k', `${round} `));
@@ -121,7 +121,7 @@ describe('Reads', () => {
 });
 
 describe('Clients', () => {
-  test('S02 log_bounded_while_minority_down', async () => {
+  test('log bounded while minority down', async () => {
     const lab = await new ServiceLab({ servers: 3, snapshotEvery: 16 }).open();
     await lab.run(appendTen);
     lab.crash(2);
@@ -134,7 +134,7 @@ describe('Clients', () => {
     lab.finish();
   });
 
-  test('C01 duplicate_after_timeout_same_reply, C03 session_survives_snapshot_and_restart', async () => {
+  test('duplicate after timeout same reply, session survives snapshot and restart', async () => {
     const lab = await new ServiceLab({ servers: 3, snapshotEvery: 16 }).open();
     const data = encodeKvCommand(['append', 'k', 'x']);
     let session = 0;

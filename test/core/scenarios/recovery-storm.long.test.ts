@@ -5,7 +5,10 @@ import { recoverAtRandom } from '../../support/recovery-storm.ts';
 import { seedsIn } from '../../support/storm-seeds.ts';
 
 const RANGE = process.env['KONTIKI_SEED'];
-/** See test/BUGS.md. */
+/**
+ * A second recovery (377, 1002), a source that old members have never met (782), a wiped member that has not caught up
+ * (1173), and a start after a refused recovery (1310).
+ */
 const KEPT = [377, 782, 1002, 1173, 1310];
 const SEEDS = RANGE === undefined ? [...seedsIn('1'), ...KEPT] : seedsIn(RANGE);
 

@@ -22,7 +22,7 @@ function many(count: number, term: number): number[] {
 }
 
 describe('Replication', () => {
-  test('R03 backup_50x3_bounded_rpcs: one rejection for each term that differs', () => {
+  test('backup 50x3 bounded rpcs: one rejection for each term that differs', () => {
     const c = withLogs({
       1: logOf(1, ...many(50, 5), ...many(50, 8)),
       2: logOf(1, ...many(50, 2), ...many(50, 3), ...many(50, 4)),
@@ -40,7 +40,7 @@ describe('Replication', () => {
     assert.ok(rejections <= 4, `${rejections} rejections for three terms`);
   });
 
-  test('R08 heartbeat_nack_keeps_backtrack: an old rejection changes nothing', () => {
+  test('heartbeat nack keeps backtrack: an old rejection changes nothing', () => {
     const c = withLogs({
       1: logOf(1, ...many(20, 5)),
       2: logOf(1, ...many(10, 2), ...many(10, 3)),
@@ -66,7 +66,7 @@ describe('Replication', () => {
     assert.deepEqual(c.terms(2), c.terms(1));
   });
 
-  test('R10 pipelining_window_full_then_drop', () => {
+  test('pipelining window full then drop', () => {
     const c = new CoreCluster([1, 2, 3], { ...plain, inflightMessagesMax: 4, electionTicks: 40 });
     c.elect(1);
     c.run(2);

@@ -17,7 +17,7 @@ async function withLaggard(options: Partial<KontikiSettings> = {}): Promise<Kont
 }
 
 describe('Snapshots', () => {
-  test('S03 crash_during_install_each_step', async () => {
+  test('crash during install each step', async () => {
     // A run with one operation more each time, until the victim gets through alive.
     for (let operation = 1, died = true; died; operation++) {
       expect(operation, 'an installation ends').toBeLessThan(200);
@@ -41,7 +41,7 @@ describe('Snapshots', () => {
     }
   });
 
-  test('S10 snapshot_while_leader_changes', async () => {
+  test('snapshot while leader changes', async () => {
     for (let seed = 1; seed <= 10; seed++) {
       const lab = await withLaggard({ seed, limits: { snapshotChunkBytes: 16 } });
       const leader = await lab.leader();

@@ -154,6 +154,7 @@ async function lockAndCancel(lease: bigint): Promise<void> {
   channel.close();
 }
 
+// Calls with the same lease share one key.
 test('a holder keeps its lock when it asks again and gives that call up', async () => {
   const { key } = await lock(0, 'door', 10n);
   await lockAndCancel(10n);

@@ -63,7 +63,7 @@ export const DIRECTED_MUTANTS: readonly DirectedMutant[] = [
   ...CLIENT_ROLE_MUTANTS,
   {
     name: 'stateless-members-refuse-each-other',
-    trap: 'B223: members that have lost their states refuse each other as unknown',
+    trap: 'members that have lost their states refuse each other as unknown',
     edits: [
       {
         file: 'src/core/members/member.ts',
@@ -71,11 +71,14 @@ export const DIRECTED_MUTANTS: readonly DirectedMutant[] = [
         replace: '',
       },
     ],
-    scene: ['test/verify/sim/server-startup.long.test.ts', 'B223'],
+    scene: [
+      'test/verify/sim/server-startup.long.test.ts',
+      'members that have lost their states elect',
+    ],
   },
   {
     name: 'lease-by-own-patience',
-    trap: 'B38: a leader counts on its own election timeout, while others have a shorter one',
+    trap: 'a leader counts on its own election timeout, while others have a shorter one',
     edits: [
       {
         file: 'src/core/raft/lease.ts',
@@ -83,13 +86,13 @@ export const DIRECTED_MUTANTS: readonly DirectedMutant[] = [
         replace: 'electionTicks',
       },
     ],
-    scene: ['test/core/paper/reads.test.ts', 'B38'],
+    scene: ['test/core/paper/reads.test.ts', 'no longer than the others are patient'],
   },
   {
     name: 'nobody-steps-back',
-    trap: 'B36: two nodes that ask at the same moment run in the same term, and split the votes',
+    trap: 'two nodes that ask at the same moment run in the same term, and split the votes',
     edits: [STEPS_NOT_BACK],
-    scene: ['test/core/paper/election.test.ts', 'B36'],
+    scene: ['test/core/paper/election.test.ts', 'two nodes that ask at the same moment'],
   },
   {
     name: 'state-of-other-history',
@@ -129,7 +132,7 @@ export const DIRECTED_MUTANTS: readonly DirectedMutant[] = [
   },
   {
     name: 'progress-is-no-contact',
-    trap: 'B54: a leader whose long message is still arriving is taken for dead',
+    trap: 'a leader whose long message is still arriving is taken for dead',
     edits: [
       {
         file: 'src/core/raft/raft.ts',
@@ -137,7 +140,7 @@ export const DIRECTED_MUTANTS: readonly DirectedMutant[] = [
         replace: '',
       },
     ],
-    scene: ['test/core/paper/election.test.ts', 'B54'],
+    scene: ['test/core/paper/election.test.ts', 'a long message that gets on is contact'],
   },
   {
     name: 'half-a-command-stays',

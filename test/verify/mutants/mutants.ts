@@ -355,7 +355,7 @@ export const MUTANTS: readonly Mutant[] = [
   ),
   raft(
     'lease-through-suspension',
-    'B39: a lease outlives the time that its machine was suspended',
+    'a lease outlives the time that its machine was suspended',
     'raft.ts',
     'forgetRounds(core.role);',
     '',
@@ -369,7 +369,7 @@ export const MUTANTS: readonly Mutant[] = [
   ),
   raft(
     'lease-ends-with-term',
-    'B28: a newer term makes a voter forget that it waits for the end of a lease',
+    'a newer term makes a voter forget that it waits for the end of a lease',
     'raft.ts',
     'core.heardAtTick = core.tick;',
     '',
@@ -538,14 +538,14 @@ export const MUTANTS: readonly Mutant[] = [
       'void active.file.write(active.usedBytes, writer.view()).then(() => this.#onWritten(null), this.#onWritten);',
   }),
   {
-    ...mutant('suffix-written-anew', 'B24: what a snapshot leaves is written once more, in parts', {
+    ...mutant('suffix-written-anew', 'what a snapshot leaves is written once more, in parts', {
       file: 'src/core/storage/log/wal.ts',
       find: 'const held = batch.snapshot === null ? 0 : this.#shape!.countHeld(batch.entries);',
       replace: 'const held = 0;',
     }),
-    scene: ['src/core/storage/log/wal.test.ts', 'B24'],
+    scene: ['src/core/storage/log/wal.test.ts', 'are all there after a power loss at any write'],
   },
-  mutant('last-batch-only-synced', 'B29: after a failed sync the next one writes nothing', {
+  mutant('last-batch-only-synced', 'after a failed sync the next one writes nothing', {
     file: 'src/core/storage/log/recovery.ts',
     find: 'await writeAndSync(segment.file, from, bytes);',
     replace: 'await segment.file.sync();',

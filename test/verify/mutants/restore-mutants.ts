@@ -21,7 +21,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'advice-omits-running-cluster',
-    trap: 'the advice to repeat a restore is outdated by the cluster that gives it (B250)',
+    trap: 'the advice to repeat a restore is outdated by the cluster that gives it',
     edits: [
       {
         file: 'src/core/members/start/choose-backup.ts',
@@ -33,7 +33,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'other-token-passed-over',
-    trap: 'an old backup is restored although the same members have a later one (B251)',
+    trap: 'an old backup is restored although the same members have a later one',
     edits: [
       {
         file: 'src/core/members/start/choose-backup.ts',
@@ -45,7 +45,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'restored-data-waits',
-    trap: 'data that was just restored by hand counts as replaced (B252)',
+    trap: 'data that was just restored by hand counts as replaced',
     edits: [
       {
         file: 'src/core/members/start/plan.ts',
@@ -57,7 +57,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'no-evidence-is-agreement',
-    trap: 'a repair sets the only copy of acknowledged writes aside in silence (B253)',
+    trap: 'a repair sets the only copy of acknowledged writes aside in silence',
     edits: [
       {
         file: 'src/core/members/fork.ts',
@@ -69,7 +69,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'recovery-repeats-revisions',
-    trap: 'two recoveries of one copy skip to the same revision (B254)',
+    trap: 'two recoveries of one copy skip to the same revision',
     edits: [
       {
         file: 'src/etcd/server/startup/salvage-database.ts',

@@ -53,7 +53,7 @@ export const SERVICE_MUTANTS: readonly Mutant[] = [
   ),
   mutant(
     'delayed-read-not-authorized',
-    'B185: a slow reader gets data that was written after its permission ended',
+    'a slow reader gets data that was written after its permission ended',
     'etcd/server/services/answer-steps.ts',
     'this.#callers.reauthorize(call)',
     'null',

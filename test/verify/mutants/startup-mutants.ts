@@ -23,13 +23,13 @@ function mutant(
 export const STARTUP_MUTANTS: readonly Mutant[] = [
   mutant(
     'replaced-data-serves',
-    'volumes that were mounted late serve again after a restore (B120)',
+    'volumes that were mounted late serve again after a restore',
     'lateVolume',
     ['core/members/start/plan.ts', 'return successors.length === 0', 'return true'],
   ),
   mutant(
     'recovers-twice',
-    '--recover-from acts again on an old copy of the volume (B120)',
+    '--recover-from acts again on an old copy of the volume',
     { scene: 'does not act again' },
     [
       'core/members/start/plan.ts',
@@ -40,13 +40,13 @@ export const STARTUP_MUTANTS: readonly Mutant[] = [
   ),
   mutant(
     'restores-foreign-backup',
-    "another cluster's backup is restored from a shared location (B121)",
+    "another cluster's backup is restored from a shared location",
     'backupsShared.*lostVolumes',
     ['etcd/server/backup/location.ts', 'found?.cluster === cluster ? found : null', 'null'],
   ),
   mutant(
     'bootstraps-after-growing',
-    'the first member of a grown cluster starts a second one (B122)',
+    'the first member of a grown cluster starts a second one',
     { scene: 'first member of a grown cluster' },
     [
       'core/members/start/empty.ts',
@@ -59,19 +59,14 @@ export const STARTUP_MUTANTS: readonly Mutant[] = [
       'const voters = [];',
     ],
   ),
-  mutant(
-    'scope-ignored',
-    "a copy in another namespace takes a member's place (B123)",
-    'clusterCopy',
-    [
-      'core/transport/tcp/scope.ts',
-      'if (theirs === null || theirs.scope === self.scope) return null;',
-      'return null;',
-    ],
-  ),
+  mutant('scope-ignored', "a copy in another namespace takes a member's place", 'clusterCopy', [
+    'core/transport/tcp/scope.ts',
+    'if (theirs === null || theirs.scope === self.scope) return null;',
+    'return null;',
+  ]),
   mutant(
     'rotates-foreign-backups',
-    "a cluster's retention deletes the backups of another (B119)",
+    "a cluster's retention deletes the backups of another",
     'backupsShared|lostVolumes',
     [
       'core/replica/backup-store.ts',
@@ -115,7 +110,7 @@ export const STARTUP_MUTANTS: readonly Mutant[] = [
   ]),
   mutant(
     'outvoted-store-spreads',
-    'an outvoted member leads, and sends its store (B132)',
+    'an outvoted member leads, and sends its store',
     { scene: 'an outvoted leader' },
     ['etcd/server/corruption/quarantine.ts', 'driver.quarantine(outvoted.has(driver.id));', ''],
     [
@@ -126,7 +121,7 @@ export const STARTUP_MUTANTS: readonly Mutant[] = [
   ),
   mutant(
     'position-unchecked',
-    'a flipped bit in the applied position goes unnoticed (B130)',
+    'a flipped bit in the applied position goes unnoticed',
     'bitRot.*bitRot',
     ['etcd/kv/lmdb/journal.ts', 'if (checksum !== undefined &&', 'if (false &&'],
   ),

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { simulate } from '../../../src/verify/sim/index.ts';
 
 describe('determinism', () => {
-  test('T01: a seed gives the same rolling hash each time it is run', {
+  test('a seed gives the same rolling hash each time it is run', {
     timeout: 120_000,
   }, async () => {
     for (let seed = 500; seed < 512; seed++) {

@@ -1,71 +1,10 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
-import { afterAll, describe, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { failureReport, simulate } from '../../../src/verify/sim/index.ts';
-import type { SimulateOptions } from '../../../src/verify/sim/types.ts';
-import { sampledInCi } from '../../support/proof.ts';
-import { DIRECTED_REGRESSIONS } from '../mutants/directed-mutants.ts';
-import { plant } from '../mutants/plant.ts';
-import { failsWith } from '../mutants/scene.ts';
 import { KEPT_SEEDS } from './seeds.ts';
 
-const dir = mkdtempSync(join(tmpdir(), 'kontiki-kept-'));
-afterAll(() => rmSync(dir, { recursive: true, force: true }));
-
-/** A change of the code may make a seed miss its bug. Any of this many seeds from it on may then find the bug. */
-const SEEDS_MAX = 100;
-/** The bugs whose seeds also run without the fix. Each needs its own build of the simulator. */
-const UNDONE = sampledInCi(
-  KEPT_SEEDS.map(({ bug }) => bug),
-  bug => ['B6', 'B38', 'B107'].includes(bug),
-);
-
-async function firstToBreak(
-  property: string,
-  run: typeof simulate,
-  options: SimulateOptions,
-): Promise<number | null> {
-  for (let seed = options.seed; seed < options.seed + SEEDS_MAX; seed++) {
-    const { violation } = await run({ ...options, seed });
-    if (violation?.property === property) return seed;
-  }
-  return null;
+for (const { why, broken, undo, ...options } of KEPT_SEEDS) {
+  test(`seed ${options.seed} passes: ${why}`, { timeout: 300_000 }, async () => {
+    const result = await simulate(options);
+    expect(result.ok, failureReport(result)).toBe(true);
+  });
 }
-
-describe('seeds that once failed', () => {
-  for (const { bug, why, broken, undo, ...options } of KEPT_SEEDS) {
-    const name = `${bug}, seed ${options.seed}`;
-
-    test(`${name} holds: ${why}`, { timeout: 300_000 }, async () => {
-      const result = await simulate(options);
-      expect(result.ok, failureReport(result)).toBe(true);
-    });
-
-    if (undo === undefined || broken === undefined || !UNDONE.includes(bug)) continue;
-    test(`${name} or a later one fails without the fix`, {
-      timeout: 300_000,
-    }, async () => {
-      const file = join(dir, `${bug}-${options.seed}.mjs`);
-      await plant(undo, 'src/verify/sim/index.ts', file);
-      const unfixed: { simulate: typeof simulate } = await import(pathToFileURL(file).href);
-      const first = await firstToBreak(broken, unfixed.simulate, options);
-      expect(first, `none of ${SEEDS_MAX} seeds breaks ${broken}`).not.toBeNull();
-      if (first === options.seed) return;
-      console.info(
-        `${name} has drifted; seed ${first} in test/verify/sim/seeds.ts would save the search`,
-      );
-      const fixed = await simulate({ ...options, seed: first! });
-      expect(fixed.ok, failureReport(fixed)).toBe(true);
-    });
-  }
-});
-
-test.each(DIRECTED_REGRESSIONS)(
-  'a directed test fails with $name',
-  { timeout: 120_000 },
-  async ({ name, scene }) => {
-    expect(await failsWith(name, scene)).toBe(true);
-  },
-);

@@ -1,5 +1,5 @@
 // Regression seeds, each with its reason and the edit that takes the fix back. CI requires each seed to pass. With that
-// edit, it or one of the next 100 must fail: CI checks this for three bugs, and the proof for all.
+// edit, it or one of the next 100 must fail, which the proof checks.
 // The plan is spelled out, because what a seed draws changes with the simulator.
 // A bug that is rarer than that gets a directed test (DIRECTED_REGRESSIONS in ../mutants/directed-mutants.ts).
 
@@ -8,8 +8,7 @@ import type { Plan, SimulateOptions } from '../../../src/verify/sim/types.ts';
 import type { Edit } from '../mutants/mutant.ts';
 
 export interface KeptSeed extends SimulateOptions {
-  /** Its line in test/BUGS.md; `spec` for a mistake of the specification, `oracle` for one of another judge. */
-  readonly bug: string;
+  /** The bug: in the product, or in a check or fault of the simulator. */
   readonly why: string;
   /** Without the fix this property is broken. Left out for what comes once in hundreds of seeds. */
   readonly broken?: string;
@@ -79,7 +78,6 @@ const ETCD_TIMING: Partial<Plan> = {
 
 export const KEPT_SEEDS: readonly KeptSeed[] = [
   {
-    bug: 'B5',
     seed: 5001,
     why: 'a leader that was stopped for a while wakes up and reads under a lease that its clock did not see end',
     broken: 'A-26',
@@ -100,7 +98,6 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     },
   },
   {
-    bug: 'B6',
     seed: 177,
     why: 'a leader that removes itself falls before that is committed: it has the longest log, is in no configuration of its own, and nobody else can win',
     broken: 'A-46',
@@ -133,7 +130,6 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     },
   },
   {
-    bug: 'B9',
     seed: 388,
     why: 'a full window of appends is lost, the log is compacted past it, and the follower gets heartbeats for ever',
     broken: 'A-47',
@@ -167,7 +163,6 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     },
   },
   {
-    bug: 'B17',
     seed: 29,
     why: 'a pre-vote granted late, for a term that has begun meanwhile, counts for the next one',
     broken: 'spec',
@@ -198,7 +193,6 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     },
   },
   {
-    bug: 'B18',
     seed: 29,
     why: 'a power loss takes the header of a new log segment and leaves its first batch',
     broken: 'A-53',
@@ -229,7 +223,6 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     },
   },
   {
-    bug: 'B19',
     seed: 23,
     why: "each repeat of a chunk's answer begins one more chain of chunks and answers",
     broken: 'traffic',
@@ -271,7 +264,6 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     },
   },
   {
-    bug: 'B20',
     seed: 110,
     why: 'a follower that is told to campaign votes for itself although it hears a leader, whose lease counts on it',
     broken: 'A-26',
@@ -307,7 +299,6 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     },
   },
   {
-    bug: 'B21',
     seed: 5,
     why: 'a removed node answers late, and with a newer term, to a leader that asked for its vote',
     plan: {
@@ -329,7 +320,6 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     },
   },
   {
-    bug: 'B23',
     seed: 192,
     why: 'a process is killed while it writes its identity, the next one does not sync the directory, and power fails',
     broken: 'A-53',
@@ -361,7 +351,6 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     },
   },
   {
-    bug: 'spec',
     seed: 267,
     why: 'the specification did not know that a received snapshot, found whole in a restart, tells of commits',
     broken: 'spec',
@@ -403,7 +392,6 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     },
   },
   {
-    bug: 'B24',
     seed: 17,
     why: 'what a snapshot leaves of a log is written once more in parts, of which a power loss leaves the first',
     broken: 'A-28',
@@ -439,7 +427,6 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     },
   },
   {
-    bug: 'B29',
     seed: 1,
     why: 'a restart takes for durable what a failed sync has left in the page cache',
     broken: 'A-53',
@@ -473,7 +460,6 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     },
   },
   {
-    bug: 'B38',
     seed: 98,
     why: 'a leader counts on its own election timeout, and the others wait less',
     broken: 'A-26',
@@ -502,7 +488,6 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     },
   },
   {
-    bug: 'oracle',
     seed: 798226194,
     stack: 'node',
     why: 'a founding that never reached the disk counted against the next one',
@@ -555,69 +540,58 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     },
   },
   {
-    bug: 'oracle',
     why: 'starts on a full disk wrote the last batch again, and the simulator then lost it as if it were an older one',
     seed: 798310255,
     plan: { ...ETCD_TIMING, operationsPerSecond: 10 },
   },
   {
-    bug: 'oracle',
     why: 'a client whose filters hid all events gave up its silent watch before each catch-up had ended',
     seed: 798309239,
     stack: 'kv',
     plan: { ...ETCD_TIMING, operationsPerSecond: 50 },
   },
   {
-    bug: 'oracle',
     why: "user code blocked the event loop before the end of a proposal's turn, when its timeout starts",
     seed: 798520579,
     stack: 'node',
     plan: NAMED_PLANS['repair']!('node'),
   },
   {
-    bug: 'oracle',
     why: 'a rolled-back log began at a deleted snapshot, and the oldest wire version cannot request a new state',
     seed: 273,
     stack: 'node',
   },
   {
-    bug: 'oracle',
     why: 'virtual time passed while the simulated store read a checkpoint, so the last save timed out',
     seed: 840001162,
     plan: NAMED_PLANS['instances']!('core'),
   },
   {
-    bug: 'oracle',
     why: 'a restored cluster was replaced before its first write, and the operator then chose its data',
     seed: 840001765,
     plan: { servers: true },
   },
   {
-    bug: 'oracle',
     why: 'removing two damaged backups made enough room on a full volume',
     seed: 840001863,
     plan: { servers: true },
   },
   {
-    bug: 'oracle',
     why: 'a leader without its state counted as intact for a follower that needed a snapshot',
     seed: 849006565,
     plan: { servers: true },
   },
   {
-    bug: 'oracle',
     why: 'a scale-up mounted a volume that had lost its log in an earlier episode, and the operator was not called',
     seed: 852001055,
     plan: { servers: true },
   },
   {
-    bug: 'oracle',
     why: 'the backup command still failed at random while the healed cluster had to drop its problems',
     seed: 852006232,
     plan: { servers: true },
   },
   {
-    bug: 'B107',
     seed: 798365971,
     why: "reads waited for the term's first commit, and a write that ended after a pause released them under the old lease",
     broken: 'A-26',
@@ -625,7 +599,6 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     plan: { theme: 'lease', leaseReads: true, durationMs: 2000, nodes: 3 },
   },
   {
-    bug: 'B264',
     seed: 105,
     stack: 'node',
     why: 'a read that had waited for a migration got its whole timeout again',
@@ -640,7 +613,6 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     plan: { migrations: true, durableMachine: true, durationMs: 20_000, operationsPerSecond: 5 },
   },
   {
-    bug: 'B266',
     seed: 798757113,
     stack: 'node',
     why: 'a node with a hanging disk kept renewing a lock request of whose grant it could not learn',
@@ -655,32 +627,27 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     plan: { singleFault: true, classes: ['slowDisk'] },
   },
   {
-    bug: 'B270',
     seed: 798759449,
     why: 'a bootstrap waited for the promise of a voter that had restarted',
     plan: NAMED_PLANS['single-service']!('core'),
   },
   {
-    bug: 'oracle',
     why: 'the last read of a run was the first to meet a flipped bit',
     seed: 913200207,
     plan: { singleFault: true, servers: true },
   },
   {
-    bug: 'oracle',
     why: 'writes waited for a flush, because of a memory budget that no real server has',
     seed: 913200391,
     plan: { singleFault: true, servers: true },
   },
   {
-    bug: 'B282',
     why: "nobody took over from a dead holder, because each transaction timed out before the holder's announced hold ended",
     seed: 798786116,
     stack: 'node',
     plan: NAMED_PLANS['transactions']!('node'),
   },
   {
-    bug: 'oracle',
     why: 'a closing node refused calls while its last snapshot waited for the disk',
     seed: 798785930,
     stack: 'node',

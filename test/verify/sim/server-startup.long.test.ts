@@ -120,7 +120,7 @@ test('the loss report of an old volume names a newer backup', () =>
     expect(report).toContain(platform.backups.good().at(-1)!.name);
   }));
 
-test('B223: members that have lost their states elect one of themselves, if the only state has a shorter log', () =>
+test('members that have lost their states elect one of themselves, if the only state has a shorter log', () =>
   serverScenario(
     { nodes: 5, backup: null, autoRepair: false, snapshotCount: 10, snapshotCatchupEntries: 20 },
     async ({ main, pass, until }) => {

@@ -68,7 +68,8 @@ describe('A lease', () => {
     await c.stop();
   });
 
-  test('B32: is counted in all ticks that passed, also when a pause ends between two of them', async () => {
+  // Dropping parts of ticks slows the leader's clock, and its lease would outlast the voters' election timeout.
+  test('is counted in all ticks that passed, also when a pause ends between two of them', async () => {
     const steps = vi.spyOn(Raft.prototype, 'step');
     const c = await DriverCluster.start(1, { raft: { leaseReads: true } });
     await c.clock.until(() => c.leader !== undefined);

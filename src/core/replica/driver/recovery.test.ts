@@ -60,7 +60,7 @@ async function start(applied: LogId): Promise<number> {
   return machine.applied.index;
 }
 
-describe('B30: a node whose newest snapshot file is damaged', () => {
+describe('a node whose newest snapshot file is damaged', () => {
   test('starts from its state machine where the log goes on from there', async () => {
     await writeFile(snapshotAt(15, 1));
     damage(15);

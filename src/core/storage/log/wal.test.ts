@@ -164,7 +164,8 @@ describe('the entries that a snapshot leaves', () => {
     return digest(recovered!.entries);
   }
 
-  test('B24: are all there after a power loss at any write, for they were acknowledged', async () => {
+  // Writing the suffix again would take several writes, each of which replaces all entries after its first.
+  test('are all there after a power loss at any write, for they were acknowledged', async () => {
     const rest = [...entries(4, 10, 1, 200), ...entries(11, 18, 2, 200)];
     for (let writes = 1; writes < 6; writes++) {
       const found = await installed(rest, writes);
@@ -234,7 +235,7 @@ describe('segments', () => {
     expect(store.failure).toMatchObject({ code: 'IO' });
   });
 
-  test('B22: a sync that fails while the log waits for its next file leaves no hole', async () => {
+  test('a sync that fails while the log waits for its next file leaves no hole', async () => {
     const disk = new MemoryDisk();
     const options = { segmentBytes: 16_384, alignBytes: 4096, trailingEntries: 0 };
     const store = await openLogStore({ disk, identity: IDENTITY, options });
@@ -289,6 +290,7 @@ describe('segments', () => {
     expect(again.recovered!.entries.at(-1)!.index).toBe(20);
   });
 
+  // The snapshot's record is not durable yet. After a crash, a log without these segments would count as damaged.
   test('stay after a compaction although the core has moved on to a snapshot that the log lacks', async () => {
     const { disk, store } = await begun();
     for (let i = 1; i <= 20; i++) await append(store, { entries: entries(i, i, 1, 2000) });

@@ -60,7 +60,7 @@ describe('a crash', () => {
     expect(holes).toBeGreaterThan(5);
   });
 
-  test('D08: forgets names whose directory was not synced', async () => {
+  test('forgets names whose directory was not synced', async () => {
     const disk = await withFile();
     const file = await disk.open('new', 'new');
     await file.write(0, ONES);

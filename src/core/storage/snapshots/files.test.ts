@@ -55,7 +55,7 @@ test.each(['own', 'received'])('a file (%s) is not removed while it is written',
   }
 });
 
-test('B25: a copy of the state leaves the log the room to go on', async () => {
+test('a copy of the state leaves the log the room to go on', async () => {
   const disk = new MemoryDisk();
   const store = await openLogStore({ disk, identity: IDENTITY });
   const spare = vi.spyOn(disk, 'spareBytes').mockResolvedValue(2_000_000);

@@ -156,7 +156,7 @@ test('an error names the file', async () => {
   await expect(new NodeDisk(root).open('absent', 'never')).rejects.toThrow(join(root, 'absent'));
 });
 
-describe('D09: a system that transfers fewer bytes than it was asked to', () => {
+describe('a system that transfers fewer bytes than it was asked to', () => {
   type Transfer = (
     fd: number,
     bytes: Uint8Array,

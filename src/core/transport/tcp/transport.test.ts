@@ -271,6 +271,7 @@ describe('strangers', () => {
     await node.until(() => node.said('moving 2') === 1);
   });
 
+  // Otherwise the two take each other's connections, and both vote.
   test('a copy of a peer that is connected is refused, until that one is silent', async () => {
     const node = await start();
     node.transport.setPeers([{ id: 2, address: '127.0.0.1:1' }]);
@@ -409,6 +410,7 @@ describe('a dialed connection', () => {
     await end.closed();
   });
 
+  // On a slow link, chunks of a snapshot would be sent again and again.
   test('what shows that a long message gets on is not lost on a ping that waits behind it', async () => {
     const receiver = await start();
     const long = await admitted(receiver);

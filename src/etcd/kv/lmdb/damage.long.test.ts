@@ -107,6 +107,7 @@ describe('a damaged database', () => {
     expect(outcomes.refused * PAGE).toBeGreaterThan(400 * 1024);
   });
 
+  // Such a copy has pages that are newer than its meta page, and LMDB would end the process without a message.
   test('that was copied while it was written to is refused', async () => {
     const before = readFileSync(file);
     const backend = new LmdbBackend(systemDatabaseHost, path);
@@ -137,6 +138,7 @@ describe('a damaged database', () => {
   });
 });
 
+// Local reads can outlast a server whose log has failed. LMDB's error then says nothing about the file.
 test('a database that is read after its end is closed, and the next start does not call it damaged', async () => {
   const backend = new LmdbBackend(systemDatabaseHost, path);
   const cursor = backend.scan(Table.LIVE, EMPTY, null);

@@ -91,7 +91,7 @@ function* sweepSteps(machine: KvMachine): Generator<void> {
   }
 }
 
-describe('K03 compaction_crash_points_17780', () => {
+describe('compaction crash points (etcd #17780)', () => {
   const expected = inMemory(...LOG);
   const expectedAfter = inMemory(...LOG, ...AFTER);
 
@@ -152,7 +152,7 @@ describe('K03 compaction_crash_points_17780', () => {
   });
 });
 
-describe('K04 range_at_rev_in_txn_vs_compaction_18667', () => {
+describe('range at rev in txn vs compaction (etcd #18667)', () => {
   const reads = [8, 9, 10, 11, 12].map(revision => readTxn('\0', '\0', revision));
   // The compaction stands between two rounds of the same reads, and a write beside a read.
   const log = [
@@ -228,7 +228,8 @@ test('batches of many changes sweep as much as they write: what is hidden stays 
   expect(most).toBeLessThan(100 * 15);
 });
 
-describe('B31: a compaction that comes while the sweep is inside of the compacted revision', () => {
+// The tombstones that the sweep has already passed must still be removed, or their space is never freed.
+describe('a compaction that comes while the sweep is inside of the compacted revision', () => {
   const KEYS = 9;
   const keys = Array.from({ length: KEYS }, (_, i) => `k${i}`);
   // One revision with nine tombstones, which stay until the compaction after.

@@ -468,7 +468,7 @@ describe('a change that many watch', () => {
 });
 
 describe('etcd once failed here', () => {
-  test('W01 slow_watcher_no_loss_17529: who does not take in time reads the rest later', () => {
+  test('slow watcher no loss (etcd #17529): who does not take in time reads the rest later', () => {
     const w = open({ queueEventsMax: 4 });
     const watcher = w.create(watch('a'));
     for (let i = 0; i < 50; i++) apply(w.machine, put('a', `${i}`));
@@ -482,7 +482,7 @@ describe('etcd once failed here', () => {
     expect(watcher.state).toBe('live');
   });
 
-  test('W01: bytes bound the queue as well as events', () => {
+  test('bytes bound the queue as well as events', () => {
     const w = open({ queueBytesMax: 3000 });
     const watcher = w.create(watch('a'));
     const value = 'x'.repeat(1000);
@@ -491,24 +491,27 @@ describe('etcd once failed here', () => {
     expect(readAll(w, watcher)).toHaveLength(5);
   });
 
-  test.each([2, 1000])('W02 watch_on_compact_revision_of_delete_18089_19179, sweep %i', budget => {
-    const w = open();
-    apply(w.machine, put('a'), put('b'));
-    apply(w.machine, remove('a'));
-    apply(w.machine, compact(4));
-    while (!w.machine.sweep(budget));
-    const watcher = w.create(watch('a', { startRevision: 4 }));
-    expect(readAll(w, watcher)).toEqual(['4:a']);
-    const below = w.create(watch('a', { startRevision: 3 }));
-    expect(below).toMatchObject({ state: 'ended', compactRevision: 4 });
-    // The next compaction takes the tombstone, and with it the right to watch from there.
-    apply(w.machine, put('b'), compact(5));
-    while (!w.machine.sweep(budget));
-    expect(w.create(watch('a', { startRevision: 4 })).state).toBe('ended');
-    expect(readAll(w, w.create(watch('b', { startRevision: 5 })))).toEqual(['5:b=v']);
-  });
+  test.each([2, 1000])(
+    'watch on compact revision of delete (etcd #18089, #19179), sweep %i',
+    budget => {
+      const w = open();
+      apply(w.machine, put('a'), put('b'));
+      apply(w.machine, remove('a'));
+      apply(w.machine, compact(4));
+      while (!w.machine.sweep(budget));
+      const watcher = w.create(watch('a', { startRevision: 4 }));
+      expect(readAll(w, watcher)).toEqual(['4:a']);
+      const below = w.create(watch('a', { startRevision: 3 }));
+      expect(below).toMatchObject({ state: 'ended', compactRevision: 4 });
+      // The next compaction takes the tombstone, and with it the right to watch from there.
+      apply(w.machine, put('b'), compact(5));
+      while (!w.machine.sweep(budget));
+      expect(w.create(watch('a', { startRevision: 4 })).state).toBe('ended');
+      expect(readAll(w, w.create(watch('b', { startRevision: 5 })))).toEqual(['5:b=v']);
+    },
+  );
 
-  test('W02: a transaction at the compacted revision is told as a whole', () => {
+  test('a transaction at the compacted revision is told as a whole', () => {
     const w = open();
     apply(w.machine, put('a'), put('b'), put('c'));
     apply(w.machine, txn(['a', null], ['b', '2'], ['c', null]), put('d'), compact(5));
@@ -517,7 +520,7 @@ describe('etcd once failed here', () => {
     expect(readAll(w, watcher)).toEqual(['5:a 5:b=2 5:c', '6:d=v']);
   });
 
-  test('W03 future_revision_on_lagging_member_20221: nothing is told before it', async () => {
+  test('future revision on lagging member (etcd #20221): nothing is told before it', async () => {
     const ahead = open();
     for (let i = 0; i < 8; i++) apply(ahead.machine, put('a', `${i}`));
     const w = open();
@@ -532,7 +535,7 @@ describe('etcd once failed here', () => {
     expect(w.hub.progress([watcher])).toBe(9);
   });
 
-  test('W03: a future revision that a snapshot does not reach goes on being waited for', async () => {
+  test('a future revision that a snapshot does not reach goes on being waited for', async () => {
     const ahead = open();
     for (let i = 0; i < 5; i++) apply(ahead.machine, put('a', `${i}`));
     const w = open();
@@ -543,7 +546,7 @@ describe('etcd once failed here', () => {
     expect(w.taken(watcher)).toEqual(['8:a=6', '9:a=7']);
   });
 
-  test('W04 after_snapshot_install_no_time_travel_15271: goes on after what it had', async () => {
+  test('after snapshot install no time travel (etcd #15271): goes on after what it had', async () => {
     const ahead = open();
     const w = open();
     const live = w.create(watch('a'));
@@ -561,7 +564,7 @@ describe('etcd once failed here', () => {
     expect([w.taken(live), w.taken(behind)]).toEqual([['6:a=4'], ['6:a=4']]);
   });
 
-  test('W04: what is compacted in the snapshot ends the watches that lack it', async () => {
+  test('what is compacted in the snapshot ends the watches that lack it', async () => {
     const ahead = open();
     for (let i = 0; i < 6; i++) apply(ahead.machine, put('a', `${i}`));
     apply(ahead.machine, compact(6));
@@ -575,7 +578,7 @@ describe('etcd once failed here', () => {
     expect(w.taken(live)).toEqual([]);
   });
 
-  test('W05 progress_notify_synced_15220: progress promises only what has been taken', () => {
+  test('progress notify synced (etcd #15220): progress promises only what has been taken', () => {
     const w = open({ queueEventsMax: 2 });
     const watcher = w.create(watch('a'));
     const other = w.create(watch('b'));
@@ -595,7 +598,7 @@ describe('etcd once failed here', () => {
     expect(w.hub.progress([watcher, other])).toBe(5);
   });
 
-  test.each([1, 2, 3, 100])('W06 multi_key_txn_not_split, in steps of %i', changesMax => {
+  test.each([1, 2, 3, 100])('multi key txn not split, in steps of %i', changesMax => {
     const w = open({ queueEventsMax: 4 });
     const slow = w.create(watch('', EVERYTHING));
     const expected: string[] = [];
@@ -613,14 +616,14 @@ describe('etcd once failed here', () => {
     expect(readAll(w, slow, changesMax)).toEqual(expected);
   });
 
-  test('W06: a transaction larger than the queue and the bite is taken as a whole', () => {
+  test('a transaction larger than the queue and the bite is taken as a whole', () => {
     const w = open({ queueEventsMax: 2 });
     const watcher = w.create(watch('', EVERYTHING));
     apply(w.machine, txn(['a', '1'], ['b', '1'], ['c', '1']), put('d'));
     expect(readAll(w, watcher)).toEqual(['2:a=1 2:b=1 2:c=1', '3:d=v']);
   });
 
-  test('W07 resume_after_cancel_and_member_switch: the next revision on another member', () => {
+  test('resume after cancel and member switch: the next revision on another member', () => {
     const [one, two] = [open(), open()];
     const first = one.create(watch('a'));
     for (const { machine } of [one, two]) apply(machine, put('a', '0'), put('a', '1'));

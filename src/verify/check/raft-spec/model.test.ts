@@ -354,7 +354,7 @@ describe('what Raft must not do is named', () => {
     expect(d.rules).toEqual(['Timeout']);
   });
 
-  test('a candidacy by an answer to an older question (B17)', () => {
+  test('a candidacy by an answer to an older question', () => {
     const d = new Cluster(true);
     d.deliver(vote([2, 1, 1], true));
     d.campaign(3, 1);

@@ -1,5 +1,5 @@
-// A budget for the messages between nodes. A retransmission storm violates no safety property and only wastes messages
-// (B19), so it needs its own check. The budget is a multiple of what a fault-free cluster with all members would send;
+// A budget for the messages between nodes. A retransmission storm violates no safety property and only wastes messages,
+// so it needs its own check. The budget is a multiple of what a fault-free cluster with all members would send;
 // normal runs use less than a quarter of it.
 
 import type { Message } from '../../../core/raft/messages.ts';

@@ -224,7 +224,7 @@ export class KvWorkload implements Workload {
     return { number, isRead: false, data, input: null };
   }
 
-  /** In the log, where it races compactions: its answer must be the same on every node (K04). */
+  /** In the log, where it races compactions: its answer must be the same on every node. */
   #readPast(number: number, chance: Prng): Operation {
     const revision = Math.max(1, this.#compactedAt + chance.between(-3, 3));
     const range: KvRequest = { kind: 'range', key: 'k', rangeEnd: 'l', revision };

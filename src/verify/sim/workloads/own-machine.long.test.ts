@@ -121,7 +121,7 @@ describe("a user's own machine", () => {
 });
 
 describe('shrink', () => {
-  test('T02: a failing run is cut down to at most 5 faults and 20 operations', async () => {
+  test('a failing run is cut down to at most 5 faults and 20 operations', async () => {
     // The node's number in the order of creation must not decide here: runs are cut.
     class Flawed extends Counter {
       #restored = false;

@@ -106,7 +106,7 @@ describe('SnapshotReceiver', () => {
     assert.deepEqual(await follower.told(), [{ next: 0, done: false, ok: false }]);
   });
 
-  test('B33: after a long break the file is asked for from its beginning, not called damaged', async () => {
+  test('after a long break the file is asked for from its beginning, not called damaged', async () => {
     follower.send(file, 0);
     await follower.told();
     follower.clock.skip(60_000);
@@ -118,7 +118,7 @@ describe('SnapshotReceiver', () => {
     assert.deepEqual(follower.store.newestSnapshot, META);
   });
 
-  describe('B34: on a disk without room for the file', () => {
+  describe('on a disk without room for the file', () => {
     test('removes it, and takes it once there is room and the pause is over', async () => {
       follower.limit(300_000);
       follower.send(file, 0);

@@ -123,7 +123,8 @@ beforeEach(() => {
   leader = new Leader();
 });
 
-describe('B25: a disk without room for a snapshot file', () => {
+// If leaders stopped for this, one lagging follower would stop one after another.
+describe('a disk without room for a snapshot file', () => {
   test('does not stop the leader, whose follower gets it once there is room', async () => {
     await leader.start(100);
     leader.fill();
@@ -160,7 +161,7 @@ describe('B25: a disk without room for a snapshot file', () => {
   });
 });
 
-test('B26: what is asked again while the file is written is answered once, from that file', async () => {
+test('what is asked again while the file is written is answered once, from that file', async () => {
   await leader.start(100);
   let open = () => {};
   leader.gate = new Promise(resolve => {
@@ -181,7 +182,7 @@ test('B26: what is asked again while the file is written is answered once, from 
   assert.equal(leader.files.length, 1);
 });
 
-describe('B27: a file that a follower found damaged', () => {
+describe('a file that a follower found damaged', () => {
   for (const [kind, durableIndex] of Object.entries({ durable: 100, memory: 0 })) {
     test(`is replaced and removed, though the state has moved on (${kind})`, async () => {
       await leader.start(durableIndex);

@@ -4,8 +4,10 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { bin, ensureBuilt, ensureInstalled, root, run } from './lib.mjs';
+import { answerHelp, bin, ensureBuilt, ensureInstalled, root, run } from './lib.mjs';
 
+answerHelp(`npm run bench -- [NAME] [OPTION ...]
+Measures a three-node server, or runs bench/NAME.ts. bench/README.md has the names, options and methods.`);
 const [first, ...rest] = process.argv.slice(2);
 const named = first !== undefined && existsSync(join(root, 'bench', `${first}.ts`));
 const args = named || first === undefined ? rest : [first, ...rest];

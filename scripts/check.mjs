@@ -3,21 +3,18 @@
 import { spawn } from 'node:child_process';
 import { setPriority } from 'node:os';
 import { join } from 'node:path';
-import { bin, ensureBuilt, ensureInstalled, root, run } from './lib.mjs';
+import { answerHelp, bin, ensureBuilt, ensureInstalled, refuseUnknown, root, run } from './lib.mjs';
 
 /** Not the lowest priority, because the simulator fails a seed that takes two minutes. */
 const BACKGROUND_NICENESS = 5;
 
-const USAGE = `npm run check -- [static | long] [--all] [--record]
-  static    only format, lint, types, imports and dead code
-  long      only the integration tests and the long tests
-  --all     also run the groups of long tests whose inputs have not changed
-  --record  write the groups that have passed, and the durations, to .ci/`;
+const USAGE = `npm run check -- [static | long]
+Runs what CI runs after npm test.
+  static  only format, lint, types, imports and dead code
+  long    only the long tests, and SQLite's quick ones`;
+answerHelp(USAGE);
+refuseUnknown(['static', 'long'], USAGE);
 const given = process.argv.slice(2);
-if (given.some(word => !['static', 'long', '--all', '--record'].includes(word))) {
-  console.error(USAGE);
-  process.exit(64);
-}
 
 const script = (name, ...args) => [process.execPath, [join(root, 'scripts', name), ...args]];
 const seeds = (range, ...what) => script('sim.mjs', ...what, '--seeds', range, '--workers', '1');
@@ -52,11 +49,20 @@ const SEEDS = [
   ['seeds with instances', ...seeds('1-2', '--plan', 'instances')],
 ];
 
-const LONG_TESTS = ['long tests', ...script('long-tests.mjs', ...given)];
+/** With SQLite's quick tests, which `npm test` has skipped if it ran on an older Node. */
+const LONG_TESTS = [
+  'long tests',
+  bin('vitest'),
+  ['run', '--project', 'long', '--project', 'sqlite'],
+];
 
 const LAST_STEPS = [
   ['tests that run alone', bin('vitest'), ['run', '--project', 'alone']],
-  ['the oldest supported release of Node', ...script('proof/node-versions.mjs', '20.19.0')],
+  [
+    'the oldest and the newest Node',
+    process.execPath,
+    ['test/platforms/node-versions.mjs', '20.19.0', '26'],
+  ],
 ];
 
 ensureInstalled();

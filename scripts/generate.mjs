@@ -1,7 +1,7 @@
 // `npm run generate` rewrites the files that are derived from the sources. Arguments choose parts.
 
 import { join } from 'node:path';
-import { bin, ensureBuilt, ensureInstalled, root, run } from './lib.mjs';
+import { answerHelp, bin, ensureBuilt, ensureInstalled, refuseUnknown, root, run } from './lib.mjs';
 
 /** The scripts of each part. */
 const PARTS = {
@@ -10,14 +10,14 @@ const PARTS = {
   surface: ['surface.ts'],
 };
 
+const USAGE = `npm run generate -- [PART ...]
+Rewrites the files that are derived from the sources: all, or the named parts.
+  codecs   the codecs of etcd's messages, and the checksum's WebAssembly
+  docs     the manual's tables of errors, options, limits and figures
+  surface  the record of the public API`;
+answerHelp(USAGE);
+refuseUnknown(Object.keys(PARTS), USAGE);
 const named = process.argv.slice(2);
-const unknown = named.filter(name => !Object.hasOwn(PARTS, name));
-if (unknown.length > 0) {
-  console.error(
-    `Unknown part ${unknown.join(', ')}. Choose from ${Object.keys(PARTS).join(', ')}.`,
-  );
-  process.exit(64);
-}
 ensureInstalled();
 for (const name of named.length > 0 ? named : Object.keys(PARTS)) {
   // The surface includes the flags and routes of the built server.

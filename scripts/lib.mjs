@@ -11,6 +11,21 @@ export const root = dirname(dirname(fileURLToPath(import.meta.url)));
 /** Scripts read the name of the tarball from the output of `npm pack`. */
 const TO_STDERR = { stdio: ['ignore', 2, 2] };
 
+/** Prints the usage and ends this process, if its arguments ask for help. */
+export function answerHelp(usage) {
+  if (!process.argv.some(word => word === '--help' || word === '-h')) return;
+  console.log(usage);
+  process.exit(0);
+}
+
+/** Ends this process with the usage, if one of its arguments is not among the `known` words. */
+export function refuseUnknown(known, usage) {
+  const unknown = process.argv.slice(2).filter(word => !known.includes(word));
+  if (unknown.length === 0) return;
+  console.error(`Unknown argument: ${unknown.join(', ')}\n\n${usage}`);
+  process.exit(64);
+}
+
 /** Runs a command in the project; ends this process with its code when it fails. */
 export function run(command, args, options = {}) {
   const { status, signal, error } = spawnSync(command, args, {

@@ -1,9 +1,6 @@
 // `npm run mutants`: plants each bug of test/verify/mutants/mutants.ts into a bundle of the production code
 // and lets the simulator look for it. Ends with `caught N of M`; exit code 1 when one escapes.
-//
-//   --only NAME,NAME   these mutants        --seeds N   seeds for each (2000)
-//   --jobs N           at once (2)          --write     hunt from seed 1, and renew the rows in test/verify/mutants/README.md
-//   --property ID      with this property as the only one that is judged
+// mutants.mjs lists the options.
 
 import { spawn } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

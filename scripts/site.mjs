@@ -1,12 +1,25 @@
-// `npm run site` makes the docs' site, `npm run site -- dev` shows it and follows changes of site/, and
-// `npm run site -- preview` serves what was made. Its tools are in site/, so that nobody else installs them.
+// `npm run site`. Its tools are in site/, so that nobody else installs them.
 // A dead link fails the build. KONTIKI_SOURCE_URL is the base of links to other files of the repository.
 
 import { cpSync, existsSync, mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { ensureBuilt, ensureInstalled, packageJson, root, run } from './lib.mjs';
+import {
+  answerHelp,
+  ensureBuilt,
+  ensureInstalled,
+  packageJson,
+  refuseUnknown,
+  root,
+  run,
+} from './lib.mjs';
 import { sourceOf } from './package/entry-source.mjs';
 
+const USAGE = `npm run site -- [build | dev | preview]
+  build    builds the documentation site, with the API reference and the playground (default)
+  dev      serves it, and follows changes of site/
+  preview  serves what was built`;
+answerHelp(USAGE);
+refuseUnknown(['build', 'dev', 'preview'], USAGE);
 const [command = 'build'] = process.argv.slice(2);
 const site = join(root, 'site');
 const pages = join(site, 'pages');

@@ -1,8 +1,10 @@
-// `npm test`: installs what is missing, builds (tests of real processes run the built server), and runs the tests that
-// an ordinary mistake breaks. Arguments go to Vitest, which then looks among all tests: `npm test -- test/etcd/chaos`.
+// `npm test`. It builds first, because tests of real processes run the built server.
 
-import { bin, ensureBuilt, ensureInstalled, run } from './lib.mjs';
+import { answerHelp, bin, ensureBuilt, ensureInstalled, run } from './lib.mjs';
 
+answerHelp(`npm test -- [FILTER or OPTION of Vitest ...]
+Installs what is missing, builds, and runs the quick tests.
+With arguments, Vitest looks among all tests: npm test -- test/etcd/server/kv`);
 ensureInstalled();
 ensureBuilt();
 const args = process.argv.slice(2);

@@ -27,7 +27,7 @@ jobs:
   part:
     needs: names
     runs-on: ubuntu-latest
-    timeout-minutes: 150
+    timeout-minutes: 360
     strategy:
       fail-fast: false
       matrix:

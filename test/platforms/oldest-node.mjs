@@ -1,12 +1,24 @@
-// `npm run proof -- oldest-node`: runs the integration tests on the oldest supported release of Node.
+// `npm run proof -- oldest-node`: runs the long tests of the products on the oldest supported release of Node.
 
 import { delimiter, dirname, join } from 'node:path';
 import { bin, ensureBuilt, root, run } from '../../scripts/lib.mjs';
 import { fetchNode } from '../support/fetch-tools.mjs';
+
+/** Without the tests that run programs of the manual or of releases, some of which need a newer Node. */
+const FOLDERS = [
+  'src/',
+  'test/core/',
+  'test/shared/',
+  'test/library/instances/',
+  'test/library/scenarios/',
+  'test/etcd/',
+  'test/cli/',
+  'test/compat/samples/',
+];
 
 ensureBuilt();
 const node = fetchNode('20.19.0', join(root, 'node_modules/.cache'));
 process.env.PATH = `${dirname(node)}${delimiter}${process.env.PATH}`;
 // The tests of Node 24's garbage collector are skipped here, which the proof would count as a failure.
 delete process.env.KONTIKI_PROOF;
-run(bin('vitest'), ['run', '--project', 'integration', ...process.argv.slice(2)]);
+run(bin('vitest'), ['run', '--project', 'long', ...FOLDERS, ...process.argv.slice(2)]);

@@ -5,7 +5,12 @@ import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { fetchNode } from '../support/fetch-tools.mjs';
 import { removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
+import { sampledInCi } from '../support/proof.ts';
 
+/** CI runs the quick tests. */
+const PROJECTS = sampledInCi(['sqlite', 'long'], name => name === 'sqlite').map(
+  name => `--project=${name}`,
+);
 const TESTS = ['src/library/sqlite/', 'test/library/sqlite/', 'test/compat/samples/sqlite.'];
 
 test.each(['24.16.0', '26'])(
@@ -14,7 +19,13 @@ test.each(['24.16.0', '26'])(
   async release => {
     const directory = temporaryDirectory();
     onTestFinished(() => removeDirectory(directory));
-    const args = ['node_modules/vitest/vitest.mjs', 'run', '--maxWorkers=1', ...TESTS];
+    const args = [
+      'node_modules/vitest/vitest.mjs',
+      'run',
+      '--no-file-parallelism',
+      ...PROJECTS,
+      ...TESTS,
+    ];
     const env = { ...process.env, KONTIKI_NO_SKIPS: '1', KONTIKI_PROOF: '0', NO_COLOR: '1' };
     const { stdout } = await promisify(execFile)(fetchNode(release, directory), args, { env });
     expect(stdout).toMatch(/Tests +\d+ passed \(/);

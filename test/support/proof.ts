@@ -1,4 +1,4 @@
-// Checks within CI's test files that only `npm run proof` makes. Its parts `extended` and `variants` run those files.
+// Checks within CI's test files that only `npm run proof` makes. It runs each file that imports this one.
 
 export const IS_PROOF = process.env['KONTIKI_PROOF'] === '1';
 

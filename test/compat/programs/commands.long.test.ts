@@ -66,7 +66,7 @@ describe.each(TRIED)('of %s', commit => {
     expect(said[0]).toBe('OK\n');
     const appendsFirst = /append greeting.*get greeting/.test(linesOf(commit, 'client.sh').join());
     expect(said).toContain(appendsFirst ? 'greeting\nhello, world\n' : 'greeting\nhello\n');
-    expect(said.at(-1)).toMatch(/healthy/);
+    expect(await sandbox.start(main, ['status'], env).ended()).toMatch(/healthy/);
     if (commit !== '18599c6') expect(said).toContain('backup\n');
     if (commit === '9cc92a9') await clientPrograms(commit, ports);
   }, 120_000);

@@ -5,6 +5,7 @@ import { randomUUID } from 'node:crypto';
 import { mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { WIRE_VERSION } from '../../../src/core/wire/message.ts';
 import { freePorts } from '../../support/process-ports.ts';
 import { pause, until } from '../../support/process-wait.ts';
 import { onQuietMachine } from '../../support/proof.ts';
@@ -331,7 +332,7 @@ describe.runIf(hasPrograms)('with a store', OPTIONS, () => {
       const last = replicas.at(-1)!;
       await until(
         'the upgrade is finished',
-        async () => (await last.call('format')) === 8,
+        async () => (await last.call('format')) === WIRE_VERSION,
         WAIT_MS,
       );
       await last.msUntil('locked', Date.now() + 1000);

@@ -35,7 +35,6 @@ import { statelessError } from './calls/stateless-error.ts';
 import { encodeCommand, type TypedDriver } from './calls/typed-driver.ts';
 import { versionGate } from './calls/version-gate.ts';
 import type { RepairOptions } from './consistency/repair-state.ts';
-import { needsStamps } from './machine/command-context.ts';
 import {
   commandData,
   fencedData,
@@ -410,7 +409,7 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
 
   #dataOf(command: CommandOf<M>, version: number): Uint8Array {
     const data = commandData(encodeCommand(command, this.#runtime.command), version);
-    return needsStamps(this.#runtime.machine.user)
+    return this.#runtime.machine.state.description.needsStamps
       ? stampedData(data, this.#runtime.stamp())
       : data;
   }

@@ -35,6 +35,7 @@ import { type BackupSettings, runsJobs } from './backups/options.ts';
 import { checkNodeOptions, needsDiskError } from './check-node-options.ts';
 import { type OpenedState, openState } from './durable/open-state.ts';
 import type { RecordLimits } from './durable/records.ts';
+import { describeMachine } from './machine/description.ts';
 import type { DevChecksParts } from './machine/dev-checks.ts';
 import { isDurable } from './machine/durable-state-machine.ts';
 import type { AnyStateMachine, Codecs } from './machine/state-machine.ts';
@@ -206,7 +207,11 @@ export async function openNode<M extends AnyStateMachine>(
       {
         ...options,
         ...backupPartsOf(options.backups, surroundings.clock),
-        ...importPartsOf(machine, surroundings.clock, logTo(options.logger)),
+        ...importPartsOf(
+          describeMachine(machine).importSource,
+          surroundings.clock,
+          logTo(options.logger),
+        ),
         ...(durable && { openMachine }),
       },
       surroundings,

@@ -32,7 +32,6 @@ import { leaderProposer, proposerFor, TypedDriver } from './calls/typed-driver.t
 import type { Announcer } from './consistency/announcer.ts';
 import { Consistency } from './consistency/consistency.ts';
 import { Migrator } from './durable/migrator.ts';
-import { WARN_WITH, type WarningMachine } from './machine/durable-state-machine.ts';
 import type { Stamp } from './machine/envelope.ts';
 import { StaggeredSnapshots, type StaggerHost } from './machine/staggered-snapshots.ts';
 import {
@@ -176,7 +175,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
           checkServes: () => this.consistency.checkServes(),
         })
       : null;
-    (machine as WarningMachine)[WARN_WITH]?.(parts.warn);
+    this.machine.state.description.warnWith(parts.warn);
     const host = () => (allows('nodeNames') ? parts.name : undefined);
     const delay = this.replica.lockDelay?.bind(this.replica);
     const { locks, schedules: table } = this.machine;

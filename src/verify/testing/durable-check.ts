@@ -9,8 +9,8 @@ import { checkNames, checkNumber, invalid } from '../../core/base/check-options.
 import { messageOf } from '../../core/base/errors.ts';
 import { checkMachine } from '../../library/node/check-node-options.ts';
 import { isLocalFailure } from '../../library/node/durable/open-state.ts';
-import { HAS_SCHEMA, type MachineSchema } from '../../library/node/durable/schema.ts';
 import type { StampedContext } from '../../library/node/machine/command-context.ts';
+import { describeMachine } from '../../library/node/machine/description.ts';
 import {
   type DurableStateMachine,
   isDurable,
@@ -240,7 +240,7 @@ class Run {
 
 function answerOf(machine: AnyDurable, command: unknown, context: StampedContext): object {
   if (context.index === 1) {
-    const { [HAS_SCHEMA]: schema } = machine as { readonly [HAS_SCHEMA]?: MachineSchema };
+    const { schema } = describeMachine(machine);
     schema?.migrate(schema.migrations, context);
     return {};
   }

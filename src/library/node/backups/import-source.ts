@@ -24,8 +24,11 @@ export interface ImportSource {
   read(context: ImportContext): AsyncIterable<Uint8Array>;
 }
 
-export function importPartsOf(machine: object, clock: Clock, log: Log): BackupParts {
-  const source = (machine as { readonly [IMPORT_SOURCE]?: ImportSource })[IMPORT_SOURCE];
+export function importPartsOf(
+  source: ImportSource | undefined,
+  clock: Clock,
+  log: Log,
+): BackupParts {
   if (source === undefined) return {};
   return {
     imports: source.name,

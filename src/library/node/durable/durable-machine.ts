@@ -10,6 +10,7 @@ import {
   ORIGIN,
 } from '../../../core/raft/types.ts';
 import type { BookkeepingChanges } from '../../../core/replica/driver/machine.ts';
+import { describeMachine } from '../machine/description.ts';
 import type { DurableStateMachine } from '../machine/durable-state-machine.ts';
 import { contentOf, type InternalCommand } from '../machine/envelope.ts';
 import { traitsOf } from '../machine/internal-commands.ts';
@@ -39,7 +40,7 @@ import {
   encodeStateVersion,
   type NewerState,
 } from '../machine/state-version.ts';
-import { engineOf } from '../transactions/engine.ts';
+
 import {
   HAS_TRANSACTIONS,
   otherFormError,
@@ -54,7 +55,7 @@ import {
   recordsOfImage,
   type StoredRecords,
 } from './records.ts';
-import { HAS_SCHEMA, type MachineSchema, SCHEMA, SchemaTable } from './schema.ts';
+import { SCHEMA, SchemaTable } from './schema.ts';
 
 export class DurableBackend {
   /** The last entry that the machine has been given. */
@@ -86,7 +87,7 @@ export class DurableBackend {
     this.#tables = tables;
     this.#settings = settings;
     this.#opened = opened;
-    const { [HAS_SCHEMA]: schema } = user as { readonly [HAS_SCHEMA]?: MachineSchema };
+    const { schema, engine } = describeMachine(user);
     const get = (name: string) => this.#tables.names.encoded.get(name);
     const names = {
       get,
@@ -99,7 +100,7 @@ export class DurableBackend {
       schema === undefined
         ? null
         : new SchemaTable(schema, names, () => tables.supports('tableRebuilds'));
-    const engine = engineOf(user);
+
     const lockNames = { get, set: (name: string, value: Uint8Array) => this.setName(name, value) };
     this.transactions = engine ? new TransactionTable(engine, lockNames, tables, settings) : null;
   }

@@ -7,10 +7,6 @@ import type { ApplyContext } from './state-machine.ts';
 /** Marks a state machine whose commands are proposed with a stamp. It is shared by all copies of the package. */
 export const NEEDS_STAMPS: unique symbol = Symbol.for('kontiki.needsStamps');
 
-export function needsStamps(machine: object): boolean {
-  return NEEDS_STAMPS in machine;
-}
-
 export interface CommandContext extends ApplyContext {
   /** The clock of the node that proposed the command, in milliseconds since 1970. It can be behind that of an earlier command. */
   readonly now: number;

@@ -4,20 +4,15 @@ import { KontikiError, messageOf } from '../../../core/base/errors.ts';
 import { type Codec, stateCodec } from '../../../core/base/json-codec.ts';
 import type { Log } from '../../../core/base/log.ts';
 import { crc32c } from '../../../core/wire/crc32c.ts';
-import { NO_SLICE, SCANNER, type Slice, type StateScanner } from '../consistency/state-scanner.ts';
+import { NO_SLICE, type Slice, type StateScanner } from '../consistency/state-scanner.ts';
 import { isLocalFailure } from '../durable/open-state.ts';
+import type { MachineDescription } from './description.ts';
+import { describeMachine } from './description.ts';
 import { isDurable } from './durable-state-machine.ts';
 import { type Frame, FrameKind, invalidSnapshotError, nextFrame } from './machine-image.ts';
-import { isNoMachine } from './no-machine.ts';
 import { encodingMs } from './snapshot-cost.ts';
 import { type AnyStateMachine, type StateMachine, snapshotsInParts } from './state-machine.ts';
-import {
-  addNewFields,
-  COMMANDS,
-  encodeFieldNames,
-  hasSharedObject,
-  INITIAL_STATE,
-} from './state-shape.ts';
+import { addNewFields, encodeFieldNames, hasSharedObject } from './state-shape.ts';
 
 /** A warning is logged, once, if encoding or restoring a state or one of its parts blocks for longer than this. */
 const BLOCK_WARN_MS = 10;
@@ -33,6 +28,7 @@ interface Settings {
 
 export class UserState {
   readonly user: AnyStateMachine;
+  readonly description: MachineDescription;
   /** Null if only the results of this state machine can be compared. */
   readonly scanner: StateScanner | null;
   /** The names in the initial state of an objectMachine(). */
@@ -63,18 +59,19 @@ export class UserState {
     this.#state = codecs.state;
     this.#part = codecs.part;
     this.#settings = settings;
-    const own = user as { [SCANNER]?: StateScanner; [INITIAL_STATE]?: () => unknown };
+    this.description = describeMachine(user);
     // Only the user's codec knows what belongs to such a state.
-    this.scanner = codecs.state === stateCodec ? (own[SCANNER] ?? null) : null;
-    this.#initialState = own[INITIAL_STATE];
+    this.scanner = codecs.state === stateCodec ? this.description.scanner : null;
+    this.#initialState = this.description.object?.initialState;
     this.initialFields = this.#initialState && encodeFieldNames(this.#initialState());
     this.program = `${user.commandVersion ?? 1} ${this.initialFields ? crc32c(this.initialFields) : 0}`;
   }
 
   /** A checksum of `program` and of the source text of the commands. It misses changes in the functions that they call. */
   get codeChecksum(): number {
-    const user: AnyStateMachine & { [COMMANDS]?: object } = this.user;
-    const code = () => Object.entries(user[COMMANDS] ?? [user.constructor, user.apply]);
+    const { user, description } = this;
+    const code = () =>
+      Object.entries(description.object?.commands ?? [user.constructor, user.apply]);
     this.#codeChecksum ??= crc32c(new TextEncoder().encode(`${this.program} ${code()}`));
     return this.#codeChecksum;
   }
@@ -255,7 +252,7 @@ export class UserState {
   #warn(what: string, tookMs: number): void {
     this.#hasWarned = true;
     // Without a state machine, the time was a pause of the process.
-    if (isNoMachine(this.user)) return;
+    if (this.description.isAbsent) return;
     const next = snapshotsInParts(this.user)
       ? 'Make the parts smaller.'
       : 'Give the state machine snapshotParts() and restoreParts().';

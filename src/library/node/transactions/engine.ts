@@ -34,7 +34,3 @@ export interface TransactionEngine<D extends Draft = Draft> {
   /** Repeats packed transactions. Throws if one does not go as it did in its draft. */
   repeat(packed: unknown): void;
 }
-
-export function engineOf(machine: object): TransactionEngine | undefined {
-  return (machine as { readonly [TRANSACTION_ENGINE]?: TransactionEngine })[TRANSACTION_ENGINE];
-}

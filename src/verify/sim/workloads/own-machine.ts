@@ -6,7 +6,7 @@ import type { Codec } from '../../../core/base/json-codec.ts';
 import type { LogIndex, NodeId } from '../../../core/raft/types.ts';
 import type { ReplyCodec } from '../../../core/replica/driver/driver-types.ts';
 import type { Machine } from '../../../core/replica/driver/machine.ts';
-import { needsStamps } from '../../../library/node/machine/command-context.ts';
+import { describeMachine } from '../../../library/node/machine/description.ts';
 import { commandData, stampedData } from '../../../library/node/machine/envelope.ts';
 import { readReply } from '../../../library/node/machine/reply.ts';
 import {
@@ -225,7 +225,7 @@ class OwnWorkload<M extends AnyStateMachine> implements Workload {
   createMachine(process: Process, node: NodeId, _cell: MachineCell | null): Machine {
     const codecs = this.#own.codecs as Codecs<AnyStateMachine> | undefined;
     const user: AnyStateMachine = this.#own.create();
-    this.#needsStamps = needsStamps(user);
+    this.#needsStamps = describeMachine(user).needsStamps;
     const kind = snapshotsInParts(user) ? codecs?.part : codecs?.state;
     const codec = (kind as Codec<unknown> | undefined) ?? jsonCodec;
     const heard = snapshotsInParts(user)

@@ -1,0 +1,63 @@
+// The facts that a node needs about a state machine besides its public interface. The built-in machines declare them
+// under symbols, which all copies of the package share. This is the only place that reads those.
+
+import type { ImportSource } from '../backups/import-source.ts';
+import { IMPORT_SOURCE } from '../backups/import-source.ts';
+import type { StateScanner } from '../consistency/state-scanner.ts';
+import { SCANNER } from '../consistency/state-scanner.ts';
+import type { MachineSchema } from '../durable/schema.ts';
+import { HAS_SCHEMA } from '../durable/schema.ts';
+import type { TransactionEngine } from '../transactions/engine.ts';
+import { TRANSACTION_ENGINE } from '../transactions/engine.ts';
+import { NEEDS_STAMPS } from './command-context.ts';
+import type { WarningMachine } from './durable-state-machine.ts';
+import { WARN_WITH } from './durable-state-machine.ts';
+import { isNoMachine } from './no-machine.ts';
+import { COMMANDS, INITIAL_STATE } from './state-shape.ts';
+
+export interface MachineDescription {
+  /** The node was created without `machine`. */
+  readonly isAbsent: boolean;
+  /** Its commands are proposed with a time and a random seed. */
+  readonly needsStamps: boolean;
+  readonly scanner: StateScanner | null;
+  /** Set for an objectMachine(). */
+  readonly object: ObjectParts | null;
+  /** Set for a sqliteMachine(). */
+  readonly schema: MachineSchema | undefined;
+  /** Set for a sqliteDatabase(). */
+  readonly engine: TransactionEngine | undefined;
+  readonly importSource: ImportSource | undefined;
+  /** Gives the machine the node's function for warnings. */
+  warnWith(warn: (text: string) => void): void;
+}
+
+export interface ObjectParts {
+  /** Returns a new copy each time. */
+  readonly initialState: () => unknown;
+  readonly commands: object;
+}
+
+interface Declarations extends WarningMachine {
+  readonly [SCANNER]?: StateScanner;
+  readonly [INITIAL_STATE]?: () => unknown;
+  readonly [COMMANDS]?: object;
+  readonly [HAS_SCHEMA]?: MachineSchema;
+  readonly [TRANSACTION_ENGINE]?: TransactionEngine;
+  readonly [IMPORT_SOURCE]?: ImportSource;
+}
+
+export function describeMachine(machine: object): MachineDescription {
+  const declared: Declarations = machine;
+  const { [INITIAL_STATE]: initialState, [COMMANDS]: commands } = declared;
+  return {
+    isAbsent: isNoMachine(machine),
+    needsStamps: NEEDS_STAMPS in machine,
+    scanner: declared[SCANNER] ?? null,
+    object: initialState && commands ? { initialState, commands } : null,
+    schema: declared[HAS_SCHEMA],
+    engine: declared[TRANSACTION_ENGINE],
+    importSource: declared[IMPORT_SOURCE],
+    warnWith: warn => declared[WARN_WITH]?.(warn),
+  };
+}

@@ -147,29 +147,43 @@ export interface ServiceControl {
 }
 
 /** A replica, wherever it runs. */
-export interface NodeReplica extends ChecksumFile {
+export type NodeReplica = DiskReplica | InstanceReplica | ClientReplica;
+
+/** The replica of a node with a fixed id and its own storage. */
+export interface DiskReplica extends ReplicaBase, ChecksumFile {
+  readonly kind: 'disk';
+  readonly control: ServiceControl;
+}
+
+/** An interchangeable instance, which may be a guest without the state. */
+export interface InstanceReplica extends DisklessReplica {
+  readonly kind: 'instance';
+  /** Saves a checkpoint before a scheduled run starts. Null if the run need not wait. */
+  saveRunStart(due: number, isAtMostOnce: boolean): Promise<void> | null;
+}
+
+/** A client of instances, which never has the state. */
+export interface ClientReplica extends DisklessReplica {
+  readonly kind: 'client';
+  readonly client: { readMap(query: MapQuery, sink: ProposalSink, timeoutMs?: number): void };
+}
+
+interface DisklessReplica extends ReplicaBase {
+  readonly guest: GuestAccess;
+  /** The `commandVersion` of each instance; null while this process is in no cluster. */
+  versions(): ReadonlyMap<number, number> | null;
+  /** Why the lease allows no lock with this TTL yet; null if it does. */
+  lockDelay(ttlMs: number): LockDelay | null;
+}
+
+interface ReplicaBase {
   readonly driver: NodeDriver;
   readonly membership: NodeMembership;
   readonly statuses: Pick<PeerStatuses, 'all'>;
-  /** Missing on an instance. */
-  readonly control?: ServiceControl;
-  /** Set only on an instance, which may be a guest without the state. */
-  readonly guest?: GuestAccess;
-  /** Set only on a client, which never has the state. */
-  readonly client?: { readMap(query: MapQuery, sink: ProposalSink, timeoutMs?: number): void };
-  /**
-   * The `commandVersion` of each instance; null while this one is in no cluster. Named nodes announce theirs in the
-   * log.
-   */
-  versions?(): ReadonlyMap<number, number> | null;
-  /** Why an instance's lease does not let it grant a lock with this TTL yet; null if it does. */
-  lockDelay?(ttlMs: number): LockDelay | null;
-  /** Lets an instance save a checkpoint before a scheduled run starts. Null if the run need not wait. */
-  saveRunStart?(due: number, isAtMostOnce: boolean): Promise<void> | null;
   /** Recovers from storage and starts the replica. */
   start(): Promise<void>;
   report(): NodeReport;
-  /** Stops the replica. A leader transfers leadership first. `savesState` is for a replica with `control`. */
+  /** Stops the replica. A leader transfers leadership first. `savesState` is for a replica with a disk. */
   close(savesState?: boolean): Promise<void>;
   /** Simulates a crash. */
   kill(): Promise<void>;
@@ -209,7 +223,8 @@ export interface ReplicaParts
 /** The owner of a replica receives the driver's events after the membership does. */
 type Events = Omit<DriverEvents, 'log'>;
 
-export class Replica implements NodeReplica {
+export class Replica implements DiskReplica {
+  readonly kind = 'disk';
   readonly driver: Driver;
   readonly membership: Membership;
   readonly control: ServiceControl;

@@ -74,7 +74,7 @@ export type {
 export type { ChangesOptions } from '../node/calls/change-feed.ts';
 export type { Change } from '../node/calls/changes.ts';
 export type { SessionClient, SessionOptions } from '../node/calls/session-client.ts';
-export type { RepairOptions } from '../node/consistency/repair-state.ts';
+export type { RepairOptions } from '../node/consistency/verdict/repair-state.ts';
 export { DevCluster, type DevClusterOptions, devCluster } from '../node/dev-cluster.ts';
 export type { CommandContext } from '../node/machine/command-context.ts';
 export { DurableStateMachine } from '../node/machine/durable-state-machine.ts';

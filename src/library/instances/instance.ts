@@ -10,6 +10,7 @@ import { type DriverEvents, IGNORING_SINK } from '../../core/replica/driver/driv
 import { startError } from '../../core/replica/driver/errors.ts';
 import type {
   GuestAccess,
+  InstanceReplica,
   NodeMembership,
   NodeReplica,
   NodeReport,
@@ -72,14 +73,15 @@ export interface InstanceParts extends IncarnationParts {
 const BUSY_POLL_MS = 20;
 const IGNORE_RESULT = { ready() {}, failed() {} };
 
-export class Instance implements NodeReplica {
+export class Instance implements InstanceReplica {
+  readonly kind = 'instance';
   readonly driver: DriverFacade;
   readonly guest: GuestAccess;
   readonly membership: NodeMembership;
   readonly statuses: NodeReplica['statuses'] = {
     all: (...args) => this.#incarnation.replica.statuses.all(...args),
   };
-  readonly keptAnswers = '';
+
   readonly #parts: InstanceParts;
   readonly #clock: Clock;
   readonly #port: PeerPort;
@@ -179,9 +181,6 @@ export class Instance implements NodeReplica {
   saveRunStart(due: number, isAtMostOnce: boolean): Promise<void> | null {
     return this.#store?.saveRunStart(due, isAtMostOnce) ?? null;
   }
-
-  /** An instance never restarts, so it does not persist result checksums. */
-  keepAnswers(): void {}
 
   async close(): Promise<void> {
     if (this.#addressWait !== undefined) return this.#finish(null);

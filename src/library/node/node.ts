@@ -33,8 +33,7 @@ import type { Change } from './calls/changes.ts';
 import { SessionClient, type SessionOptions } from './calls/session-client.ts';
 import { statelessError } from './calls/stateless-error.ts';
 import { encodeCommand, type TypedDriver } from './calls/typed-driver.ts';
-import { versionGate } from './calls/version-gate.ts';
-import type { RepairOptions } from './consistency/repair-state.ts';
+import type { RepairOptions } from './consistency/verdict/repair-state.ts';
 import {
   commandData,
   fencedData,
@@ -59,6 +58,7 @@ import { type Metrics, metricsOf } from './observed/metrics.ts';
 import type { ScheduleMetrics } from './observed/schedule-meter.ts';
 import type { NodeParts } from './parts.ts';
 import { NodeRuntime } from './runtime.ts';
+import { versionGate } from './versions/version-gate.ts';
 
 export interface ProposeOptions extends CallOptions {
   /**
@@ -166,7 +166,7 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
 
   /** Lists the locks and elections of the whole cluster, with their holders and waiters. */
   get locks(): LockControl {
-    const reader = this.#runtime.replica.guest ?? this.driver;
+    const reader = this.#runtime.tableReader;
     return {
       list: () =>
         this.#runtime.access.readOn(reader, () => listLocks(this.#runtime.machine.locks), {}),
@@ -224,8 +224,8 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
    * await one read() first: this throws NO_LEADER while the instance is a guest or is fetching the state.
    */
   localRead<T>(query: (machine: M) => T): T {
-    if (this.#runtime.replica.client) throw statelessError();
-    if (this.#runtime.replica.guest?.fetchState())
+    if (this.#runtime.replica.kind === 'client') throw statelessError();
+    if (this.#runtime.access.fetchState())
       throw guestError(this.#runtime.replica.membership.waitsFor);
     this.#runtime.consistency.checkServes();
     return query(this.#runtime.machine.user);
@@ -251,9 +251,9 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
   /** Opens a client session, whose commands are applied exactly once however often they are retried. */
   session(options: SessionOptions = {}): SessionClient<CommandOf<M>, ResultOf<M>> {
     warnOfUnknown(options, ['timeoutMs'], 'session()', this.#runtime.warn);
-    const isGated = this.#runtime.replica.versions !== undefined;
+    const isGated = this.#runtime.replica.kind !== 'disk';
     const target = isGated
-      ? versionGate(this.commands, this.#runtime.announcer, this.#runtime.clock)
+      ? versionGate(this.commands, this.#runtime.consistency.versions, this.#runtime.clock)
       : this.commands;
     const encode = (command: CommandOf<M>) =>
       isGated ? this.#dataOf(command, this.#versionOf(command)) : this.encode(command);
@@ -267,14 +267,14 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
   changes(
     options: ChangesOptions = {},
   ): AsyncIterableIterator<Change<CommandOf<M>, ResultOf<M>>, undefined> {
-    if (this.#runtime.replica.client) throw statelessError();
+    if (this.#runtime.replica.kind === 'client') throw statelessError();
     if (this.#runtime.writer !== null)
       throw invalid(
         'sqliteDatabase() has no commands for changes(). Write events to a table, and read that.',
       );
     warnOfUnknown(options, ['after', 'bufferMax'], 'changes()', this.#runtime.warn);
     const stream = this.#runtime.changes.open(options);
-    this.#runtime.replica.guest?.fetchState();
+    this.#runtime.access.fetchState();
     return stream;
   }
 
@@ -291,7 +291,7 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
       {
         ...this.#runtime.locks.counts,
         keysForgotten: this.#runtime.forgottenKeys.count,
-        statePassSeconds: this.#runtime.consistency.comparer.passSeconds,
+        statePassSeconds: this.#runtime.consistency.scans.passSeconds,
       },
       this.#runtime.timedBackups?.counts,
     );
@@ -399,7 +399,7 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
   /** Encodes a command as it is stored in the log. Throws a KontikiError if the command can't be accepted now. */
   encode(command: CommandOf<M>): Uint8Array {
     const version = this.#versionOf(command);
-    this.#runtime.announcer.checkVersion(version);
+    this.#runtime.consistency.versions.checkVersion(version);
     return this.#dataOf(command, version);
   }
 

@@ -8,6 +8,7 @@ import type { KontikiError } from '../../core/base/errors.ts';
 import type { Codec } from '../../core/base/json-codec.ts';
 import type { ServiceStatus } from '../../core/base/member-status.ts';
 import { type Feature, supports } from '../../core/members/features.ts';
+import type { LogIndex } from '../../core/raft/types.ts';
 import type { Driver } from '../../core/replica/driver/driver.ts';
 import { startError } from '../../core/replica/driver/errors.ts';
 import { handOver } from '../../core/replica/hand-over.ts';
@@ -29,7 +30,6 @@ import { ChangeFeed } from './calls/change-feed.ts';
 import { FormatGate } from './calls/format-gate.ts';
 import { StateAccess } from './calls/state-access.ts';
 import { leaderProposer, proposerFor, TypedDriver } from './calls/typed-driver.ts';
-import type { Announcer } from './consistency/announcer.ts';
 import { Consistency } from './consistency/consistency.ts';
 import { Migrator } from './durable/migrator.ts';
 import type { Stamp } from './machine/envelope.ts';
@@ -71,7 +71,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
   readonly clock: Clock;
   readonly replica: NodeReplica;
   readonly #advancesClock: boolean;
-  readonly announcer: Announcer;
+
   readonly locks: Locks;
   readonly schedules: Schedules;
   readonly #staggeredSnapshots: StaggeredSnapshots;
@@ -108,9 +108,9 @@ export class NodeRuntime<M extends AnyStateMachine> {
     const now = () => clock.now();
     const version = machine.commandVersion ?? 1;
     this.consistency = new Consistency(parts, version);
-    this.announcer = this.consistency.announcer;
+
     this.forgottenKeys = new ForgottenKeys(clock, parts.warn);
-    const { versionProblems } = this.announcer;
+    const versionProblems = this.consistency.versions.problems;
     const settings = {
       now,
       endOfTurn: (run: () => void) => clock.endOfTurn(run),
@@ -148,7 +148,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
     });
     const gate = new FormatGate({
       ...parts,
-      reader: this.replica.guest ?? this.driver,
+      reader: this.tableReader,
       hasStamps: () => supports(this.replica.membership.formats, 'commandStamps'),
     });
     this.#migrator = this.#createMigrator(parts, gate);
@@ -177,12 +177,12 @@ export class NodeRuntime<M extends AnyStateMachine> {
       : null;
     this.machine.state.description.warnWith(parts.warn);
     const host = () => (allows('nodeNames') ? parts.name : undefined);
-    const delay = this.replica.lockDelay?.bind(this.replica);
+    const { replica } = this;
+    const delay = replica.kind === 'disk' ? undefined : replica.lockDelay.bind(replica);
     const { locks, schedules: table } = this.machine;
     this.locks = new Locks({ ...parts, propose, supports: allows, host, delay, table: locks });
     this.scheduleMeter = new ScheduleMeter(parts, table);
-    const read = <R>(query: () => R) =>
-      this.access.readOn(this.replica.guest ?? this.driver, query, {});
+    const read = <R>(query: () => R) => this.access.readOn(this.tableReader, query, {});
     this.schedules = new Schedules({
       ...parts,
       propose,
@@ -191,7 +191,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
       locks: this.locks,
       lockTable: locks,
       observer: this.scheduleMeter,
-      saveStart: this.replica.saveRunStart?.bind(this.replica),
+      saveStart: replica.kind === 'instance' ? replica.saveRunStart.bind(replica) : undefined,
       isLeader: () => this.driver.isLeader,
       supports: allows,
     });
@@ -234,6 +234,15 @@ export class NodeRuntime<M extends AnyStateMachine> {
     this.#migrator?.begin();
     this.writer?.begin();
     this.#monitor.cluster.start();
+  }
+
+  /** Its reads wait for the tables of locks and schedules, which a guest or client has too. */
+  get tableReader(): Pick<NodeDriver, 'read'> {
+    return this.replica.kind === 'disk' ? this.driver : this.replica.guest;
+  }
+
+  get #pastIndex(): LogIndex | undefined {
+    return this.replica.kind === 'disk' ? undefined : this.replica.guest.pastIndex();
   }
 
   stamp(): Stamp {
@@ -283,7 +292,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
     };
     this.#closing ??= this.schedules.close(closeLocks).then(() => {
       // Save now: a replica's thread closes its files before the service's thread learns that it has stopped.
-      this.announcer.saveChecksums();
+      this.consistency.results.saveChecksums();
       this.#savesState = !this.#hasEnded && this.consistency.canSaveState();
       return this.replica.close(this.#savesState);
     });
@@ -351,7 +360,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
   }
 
   #createInspector(log: Inspector['log'], backups: BackupSettings | undefined): Inspector {
-    const reader = this.replica.guest ?? this.driver;
+    const reader = this.tableReader;
     return {
       clock: this.clock,
       log,
@@ -388,9 +397,9 @@ export class NodeRuntime<M extends AnyStateMachine> {
 
   #replicaEvents(): ReplicaEvents {
     return {
-      joined: index => this.announcer.divergenceCheck.joined(index),
+      joined: index => this.consistency.results.divergenceCheck.joined(index),
       leaderChanged: (leader, term) => {
-        this.announcer.leaderChanged();
+        this.consistency.versions.announce();
         this.schedules.leaderChanged(leader !== 0 && leader !== this.driver.id);
         this.#migrator?.leaderChanged();
         this.writer?.leaderChanged();
@@ -399,15 +408,15 @@ export class NodeRuntime<M extends AnyStateMachine> {
         this.leaderListeners.notify(leader, term);
       },
       applied: (commands, results) => {
-        this.announcer.applied();
-        this.changes.publish(commands, results, this.replica.guest?.pastIndex() ?? 0);
+        this.consistency.results.applied();
+        this.changes.publish(commands, results, this.#pastIndex ?? 0);
       },
       stalled: (error, index) => this.consistency.stalled(error, index),
       restored: meta => {
         this.consistency.restored(meta.last.index);
         this.writer?.restored();
         this.#staggeredSnapshots.endTurn();
-        const past = this.replica.guest?.pastIndex();
+        const past = this.#pastIndex;
         this.changes.restored(meta.last.index, this.machine.tables.lastChangeIndex, past);
       },
       displaced: (why, keepsLocks) => {
@@ -419,7 +428,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
   }
 
   #stopped(error: KontikiError | null): void {
-    if (error === null) this.announcer.saveChecksums();
+    if (error === null) this.consistency.results.saveChecksums();
     this.consistency.stop();
     this.#migrator?.stop(error);
     this.writer?.stop(error);

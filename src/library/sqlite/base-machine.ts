@@ -1,7 +1,7 @@
 // The part that sqliteMachine() and sqliteDatabase() share: a durable state machine on one SQLite database.
 
 import { invalid } from '../../core/base/check-options.ts';
-import { SCANNER, type StateScanner } from '../node/consistency/state-scanner.ts';
+import { SCANNER, type StateScanner } from '../node/consistency/scans/state-scanner.ts';
 import {
   DurableStateMachine,
   type RecordChanges,

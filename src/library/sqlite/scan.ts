@@ -2,7 +2,7 @@
 // Text is read as hex, because releases of Node decode NUL and invalid UTF-8 differently. The query passes each row to a
 // function, which costs less than half of what returning the row would. It passes no BigInt, which would double the cost.
 
-import { costOf, mixValue, type Slice } from '../node/consistency/state-scanner.ts';
+import { costOf, mixValue, type Slice } from '../node/consistency/scans/state-scanner.ts';
 import { quoted, RECORDS_TABLE } from './allowed-sql.ts';
 import type { SqlValue } from './database.ts';
 import type { NativeDatabase, NativeStatement } from './native.ts';

@@ -4,7 +4,7 @@
 
 import { invalid } from '../../core/base/check-options.ts';
 import { KontikiError, messageOf, stoppedError } from '../../core/base/errors.ts';
-import type { Slice } from '../node/consistency/state-scanner.ts';
+import type { Slice } from '../node/consistency/scans/state-scanner.ts';
 import type { RecordChanges } from '../node/machine/durable-state-machine.ts';
 import { RECORDS_TABLE } from './allowed-sql.ts';
 import { CommitTimer } from './commit-timer.ts';

@@ -33,13 +33,13 @@ import { encodeLease, NO_LEASE } from '../../../src/library/instances/lease/reco
 import { encodeMessage as encodeStandbyMessage } from '../../../src/library/instances/standby/messages.ts';
 import type { BackupHeader } from '../../../src/library/node/backups/format.ts';
 import { ChangeHistory } from '../../../src/library/node/calls/change-history.ts';
+import { encodeChecksumFile } from '../../../src/library/node/consistency/results/result-checksums.ts';
+import { scanObject } from '../../../src/library/node/consistency/scans/object-scanner.ts';
 import {
   applyComparison,
   type ComparisonCommand,
   emptyComparison,
-} from '../../../src/library/node/consistency/comparison-table.ts';
-import { scanObject } from '../../../src/library/node/consistency/object-scanner.ts';
-import { encodeChecksumFile } from '../../../src/library/node/consistency/result-checksums.ts';
+} from '../../../src/library/node/consistency/verdict/comparison-table.ts';
 import type { SchemaCommand } from '../../../src/library/node/durable/schema.ts';
 import {
   binaryCommandData,

@@ -8,7 +8,7 @@ import {
   decodeSnapshotMeta,
   encodeSnapshotMeta,
 } from '../../../src/core/wire/entry.ts';
-import { decodeChecksumFile } from '../../../src/library/node/consistency/result-checksums.ts';
+import { decodeChecksumFile } from '../../../src/library/node/consistency/results/result-checksums.ts';
 import { voters } from '../../support/core-cluster.ts';
 
 const MARK = { index: 2, term: 3, value: 300 };

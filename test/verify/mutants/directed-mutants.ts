@@ -111,7 +111,7 @@ export const DIRECTED_MUTANTS: readonly DirectedMutant[] = [
     trap: 'a sound node stops, for its mended apply() answers old commands in a new way',
     edits: [
       {
-        file: 'src/library/node/consistency/divergence-check.ts',
+        file: 'src/library/node/consistency/results/divergence-check.ts',
         find: 'this.replayingUpTo(last);',
         replace: '',
       },

@@ -7,6 +7,7 @@ import { firstFormat } from '../../../core/members/features.ts';
 import { NO_DATA, NO_NODE, type NodeId, ORIGIN } from '../../../core/raft/types.ts';
 import { refusalError } from '../../../core/replica/driver/errors.ts';
 import type {
+  ClientReplica,
   GuestAccess,
   NodeDriver,
   NodeMembership,
@@ -51,16 +52,17 @@ const NO_REPLICA = {
   isSilent: false,
 };
 
-export class Client implements NodeReplica {
+export class Client implements ClientReplica {
+  readonly kind = 'client';
   readonly driver: NodeDriver;
   readonly membership: NodeMembership;
   readonly statuses: NodeReplica['statuses'];
   readonly guest: GuestAccess;
-  readonly client: NonNullable<NodeReplica['client']> = {
+  readonly client: ClientReplica['client'] = {
     readMap: (query, sink, timeoutMs) =>
       this.#connection.send({ request: { do: 'read', query }, data: NO_DATA, sink, timeoutMs }),
   };
-  readonly keptAnswers = '';
+
   readonly #parts: ClientParts;
   readonly #connection: Connection;
   readonly #caller = callerOf(call => this.#connection.send(call));
@@ -126,8 +128,6 @@ export class Client implements NodeReplica {
   lockDelay(ttlMs: number): LockDelay | null {
     return this.#connection.lockDelay(ttlMs);
   }
-
-  keepAnswers(): void {}
 
   close(): Promise<void> {
     return this.#finish(null);

@@ -5,7 +5,7 @@ import { type CallOptions, call } from '../../../core/base/call.ts';
 import type { Clock, Timer } from '../../../core/base/clock.ts';
 import { KontikiError, TRANSIENT_CODES } from '../../../core/base/errors.ts';
 import { jsonCodec } from '../../../core/base/json-codec.ts';
-import type { MapQuery, NodeReplica } from '../../../core/replica/replica.ts';
+import type { ClientReplica, MapQuery } from '../../../core/replica/replica.ts';
 import { MapChangeTracker } from '../../../shared/coordination/maps/map-change-tracker.ts';
 import { MapTable } from '../../../shared/coordination/maps/map-table.ts';
 import type {
@@ -22,7 +22,7 @@ export interface MapAnswer {
   readonly cursor: string;
 }
 
-interface RemoteMapParts extends NonNullable<NodeReplica['client']> {
+interface RemoteMapParts extends Readonly<ClientReplica['client']> {
   readonly clock: Clock;
   /** The node's own table. It stays empty, and reports the end of the node. */
   readonly table: MapTable;

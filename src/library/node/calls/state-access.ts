@@ -30,9 +30,15 @@ export class StateAccess<M extends AnyStateMachine> {
     this.#parts = parts;
   }
 
+  /** Makes an instance replicate the state from now on. Returns whether it has none yet. */
+  fetchState(): boolean {
+    const { replica } = this.#parts;
+    return replica.kind === 'instance' && replica.guest.fetchState();
+  }
+
   read<T>(query: (machine: M) => T, options: CallOptions = {}): Promise<T> {
     const { replica, migrator } = this.#parts;
-    replica.guest?.fetchState();
+    this.fetchState();
     const read = (options: CallOptions) => this.readOn(replica.driver, query, options);
     return migrator === null ? read(options) : migrator.read(read, options);
   }
@@ -67,14 +73,16 @@ export class StateAccess<M extends AnyStateMachine> {
       withWaitReason(replica.membership, write(command, options));
     const host = { table: machine.maps, propose, clock };
     const read = <R>(query: () => R, options: CallOptions) => this.read(query, options);
-    const isFetching = () => !hasEnded() && replica.guest?.fetchState() === true;
+    const isFetching = () => !hasEnded() && this.fetchState();
     const store = logMap(
       { ...host, encode: encodeMapValue, read, isFetching, warn: logError },
       name,
     );
-    const { client } = replica;
+
     return new SharedMap<T>(
-      client ? withRemoteReads(store, { ...host, ...client }, name) : store,
+      replica.kind === 'client'
+        ? withRemoteReads(store, { ...host, ...replica.client }, name)
+        : store,
       name,
     );
   }

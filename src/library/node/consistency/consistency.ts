@@ -1,5 +1,6 @@
 // Connects the checks of a node's state machine: the comparison of results, replays and states, and the reaction to a fault.
 
+import type { Timer } from '../../../core/base/clock.ts';
 import { KontikiError } from '../../../core/base/errors.ts';
 import type { LocalProblem, ServiceStatus } from '../../../core/base/member-status.ts';
 import type { LogIndex } from '../../../core/raft/types.ts';
@@ -13,11 +14,14 @@ import type { MachineSettings } from '../machine/machine-settings.ts';
 import type { AnyStateMachine } from '../machine/state-machine.ts';
 import type { TypedMachine } from '../machine/typed-machine.ts';
 import type { NodeParts } from '../parts.ts';
-import { Announcer } from './announcer.ts';
-import { Comparer } from './comparer.ts';
-import { FaultHandler } from './fault-handler.ts';
-import { type RepairOptions, repairState } from './repair-state.ts';
+import { VersionAnnouncer } from '../versions/version-announcer.ts';
+import { ResultReporter } from './results/result-reporter.ts';
+import { ScanRunner } from './scans/scan-runner.ts';
+import { FaultHandler } from './verdict/fault-handler.ts';
+import { type RepairOptions, repairState } from './verdict/repair-state.ts';
+import { Verdict } from './verdict/verdict.ts';
 
+const TICK_MS = 1000;
 const REPAIR_ADVICE =
   'Its data is kept. Correct the program, call repair({ keep }) on a running node with the id of a node whose data is right, which may be this one, and start this node.';
 
@@ -31,44 +35,37 @@ interface Host {
 }
 
 export class Consistency {
-  readonly announcer: Announcer;
+  readonly versions: VersionAnnouncer;
+  readonly results: ResultReporter;
   readonly machineSettings: Pick<MachineSettings, 'divergenceCheck' | 'progress' | 'onCompared'>;
-  comparer!: Comparer;
+  verdict!: Verdict;
+  scans!: ScanRunner;
   /** Null on an instance. */
   faults: FaultHandler | null = null;
   readonly #parts: Parts;
   readonly #progress: ApplyProgress | undefined;
   #host!: Host;
+  #timer: Timer | null = null;
   /** The version of the program that ran on this node's data before this process. */
   #previousVersion = Number.POSITIVE_INFINITY;
   #encoded = { index: 0, at: 0 };
 
   constructor(parts: Parts, version: number) {
     this.#parts = parts;
-    this.announcer = new Announcer({
+    this.versions = new VersionAnnouncer({ ...parts, version });
+    this.results = new ResultReporter({
       ...parts,
       version,
-      ignoresWording: () =>
-        this.comparer.isSupported || this.#host.machine.tables.supports('stateComparison'),
-      resultDiffers: (index, others) => {
-        if (!this.comparer.isSupported) return false;
-        this.comparer.resultDiffers(index, others);
-        return this.faults !== null && !parts.devChecks;
-      },
-      replayChanged: what =>
-        parts.failed(
-          `the replay of the log gave ${what} another result than its caller got, so the state may contradict what callers were told.`,
-        ),
-      mayReport: () => !this.comparer.hasUnannouncedCopy,
-      onTick: () => this.#tick(),
+      versionProblems: this.versions.problems,
+      isStrict: parts.devChecks !== undefined,
     });
     const file = parts.sideFiles?.progress;
     this.#progress = file && new ApplyProgress(file, parts.warn);
     this.machineSettings = {
-      divergenceCheck: this.announcer.divergenceCheck,
+      divergenceCheck: this.results.divergenceCheck,
       progress: this.#progress,
       onCompared: (index, command) => {
-        this.comparer.applied(index, command);
+        this.scans.applied(index, command);
         this.faults?.check();
       },
     };
@@ -76,16 +73,22 @@ export class Consistency {
 
   /** The machine and the replica need this object first. */
   attach(host: Host): void {
-    const { divergenceCheck } = this.announcer;
+    const { divergenceCheck } = this.results;
     const { replica } = host;
     const common = { ...this.#parts, ...host };
     this.#host = host;
-    this.comparer = new Comparer({ ...common, isPast: index => divergenceCheck.isPast(index) });
-    if (replica.control === undefined) return;
+    this.verdict = new Verdict(common);
+    this.results.attach(host.machine, this.verdict);
+    this.scans = new ScanRunner({
+      ...common,
+      verdict: this.verdict,
+      isPast: index => divergenceCheck.isPast(index),
+    });
+    if (replica.kind !== 'disk') return;
     this.faults = new FaultHandler({
       ...common,
       control: replica.control,
-      comparer: this.comparer,
+      verdict: this.verdict,
       statuses: () => replica.statuses.all('cluster', host.serviceStatus()),
       setAside: () => this.#setAside(),
       outvotedError: index => divergenceCheck.outvotedError(index, REPAIR_ADVICE),
@@ -94,10 +97,13 @@ export class Consistency {
 
   begin(): void {
     const { machine, replica } = this.#host;
-    this.announcer.begin(replica.driver, machine, replica);
+    this.versions.begin(machine.tables, replica);
+    this.results.begin(replica);
+    this.#scheduleTick();
     const log = { applied: machine.applied.index, last: replica.report().raft.last.index };
     this.#progress?.begin(log, index => this.#commandAt(index));
-    this.comparer.begin();
+    this.verdict.begin();
+    this.scans.begin();
     this.faults?.begin();
   }
 
@@ -117,7 +123,7 @@ export class Consistency {
       return false;
     // The next start may be a rollback, or send the snapshot to a node that is not updated.
     const others =
-      version === 1 ? [] : this.comparer.roster().members.filter(id => id !== this.#parts.id);
+      version === 1 ? [] : this.verdict.roster().members.filter(id => id !== this.#parts.id);
     const oldest = Math.min(this.#previousVersion, ...others.map(id => tables.versionAt(id)));
     if ((user.snapshotReadableFrom ?? version) > oldest) return false;
     if (!state.hasSharedObject) return true;
@@ -128,19 +134,22 @@ export class Consistency {
   }
 
   stop(): void {
-    this.announcer.stop();
-    this.comparer.stop();
+    this.results.stop();
+    this.verdict.stop();
+    this.scans.stop();
+    this.versions.stop();
+    this.#timer?.cancel();
     this.faults?.stop();
     this.#progress?.close();
   }
 
   get problems(): LocalProblem[] {
-    const { versionProblems, divergenceCheck } = this.announcer;
+    const { divergenceCheck } = this.results;
     const { changed } = divergenceCheck.replay;
     return [
-      ...versionProblems.problems,
+      ...this.versions.problems.problems,
       ...(this.faults?.problems ?? []),
-      ...this.comparer.problems,
+      ...this.verdict.problems,
       ...localProblem('REPLAY_DIFFERS', changed && `The first is ${changed}.`),
       ...localProblem('STATE_UNSAVABLE', this.#host.machine.state.unsavable),
     ];
@@ -155,8 +164,8 @@ export class Consistency {
   /** Called when another node's snapshot has replaced the state. */
   restored(index: LogIndex): void {
     // An instance also restores the snapshot that it has made of its own replay.
-    if (this.faults !== null) this.announcer.divergenceCheck.replay.forget();
-    this.comparer.restored(index);
+    if (this.faults !== null) this.results.divergenceCheck.replay.forget();
+    this.verdict.restored(index);
     this.faults?.restored();
   }
 
@@ -175,14 +184,26 @@ export class Consistency {
   }
 
   repair(options: RepairOptions): Promise<void> {
-    return repairState({ ...this.#parts, ...this.#host, comparer: this.comparer }, options);
+    return repairState({ ...this.#parts, ...this.#host, verdict: this.verdict }, options);
+  }
+
+  /** All parts share one timer, so that an idle node wakes no more often. */
+  #scheduleTick(): void {
+    const { clock, compareMs } = this.#parts;
+    this.#timer = clock.after(Math.min(compareMs, TICK_MS), () => {
+      this.#scheduleTick();
+      this.versions.announce();
+      this.results.tick();
+      this.#tick();
+    });
   }
 
   #tick(): void {
     const { clock, compareMs } = this.#parts;
     const { lastCommandIndex: index, state } = this.#host.machine;
     this.#progress?.clear();
-    this.comparer.tick();
+    this.verdict.tick();
+    this.scans.tick();
     this.faults?.check();
     if (index === this.#encoded.index || clock.now() - this.#encoded.at < compareMs) return;
     this.#encoded = { index, at: clock.now() };

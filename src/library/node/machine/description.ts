@@ -3,8 +3,8 @@
 
 import type { ImportSource } from '../backups/import-source.ts';
 import { IMPORT_SOURCE } from '../backups/import-source.ts';
-import type { StateScanner } from '../consistency/state-scanner.ts';
-import { SCANNER } from '../consistency/state-scanner.ts';
+import type { StateScanner } from '../consistency/scans/state-scanner.ts';
+import { SCANNER } from '../consistency/scans/state-scanner.ts';
 import type { MachineSchema } from '../durable/schema.ts';
 import { HAS_SCHEMA } from '../durable/schema.ts';
 import type { TransactionEngine } from '../transactions/engine.ts';

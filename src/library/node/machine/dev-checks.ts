@@ -6,7 +6,7 @@ import { KontikiError, messageOf } from '../../../core/base/errors.ts';
 import type { Codec } from '../../../core/base/json-codec.ts';
 import type { LogIndex } from '../../../core/raft/types.ts';
 import { crc32c } from '../../../core/wire/crc32c.ts';
-import type { Slice } from '../consistency/state-scanner.ts';
+import type { Slice } from '../consistency/scans/state-scanner.ts';
 import type { AnyStateMachine, StateMachine } from './state-machine.ts';
 import type { UserState } from './user-state.ts';
 

@@ -20,7 +20,7 @@ import type { LogIndex, NodeId } from '../../../core/raft/types.ts';
 import { ByteReader, ByteWriter } from '../../../core/wire/bytes.ts';
 import type { CoordinationCommand } from '../../../shared/coordination/host.ts';
 import type { Fence } from '../../../shared/coordination/locks/lock-table.ts';
-import type { ComparisonCommand } from '../consistency/comparison-table.ts';
+import type { ComparisonCommand } from '../consistency/verdict/comparison-table.ts';
 import type { SchemaCommand } from '../durable/schema.ts';
 import { isKnownKind } from './internal-commands.ts';
 import { readLockCommand, writeLockCommand } from './lock-command-codec.ts';

@@ -2,8 +2,8 @@
 
 import type { LogIndex } from '../../../core/raft/types.ts';
 import type { DriverEvents } from '../../../core/replica/driver/driver-types.ts';
-import type { ComparisonCommand } from '../consistency/comparison-table.ts';
-import type { DivergenceCheck } from '../consistency/divergence-check.ts';
+import type { DivergenceCheck } from '../consistency/results/divergence-check.ts';
+import type { ComparisonCommand } from '../consistency/verdict/comparison-table.ts';
 import type { ApplyProgress } from './apply-progress.ts';
 import type { DevChecksParts } from './dev-checks.ts';
 import type { NewerState } from './state-version.ts';

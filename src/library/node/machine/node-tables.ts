@@ -17,7 +17,7 @@ import {
   COMPARISON,
   type Comparison,
   emptyComparison,
-} from '../consistency/comparison-table.ts';
+} from '../consistency/verdict/comparison-table.ts';
 import { Bookkeeping } from './bookkeeping.ts';
 import type { InternalCommand } from './envelope.ts';
 import { traitsOf } from './internal-commands.ts';

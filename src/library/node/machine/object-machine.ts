@@ -3,8 +3,8 @@
 import { checkNames, invalid, wrongValue } from '../../../core/base/check-options.ts';
 import { messageOf } from '../../../core/base/errors.ts';
 import { jsonCodec } from '../../../core/base/json-codec.ts';
-import { scanObject } from '../consistency/object-scanner.ts';
-import { SCANNER, type StateScanner } from '../consistency/state-scanner.ts';
+import { scanObject } from '../consistency/scans/object-scanner.ts';
+import { SCANNER, type StateScanner } from '../consistency/scans/state-scanner.ts';
 import { type CommandContext, commandContext, NEEDS_STAMPS } from './command-context.ts';
 import { show } from './reply.ts';
 import type { ApplyContext, StateMachine, Versioned } from './state-machine.ts';

@@ -4,7 +4,7 @@ import { KontikiError, messageOf } from '../../../core/base/errors.ts';
 import { type Codec, stateCodec } from '../../../core/base/json-codec.ts';
 import type { Log } from '../../../core/base/log.ts';
 import { crc32c } from '../../../core/wire/crc32c.ts';
-import { NO_SLICE, type Slice, type StateScanner } from '../consistency/state-scanner.ts';
+import { NO_SLICE, type Slice, type StateScanner } from '../consistency/scans/state-scanner.ts';
 import { isLocalFailure } from '../durable/open-state.ts';
 import type { MachineDescription } from './description.ts';
 import { describeMachine } from './description.ts';

@@ -15,6 +15,7 @@ import type {
   RemoveOptions,
 } from '../../../core/replica/members/members.ts';
 import type {
+  DiskReplica,
   NodeDriver,
   NodeMembership,
   NodeReplica,
@@ -51,7 +52,8 @@ interface ProxyOptions {
 /** The calls by which the replica's thread reports its own state; the state machine answers the others. */
 type ReplicaNotifications = Omit<NodeCalls, keyof MachineCalls | keyof RestoreCalls | 'log'>;
 
-export class ReplicaProxy implements NodeReplica, NodeMembership, ReplicaNotifications {
+export class ReplicaProxy implements DiskReplica, NodeMembership, ReplicaNotifications {
+  readonly kind = 'disk';
   readonly driver: NodeDriver;
   readonly membership = this;
   readonly ready: Promise<void>;

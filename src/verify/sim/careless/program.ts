@@ -1,7 +1,10 @@
 // The releases of a careless application. Each is the journal with undeclared changes.
 
 import { KontikiError } from '../../../core/base/errors.ts';
-import { SCANNER, type StateScanner } from '../../../library/node/consistency/state-scanner.ts';
+import {
+  SCANNER,
+  type StateScanner,
+} from '../../../library/node/consistency/scans/state-scanner.ts';
 import { isDurable } from '../../../library/node/machine/durable-state-machine.ts';
 import type { ApplyContext } from '../../../library/node/machine/state-machine.ts';
 import type { Prng } from '../time/prng.ts';

@@ -1,17 +1,17 @@
 // Carries out standing.ts on a node with a fixed id. It polls the other nodes' statuses while this one has a fault, and
 // does nothing otherwise.
 
-import { type Clock, pause, type Timer } from '../../../core/base/clock.ts';
-import { KontikiError, messageOf } from '../../../core/base/errors.ts';
-import type { LocalProblem, ReceivedStatus } from '../../../core/base/member-status.ts';
-import { type LogIndex, NO_NODE, type NodeId } from '../../../core/raft/types.ts';
-import { stallText, UNRESTRICTED } from '../../../core/replica/driver/service.ts';
-import type { NodeReplica, ServiceControl } from '../../../core/replica/replica.ts';
-import { localProblem } from '../../../shared/health/problems.ts';
-import { internalCommandData } from '../machine/envelope.ts';
-import type { Comparer } from './comparer.ts';
+import { type Clock, pause, type Timer } from '../../../../core/base/clock.ts';
+import { KontikiError, messageOf } from '../../../../core/base/errors.ts';
+import type { LocalProblem, ReceivedStatus } from '../../../../core/base/member-status.ts';
+import { type LogIndex, NO_NODE, type NodeId } from '../../../../core/raft/types.ts';
+import { stallText, UNRESTRICTED } from '../../../../core/replica/driver/service.ts';
+import type { NodeReplica, ServiceControl } from '../../../../core/replica/replica.ts';
+import { localProblem } from '../../../../shared/health/problems.ts';
+import { internalCommandData } from '../../machine/envelope.ts';
 import { awaitsRepair, isSuspect } from './comparison-table.ts';
 import { type Fault, type Standing, type StandingFacts, standingOf } from './standing.ts';
+import type { Verdict } from './verdict.ts';
 
 export const POLL_MS = 550;
 /** A status that is older shows nothing about a node's service. A stall counts longer, because the node may have stopped for it. */
@@ -28,7 +28,7 @@ export interface FaultHandlerParts {
   readonly clock: Clock;
   readonly replica: NodeReplica;
   readonly control: ServiceControl;
-  readonly comparer: Comparer;
+  readonly verdict: Verdict;
   /** Publishes the local status, and asks for those of the others. The local one is first. */
   statuses(): readonly ReceivedStatus[];
   /** Saves the state that a repair is about to replace. */
@@ -131,16 +131,16 @@ export class FaultHandler {
 
   get #fault(): Fault {
     if (this.#stall !== null) return this.#stall.isOutdated ? 'outdated' : 'cannotApply';
-    const { id, comparer } = this.#parts;
-    const { table } = comparer;
-    if (!isSuspect(table, id) || !comparer.isTableCurrent) return 'none';
+    const { id, verdict } = this.#parts;
+    const { table } = verdict;
+    if (!isSuspect(table, id) || !verdict.isTableCurrent) return 'none';
     if (awaitsRepair(table, id)) return 'awaitsRepair';
     return this.#suspendedAt === undefined ? 'stateDiffers' : 'resultDiffers';
   }
 
   get #suspendedAt(): LogIndex | undefined {
-    const { id, comparer } = this.#parts;
-    return comparer.table.suspended.find(({ node }) => node === id)?.index;
+    const { id, verdict } = this.#parts;
+    return verdict.table.suspended.find(({ node }) => node === id)?.index;
   }
 
   #reset(): void {
@@ -209,9 +209,9 @@ export class FaultHandler {
   }
 
   #facts(fault: Fault, others: readonly ReceivedStatus[]): StandingFacts {
-    const { id, replica, comparer } = this.#parts;
+    const { id, replica, verdict } = this.#parts;
     const { raft, links } = replica.report();
-    const { table } = comparer;
+    const { table } = verdict;
     // A node that needs a snapshot from this one could never take over.
     const needed = Math.max(this.#stall?.index ?? this.#suspendedAt ?? 1, raft.compacted.index);
     // The table of a stalled node is out of date.
@@ -247,9 +247,9 @@ export class FaultHandler {
 
   /** A repair deletes nothing, so it waits until the local state is set aside. */
   #mayFetch(): boolean {
-    const { clock, comparer } = this.#parts;
+    const { clock, verdict } = this.#parts;
     if (this.#stall !== null) return clock.now() >= this.#nextCopyAt;
-    return this.#isSetAside(comparer.table.repair!.index);
+    return this.#isSetAside(verdict.table.repair!.index);
   }
 
   #isSetAside(index: LogIndex): boolean {

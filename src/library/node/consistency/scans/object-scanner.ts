@@ -1,7 +1,7 @@
 // Hashes the state of an objectMachine() in one slice. The order of properties, maps and sets is ignored, because a
 // correct migrate() may change it.
 
-import { STATE_DEPTH_MAX, withAssignedPrototype } from '../../../core/base/json-codec.ts';
+import { STATE_DEPTH_MAX, withAssignedPrototype } from '../../../../core/base/json-codec.ts';
 import { costOf, mix, mixValue, NO_SLICE, type Slice } from './state-scanner.ts';
 
 /** Hashing blocks the event loop, so a larger state is not compared. */

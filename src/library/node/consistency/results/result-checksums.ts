@@ -1,12 +1,12 @@
 // The checksums of a state machine's results, one per command. They are encoded as bytes for the log, and as text for
 // the file that preserves them across a restart.
 
-import { jsonCodec } from '../../../core/base/json-codec.ts';
-import type { LogIndex } from '../../../core/raft/types.ts';
-import { checksum } from '../../../core/storage/identity.ts';
-import { ByteReader, ByteWriter } from '../../../core/wire/bytes.ts';
-import { crc32c } from '../../../core/wire/crc32c.ts';
-import { refusalReply, withoutWording } from '../machine/reply.ts';
+import { jsonCodec } from '../../../../core/base/json-codec.ts';
+import type { LogIndex } from '../../../../core/raft/types.ts';
+import { checksum } from '../../../../core/storage/identity.ts';
+import { ByteReader, ByteWriter } from '../../../../core/wire/bytes.ts';
+import { crc32c } from '../../../../core/wire/crc32c.ts';
+import { refusalReply, withoutWording } from '../../machine/reply.ts';
 
 const PROCESSES_KEPT_MAX = 8;
 

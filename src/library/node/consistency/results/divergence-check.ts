@@ -14,12 +14,12 @@
 // up applies old commands for the first time, perhaps with newer code than the others had. So lists are compared only
 // between processes that ran at the same time. A difference between two versions of the state machine is only reported.
 
-import { KontikiError } from '../../../core/base/errors.ts';
-import type { LogIndex, NodeId } from '../../../core/raft/types.ts';
-import type { DriverEvents } from '../../../core/replica/driver/driver-types.ts';
-import { crc32c } from '../../../core/wire/crc32c.ts';
-import type { Announcement } from '../machine/envelope.ts';
-import { withoutWording } from '../machine/reply.ts';
+import { KontikiError } from '../../../../core/base/errors.ts';
+import type { LogIndex, NodeId } from '../../../../core/raft/types.ts';
+import type { DriverEvents } from '../../../../core/replica/driver/driver-types.ts';
+import { crc32c } from '../../../../core/wire/crc32c.ts';
+import type { Announcement } from '../../machine/envelope.ts';
+import { withoutWording } from '../../machine/reply.ts';
 import { ChecksumWindow } from './checksum-window.ts';
 import { ReplayCheck } from './replay-check.ts';
 import {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { type Announcement, contentOf, internalCommandData } from '../machine/envelope.ts';
+import { type Announcement, contentOf, internalCommandData } from '../../machine/envelope.ts';
 import { DivergenceCheck } from './divergence-check.ts';
 import { decodeChecksumFile, encodeChecksumFile } from './result-checksums.ts';
 

@@ -1,13 +1,18 @@
 // node.repair(): records in the log whose state is kept, and waits until the others have fetched it (fault-handler.ts).
 
-import { type CallOptions, call } from '../../../core/base/call.ts';
-import { checkId, checkNames, checkPositive, invalid } from '../../../core/base/check-options.ts';
-import type { Clock } from '../../../core/base/clock.ts';
-import { endedError, KontikiError, type Outcome } from '../../../core/base/errors.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
-import type { NodeReplica } from '../../../core/replica/replica.ts';
-import type { Comparer } from './comparer.ts';
+import { type CallOptions, call } from '../../../../core/base/call.ts';
+import {
+  checkId,
+  checkNames,
+  checkPositive,
+  invalid,
+} from '../../../../core/base/check-options.ts';
+import type { Clock } from '../../../../core/base/clock.ts';
+import { endedError, KontikiError, type Outcome } from '../../../../core/base/errors.ts';
+import type { NodeId } from '../../../../core/raft/types.ts';
+import type { NodeReplica } from '../../../../core/replica/replica.ts';
 import { isApplying, POLL_MS } from './fault-handler.ts';
+import type { Verdict } from './verdict.ts';
 
 const REPAIR_TIMEOUT_MS = 600_000;
 const STATUS_POLLS_MAX = 8;
@@ -21,18 +26,18 @@ interface RepairParts {
   readonly id: NodeId;
   readonly clock: Clock;
   readonly replica: NodeReplica;
-  readonly comparer: Comparer;
+  readonly verdict: Verdict;
 }
 
 export async function repairState(
-  { id, clock, replica, comparer }: RepairParts,
+  { id, clock, replica, verdict }: RepairParts,
   options: RepairOptions,
 ): Promise<void> {
   checkNames(options, ['keep', 'timeoutMs', 'signal']);
   const { keep, timeoutMs = REPAIR_TIMEOUT_MS } = options;
   checkId('keep', keep);
   checkPositive('timeoutMs', timeoutMs);
-  if (replica.control === undefined)
+  if (replica.kind !== 'disk')
     throw invalid(
       'repair() is for nodes with disks. Restart the instances whose state is wrong, and keep one running whose state is right.',
     );
@@ -47,17 +52,17 @@ export async function repairState(
       .all()
       .filter(isApplying)
       .map(({ status }) => status.id);
-  const { voters } = comparer.roster();
+  const { voters } = verdict.roster();
   if (!voters.includes(keep))
     throw invalid(`keep must be a voter (${voters.join(', ')}), but is ${keep}.`);
-  if (!comparer.isSupported)
+  if (!verdict.isSupported)
     throw new KontikiError(
       'VERSION_AHEAD',
       'not-applied',
       'repair() needs cluster format 8. Update all nodes, and finish the upgrade.',
     );
   // An outvoted node can start only once the repair is in the log.
-  const isOutvoted = comparer.table.suspended.some(({ node }) => node === keep);
+  const isOutvoted = verdict.table.suspended.some(({ node }) => node === keep);
   for (let polls = 0; ; polls++) {
     const missing = (isOutvoted ? [id] : [id, keep]).find(node => !applying().includes(node));
     if (missing === undefined && polls > 0) break;
@@ -69,10 +74,10 @@ export async function repairState(
       );
     await wait('not-applied');
   }
-  await comparer.propose({ do: 'repair', keep, ...comparer.roster() });
+  await verdict.propose({ do: 'repair', keep, ...verdict.roster() });
   for (;;) {
     await wait('unknown');
-    const { repair } = comparer.table;
+    const { repair } = verdict.table;
     if (repair?.keep !== keep)
       throw new KontikiError(
         'ABORTED',

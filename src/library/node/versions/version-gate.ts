@@ -4,13 +4,13 @@
 import type { Clock } from '../../../core/base/clock.ts';
 import type { KontikiError } from '../../../core/base/errors.ts';
 import { refusalError } from '../../../core/replica/driver/errors.ts';
-import type { Announcer } from '../consistency/announcer.ts';
+import type { SessionTarget } from '../calls/session-client.ts';
 import { contentOf, type UserCommand } from '../machine/envelope.ts';
-import type { SessionTarget } from './session-client.ts';
+import type { VersionAnnouncer } from './version-announcer.ts';
 
 export function versionGate(
   target: SessionTarget,
-  announcer: Announcer,
+  announcer: VersionAnnouncer,
   clock: Clock,
 ): SessionTarget {
   return {
@@ -26,7 +26,7 @@ export function versionGate(
 }
 
 /** The error for an unsupported version. Between clusters it is NO_LEADER, which makes the session retry. */
-function refusalOf(announcer: Announcer, version: number): KontikiError | null {
+function refusalOf(announcer: VersionAnnouncer, version: number): KontikiError | null {
   try {
     announcer.checkVersion(version);
     return null;

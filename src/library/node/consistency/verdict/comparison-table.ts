@@ -2,9 +2,9 @@
 // that are out of service for one, and the repair. It changes only through the log, so all nodes draw the same conclusions,
 // and these outlast restarts (docs/adr/0015). Commands and table are stored as JSON, so property names are a format.
 
-import { unreachable } from '../../../core/raft/assert.ts';
-import type { LogIndex, NodeId } from '../../../core/raft/types.ts';
-import type { Slice } from './state-scanner.ts';
+import { unreachable } from '../../../../core/raft/assert.ts';
+import type { LogIndex, NodeId } from '../../../../core/raft/types.ts';
+import type { Slice } from '../scans/state-scanner.ts';
 
 /** The name of the table in a snapshot. */
 export const COMPARISON = 'comparison';

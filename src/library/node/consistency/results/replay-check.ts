@@ -2,8 +2,8 @@
 // file `answers` the newest checksums. They differ if the program has changed since the last snapshot. An instance
 // compares its replay of the journal with the digests of its predecessors, and each refusal with the outcome in the journal.
 
-import type { LogIndex } from '../../../core/raft/types.ts';
-import type { Outcomes } from '../machine/outcomes.ts';
+import type { LogIndex } from '../../../../core/raft/types.ts';
+import type { Outcomes } from '../../machine/outcomes.ts';
 import {
   digestOf,
   firstDifference,

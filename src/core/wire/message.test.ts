@@ -135,7 +135,7 @@ test('random and mutated bytes give messages or a WireError, nothing else', () =
 });
 
 test.each([
-  ['an unknown version', (body: Uint8Array) => (body[0] = 9), 'unsupported message version 9'],
+  ['an unknown version', (body: Uint8Array) => (body[0] = 99), 'unsupported message version 99'],
   ['an unknown kind', (body: Uint8Array) => (body[1] = 99), 'unknown kind of message 99'],
 ])('%s is refused by name', (_, change, text) => {
   const body = bodyOf(appendOf([]));

@@ -42,6 +42,7 @@ const SEEDS = [
   ['seeds with old disks', ...seeds('1-20', '--plan', 'yesterday')],
   ['seeds with automatic repair', ...seeds('1-10', '--plan', 'repair', '--stack', 'kv')],
   ['seeds with resizing', ...seeds('1-1', '--plan', 'resize')],
+  ['seeds with retired nodes', ...seeds('1-4', '--plan', 'declared', '--stack', 'node')],
   ['seeds with whole servers', ...seeds('1-6', '--plan', 'production')],
   ['seeds with one fault of a node', ...seeds('1-6', '--plan', 'single-node')],
   ['seeds with one fault of a service', ...seeds('1-6', '--plan', 'single-service')],

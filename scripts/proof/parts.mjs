@@ -55,6 +55,7 @@ const NUMBERED_SEEDS = [
   '--plan single-service --seeds 7-300',
   '--plan single-server --seeds 5-300',
   '--plan resize --seeds 2-300',
+  '--plan declared --stack node --seeds 5-500',
   '--plan instances --seeds 3-2000',
 ];
 

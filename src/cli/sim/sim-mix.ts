@@ -17,6 +17,7 @@ const STACKS_OF_PLAN: Readonly<Record<string, readonly Stack[]>> = {
   migrations: ['node'],
   careless: ['node'],
   transactions: ['node'],
+  declared: ['node'],
   'single-node': ['node'],
 };
 

@@ -27,6 +27,7 @@ const OPTIONAL = {
   autoRepair: true,
   storedSchedules: true,
   migrations: true,
+  declared: true,
   careless: true,
   transactions: true,
   servers: true,

@@ -7,7 +7,12 @@ import type { Configuration, Entry, LogIndex, NodeId } from '../raft/types.ts';
 import { derivedBirth, derivedCluster } from '../wire/derived-identity.ts';
 import type { KnownMember, Origin } from '../wire/introduction.ts';
 import { FORMATS_DEFAULT } from '../wire/message.ts';
-import { type Declarations, onlyOf, parseDeclarations } from './declarations.ts';
+import {
+  type Declarations,
+  onlyOf,
+  parseDeclarations,
+  storedDeclarations,
+} from './declarations.ts';
 import { type Predecessor, parsePredecessors } from './lineage.ts';
 
 export type ConfigEntry = Pick<Entry, 'index' | 'config' | 'data'>;
@@ -191,7 +196,9 @@ export function encodeAddressBook(
     ...(membership.guests?.size ? { guests: [...membership.guests].map(encodeRecord) } : {}),
     ...(membership.origin ? { origin: [membership.origin.birth, membership.origin.index] } : {}),
     ...((membership.formats ?? 0) > FORMATS_DEFAULT ? { formats: membership.formats } : {}),
-    ...(membership.declared ? { declared: membership.declared } : {}),
+    ...(membership.declared
+      ? { declared: storedDeclarations(membership.declared, membership.formats ?? FORMATS_DEFAULT) }
+      : {}),
     ...(membership.predecessors ? { predecessors: membership.predecessors } : {}),
   };
   return new TextEncoder().encode(JSON.stringify(book));

@@ -11,7 +11,9 @@ import {
   afterAdmission,
   afterOptOut,
   afterStart,
+  awaitsDeclaration,
   isConfirmed,
+  isRetired,
   listId,
   startedWith,
 } from './declarations.ts';
@@ -55,6 +57,8 @@ export class AutoMembers {
     const { book, settings } = this.#node;
     const recorded = startedWith(book.committed.declared, settings.id);
     if (this.#list === null) return recorded !== undefined;
+    // Its list must not count as one that members have.
+    if (awaitsDeclaration(book.committed, settings.id)) return false;
     if (this.scaleUp.isCertain) return true;
     return supports(book.committed.formats, 'autoMembers') && recorded !== listId(this.#list);
   }
@@ -67,10 +71,11 @@ export class AutoMembers {
     if (!isQuiet || node.facts.leader === NO_NODE) return false;
     if (!this.isUnrecorded || !node.isListedIn(committed)) return false;
     const addresses = [...newest.members.values()].map(({ address }) => address);
+    const lost = formerMembers(newest).map(({ address }) => address);
     const declared =
       this.#list === null
         ? afterOptOut(newest.declared!, node.settings.id)
-        : afterStart(newest.declared, node.settings.id, this.#list, addresses);
+        : afterStart(newest.declared, node.settings.id, this.#list, addresses, lost);
     const data = encodeAddressBook(
       { ...newest, declared },
       undefined,
@@ -153,7 +158,10 @@ export class AutoMembers {
         this.#waitedMs(membership, id) >= ROLLBACK_MS,
       );
       if (change === null) continue;
-      this.#log(membership, { code: 'addingDeclared', address: newcomer.address });
+      const code = change.declared!.list.includes(newcomer.address)
+        ? 'addingDeclared'
+        : 'addingRetired';
+      this.#log(membership, { code, address: newcomer.address });
       return change;
     }
     return null;
@@ -186,7 +194,9 @@ export function differs({ absent, undeclared, isOwnListInForce }: Mismatch): boo
  */
 function dueForRemoval(membership: MembershipVersion, isGone: (id: NodeId) => boolean): NodeId[] {
   const { declared, config } = membership;
-  const undeclared = removable(membership);
+  const returned = config.learners.filter(id => awaitsDeclaration(membership, id));
+  if (returned.some(isGone)) return returned.filter(isGone);
+  const undeclared = removable(membership).filter(id => !returned.includes(id));
   const gone = undeclared.filter(isGone);
   if (declared === undefined || isConfirmed(declared)) return gone;
   const running = config.voters.filter(id => !gone.includes(id)).length;
@@ -225,7 +235,12 @@ function admission(
   hasWaitedLong: boolean,
 ): Change | null {
   const { address, birth } = newcomer;
-  const { declares: list, outdated: isOutdated = false, served } = emptyNodeStatusOf(newcomer);
+  const {
+    declares: list,
+    outdated: isOutdated = false,
+    served,
+    repair,
+  } = emptyNodeStatusOf(newcomer);
   const isKnown = knownMembers(membership).some(one => one.id === id || one.address === address);
   if (list === undefined || isKnown) return null;
   const declared = afterAdmission(membership.declared!, {
@@ -234,6 +249,10 @@ function admission(
     list,
     isOutdated,
     blocksRollout: hasWaitedLong && served !== true,
+    // A node that has kept its old data is also recognized if it was removed before the upgrade.
+    isRetired:
+      supports(membership.formats, 'retiredMembers') &&
+      (repair === true || isRetired(membership.declared!, address)),
   });
   if (declared === null) return null;
   const pendingMembers = new Map([[id, { address, birth, votes: true }]]);

@@ -3,9 +3,14 @@
 
 import type { NodeId } from '../raft/types.ts';
 import { crc32c } from '../wire/crc32c.ts';
+import type { MembershipVersion } from './address-book.ts';
+import { supports } from './features.ts';
 
 /** The longest list. A handshake has to carry it. */
 export const DECLARED_MAX = 25;
+
+/** The most retired addresses that the address book remembers. The oldest is forgotten first. */
+const RETIRED_MAX = 100;
 
 /** The checksum of a list of addresses, whatever their order. */
 export type ListId = number;
@@ -18,6 +23,10 @@ export interface Declarations {
   readonly started: readonly (readonly [NodeId, ListId])[];
   /** The lists that a scale-down has overruled. They stay without effect until a member starts with another list. */
   readonly overruled: readonly ListId[];
+  /** The checksums of the addresses that have left the list in force. From cluster format 9 on, like `returned`. */
+  readonly retired?: readonly number[];
+  /** The retired nodes that were admitted again. Each stays a learner until the list in force has its address. */
+  readonly returned?: readonly NodeId[];
 }
 
 export function listId(addresses: readonly string[]): ListId {
@@ -47,20 +56,26 @@ export function outdatedLists({ list, started, overruled }: Declarations): ListI
  * declaration may be of any age, so it replaces nothing, and does not shrink the cluster.
  *
  * @param members The addresses of the current members.
+ * @param lost The addresses of the members that a recovered cluster still expects.
  */
 export function afterStart(
   declared: Declarations | undefined,
   id: NodeId,
   list: readonly string[],
   members: readonly string[],
+  lost: readonly string[] = [],
 ): Declarations {
   if (declared === undefined) {
     const first = list.length < members.length && isAddressList(members) ? members : list;
-    return withStart(inForce(first, []), id, list);
+    return withStart(
+      inForce(first, { list: [...members, ...lost], started: [], overruled: [] }),
+      id,
+      list,
+    );
   }
   const isChange = startedWith(declared, id) !== undefined;
   const isOverruled = declared.overruled.includes(listId(list));
-  const next = isChange && !isOverruled ? inForce(list, declared.started) : declared;
+  const next = isChange && !isOverruled ? inForce(list, declared) : declared;
   return withStart(next, id, list);
 }
 
@@ -79,6 +94,19 @@ export interface Applicant {
   readonly isOutdated: boolean;
   /** The process was started after its removal, and the rollout has made no progress since it began to wait. */
   readonly blocksRollout: boolean;
+  /** The node was a member once, so its list may be from that time. */
+  readonly isRetired: boolean;
+}
+
+export function isRetired({ retired = [] }: Declarations, address: string): boolean {
+  return retired.includes(listId([address]));
+}
+
+/** Whether this pending member is a retired node that has to stay a learner. */
+export function awaitsDeclaration({ declared, wishes }: MembershipVersion, id: NodeId): boolean {
+  const pending = wishes.get(id);
+  if (pending === undefined || !declared?.returned?.includes(id)) return false;
+  return !declared.list.includes(pending.address);
 }
 
 /** The declarations once the applicant is admitted; null if it has to wait. */
@@ -90,8 +118,12 @@ export function afterAdmission(declared: Declarations, applicant: Applicant): De
     (!isOutdated || isRollback(declared, applicant)) && listId(list) !== listId(declared.list);
   // A retired machine may boot with a list of any age, and a shorter one would permit the removal of members.
   const isShorter = list.length < declared.list.length;
-  const next = isNew && !isShorter ? inForce(list, declared.started) : declared;
-  return next.list.includes(address) ? withStart(next, id, list) : null;
+  const isCandidate = isNew && !isShorter;
+  // In a rollback, members still have the applicant's list. Otherwise only a member can confirm that of a retired node.
+  const isDoubted = applicant.isRetired && !isOutdated;
+  const next = isCandidate && !isDoubted ? inForce(list, declared) : declared;
+  if (next.list.includes(address)) return withStart(next, id, list);
+  return isCandidate ? { ...declared, returned: [...(declared.returned ?? []), id] } : null;
 }
 
 /**
@@ -104,10 +136,10 @@ export function afterKeep(
   list: readonly string[],
   expectsMore: boolean,
 ): Declarations {
-  const next = inForce(list, declared.started);
+  const next = inForce(list, declared);
   // The list in force may be that of a scale-up in progress, which has the missing addresses.
   const isCovered = list.every(address => declared.list.includes(address));
-  if (expectsMore) return isCovered ? inForce(declared.list, declared.started) : next;
+  if (expectsMore) return isCovered ? inForce(declared.list, declared) : next;
   if (listId(list) === listId(declared.list)) return declared;
   const overruled = new Set([listId(declared.list), ...declared.started.map(([, its]) => its)]);
   overruled.delete(listId(list));
@@ -116,16 +148,45 @@ export function afterKeep(
 
 /** Drops the records of former members. */
 export function onlyOf(declared: Declarations, isKnown: (id: NodeId) => boolean): Declarations {
-  return { ...declared, started: declared.started.filter(([id]) => isKnown(id)) };
+  const { started, returned = [] } = declared;
+  return {
+    ...declared,
+    started: started.filter(([id]) => isKnown(id)),
+    returned: returned.filter(isKnown),
+  };
+}
+
+/** The fields that the address book of a cluster in this format stores. */
+export function storedDeclarations(
+  { retired = [], returned = [], ...older }: Declarations,
+  formats: number,
+): Declarations {
+  if (!supports(formats, 'retiredMembers')) return older;
+  return {
+    ...older,
+    ...(retired.length > 0 && { retired }),
+    ...(returned.length > 0 && { returned }),
+  };
 }
 
 /** Returns undefined for a malformed value. */
 export function parseDeclarations(value: unknown): Declarations | undefined {
-  const { list, started, overruled } = Object(value) as Record<string, unknown>;
+  const {
+    list,
+    started,
+    overruled,
+    retired = [],
+    returned = [],
+  } = Object(value) as Record<string, unknown>;
   const isPair = (pair: unknown) => isListIds(pair) && pair.length === 2;
   const isValid =
-    isAddressList(list) && Array.isArray(started) && started.every(isPair) && isListIds(overruled);
-  return isValid ? { list, started, overruled } : undefined;
+    isAddressList(list) &&
+    Array.isArray(started) &&
+    started.every(isPair) &&
+    isListIds(overruled) &&
+    isListIds(retired) &&
+    isListIds(returned);
+  return isValid ? { list, started, overruled, retired, returned } : undefined;
 }
 
 export function isAddressList(value: unknown): value is string[] {
@@ -147,11 +208,17 @@ function isRollback({ started, overruled }: Declarations, applicant: Applicant):
   );
 }
 
-function inForce(list: readonly string[], started: Declarations['started']): Declarations {
-  return { list: list.toSorted(), started, overruled: [] };
+function inForce(list: readonly string[], before: Declarations): Declarations {
+  const checksumsOf = (addresses: readonly string[]) => addresses.map(one => listId([one]));
+  const kept = checksumsOf(list);
+  const retired = [...(before.retired ?? []), ...checksumsOf(before.list)].filter(
+    one => !kept.includes(one),
+  );
+  return { ...before, list: list.toSorted(), overruled: [], retired: retired.slice(-RETIRED_MAX) };
 }
 
 function withStart(declared: Declarations, id: NodeId, list: readonly string[]): Declarations {
   const others = declared.started.filter(([member]) => member !== id);
-  return { ...declared, started: [...others, [id, listId(list)]] };
+  const returned = declared.returned?.filter(member => member !== id) ?? [];
+  return { ...declared, started: [...others, [id, listId(list)]], returned };
 }

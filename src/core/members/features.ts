@@ -63,6 +63,8 @@ const FIRST_FORMAT = {
   transactions: 8,
   /** Migrations of sqliteMachine() that turn foreign keys off. */
   tableRebuilds: 8,
+  /** Automatic membership remembers retired addresses, and admits their nodes as learners. */
+  retiredMembers: 9,
 } as const;
 
 export type Feature = keyof typeof FIRST_FORMAT;

@@ -10,7 +10,7 @@ import { isMember } from '../raft/quorum.ts';
 import type { ConfigChange, NodeId } from '../raft/types.ts';
 import type { Introduction } from '../wire/introduction.ts';
 import type { MemberRecord, MembershipVersion, PendingMember } from './address-book.ts';
-import type { Declarations } from './declarations.ts';
+import { awaitsDeclaration, type Declarations } from './declarations.ts';
 import { emptyNodeStatusOf } from './empty-node-status.ts';
 
 export interface Change {
@@ -135,6 +135,7 @@ function addPendingMembers(membership: MembershipVersion, view: LeaderView): Cha
     if (!votes || config.voters.includes(id)) {
       return { changes: [], members: new Map(), pendingMembers: done };
     }
+    if (awaitsDeclaration(membership, id)) continue;
     // Raft refuses the promotion while the learner lacks too many entries.
     if (view.isConnected(id)) return single({ kind: 'addVoter', node: id }, new Map(), done);
   }

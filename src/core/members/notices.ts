@@ -126,7 +126,7 @@ export type Notice =
 
 /** About automatic membership (auto-members.ts). */
 export type DeclaredNotice =
-  | { readonly code: 'addingDeclared'; readonly address: string }
+  | { readonly code: 'addingDeclared' | 'addingRetired'; readonly address: string }
   | { readonly code: 'removingUndeclared'; readonly node: NodeId }
   /** The cluster's upgrade is not finished. */
   | { readonly code: 'autoMembersUnused' };

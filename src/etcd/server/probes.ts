@@ -22,7 +22,9 @@ const CHECKS: Readonly<Record<string, Check>> = {
   non_learner: async ({ id, driver, membership }) => {
     const versions = [driver.report().raft, membership.committedVersion()];
     const votes = versions.every(({ config }) => config.voters.includes(id));
-    return votes ? null : 'does not vote. To probe a learner, add ?exclude=non_learner';
+    return votes || membership.awaitsDeclaration
+      ? null
+      : 'does not vote. To probe a learner, add ?exclude=non_learner';
   },
   declared_members: member => declaredMembers(member),
   one_cluster: async member => splitOf(member),

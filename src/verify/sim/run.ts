@@ -6,6 +6,7 @@ import { type CalmParts, checkElections, idleTime, isCalm } from './calm.ts';
 import { CarelessRun, isCareless } from './careless/careless-run.ts';
 import { AppliedTable } from './cluster/applied.ts';
 import { Cluster } from './cluster/cluster.ts';
+import { DeclaredRun } from './declared/declared-run.ts';
 import { SimNetwork } from './environment/sim-network.ts';
 import { Faults } from './faults/faults.ts';
 import { DRIVER_ACCESS, Operator } from './faults/operator.ts';
@@ -53,6 +54,7 @@ export async function simulateWorkload(
     return new ServerRun(options, plan).run();
   }
   if (isCareless(options, plan)) return new CarelessRun(options, plan).run();
+  if (plan.declared) return new DeclaredRun(options, plan).run();
   if (pastFaultsOf(plan).length > 0) {
     return new PastRun(options, plan, new TraceRing(options.traceMax ?? TRACE_MAX)).run();
   }

@@ -217,6 +217,8 @@ export interface Plan {
   readonly careless?: boolean;
   /** The durable machines of the stack `node` are written through transactions under the write lock. No seed draws this. */
   readonly transactions?: boolean;
+  /** Nodes follow a declared list of members through resizes, while retired machines return. No seed draws this. */
+  readonly declared?: boolean;
   /** Runs whole servers on a simulated platform, whatever the stack. */
   readonly servers?: boolean;
   /**

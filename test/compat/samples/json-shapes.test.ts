@@ -439,6 +439,12 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
     encodeAddressBook({ cluster: 1, members: new Map(), formats: 5, declared: DECLARED }),
     encodeEmptyNodeStatus(new Application(['a:1', 'b:1'], true).status),
     memberCard(DECLARED).card!,
+    encodeAddressBook({
+      cluster: 1,
+      members: new Map(),
+      formats: 9,
+      declared: { ...DECLARED, returned: [2] },
+    }),
   ],
   lineage: [
     JSON.stringify(LINEAGE),

@@ -1,4 +1,4 @@
-// Planted bugs in automatic membership, which the plan `resize` finds.
+// Planted bugs in automatic membership, which the plans `resize` and `declared` find.
 
 import type { Mutant } from './mutant.ts';
 
@@ -12,9 +12,20 @@ export const RESIZE_MUTANTS: readonly Mutant[] = [
     'removes-whoever-is-gone',
     'a declared member is removed because it is cut off',
     'auto-members.ts',
-    'const undeclared = removable(membership);',
-    'const undeclared = [...membership.members.keys()];',
+    'const undeclared = removable(membership)',
+    'const undeclared = [...membership.members.keys()]',
   ),
+  {
+    ...mutant(
+      'retired-list-in-force',
+      'the old list of a retired machine overrules the running members',
+      'declarations.ts',
+      'isCandidate && !isDoubted ?',
+      'isCandidate ?',
+    ),
+    stack: 'node',
+    plan: 'declared',
+  },
   {
     ...mutant(
       'old-list-joins-again',

@@ -37,6 +37,11 @@ export function declaredText(
   switch (notice.code) {
     case 'addingDeclared':
       return ['info', `adding the node at ${notice.address}, which ${list} declares`];
+    case 'addingRetired':
+      return [
+        'warn',
+        `adding the former member at ${notice.address} as a learner. It votes once a member restarts with a ${list} that declares it. If its machine is retired, stop it`,
+      ];
     case 'removingUndeclared':
       return [
         'info',

@@ -5,7 +5,7 @@ import type { Wording } from '../../base/advice/wording.ts';
 import { type ErrorCode, KontikiError, stoppedError } from '../../base/errors.ts';
 import type { LocalProblem } from '../../base/member-status.ts';
 import { listsReplica, type MembershipVersion } from '../../members/address-book.ts';
-import { afterKeep } from '../../members/declarations.ts';
+import { afterKeep, awaitsDeclaration } from '../../members/declarations.ts';
 import { supports } from '../../members/features.ts';
 import type { UpgradeState } from '../../members/formats.ts';
 import type { Lineage } from '../../members/lineage.ts';
@@ -138,7 +138,15 @@ export class Membership {
   get isComing(): boolean {
     const { newest } = this.#host.core.book;
     const { id, birth } = this.#parts;
-    return this.cluster !== 0 && (!listsReplica(newest, id, birth) || newest.wishes.has(id));
+    const isPending = newest.wishes.has(id) && !this.awaitsDeclaration;
+    return this.cluster !== 0 && (!listsReplica(newest, id, birth) || isPending);
+  }
+
+  /** Whether this node serves as a learner until a member declares it. It is ready, or a rollout would never get there. */
+  get awaitsDeclaration(): boolean {
+    const { committed } = this.#host.core.book;
+    const { id, birth } = this.#parts;
+    return listsReplica(committed, id, birth) && awaitsDeclaration(committed, id);
   }
 
   /** The id of an empty node that probes from this address and is not in the address book. */

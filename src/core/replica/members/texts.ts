@@ -72,6 +72,7 @@ export function noticeText(notice: Notice, self: NodeId, words: Wording): LogLin
         `finishing the upgrade: the cluster switches to format ${notice.formats}, which older releases can't read.`,
       ];
     case 'addingDeclared':
+    case 'addingRetired':
     case 'removingUndeclared':
     case 'autoMembersUnused':
       return declaredText(notice, words);

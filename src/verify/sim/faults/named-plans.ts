@@ -105,6 +105,7 @@ export const NAMED_PLANS: Readonly<Record<string, (stack: Stack) => Partial<Plan
     operationsPerSecond: 15,
     clients: 8,
   }),
+  declared: () => ({ declared: true }),
   production: () => ({ servers: true }),
   'single-node': () => ({ singleFault: true }),
   'single-service': () => ({ singleFault: true, classes: SINGLE_FAULTS.service }),

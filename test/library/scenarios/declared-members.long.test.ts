@@ -219,3 +219,73 @@ test.each(['leader', 'follower'])(
     await service.close();
   },
 );
+
+/** Runs `kontiki member scale-down` on a, and waits until the others have stopped. */
+async function scaleDown(service: Service, kept: string, others: string): Promise<void> {
+  await service.run(service.at('a').inspector.scaleDown([...kept]));
+  for (const name of others) {
+    await service.run(service.at(name).closed.catch(() => {}));
+    service.nodes.delete(idOfName(name));
+  }
+}
+
+test('a removed node that restarts before the rollout stays out', async () => {
+  const service = await started('abc');
+  await scaleDown(service, 'a', 'bc');
+  service.wipe(idOfName('c'));
+  await service.up('c', 'abc');
+  await service.clock.advance(40_000);
+  expect(service.at('a').members.list()).toHaveLength(1);
+  await service.close();
+});
+
+describe.each(['kept', 'empty'])('retired machines whose disks are %s', disks => {
+  async function retire(service: Service, kept: string, others: string): Promise<void> {
+    await scaleDown(service, kept, others);
+    await service.rollOut(kept, kept);
+    if (disks === 'empty') for (const name of others) service.wipe(idOfName(name));
+  }
+
+  test.each([
+    ['a', 'bc', 'c'],
+    ['a', 'bc', 'bc'],
+    ['abc', 'd', 'd'],
+  ])('get no vote (%s stay, %s are retired, %s boot)', async (kept, others, booting) => {
+    const service = await started(kept + others);
+    await retire(service, kept, others);
+    await service.up(booting, kept + others);
+    await service.clock.advance(40_000);
+    expect(service.voters('a')).toBe(kept);
+    expect(service.at('a').health().problems).toMatchObject([{ name: 'SIZE_MISMATCH' }]);
+    await service.stop(...[...booting].map(idOfName));
+    expect(await service.run(service.at('a').propose(1))).toBe(8);
+    await service.clock.until(() => service.at('a').members.list().length === kept.length);
+    await service.close();
+  });
+
+  test('do not remove the member that has replaced them', async () => {
+    const service = await started('abc');
+    await service.up('d', 'abd');
+    await service.ready('d');
+    await retire(service, 'abd', 'c');
+    await service.stop(idOfName('d'));
+    await service.up('c', 'abc');
+    await service.clock.advance(40_000);
+    expect(service.voters('a')).toBe('abd');
+    await service.close();
+  });
+
+  test('are ready before a member has their list, and vote after that: 1, 3, 1, 3', async () => {
+    const service = await started('a');
+    for (const before of ['abc', 'a']) {
+      await service.up('bc', 'abc');
+      expect(await service.values('bc')).toEqual([7, 7]);
+      expect(service.voters('a')).toBe(before);
+      await service.rollOut('a', 'abc');
+      await service.clock.until(() => service.voters('a') === 'abc');
+      await service.ready('abc');
+      await retire(service, 'a', 'bc');
+    }
+    await service.close();
+  });
+});

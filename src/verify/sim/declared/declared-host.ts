@@ -1,0 +1,134 @@
+// A machine that runs a node with a declared list of members, under a supervisor that restarts it after a removal.
+
+import { LIBRARY_WORDING } from '../../../core/base/advice/wording.ts';
+import { KontikiError, messageOf } from '../../../core/base/errors.ts';
+import type { NodeId } from '../../../core/raft/types.ts';
+import { openOn } from '../../../core/replica/directory-storage.ts';
+import { openDamagedStore } from '../../../core/storage/set-aside.ts';
+import type { Transport } from '../../../core/transport/transport.ts';
+import { type NoMachine, noMachine } from '../../../library/node/machine/no-machine.ts';
+import type { KontikiNode } from '../../../library/node/node.ts';
+import { openNode } from '../../../library/node/open-node.ts';
+import type { AddressedNetwork } from '../environment/addressed-network.ts';
+import { SimDisk } from '../environment/sim-disk.ts';
+import type { Judge } from '../oracles/judge.ts';
+import { tracked } from '../oracles/watched.ts';
+import type { Prng } from '../time/prng.ts';
+import { Process } from '../time/process.ts';
+import { SimClock } from '../time/sim-clock.ts';
+import type { World } from '../time/world.ts';
+import { plainCalendar } from '../workloads/plain-calendar.ts';
+
+type Node = KontikiNode<NoMachine>;
+
+interface HostParts {
+  readonly world: World;
+  readonly judge: Judge;
+  readonly network: AddressedNetwork;
+  readonly chance: Prng;
+}
+
+const RESTART_US = 3_000_000;
+const SYNC_US = 2000;
+
+export class DeclaredHost {
+  readonly id: NodeId;
+  /** The list of its last start; empty if it has never run. */
+  list: readonly NodeId[] = [];
+  /** Null until the start has resolved, and after the end. */
+  node: Node | null = null;
+  starts = 0;
+  readonly #parts: HostParts;
+  #disk!: SimDisk;
+  #process: Process | null = null;
+  #transport: Transport | null = null;
+
+  constructor(id: NodeId, parts: HostParts) {
+    this.id = id;
+    this.#parts = parts;
+    this.wipe();
+  }
+
+  get isReady(): boolean {
+    return this.node?.health().isReady === true;
+  }
+
+  get voters(): NodeId[] {
+    return (this.node?.members.list() ?? []).filter(({ votes }) => votes).map(({ id }) => id);
+  }
+
+  wipe(): void {
+    this.powerOff();
+    this.#disk = new SimDisk(`node-${this.id}`, this.#parts.chance.substream(this.starts), SYNC_US);
+  }
+
+  restart(list = this.list): void {
+    const { world, judge } = this.#parts;
+    this.powerOff();
+    const process = new Process(world, this.id, 0);
+    // Any event may settle a promise of the node.
+    process.requests = 1;
+    this.#process = process;
+    this.list = list;
+    this.starts += 1;
+    this.#disk.attach(process);
+    tracked(process, this.#open(process))
+      .then(node => {
+        if (!process.isDead) this.node = node;
+        return node.closed;
+      })
+      .catch(error => {
+        if (process.isDead) return;
+        this.node = null;
+        if (!(error instanceof KontikiError && error.code === 'REMOVED'))
+          judge.fail('A-53', this.id, `the node has failed: ${messageOf(error)}`);
+        world.after(RESTART_US, 'fault', null, () => process.isDead || this.restart());
+      });
+  }
+
+  /** Runs code in the node's process, if it has started. Failed calls are ignored. */
+  use(run: (node: Node) => Promise<unknown>): void {
+    const { node } = this;
+    if (node !== null) this.#process!.enter(() => void run(node).catch(() => {}));
+  }
+
+  powerOff(): void {
+    if (this.#process === null) return;
+    this.#process.die();
+    void this.#transport?.close();
+    this.#disk.release('lost');
+    this.#process = this.node = null;
+  }
+
+  /** With the settings of joinCluster({ dataDir }) (library/entry/join/disk-settings.ts). */
+  #open(process: Process): Promise<Node> {
+    const { network, chance } = this.#parts;
+    const peers = Object.fromEntries(this.list.map(id => [id, `node-${id}:1`]));
+    return openNode(
+      {
+        id: this.id,
+        peers,
+        clusterId: 1,
+        machine: noMachine(),
+        rejoin: true,
+        autoRepair: true,
+        heartbeatMs: 200,
+        snapshotCount: 50,
+        storage: {
+          openDamaged: () => openDamagedStore(this.#disk),
+          open: (...request) => openOn(this.#disk, ...request, { segmentBytes: 65_536 }),
+        },
+        transport: {
+          create: ({ clusterId, nodeId, address }) =>
+            (this.#transport = network.transportFor(process, { clusterId, nodeId, address })),
+        },
+      },
+      {
+        clock: new SimClock(process, 0),
+        random: () => chance.float(),
+        createCalendar: plainCalendar,
+        named: { declares: Object.values(peers), words: { ...LIBRARY_WORDING, nameOf: String } },
+      },
+    );
+  }
+}

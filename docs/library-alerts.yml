@@ -69,3 +69,9 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: Checkpoints or backups are not saved. The leader's log has the error.
+      - alert: KontikiBackupOverdue
+        expr: max by (job) (kontiki_node_backup_overdue_seconds) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: A timed backup is overdue. Check the store, and that every node has the option backups.

@@ -110,6 +110,7 @@ await buildCommonJsClient(dist);
 const commonJs = [
   'node/index',
   'testing/index',
+  'stores/s3',
   ...['index', 'drizzle', 'kysely'].map(name => `sqlite/${name}`),
   ...['fastify', 'nest', 'console'].map(name => `frameworks/${name}`),
 ];

@@ -3,6 +3,7 @@ const MODULES = {
   raft: 'core/raft',
   node: 'library/node',
   sqlite: 'library/sqlite',
+  stores: 'library/stores',
   frameworks: 'library/frameworks',
   client: 'etcd/client',
   sim: 'verify/sim',

@@ -58,7 +58,7 @@ export async function declarationsOf(root: string): Promise<string[][]> {
     writeFileSync(all, emitted(root, out).join('\n'));
     const bundle = await rollup({
       input: all,
-      external: /^(node:|@nestjs\/|drizzle-orm|(fastify|kysely)$)/,
+      external: /^(node:|@nestjs\/|@aws-sdk\/|drizzle-orm|(fastify|kysely)$)/,
       plugins: [dts()],
     });
     const { output } = await bundle.generate({ format: 'es' });

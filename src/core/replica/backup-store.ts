@@ -26,16 +26,26 @@ export interface NewFile {
   readonly signal?: AbortSignal | undefined;
 }
 
-export interface NewBackup extends NewFile {
+/** The operations that order and retention need, in a directory or a bucket. */
+export interface Folder {
+  list(): Promise<string[]>;
+  remove(name: string): Promise<void>;
+}
+
+/** A new backup, and the older ones that it may replace. */
+export interface Retention {
   readonly name: string;
   /** With Infinity nothing is removed, even from a full volume. */
   readonly keep: number;
   readonly isBackup: NameFilter;
   /** Only the backups of this cluster are removed. Those of a lost cluster may be its last copy. */
   isOwn(name: string): boolean | Promise<boolean>;
-  verify(path: string): Promise<unknown>;
   /** Without it, the save rejects although the backup is stored. */
   readonly onPruneError?: (error: unknown) => void;
+}
+
+export interface NewBackup extends NewFile, Retention {
+  verify(path: string): Promise<unknown>;
 }
 
 /** Creates the directory, and removes the temporary files that a crash has left. */
@@ -84,46 +94,61 @@ export async function writeAtomically<T>(
   }
 }
 
-/** Stores the backup as the newest, and prunes. On a full volume it makes room for the retry, and rejects. */
-export async function saveBackup(host: Host, dir: string, backup: NewBackup): Promise<void> {
+/**
+ * Stores a backup as the newest, and prunes.
+ * @param write Stores and verifies the backup. A marker is an empty file that has to be stored first.
+ */
+export async function storeAsNewest(
+  folder: Folder,
+  backup: Retention,
+  write: (marker: string | null) => Promise<void>,
+): Promise<void> {
   // Chosen before the write, so that a slow save does not pass a newer backup.
-  const marker = nextMarker(
-    sequenceOf(await host.files.readdir(dir), backup.isBackup),
-    backup.name,
+  await write(nextMarker(sequenceOf(await folder.list(), backup.isBackup), backup.name));
+  await prune(folder, backup, async own => expiredBackups(own, backup.name, backup.keep)).catch(
+    backup.onPruneError,
   );
-  await writeAtomically(host, dir, backup, async path => {
-    await backup.verify(path);
-    if (marker !== null)
-      await host.files.writeFile(join(dir, marker), '').then(() => host.files.syncDirectory(dir));
-    await host.files.rename(path, join(dir, backup.name));
-  }).catch(async error => {
-    if (!hasCode(error, 'ENOSPC', 'EDQUOT')) throw error;
-    const removed = await prune(host, dir, backup, true).catch(failure => [
-      `none (${messageOf(failure)})`,
-    ]);
-    error.message += '. The backup volume is full:';
-    withAdvice(error, { action: 'freeBackupVolume' });
-    error.message += `. Backups removed to make room: ${removed.join(', ') || 'none'}`;
-    throw error;
-  });
-  await prune(host, dir, backup, false).catch(backup.onPruneError);
 }
 
+/** storeAsNewest() in a directory. On a full volume it makes room for the retry, and rejects. */
+export function saveBackup(host: Host, dir: string, backup: NewBackup): Promise<void> {
+  const folder: Folder = {
+    list: () => host.files.readdir(dir),
+    remove: name => host.files.rm(join(dir, name)),
+  };
+  const atLeastOne = async (own: string[]) =>
+    expiredBackups(own, await lastGood(dir, own, backup), Math.min(backup.keep, own.length - 1));
+  return storeAsNewest(folder, backup, marker =>
+    writeAtomically(host, dir, backup, async path => {
+      await backup.verify(path);
+      if (marker !== null)
+        await host.files.writeFile(join(dir, marker), '').then(() => host.files.syncDirectory(dir));
+      await host.files.rename(path, join(dir, backup.name));
+    }).catch(async error => {
+      if (!hasCode(error, 'ENOSPC', 'EDQUOT')) throw error;
+      const removed = await prune(folder, backup, atLeastOne).catch(failure => [
+        `none (${messageOf(failure)})`,
+      ]);
+      error.message += '. The backup volume is full:';
+      withAdvice(error, { action: 'freeBackupVolume' });
+      error.message += `. Backups removed to make room: ${removed.join(', ') || 'none'}`;
+      throw error;
+    }),
+  );
+}
+
+/** @param choose Picks the backups to remove from those of this cluster, which come oldest first. */
 async function prune(
-  host: Host,
-  dir: string,
-  backup: NewBackup,
-  isFull: boolean,
+  folder: Folder,
+  backup: Retention,
+  choose: (own: string[]) => Promise<string[]>,
 ): Promise<string[]> {
   if (backup.keep === Number.POSITIVE_INFINITY) return [];
-  const sequence = sequenceOf(await host.files.readdir(dir), backup.isBackup);
+  const sequence = sequenceOf(await folder.list(), backup.isBackup);
   const own: string[] = [];
   for (const name of sequence.keys()) if (await backup.isOwn(name)) own.push(name);
-  const expired = isFull
-    ? expiredBackups(own, await lastGood(dir, own, backup), Math.min(backup.keep, own.length - 1))
-    : expiredBackups(own, backup.name, backup.keep);
-  for (const name of [...expired, ...obsoleteMarkers(sequence, expired)])
-    await host.files.rm(join(dir, name));
+  const expired = await choose(own);
+  for (const name of [...expired, ...obsoleteMarkers(sequence, expired)]) await folder.remove(name);
   return expired;
 }
 

@@ -16,22 +16,30 @@ export function lineageRecordsIn(
   clusterName: (cluster: number) => string,
 ): LineageRecords {
   return {
-    readRecords: () => readRecords(host, dir),
+    readRecords: async () =>
+      readRecordFiles(await host.files.readdir(dir), name => host.files.readFile(join(dir, name))),
     writeRecord: record => writeRecord(host, dir, clusterName(record.cluster), record),
   };
 }
 
 /** A damaged record counts as missing, so that its cluster writes it again, and the other records still count. */
-async function readRecords(host: Host, dir: string): Promise<LineageRecord[]> {
+export async function readRecordFiles(
+  names: readonly string[],
+  read: (name: string) => Promise<Uint8Array>,
+): Promise<LineageRecord[]> {
   const records = new Map<number, LineageRecord>();
   // One at a time: each read that hangs takes a thread of the pool that also writes the log.
-  for (const name of (await host.files.readdir(dir)).filter(name => NAME.test(name))) {
-    const record = decodeLineage(await host.files.readFile(join(dir, name)));
+  for (const name of names.filter(name => NAME.test(name))) {
+    const record = decodeLineage(await read(name));
     // 0.5 has named its files by another form of the id, so a repeated restore can leave two.
     if (record !== null && (record.sequence ?? 0) >= (records.get(record.cluster)?.sequence ?? 0))
       records.set(record.cluster, record);
   }
   return [...records.values()];
+}
+
+export function recordFile(id: string, record: LineageRecord): { name: string; text: string } {
+  return { name: `.lineage-${id}.json`, text: `${JSON.stringify(record)}\n` };
 }
 
 /** The record holds no secret, and clusters of other users may share the directory, so all may read it. */
@@ -41,10 +49,11 @@ async function writeRecord(
   id: string,
   record: LineageRecord,
 ): Promise<void> {
-  const path = join(dir, `.lineage-${id}.json`);
+  const { name, text } = recordFile(id, record);
+  const path = join(dir, name);
   const temporary = `${path}.${hexOf(host.randomBytes(16))}`;
   try {
-    await host.files.writeFile(temporary, `${JSON.stringify(record)}\n`, {
+    await host.files.writeFile(temporary, text, {
       flush: true,
       mode: 0o644,
     });

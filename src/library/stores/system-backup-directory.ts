@@ -1,4 +1,4 @@
-// The library's backups in a directory (replica/backup-store.ts). Each is a file whose name holds its time.
+// The library's backups in a directory (system-backup-files.ts). Each is a file whose name holds its time.
 // Checkpoints are numbered instead: creating the next number fails if another process has done so, which makes a save
 // a compare-and-set without a lock. The lease and the states that were saved aside are in subdirectories.
 
@@ -6,22 +6,17 @@ import { randomBytes } from 'node:crypto';
 import { createReadStream, existsSync, realpathSync } from 'node:fs';
 import { readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { checkNumber, wrongValue } from '../../core/base/check-options.ts';
+import { wrongValue } from '../../core/base/check-options.ts';
 import { KontikiError } from '../../core/base/errors.ts';
-import { hasCode } from '../../core/base/files.ts';
 import { systemHost } from '../../core/base/system-host.ts';
-import { isFromElsewhere } from '../../core/members/lineage.ts';
-import { type StoredBackup, UNKNOWN_CLUSTER } from '../../core/members/start/choose-backup.ts';
-import { sequenceOf } from '../../core/replica/backup-order.ts';
 import {
-  describeBackups,
   prepareDirectory,
   readBackupDirectory,
   saveBackup,
   writeAtomically,
 } from '../../core/replica/backup-store.ts';
 import { lineageRecordsIn } from '../../core/replica/lineage-records.ts';
-import { CATALOGS, describeBackup } from '../node/backups/catalog.ts';
+import { CATALOGS } from '../node/backups/catalog.ts';
 import { type BackupHeader, BackupReader, verifyBackup } from '../node/backups/format.ts';
 import type { Backup, BackupStore } from '../node/backups/options.ts';
 import type { CheckpointVersion } from './checkpoint-options.ts';
@@ -36,6 +31,16 @@ import {
 } from './checkpoint-options.ts';
 import { ASIDE_KEPT, type JournalMethods } from './common.ts';
 import { withIdentity } from './store-identity.ts';
+import {
+  type BackupFiles,
+  checkKeep,
+  checkpointsOf,
+  EXTENSION,
+  listBackups,
+  loadNewest,
+  restorable,
+  retentionOf,
+} from './system-backup-files.ts';
 import { hardLink } from './system-hard-links.ts';
 import { appendJournal, loadJournal, pruneJournal } from './system-journal-files.ts';
 import { loadLease, saveLease, subdirectory } from './system-lease-files.ts';
@@ -60,9 +65,6 @@ export interface DirectoryStore extends BackupDirectory, JournalMethods {
   saveAside(checkpoint: InstanceCheckpoint, options?: Partial<StoreCallOptions>): Promise<void>;
 }
 
-const EXTENSION = '.kbackup';
-const NAME = /^(\d{4}-\d\d-\d\dT\d\d)-(\d\d)-(\d\d\.\d{3}Z)\.kbackup$/;
-const CHECKPOINT = /^checkpoint-\d{12}\.kbackup$/;
 const ASIDE = /^[\dT.-]+Z-\d+-\d+\.kbackup$/;
 const TEMPORARY = /^\.[0-9a-f]{16}\.kbackup\.tmp$/;
 /** A temporary file that has not grown for this long was left by a crash. */
@@ -74,6 +76,7 @@ const DIRECTORIES = new WeakMap<CheckpointStore['save'], string>();
 export function backupDirectory(path: string): DirectoryStore {
   if (typeof path !== 'string' || path === '') throw wrongValue('path', path, "a directory's path");
   const dir = resolve(path);
+  const files = filesOf(dir);
   let hasLease = false;
   const store: DirectoryStore = {
     async save(backup, options = {}) {
@@ -81,7 +84,7 @@ export function backupDirectory(path: string): DirectoryStore {
       if (hasLease) await readBackupDirectory(systemHost, dir);
       return save(dir, backup, options);
     },
-    load: () => load(dir),
+    load: () => loadNewest(files),
     loadLease(options) {
       hasLease = true;
       return loadLease(dir, options?.signal);
@@ -91,15 +94,15 @@ export function backupDirectory(path: string): DirectoryStore {
     loadJournal: (after, options) => loadJournal(dir, after, options?.signal),
     appendJournal: (record, options) => appendJournal(dir, record, options?.signal),
     pruneJournal: (before, options) => pruneJournal(dir, before, options?.signal),
-    hasCheckpoint: async () => (await restorable(dir)).length > 0,
+    hasCheckpoint: async () => (await restorable(files)).length > 0,
     sendMessage: (mailbox, data, options) => sendMessage(dir, mailbox, data, options?.signal),
     takeMessages: (mailbox, options) => takeMessages(dir, mailbox, options?.signal),
   };
   DIRECTORIES.set(store.save, dir);
-  const only = (id: string) => ({ load: async () => contentOf(join(dir, id)) });
+  const only = (id: string) => ({ load: async () => files.read(id) });
   CATALOGS.set(store.load, {
     ...lineageRecordsIn(systemHost, dir, String),
-    list: () => list(dir),
+    list: () => listBackups(files),
     only,
   });
   return withIdentity(store, () => (existsSync(dir) ? realpathSync(dir) : dir));
@@ -123,19 +126,13 @@ async function save(
   backup: Backup,
   { keep = Number.POSITIVE_INFINITY, signal, replacesUpTo }: Partial<CheckpointSaveOptions>,
 ): Promise<boolean> {
-  checkNumber('keep', keep, keep >= 1, 'at least 1');
+  checkKeep(keep);
   await prepare(dir);
   const file = { temporary: temporaryName(), content: backup, signal };
   const verify = (path: string) => verifyBackup(contentOf(path));
   if (replacesUpTo === undefined) {
-    const name = freeName(await readdir(dir), backup.createdAt.getTime());
-    const isOwn = async (id: string) => {
-      const found = await describeBackup(contentOf(join(dir, id))).catch(() => null);
-      return (
-        found?.cluster === backup.cluster && !isFromElsewhere(found.lineage, backup.lineage ?? null)
-      );
-    };
-    await saveBackup(systemHost, dir, { ...file, name, keep, isBackup, isOwn, verify });
+    const retention = await retentionOf(filesOf(dir), backup, keep);
+    await saveBackup(systemHost, dir, { ...file, ...retention, verify });
     return true;
   }
   const publish = async (path: string) =>
@@ -224,58 +221,14 @@ async function newestHeader(dir: string, names: readonly string[]): Promise<Part
   return {};
 }
 
-function checkpointsOf(names: readonly string[]): string[] {
-  return names.filter(name => CHECKPOINT.test(name)).sort();
-}
-
-async function load(dir: string): Promise<AsyncIterable<Uint8Array> | null> {
-  let newest = (await restorable(dir)).at(-1);
-  // Only a future date makes the headers matter for the order.
-  if (timeOf(newest ?? '') > Date.now()) newest = (await list(dir)).at(-1)?.id;
-  return newest === undefined ? null : contentOf(join(dir, newest));
-}
-
-/** A file with a damaged header, or of another user, is listed too, so that it is not passed over in silence. */
-function list(dir: string): Promise<StoredBackup[]> {
-  const describe = async (id: string): Promise<StoredBackup> => {
-    const found = await describeBackup(contentOf(join(dir, id))).catch(error => {
-      if (!(error instanceof KontikiError || hasCode(error, 'EACCES', 'EPERM'))) throw error;
-      return { cluster: UNKNOWN_CLUSTER, position: 0, lineage: null };
-    });
-    return { ...found, id, time: timeOf(id) || 0 };
-  };
-  return describeBackups(systemHost, () => restorable(dir), describe);
-}
-
-/** The name of the newest checkpoint or, if there is none, the names of the backups, oldest first. */
-async function restorable(dir: string): Promise<string[]> {
-  const names = await readBackupDirectory(systemHost, dir);
-  const checkpoints = checkpointsOf(names);
-  if (checkpoints.length > 0) return checkpoints.slice(-1);
-  if (names.some(isBackup)) return [...sequenceOf(names, isBackup).keys()];
-  const misnamed = names.find(name => name.endsWith(EXTENSION));
-  if (misnamed === undefined) return [];
-  throw new Error(
-    `${join(dir, misnamed)} has no time in its name. Rename it to ${freeName([], Date.now())}`,
-  );
+function filesOf(dir: string): BackupFiles {
+  const locate = (name: string) => join(dir, name);
+  const read = (name: string) => contentOf(locate(name));
+  return { list: () => readBackupDirectory(systemHost, dir), read, readHeader: read, locate };
 }
 
 async function* contentOf(path: string): AsyncGenerator<Uint8Array, void> {
   yield* createReadStream(path);
-}
-
-function isBackup(name: string): boolean {
-  return timeOf(name) > 0;
-}
-
-/** NaN for a name that is not that of a backup. */
-function timeOf(name: string): number {
-  return NAME.test(name) ? Date.parse(name.replace(NAME, '$1:$2:$3')) : Number.NaN;
-}
-
-function freeName(taken: readonly string[], time: number): string {
-  const name = new Date(Math.max(time, 1)).toISOString().replaceAll(':', '-') + EXTENSION;
-  return taken.includes(name) ? freeName(taken, timeOf(name) + 1) : name;
 }
 
 async function isAbandoned(path: string): Promise<boolean> {

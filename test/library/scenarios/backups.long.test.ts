@@ -178,6 +178,12 @@ describe('a restore at an empty start', () => {
     expect(await cluster.values()).toEqual([42]);
   });
 
+  test('says that a store with only save() and load() has no choice of backups', async () => {
+    const cluster = withSample();
+    await cluster.up([1], { backups: { store: cluster.store, restoreFrom: 'earlier' } }, [1]);
+    await cluster.waitOf(1, /only its newest backup can be restored/);
+  });
+
   test('goes on after a state machine that refused the backup is fixed', async () => {
     const cluster = withSample();
     const machine = Object.assign(new Counter(), { restore: () => JSON.parse('') });
@@ -332,8 +338,28 @@ describe('timed backups', () => {
     await cluster.clock.until(() => node.metrics().backups === 1);
   });
 
+  test('are reported as overdue while a save hangs, until one succeeds', async () => {
+    const cluster = new Cluster();
+    const store: BackupSettings['store'] = {
+      save: () => new Promise(() => {}),
+      load: async () => null,
+    };
+    await cluster.up([1], { backups: { store, everyMs: 600_000, timeoutMs: 140_000 } }, [1]);
+    const node = cluster.node(1);
+    await cluster.clock.advance(65_000);
+    expect(node.health().problems).toEqual([]);
+    await cluster.clock.advance(15_000);
+    expect(node.health().problems).toMatchObject([
+      { name: 'BACKUP_FAILING', detail: expect.stringContaining('overdue') },
+    ]);
+    expect(node.metrics()).toMatchObject({ backupsFailed: 0, backupOverdueSeconds: 80 });
+    store.save = backup => cluster.store.save(backup);
+    await cluster.clock.advance(80_000);
+    expect([node.health().problems, node.metrics().backupOverdueSeconds]).toEqual([[], 0]);
+  });
+
   test.each([
-    [{ store: '/backups' }, /backups.store .* must be backupDirectory/],
+    [{ store: '/backups' }, /backups.store .* must be backupBucket/],
     [{ everyMs: 10 }, /backups.everyMs is 10/],
     [{ everyMs: '60000' }, /is the string/],
     [{ everyMs: 1000, cron: '@daily' }, /both everyMs and cron/],

@@ -49,7 +49,15 @@ beforeAll(async () => {
     dependencies: Record<string, string>;
   };
   const others = Object.keys(dependencies).map(name => name.split('/')[0]!);
-  for (const name of new Set(['@lmdb', '@nestjs', 'fastify', 'drizzle-orm', 'kysely', ...others])) {
+  for (const name of new Set([
+    '@lmdb',
+    '@aws-sdk',
+    '@nestjs',
+    'fastify',
+    'drizzle-orm',
+    'kysely',
+    ...others,
+  ])) {
     symlinkSync(join(root, 'node_modules', name), join(folder, 'node_modules', name));
   }
   writeFileSync(join(folder, 'package.json'), '{ "type": "module" }');

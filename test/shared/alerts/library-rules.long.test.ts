@@ -56,6 +56,16 @@ const STORIES: [name: string, firing: string[], story: Story][] = [
     },
   ],
   [
+    'a backup that hangs',
+    ['BackupOverdue', 'Warning'],
+    async (service, nodes) => {
+      const store = { load: async () => null, save: () => new Promise(() => {}) };
+      const backups = { store, everyMs: 1000, timeoutMs: 120_000, restore: false };
+      nodes.push(...(await service.start(1, { ...SILENT, foundersMin: 1, backups })));
+      await service.clock.advance(62_000);
+    },
+  ],
+  [
     'a partition of all, while a lock is held',
     ['NoLeader', 'LocksLost', 'Degraded', 'Outage'],
     async (service, nodes) => {

@@ -29,6 +29,8 @@ export interface StoredBackup {
   readonly time: number;
   /** Null if it was made by 0.4, etcd or instances, or is damaged. */
   readonly lineage: Lineage | null;
+  /** The location shows only its newest backup, and may hold others. */
+  readonly hidesOlder?: boolean;
 }
 
 export interface LocationContent {

@@ -49,6 +49,7 @@ export class RestoreFromCheck {
       hadData: this.#hadData,
       own,
       isInLocation: backups?.some(({ id }) => id === backup),
+      hidesOlder: backups?.some(one => one.hidesOlder),
       toIgnore: clustersToIgnore(backups ?? [], backup, declaredCluster(this.#parts), own),
     };
     const { text, advice } = explainIgnoredRestore(facts, words);

@@ -71,6 +71,9 @@ const UNDECIDED = {
   missing: 'the chosen backup is not in the backup location',
 };
 
+const ONLY_NEWEST =
+  'store has only save() and load(), so only its newest backup can be restored. To restore another, let load() return that one, or use backupBucket() or backupDirectory()';
+
 function explainUndecided({ why, candidates, toIgnore }: NoChoice, words: Wording): Explanation {
   const listed = candidates.map(one =>
     describeBackup(one, [
@@ -83,8 +86,10 @@ function explainUndecided({ why, candidates, toIgnore }: NoChoice, words: Wordin
   const advice: Advice[] = [{ when: 'restoreOne', action: 'chooseBackup' }];
   if (why === 'missing') advice.push({ when: 'restoreNewest', action: 'unsetRestoreFrom' });
   else advice.push({ when: 'newCluster', action: 'ignoreForeign', clusters: toIgnore });
+  const isHidden = why === 'missing' && candidates.some(one => one.hidesOlder);
+  const problem = isHidden ? `the ${ONLY_NEWEST}` : UNDECIDED[why];
   return explain(
-    `all initial members are empty, and ${UNDECIDED[why]}. The newest backup of each cluster: ${listed.join('; ') || 'none'}`,
+    `all initial members are empty, and ${problem}. The newest backup of each cluster: ${listed.join('; ') || 'none'}`,
     advice,
     words,
   );
@@ -117,6 +122,7 @@ export interface IgnoredRestore {
   readonly own: Lineage;
   /** Undefined if the location has not answered. */
   readonly isInLocation: boolean | undefined;
+  readonly hidesOlder?: boolean | undefined;
   readonly toIgnore: readonly number[];
 }
 
@@ -128,6 +134,8 @@ export function explainIgnoredRestore(facts: IgnoredRestore, words: Wording): Ex
   const unset: Advice = { when: 'keepPresentData', action: 'unsetRestoreFrom' };
   if (isInLocation === undefined)
     return explain(`${problem}. The backup location can't be read, or is slow`, [unset], words);
+  if (!isInLocation && facts.hidesOlder)
+    return explain(`${problem}. The ${ONLY_NEWEST}`, [unset], words);
   if (!isInLocation)
     return explain(`${problem}. The backup location has no such backup`, [unset], words);
   const restore: Advice = { when: 'restoreAgain', action: 'restoreOnPurpose', backup, clusters };

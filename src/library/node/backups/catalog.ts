@@ -1,5 +1,5 @@
-// Lists and reads the backups of a store. backupDirectory() has a catalog of all its files and lineage records. A user's
-// store shows only its newest backup, whose lineage then also serves as the record.
+// Lists and reads the backups of a store. A directory or bucket has a catalog of all its files and lineage records. A
+// user's store shows only its newest backup, whose lineage then also serves as the record.
 
 import type { StoredBackup } from '../../../core/members/start/choose-backup.ts';
 import type { LineageRecords } from '../../../core/replica/backup-location.ts';

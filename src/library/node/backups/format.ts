@@ -38,6 +38,8 @@ const MAGIC = encoder.encode('KONTIKI-BACKUP\n');
 const VERSION = 1;
 const BLOCK_BYTES_MAX = 64 * 1024;
 const WORD_BYTES = 4;
+/** The header ends within this many bytes. */
+export const HEADER_BYTES_MAX: number = MAGIC.length + 1 + BLOCK_BYTES_MAX + 2 * WORD_BYTES;
 /** The last millisecond of the year 2200. Later times would give log indexes that are no safe integers. */
 const TIME_MAX = 7_289_654_399_999;
 

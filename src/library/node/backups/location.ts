@@ -61,9 +61,9 @@ function locationOf(
   };
   const list: BackupLocation['list'] = signal =>
     limited(signal, async limit => {
-      if (catalog !== undefined) return limit.race(catalog.list(signal));
+      if (catalog !== undefined) return limit.race(catalog.list(limit.signal));
       const bytes = await loadFrom(store, limit, clock);
-      return bytes === null ? [] : [await describeBackup(bytes)];
+      return bytes === null ? [] : [{ ...(await describeBackup(bytes)), hidesOlder: true }];
     });
   return {
     list,

@@ -46,7 +46,7 @@ export interface BackupStore {
 }
 
 export interface BackupSettings {
-  /** backupDirectory(path), or your own `save` and `load`. */
+  /** backupBucket() of `kontiki/s3`, backupDirectory(path), or your own `save` and `load`. */
   readonly store: BackupStore;
   /** The interval between timed backups, at least 1000. Without this or `cron`, no timed backups are made. */
   readonly everyMs?: number;
@@ -60,7 +60,7 @@ export interface BackupSettings {
   readonly timeoutMs?: number;
   /** If all initial members start empty, they restore the newest backup. Default true; instances need false. */
   readonly restore?: boolean;
-  /** The backup to restore if the nodes can't choose one; their log lists the names. It acts once. */
+  /** The backup to restore in place of the newest, by its file name. It acts once. With joinCluster(), the default is `KONTIKI_RESTORE_FROM`. */
   readonly restoreFrom?: string | undefined;
   /** The ids of clusters whose backups do not count, and which have replaced nothing. */
   readonly ignoreClusters?: readonly number[];
@@ -91,7 +91,11 @@ export function checkBackupSettings(settings: BackupSettings): void {
   checkNames(settings, OPTIONS);
   const { store, everyMs = EVERY_MS_MIN, keep = 1, timeoutMs = 1, restore = true } = settings;
   if (typeof store?.save !== 'function' || typeof store.load !== 'function')
-    throw wrongValue('backups.store', store, 'backupDirectory(path), or have save() and load()');
+    throw wrongValue(
+      'backups.store',
+      store,
+      'backupBucket() or backupDirectory(path), or have save() and load()',
+    );
   if (settings.everyMs !== undefined && settings.cron !== undefined)
     throw invalid('backups has both everyMs and cron. Use one of them.');
   if (settings.timeZone !== undefined && settings.cron === undefined)

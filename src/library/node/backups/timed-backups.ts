@@ -14,7 +14,7 @@ import {
 } from '../../../core/replica/backup-policy.ts';
 import type { MapTable } from '../../../shared/coordination/maps/map-table.ts';
 import { localProblem } from '../../../shared/health/problems.ts';
-import type { Backup, BackupSettings } from './options.ts';
+import { BACKUP_TIMEOUT_MS, type Backup, type BackupSettings } from './options.ts';
 import { saveToStore } from './save.ts';
 
 /** The map entry with the time of the last good backup, in milliseconds since 1970. */
@@ -42,9 +42,11 @@ export interface BackupCounts {
   readonly backupsFailed: number;
   /** Seconds since 1970; 0 before the first timed backup. */
   readonly lastBackupTime: number;
+  readonly backupOverdueSeconds: number;
 }
 
 const CHECK_MS = 500;
+const OVERDUE_MS_MIN = 60_000;
 
 export class TimedBackups {
   readonly #host: TimedBackupsHost;
@@ -52,6 +54,8 @@ export class TimedBackups {
   readonly #dueAfter: BackupTimes;
   readonly #stopped = new AbortController();
   #timer: Timer | null = null;
+  /** Null in a rehearsal, and before begin(). */
+  #beganAt: number | null = null;
   #saved = 0;
   #failed = 0;
   #retries = 0;
@@ -68,18 +72,28 @@ export class TimedBackups {
   }
 
   get counts(): BackupCounts {
-    return { backups: this.#saved, backupsFailed: this.#failed, lastBackupTime: this.#last / 1000 };
+    return {
+      backups: this.#saved,
+      backupsFailed: this.#failed,
+      lastBackupTime: this.#last / 1000,
+      backupOverdueSeconds: Math.floor(this.#overdueMs / 1000),
+    };
   }
 
   /** A failure stays a problem until any node has made a backup, or a corrected clock says that none is due. */
   get status(): ServiceStatus {
     const last = this.#last;
-    const detail = this.#failure?.after === last && this.#isWanted && this.#failure.detail;
+    const failure = this.#failure?.after === last && this.#isWanted && this.#failure.detail;
+    const since =
+      last === 0 ? 'none was made yet' : `the last one is from ${new Date(last).toISOString()}`;
+    const detail = failure || (this.#overdueMs > 0 && `a timed backup is overdue: ${since}`);
     return { lastBackupAt: last || null, problems: localProblem('BACKUP_FAILING', detail) };
   }
 
   begin(): void {
-    if (this.#settings.rehearsal !== true) this.#checkAfter(CHECK_MS);
+    if (this.#settings.rehearsal === true) return;
+    this.#beganAt = this.#host.clock.now();
+    this.#checkAfter(CHECK_MS);
   }
 
   stop(): void {
@@ -92,6 +106,20 @@ export class TimedBackups {
     const isPlausible = (time: number) =>
       !isFromFuture(time, wallOf(this.#host.clock), this.#dueAfter);
     return Math.max(0, ...[recorded, this.#ownLast].filter(isPlausible));
+  }
+
+  /**
+   * The time for which a backup has been due while this node ran; 0 up to half of `timeoutMs`. Every node checks this,
+   * because the leader may hang in the store, or lack the option.
+   */
+  get #overdueMs(): number {
+    const { clock } = this.#host;
+    const { timeoutMs = BACKUP_TIMEOUT_MS } = this.#settings;
+    if (this.#beganAt === null) return 0;
+    const last = this.#last;
+    const dueAt = last === 0 ? 0 : this.#dueAfter(last);
+    const ms = Math.min(wallOf(clock) - dueAt, clock.now() - this.#beganAt);
+    return ms > Math.max(OVERDUE_MS_MIN, timeoutMs / 2) ? ms : 0;
   }
 
   get #isDue(): boolean {

@@ -39,6 +39,11 @@ const METRICS = {
   receivedBytes: ['counter', 'received_bytes', 'Bytes received from other nodes.'],
   backups: ['counter', 'backups', 'Timed backups that this node has saved.'],
   backupsFailed: ['counter', 'backups_failed', 'Timed backups that failed on this node.'],
+  backupOverdueSeconds: [
+    'gauge',
+    'backup_overdue_seconds',
+    'The time for which a timed backup has been due, once that is over half of `backups.timeoutMs`; otherwise 0.',
+  ],
   lastBackupTime: [
     'gauge',
     'last_backup_timestamp_seconds',
@@ -98,7 +103,12 @@ const SCHEDULE_METRICS = {
 export type Metrics = Readonly<Record<keyof typeof METRICS, number>>;
 
 const NO_CHECKPOINTS = { checkpoints: 0, checkpointsFailed: 0, lastCheckpointTime: 0 };
-const NO_BACKUPS: BackupCounts = { backups: 0, backupsFailed: 0, lastBackupTime: 0 };
+const NO_BACKUPS: BackupCounts = {
+  backups: 0,
+  backupsFailed: 0,
+  lastBackupTime: 0,
+  backupOverdueSeconds: 0,
+};
 
 export function metricsOf(
   report: NodeReport,

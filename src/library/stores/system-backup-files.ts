@@ -1,0 +1,97 @@
+// The names of the library's backups, and their listing for a restore. A directory and a bucket each supply the file
+// operations. Order and retention are shared with the server (core/replica/backup-store.ts).
+
+import { checkNumber } from '../../core/base/check-options.ts';
+import { KontikiError } from '../../core/base/errors.ts';
+import { hasCode } from '../../core/base/files.ts';
+import { systemHost } from '../../core/base/system-host.ts';
+import { isFromElsewhere } from '../../core/members/lineage.ts';
+import { type StoredBackup, UNKNOWN_CLUSTER } from '../../core/members/start/choose-backup.ts';
+import { sequenceOf } from '../../core/replica/backup-order.ts';
+import { describeBackups, type Retention } from '../../core/replica/backup-store.ts';
+import { describeBackup } from '../node/backups/catalog.ts';
+import type { Backup } from '../node/backups/options.ts';
+
+export interface BackupFiles {
+  /** The names of all files. Rejects if the location is missing or can't be read. */
+  list(): Promise<string[]>;
+  read(name: string): AsyncIterable<Uint8Array>;
+  /** Like read(), but may end after the backup's header. */
+  readHeader(name: string): AsyncIterable<Uint8Array>;
+  /** The path or URL of a file, for messages. */
+  locate(name: string): string;
+}
+
+export const EXTENSION = '.kbackup';
+const NAME = /^(\d{4}-\d\d-\d\dT\d\d)-(\d\d)-(\d\d\.\d{3}Z)\.kbackup$/;
+const CHECKPOINT = /^checkpoint-\d{12}\.kbackup$/;
+
+export function checkKeep(keep: number): void {
+  checkNumber('keep', keep, keep >= 1, 'at least 1');
+}
+
+/** Chooses the name of a new backup, and says which older ones it may replace. */
+export async function retentionOf(
+  files: BackupFiles,
+  backup: Backup,
+  keep: number,
+): Promise<Retention> {
+  const name = freeName(await files.list(), backup.createdAt.getTime());
+  const isOwn = async (id: string) => {
+    const found = await describeBackup(files.readHeader(id)).catch(() => null);
+    return (
+      found?.cluster === backup.cluster && !isFromElsewhere(found.lineage, backup.lineage ?? null)
+    );
+  };
+  return { name, keep, isBackup, isOwn };
+}
+
+export async function loadNewest(files: BackupFiles): Promise<AsyncIterable<Uint8Array> | null> {
+  let newest = (await restorable(files)).at(-1);
+  // Only a future date makes the headers matter for the order.
+  if (timeOf(newest ?? '') > Date.now()) newest = (await listBackups(files)).at(-1)?.id;
+  return newest === undefined ? null : files.read(newest);
+}
+
+/** A file with a damaged header, or of another user, is listed too, so that it is not passed over in silence. */
+export function listBackups(files: BackupFiles): Promise<StoredBackup[]> {
+  const describe = async (id: string): Promise<StoredBackup> => {
+    const found = await describeBackup(files.readHeader(id)).catch(error => {
+      if (!(error instanceof KontikiError || hasCode(error, 'EACCES', 'EPERM'))) throw error;
+      return { cluster: UNKNOWN_CLUSTER, position: 0, lineage: null };
+    });
+    return { ...found, id, time: timeOf(id) || 0 };
+  };
+  return describeBackups(systemHost, () => restorable(files), describe);
+}
+
+/** The name of the newest checkpoint or, if there is none, the names of the backups, oldest first. */
+export async function restorable(files: BackupFiles): Promise<string[]> {
+  const names = await files.list();
+  const checkpoints = checkpointsOf(names);
+  if (checkpoints.length > 0) return checkpoints.slice(-1);
+  if (names.some(isBackup)) return [...sequenceOf(names, isBackup).keys()];
+  const misnamed = names.find(name => name.endsWith(EXTENSION));
+  if (misnamed === undefined) return [];
+  throw new Error(
+    `${files.locate(misnamed)} has no time in its name. Rename it to ${freeName([], Date.now())}`,
+  );
+}
+
+export function checkpointsOf(names: readonly string[]): string[] {
+  return names.filter(name => CHECKPOINT.test(name)).sort();
+}
+
+function isBackup(name: string): boolean {
+  return timeOf(name) > 0;
+}
+
+/** NaN for a name that is not that of a backup. */
+function timeOf(name: string): number {
+  return NAME.test(name) ? Date.parse(name.replace(NAME, '$1:$2:$3')) : Number.NaN;
+}
+
+function freeName(taken: readonly string[], time: number): string {
+  const name = new Date(Math.max(time, 1)).toISOString().replaceAll(':', '-') + EXTENSION;
+  return taken.includes(name) ? freeName(taken, timeOf(name) + 1) : name;
+}

@@ -1,5 +1,5 @@
 # In a copy of this folder, with the tarball that `npm pack` makes in a clone of Kontiki:
-#   npm install --prefix . ./kontiki-0.8.0.tgz
+#   npm install --prefix . @aws-sdk/client-s3 ./kontiki-0.8.0.tgz
 #   docker build -t seats:1 .
 FROM node:24-slim
 WORKDIR /app
@@ -8,7 +8,7 @@ COPY server.mjs ./
 # A new Docker volume gets the owner of its directory.
 RUN mkdir /data /backups && chown 1000:1000 /data /backups
 USER 1000:1000
-ENV NODE_ENV=production HOST=0.0.0.0 DATA_DIR=/data/seats BACKUP_DIR=/backups
+ENV NODE_ENV=production HOST=0.0.0.0 DATA_DIR=/data/seats
 # The operator's commands: kontiki status --url http://127.0.0.1:3001
 ENV PATH=/app/node_modules/.bin:$PATH
 EXPOSE 3000 7000

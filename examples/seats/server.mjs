@@ -7,6 +7,8 @@
 // compose.yaml and statefulset.yaml run three. Repeat the first request at any of them: it gets the same answer.
 
 import { createServer } from 'node:http';
+import { Server } from 'node:net';
+import { setTimeout as pause } from 'node:timers/promises';
 import { backupDirectory, joinCluster } from 'kontiki';
 import { createConsole } from 'kontiki/console';
 import { database, sqliteDatabase } from 'kontiki/sqlite';
@@ -16,8 +18,10 @@ const {
   PORT = 3000,
   ADMIN_PORT = 3001,
   DATA_DIR = 'data',
+  BACKUP_BUCKET,
   BACKUP_DIR,
 } = process.env;
+const DRAIN_MS = 9000;
 const OWNER_BYTES_MAX = 200;
 /** Any other error may pass, so the caller should repeat the request with its key. */
 const STATUS = { TAKEN: 409, KEY_REUSED: 422, INVALID_OPTION: 400 };
@@ -31,7 +35,9 @@ const MIGRATIONS = [
   )`,
 ];
 
-const backups = BACKUP_DIR ? { store: backupDirectory(BACKUP_DIR), everyMs: 3_600_000 } : undefined;
+const store = BACKUP_BUCKET ? await bucketStore() : BACKUP_DIR && backupDirectory(BACKUP_DIR);
+// One backup an hour, kept for eight days.
+const backups = store ? { store, everyMs: 3_600_000, keep: 8 * 24 } : undefined;
 const machine = sqliteDatabase();
 const node = await joinCluster({ name: 'seats', machine, dataDir: DATA_DIR, backups });
 // Only processes of this machine or pod reach the console. The check of the host keeps web pages out.
@@ -46,17 +52,39 @@ await db.transaction(async tx => {
   if (applied < MIGRATIONS.length) await tx.exec(`PRAGMA user_version = ${MIGRATIONS.length}`);
 });
 
-createServer(async (request, response) => {
+let isStopping = false;
+const server = createServer(async (request, response) => {
   const [status, body] = await answer(request).catch(error => [
     STATUS[error.code] ?? 503,
     { error: error.message },
   ]);
+  if (isStopping) response.setHeader('connection', 'close');
   response.writeHead(status, { 'content-type': 'application/json' });
   response.end(`${JSON.stringify(body)}\n`);
 }).listen(PORT, HOST, () => console.log(`serves http://localhost:${PORT}/seats`));
 
+// The node must outlast the requests. Callers keep their connections alive, and closing one could cross a new request.
+// So this only stops listening, unlike server.close(): each answer ends its connection, and idle ones time out.
+process.once('SIGTERM', async () => {
+  isStopping = true;
+  await Promise.race([
+    new Promise(done => Server.prototype.close.call(server, done)),
+    pause(DRAIN_MS),
+  ]);
+  await node.close();
+  process.exit();
+});
+
 // A node that fails, as on a full disk, ends its process with the reason.
 await node.closed;
+
+/** The client reads its credentials, region and endpoint from the usual AWS_* variables. */
+async function bucketStore() {
+  const { S3Client } = await import('@aws-sdk/client-s3');
+  const { backupBucket } = await import('kontiki/s3');
+  const client = new S3Client({ forcePathStyle: Boolean(process.env.AWS_ENDPOINT_URL) });
+  return backupBucket({ client, bucket: BACKUP_BUCKET, prefix: 'seats' });
+}
 
 async function answer(request) {
   const { method, url, headers } = request;

@@ -18,16 +18,6 @@ spec:
   selector: { app: seats }
   ports: [{ name: http, port: 3000 }]
 ---
-apiVersion: v1
-kind: PersistentVolumeClaim
-metadata:
-  name: seats-backups
-spec:
-  # All pods mount it, so it needs a storage class with shared volumes.
-  accessModes: [ReadWriteMany]
-  resources:
-    requests: { storage: 10Gi }
----
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -67,6 +57,8 @@ spec:
           ports:
             - { name: http, containerPort: 3000 }
             - { name: peers, containerPort: 7000 }
+          # BACKUP_BUCKET, and the AWS_* variables of its client.
+          envFrom: [{ secretRef: { name: seats-backups } }]
           env:
             - { name: KONTIKI_PEERS, value: "seats-0.seats,seats-1.seats,seats-2.seats" }
             - name: KONTIKI_SECRET
@@ -78,7 +70,6 @@ spec:
                 configMapKeyRef: { name: seats-has-data, key: value, optional: true }
           volumeMounts:
             - { name: data, mountPath: /data }
-            - { name: backups, mountPath: /backups }
           # A rolling update waits until the pod has caught up and votes. The process exits if its node fails.
           readinessProbe:
             httpGet: { path: /ready, port: http }
@@ -88,9 +79,6 @@ spec:
           lifecycle:
             preStop:
               exec: { command: [sleep, "10"] }
-      volumes:
-        - name: backups
-          persistentVolumeClaim: { claimName: seats-backups }
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -1,6 +1,6 @@
 // The files of examples/seats, a service with disks, on the real platforms. Arguments choose parts:
 //   npx tsx test/platforms/seats.ts kubernetes compose
-// Needs root and the programs that lab/lab.ts names. After a failure the logs stay.
+// Needs root, minio and the programs that lab/lab.ts names. After a failure the logs stay.
 
 import { execFileSync } from 'node:child_process';
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
@@ -52,7 +52,7 @@ function buildReleases(): void {
   const npm = (...args: string[]) =>
     execFileSync('npm', [...args, '--silent', '--ignore-scripts'], { cwd: example }).toString();
   const tarball = npm('pack', root).trim().split('\n').at(-1);
-  npm('install', '--prefix', '.', '--no-audit', `./${tarball}`);
+  npm('install', '--prefix', '.', '--no-audit', '@aws-sdk/client-s3', `./${tarball}`);
   buildImage(example, 'seats:1', images);
   const file = join(example, 'server.mjs');
   writeFileSync(

@@ -2,6 +2,7 @@
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { request } from 'node:http';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { runHere } from '../../cli/program.ts';
@@ -57,5 +58,18 @@ test.skipIf(!HAS_SQLITE)('the seats example books once', { timeout: 120_000 }, a
     '60s',
   ]);
   expect(status.stdout).toMatch(/^healthy/);
-  expect(await stop('SIGTERM')).toEqual([null, 'SIGTERM']);
+  // A request that has begun before the signal is served, and ends its connection.
+  const headers = { 'content-length': 3, expect: '100-continue' };
+  const late = request(`${origin}/seats/8B`, { method: 'PUT', headers });
+  await once(late, 'continue');
+  const stopped = stop('SIGTERM');
+  await until('it stops listening', () =>
+    fetch(origin).then(
+      () => false,
+      () => true,
+    ),
+  );
+  const [response] = await once(late.end('Ada'), 'response');
+  expect(response.resume()).toMatchObject({ statusCode: 200, headers: { connection: 'close' } });
+  expect(await stopped).toEqual([0, null]);
 });

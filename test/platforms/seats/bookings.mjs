@@ -1,25 +1,31 @@
-// Books five new seats a second at the origins in its arguments, and prints each seat that was acknowledged. A request is
-// repeated with its key until it succeeds. Ends with its standard input.
+// Four callers book new seats at the origins in the arguments, over connections that are kept alive. Prints each seat
+// that was acknowledged, and each failure. A request is repeated with its key until it succeeds. Ends with its standard input.
 
 import { setTimeout as pause } from 'node:timers/promises';
 
 const origins = process.argv.slice(2);
 process.stdin.on('end', () => process.exit()).resume();
+await Promise.all([...'abcd'].map(keepBooking));
 
-for (let n = 0, attempt = 0; ; attempt++) {
-  const seat = `s${n}`;
-  const request = {
+async function keepBooking(caller) {
+  for (let n = 0, attempt = 0; ; attempt++) {
+    const seat = caller + n;
+    const failure = await book(origins[attempt % origins.length], seat).catch(
+      error => `${error.cause ?? error}`,
+    );
+    console.log(failure === null ? seat : `failed: ${failure}`);
+    if (failure === null) n++;
+    await pause(200);
+  }
+}
+
+async function book(origin, seat) {
+  const response = await fetch(`${origin}/seats/${seat}`, {
     method: 'PUT',
     body: 'Ada',
-    headers: { 'idempotency-key': seat, connection: 'close' },
+    headers: { 'idempotency-key': seat },
     signal: AbortSignal.timeout(10_000),
-  };
-  const origin = origins[attempt % origins.length];
-  const response = await fetch(`${origin}/seats/${seat}`, request).catch(() => null);
-  await response?.arrayBuffer().catch(() => {});
-  if (response?.ok) {
-    console.log(seat);
-    n++;
-  }
-  await pause(200);
+  });
+  const text = await response.text();
+  return response.ok ? null : `${response.status} ${text.trim()}`;
 }

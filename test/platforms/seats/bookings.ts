@@ -12,6 +12,7 @@ const PRINT = 'fetch(process.argv[1]).then(r => r.ok ? r.text() : "null").then(c
 export class Bookings implements Disposable {
   /** In the order of their acknowledgements. */
   readonly acknowledged: string[] = [];
+  readonly failures: string[] = [];
   readonly #lost = new Set<string>();
   readonly #lab: Lab;
   readonly #origin: string;
@@ -25,7 +26,9 @@ export class Bookings implements Disposable {
       join(import.meta.dirname, 'bookings.mjs'),
       ...origins,
     ]);
-    createInterface(this.#writer.stdout!).on('line', seat => this.acknowledged.push(seat));
+    createInterface(this.#writer.stdout!).on('line', line =>
+      (line.startsWith('failed') ? this.failures : this.acknowledged).push(line),
+    );
   }
 
   get lost(): number {

@@ -1,15 +1,19 @@
 // The life of the seats example's StatefulSet on a real Kubernetes, by the steps of the manual and under writes.
 
 import assert from 'node:assert/strict';
-import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { root } from '../../../scripts/lib.mjs';
 import { replaced } from '../deployment/example.ts';
 import { eventually, step, TIMEOUT_SECONDS } from '../deployment/steps.ts';
 import type { Lab } from '../lab/lab.ts';
 import { Bookings } from './bookings.ts';
+import { startBucket } from './bucket.ts';
 
 const PODS = ['seats-0', 'seats-1', 'seats-2'];
+const MANUAL = ['running', 'backup', 'recovery']
+  .map(name => readFileSync(join(root, `docs/operate/library-${name}.md`), 'utf8'))
+  .join();
 
 export async function liveOnKubernetes(lab: Lab, example: string) {
   const kubectl = (...args: string[]) => lab.run(['kubectl', ...args]);
@@ -29,11 +33,20 @@ export async function liveOnKubernetes(lab: Lab, example: string) {
       );
     });
 
+  /** Runs a command that has to stand in the manual, with values for its placeholders. */
+  const manual = (command: string, values: Record<string, string> = {}) => {
+    assert.ok(MANUAL.includes(`\`${command}\``), `the manual lacks: ${command}`);
+    return lab.run(['bash', '-c', command.replace(/\b[A-Z]+\b/g, word => values[word] ?? word)]);
+  };
+  using bucket = startBucket(lab);
+
   await step('one node', async () => {
-    const secret = `--from-literal=secret=${randomBytes(32).toString('hex')}`;
-    await kubectl('create', 'secret', 'generic', 'seats', secret);
+    await manual(
+      'kubectl create secret generic seats --from-literal=secret=$(openssl rand -hex 32)',
+    );
+    await manual('kubectl create secret generic seats-backups --from-env-file=bucket.env');
     await apply(1, 'seats:1');
-    await kubectl('create', 'configmap', 'seats-has-data', '--from-literal=value=true');
+    await manual('kubectl create configmap seats-has-data --from-literal=value=true');
   });
   const ip = await kubectl('get', 'service', 'seats-http', '-o', 'jsonpath={.spec.clusterIP}');
   await lab.routeToService(ip);
@@ -46,8 +59,16 @@ export async function liveOnKubernetes(lab: Lab, example: string) {
       await bookings.check();
     });
 
+  const rollOut = (name: string, work: () => Promise<unknown>) =>
+    change(name, 3, async () => {
+      const before = bookings.failures.length;
+      await work();
+      await rolledOut();
+      assert.deepEqual(bookings.failures.slice(before), [], 'requests have failed');
+    });
+
   await change('three nodes', 3, () => apply(3, 'seats:1'));
-  await change('a release with a migration', 3, async () => {
+  await rollOut('a release with a migration', async () => {
     await apply(3, 'seats:2');
     await eventually('the column is there', async () => 'price' in (await bookings.rows())[0]!);
   });
@@ -55,23 +76,49 @@ export async function liveOnKubernetes(lab: Lab, example: string) {
     await kubectl('delete', 'pvc', 'data-seats-0', '--wait=false');
     await kubectl('delete', 'pod', 'seats-0');
   });
-  await step('a restore after the loss of all volumes', async () => {
+  await step('a restore of the last backup but one', async () => {
     const inBackup = bookings.acknowledged.length;
     await kontiki('backup', 'now');
     await bookings.check();
-    await kubectl('scale', 'statefulset/seats', '--replicas=0');
-    await kubectl('delete', 'pvc', ...PODS.map(pod => `data-${pod}`));
+    const inLastBackup = bookings.acknowledged.at(-1);
+    await kontiki('backup', 'now');
+    await manual('kubectl scale statefulset/seats --replicas=0');
+    await manual('kubectl delete pvc -l app=seats');
     const beforeLoss = bookings.acknowledged.length;
-    await kubectl('scale', 'statefulset/seats', '--replicas=3');
+    await manual('kubectl set env statefulset/seats KONTIKI_RESTORE_FROM=NAME', {
+      NAME: bucket.backups().at(-2)!,
+    });
+    await manual('kubectl scale statefulset/seats --replicas=3');
     await isHealthy(3);
     await bookings.check([inBackup, beforeLoss]);
-    assert.ok(bookings.lost > 0, 'the data is that of the backup');
-    assert.ok(Number(await kontiki('sql', 'SELECT count(*) FROM seats')) > inBackup);
+    assert.equal(
+      await kontiki('sql', `SELECT count(*) FROM seats WHERE id = '${inLastBackup}'`),
+      '0',
+    );
+  });
+  await rollOut('a rollout without that variable', () =>
+    manual('kubectl set env statefulset/seats KONTIKI_RESTORE_FROM-'),
+  );
+  await change('a recovery from two lost volumes', 3, async () => {
+    await kubectl('delete', 'pvc', 'data-seats-0', 'data-seats-2', '--wait=false');
+    await kubectl('delete', 'pod', 'seats-0', 'seats-2');
+    const restartWith = async (VALUE: string) => {
+      await manual('kubectl set env statefulset/seats KONTIKI_RECOVER_FROM=VALUE', { VALUE });
+      await manual('kubectl delete pod -l app=seats');
+    };
+    await restartWith('seats-1');
+    const value = await eventually('the loss is reported', async () => {
+      const log = await manual('kubectl logs NAME', { NAME: 'seats-1' }).catch(() => '');
+      return /KONTIKI_RECOVER_FROM=(\S+)/.exec(log)?.[1];
+    });
+    await kubectl('delete', 'pvc', 'data-seats-0', 'data-seats-2', '--wait=false');
+    await restartWith(value);
   });
   await change('back to one node', 1, async () => {
     await kontiki('member', 'scale-down', '--keep', 'seats-0');
     await apply(1, 'seats:2');
   });
+  await change('three nodes again, on their old volumes', 3, () => apply(3, 'seats:2'));
   return { acknowledged: bookings.acknowledged.length, lostAfterBackup: bookings.lost };
 }
 

@@ -5,8 +5,10 @@ const OTHER_AUTHORITY = 'its certificate is not signed by a CA that this side tr
 const UNKNOWN_ISSUER =
   'its certificate is not signed by a CA that this side trusts, or it did not send an intermediate CA of its chain';
 const OTHER_VERSION = 'the two sides have no TLS version in common';
+const OTHER_SECRET =
+  'it has another secret. To change a secret, first give all members both: docs/operate/security.md#members';
 const NO_CIPHER =
-  'the two sides have no common cipher. Does one use a secret, and the other a certificate?';
+  'the two sides have no common cipher. Does one use a secret, and the other a certificate? To switch, restart all members together: docs/operate/security.md#members';
 
 /** Messages by error code, for problems that this side finds in the peer's certificate. */
 const CODES: Readonly<Record<string, string>> = {
@@ -33,8 +35,8 @@ const CODES: Readonly<Record<string, string>> = {
 
 /** Messages by a fragment of OpenSSL's error text. An alert is a problem that the peer has found with this side. */
 const MESSAGES: readonly (readonly [said: string, meant: string])[] = [
-  ['psk identity not found', 'it has another secret'],
-  ['alert unknown psk identity', 'it has another secret'],
+  ['psk identity not found', OTHER_SECRET],
+  ['alert unknown psk identity', OTHER_SECRET],
   ['bad record mac', 'data was corrupted in transit, by a network fault or an attacker'],
   ['wrong version number', 'it does not speak TLS'],
   ['http request', 'it does not speak TLS'],

@@ -6,9 +6,14 @@ import type { Impact } from '../../core/base/member-status.ts';
 import { shellWord } from '../../core/base/shell-word.ts';
 import type { Problem, ProblemName } from './report.ts';
 
+/** A library's nodes: without disks, with disks and a declared list (joinCluster()), or with disks and fixed ids. */
+export type NodeKind = 'instances' | 'declared' | 'fixed';
+
 /** The cluster for which advice and commands are written. */
 export interface ProblemContext {
   readonly kind: 'server' | 'library';
+  /** Without it, a library's advice has only the steps for all kinds of nodes. */
+  readonly nodes?: NodeKind;
   /** The console's URL, or a server's comma-separated endpoints. Without it, a library's commands say `--url URL`. */
   readonly target?: string;
   /** Further options for a server's commands, quoted and with a leading space. */
@@ -44,6 +49,8 @@ interface Entry {
   readonly impact?: Impact;
   readonly meaning: ByKind<string>;
   readonly advice: ByKind<string>;
+  /** The steps that follow a library's advice, for each kind of node. */
+  readonly steps?: Readonly<Record<NodeKind, string>>;
   readonly command?: ByKind<Command>;
 }
 
@@ -98,6 +105,17 @@ function serverText(name: ProblemName): string {
   return `${adviceText(SERVER_ADVICE[name]!)}.`;
 }
 
+const RECOVERY_PAGE = 'docs/operate/library-recovery.md';
+const FETCH_AGAIN = {
+  instances: 'Then restart the instance.',
+  declared: 'Then move the data directory of the node away, and start it again.',
+  fixed: 'Then move the data directory of the node away, and start it with rejoin: true.',
+};
+
+function byDisks(instances: string, disks: string): Record<NodeKind, string> {
+  return { instances, declared: disks, fixed: disks };
+}
+
 export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
   NO_QUORUM: {
     severity: 'critical',
@@ -105,9 +123,12 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     meaning: 'No majority of the voters can be reached, so writes and linearizable reads fail.',
     advice: {
       server: serverText('NO_QUORUM'),
-      library:
-        'Start the nodes that are down, or repair the network. Instances form a new cluster by themselves once discovery no longer lists the lost ones. Nodes with fixed ids need recoverCluster() if most disks are lost for good.',
+      library: 'Start the nodes that are down, or repair the network.',
     },
+    steps: byDisks(
+      'Instances form a new cluster by themselves once discovery no longer lists the lost ones.',
+      `If most disks are lost for good, recover from one node: ${RECOVERY_PAGE}.`,
+    ),
     command: {
       server: ({ dataDir }) => `kontiki recover --data-dir ${shellWord(dataDir || 'DIR')}`,
       library: none,
@@ -139,8 +160,12 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     meaning: 'The member does not answer: it is down, or cut off from the network.',
     advice: {
       server: serverText('MEMBER_UNREACHABLE'),
-      library:
-        'Start the node, or repair its network. A lost instance is replaced automatically. If a node with a fixed id is lost for good, call node.members.remove(). With joinCluster(), start it with an empty volume instead.',
+      library: 'This is normal during a restart. Otherwise start the node, or repair its network.',
+    },
+    steps: {
+      instances: 'A lost instance is replaced automatically.',
+      declared: `If it can't start, see ${RECOVERY_PAGE}.`,
+      fixed: 'If it is lost for good, call node.members.remove().',
     },
     command: connectToPeer,
   },
@@ -231,9 +256,9 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     advice: {
       server:
         'Copy a data directory from each side first. To keep the data of the others, stop the member, move its directory away, and start it again.',
-      library:
-        'Make sure that apply() is deterministic. Then move the data directory of the node away, and start it with rejoin: true.',
+      library: 'Make sure that apply() is deterministic.',
     },
+    steps: FETCH_AGAIN,
   },
   SET_ASIDE_UNVERIFIED: {
     severity: 'warning',
@@ -250,9 +275,12 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     advice: {
       server:
         'Choose one cluster. Stop the members of the other, move their data directories away, and start them again.',
-      library:
-        'Instances move to one of the clusters by themselves, if they can. With fixed ids, choose one cluster: stop the nodes of the other, move their data directories away, and start them again.',
+      library: 'Only one cluster may go on.',
     },
+    steps: byDisks(
+      'Instances move to one of the clusters by themselves, if they can.',
+      'Choose one, stop the nodes of the other, move their data directories away, and start them again.',
+    ),
   },
   INSTANCES_LEFT_OUT: {
     only: 'library',
@@ -279,7 +307,7 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
       server:
         'To go back to that backup, follow the steps in the details. Otherwise remove --restore-from.',
       library:
-        'To go back to that backup, follow the steps in the details. Otherwise remove backups.restoreFrom.',
+        'To go back to that backup, follow the steps in the details. Otherwise remove KONTIKI_RESTORE_FROM or backups.restoreFrom.',
     },
   },
   CHECKPOINT_FAILING: {
@@ -368,7 +396,8 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     severity: 'warning',
     meaning: 'The node has restored the state of a newer state machine, and may have misread it.',
     advice:
-      "If the snapshot's shape is unchanged, nothing is wrong. Otherwise upgrade the node and start it empty with rejoin: true, or restore a backup if all nodes were rolled back. Declare snapshotReadableFrom in the newer version.",
+      "If the snapshot's shape is unchanged, nothing is wrong. Declare snapshotReadableFrom in the newer version. If the shape has changed and all nodes were rolled back, restore a backup. Otherwise upgrade the node.",
+    steps: FETCH_AGAIN,
   },
   VERSIONS_DISAGREE: {
     only: 'library',
@@ -448,7 +477,7 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     advice: {
       server: serverText('SIZE_MISMATCH'),
       library:
-        'Start the declared members. To resize the cluster, run `kontiki member scale-down --keep NAME,...` and give every member the new list.',
+        'Start the declared members, and stop retired ones. To resize the cluster, run `kontiki member scale-down --keep NAME,...` and give every member the new list.',
     },
     command: plain('kontiki member list'),
   },

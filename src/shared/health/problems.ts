@@ -24,7 +24,8 @@ export function makeProblem(
 ): Problem {
   const entry = facts.count === undefined ? CATALOGUE[name] : { ...CATALOGUE[name], ...JOB_GROUP };
   const { severity, impact = 'none', meaning, advice, command = () => null } = entry;
-  const { kind } = context;
+  const { kind, nodes } = context;
+  const steps = nodes && entry.steps ? ` ${entry.steps[nodes]}` : '';
   return {
     name,
     severity,
@@ -35,7 +36,7 @@ export function makeProblem(
     ...(facts.count !== undefined && { count: facts.count }),
     meaning: typeof meaning === 'string' ? meaning : meaning[kind],
     detail: facts.detail ?? '',
-    advice: typeof advice === 'string' ? advice : advice[kind],
+    advice: (typeof advice === 'string' ? advice : advice[kind]) + steps,
     command: (typeof command === 'function' ? command : command[kind])(context, facts),
   };
 }

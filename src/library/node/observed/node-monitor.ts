@@ -71,7 +71,11 @@ export class NodeMonitor {
     // A client's replica does not know the node's name.
     const status = isSilent ? this.#silentStatus() : { ...own.status, name };
     const statuses = [{ ...own, status, ageMs: 0 }, ...others];
-    const context = { kind: 'library' } as const;
+    const withDisk = replica.membership.declared === undefined ? 'fixed' : 'declared';
+    const context = {
+      kind: 'library',
+      nodes: replica.kind === 'disk' ? withDisk : 'instances',
+    } as const;
     const detail = replica.membership.declared?.lastingMismatch ?? null;
     const mismatch = detail === null ? [] : [makeProblem(context, 'SIZE_MISMATCH', { detail })];
     return {

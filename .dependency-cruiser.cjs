@@ -99,6 +99,8 @@ const MODULES = {
     'health',
     'node',
     'stores',
+    'entry',
+    'sqlite',
     'sim',
     'check',
     'tls',

@@ -108,7 +108,7 @@ const recoverCommand = buildCommand<RecoverFlags, [], CliContext>({
         kind: 'parsed',
         parse: String,
         placeholder: 'DIR',
-        brief: 'Data directory of a stopped member',
+        brief: 'Data directory of a stopped server or embedded node',
       },
       name: {
         kind: 'parsed',

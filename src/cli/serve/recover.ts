@@ -1,11 +1,17 @@
 // `kontiki recover`: reports the possible data loss, and recovers only with --accept-data-loss.
 
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { KontikiError } from '../../core/base/errors.ts';
 import type { MemberProof } from '../../core/replica/peer-options.ts';
+import { DATABASE_DIR } from '../../core/storage/set-aside.ts';
 import { ConfigError } from '../../etcd/server/config/config.ts';
+import { hasMemberFiles } from '../../etcd/server/startup/data-dir.ts';
 import { describeLoss } from '../../etcd/server/startup/loss-report.ts';
 import { type NamedLoss, recoverData } from '../../etcd/server/startup/recover.ts';
 import { systemServerHost } from '../../etcd/server/system-host.ts';
+import { type DirectorySettings, recoverDirectory } from '../../library/entry/recover-directory.ts';
+import { describeNodeLoss, hasNodeFiles } from '../../library/node/recover-cluster.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { CliError, reporting, usageError } from '../terminal/report.ts';
@@ -27,15 +33,18 @@ export interface RecoverFlags {
 }
 
 export function recover(this: CliContext, flags: RecoverFlags): Promise<void> {
-  const { stdout } = this.process;
+  const { stdout, env: variables } = this.process;
   return reporting(this, async () => {
-    let undone = NOTHING_CHANGED;
+    // A server keeps its files in the folder `member`.
+    const isNode = !hasMemberFiles(systemServerHost, flags.dataDir) && hasNodeFiles(flags.dataDir);
+    const words = isNode ? NODE : SERVER;
+    let undone = nothingChanged(words);
     let isAlone = false;
     const accept = (loss: NamedLoss) => {
-      stdout.write(describeLoss(loss));
+      stdout.write(isNode ? describeNodeLoss(loss, '--backup-dir') : describeLoss(loss));
       isAlone = loss.others.length === 0;
       if (loss.isFollowed) undone = ALREADY_RECOVERED;
-      else if (loss.salvage !== undefined) undone = isAlone ? ONLY_COPY : DAMAGED_COPY;
+      else if (loss.salvage !== undefined) undone = isAlone ? ONLY_COPY : damagedCopy(words);
       return flags.acceptDataLoss;
     };
     const { dataDir, name, backupDir, peerAutoTls, acceptSecondCluster } = flags;
@@ -46,8 +55,13 @@ export function recover(this: CliContext, flags: RecoverFlags): Promise<void> {
       peerAutoTls,
       acceptSecondCluster,
     };
-    const isDone = await recoverData(systemServerHost, dataDir, settings, accept).catch(refused);
-    stdout.write(isDone ? DONE : undone);
+    const recovery = isNode
+      ? machineOf(dataDir).then(machine =>
+          recoverDirectory(dataDir, { ...settings, variables, machine }, accept),
+        )
+      : recoverData(systemServerHost, dataDir, settings, accept);
+    const isDone = await recovery.catch(error => refused(error, isNode));
+    stdout.write(isDone ? done(words) : undone);
     if (isDone && !isAlone) stdout.write(EMPTY_THE_OTHERS);
     if (isDone && !isAlone && peerAutoTls) stdout.write(NEW_KEYS);
     return isDone ? ExitCode.OK : ExitCode.FAILED;
@@ -71,9 +85,23 @@ function peerCredentialsOf(flags: RecoverFlags): MemberProof {
   return memberProof(new Map(given));
 }
 
-const DONE = `
+/** Both of SQLite's state machines keep the node's records in the same way. */
+async function machineOf(dataDir: string): Promise<DirectorySettings['machine']> {
+  if (!existsSync(join(dataDir, DATABASE_DIR, 'state.sqlite'))) return undefined;
+  return (await import('../../library/sqlite/index.ts')).sqliteDatabase();
+}
+
+const SERVER = { program: 'server', otherProof: '--peer-auto-tls', repair: 'with --auto-repair' };
+const NODE = {
+  program: 'application',
+  otherProof: 'KONTIKI_SECRET',
+  repair: 'with an empty directory',
+};
+type Words = typeof SERVER;
+
+const done = ({ program }: Words) => `
 Done: this data directory is now a single-member cluster.
-  next   start the server on it as before
+  next   start the ${program} on it as before
 `;
 
 const EMPTY_THE_OTHERS = `         empty the data directories of the other members, and only then start them: they rejoin
@@ -84,11 +112,11 @@ const EMPTY_THE_OTHERS = `         empty the data directories of the other membe
 const NEW_KEYS = `         with --peer-auto-tls they have new keys: first member remove for all of them, then member add
 `;
 
-const NOTHING_CHANGED = `
+const nothingChanged = ({ program, otherProof }: Words) => `
 Nothing was changed.
   next   if the others can be started, start them instead: nothing is lost then
          if they are running but do not answer, pass the peer credentials: --peer-secret-file, or
-         --peer-cert-file, --peer-key-file and --peer-trusted-ca-file, or --peer-auto-tls, as for the server
+         --peer-cert-file, --peer-key-file and --peer-trusted-ca-file, or ${otherProof}, as for the ${program}
          if they are gone for good, repeat the command with --accept-data-loss
          run it on the member whose last entry is the newest
 `;
@@ -99,9 +127,9 @@ Nothing was changed.
          if a backup is newer than this data, restore the backup instead
 `;
 
-const DAMAGED_COPY = `
+const damagedCopy = ({ repair }: Words) => `
 Nothing was changed.
-  next   if a majority of the others is undamaged, start them, and start this member with --auto-repair: nothing
+  next   if a majority of the others is undamaged, start them, and start this member ${repair}: nothing
          is lost then
          if not, run this command on each member, and repeat it with --accept-data-loss on the member whose last
          entry is the newest
@@ -115,12 +143,12 @@ Nothing was changed. Members have learned that a recovered cluster replaced this
          the command with --accept-data-loss on the member whose last entry is the newest
 `;
 
-function refused(error: unknown): never {
+function refused(error: unknown, isNode: boolean): never {
   if (error instanceof ConfigError) throw usageError(`--data-dir: ${error.message}.`);
   if (!(error instanceof KontikiError)) throw error;
   const headline = "The data can't be recovered as a single-member cluster.";
-  // The server's advice for damaged data is to run this command.
-  const isFinal = error.code === 'STORAGE_CORRUPT';
+  // The server's advice names its flags, and for damaged data this command.
+  const isFinal = isNode || error.code === 'STORAGE_CORRUPT';
   throw new CliError({
     ...nodeFailureReport(headline, error),
     ...(isFinal && { details: [['why', [error.message]]] }),

@@ -90,10 +90,11 @@ export async function exchangeRecords(
 export function readBriefly<T>(
   clock: Clock,
   read: (signal: AbortSignal) => Promise<T>,
+  waitMs = LOCATION_WAIT_MS,
 ): Promise<T | null> {
   const abort = new AbortController();
   return new Promise(resolve => {
-    const timer = clock.after(LOCATION_WAIT_MS, () => {
+    const timer = clock.after(waitMs, () => {
       abort.abort();
       resolve(null);
     });

@@ -54,6 +54,7 @@ test('the addresses that messages name are there', () => {
     'guide/stores',
     'operate/divergence',
     'operate/upgrade',
+    'operate/library-running',
   ];
   const sources = readdirSync('src', { recursive: true, encoding: 'utf8' }).filter(file =>
     file.endsWith('.ts'),

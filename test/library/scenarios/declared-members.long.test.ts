@@ -132,7 +132,7 @@ describe('the first volume is lost while the cluster grows', () => {
     await service.up('c', 'abc');
     await service.clock.advance(30_000);
     expect([service.at('a').cluster, service.at('c').cluster]).toEqual([0, 0]);
-    expect(service.at('b').health().problem).toContain('recoverCluster()');
+    expect(service.at('b').health().problem).toContain('kontiki recover');
     expect(service.at('b').localRead(({ value }) => value)).toBe(7);
     await service.close();
   });
@@ -193,6 +193,7 @@ test('a declared member that stays away is reported by its name', async () => {
     .at('a')
     .health()
     .problems.map(({ name, subject }) => `${name} ${subject}`);
+  expect(service.log.join('\n')).not.toMatch(/instance|fixed id|empty volume/i);
   expect(problems.sort()).toEqual(['MEMBER_UNREACHABLE c', 'SIZE_MISMATCH ']);
   await service.close();
 });

@@ -8,9 +8,9 @@ import { readBriefly } from '../../../core/replica/backup-location.ts';
 import { givenCluster } from '../../../core/replica/directory-storage.ts';
 import { startError } from '../../../core/replica/driver/errors.ts';
 import type { PeerAddress } from '../../../core/replica/kinds.ts';
+import type { NamedLoss as MemberLoss } from '../../../core/replica/loss-report.ts';
 import {
   forceNewCluster,
-  type Loss,
   newestVersion,
   type RecoveryParts,
 } from '../../../core/replica/lost-quorum.ts';
@@ -38,10 +38,7 @@ import {
 } from './salvage-database.ts';
 import { claimLog } from './wal-dir.ts';
 
-/** The possible data loss, with a lookup for member names. */
-export interface NamedLoss extends Loss {
-  nameOf(id: number): string;
-  readonly hasReadBackups?: boolean;
+export interface NamedLoss extends MemberLoss {
   /** The revision at which a majority outvoted this member's store. */
   readonly outvotedAt?: number | undefined;
 }

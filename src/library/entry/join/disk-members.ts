@@ -80,10 +80,10 @@ function byHostName(declared: readonly DiskMember[], hostName: string): DiskMemb
   const list = namesOf(declared);
   if (found.length > 1)
     throw invalid(
-      `several entries of peers (KONTIKI_PEERS) have this host's name, ${own}: ${namesOf(found)}. Set the option \`address\` to the entry of this process.`,
+      `several entries of peers (KONTIKI_PEERS) have this host's name, ${own}: ${namesOf(found)}. Set KONTIKI_ADDRESS or the option \`address\` to the entry of this process.`,
     );
   throw invalid(
-    `no entry of peers (KONTIKI_PEERS) has this host's name, ${own}: ${list}. With dataDir each entry is one member, so a DNS name of all replicas does not work. To resize the cluster, give every member the new list. If the host has another name, set the option \`address\` to the entry of this process. ${DISK_GUIDE}`,
+    `no entry of peers (KONTIKI_PEERS) has this host's name, ${own}: ${list}. With dataDir each entry is one member, so a DNS name of all replicas does not work. To resize the cluster, give every member the new list. If the host has another name, set KONTIKI_ADDRESS or the option \`address\` to the entry of this process. ${DISK_GUIDE}`,
   );
 }
 
@@ -92,7 +92,7 @@ function byAddress(declared: readonly DiskMember[], given: unknown): DiskMember 
   const found = declared.find(isEntry);
   if (found !== undefined) return found;
   throw invalid(
-    `with dataDir, \`address\` must be one of the entries of peers (KONTIKI_PEERS): ${namesOf(declared)}.`,
+    `with dataDir, \`address\` (KONTIKI_ADDRESS) must be one of the entries of peers (KONTIKI_PEERS): ${namesOf(declared)}.`,
   );
 }
 

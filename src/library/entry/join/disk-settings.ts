@@ -33,6 +33,9 @@ export function namedMembersOf(
     afterRemoval: 'It joins again when it is started with a KONTIKI_PEERS that the cluster follows',
     rejoining: 'start the process again',
     refuseEmpty: 'KONTIKI_REFUSE_EMPTY_CLUSTER=true',
+    recovery: '`kontiki recover` or KONTIKI_RECOVER_FROM',
+    restoreFrom: id => `KONTIKI_RESTORE_FROM=${id}`,
+    ignoreClusters: clusters => `KONTIKI_BACKUP_IGNORE_CLUSTERS=${clusters.join(',')}`,
     token: '`name`',
   };
   return { declares: declared?.map(({ address }) => address), words };

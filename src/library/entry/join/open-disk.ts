@@ -26,6 +26,7 @@ import { DISK_GUIDE, type DiskMembers, idOfName, loneMember } from './disk-membe
 import { memberOptionsOf, namedMembersOf } from './disk-settings.ts';
 import { DRAIN_MS } from './hosting.ts';
 import { type AnyJoinOptions, nodeOptionsOf } from './options.ts';
+import { recoverAtStart } from './recover-at-start.ts';
 
 type Node = KontikiNode<AnyStateMachine>;
 
@@ -35,6 +36,7 @@ export async function openOnDisk(
   planned: DiskMembers,
   logger: Logger,
   signal: AbortSignal,
+  recoverFrom?: string,
 ): Promise<Node> {
   const { dataDir, runJobs, refuseEmptyCluster = false, drainMs = DRAIN_MS } = options;
   checkBackupPlace(options);
@@ -44,6 +46,7 @@ export async function openOnDisk(
     ...{ machine: noMachine(), ...shared, ...settings, logger, refuseEmptyCluster, drainMs },
     ...(runJobs !== undefined && { runJobs }),
   } as OpenOptions<AnyStateMachine>;
+  if (recoverFrom !== undefined) await recoverAtStart(recoverFrom, members, dataDir!, all);
   let node: Node | undefined;
   const named = namedMembersOf(
     members,
@@ -65,7 +68,7 @@ export async function openOnDisk(
     if (!isMismatch || stored === null || stored.nodeId === members.self.id) throw error;
     const owner = named.words.nameOf(stored.nodeId);
     throw mismatch(
-      `${resolve(dataDir!)} holds the data of ${owner}, but this process is ${members.self.name}. Mount this member's own volume, or move the directory away if other members have the data. A member can't be renamed, and one that began without peers has the host name of its first start. To move data to new names, restore a backup with \`backups.restoreFrom\`.`,
+      `${resolve(dataDir!)} holds the data of ${owner}, but this process is ${members.self.name}. Mount this member's own volume, or move the directory away if other members have the data. A member can't be renamed, and one that began without peers has the host name of its first start. To move data to new names, restore a backup with KONTIKI_RESTORE_FROM.`,
     );
   }
   const count = node.members.list().length;
@@ -104,9 +107,10 @@ export async function openIsolatedOnDisk(
 export async function diskSetUp(options: AnyJoinOptions, planned: DiskMembers) {
   const { name, dataDir } = options;
   const stored = await storedIdentity(dataDir!);
-  if (stored !== null && stored.clusterId !== idOfName(name))
+  // A salvage without the identity file and the log leaves the id 0.
+  if (stored !== null && ![0, idOfName(name)].includes(stored.clusterId))
     throw mismatch(
-      `${resolve(dataDir!)} was created with another \`name\` than ${JSON.stringify(name)}, or by createNode(). Use that name, or another directory. To move data to a new name, restore a backup with \`backups.restoreFrom\`.`,
+      `${resolve(dataDir!)} was created with another \`name\` than ${JSON.stringify(name)}, or by createNode(). Use that name, or another directory. To move data to a new name, restore a backup with KONTIKI_RESTORE_FROM.`,
     );
   // Among peers the name decides the id, so that a copy of a volume can't run as a second replica of its member.
   const keepsId = planned.declared === null && stored !== null;

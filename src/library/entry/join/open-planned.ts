@@ -9,7 +9,7 @@ import type { AnyStateMachine } from '../../node/machine/state-machine.ts';
 import type { KontikiNode } from '../../node/node.ts';
 import { createNode, type InstanceNodeOptions } from '../create-node.ts';
 import type { DiskMembers } from './disk-members.ts';
-import { DRAIN_MS } from './hosting.ts';
+import { buildOutputWarning, DRAIN_MS } from './hosting.ts';
 import { openIsolatedOnDisk, openOnDisk } from './open-disk.ts';
 import { nodeOptionsOf } from './options.ts';
 import { directoryPeers, type Peers } from './peers.ts';
@@ -33,9 +33,11 @@ export async function openPlanned(
   const members = diskMembersOf(plan);
   // First, because the start can wait for the cluster.
   announce(diskSummaryOf(plan, members));
+  const warning = members && buildOutputWarning(resolve(options.dataDir));
+  if (warning) logTo(logger)('warn', warning);
   const node = await (members === null
     ? openIsolatedOnDisk(options, logger, signal)
-    : openOnDisk(options, members, logger, signal));
+    : openOnDisk(options, members, logger, signal, plan.recoverFrom));
   allowReloads(node, logger);
   return node;
 }

@@ -28,6 +28,7 @@ export interface Plan {
   /** Without given peers: none at all, or the processes of this project, of this machine, or of this machine and store. */
   readonly peers: Peers | 'isolated' | 'project' | 'machine' | 'store' | DiskMembers;
   readonly warnings?: readonly string[];
+  readonly recoverFrom?: string | undefined;
   /** Present if the platform has shortened `options.drainMs`. */
   readonly stop?: ShortStop | undefined;
   /** A limit of the platform, for the line that states the set-up. */
@@ -42,7 +43,7 @@ export function planJoin(given: AnyJoinOptions, platform: Platform): Plan {
   if (platform.variables['NEXT_PHASE'] === 'phase-production-build')
     return isolatedPlan({ ...given, runJobs: false });
   const { variables, exists = () => false } = platform;
-  const { options, warnings } = withVariables(given, variables, exists);
+  const { options, warnings, recoverFrom } = withVariables(given, variables, exists);
   if (options.isolated === true) return isolatedPlan(options);
   const peers = withWarnings(warnings, () => peersOf(options, platform));
   if (options.role === 'client') return { options, peers, warnings };
@@ -53,6 +54,7 @@ export function planJoin(given: AnyJoinOptions, platform: Platform): Plan {
     peers,
     warnings: serverless === null ? warnings : [...warnings, `${serverless}. ${GUIDE}`],
     stop,
+    recoverFrom,
     caution: throttlingText(variables) ?? undefined,
   };
 }

@@ -8,6 +8,8 @@ import type { AnyJoinOptions, Variables } from './options.ts';
 export interface WithVariables {
   readonly options: AnyJoinOptions;
   readonly warnings: readonly string[];
+  /** KONTIKI_RECOVER_FROM, which has no option. */
+  readonly recoverFrom?: string | undefined;
 }
 
 /**
@@ -52,7 +54,34 @@ export function withVariables(
       refuseEmptyCluster: given.refuseEmptyCluster ?? flag('KONTIKI_REFUSE_EMPTY_CLUSTER'),
     }),
   };
-  return { options, warnings };
+  if (given.dataDir === undefined || options.isolated === true) return { options, warnings };
+  const address = given.address ?? text('KONTIKI_ADDRESS');
+  const backups = backupsOf(given, text);
+  const disk = { ...(address !== undefined && { address }), ...(backups && { backups }) };
+  return { options: { ...options, ...disk }, warnings, recoverFrom: text('KONTIKI_RECOVER_FROM') };
+}
+
+/** The variables have the names of the server's. */
+function backupsOf(
+  { backups }: AnyJoinOptions,
+  text: (name: string) => string | undefined,
+): AnyJoinOptions['backups'] {
+  const restoreFrom = text('KONTIKI_RESTORE_FROM');
+  const ignored = text('KONTIKI_BACKUP_IGNORE_CLUSTERS');
+  if (restoreFrom !== undefined && backups === undefined)
+    throw invalid(
+      'KONTIKI_RESTORE_FROM is set, but the program has no option `backups` that says where they are.',
+    );
+  if (ignored !== undefined && !/^\d+(\s*,\s*\d+)*$/.test(ignored))
+    throw wrongValue('KONTIKI_BACKUP_IGNORE_CLUSTERS', ignored, 'cluster ids, separated by commas');
+  if (backups === undefined || (restoreFrom ?? ignored) === undefined) return backups;
+  const ids = ignored?.split(',').map(Number) ?? [];
+  // The operator's choice is more recent than one that an earlier restore has left in the code.
+  return {
+    ...backups,
+    restoreFrom: restoreFrom ?? backups.restoreFrom,
+    ignoreClusters: [...(backups.ignoreClusters ?? []), ...ids],
+  };
 }
 
 /** `node --env-file` keeps a file's byte order mark in the name of its first variable. */

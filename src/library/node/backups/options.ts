@@ -60,7 +60,7 @@ export interface BackupSettings {
   readonly timeoutMs?: number;
   /** If all initial members start empty, they restore the newest backup. Default true; instances need false. */
   readonly restore?: boolean;
-  /** The backup to restore in place of the newest, by its file name. It acts once. With joinCluster(), the default is `KONTIKI_RESTORE_FROM`. */
+  /** The backup to restore in place of the newest, by its file name. It acts once. With joinCluster(), `KONTIKI_RESTORE_FROM` overrides it. */
   readonly restoreFrom?: string | undefined;
   /** The ids of clusters whose backups do not count, and which have replaced nothing. */
   readonly ignoreClusters?: readonly number[];

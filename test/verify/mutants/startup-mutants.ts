@@ -95,8 +95,8 @@ export const STARTUP_MUTANTS: readonly Mutant[] = [
   ),
   mutant('full-volume-loses-last', 'the last good backup is deleted to make room', 'backupsFull', [
     'core/replica/backup-store.ts',
-    'const expired = isFull',
-    'const expired = isFull ? own.slice(0, 1) : isFull',
+    'prune(folder, backup, atLeastOne)',
+    'prune(folder, backup, async own => own.slice(0, 1))',
   ]),
   mutant('retention-keeps-one-fewer', 'retention deletes one backup too many', '', [
     'core/replica/backup-policy.ts',

@@ -65,6 +65,8 @@ const FIRST_FORMAT = {
   tableRebuilds: 8,
   /** Automatic membership remembers retired addresses, and admits their nodes as learners. */
   retiredMembers: 9,
+  /** SQLite: statistics are loaded after each change of the schema, and a transaction can end a deferral of keys. */
+  schemaReloads: 9,
 } as const;
 
 export type Feature = keyof typeof FIRST_FORMAT;

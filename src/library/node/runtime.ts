@@ -204,7 +204,8 @@ export class NodeRuntime<M extends AnyStateMachine> {
     });
     this.inspector = this.#createInspector(log, parts.backups);
     this.#staggeredSnapshots = new StaggeredSnapshots(this.#staggerHost(parts.electionMs));
-    this.machine.isReadyForSnapshot = () => this.#staggeredSnapshots.maySnapshotNow();
+    this.machine.isReadyForSnapshot = () =>
+      !transactions?.engine.hasLongDraft && this.#staggeredSnapshots.maySnapshotNow();
   }
 
   async start(): Promise<void> {

@@ -8,11 +8,11 @@ import { BUSY_MS, type Script } from './storage.ts';
 const WORKER = `
 const { parentPort } = process.getBuiltinModule('node:worker_threads');
 const { DatabaseSync } = process.getBuiltinModule('node:sqlite');
-const FOR_DUMPS = { defensive: false, enableForeignKeyConstraints: false, enableDoubleQuotedStringLiterals: true };
+const FOR_DUMPS = { defensive: false, enableForeignKeyConstraints: false };
 parentPort.on('message', ({ path, script, dump }) => {
   let position;
   try {
-    const db = new DatabaseSync(path, { timeout: ${BUSY_MS}, ...(dump && FOR_DUMPS) });
+    const db = new DatabaseSync(path, { timeout: ${BUSY_MS}, enableDoubleQuotedStringLiterals: true, ...(dump && FOR_DUMPS) });
     let rows = [];
     try {
       if (dump) {

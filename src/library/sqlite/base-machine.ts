@@ -1,32 +1,35 @@
 // The part that sqliteMachine() and sqliteDatabase() share: a durable state machine on one SQLite database.
 
 import { invalid } from '../../core/base/check-options.ts';
+import { supports } from '../../core/members/features.ts';
 import { SCANNER, type StateScanner } from '../node/consistency/scans/state-scanner.ts';
 import {
   DurableStateMachine,
+  FORMAT_FROM,
   type RecordChanges,
   WARN_WITH,
 } from '../node/machine/durable-state-machine.ts';
 import type { Database } from './database.ts';
-import { Transactions, type TransactionsHost } from './transactions.ts';
+import { type DatabaseHost, OpenDatabase } from './open-database.ts';
 
 export abstract class BaseMachine<Command> extends DurableStateMachine<Command, unknown> {
   readonly [SCANNER]: StateScanner = {
     engine: `SQLite ${process.versions['sqlite']}`,
-    scan: (cursor, share) => this.database.scan(cursor, share),
+    scan: (cursor, share) => this.database.reads.scan(cursor, share),
   };
   /** The function that creates it, for messages. */
   protected abstract readonly name: string;
-  protected abstract readonly rules: Pick<TransactionsHost, 'explain' | 'hasDrafts'>;
-  #open: Transactions | null = null;
+  protected abstract readonly rules: Pick<DatabaseHost, 'explain' | 'hasDrafts'>;
+  #open: OpenDatabase | null = null;
   #isInUse = false;
   #warn: (text: string) => void = () => {};
+  #format: () => number = () => Number.POSITIVE_INFINITY;
 
   get db(): Database {
     return this.database.readOnly;
   }
 
-  get database(): Transactions {
+  get database(): OpenDatabase {
     if (this.#open !== null) return this.#open;
     throw invalid(
       'the database is not open. Pass the machine to createNode(), and use node.read().',
@@ -34,11 +37,15 @@ export abstract class BaseMachine<Command> extends DurableStateMachine<Command, 
   }
 
   override get paused(): Promise<void> | null {
-    return this.database.paused;
+    return this.database.storage.paused;
   }
 
   [WARN_WITH](warn: (text: string) => void): void {
     this.#warn = warn;
+  }
+
+  [FORMAT_FROM](format: () => number): void {
+    this.#format = format;
   }
 
   async open(
@@ -47,7 +54,8 @@ export abstract class BaseMachine<Command> extends DurableStateMachine<Command, 
   ): Promise<ReadonlyMap<string, Uint8Array>> {
     if (this.#isInUse) throw invalid(`each node needs its own ${this.name}.`);
     const warn = (text: string) => this.#warn(text);
-    const database = new Transactions(directory, { ...this.rules, failed, warn });
+    const isFormat8 = () => !supports(this.#format(), 'schemaReloads');
+    const database = new OpenDatabase(directory, { ...this.rules, isFormat8, failed, warn });
     this.#open = database;
     this.#isInUse = true;
     try {

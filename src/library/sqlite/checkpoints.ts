@@ -63,7 +63,8 @@ export class Checkpoints {
       await this.#background.run(this.#path, [['PRAGMA wal_checkpoint(PASSIVE)']]);
       copied = bytes;
     }
-    this.#events.settle();
+    await this.#events.exclusiveDraftEnded();
+    this.#events.commit();
     const restarted = this.#background.run(this.#path, RESTART_WAL).finally(() => {
       this.paused = null;
     });

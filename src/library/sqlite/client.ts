@@ -20,7 +20,7 @@ import { resultCodeOf, SQLITE_CONSTRAINT } from './native.ts';
 import { Level } from './nesting.ts';
 import { NO_RESULT, type Query, queryOf, type Result } from './query.ts';
 import type { SqliteDatabase } from './sqlite-database.ts';
-import { statementsOf } from './statements.ts';
+import { statementsOf, withoutBoundaries } from './statements.ts';
 
 /** A node, or a devCluster(), which uses any of its running nodes. */
 export type SqlNode<M extends AnyStateMachine = SqliteDatabase> = KontikiNode<M> | DevCluster<M>;
@@ -50,8 +50,6 @@ export interface SqlClient {
   ): Promise<T>;
 }
 
-/** The hold of the drivers' migrators. */
-export const MIGRATION_HOLD_MS = 60_000;
 const REPORT_TIMEOUT_MS = 60_000;
 const RETRY_MS = 50;
 
@@ -127,30 +125,60 @@ export abstract class Client implements SqlClient {
   /** Resolves when the node has joined its cluster and has its state. Its log and health() say what it waits for. */
   async started(): Promise<void> {}
 
-  async get<R>(sql: string, ...parameters: SqlParameters): Promise<R | undefined> {
-    return (await this.execute(queryOf(sql, parameters, 'objects', true))).rows?.[0] as R;
+  /** Returns the promise that the user gets for a call. A transaction fails with a call that nobody awaits. */
+  watch<T>(call: Promise<T>): Promise<T> {
+    return call;
   }
 
-  async all<R>(sql: string, ...parameters: SqlParameters): Promise<R[]> {
-    return ((await this.execute(queryOf(sql, parameters, 'objects'))).rows ?? []) as R[];
+  get<R>(sql: string, ...parameters: SqlParameters): Promise<R | undefined> {
+    return this.watch(this.#query(({ rows }) => rows?.[0] as R, sql, parameters, 'objects', true));
   }
 
-  async values<R>(sql: string, ...parameters: SqlParameters): Promise<R[]> {
-    return ((await this.execute(queryOf(sql, parameters, 'arrays'))).rows ?? []) as R[];
+  all<R>(sql: string, ...parameters: SqlParameters): Promise<R[]> {
+    return this.watch(this.#query(rowsOf<R>, sql, parameters, 'objects'));
   }
 
-  async run(sql: string, ...parameters: SqlParameters): Promise<RunResult> {
-    const { changes, lastInsertRowid } = await this.execute(queryOf(sql, parameters, 'none'));
-    return { changes, lastInsertRowid };
+  values<R>(sql: string, ...parameters: SqlParameters): Promise<R[]> {
+    return this.watch(this.#query(rowsOf<R>, sql, parameters, 'arrays'));
   }
 
-  async exec(script: string): Promise<void> {
-    const queries = statementsOf(script).map(sql => queryOf(sql, [], 'none'));
-    if (queries.length === 1) return void (await this.execute(queries[0]!));
-    await this.transaction(async transaction => {
+  run(sql: string, ...parameters: SqlParameters): Promise<RunResult> {
+    return this.watch(this.#query(countsOf, sql, parameters, 'none'));
+  }
+
+  exec(script: string): Promise<void> {
+    return this.watch(this.#exec(script));
+  }
+
+  /** Runs all or none. */
+  protected executeAll(queries: readonly Query[]): Promise<void> {
+    return this.transaction(async transaction => {
       for (const query of queries) await transaction.execute(query);
     });
   }
+
+  async #query<T>(pick: (result: Result) => T, ...query: Parameters<typeof queryOf>): Promise<T> {
+    return pick(await this.execute(queryOf(...query)));
+  }
+
+  async #exec(script: string): Promise<void> {
+    const statements = statementsOf(script);
+    const queries = withoutBoundaries(statements).map(sql => queryOf(sql, [], 'none'));
+    await (statements.length === 1 ? this.execute(queries[0]!) : this.executeAll(queries));
+  }
+}
+
+function rowsOf<R>({ rows }: Result): R[] {
+  return (rows ?? []) as R[];
+}
+
+function countsOf({ changes, lastInsertRowid }: Result): RunResult {
+  return { changes, lastInsertRowid };
+}
+
+function executeIn(scope: Scope, query: Query): Promise<Result> {
+  const run = (draft: SqlDraft) => draft.execute(query);
+  return query.kind === 'keysOff' ? scope.useAlone(run) : scope.use(run);
 }
 
 class NodeClient extends Client {
@@ -164,17 +192,23 @@ class NodeClient extends Client {
   async execute(query: Query): Promise<Result> {
     const { kind } = query;
     if (kind === 'read') return read(this.#source, query, machine => machine.database.query(query));
-    if (kind === 'setting') return NO_RESULT;
+    if (kind === 'ignored' || kind === 'keysOn' || kind === 'endDeferral') return NO_RESULT;
     if (kind === 'boundary' || kind === 'savepoint') throw boundaryError();
     if (kind === 'keysOff' || kind === 'deferKeys')
       throw invalid(
         'this PRAGMA lasts for one transaction. Run it within transaction() or exec().',
       );
-    const outcome = await this.#writer().run(scope =>
-      scope.use(draft => draft.execute(query)).catch(error => keptError(query, error)),
+    const outcome = await this.#writer().runStatements(scope =>
+      executeIn(scope, query).catch(error => keptError(query, error)),
     );
     if (!('changes' in outcome)) throw outcome;
     return outcome;
+  }
+
+  protected override executeAll(queries: readonly Query[]): Promise<void> {
+    return this.#writer().runStatements(async scope => {
+      for (const query of queries) await executeIn(scope, query);
+    });
   }
 
   async transaction<T>(
@@ -236,22 +270,31 @@ export class TransactionClient extends Client {
     this.#level = level;
   }
 
-  /** Also waits for a nested transaction that the callback has not awaited, so that no part of one is committed. */
+  /** Also waits for the calls that the callback has not awaited, so that no part of them is committed. */
   async call<T>(callback: (transaction: TransactionClient) => T | PromiseLike<T>): Promise<T> {
     const result = await callback(this);
+    await this.#level.calls.check();
     return this.#level.inTurn(async () => result);
   }
 
-  execute(query: Query): Promise<Result> {
-    const run = (draft: SqlDraft) => draft.execute(query);
-    return this.#level.inTurn(() =>
-      query.kind === 'keysOff' ? this.scope.useAlone(run) : this.scope.use(run),
-    );
+  override watch<T>(call: Promise<T>): Promise<T> {
+    return this.#level.watch(call);
   }
 
-  async transaction<T>(
+  execute(query: Query): Promise<Result> {
+    return this.#level.inTurn(() => executeIn(this.scope, query));
+  }
+
+  transaction<T>(
     callback: (transaction: TransactionClient) => T | PromiseLike<T>,
     options: TransactionOptions = {},
+  ): Promise<T> {
+    return this.watch(this.#nest(callback, options));
+  }
+
+  async #nest<T>(
+    callback: (transaction: TransactionClient) => T | PromiseLike<T>,
+    options: TransactionOptions,
   ): Promise<T> {
     if (options.key !== undefined && options.key !== null)
       throw invalid('only the outermost transaction can have a key.');
@@ -264,15 +307,18 @@ export class TransactionClient extends Client {
     callback: (transaction: TransactionClient) => T | PromiseLike<T>,
   ): Promise<T> {
     const name = `"nested transaction ${this.#level.depth}"`;
-    await this.run(`SAVEPOINT ${name}`);
+    const run = (verb: string) => executeIn(this.scope, queryOf(`${verb} ${name}`, [], 'none'));
+    await run('SAVEPOINT');
     try {
       const result = await this.call(callback);
-      await this.run(`RELEASE ${name}`);
+      await this.#level.inTurn(() => run('RELEASE'));
       return result;
     } catch (error) {
-      // If these fail, so does the whole transaction.
-      await this.run(`ROLLBACK TO ${name}`)
-        .then(() => this.run(`RELEASE ${name}`))
+      await this.#level.fail();
+      // The user's own RELEASE may have ended the savepoint. Its writes must not be committed then.
+      await run('ROLLBACK TO')
+        .then(() => run('RELEASE'))
+        .catch(cause => this.scope.use(draft => draft.fail(cause)))
         .catch(() => {});
       throw error;
     }

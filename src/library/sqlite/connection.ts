@@ -7,24 +7,19 @@ import {
   RECORDS_TABLE,
   trimStart,
 } from './allowed-sql.ts';
-import type {
-  Database,
-  PrepareOptions,
-  Row,
-  SqlParameters,
-  SqlValue,
-  Statement,
-} from './database.ts';
-import { isLocalError } from './failures.ts';
+import type { SqlParameters, SqlValue } from './database.ts';
+import type { DeferredKeys } from './deferred-keys.ts';
+import { isBindingError, isLocalError } from './failures.ts';
+import { LoadedSchema } from './loaded-schema.ts';
 import {
   type Action,
-  allRows,
   type NativeDatabase,
   type NativeStatement,
   resultCodeOf,
   SQLITE_ERROR,
   sqlite,
 } from './native.ts';
+import { StatementCache } from './statement-cache.ts';
 import {
   guardSequences,
   isFromSequenceGuard,
@@ -32,7 +27,10 @@ import {
   UserStatement,
 } from './user-statement.ts';
 
-const STATEMENTS_MAX = 500;
+/** Each savepoint makes the full-text tables write the rows that they have buffered. */
+export const FLUSH = ['SAVEPOINT buffers', 'RELEASE buffers'] as const;
+const HAS_STATISTICS = `SELECT 1 FROM sqlite_schema WHERE name = 'sqlite_stat1'`;
+const DEFINITION = /^(CREATE|ALTER|DROP|ANALYZE)\b/i;
 const STATISTICS = /^sqlite_stat\d$/i;
 /** The command of FTS5 that sets a table's options. The authorizer sees only an insert. */
 const SETS_RANK = /\bINTO\W+(?:main\W+)?(\w+)\W*\(\W*(?:\1\W+rank|rank\W+\1)\W*\)/i;
@@ -41,27 +39,27 @@ const CHILD_OF = `SELECT t.name FROM sqlite_schema t, pragma_foreign_key_list(t.
   WHERE t.type = 'table' AND k."table" = ?1 COLLATE NOCASE AND t.name <> ?1
     AND k.on_delete NOT IN ('NO ACTION', 'RESTRICT')`;
 
-/** Runs one of the user's statements. `sql` is its text. */
-export type Guard = <T>(sql: string, run: (connection: Connection) => T) => T;
-
 export class Connection {
   readonly native: NativeDatabase;
   /** Set while a table may be dropped although others refer to it. */
   hasKeysOff = false;
-  /** Whether the schema or a statement may have deferred a foreign key. */
-  mayDeferKeys = false;
+  /** Set on the connection that writes for sqliteDatabase(). */
+  deferredKeys: DeferredKeys | null = null;
+  readonly schema: LoadedSchema = new LoadedSchema({
+    hasStatistics: () => this.own(HAS_STATISTICS).get() !== undefined,
+    flushVirtualTables: () => this.flushVirtualTables(),
+    reset: () => this.resetSchema(),
+    forgetStatements: () => this.#users.clear(),
+  });
   /** The text from the statement on at which the last execAsUser() has failed; null if it has not. */
   unfinishedScript: string | null = null;
   readonly #hasDrafts: boolean;
   readonly #own = new Map<string, NativeStatement>();
-  /** The user's statements, oldest first. */
-  readonly #users = new Map<string, UserStatement>();
+  readonly #users = new StatementCache();
   /** SQLite prepares a statement again after a change of the schema, so this is set while one runs too. */
   #current: UserStatement | null = null;
   #denial: string | null = null;
   #actions: Action[] | null = null;
-  /** Whether the open transaction has changed the query planner's statistics, or how a full-text table ranks. */
-  #hasNewStatistics = false;
 
   /** @param hasDrafts Selects the rules of sqliteDatabase(). */
   constructor(native: NativeDatabase, hasDrafts: boolean) {
@@ -72,6 +70,7 @@ export class Connection {
       const statement = this.#current;
       if (statement === null) return constants['SQLITE_OK']!;
       statement.forgetCheck();
+      statement.countAction();
       this.#actions?.push(action);
       const [code, table, column] = action;
       if (code === constants['SQLITE_ANALYZE'] && table === RECORDS_TABLE)
@@ -106,29 +105,43 @@ export class Connection {
     this.own(sql).get(...values);
   }
 
-  /**
-   * Call it after any rollback, and after a commit. SQLite keeps statistics in memory that a rollback has removed from the
-   * database. This node would then choose other indexes than the others, and change other rows where their order matters.
-   * FTS5 does the same with its ranking function.
-   */
-  reloadStatistics(): void {
-    if (!this.#hasNewStatistics) return;
+  /** Call it only while no virtual table has buffered rows. */
+  resetSchema(): void {
     this.native.exec('PRAGMA writable_schema = RESET');
-    this.#hasNewStatistics = this.native.isTransaction;
   }
 
-  /**
-   * A rollback does not reach a full-text table that the command has created, whose buffered rows would then fail the next
-   * command. Another savepoint makes the table write them first.
-   */
+  flushVirtualTables(): void {
+    if (this.native.isTransaction) for (const sql of FLUSH) this.runOwn(sql);
+  }
+
+  /** Has no effect within a transaction of SQLite. */
+  setKeysOff(areOff: boolean): void {
+    if (areOff !== this.hasKeysOff) this.native.exec(`PRAGMA foreign_keys = ${!areOff}`);
+    this.hasKeysOff = areOff;
+  }
+
   rollBackTo(savepoint: string): void {
+    this.#flushBeforeRollback();
+    this.runOwn(`ROLLBACK TO ${savepoint}`);
+    this.schema.rolledBack();
+  }
+
+  /** Runs the user's SAVEPOINT, RELEASE or ROLLBACK TO. */
+  runSavepoint(sql: string): void {
+    const isRollback = /^ROLLBACK/i.test(trimStart(sql));
+    if (isRollback) this.#flushBeforeRollback();
+    this.native.exec(sql);
+    if (isRollback) this.schema.rolledBack();
+    else this.schema.savepointChanged();
+  }
+
+  /** A rollback does not reach a new full-text table, whose buffered rows would then fail a later statement. */
+  #flushBeforeRollback(): void {
     try {
-      this.runOwn('SAVEPOINT buffers');
+      this.flushVirtualTables();
     } catch (error) {
       if (isLocalError(error)) throw error;
     }
-    this.runOwn(`ROLLBACK TO ${savepoint}`);
-    this.reloadStatistics();
   }
 
   execAsUser(sql: string): void {
@@ -137,8 +150,8 @@ export class Connection {
     let rest = trimStart(sql);
     try {
       for (const statement of this.#statementsIn(sql)) {
-        this.#run(statement, one => runExactly(one, []));
-        rest = trimStart(rest.slice(statement.native.sourceSQL.length));
+        this.#run(statement, one => one.withOptions(false, true).run());
+        rest = trimStart(rest.slice(statement.textLength));
       }
     } catch (error) {
       this.unfinishedScript = rest;
@@ -146,8 +159,11 @@ export class Connection {
     }
   }
 
-  runAsUser<T>(sql: string, run: (statement: UserStatement) => T): T {
-    return this.#run(this.#users.get(sql) ?? this.#prepare(sql), run);
+  /** @param parameters The values that `run` binds. */
+  runAsUser<T>(sql: string, parameters: SqlParameters, run: (statement: UserStatement) => T): T {
+    const statement = this.#statementOf(sql, this.schema.isFormat8);
+    if (statement.countValues(parameters)) this.#users.keep(sql, statement);
+    return this.#run(statement, run);
   }
 
   /** What SQLite's authorizer is asked for the user's statement, with the present schema; null if it is invalid. */
@@ -164,8 +180,12 @@ export class Connection {
   }
 
   /** Throws if the user's statement is invalid or not allowed. */
-  compile(sql: string): void {
-    if (!this.#users.has(sql)) this.#prepare(sql);
+  compile(sql: string): Pick<UserStatement, 'changesStatistics'> {
+    return this.#statementOf(sql, false);
+  }
+
+  schemaVersion(): unknown {
+    return this.own('PRAGMA schema_version').get()!['schema_version'];
   }
 
   lastRowId(): bigint {
@@ -174,9 +194,14 @@ export class Connection {
     return statement.get()!['id'] as bigint;
   }
 
+  /** Throws if a statement does not fit the present schema. */
+  checkScript(sql: string): void {
+    Array.from(this.#statementsIn(sql));
+  }
+
   compiles(sql: string): boolean {
     try {
-      Array.from(this.#statementsIn(sql));
+      this.checkScript(sql);
       return true;
     } catch {
       return false;
@@ -188,58 +213,85 @@ export class Connection {
   }
 
   #run<T>(statement: UserStatement, run: (statement: UserStatement) => T): T {
+    const version = statement.isDefinition ? this.schemaVersion() : null;
     try {
       const result = this.#asUser(statement, run);
       if (statement.createsTable && this.native.isTransaction) guardSequences(this.native);
       return result;
     } catch (error) {
       if (resultCodeOf(error) === SQLITE_ERROR) statement.forgetCheck();
+      if (isBindingError(error)) statement.hasFailedToBind = true;
       throw isFromSequenceGuard(error) ? new RowIdError() : error;
     } finally {
-      this.#hasNewStatistics ||= statement.setsRank;
-      if (statement.changesStatistics) {
-        this.#hasNewStatistics = true;
-        this.reloadStatistics();
-      }
       // Also after an error, because OR FAIL keeps the earlier rows.
-      statement.checkRowIds(this.native);
+      this.#afterRun(statement, version);
     }
+  }
+
+  #afterRun(statement: UserStatement, versionBefore: unknown): void {
+    this.schema.ran(statement);
+    try {
+      statement.checkRowIds(this);
+    } finally {
+      if (statement.isDefinition && this.schemaVersion() !== versionBefore)
+        this.schema.schemaChanged();
+    }
+  }
+
+  /** `node:sqlite` checks the names of parameters only at the first run of a statement. */
+  #statementOf(sql: string, reusesFailed: boolean): UserStatement {
+    const cached = this.#users.get(sql);
+    const isUsable = cached?.dropped === null && (reusesFailed || !cached.hasFailedToBind);
+    return isUsable ? cached : this.#prepare(sql);
   }
 
   #prepare(sql: string): UserStatement {
     this.#checkText(sql);
-    const [statement] = this.#statementsIn(sql);
+    const text = trimStart(sql);
+    const statement = text === '' ? null : this.#prepareFirst(text);
     // SQLite would ignore the rest.
-    if (!statement || trimStart(trimStart(sql).slice(statement.native.sourceSQL.length)) !== '')
+    if (statement === null || trimStart(text.slice(statement.textLength)) !== '') {
+      statement?.close();
       throw new Error(
         `${this.#hasDrafts ? 'this call' : 'prepare()'} takes one statement. Use exec() for several.`,
       );
+    }
     statement.hasColumns = statement.native.columns().length > 0;
-    if (statement.dropped !== null) return statement;
-    if (this.#users.size === STATEMENTS_MAX) this.#users.delete(this.#users.keys().next().value!);
-    this.#users.set(sql, statement);
+    this.#users.keep(sql, statement);
     return statement;
   }
 
   /** Prepares each statement only when it is needed, because it may use what an earlier one creates. */
   *#statementsIn(sql: string): Iterable<UserStatement> {
     for (let rest = trimStart(sql); rest !== ''; ) {
-      const statement = new UserStatement();
-      statement.native = this.#asUser(statement, () => this.native.prepare(rest));
-      const denial = deniedDefinition(statement.native.sourceSQL);
-      if (denial !== null) throw deniedError(denial);
-      statement.setsRank = SETS_RANK.test(statement.native.sourceSQL);
-      if (statement.dropped !== null) this.#checkDrop(statement.dropped);
-      yield statement;
-      rest = trimStart(rest.slice(statement.native.sourceSQL.length));
+      const statement = this.#prepareFirst(rest);
+      try {
+        yield statement;
+      } finally {
+        statement.close();
+      }
+      rest = trimStart(rest.slice(statement.textLength));
     }
+  }
+
+  #prepareFirst(sql: string): UserStatement {
+    const statement = new UserStatement();
+    const native = this.#asUser(statement, () => this.native.prepare(sql));
+    const text = native.sourceSQL;
+    statement.prepared(native, text.length);
+    const denial = deniedDefinition(text);
+    if (denial !== null) throw deniedError(denial);
+    statement.setsRank = SETS_RANK.test(text);
+    statement.isDefinition = DEFINITION.test(text);
+    if (statement.dropped !== null) this.#checkDrop(statement.dropped);
+    return statement;
   }
 
   #checkText(sql: string): void {
     if (typeof sql !== 'string') throw new TypeError('SQL must be a string.');
     const denial = deniedClauseIn(sql, this.#hasDrafts);
     if (denial !== null) throw deniedError(denial);
-    this.mayDeferKeys ||= this.#hasDrafts && /DEFERRED/i.test(sql);
+    this.deferredKeys?.noteText(sql);
   }
 
   /** A rebuild that does not turn foreign keys off would lose rows. sqliteDatabase() behaves as SQLite does. */
@@ -263,80 +315,6 @@ export class Connection {
       this.#current = null;
     }
   }
-}
-
-/** The user's view of whichever connection the guard chooses. A statement is prepared when it runs. */
-export function guardedDatabase(guard: Guard): Database {
-  const prepare = (sql: string, options?: PrepareOptions): Statement => {
-    const { returnArrays = false, readBigInts = false } = options ?? {};
-    const use = <T>(given: SqlParameters, run: Call<T>): T =>
-      guard(sql, connection => {
-        const parameters = bindable(given);
-        return connection.runAsUser(sql, one => run(one, parameters, returnArrays, readBigInts));
-      });
-    return {
-      get: (...given) => use(given, getRow),
-      all: (...given) => use(given, getRows),
-      run: (...given) => use(given, runExactly),
-    };
-  };
-  const exec = (sql: string): void => guard(sql, connection => connection.execAsUser(sql));
-  return { prepare: prepare as Database['prepare'], exec };
-}
-
-type Call<T> = (
-  statement: UserStatement,
-  parameters: SqlParameters,
-  returnArrays: boolean,
-  readBigInts: boolean,
-) => T;
-
-const getRow: Call<Row | undefined> = (statement, parameters, returnArrays, readBigInts) =>
-  statement.withOptions(returnArrays, readBigInts).get(...parameters);
-
-const getRows: Call<Row[]> = (statement, parameters, returnArrays, readBigInts) =>
-  allRows(statement.withOptions(returnArrays, readBigInts), parameters);
-
-/** By default `node:sqlite` rounds a row id above 2^53, or throws. */
-function runExactly(
-  statement: UserStatement,
-  parameters: SqlParameters,
-): ReturnType<Statement['run']> {
-  const { changes, lastInsertRowid } = statement.withOptions(false, true).run(...parameters);
-  const id = Number(lastInsertRowid);
-  return {
-    changes: Number(changes),
-    lastInsertRowid: Number.isSafeInteger(id) ? id : lastInsertRowid,
-  };
-}
-
-/** `node:sqlite` takes a Date in first place for named parameters, and its versions differ in what else they accept. */
-export function bindable(parameters: SqlParameters, bytesOf?: BytesOf): SqlParameters {
-  if (parameters.every(isBindable)) return parameters;
-  return parameters.map((value: unknown, i) => {
-    if (i > 0 || Object.prototype.toString.call(value) !== '[object Object]')
-      return sqlValueOf(value, bytesOf);
-    return Object.fromEntries(
-      Object.entries(value as object).map(([k, v]) => [k, sqlValueOf(v, bytesOf)]),
-    );
-  }) as SqlParameters;
-}
-
-type BytesOf = (view: ArrayBufferView) => Uint8Array;
-
-function isBindable(value: unknown): boolean {
-  const type = typeof value;
-  return type === 'number' || type === 'string' || type === 'bigint' || value === null;
-}
-
-function sqlValueOf(value: unknown, bytesOf?: BytesOf): unknown {
-  if (isBindable(value)) return value;
-  if (typeof value === 'boolean') return Number(value);
-  if (ArrayBuffer.isView(value)) return bytesOf?.(value) ?? value;
-  const kind = Object.prototype.toString.call(value).slice(8, -1);
-  throw new Error(
-    `a parameter of SQL must be a string, number, bigint, boolean, bytes or null, but one is ${kind}.`,
-  );
 }
 
 function deniedError(denial: string): Error {

@@ -2,52 +2,51 @@
 // that write, and every node repeats them, the holder too. The database drops the draft whenever the node needs its connection,
 // and the next statement builds it again from the record.
 
-import { createHash, randomBytes } from 'node:crypto';
+import { randomBytes } from 'node:crypto';
 import { invalid } from '../../core/base/check-options.ts';
 import { KontikiError, messageOf } from '../../core/base/errors.ts';
 import { jsonTextOf, TooLargeError } from '../../core/base/json-codec.ts';
 import type { Stamp } from '../node/machine/envelope.ts';
 import type { Draft, TransactionEngine, Writes } from '../node/transactions/engine.ts';
-import { excerptOf } from './allowed-sql.ts';
-import type { Connection } from './connection.ts';
-import type { SqlParameters } from './database.ts';
-import { checkOrphans, knownOrphansIn, type Orphans, orphansIn } from './foreign-keys.ts';
-import type { FunctionContext } from './functions.ts';
-import { NO_RESULT, type Query, type Result, runQuery } from './query.ts';
-import { kindOf } from './statements.ts';
-import type { Transactions } from './transactions.ts';
+import { excerptOf, trimStart } from './allowed-sql.ts';
+import { type Connection, FLUSH } from './connection.ts';
+import { foreignKeyError } from './deferred-keys.ts';
+import { isBindingError } from './failures.ts';
+import { checkOrphans, knownOrphansIn, orphansIn } from './foreign-keys.ts';
+import { keySwitchError, MissedActions } from './key-actions.ts';
+import { isOfVirtualTable, resultCodeOf, SQLITE_CONSTRAINT } from './native.ts';
+import type { OpenDatabase } from './open-database.ts';
+import { NO_RESULT, type Query, queryOf, type Result, runQuery } from './query.ts';
+import {
+  contextAt,
+  FAILED,
+  type Packed,
+  pack,
+  prepareCommit,
+  type Recording,
+  repeat,
+  repeatSteps,
+  runStep,
+  unpack,
+} from './recording.ts';
 import { RowIdError } from './user-statement.ts';
+import type { DraftMode, DraftState } from './write-connection.ts';
 
 /** The statements and parameters that one transaction writes with, as JSON. */
 const TRANSACTION_BYTES_MAX = 8 * 1024 * 1024;
 const STEP_BYTES = 24;
-const FAILED = -1;
-
-/** A stored format. `count` is the number of changed rows, or FAILED: a statement that fails may have changed rows too. */
-type Step<Text> = readonly [sql: Text, parameters: SqlParameters, count: number];
-
-/** A stored format. `seed` is there if a statement has used random numbers. */
-interface Recording<Text> {
-  readonly time: number;
-  seed?: string;
-  keysOff?: true;
-  readonly steps: Step<Text>[];
-}
-
-/** A stored format. A step refers to its text by position. */
-interface Packed {
-  readonly texts: readonly string[];
-  readonly transactions: readonly Recording<number>[];
-}
+const HAS_VIRTUAL_TABLE = `SELECT 1 FROM sqlite_schema WHERE type = 'table' AND rootpage = 0`;
+const NO_VACUUM =
+  "a replicated database can't use VACUUM. New rows reuse free pages, and exportDatabase() writes a compact file (docs/guide/sqlite.md).";
 
 interface SqlWrites extends Writes {
-  readonly recording: Recording<string>;
+  readonly recording: Recording;
 }
 
 export class SqlEngine implements TransactionEngine<SqlDraft> {
-  readonly #database: () => Transactions;
+  readonly #database: () => OpenDatabase;
 
-  constructor(database: () => Transactions) {
+  constructor(database: () => OpenDatabase) {
     this.#database = database;
   }
 
@@ -55,75 +54,93 @@ export class SqlEngine implements TransactionEngine<SqlDraft> {
     return this.#database().draftsPaused;
   }
 
-  begin(stamp: Stamp, earlier: () => readonly Writes[]): SqlDraft {
-    return new SqlDraft(this.#database(), stamp, earlier as () => readonly SqlWrites[]);
+  get hasLongDraft(): boolean {
+    return this.#database().writes.hasExclusiveDraft;
+  }
+
+  begin(stamp: Stamp, earlier: () => readonly Writes[], isLong: boolean): SqlDraft {
+    return new SqlDraft(this.#database(), stamp, earlier as () => readonly SqlWrites[], isLong);
   }
 
   discard(): void {
-    this.#database().abandonDraft();
+    this.#database().writes.abandonDraft();
   }
 
   pack(all: readonly Writes[]): Packed {
-    const positions = new Map<string, number>();
-    const positionOf = (sql: string): number =>
-      positions.get(sql) ?? positions.set(sql, positions.size).size - 1;
-    const transactions = (all as readonly SqlWrites[]).map(({ recording }) => ({
-      ...recording,
-      steps: recording.steps.map(([sql, ...rest]): Step<number> => [positionOf(sql), ...rest]),
-    }));
-    return { texts: [...positions.keys()], transactions };
+    return pack((all as readonly SqlWrites[]).map(({ recording }) => recording));
   }
 
   repeat(packed: unknown): void {
-    const { texts, transactions } = packed as Packed;
     const database = this.#database();
-    for (const recording of transactions) {
-      if (recording.keysOff) database.turnKeysOff();
-      database.command(contextAt(recording, 0), () => {
-        repeatSteps(database, recording, at => texts[at]!);
-        database.checkDeferredKeys();
-      });
+    for (const recording of unpack(packed as Packed)) {
+      database.writes.beginApplying(recording.keysOff === true);
+      repeat(database, recording);
     }
   }
 }
 
 export class SqlDraft implements Draft {
-  readonly #database: Transactions;
+  readonly #database: OpenDatabase;
   readonly #earlier: () => readonly SqlWrites[];
-  readonly #recording: Recording<string>;
+  readonly #recording: Recording;
   readonly #newSeed: () => string;
   readonly #texts = new Set<string>();
+  #mode: DraftMode;
   #bytes = STEP_BYTES;
   #reads = 0;
   #lastSql: string | null = null;
-  /** The draft of the database that has this transaction's savepoint. */
-  #builtIn: object | null = null;
-  #orphans: Orphans[] | null = null;
-  /** After this error the database has what the record lacks, so the transaction can only be rolled back. */
+  /** The draft of the database that has this transaction's statements. */
+  #builtIn: DraftState | null = null;
+  /** The user's last PRAGMA foreign_keys. The mode `keysOff` outlasts it. */
+  #wantsKeys = true;
+  #hasIgnoredEndOfDeferral = false;
+  /** After this error the transaction can only be rolled back. */
   #failure: Error | null = null;
 
-  constructor(database: Transactions, { time, seed }: Stamp, earlier: () => readonly SqlWrites[]) {
+  constructor(
+    database: OpenDatabase,
+    { time, seed }: Stamp,
+    earlier: () => readonly SqlWrites[],
+    isLong: boolean,
+  ) {
     this.#database = database;
     this.#earlier = earlier;
-    this.#recording = { time, steps: [] };
+    this.#mode = isLong ? 'exclusive' : 'shared';
+    this.#recording = database.isFormat8 ? { time, steps: [] } : { time, format: 9, steps: [] };
     // A test in memory must be repeatable.
-    this.#newSeed = () => (database.isInMemory ? `${seed}` : randomBytes(16).toString('base64'));
+    this.#newSeed = () =>
+      database.storage.isInMemory ? `${seed}` : randomBytes(16).toString('base64');
   }
 
   execute(query: Query): Result {
-    const { sql, kind } = query;
     if (this.#failure !== null) throw this.#failure;
-    this.#lastSql = sql;
-    if (kind === 'keysOff') this.#turnKeysOff();
-    if (kind === 'keysOff' || kind === 'setting') return NO_RESULT;
-    if (kind === 'boundary') {
-      // The usual script for a rebuild has its own transaction.
-      if (this.#recording.keysOff) return NO_RESULT;
-      throw boundaryError();
+    this.#lastSql = query.sql;
+    switch (query.kind) {
+      case 'ignored':
+        return NO_RESULT;
+      case 'keysOn':
+      case 'keysOff':
+        this.#wantsKeys = query.kind === 'keysOn';
+        if (!this.#wantsKeys && this.#mode !== 'keysOff') this.#turnKeysOff();
+        return NO_RESULT;
+      case 'boundary':
+        // The usual steps of a rebuild have their own transaction.
+        if (this.#mode === 'keysOff') return NO_RESULT;
+        throw boundaryError();
+      case 'endDeferral':
+        this.#hasIgnoredEndOfDeferral = this.#isFormat8;
+        return this.#isFormat8 ? NO_RESULT : this.#write(query);
+      case 'savepoint':
+        this.#flushInFormat8();
+        return this.#write(query);
+      case 'read':
+        this.#build();
+        return this.#run(query, -++this.#reads, runQuery);
+      default:
+        return this.#wantsKeys && this.#mode === 'keysOff' && query.kind === 'change'
+          ? this.#writeAsWithKeys(query)
+          : this.#write(query);
     }
-    this.#build();
-    if (kind !== 'read') return this.#write(query);
-    return this.#run(query, -++this.#reads, connection => runQuery(connection, query));
   }
 
   finish(): SqlWrites | null {
@@ -134,44 +151,83 @@ export class SqlDraft implements Draft {
       return null;
     }
     this.#build();
-    if (recording.keysOff) checkOrphans(this.#inspect(orphansIn), this.#orphans!);
-    else this.#database.checkDeferredKeys();
-    this.#database.endSavepoint(true);
+    this.#prepareCommit();
+    const { writes } = this.#database;
+    if (recording.keysOff || writes.connection().deferredKeys!.hasForgotten) this.#checkOrphans();
+    else if (this.#mode === 'shared') writes.endUnit(true);
+    else writes.dropDraft();
     this.#builtIn = null;
-    return { recording, bytes: this.#bytes, runsAlone: recording.keysOff === true };
+    return { recording, bytes: this.#bytes, runsAlone: this.#mode !== 'shared' };
   }
 
   rollBack(): void {
-    const database = this.#database;
-    if (this.#builtIn === null || this.#builtIn !== database.draft) return;
+    const { writes } = this.#database;
+    if (this.#builtIn === null || this.#builtIn !== writes.draft) return;
     this.#builtIn = null;
-    if (this.#recording.keysOff) return database.abandonDraft();
     try {
-      database.endSavepoint(false);
+      if (this.#mode === 'shared') writes.rollBackUnit();
+      else writes.dropDraft();
     } catch {
       // The node has been told of the failure.
     }
+  }
+
+  /** Lets all further statements and the commit fail. */
+  fail(error: Error): void {
+    this.#failure ??= error;
   }
 
   describe(): string {
     return this.#lastSql === null ? '' : `its last statement was ${excerptOf(this.#lastSql)}`;
   }
 
-  #write(query: Query): Result {
+  get #isFormat8(): boolean {
+    return this.#recording.format === undefined;
+  }
+
+  #write(query: Query, run = runStep): Result {
     const { sql, parameters, kind } = query;
     const { steps } = this.#recording;
-    // An error of the text changes nothing, and another version of SQLite may not have it.
-    if (kind === 'change' || kind === 'write') this.#inspect(connection => connection.compile(sql));
+    this.#build();
+    if (kind === 'change' || kind === 'write') {
+      // An error of the text changes nothing, and another version of SQLite may not have it.
+      const { changesStatistics } = this.#inspect(connection => connection.compile(sql));
+      if (changesStatistics) this.#flushInFormat8();
+    }
     this.#count(query);
     try {
-      const result = this.#run(query, steps.length, writerOf(this.#database, query));
+      const result = this.#run(query, steps.length, run);
       steps.push([sql, parameters, result.changes]);
       return result;
     } catch (error) {
-      if (error instanceof RowIdError) this.#failure = error;
-      steps.push([sql, parameters, FAILED]);
+      if (error instanceof RowIdError || error instanceof KontikiError) this.#failure = error;
+      // Other nodes may not get this error, so the draft is built again without the statement.
+      else if (isOfVirtualTable(error)) this.#database.writes.abandonDraft();
+      else if (!isBindingError(error)) steps.push([sql, parameters, FAILED]);
+      if (/^VACUUM\b/i.test(trimStart(sql))) (error as Error).message = NO_VACUUM;
       throw error;
     }
+  }
+
+  /** Release 0.7 loads statistics while a full-text table has buffered rows, which damages its index. */
+  #flushInFormat8(): void {
+    if (!this.#isFormat8) return;
+    this.#build();
+    if (this.#inspect(connection => connection.own(HAS_VIRTUAL_TABLE).get()))
+      for (const sql of FLUSH) this.#write(queryOf(sql, [], 'none'));
+  }
+
+  /** Not for DROP TABLE: drizzle-kit turns the keys on after the first of several rebuilds. */
+  #writeAsWithKeys(query: Query): Result {
+    const missed = new MissedActions();
+    let result: Result;
+    try {
+      result = this.#write(query, missed.run);
+    } finally {
+      this.#failure ??= this.#inspect(connection => missed.refusal(connection));
+    }
+    if (this.#failure !== null) throw this.#failure;
+    return result;
   }
 
   #count({ sql, parameters }: Query): void {
@@ -189,9 +245,12 @@ export class SqlDraft implements Draft {
     throw this.#failure;
   }
 
-  #run<T>({ sql }: Query, position: number, run: (connection: Connection) => T): T {
+  #run(query: Query, position: number, run: typeof runStep): Result {
+    const database = this.#database;
     const context = contextAt(this.#recording, position, this.#newSeed);
-    return this.#database.timed(sql, () => this.#database.statement(context, run));
+    return database.slow.timed(query.sql, () =>
+      database.statement(context, connection => run(connection, query)),
+    );
   }
 
   #inspect<T>(run: (connection: Connection) => T): T {
@@ -200,95 +259,64 @@ export class SqlDraft implements Draft {
 
   /** SQLite can't do that within a transaction, so the statements so far run again. */
   #turnKeysOff(): void {
-    if (this.#recording.keysOff) return;
+    this.#mode = 'keysOff';
     this.#recording.keysOff = true;
-    this.#database.abandonDraft();
+    this.#database.writes.abandonDraft();
+    const missed = new MissedActions();
+    this.#build(missed.run, cause => keySwitchError(`then ${messageOf(cause)}`));
+    this.#failure = this.#inspect(connection => missed.refusal(connection));
+    if (this.#failure !== null) throw this.#failure;
   }
 
-  #build(): void {
-    const database = this.#database;
-    if (this.#builtIn !== null && this.#builtIn === database.draft) return;
+  #prepareCommit(): void {
     try {
-      if (database.draft === null) {
-        database.openDraft(this.#recording.keysOff === true);
-        for (const { recording } of this.#earlier()) {
-          database.beginSavepoint();
-          repeatSteps(database, recording, sql => sql);
-          database.endSavepoint(true);
-        }
-      }
-      if (this.#recording.keysOff) this.#orphans ??= this.#inspect(knownOrphansIn);
-      database.beginSavepoint();
-      this.#builtIn = database.draft;
-      repeatSteps(database, this.#recording, sql => sql);
+      this.#inspect(prepareCommit);
+    } catch (error) {
+      if (!this.#hasIgnoredEndOfDeferral || resultCodeOf(error) !== SQLITE_CONSTRAINT) throw error;
+      throw foreignKeyError(
+        ". To rebuild a table before the cluster's upgrade is finished, use PRAGMA foreign_keys = OFF",
+      );
+    }
+  }
+
+  /** Drops the draft, which also lets it count the rows that had no parent before. */
+  #checkOrphans(): void {
+    const { writes } = this.#database;
+    const orphans = this.#inspect(orphansIn);
+    writes.dropDraft();
+    if (orphans.length === 0) return;
+    try {
+      this.#openDraft();
+      checkOrphans(orphans, this.#inspect(knownOrphansIn), this.#mode === 'keysOff');
+    } finally {
+      writes.abandonDraft();
+    }
+  }
+
+  #openDraft(): void {
+    this.#database.writes.openDraft(this.#mode);
+    for (const { recording } of this.#earlier()) repeat(this.#database, recording);
+  }
+
+  #build(run = runStep, errorOf = unrepeatableError): void {
+    const { writes } = this.#database;
+    if (this.#builtIn !== null && this.#builtIn === writes.draft) return;
+    try {
+      if (writes.draft === null || this.#mode !== 'shared') this.#openDraft();
+      writes.beginUnit(this.#mode === 'shared', this.#isFormat8);
+      this.#builtIn = writes.draft;
+      repeatSteps(this.#database, this.#recording, run);
     } catch (cause) {
-      database.abandonDraft();
-      this.#failure = cause instanceof KontikiError ? cause : unrepeatableError(cause);
+      writes.abandonDraft();
+      this.#failure = cause instanceof KontikiError ? cause : errorOf(cause);
       throw this.#failure;
     }
   }
 }
 
-function writerOf(database: Transactions, query: Query): (connection: Connection) => Result {
-  return connection => {
-    if (query.kind === 'deferKeys') database.deferKeys();
-    else if (query.kind === 'savepoint') {
-      connection.native.exec(query.sql);
-      connection.reloadStatistics();
-    } else return runQuery(connection, query);
-    return NO_RESULT;
-  };
-}
-
-function repeatSteps<Text>(
-  database: Transactions,
-  recording: Recording<Text>,
-  textOf: (text: Text) => string,
-): void {
-  for (const [position, [text, parameters, expected]] of recording.steps.entries()) {
-    const sql = textOf(text);
-    const query: Query = { sql, parameters, kind: kindOf(sql), shape: 'none' };
-    let [count, outcome] = [FAILED, ''];
-    try {
-      count = database.statement(contextAt(recording, position), writerOf(database, query)).changes;
-    } catch (error) {
-      if (error instanceof KontikiError) throw error;
-      outcome = messageOf(error);
-    }
-    if (count === expected) continue;
-    const [here, there] = [count, expected].map(n =>
-      n === FAILED ? 'fails' : `changes ${n} rows`,
-    );
-    throw new Error(
-      `${excerptOf(sql)} ${here} on SQLite ${process.versions['sqlite']}${outcome && ` (${outcome})`}, but ${there} where it first ran`,
-    );
-  }
-}
-
-/** The numbers of a statement depend on its position only, so that reads, which are not recorded, can't shift them. */
-function contextAt(
-  recording: Recording<unknown>,
-  position: number,
-  newSeed = (): string => '',
-): FunctionContext {
-  let block: Buffer;
-  let used = 0;
-  return {
-    now: recording.time,
-    isLocal: position < 0,
-    random() {
-      if (used % 8 === 0) {
-        recording.seed ??= newSeed();
-        block = createHash('sha256').update(`${recording.seed} ${position} ${used}`).digest();
-      }
-      return block.readUInt32LE(4 * (used++ % 8)) / 2 ** 32;
-    },
-  };
-}
-
 export function boundaryError(): KontikiError {
   return invalid(
-    'BEGIN, COMMIT and savepoints would not reach one connection. Use transaction(callback), and savepoints within it.',
+    'BEGIN, COMMIT and savepoints would not reach one connection. Use transaction(callback), and savepoints within it. A script for exec() may have them, if each BEGIN has its COMMIT.',
   );
 }
 

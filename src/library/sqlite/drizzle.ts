@@ -26,18 +26,19 @@ import {
   type SQLiteRemoteSessionOptions,
 } from 'drizzle-orm/sqlite-proxy';
 import { invalid } from '../../core/base/check-options.ts';
-import type { TransactionOptions } from '../node/transactions/request.ts';
+import { isPromise } from '../node/machine/reply.ts';
+import { LONG_HOLD_MS, type TransactionOptions } from '../node/transactions/request.ts';
 import { quoted } from './allowed-sql.ts';
 import {
   type Client,
   clientOf,
-  MIGRATION_HOLD_MS,
   type RunResult,
   type SqlClient,
   type SqlNode,
+  TransactionClient,
 } from './client.ts';
 import { queryOf } from './query.ts';
-import { isRebuild, statementsOf } from './statements.ts';
+import { isRebuild, statementsOf, withoutBoundaries } from './statements.ts';
 
 type Tables = Record<string, unknown>;
 
@@ -93,7 +94,7 @@ export async function migrate(
   config: MigrationConfig & Pick<TransactionOptions, 'holdMs'>,
 ): Promise<void> {
   if (db?.$client === undefined) throw invalid('migrate() needs what drizzle(node) returns.');
-  const { migrationsTable = '__drizzle_migrations', holdMs = MIGRATION_HOLD_MS } = config;
+  const { migrationsTable = '__drizzle_migrations', holdMs = LONG_HOLD_MS } = config;
   const [client, migrations] = [clientOf(db.$client), readMigrationFiles(config)];
   const pendingIn = (source: SqlClient) => pendingMigrations(source, migrationsTable, migrations);
   await client.started();
@@ -136,7 +137,8 @@ async function runMigrations(
     `CREATE TABLE IF NOT EXISTS ${table} (id SERIAL PRIMARY KEY, hash text NOT NULL, created_at numeric)`,
   );
   for (const { sql, hash, folderMillis } of now) {
-    for (const statement of sql.flatMap(statementsOf)) await transaction.run(statement);
+    for (const statement of withoutBoundaries(sql.flatMap(statementsOf)))
+      await transaction.run(statement);
     await transaction.run(
       `INSERT INTO ${table} (hash, created_at) VALUES (?, ?)`,
       hash,
@@ -155,6 +157,8 @@ type RemoteSession = SQLiteRemoteSession<Tables, TablesRelationalConfig>;
 
 /** Each transaction has a session of its own, because the statements of all callers would otherwise share one. */
 class Session extends SQLiteRemoteSession<Tables, TablesRelationalConfig> {
+  /** Whether a query was made that gives rows, or that runs only when it is awaited. */
+  needsAwait = false;
   readonly #client: Client;
   readonly #setup: Setup;
 
@@ -164,8 +168,18 @@ class Session extends SQLiteRemoteSession<Tables, TablesRelationalConfig> {
     this.#setup = setup;
   }
 
-  /** Raw SQL gets its rows as objects, as with Drizzle's local drivers. */
   override prepareQuery: RemoteSession['prepareQuery'] = (...given) => {
+    const query = this.#prepare(...given);
+    if (this.#client instanceof TransactionClient)
+      afterEachCall(query, (result, method) => {
+        this.needsAwait ||= method !== 'run';
+        return this.#client.watch(result as Promise<unknown>);
+      });
+    return query as never;
+  };
+
+  /** Raw SQL gets its rows as objects, as with Drizzle's local drivers. */
+  readonly #prepare: RemoteSession['prepareQuery'] = (...given) => {
     const [, fields, , , mapper] = given;
     if (fields || mapper) return super.prepareQuery(...given);
     const { dialect, schema, options } = this.#setup;
@@ -182,7 +196,16 @@ class Session extends SQLiteRemoteSession<Tables, TablesRelationalConfig> {
     const { dialect, schema } = this.#setup;
     return this.#client.transaction(client => {
       const session = new Session(client, this.#setup);
-      return callback(new Transaction('async', dialect, session, schema));
+      const transaction = new Transaction('async', dialect, session, schema);
+      afterEachCall(transaction, rawQuery => {
+        session.needsAwait = true;
+        return rawQuery;
+      });
+      const result = callback(transaction);
+      if (isPromise(result) || !session.needsAwait) return result;
+      throw invalid(
+        'the transaction was rolled back, because its callback is synchronous, and this driver is not. Make the callback async, and await each query.',
+      );
     }, options);
   }
 }
@@ -193,6 +216,19 @@ class Transaction extends SQLiteTransaction<
   Tables,
   TablesRelationalConfig
 > {}
+
+const METHODS = ['run', 'all', 'get', 'values'] as const;
+
+/** Passes the result of each method that runs SQL through `change`. */
+function afterEachCall(
+  target: Record<(typeof METHODS)[number], (argument: never) => unknown>,
+  change: (result: unknown, method: string) => unknown,
+): void {
+  for (const method of METHODS) {
+    const original = target[method];
+    target[method] = argument => change(original.call(target, argument), method);
+  }
+}
 
 function callbackOf(client: Client, shape: 'arrays' | 'objects'): AsyncRemoteCallback {
   return async (sql, parameters, method) => {

@@ -2,17 +2,22 @@
 
 import { randomUUID } from 'node:crypto';
 import { createReadStream, existsSync } from 'node:fs';
-import { rename, rm } from 'node:fs/promises';
+import { open, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { invalid, wrongValue } from '../../core/base/check-options.ts';
 import { type BackupBytes, BackupReader } from '../node/backups/format.ts';
 import { partsOf } from '../node/durable/durable-machine.ts';
 import { DURABLE_STATE, readImage, takeNames } from '../node/machine/machine-image.ts';
+import { quoted } from './allowed-sql.ts';
 import { Background } from './background.ts';
+import { isLocalError } from './failures.ts';
 import { syncDirectory, writeSynced } from './file-storage.ts';
 import { sqlite } from './native.ts';
 import { WITHOUT_RECORDS } from './storage.ts';
+
+const FULL_TEXT_TABLES = `SELECT json_group_array(name) AS names FROM sqlite_schema
+  WHERE type = 'table' AND rootpage = 0 AND sql LIKE '%USING%fts%'`;
 
 /**
  * Writes the tables of a sqliteDatabase() or sqliteMachine() to a new file that any SQLite opens. It has no jobs, maps,
@@ -34,16 +39,37 @@ export async function exportDatabase(
   };
   checkIsNew();
   const partial = `${target}.${randomUUID()}.partial`;
+  const compact = `${partial}-compact`;
   const background = new Background();
   try {
     await writeSynced(partial, databaseIn(backup));
     await background.run(partial, WITHOUT_RECORDS);
+    await writeCompact(background, partial, compact);
     checkIsNew();
-    await rename(partial, target);
+    await rename(compact, target);
     syncDirectory(dirname(target));
   } finally {
     await background.close();
-    await rm(partial, { force: true });
+    for (const path of [partial, compact]) await rm(path, { force: true });
+  }
+}
+
+/** Leaves out deleted rows, which stay in free pages and in full-text indexes. Unlike VACUUM, it keeps all row ids. */
+async function writeCompact(background: Background, source: string, target: string): Promise<void> {
+  const { names } = (await background.run(source, [[FULL_TEXT_TABLES]]))!;
+  for (const table of (JSON.parse(String(names)) as string[]).map(quoted)) {
+    const optimize = `INSERT INTO ${table} (${table}) VALUES ('optimize')`;
+    // A table that this SQLite can't use must not prevent the export of the others.
+    await background.run(source, [[optimize]]).catch(error => {
+      if (isLocalError(error)) throw error;
+    });
+  }
+  const file = await open(target, 'wx', 0o600);
+  try {
+    await background.run(source, [['VACUUM INTO ?', target]]);
+    await file.datasync();
+  } finally {
+    await file.close();
   }
 }
 

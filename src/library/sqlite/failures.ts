@@ -8,6 +8,7 @@ const SAME_ON_ALL_NODES = new Set(
   Object.values({ ERROR: 1, TOOBIG: 18, CONSTRAINT: 19, MISMATCH: 20, AUTH: 23, RANGE: 25 }),
 );
 export const SQLITE_READONLY = 8;
+const [SQLITE_NOMEM, SQLITE_FULL] = [7, 13];
 
 const DAMAGED: readonly [ErrorCode, string] = [
   'STORAGE_CORRUPT',
@@ -38,6 +39,22 @@ const OTHER: readonly [ErrorCode, string] = [
 export function isLocalError(error: unknown): boolean {
   const code = resultCodeOf(error);
   return code !== null && !SAME_ON_ALL_NODES.has(code);
+}
+
+/** `node:sqlite` has refused the parameters, and the statement has not run. */
+export function isBindingError(error: unknown): boolean {
+  return /^ERR_INVALID_/.test(String((error as { code?: unknown } | null)?.code));
+}
+
+export function lacksRoom(error: unknown): boolean {
+  const code = resultCodeOf(error);
+  return code === SQLITE_FULL || code === SQLITE_NOMEM;
+}
+
+/** For a read or a draft, after which the node goes on. */
+export function noRoomError(cause: unknown, file: string): KontikiError {
+  const text = `the statement is too large for the memory or the disk of ${file}: ${messageOf(cause)}. Nothing has changed. Let it handle fewer rows, or free some space.`;
+  return new KontikiError('TOO_LARGE', 'not-applied', text, { cause });
 }
 
 export function isDamage(error: unknown): boolean {

@@ -5,7 +5,7 @@
 
 import * as fs from 'node:fs';
 import { open, rm } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { invalid } from '../../core/base/check-options.ts';
 import { stoppedError } from '../../core/base/errors.ts';
@@ -19,6 +19,7 @@ import { sqlite } from './native.ts';
 import type { Query, Result } from './query.ts';
 import { ReportProcesses } from './report-processes.ts';
 import { BUSY_MS, type DatabaseStorage, replaceRecords, type StorageEvents } from './storage.ts';
+import { releaseTemporaryDirectory, useTemporaryDirectory } from './temporary-directory.ts';
 
 export const DATABASE_FILE = 'state.sqlite';
 const DAMAGED_FILE = 'DAMAGED';
@@ -39,6 +40,7 @@ const fdatasync = promisify(fs.fdatasync);
 
 export class FileStorage implements DatabaseStorage {
   readonly name: string;
+  readonly isInMemory = false;
   writer!: Connection;
   #reader!: Connection;
   #wal = -1;
@@ -63,9 +65,10 @@ export class FileStorage implements DatabaseStorage {
       );
     this.name = join(directory, DATABASE_FILE);
     this.#reports = new ReportProcesses(this.name);
-    this.#directory = directory;
+    this.#directory = resolve(directory);
     this.#events = events;
     fs.mkdirSync(directory, { recursive: true, mode: 0o700 });
+    this.activate();
     const names = fs.readdirSync(directory);
     if (names.includes(DAMAGED_FILE)) this.#checkIntegrity();
     for (const name of names.filter(name => name.startsWith(TEMPORARY)))
@@ -78,9 +81,13 @@ export class FileStorage implements DatabaseStorage {
     return this.#checkpoints.paused;
   }
 
+  activate(): void {
+    useTemporaryDirectory(this.#directory);
+  }
+
   read<T>(run: (connection: Connection) => T, sql = ''): T {
     // FTS5 would check its rows against the index that this connection saw last, and report damage.
-    if (/quick_check/i.test(sql)) this.#reader.native.exec('PRAGMA writable_schema = RESET');
+    if (/quick_check/i.test(sql)) this.#reader.resetSchema();
     return run(this.#reader);
   }
 
@@ -92,7 +99,9 @@ export class FileStorage implements DatabaseStorage {
     return join(this.#directory, `${TEMPORARY}${++this.#temporaryFiles}`);
   }
 
-  committed(): number {
+  committed(hasNewSchema: boolean): number {
+    // SQLite does not tell other connections of new statistics.
+    if (hasNewSchema) this.#reader.resetSchema();
     const pages = Math.max(0, Number(this.writer.own(WAL_PAGES).get()!['log']));
     const bytes = this.#checkpoints.committed(pages * this.#pageBytes);
     if (this.#exports.size === 0 && !this.#isClosing) this.#checkpoints.startIfDue();
@@ -132,6 +141,7 @@ export class FileStorage implements DatabaseStorage {
     await Promise.all(this.#work);
     await this.#whenIdle(() => this.#disconnect());
     await this.#background.close();
+    releaseTemporaryDirectory(this.#directory);
   }
 
   /** Reads the whole database, so it runs only after SQLite has reported damage. */
@@ -192,7 +202,6 @@ export class FileStorage implements DatabaseStorage {
       this.#pageBytes = Number(this.writer.own('PRAGMA page_size').get()!['page_size']);
       const options = { readOnly: true, timeout: BUSY_MS };
       this.#reader = new Connection(new DatabaseSync(this.name, options), hasDrafts);
-      this.#reader.native.exec('PRAGMA temp_store = MEMORY');
       this.#wal = fs.openSync(`${this.name}-wal`, 'r+');
       syncDirectory(this.#directory);
     } catch (error) {

@@ -1,26 +1,25 @@
 // Makes the first state of a cluster from a SQLite file or a dump. The work is done on a temporary copy, off the event loop.
 
-import { createReadStream, existsSync } from 'node:fs';
-import { mkdtemp, open, rm, writeFile } from 'node:fs/promises';
+import { createReadStream, existsSync, statSync } from 'node:fs';
+import { mkdtemp, open, realpath, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { messageOf } from '../../core/base/errors.ts';
 import type { ImportContext } from '../node/backups/import-source.ts';
-import { deniedClauseIn, deniedDefinition, excerptOf, trimStart } from './allowed-sql.ts';
+import { excerptOf, trimStart } from './allowed-sql.ts';
 import { Background } from './background.ts';
-import { sqlite } from './native.ts';
+import { checkSchema } from './imported-schema.ts';
+import { resultCodeOf, sqlite } from './native.ts';
 import { kindOf, splitStatements } from './statements.ts';
 import { CREATE_RECORDS, WITHOUT_RECORDS } from './storage.ts';
 
-/** In a default or a trigger, it would fail the table's writes. */
-const ZONE_MODIFIER =
-  /\b(date|time|datetime|julianday|unixepoch|strftime)\s*\(([^()]|\([^()]*\))*,\s*'(localtime|utc)'/i;
-const ZONES_DIFFER =
-  "the modifiers 'localtime' and 'utc' in a write: time zones differ between nodes";
 const MAGIC = 'SQLite format 3\0';
 /** The byte of the header that is 2 in WAL mode. */
 const MODE_AT = 18;
+const SIDE_FILES = ['-wal', '-journal'];
+/** READONLY and CANTOPEN: SQLite would have to write beside the file, in order to recover from a crash. */
+const NEEDS_RECOVERY = [8, 14];
 const PIECE_BYTES = 1024 * 1024;
 const PAGES_PER_STEP = 4096;
 const LOCK_WAIT_MS = 5000;
@@ -57,6 +56,7 @@ export async function* importedBytes(
     yield* createReadStream(copy, { highWaterMark: PIECE_BYTES });
   } finally {
     await background.close();
+    for (const end of [...SIDE_FILES, '-shm']) await rm(copy + end, { force: true });
     await rm(folder ?? copy, { recursive: true, force: true });
   }
 }
@@ -69,10 +69,12 @@ async function convert(work: Work): Promise<void> {
   else await loadDump(work, encodingOf(head), size);
   log('info', `importing ${source}: checking the database`);
   await background.run(copy, [...WITHOUT_RECORDS, [CREATE_RECORDS]]);
-  checkSchema(copy);
+  const warnings = checkSchema(copy);
   const [verdict] = Object.values((await background.run(copy, [['PRAGMA quick_check(1)']]))!);
   if (verdict !== 'ok')
     throw new Error(`the database is damaged: ${String(verdict).replaceAll('\n', ' ')}`);
+  for (const text of warnings)
+    log('warn', `importing ${source}: ${text}. All rows are imported. Replace or drop it.`);
   const orphan = await background
     .run(copy, [['PRAGMA foreign_key_check']])
     .then(
@@ -96,10 +98,34 @@ async function headOf(path: string): Promise<{ head: Buffer; size: number }> {
   }
 }
 
-async function copyDatabase({ source, copy, progress }: Work, isWal: boolean): Promise<void> {
-  const url = pathToFileURL(source);
+async function copyDatabase(work: Work, isWal: boolean): Promise<void> {
+  // SQLite keeps its side files beside the target of a link.
+  const path = await realpath(work.source);
+  const sideFiles = SIDE_FILES.filter(end => existsSync(path + end));
+  const url = pathToFileURL(path);
   // Even a reader would create the files of the WAL. Without them, no program has the database open.
-  if (isWal && !existsSync(`${source}-wal`)) url.search = 'immutable=1';
+  if (isWal && sideFiles.length === 0) url.search = 'immutable=1';
+  try {
+    await copyPages(url, work);
+  } catch (error) {
+    if (sideFiles.length === 0 || !NEEDS_RECOVERY.includes(resultCodeOf(error) ?? 0)) throw error;
+    await copyFiles(path, ['', ...sideFiles], work);
+  }
+}
+
+/** The source must stay as it is, so SQLite recovers the copy when it opens that. */
+async function copyFiles(path: string, ends: readonly string[], work: Work): Promise<void> {
+  const changedAt = () => ends.map(end => statSync(path + end, { bigint: true }).mtimeNs).join();
+  const before = changedAt();
+  for (const end of ends) {
+    const bytes = createReadStream(path + end, { highWaterMark: PIECE_BYTES });
+    await writeFile(work.copy + end, bytes, { mode: 0o600 });
+    work.signal.throwIfAborted();
+  }
+  if (changedAt() !== before) throw new Error('a program is writing to the file. Stop it first');
+}
+
+async function copyPages(url: URL, { copy, progress }: Work): Promise<void> {
   const db = new (sqlite().DatabaseSync)(url, { readOnly: true, timeout: LOCK_WAIT_MS });
   try {
     // The transaction keeps one state visible while another program writes.
@@ -173,24 +199,4 @@ async function loadDump(work: Work, encoding: string, size: number): Promise<voi
 
 function cutShortError(): Error {
   return new Error('the dump is cut short: it ends within a statement, or before its COMMIT');
-}
-
-/** A statement could use these without naming them. */
-function checkSchema(copy: string): void {
-  const db = new (sqlite().DatabaseSync)(copy, { readOnly: true });
-  try {
-    const definitions = db
-      .prepare('SELECT type, name, sql FROM sqlite_schema WHERE sql IS NOT NULL')
-      .all();
-    for (const { type, name, sql } of definitions as Record<string, string>[]) {
-      const zone = type !== 'view' && ZONE_MODIFIER.test(sql!) ? ZONES_DIFFER : null;
-      const denial = deniedClauseIn(sql!, true) ?? deniedDefinition(sql!) ?? zone;
-      if (denial !== null)
-        throw new Error(
-          `change the ${type} ${name} in a copy of the file, because a replicated database can't use ${denial}`,
-        );
-    }
-  } finally {
-    db.close();
-  }
 }

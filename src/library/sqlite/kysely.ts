@@ -16,12 +16,11 @@ import {
   SqliteQueryCompiler,
 } from 'kysely';
 import { checkNames } from '../../core/base/check-options.ts';
-import type { TransactionOptions } from '../node/transactions/request.ts';
+import { LONG_HOLD_MS, type TransactionOptions } from '../node/transactions/request.ts';
 import { quoted, RECORDS_TABLE } from './allowed-sql.ts';
 import {
   type Client,
   clientOf,
-  MIGRATION_HOLD_MS,
   type SqlClient,
   type SqlNode,
   type TransactionClient,
@@ -41,7 +40,7 @@ export interface DialectOptions {
  */
 export function kontikiDialect(source: SqlNode | SqlClient, options: DialectOptions = {}): Dialect {
   checkNames(options, ['migrationHoldMs']);
-  const { migrationHoldMs = MIGRATION_HOLD_MS } = options;
+  const { migrationHoldMs = LONG_HOLD_MS } = options;
   const client = clientOf(source);
   return {
     createDriver: () => driverOf(client),

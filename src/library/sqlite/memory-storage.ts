@@ -2,21 +2,23 @@
 
 import { concatBytes } from '../../core/base/bytes.ts';
 import { Connection } from './connection.ts';
-import { sqlite } from './native.ts';
+import { type NativeDatabase, sqlite } from './native.ts';
 import { type Query, type Result, runQuery } from './query.ts';
 import { type DatabaseStorage, replaceRecords, type StorageEvents } from './storage.ts';
 
 export class MemoryStorage implements DatabaseStorage {
   readonly name = 'the database in memory';
+  readonly isInMemory = true;
   readonly paused = null;
   writer: Connection;
   readonly #events: StorageEvents;
 
   constructor(events: StorageEvents) {
     this.#events = events;
-    this.writer = new Connection(new (sqlite().DatabaseSync)(':memory:'), events.hasDrafts);
-    events.connected(this.writer);
+    this.writer = this.#connect(new (sqlite().DatabaseSync)(':memory:'));
   }
+
+  activate(): void {}
 
   read<T>(run: (connection: Connection) => T): T {
     this.writer.native.exec('PRAGMA query_only = ON');
@@ -58,8 +60,14 @@ export class MemoryStorage implements DatabaseStorage {
     native.deserialize(concatBytes(pieces));
     for (const [sql, ...values] of replaceRecords(records)) native.prepare(sql).run(...values);
     this.writer.close();
-    this.writer = new Connection(native, this.#events.hasDrafts);
-    this.#events.connected(this.writer);
+    this.writer = this.#connect(native);
+  }
+
+  #connect(native: NativeDatabase): Connection {
+    native.exec('PRAGMA temp_store = MEMORY');
+    const writer = new Connection(native, this.#events.hasDrafts);
+    this.#events.connected(writer);
+    return writer;
   }
 
   markDamaged(): void {}

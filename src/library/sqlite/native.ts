@@ -13,6 +13,8 @@ export interface NativeStatement {
   columns(): { name: string }[];
   setReturnArrays(enabled: boolean): void;
   setReadBigInts(enabled: boolean): void;
+  /** Missing in Node 24.16. */
+  close?(): void;
 }
 
 /** SQLite's code of the action, two names that depend on it, and the name of the database. */
@@ -66,6 +68,15 @@ export function sqlite(): NativeModule {
   );
 }
 
+/**
+ * Frees a statement of about this size. Without close() only the garbage collector does that, which does not know the
+ * size. It does count a buffer, whose pages take no memory while they are unused.
+ */
+export function closeStatement(statement: NativeStatement, bytes: number): void {
+  if (statement.close) statement.close();
+  else Object.assign(statement, { weight: Buffer.allocUnsafeSlow(bytes) });
+}
+
 let hasStaleColumns: boolean | undefined;
 
 /**
@@ -100,12 +111,18 @@ export const SQLITE_CONSTRAINT = 19;
 /** A full-text index that does not match its content table. That is a mistake in the user's SQL, and no damage. */
 const CORRUPT_VIRTUAL_TABLE = 267;
 
-/** A statement that writes to an R*Tree while it reads it. No other connection is involved. */
-const LOCKED_VIRTUAL_TABLE = 518;
+/** ABORT and LOCKED: a statement writes to a virtual table while it reads it. No other connection is involved. */
+const SELF_CONFLICTS = [4, 6];
 
 /** SQLite's primary result code; null for any other error. */
 export function resultCodeOf(error: unknown): number | null {
   const { errcode } = (error ?? {}) as { readonly errcode?: unknown };
-  if (errcode === CORRUPT_VIRTUAL_TABLE || errcode === LOCKED_VIRTUAL_TABLE) return SQLITE_ERROR;
-  return typeof errcode === 'number' ? errcode & 0xff : null;
+  if (typeof errcode !== 'number') return null;
+  return isOfVirtualTable(error) ? SQLITE_ERROR : errcode & 0xff;
+}
+
+/** Such an error may depend on the layout of an index, which differs between nodes. */
+export function isOfVirtualTable(error: unknown): boolean {
+  const { errcode = 0 } = (error ?? {}) as { readonly errcode?: number };
+  return errcode === CORRUPT_VIRTUAL_TABLE || SELF_CONFLICTS.includes(errcode & 0xff);
 }

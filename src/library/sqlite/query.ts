@@ -1,7 +1,8 @@
 // One statement of sqliteDatabase() with its parameters, and its result. Integers are numbers, or BigInts beyond 2^53.
 
-import { bindable, type Connection } from './connection.ts';
+import type { Connection } from './connection.ts';
 import type { Row, SqlParameters, SqlValue } from './database.ts';
+import { bindable } from './guarded-database.ts';
 import { allRows, type NativeStatement } from './native.ts';
 import { kindOf, type StatementKind } from './statements.ts';
 
@@ -43,7 +44,7 @@ function copyOf({ buffer, byteOffset, byteLength }: ArrayBufferView): Uint8Array
 /** A statement that writes takes the same steps whatever its shape, so that it has the same effect on every node. */
 export function runQuery(connection: Connection, query: Query): Result {
   const { sql, parameters, kind, shape } = query;
-  return connection.runAsUser(sql, prepared => {
+  return connection.runAsUser(sql, parameters, prepared => {
     const statement = prepared.withOptions(shape !== 'objects', true);
     if (!prepared.hasColumns) {
       const { changes, lastInsertRowid } = statement.run(...parameters);
@@ -51,15 +52,28 @@ export function runQuery(connection: Connection, query: Query): Result {
       const count = kind === 'change' ? Number(changes) : 0;
       return { rows: null, changes: count, lastInsertRowid: exact(lastInsertRowid) };
     }
-    const rows = rowsOf(statement, query);
+    const rows = shape === 'none' ? [] : rowsOf(statement, query);
+    const count = shape === 'none' ? countRows(statement, parameters) : rows.length;
     if (query.hasHeader) rows.unshift(statement.columns().map(({ name }) => name) as never);
     const isChange = kind === 'change';
     return {
-      rows: shape === 'none' ? [] : rows.map(exactRow),
-      changes: isChange ? rows.length : 0,
+      rows: rows.map(exactRow),
+      changes: isChange ? count : 0,
       lastInsertRowid: isChange ? exact(connection.lastRowId()) : 0,
     };
   });
+}
+
+/** Keeps no row, because every node repeats a statement that may return a whole table. */
+function countRows(statement: NativeStatement, parameters: SqlParameters): number {
+  const rows = statement.iterate(...parameters);
+  try {
+    let count = 0;
+    while (!rows.next().done) count += 1;
+    return count;
+  } finally {
+    rows.return?.();
+  }
 }
 
 function rowsOf(statement: NativeStatement, { kind, isFirstOnly, parameters }: Query): Row[] {

@@ -2,6 +2,7 @@
 // the WAL from being emptied, and delay the exit of the service. A process can be killed.
 
 import { type ChildProcess, spawn } from 'node:child_process';
+import { dirname } from 'node:path';
 import { invalid } from '../../core/base/check-options.ts';
 import { KontikiError, messageOf, stoppedError } from '../../core/base/errors.ts';
 import type { Row } from './database.ts';
@@ -120,7 +121,7 @@ export class ReportProcesses {
     // The service's preloads would run a second time.
     const { NODE_OPTIONS: _, ...env } = process.env;
     const child = spawn(process.execPath, ['--input-type=commonjs', '--eval', PROGRAM], {
-      env: { ...env, ELECTRON_RUN_AS_NODE: '1' },
+      env: { ...env, ELECTRON_RUN_AS_NODE: '1', SQLITE_TMPDIR: dirname(this.#path) },
       stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
       serialization: 'advanced',
     });

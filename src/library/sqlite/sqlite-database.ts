@@ -47,7 +47,7 @@ class Machine extends BaseMachine<never> {
     if (importFrom === undefined) return;
     this[IMPORT_SOURCE] = {
       name: importFrom,
-      read: context => importedBytes(importFrom, this.database.temporaryFile(), context),
+      read: context => importedBytes(importFrom, this.database.storage.temporaryFile(), context),
     };
   }
 

@@ -26,8 +26,8 @@ import type { Database } from './database.ts';
 import { checkOrphans, orphansIn } from './foreign-keys.ts';
 import type { FunctionContext } from './functions.ts';
 import { resultCodeOf, SQLITE_ERROR, sqlite } from './native.ts';
+import { OpenDatabase } from './open-database.ts';
 import { isRebuild, kindOf, statementsOf } from './statements.ts';
-import { Transactions } from './transactions.ts';
 
 export interface SqliteContext extends CommandContext {
   /** The number of migrations that the database has. In a rolling update it is below that of the new program. */
@@ -85,7 +85,7 @@ class Machine extends BaseMachine<{ readonly type: string }> {
   };
   readonly #options: SqliteMachineOptions<SqliteHandlers>;
   /** An empty database with all migrations. */
-  readonly #latest = new Transactions(null, {
+  readonly #latest = new OpenDatabase(null, {
     hasDrafts: false,
     explain: () => null,
     failed() {},
@@ -159,7 +159,8 @@ class Machine extends BaseMachine<{ readonly type: string }> {
     const isEarly = schemaVersion < this.#options.migrations.length;
     const isOfCommand = context === null || 'schemaVersion' in context;
     if (!isEarly || !isOfCommand || resultCodeOf(cause) !== SQLITE_ERROR) return null;
-    if (!this.#latest.compiles(sql) || this.database.compiles(sql)) return null;
+    if (!this.#latest.storage.writer.compiles(sql) || this.database.storage.writer.compiles(sql))
+      return null;
     const what = `needs a migration after number ${schemaVersion}, which the cluster has not applied yet (${messageOf(cause)})`;
     const text =
       context === null
@@ -186,7 +187,7 @@ function contextOf(context: StampedContext, schemaVersion: number): SqliteContex
 }
 
 function migrate(
-  database: Transactions,
+  database: OpenDatabase,
   scripts: readonly string[],
   context: StampedContext,
 ): void {
@@ -194,8 +195,7 @@ function migrate(
   const own = commandContext(context);
   // A rebuild is the only migration of its step.
   const rebuilds = scripts.length === 1 && isRebuild(scripts[0]!);
-  if (rebuilds) database.turnKeysOff();
-  database.command(own, () => {
+  const run = () => {
     for (const [i, sql] of scripts.entries()) {
       try {
         if (rebuilds) rebuild(database, sql, own);
@@ -206,19 +206,20 @@ function migrate(
       }
     }
     database.setSchemaVersion(from + scripts.length);
-  });
+  };
+  database.command(own, run, rebuilds);
 }
 
 /** The node has turned foreign keys off and begun a transaction, so the script's own statements for that are left out. */
-function rebuild(database: Transactions, script: string, context: FunctionContext): void {
-  const ownKinds = ['boundary', 'keysOff', 'deferKeys', 'setting'];
+function rebuild(database: OpenDatabase, script: string, context: FunctionContext): void {
+  const ownKinds = ['boundary', 'keysOff', 'keysOn', 'deferKeys', 'endDeferral'];
   for (const sql of statementsOf(script))
     if (!ownKinds.includes(kindOf(sql))) database.writable.exec(sql);
   checkOrphans(database.statement(context, orphansIn), []);
 }
 
 /** Runs the next migration on an empty database, so that a mistake shows before the node starts. */
-function tryMigration(database: Transactions, script: string): void {
+function tryMigration(database: OpenDatabase, script: string): void {
   const bytes = migrationBytes(script);
   if (bytes > STEP_BYTES_MAX)
     throw invalid(
@@ -228,7 +229,7 @@ function tryMigration(database: Transactions, script: string): void {
     migrate(database, [script], ANY_CONTEXT);
     database.endBatch(new Map());
   } catch (error) {
-    const [statement] = statementsOf(database.unfinishedScript ?? '');
+    const [statement] = statementsOf(database.storage.writer.unfinishedScript ?? '');
     const place = statement === undefined ? '' : ` It stops at ${excerptOf(statement)}.`;
     const hint = /would delete or change/.test(messageOf(error))
       ? ' Or begin the migration with PRAGMA foreign_keys = OFF.'

@@ -4,7 +4,7 @@ import { keywordsIn, trimStart } from './allowed-sql.ts';
 
 /**
  * `change` has a count of changed rows, and `write` is any other statement that may write. `boundary` begins or ends a
- * transaction. `setting` asks for what is set already, or for what ends with the transaction anyway.
+ * transaction. `ignored` is PRAGMA optimize, whose choice of tables would depend on the past of a connection.
  */
 export type StatementKind =
   | 'read'
@@ -14,13 +14,18 @@ export type StatementKind =
   | 'boundary'
   | 'keysOff'
   | 'deferKeys'
-  | 'setting';
+  | 'keysOn'
+  | 'endDeferral'
+  | 'ignored';
 
 const NAME = String.raw`(?:[\w\x80-\uffff$]+|"[^"]+"|'[^']+'|\`[^\`]+\`|\[[^\]]+\])`;
 const SAVEPOINT = new RegExp(
   String.raw`^(?:SAVEPOINT|(?:RELEASE|ROLLBACK(?:\s+TRANSACTION)?\s+TO)(?:\s+SAVEPOINT)?)\s*${NAME}`,
   'i',
 );
+const OPTIMIZE = /^PRAGMA\s+(?:main\.)?optimize(?:\s*[=(]\s*-?\w+\s*\)?)?/i;
+const BOUNDARY =
+  /^(BEGIN|COMMIT|END|ROLLBACK)(?:\s+(?:DEFERRED|IMMEDIATE|EXCLUSIVE))?(?:\s+TRANSACTION)?[\s;]*$/i;
 const KEYS_PRAGMA = /^PRAGMA\s+(?:main\.)?(defer_)?foreign_keys\s*[=(]\s*['"]?(\w+)['"]?\s*\)?/i;
 
 /** A text that is misjudged as a read can't write, because a read gets a read-only connection, or a draft that is discarded. */
@@ -54,7 +59,7 @@ export function kindOf(sql: string): StatementKind {
     case 'END':
       return 'boundary';
     case 'PRAGMA':
-      return kindOfPragma(text, matchAll(KEYS_PRAGMA));
+      return matchAll(OPTIMIZE) ? 'ignored' : kindOfPragma(text, matchAll(KEYS_PRAGMA));
     default:
       return 'write';
   }
@@ -63,8 +68,8 @@ export function kindOf(sql: string): StatementKind {
 function kindOfPragma(text: string, keys: RegExpExecArray | null): StatementKind {
   if (keys === null) return /user_version\W*[=(]/i.test(text) ? 'write' : 'read';
   const isOn = /^(on|yes|true|[1-9]\d*)$/i.test(keys[2]!);
-  if (keys[1] !== undefined) return isOn ? 'deferKeys' : 'setting';
-  return isOn ? 'setting' : 'keysOff';
+  if (keys[1] !== undefined) return isOn ? 'deferKeys' : 'endDeferral';
+  return isOn ? 'keysOn' : 'keysOff';
 }
 
 /** The end of each token that may contain a semicolon, by its beginning. */
@@ -105,6 +110,26 @@ export function statementsOf(script: string): string[] {
   const { statements, rest } = splitStatements(script);
   const last = trimStart(rest);
   return last === '' ? statements : [...statements, last];
+}
+
+/**
+ * Lets a script's own transactions run within one of ours. BEGIN and COMMIT are left out, and BEGIN and ROLLBACK become
+ * a savepoint. One without its partner stays, and is refused when it runs.
+ */
+export function withoutBoundaries(statements: readonly string[]): string[] {
+  const parts = statements.map(sql => [sql]);
+  let begunAt: number | null = null;
+  for (const [at, sql] of statements.entries()) {
+    const verb = BOUNDARY.exec(keywordsIn(sql))?.[1]?.toUpperCase();
+    if (verb === 'BEGIN') begunAt = at;
+    else if (verb !== undefined && begunAt !== null) {
+      const isKept = verb !== 'ROLLBACK';
+      parts[begunAt] = isKept ? [] : ['SAVEPOINT "whole script"'];
+      parts[at] = isKept ? [] : ['ROLLBACK TO "whole script"', 'RELEASE "whole script"'];
+      begunAt = null;
+    }
+  }
+  return parts.flat();
 }
 
 /** Whether the script turns foreign keys off, as the usual way to rebuild a table does. */

@@ -5,13 +5,17 @@ import type { Connection } from './connection.ts';
 import type { SqlValue } from './database.ts';
 import type { Query, Result } from './query.ts';
 
-/** Both connections are replaced by importState(). No method is called while the writer has a transaction. */
+/** Both connections are replaced by importState(). */
 export interface DatabaseStorage {
   /** The file, for messages. */
   readonly name: string;
+  /** Reads then use the writer too. */
+  readonly isInMemory: boolean;
   readonly writer: Connection;
   /** While this is a promise, the writer must not be used. */
   readonly paused: Promise<void> | null;
+  /** Directs SQLite's temporary files here. Call it before a connection is used. */
+  activate(): void;
   /** Calls `run` with a connection that can't write. `sql` is the user's statement, if it runs one. */
   read<T>(run: (connection: Connection) => T, sql?: string): T;
   /** Runs a read off the event loop, if there is a file to read. */
@@ -19,7 +23,7 @@ export interface DatabaseStorage {
   /** A path for a file that the next start deletes; null in memory. */
   temporaryFile(): string | null;
   /** Called after each transaction. Returns about how many bytes it has written. */
-  committed(): number;
+  committed(hasNewSchema: boolean): number;
   flush(): Promise<void>;
   exportState(): AsyncIterable<Uint8Array>;
   importState(
@@ -37,7 +41,9 @@ export interface StorageEvents {
   /** Called for each new connection that writes. */
   connected(writer: Connection): void;
   /** Commits the writer's transaction, if it has one. */
-  settle(): void;
+  commit(): void;
+  /** A promise while commit() would make a long transaction run again. */
+  exclusiveDraftEnded(): Promise<void> | null;
   /** Background work has failed. */
   failed(error: unknown): void;
 }

@@ -2,7 +2,8 @@
 // ids at random, so that nodes would differ. With AUTOINCREMENT it reports a full disk instead, which would stop them all.
 
 import { keywordsIn, quoted } from './allowed-sql.ts';
-import type { NativeDatabase, NativeStatement } from './native.ts';
+import type { SqlParameters } from './database.ts';
+import { closeStatement, type NativeDatabase, type NativeStatement } from './native.ts';
 
 /** Leaves room for the rows that one statement can add after it. */
 const ROW_ID_LIMIT = '9223000000000000000';
@@ -16,6 +17,15 @@ const ROW_ID_MAX = '9223372036854775807';
 const ROW_ID_TEXT = 'an INTEGER PRIMARY KEY must be below 9,223,000,000,000,000,000.';
 const UNGUARDED_TABLES = `SELECT name, sql FROM sqlite_schema WHERE type = 'table' AND sql LIKE '%AUTOINCREMENT%'
   AND name NOT IN (SELECT tbl_name FROM sqlite_temp_schema WHERE type = 'trigger')`;
+
+/** Estimates of a statement's memory. An action, such as the read of a column, may come from a view or a trigger. */
+const BYTES_PER_CHARACTER = 48;
+const BYTES_PER_ACTION = 128;
+
+interface OwnStatements {
+  readonly native: NativeDatabase;
+  own(sql: string): NativeStatement;
+}
 
 let triggers = 0;
 
@@ -58,12 +68,46 @@ export class UserStatement {
   changesStatistics = false;
   setsRank = false;
   hasColumns = false;
+  /** Whether it may change the schema. */
+  isDefinition = false;
+  hasFailedToBind = false;
+  textLength = 0;
+  #actions = 0;
+  /** SQLite keeps the values of a run until the next one. This is the largest size so far. */
+  #valueBytes = 0;
   #returnsArrays = false;
   #readsBigInts = false;
   /** The tables and columns that it has been compiled to write, also through triggers and foreign keys. */
   readonly #written = new Map<string, Set<string | null>>();
   /** Null if it can't set a row id, and undefined until that is known. */
   #check: NativeStatement | null | undefined;
+
+  get bytes(): number {
+    return (
+      BYTES_PER_CHARACTER * this.textLength + BYTES_PER_ACTION * this.#actions + this.#valueBytes
+    );
+  }
+
+  countAction(): void {
+    if (this.textLength === 0) this.#actions += 1;
+  }
+
+  prepared(native: NativeStatement, textLength: number): void {
+    this.native = native;
+    this.textLength = textLength;
+  }
+
+  /** Returns whether `bytes` has grown. */
+  countValues(parameters: SqlParameters): boolean {
+    const before = this.#valueBytes;
+    this.#valueBytes = Math.max(before, bytesOf(parameters));
+    return this.#valueBytes > before;
+  }
+
+  close(): void {
+    closeStatement(this.native, this.bytes);
+    this.#check?.close?.();
+  }
 
   /** Call it before each run, because a statement is cached by its text, for callers with other options too. */
   withOptions(returnsArrays: boolean, readsBigInts: boolean): NativeStatement {
@@ -84,23 +128,33 @@ export class UserStatement {
     this.#check = undefined;
   }
 
-  checkRowIds(db: NativeDatabase): void {
-    if (this.#written.size === 0 || this.#check === null || !db.isTransaction) return;
+  checkRowIds(db: OwnStatements): void {
+    if (this.#written.size === 0 || this.#check === null || !db.native.isTransaction) return;
     if (this.#check === undefined) this.#check = this.#prepareCheck(db);
     if (this.#check?.get() !== undefined) throw new RowIdError();
   }
 
-  #prepareCheck(db: NativeDatabase): NativeStatement | null {
-    const isPlain = db.prepare(IS_PLAIN_COLUMN);
+  #prepareCheck(db: OwnStatements): NativeStatement | null {
+    const isPlain = db.own(IS_PLAIN_COLUMN);
     const tables = [...this.#written]
       .filter(([table, columns]) => [...columns].some(column => !isPlain.get(table, column)))
       .map(([table]) => table);
-    return tables.length === 0 ? null : db.prepare(checkOf(db, tables));
+    return tables.length === 0 ? null : db.native.prepare(checkOf(db, tables));
   }
 }
 
-function checkOf(db: NativeDatabase, tables: readonly string[]): string {
-  const hasRowIds = db.prepare(HAS_ROW_IDS);
+function bytesOf(values: readonly unknown[]): number {
+  let bytes = 0;
+  for (const value of values) {
+    if (typeof value === 'string') bytes += 2 * value.length;
+    else if (ArrayBuffer.isView(value)) bytes += value.byteLength;
+    else if (typeof value === 'object' && value !== null) bytes += bytesOf(Object.values(value));
+  }
+  return bytes;
+}
+
+function checkOf(db: OwnStatements, tables: readonly string[]): string {
+  const hasRowIds = db.own(HAS_ROW_IDS);
   const largest = tables.filter(table => hasRowIds.get(table) !== undefined).map(largestIdIn);
   const conditions = ['last_insert_rowid()', ...largest].map(id => `${id} >= ${ROW_ID_LIMIT}`);
   return `SELECT 1 WHERE ${conditions.join(' OR ')}`;

@@ -13,7 +13,6 @@ export const RESET_COUNTERS = `REPLACE INTO temp.${RECORDS_TABLE}_reset (rowid) 
 /** Has a row if the database has tables, but not that of the records. */
 const IS_FOREIGN = `SELECT count(*) FROM sqlite_schema HAVING max(name = '${RECORDS_TABLE}') = 0`;
 const SET_UP = `
-  PRAGMA temp_store = MEMORY;
   PRAGMA foreign_keys = ON;
   CREATE TEMP TABLE ${RECORDS_TABLE}_reset (unused);
   ${CREATE_RECORDS}`;

@@ -77,3 +77,17 @@ test.skipIf(!hasSqlite()).each(['data', 'log', 'backups'])(
     expect(await db.all('SELECT * FROM users')).toEqual([{ id: 1, name: null }]);
   },
 );
+
+// Its log has a rebuild with deferred keys, and a statement that would pick another row in cluster format 8.
+test.skipIf(!hasSqlite())('a log of sqliteDatabase() in cluster format 9 replays', async () => {
+  using sample = new Sample('sqlite-database-2', 'library');
+  await using node = await createNode({
+    id: 1,
+    peers: { 1: `127.0.0.1:${(await freePorts(1))[0]}` },
+    transport: tcpTransport(),
+    storage: fileStorage(join(sample.directory, 'data')),
+    machine: sqliteDatabase(),
+  });
+  await node.ready;
+  expect(await database(node).values('SELECT * FROM picks, teams, members')).toEqual([[7, 1, 1]]);
+});

@@ -7,8 +7,8 @@ import { Background } from '../../../src/library/sqlite/background.ts';
 import { Connection } from '../../../src/library/sqlite/connection.ts';
 import { DATABASE_FILE } from '../../../src/library/sqlite/file-storage.ts';
 import { type NativeStatement, sqlite } from '../../../src/library/sqlite/native.ts';
+import { OpenDatabase } from '../../../src/library/sqlite/open-database.ts';
 import { queryOf } from '../../../src/library/sqlite/query.ts';
-import { Transactions } from '../../../src/library/sqlite/transactions.ts';
 import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { until } from '../../support/process-wait.ts';
 import { HAS_SQLITE } from './bank.ts';
@@ -29,7 +29,7 @@ function open(hasDrafts = false) {
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval', 'performance'] });
   const directory = temporaryDirectory();
   const failed = vi.fn();
-  const database = new Transactions(directory, {
+  const database = new OpenDatabase(directory, {
     hasDrafts,
     explain: () => null,
     failed,
@@ -103,12 +103,12 @@ describe.skipIf(!HAS_SQLITE)('the commits of SQLite', () => {
     const restarts = () =>
       runs.mock.calls.filter(([, [first]]) => /RESTART/.test(first![0])).length;
     const write = async (megabytes: number) => {
-      await database.paused;
+      await database.storage.paused;
       batch(`INSERT INTO files VALUES (zeroblob(${megabytes * 1e6}))`);
       vi.advanceTimersByTime(20);
     };
     const restarted = async (count: number) => {
-      await until('the WAL begins again', () => restarts() === count && !database.paused);
+      await until('the WAL begins again', () => restarts() === count && !database.storage.paused);
       expect(walBytes()).toBe(32 * 1024 * 1024);
     };
     await write(50);
@@ -224,7 +224,7 @@ describe.skipIf(!HAS_SQLITE)('a read while a transaction of SQLite is open', () 
     for (const n of [1, 2]) {
       batch(INCREMENT);
       expect(read(COUNT)).toEqual({ n });
-      database.openDraft(false);
+      database.writes.openDraft('shared');
       database.statement(CONTEXT, connection => connection.execAsUser(INCREMENT));
       expect(read(COUNT)).toEqual({ n });
       expect(database.query(queryOf(COUNT, [], 'arrays')).rows).toEqual([[n]]);
@@ -284,7 +284,7 @@ test.skipIf(!HAS_SQLITE).each(['command', 'draft'])(
     const sql = `INSERT INTO "f" (f, rank) VALUES ('rank', 'bm25(100.0, 1.0)'); ${best}`;
     if (kind === 'command') database.tryOut(CONTEXT, () => database.writable.exec(sql));
     else {
-      database.openDraft(false);
+      database.writes.openDraft('shared');
       database.statement(CONTEXT, connection => connection.execAsUser(sql));
     }
     batch(best);

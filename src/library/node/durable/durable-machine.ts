@@ -87,7 +87,8 @@ export class DurableBackend {
     this.#tables = tables;
     this.#settings = settings;
     this.#opened = opened;
-    const { schema, engine } = describeMachine(user);
+    const { schema, engine, formatFrom } = describeMachine(user);
+    formatFrom(() => tables.format);
     const get = (name: string) => this.#tables.names.encoded.get(name);
     const names = {
       get,

@@ -11,7 +11,7 @@ import type { TransactionEngine } from '../transactions/engine.ts';
 import { TRANSACTION_ENGINE } from '../transactions/engine.ts';
 import { NEEDS_STAMPS } from './command-context.ts';
 import type { WarningMachine } from './durable-state-machine.ts';
-import { WARN_WITH } from './durable-state-machine.ts';
+import { FORMAT_FROM, WARN_WITH } from './durable-state-machine.ts';
 import { isNoMachine } from './no-machine.ts';
 import { COMMANDS, INITIAL_STATE } from './state-shape.ts';
 
@@ -30,6 +30,8 @@ export interface MachineDescription {
   readonly importSource: ImportSource | undefined;
   /** Gives the machine the node's function for warnings. */
   warnWith(warn: (text: string) => void): void;
+  /** Gives the machine a function for the cluster format of its applied state. */
+  formatFrom(format: () => number): void;
 }
 
 export interface ObjectParts {
@@ -45,6 +47,7 @@ interface Declarations extends WarningMachine {
   readonly [HAS_SCHEMA]?: MachineSchema;
   readonly [TRANSACTION_ENGINE]?: TransactionEngine;
   readonly [IMPORT_SOURCE]?: ImportSource;
+  [FORMAT_FROM]?(format: () => number): void;
 }
 
 export function describeMachine(machine: object): MachineDescription {
@@ -59,5 +62,6 @@ export function describeMachine(machine: object): MachineDescription {
     engine: declared[TRANSACTION_ENGINE],
     importSource: declared[IMPORT_SOURCE],
     warnWith: warn => declared[WARN_WITH]?.(warn),
+    formatFrom: format => declared[FORMAT_FROM]?.(format),
   };
 }

@@ -15,6 +15,9 @@ export interface WarningMachine {
   [WARN_WITH]?(warn: (text: string) => void): void;
 }
 
+/** @internal The method by which a machine gets a function for the cluster format of its applied state. */
+export const FORMAT_FROM: unique symbol = Symbol.for('kontiki.formatFrom');
+
 /** Values that a node stores in a durable state machine, by name. Null deletes one. */
 export type RecordChanges = ReadonlyMap<string, Uint8Array | null>;
 

@@ -67,6 +67,7 @@ export class NodeTables {
   names = new Bookkeeping();
   keys = new KeyTable();
   comparison = emptyComparison(0);
+  #decoded: { readonly book: Uint8Array; readonly format: number } | null = null;
 
   constructor(settings: MachineSettings) {
     this.#settings = settings;
@@ -98,8 +99,15 @@ export class NodeTables {
 
   /** Goes by the cluster format in the applied state, which is that of the snapshot's readers too. */
   supports(feature: Feature): boolean {
+    return supports(this.format, feature);
+  }
+
+  /** 0 before the first configuration. */
+  get format(): number {
     const book = this.names.encoded.get(CONFIG_DATA);
-    return book !== undefined && supports(formatsIn(book), feature);
+    if (book === undefined) return 0;
+    if (book !== this.#decoded?.book) this.#decoded = { book, format: formatsIn(book) };
+    return this.#decoded.format;
   }
 
   async #encodeTables(

@@ -163,7 +163,7 @@ export class Batch<D extends Draft> {
       const names = [request.origin?.(), transaction.draft?.describe()].filter(Boolean);
       const which = names.length === 0 ? '' : ` (${names.join('; ')})`;
       const text = `a transaction${which} was rolled back, because it has held the write lock for more than ${limitMs} ms. All other writes wait meanwhile. Do slow work before or after the transaction, or announce it with holdMs.`;
-      this.#host.warn(text);
+      if (!request.isRetried) this.#host.warn(text);
       this.#abort(new KontikiError('TIMEOUT', 'not-applied', text));
     } else if (this.#sending === null && this.#host.version() !== this.base)
       this.fail(lockLostError());
@@ -181,7 +181,7 @@ export class Batch<D extends Draft> {
         this.#sending ?? engine.paused ?? (now - this.#turnAt > BATCH_MS ? this.#turn() : null)
       );
     },
-    begin: () => this.#host.engine.begin(this.#host.stamp(), this.#earlier),
+    begin: () => this.#host.engine.begin(this.#host.stamp(), this.#earlier, this.#first.holdMs > 0),
     isolate: async () => {
       this.#isFull = true;
       if (this.#finished.length > 0) await this.#commit('keep');

@@ -25,8 +25,13 @@ export interface Draft {
 export interface TransactionEngine<D extends Draft = Draft> {
   /** While this is a promise, no draft is begun, used or finished. Never rejects. */
   readonly paused: Promise<void> | null;
-  /** @param earlier Returns the finished transactions that are not committed yet. The draft sees their writes. */
-  begin(stamp: Stamp, earlier: () => readonly Writes[]): D;
+  /** Whether a flush of the machine would make a long transaction run again. */
+  readonly hasLongDraft?: boolean;
+  /**
+   * @param earlier Returns the finished transactions that are not committed yet. The draft sees their writes.
+   * @param isLong The transaction has announced a hold, and is the only one of its batch.
+   */
+  begin(stamp: Stamp, earlier: () => readonly Writes[], isLong: boolean): D;
   /** Discards the effects of all drafts. */
   discard(): void;
   /** Returns the value for the log, which jsonCodec can encode. */

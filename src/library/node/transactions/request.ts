@@ -16,7 +16,9 @@ import type { TransactionScope } from './open-transaction.ts';
 
 /** The time for which a callback may hold the write lock, unless it announces another. */
 export const HOLD_MS = 5000;
-const HOLD_MS_MAX = 600_000;
+/** The hold of the drivers' migrators, and the shortest of a statement that is tried again. */
+export const LONG_HOLD_MS = 60_000;
+export const HOLD_MS_MAX = 600_000;
 const RESULT_BYTES_MAX = 1024 * 1024;
 
 export interface TransactionOptions {
@@ -43,6 +45,8 @@ export interface Request<D extends Draft> {
   readonly key: { readonly name: string; readonly request: Uint8Array } | null;
   /** 0 unless it was announced. */
   readonly holdMs: number;
+  /** It runs again with a hold if it takes too long. */
+  readonly isRetried: boolean;
   readonly signal: Signal | undefined;
   /** Returns the place of the call in the user's code, or null. */
   readonly origin: (() => string | null) | undefined;

@@ -25,7 +25,9 @@ import {
   abortedError,
   checkTransactionOptions,
   HOLD_MS,
+  HOLD_MS_MAX,
   keyOf,
+  LONG_HOLD_MS,
   type Request,
   type TransactionOptions,
 } from './request.ts';
@@ -35,6 +37,8 @@ import { nextAction, type WriterAction, type WriterId } from './write-lock.ts';
 const TICK_MS = 50;
 /** A waiter takes over from a holder that has been silent for this long, or for an election timeout if that is longer. */
 const TAKEOVER_MS = 1500;
+/** Statements that have taken this long may be the reason why their node has lost the lock. */
+const SLOW_MS = 500;
 const WAITING_MAX = 10_000;
 /** close() lets the accepted transactions run for this long. */
 const DRAIN_MS = 2000;
@@ -107,6 +111,7 @@ export class Writer<D extends Draft = Draft> {
     callback: (...scope: Parameters<Request<D>['callback']>) => T,
     options: TransactionOptions = {},
     origin?: Request<D>['origin'],
+    isRetried = false,
   ): Promise<Awaited<T>> {
     return new Promise((resolve, reject) => {
       const { clock, requestTimeoutMs, checkServes } = this.#host;
@@ -119,6 +124,7 @@ export class Writer<D extends Draft = Draft> {
       const inContext = contextOf(clock);
       const request: Waiting<D> = {
         ...{ holdMs, signal, origin, resolve, reject, key: keyOf(options), since: clock.now() },
+        isRetried,
         callback: scope => inContext(() => callback(scope)),
         timeoutMs: options.timeoutMs ?? requestTimeoutMs + Math.max(HOLD_MS, 2 * holdMs),
         forget() {},
@@ -127,6 +133,35 @@ export class Writer<D extends Draft = Draft> {
       request.forget = onAbort(signal, () => this.#reject(request, abortedError(signal!)));
       this.#schedule();
     });
+  }
+
+  /**
+   * As run(), for statements without code of the user, which can run again unnoticed. They get a second attempt if they
+   * have lost the lock or taken too long, with a hold if they were slow.
+   */
+  async runStatements<T>(
+    statements: (...scope: Parameters<Request<D>['callback']>) => Promise<T>,
+  ): Promise<T> {
+    const { clock } = this.#host;
+    let [from, to]: (number | undefined)[] = [];
+    const timed: typeof statements = async scope => {
+      from = clock.now();
+      try {
+        return await statements(scope);
+      } finally {
+        to = clock.now();
+      }
+    };
+    try {
+      return await this.run(timed, {}, undefined, true);
+    } catch (error) {
+      if (!(error instanceof KontikiError) || error.outcome !== 'not-applied') throw error;
+      const tookMs = from === undefined ? 0 : (to ?? clock.now()) - from;
+      const isSlow = tookMs >= SLOW_MS;
+      if (error.code !== 'LOCK_LOST' && !(error.code === 'TIMEOUT' && isSlow)) throw error;
+      const holdMs = Math.min(HOLD_MS_MAX, Math.max(LONG_HOLD_MS, Math.ceil(4 * tookMs)));
+      return this.run(statements, isSlow ? { holdMs } : {});
+    }
   }
 
   get problems(): LocalProblem[] {

@@ -397,3 +397,37 @@ describe.runIf(HAS_SQLITE)('the drivers', { timeout: 180_000 }, () => {
     ]);
   });
 });
+
+describe.runIf(HAS_SQLITE)(
+  'a callback of Drizzle that awaits nothing',
+  { timeout: 180_000 },
+  () => {
+    const add = (tx: Loose, name: string): void => void tx.insert(users).values({ name }).run();
+
+    test.each<[string, (tx: Loose) => unknown, string]>([
+      ['a statement fails', tx => add(tx, 'a'), 'Failed query'],
+      ['it is async, and a statement fails', async tx => add(tx, 'a'), 'Failed query'],
+      [
+        'a nested one fails',
+        tx => void tx.transaction((inner: Loose) => add(inner, 'a')),
+        'Failed query',
+      ],
+      ['it reads', tx => void tx.select().from(users).get(), 'Make the callback async'],
+      [
+        'its raw SQL would never run',
+        tx => void tx.run(sql`DELETE FROM posts`),
+        'Make the callback async',
+      ],
+    ])('commits no part if %s', async (_, rest, error) => {
+      const { db } = await memoryCluster(1);
+      await db.exec(SCHEMA);
+      const callback: Loose = (tx: Loose) => {
+        add(tx, 'a');
+        return rest(tx);
+      };
+      await expect(drizzle(db).transaction(callback)).rejects.toThrow(error);
+      await drizzle(db).transaction(tx => add(tx, 'b') as Loose);
+      expect(await db.values('SELECT name FROM users')).toEqual([['b']]);
+    });
+  },
+);

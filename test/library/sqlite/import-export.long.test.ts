@@ -1,6 +1,13 @@
 // Existing data in a new cluster, and a plain file out of one.
 
-import { copyFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import {
+  copyFileSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { backupDirectory, devCluster } from '../../../src/library/entry/index.ts';
@@ -99,6 +106,48 @@ describe.runIf(HAS_SQLITE)('the file to import', { timeout: 180_000 }, () => {
       "a;' -- é",
       0,
     ]);
+  });
+
+  test('may be a dump with a character on the border of two pieces', async () => {
+    // A power of two is no multiple of three, so one of two borders falls within a character.
+    const copy = await imported(fileOf(`CREATE TABLE t AS SELECT '${'€'.repeat(8e5)}' AS a;`));
+    expect(rowsOf(copy, "SELECT length(a), replace(a, '€', '') FROM t")).toEqual([8e5, '']);
+  });
+
+  test.each([
+    ['WAL', '-wal'],
+    ['DELETE', '-journal'],
+  ])('may be a link to what a crash has left in the mode %s', async (mode, side) => {
+    const source = databaseFile(`PRAGMA journal_mode = ${mode}; CREATE TABLE t (n, data)`);
+    const open = new (sqlite().DatabaseSync)(source);
+    onTestFinished(() => open.close());
+    open.exec(`WITH s (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM s LIMIT 100) INSERT INTO t SELECT 1, zeroblob(3000) FROM s;
+      PRAGMA cache_size = 5; BEGIN; UPDATE t SET n = 2`);
+    const [crashed, link] = [join(folder(), 'a.db'), join(folder(), 'link.db')];
+    for (const end of ['', side]) copyFileSync(source + end, crashed + end);
+    symlinkSync(crashed, link);
+    expect(rowsOf(await imported(link), 'SELECT sum(n) FROM t')).toEqual([100]);
+    for (const end of ['', side])
+      expect(readFileSync(crashed + end).equals(readFileSync(source + end))).toBe(true);
+  });
+
+  test('gets a warning for each object that will fail, and keeps it', async () => {
+    const log: string[] = [];
+    const dump = `CREATE TABLE t (a, b CHECK (b <> "none")); CREATE TABLE ids (id DEFAULT (uuid()));
+      CREATE VIEW sound AS SELECT a FROM t; CREATE VIEW lost AS SELECT * FROM gone;
+      CREATE VIRTUAL TABLE search USING fts5(a);
+      CREATE TRIGGER writable INSTEAD OF INSERT ON sound BEGIN INSERT INTO search VALUES (1); END;
+      CREATE TRIGGER fine AFTER UPDATE ON t BEGIN INSERT INTO sound VALUES (1); END;
+      CREATE TRIGGER stamp AFTER UPDATE OF a ON t BEGIN UPDATE t SET b = datetime("now"); END;
+      CREATE TRIGGER local AFTER DELETE ON t BEGIN SELECT sqlite_version(); END;`;
+    const copy = await imported(fileOf(dump), log);
+    expect(log.flatMap(text => /the (\w+ \w+) will fail/.exec(text)?.[1] ?? [])).toEqual([
+      'table ids',
+      'view lost',
+      'trigger stamp',
+      'trigger local',
+    ]);
+    expect(rowsOf(copy, "SELECT count(*) FROM sqlite_schema WHERE type = 'trigger'")).toEqual([4]);
   });
 
   test('may be in WAL mode and in use, and is left untouched', async () => {
@@ -235,3 +284,30 @@ describe.runIf(HAS_SQLITE)('exportDatabase()', { timeout: 180_000 }, () => {
     expect(rowsOf(join(target, 'a.db'), 'SELECT balance FROM accounts')).toEqual([100, 100]);
   });
 });
+
+test.runIf(HAS_SQLITE)(
+  'an export has no deleted rows, and its import gives their space back',
+  { timeout: 180_000 },
+  async () => {
+    const old = importing(fileOf('CREATE TABLE notes (body CHECK (body <> "none"));'), {}, [1]);
+    await old.startAll();
+    await old.db(1).exec(`CREATE VIRTUAL TABLE search USING fts5(body); PRAGMA user_version = 3;
+    WITH n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 1000) INSERT INTO notes SELECT 'erased ' || hex(zeroblob(500)) FROM n;
+    INSERT INTO notes VALUES ('kept'); INSERT INTO search SELECT * FROM notes`);
+    await old
+      .db(1)
+      .exec("DELETE FROM notes WHERE rowid <= 1000; DELETE FROM search WHERE body MATCH 'erased'");
+    await expect(old.db(1).run('VACUUM')).rejects.toThrow('exportDatabase() writes a compact file');
+    const file = join(folder(), 'out.db');
+    await exportDatabase(await old.sql(1).backup(), file);
+    expect(readFileSync(file).includes('erased')).toBe(false);
+    expect(readdirSync(join(file, '..'))).toEqual(['out.db']);
+    const next = importing(file, {}, [1]);
+    await next.startAll();
+    const query =
+      "SELECT notes.rowid, search.rowid, user_version FROM notes, search('kept'), pragma_user_version";
+    expect(await next.db(1).values(query)).toEqual([[1001, 1001, 3]]);
+    await Promise.all([old.stop(), next.stop()]);
+    expect(statSync(next.file(1)).size).toBeLessThan(statSync(old.file(1)).size / 10);
+  },
+);

@@ -7,6 +7,7 @@ import { JOURNAL_MUTANTS } from './journal-mutants.ts';
 import { LEASE_MUTANTS } from './lease-mutants.ts';
 import type { Edit, Scene } from './mutant.ts';
 import { STEPS_NOT_BACK } from './mutants.ts';
+import { SQLITE_MUTANTS } from './sqlite-mutants.ts';
 
 export interface DirectedMutant {
   readonly name: string;
@@ -61,6 +62,7 @@ export const DIRECTED_MUTANTS: readonly DirectedMutant[] = [
   ...LEASE_MUTANTS,
   ...JOURNAL_MUTANTS,
   ...CLIENT_ROLE_MUTANTS,
+  ...SQLITE_MUTANTS,
   {
     name: 'stateless-members-refuse-each-other',
     trap: 'members that have lost their states refuse each other as unknown',

@@ -1,0 +1,211 @@
+// Slow and large statements: how often they run, and where their memory and temporary files go.
+
+import { ChildProcess } from 'node:child_process';
+import { readdirSync, readlinkSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { DevCluster } from '../../../src/library/node/dev-cluster.ts';
+import { systemSurroundings } from '../../../src/library/node/system-surroundings.ts';
+import type { BaseMachine } from '../../../src/library/sqlite/base-machine.ts';
+import { Connection } from '../../../src/library/sqlite/connection.ts';
+import { database, reports, sqliteDatabase } from '../../../src/library/sqlite/index.ts';
+import { sqlite } from '../../../src/library/sqlite/native.ts';
+import type { OpenDatabase } from '../../../src/library/sqlite/open-database.ts';
+import { queryOf, runQuery } from '../../../src/library/sqlite/query.ts';
+import { UserStatement } from '../../../src/library/sqlite/user-statement.ts';
+import { seededRandom, VirtualClock } from '../../../src/verify/testing/virtual-clock.ts';
+import { until } from '../../support/process-wait.ts';
+import { HAS_SQLITE } from './bank.ts';
+import { fileCluster } from './database.ts';
+
+const rows = (count: number) =>
+  `WITH n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT ${count}) SELECT printf('%01000d', i) AS a FROM n`;
+const databaseOf = (machine: object): OpenDatabase => (machine as BaseMachine<never>).database;
+
+/** Defines the SQL function probe() on the connection that writes. */
+function defineProbe(machine: object, run: () => void): void {
+  databaseOf(machine).storage.writer.native.function('probe', { varargs: true }, () => {
+    run();
+    return 1;
+  });
+}
+
+/** The directories of a process's open temporary files of SQLite. */
+function temporaryDirectories(pid: number): string[] {
+  const targets = readdirSync(`/proc/${pid}/fd`).flatMap(fd => {
+    try {
+      return readlinkSync(`/proc/${pid}/fd/${fd}`);
+    } catch {
+      return [];
+    }
+  });
+  return [
+    ...new Set(
+      targets
+        .filter(path => path.endsWith(' (deleted)') && /\/(etilqs_|#)/.test(path))
+        .map(dirname),
+    ),
+  ];
+}
+
+/** Three nodes in virtual time, in which probe() calls `onProbe` with the id of its node. */
+async function probedCluster(onProbe: (id: number) => void) {
+  const clock = new VirtualClock();
+  const schedule = (run: () => void) => void clock.after(1, run);
+  const options = {
+    machine: () => sqliteDatabase(),
+    electionMs: 1000,
+    heartbeatMs: 200,
+    logger: { warn() {} },
+  };
+  const cluster = new DevCluster(3, options, {
+    ...systemSurroundings,
+    clock,
+    random: seededRandom(1),
+    schedule,
+  });
+  const run = async <T>(promise: Promise<T>): Promise<T> => {
+    let isSettled = false;
+    void Promise.allSettled([promise]).then(() => (isSettled = true));
+    await clock.until(() => isSettled, 100_000);
+    return promise;
+  };
+  await run(cluster.start());
+  onTestFinished(() => run(cluster.close()));
+  const db = (id: number) => database(cluster.node(id));
+  await run(db(1).run('CREATE TABLE t (n)'));
+  for (const node of cluster.nodes)
+    await run(node.read(machine => defineProbe(machine, () => onProbe(node.id))));
+  return { clock, cluster, db, run };
+}
+
+describe.runIf(HAS_SQLITE)('a slow statement', { timeout: 180_000 }, () => {
+  const SLOW = 'INSERT INTO t VALUES (probe())';
+
+  test('runs twice with a hold, beside reads, backups, checkpoints and snapshots', async () => {
+    const cluster = await fileCluster({ snapshotCount: 5, compareMs: 20 }, [1]);
+    const [node, db, probe] = [cluster.sql(1), cluster.db(1), vi.fn()];
+    await node.read(machine => defineProbe(machine, probe));
+    // The timer would commit the earlier rows at a time that varies.
+    vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+    onTestFinished(() => void vi.useRealTimers());
+    await db.run('CREATE TABLE t AS SELECT zeroblob(20e6) AS n');
+    await db.transaction(
+      async tx => {
+        await tx.run(SLOW);
+        for (const client of [db, reports(node)])
+          expect(await client.values('SELECT count(*) FROM t')).toEqual([[1]]);
+        for await (const _ of await node.backup());
+        for (let i = 0; i < 12; i++) await node.map('m').set('k', i);
+        vi.advanceTimersByTime(300);
+        expect(await tx.values('SELECT count(*) FROM t')).toEqual([[2]]);
+      },
+      { holdMs: 120_000 },
+    );
+    expect(probe).toHaveBeenCalledTimes(2);
+  });
+
+  test('with a hold reaches the followers before the leader repeats it', async () => {
+    const ranAt = new Map<number, number>();
+    const { clock, cluster, db, run } = await probedCluster(id => ranAt.set(id, clock.now()));
+    const { id } = await run(cluster.leader());
+    await run(db(id).transaction(tx => tx.run(SLOW), { holdMs: 60_000 }));
+    await clock.advance(500);
+    // A message takes one millisecond.
+    expect([...ranAt.values()].map(at => at - ranAt.get(id)!)).toEqual([0, 1, 1]);
+  });
+
+  test.each([SLOW, `${SLOW}; SELECT 1`])(
+    'without a hold is tried again with one: %s',
+    async sql => {
+      let drafts = 0;
+      const { clock, db, run } = await probedCluster(() => ++drafts <= 2 && clock.skip(6000));
+      await run(Promise.all([db(1).exec(sql), db(1).run('INSERT INTO t VALUES (2)')]));
+      expect(await run(db(2).values('SELECT n FROM t ORDER BY n'))).toEqual([[1], [2]]);
+    },
+  );
+
+  test('is tried again after a takeover, but a callback is not', async () => {
+    let cutOff = () => {};
+    const { clock, cluster, db, run } = await probedCluster(() => cutOff());
+    const leader = (await run(cluster.leader())).id;
+    const holder = (leader % 3) + 1;
+    cutOff = () => cluster.network.cut(holder, leader);
+    const outcomes = Promise.allSettled([
+      db(holder).run(SLOW),
+      db(holder).transaction(tx => tx.run(SLOW)),
+    ]);
+    await clock.advance(100);
+    cutOff = () => {};
+    await run(db(leader).run('INSERT INTO t VALUES (2)'));
+    cluster.network.healAll();
+    expect(await run(outcomes)).toMatchObject([
+      { value: { changes: 1 } },
+      { reason: { code: 'LOCK_LOST' } },
+    ]);
+    expect(await run(db(leader).values('SELECT n FROM t'))).toEqual([[2], [1]]);
+  });
+});
+
+describe.runIf(HAS_SQLITE)('large statements', { timeout: 180_000 }, () => {
+  test.each([
+    ['texts', (i: number) => queryOf(`SELECT ${i} IN (${Array(20_000).fill(1)})`, [], 'none')],
+    ['values', (i: number) => queryOf(`SELECT ${i}, length(?)`, [new Uint8Array(2e6)], 'none')],
+  ])('leave the cache by the size of their %s', (_, queryAt) => {
+    const connection = new Connection(new (sqlite().DatabaseSync)(':memory:'), true);
+    onTestFinished(() => connection.close());
+    const close = vi.spyOn(UserStatement.prototype, 'close');
+    for (let i = 0; i < 30; i++) runQuery(connection, queryAt(i));
+    expect(30 - close.mock.calls.length).toBe(8);
+  });
+
+  test.runIf(process.platform === 'linux')(
+    'have their temporary files in the directory of each node',
+    async () => {
+      const cluster = await fileCluster({ electionMs: 3000 }, [1, 2]);
+      const seen: Record<number, string[]> = {};
+      for (const id of [1, 2])
+        await cluster
+          .sql(id)
+          .read(machine =>
+            defineProbe(machine, () =>
+              Object.assign(seen, { [id]: temporaryDirectories(process.pid) }),
+            ),
+          );
+      const sql = `CREATE TABLE t AS SELECT probe(count(DISTINCT a)) FROM (${rows(3000)})`;
+      await cluster.db(1).transaction(tx => tx.run(sql), { holdMs: 60_000 });
+      await cluster.db(2).get('SELECT 1');
+      expect(seen).toEqual({ 1: [dirname(cluster.file(1))], 2: [dirname(cluster.file(2))] });
+
+      const spawn = vi.spyOn(ChildProcess.prototype as ChildProcess & { spawn(): void }, 'spawn');
+      const endless = `WITH n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT count(DISTINCT printf('%01000d', i % 3000)) FROM n`;
+      reports(cluster.sql(1))
+        .get(endless)
+        .catch(() => {});
+      const { pid } = (await until(
+        'the report runs',
+        () => spawn.mock.contexts[0],
+      )) as ChildProcess;
+      expect(await until('it has a file', () => temporaryDirectories(pid!)[0])).toBe(
+        dirname(cluster.file(1)),
+      );
+    },
+  );
+
+  test('fail alone if their draft does not fit the disk', async () => {
+    const cluster = await fileCluster({}, [1]);
+    const db = cluster.db(1);
+    await db.exec('CREATE TABLE t (a); INSERT INTO t VALUES (1)');
+    await cluster
+      .sql(1)
+      .read(machine =>
+        databaseOf(machine).storage.writer.native.exec('PRAGMA max_page_count = 100'),
+      );
+    const filling = db.transaction(tx => tx.run(`INSERT INTO t ${rows(1000)}`).catch(() => {}), {
+      holdMs: 60_000,
+    });
+    await expect(filling).rejects.toMatchObject({ code: 'TOO_LARGE', outcome: 'not-applied' });
+    await db.run('INSERT INTO t VALUES (2)');
+    expect(await db.values('SELECT a FROM t')).toEqual([[1], [2]]);
+  });
+});

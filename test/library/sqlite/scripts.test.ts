@@ -1,0 +1,86 @@
+// Migration scripts, and transactions that can't be committed as their callback saw them.
+
+import { describe, expect, test } from 'vitest';
+import { HAS_SQLITE } from './bank.ts';
+import { memoryCluster } from './database.ts';
+
+const ROLES = `CREATE TABLE roles (id INTEGER PRIMARY KEY, name); CREATE TABLE notes (n UNIQUE);
+  CREATE TABLE grants (role REFERENCES roles ON DELETE CASCADE ON UPDATE CASCADE);
+  INSERT INTO roles (id) VALUES (1), (2), (3); INSERT INTO grants VALUES (2)`;
+const SWITCH =
+  'PRAGMA foreign_keys = OFF; INSERT INTO notes VALUES (NULL); PRAGMA foreign_keys = ON';
+
+async function open() {
+  const { db } = await memoryCluster(1);
+  await db.exec(ROLES);
+  return { db, notes: async () => (await db.values('SELECT n FROM notes ORDER BY n')).flat() };
+}
+
+describe.runIf(HAS_SQLITE)('a script', () => {
+  test('may have its own transactions, and stays atomic', async () => {
+    const { db, notes } = await open();
+    await db.exec(`BEGIN IMMEDIATE TRANSACTION; INSERT INTO notes VALUES (1); END; PRAGMA optimize = 0x10002;
+      begin /* a trial */; INSERT INTO notes VALUES (2); ROLLBACK -- done`);
+    await db.transaction(tx => tx.exec('BEGIN; INSERT INTO notes VALUES (3); COMMIT'));
+    const open4 = 'BEGIN; INSERT INTO notes VALUES (4)';
+    await expect(db.exec(`${open4}; COMMIT; INSERT INTO notes VALUES (1)`)).rejects.toThrow(
+      'UNIQUE',
+    );
+    await expect(db.exec(open4)).rejects.toThrow('each BEGIN has its COMMIT');
+    expect(await notes()).toEqual([1, 3]);
+  });
+
+  test.each([
+    'DELETE FROM roles WHERE id = 2; INSERT INTO roles (id) VALUES (2)',
+    'REPLACE INTO roles (id) VALUES (2)',
+    'UPDATE roles SET id = id - 1',
+  ])("can't turn foreign keys off beside %s", async sql => {
+    const { db, notes } = await open();
+    for (const script of [`${sql}; ${SWITCH}`, `${SWITCH}; ${sql}`])
+      await expect(db.exec(script)).rejects.toThrow('to delete or update rows of grants');
+    expect(await notes()).toEqual([]);
+  });
+
+  test('can turn them off beside statements whose result stays the same', async () => {
+    const { db, notes } = await open();
+    const harmless = `DELETE FROM roles WHERE id = 3; REPLACE INTO roles (id) VALUES (3); UPDATE roles SET name = 'a'`;
+    await db.exec(`${harmless}; ${SWITCH}; ${harmless}`);
+    await db.exec(`DROP TABLE roles; DROP TABLE grants; ${SWITCH}`);
+    expect(await notes()).toHaveLength(2);
+  });
+
+  test('keeps the child rows in a second rebuild, for which drizzle-kit has turned the keys on', async () => {
+    const { db } = await open();
+    await db.exec(`${SWITCH}; CREATE TABLE next (id INTEGER PRIMARY KEY); INSERT INTO next SELECT id FROM roles;
+      DROP TABLE roles; ALTER TABLE next RENAME TO roles`);
+    expect(await db.values('SELECT * FROM grants')).toEqual([[2]]);
+  });
+});
+
+describe.runIf(HAS_SQLITE)('a transaction', () => {
+  test('fails with a call that it has not awaited, unless the error has a handler', async () => {
+    const { db, notes } = await open();
+    const insert = 'INSERT INTO notes VALUES (1)';
+    const careless = db.transaction(async tx => {
+      await tx.run(insert);
+      void tx.exec(`SELECT 1; ${insert}`);
+    });
+    await expect(careless).rejects.toThrow('UNIQUE');
+    expect(await notes()).toEqual([]);
+    await db.transaction(tx => {
+      void tx.run(insert);
+      tx.run(insert).then(String).catch(String);
+    });
+    expect(await notes()).toEqual([1]);
+  });
+
+  test("fails if a nested one can't be rolled back", async () => {
+    const { db, notes } = await open();
+    const ended = db.transaction(async tx => {
+      await tx.run('SAVEPOINT a');
+      await tx.exec('INSERT INTO notes VALUES (1); RELEASE a; SELECT typo').catch(() => {});
+    });
+    await expect(ended).rejects.toThrow('no such savepoint');
+    expect(await notes()).toEqual([]);
+  });
+});

@@ -1,0 +1,101 @@
+// Planted bugs in the engine of SQLite. The model test must find each one that names no other test.
+
+import type { DirectedMutant } from './directed-mutants.ts';
+import type { Scene } from './mutant.ts';
+
+const MODEL: Scene = ['test/library/sqlite/model.long.test.ts', 'three nodes'];
+const BULK = 'test/library/sqlite/bulk.long.test.ts';
+const IMPORT = 'test/library/sqlite/import-export.long.test.ts';
+
+function planted(
+  name: string,
+  trap: string,
+  [file, find, replace = '']: readonly [string, string, string?],
+  scene = MODEL,
+): DirectedMutant {
+  return { name, trap, edits: [{ file: `src/library/${file}.ts`, find, replace }], scene };
+}
+
+export const SQLITE_MUTANTS: readonly DirectedMutant[] = [
+  planted('abort-keeps-its-draft', 'the next transaction sees the rows of an aborted one', [
+    'node/transactions/batch',
+    'transaction.draft?.rollBack();\n    this.#close(error);',
+    'this.#close(error);',
+  ]),
+  planted('reload-without-a-flush', 'ANALYZE damages a full-text index', [
+    'sqlite/loaded-schema',
+    'this.#host.flushVirtualTables();',
+  ]),
+  planted('rollback-keeps-statistics', 'a node plans with statistics that only its draft had', [
+    'sqlite/loaded-schema',
+    'if (this.#hasNewStatistics) this.#reload();',
+  ]),
+  planted('rollback-keeps-the-schema', 'a change of the schema stays in memory after a reload', [
+    'sqlite/loaded-schema',
+    'this.#hasNewStatistics = true;',
+  ]),
+  planted('new-index-without-statistics', 'a running node plans unlike a restarted one', [
+    'sqlite/loaded-schema',
+    'if (!this.#host.hasStatistics()) return;',
+    'return;',
+  ]),
+  planted('reader-keeps-statistics', 'reads plan with the statistics of their first run', [
+    'sqlite/file-storage',
+    'if (hasNewSchema) this.#reader.resetSchema();',
+  ]),
+  planted('read-misses-applied-rows', 'a read during a draft lacks the batches below it', [
+    'sqlite/write-connection',
+    "this.draft.over === 'committed' && ",
+  ]),
+  planted('draft-forgets-its-batch', 'a draft is built again without the earlier transactions', [
+    'sqlite/drafts',
+    'of this.#earlier())',
+    'of [])',
+  ]),
+  planted('failed-statement-not-recorded', 'the rows that OR FAIL keeps are lost', [
+    'sqlite/drafts',
+    '!isBindingError(error)',
+    'false',
+  ]),
+  planted('second-binding-accepted', 'a statement runs on its node, and fails on the others', [
+    'sqlite/connection',
+    '!cached.hasFailedToBind',
+    'true',
+  ]),
+  planted('missed-cascade-accepted', 'a switch of foreign keys undoes a cascade', [
+    'sqlite/key-actions',
+    ' || orphans() > orphansBefore',
+  ]),
+  planted('forgotten-violation-accepted', 'the end of a deferral hides a row without a parent', [
+    'sqlite/deferred-keys',
+    'this.hasForgotten = true',
+    '{}',
+  ]),
+  planted(
+    'nested-rollback-takes-statements',
+    'a branch of Promise.all() writes after the rollback',
+    ['sqlite/nesting', 'this.#hasFailed = true;'],
+  ),
+  planted('unawaited-error-ignored', 'the other statements of its transaction are committed', [
+    'sqlite/client',
+    'await this.#level.calls.check();',
+  ]),
+  planted(
+    'long-draft-is-shared',
+    'a read makes a slow statement run again',
+    ['sqlite/drafts', "isLong ? 'exclusive' : "],
+    [BULK, 'runs twice'],
+  ),
+  planted(
+    'dump-splits-a-character',
+    'each piece of a dump is decoded alone',
+    ['sqlite/import-database', ', { stream: piece !== undefined }'],
+    [IMPORT, 'border of two pieces'],
+  ),
+  planted(
+    'old-log-with-new-plans',
+    'a log of 0.7 replays with other results',
+    ['sqlite/recording', 'recording.format === undefined', 'false'],
+    ['test/compat/released/sqlite.long.test.ts', 'replays'],
+  ),
+];

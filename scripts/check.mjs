@@ -38,6 +38,7 @@ const SEEDS = [
   ['seeds with embedded nodes', ...seeds('1-6', '--stack', 'node')],
   ['seeds with durable machines', ...seeds('1-3', '--plan', 'durable', '--stack', 'node')],
   ['seeds with careless releases', ...seeds('1-6', '--plan', 'careless', '--stack', 'node')],
+  ['seeds with careless releases on instances', ...seeds('1-4', '--plan', 'careless-instances')],
   ['seeds with transactions', ...seeds('1-4', '--plan', 'transactions', '--stack', 'node')],
   ['seeds with old disks', ...seeds('1-20', '--plan', 'yesterday')],
   ['seeds with automatic repair', ...seeds('1-10', '--plan', 'repair', '--stack', 'kv')],

@@ -50,6 +50,7 @@ const NUMBERED_SEEDS = [
   '--plan migrations --stack node --seeds 4-200',
   '--plan transactions --stack node --seeds 5-400',
   '--plan careless --stack node --seeds 7-400',
+  '--plan careless-instances --seeds 5-1000',
   '--plan stored --stack node --seeds 4-500',
   '--plan single-node --seeds 7-500',
   '--plan single-service --seeds 7-300',

@@ -16,6 +16,7 @@ const STACKS_OF_PLAN: Readonly<Record<string, readonly Stack[]>> = {
   durable: ['node'],
   migrations: ['node'],
   careless: ['node'],
+  'careless-instances': ['node'],
   transactions: ['node'],
   declared: ['node'],
   'single-node': ['node'],

@@ -67,6 +67,16 @@ const FIRST_FORMAT = {
   retiredMembers: 9,
   /** SQLite: statistics are loaded after each change of the schema, and a transaction can end a deferral of keys. */
   schemaReloads: 9,
+  /** The types of commands that each node's objectMachine() knows. */
+  commandTypes: 9,
+  /** Checksums that ignore the order of a result's fields, and scans that ignore the fields of another release. */
+  dataEquality: 9,
+  /** Findings that outlast their witnesses. */
+  lastingFindings: 9,
+  /** The snapshot of close() beside the one for a rollback, and the versions that share a state's shape. */
+  stateHandOver: 9,
+  /** Instances: the rounds in which they agree on one state. */
+  agreement: 9,
 } as const;
 
 export type Feature = keyof typeof FIRST_FORMAT;

@@ -1,6 +1,7 @@
 // One replica: the driver, which runs the Raft core, and the membership, which runs the members' core. Library,
 // server and simulator all run this class, each with its own state machine.
 
+import type { CallOptions } from '../base/call.ts';
 import { call } from '../base/call.ts';
 import { pause } from '../base/clock.ts';
 import type { KontikiError } from '../base/errors.ts';
@@ -20,7 +21,7 @@ import type {
   Restriction,
 } from './driver/driver-types.ts';
 import { StandingError } from './driver/errors.ts';
-import type { Machine } from './driver/machine.ts';
+import type { ClosingSnapshot, Machine } from './driver/machine.ts';
 import { handOver } from './hand-over.ts';
 import type { MemberChange } from './members/changes.ts';
 import type { MembershipParts } from './members/core-host.ts';
@@ -158,6 +159,8 @@ export interface DiskReplica extends ReplicaBase, ChecksumFile {
 /** An interchangeable instance, which may be a guest without the state. */
 export interface InstanceReplica extends DisklessReplica {
   readonly kind: 'instance';
+  /** node.repair(), with valid options. */
+  keepState(keep: NodeId, options: CallOptions & { readonly timeoutMs: number }): Promise<void>;
   /** Saves a checkpoint before a scheduled run starts. Null if the run need not wait. */
   saveRunStart(due: number, isAtMostOnce: boolean): Promise<void> | null;
 }
@@ -183,8 +186,8 @@ interface ReplicaBase {
   /** Recovers from storage and starts the replica. */
   start(): Promise<void>;
   report(): NodeReport;
-  /** Stops the replica. A leader transfers leadership first. `savesState` is for a replica with a disk. */
-  close(savesState?: boolean): Promise<void>;
+  /** Stops the replica. A leader transfers leadership first. `snapshot` is for a replica with a disk. */
+  close(snapshot?: ClosingSnapshot | null): Promise<void>;
   /** Simulates a crash. */
   kill(): Promise<void>;
 }
@@ -198,6 +201,8 @@ export interface ReplicaEvents {
   /** The state was replaced by a snapshot. */
   restored(meta: SnapshotMeta): void;
   stalled?(error: KontikiError, index: LogIndex): void;
+  /** Only on an instance. */
+  membersChanged?(): void;
   /** An instance has dropped out of its cluster, and is trying to join one again. */
   displaced?(why: string, keepsLocks: boolean): void;
   /** Called once, at the end; null after close(). */
@@ -311,12 +316,12 @@ export class Replica implements DiskReplica {
     store.keepNote?.('answers', text).catch(failed);
   }
 
-  async close(savesState = false): Promise<void> {
+  async close(snapshot: ClosingSnapshot | null = null): Promise<void> {
     await handOver(this.driver);
-    if (savesState) {
+    if (snapshot !== null) {
       this.driver.beginClose();
       await this.#applyOwnEntries();
-      await this.driver.takeLastSnapshot();
+      await this.driver.takeLastSnapshot(snapshot);
     }
     await this.driver.stop();
   }

@@ -6,7 +6,7 @@ import { messageOf } from '../../core/base/errors.ts';
 import type { Log } from '../../core/base/log.ts';
 import { paced } from '../../core/base/pace.ts';
 import { TOKEN_MARGIN } from '../../core/members/token-margin.ts';
-import type { LogIndex } from '../../core/raft/types.ts';
+import type { LogIndex, NodeId } from '../../core/raft/types.ts';
 import type { CheckpointCounts } from '../../core/replica/replica.ts';
 import { type BackupHeader, writeBackup } from '../node/backups/format.ts';
 import { saveWhole } from '../node/backups/store-calls.ts';
@@ -44,6 +44,8 @@ export interface JournalSize {
   readonly bytes: number;
 }
 
+export type AsideOutcome = 'saved' | 'failed' | 'unsupported';
+
 type Header = Omit<Required<BackupHeader>, 'time' | 'service' | 'lineage'>;
 
 /** A platform may kill a leaving instance at any moment, so it saves more often. */
@@ -56,6 +58,7 @@ const LAST_SAVE = { everyMs: 1000, withinMs: 5000 };
 const SAVE_SOON_MS_MAX = 5000;
 /** The newest checkpoint, and one to go back to if that is damaged. */
 const KEPT = 2;
+const ASIDE_NAMES = 999_983;
 const NOTHING_SAVED = { index: 0, generation: 0, formats: 0 };
 const CONFLICT =
   'the store holds a checkpoint of a newer cluster. Make sure that only one cluster of one service uses it. If the other cluster is gone, remove its checkpoints';
@@ -218,6 +221,24 @@ export class Checkpoints {
       this.#savingAside = this.#saveAside(this.#header, () => machine.snapshot().content());
   }
 
+  /** Keeps a state that differs from that of the other members. Never rejects. */
+  async saveOwnAside(id: NodeId): Promise<AsideOutcome> {
+    const { machine } = this.#host;
+    if (!machine.isSettled) return 'failed';
+    // Stores name a state by its generation and index, and several members may differ at one index.
+    const header = {
+      ...this.#header,
+      generation: this.#header.generation - 1 - (id % ASIDE_NAMES),
+    };
+    const saving = this.#saveAside(
+      header,
+      () => machine.snapshot().content(),
+      `the state of this replica at index ${header.index}`,
+    );
+    this.#savingAside = saving;
+    return saving;
+  }
+
   async close(): Promise<void> {
     await this.#savingAside;
     this.stop();
@@ -273,19 +294,21 @@ export class Checkpoints {
     return true;
   }
 
-  async #saveAside(header: Header, image: () => AsyncIterable<Uint8Array>): Promise<void> {
+  async #saveAside(
+    header: Header,
+    image: () => AsyncIterable<Uint8Array>,
+    what = `the last state of cluster ${header.cluster}`,
+  ): Promise<AsideOutcome> {
     const { store } = this.#settings;
     const { log, alarm } = this.#host;
-    if (store.saveAside === undefined) return;
+    if (store.saveAside === undefined) return 'unsupported';
     try {
       await this.#write(header, image, (state, signal) => store.saveAside!(state, { signal }));
-      log(
-        'warn',
-        `the last state of cluster ${header.cluster} was saved aside in the checkpoint store.`,
-      );
+      log('warn', `${what} was saved aside in the checkpoint store.`);
+      return 'saved';
     } catch (error) {
-      if (this.#stopped.signal.aborted) return;
-      alarm(`the last state of cluster ${header.cluster} was not saved aside: ${messageOf(error)}`);
+      if (!this.#stopped.signal.aborted) alarm(`${what} was not saved aside: ${messageOf(error)}`);
+      return 'failed';
     }
   }
 

@@ -56,7 +56,7 @@ export function driverFacade(host: FacadeHost): DriverFacade {
   };
   const direct = () => standby() ?? incarnation().caller;
   const caller = gated(direct);
-  const stateReader = gated(() => standby() ?? current());
+  const stateReader = gated(() => standby() ?? incarnation().localCaller);
   // The end of one replica is a transient error: locks, sessions and schedules retry.
   const translated = (error: KontikiError): KontikiError => {
     if (error.code !== 'STOPPED') return error;

@@ -21,6 +21,7 @@ import {
 import {
   checkpointName,
   loadState,
+  nameSuspects,
   type RestoreHost,
   restoreState,
   type StoredState,
@@ -37,6 +38,7 @@ export interface FirstStateHost extends Omit<RestoreHost, 'discarding'> {
   handedOver(): BackupHeader | null;
   readonly log: Log;
   alarm(text: string): void;
+  warn(text: string): void;
   /** The new cluster lacks writes of the journal, because there is no checkpoint at all. */
   checkpointWasLost(text: string): void;
 }
@@ -123,6 +125,7 @@ export class FirstState {
     // After an orderly stop, the checkpoint has the results that callers got. This program may have computed others.
     const isFinal = this.#wasOrderly || loaded.checkpoint!.header.index >= machine.applied.index;
     const mayContinue = machine.lastCommandIndex === 0 || !isFinal;
+    nameSuspects(loaded, machine, this.#host.warn);
     await restoreState(loaded, { ...this.#host, discarding, isStopped: () => false }, mayContinue);
     this.#checkRefusals(loaded);
   }
@@ -134,7 +137,8 @@ export class FirstState {
     const { accepted, unrecorded } = machine.divergenceCheck.replay.endJournal();
     const code = outcomes.at(-1)?.code;
     const isOtherCode = code !== undefined && code !== machine.state.codeChecksum;
-    const lost = isOtherCode ? [...accepted, ...unrecorded] : accepted;
+    const missed = machine.tables.agreement?.missed?.indexes ?? [];
+    const lost = [...missed, ...accepted, ...(isOtherCode ? unrecorded : [])];
     if (lost.length > 0)
       throw new KontikiError('MACHINE_FAILED', 'not-applied', lostCommandText(lost));
     if (unrecorded.length > 0) log('warn', unrecordedRefusalText(unrecorded));

@@ -15,6 +15,8 @@ import { ELECTION_MS } from '../../core/replica/settings.ts';
 import type { Doorkeeper } from '../../core/transport/transport.ts';
 import { internalCommandData } from '../node/machine/envelope.ts';
 import { openReplica, type ReplicaOptions, type Surroundings } from '../node/open-node.ts';
+import type { RoutePolicy } from './agreement/call-router.ts';
+import { CallRouter } from './agreement/call-router.ts';
 import { ClientLinks } from './clients/client-links.ts';
 import { type ClientLease, ClientServer } from './clients/client-server.ts';
 import type { BootstrapPlan, Facts, ProbeResult } from './core/io.ts';
@@ -22,6 +24,7 @@ import type { StateEvent } from './core/local-state.ts';
 import type { InstanceStatus } from './core/status.ts';
 import { followersOf } from './followers.ts';
 import { Guest } from './guests/guest.ts';
+import type { CallsParts } from './guests/guest-calls.ts';
 import { GuestCalls } from './guests/guest-calls.ts';
 import { GuestServer } from './guests/guest-server.ts';
 import type { GuestMessage } from './guests/messages.ts';
@@ -42,6 +45,7 @@ export interface IncarnationParts {
 interface IncarnationHost extends StatusExchange {
   readonly events: DriverEvents;
   readonly lease: ClientLease | null;
+  readonly routes: RoutePolicy;
   leaderChanged(leader: NodeId, term: Term): void;
   membershipChanged(): void;
   stateChanged(event: StateEvent): void;
@@ -59,6 +63,10 @@ export class Incarnation {
   readonly replica: Replica;
   /** Null if the store has no journal. */
   readonly commitGate: CommitGate | null;
+  /** Null without a state machine. */
+  readonly router: CallRouter | null;
+  /** The index of the first applied membership that lists this replica; 0 until then. */
+  admittedAt: LogIndex = 0;
   readonly #parts: ReplicaParts;
   readonly #host: IncarnationHost;
   readonly #own: Pick<InstanceStatus, 'id' | 'birth'>;
@@ -129,10 +137,15 @@ export class Incarnation {
       this.#driverEvents(),
     );
     const common = { clock, state, links: this.#links, driver: this.replica.driver };
+    const limits = { requestTimeoutMs, entryBytesMax: raft.entryBytesMax, birth: this.#own.birth };
+    this.router = state.state.description.isAbsent
+      ? null
+      : new CallRouter({ ...common, ...limits }, host.routes);
     const exposed = (index: LogIndex) =>
       host.stateChanged({ kind: 'exposed', firstIndex: this.#guest.founded, index });
     this.#guestServer = new GuestServer({
       ...common,
+      caller: this.router?.served ?? this.replica.driver,
       page: () => this.membership,
       founded: () => this.#view.founded,
       clients: this.#clientLinks.clients,
@@ -142,6 +155,7 @@ export class Incarnation {
     });
     this.#clientServer = new ClientServer({
       ...common,
+driver: this.router?.served ?? this.replica.driver,
       lease: host.lease,
       replies: this.#guestServer,
       name: `${this.#own.id}/${this.#own.birth}`,
@@ -154,11 +168,10 @@ export class Incarnation {
     });
     this.#calls = new GuestCalls({
       ...common,
+      ...limits,
       exposed,
-      requestTimeoutMs,
-      entryBytesMax: raft.entryBytesMax,
+      driver: this.localCaller,
       guest: this.#guest,
-      birth: this.#own.birth,
       isCatchingUp: () => !this.#hasCaughtUp && this.replica.driver.isLate,
       hasState: this.#hasSnapshot,
     });
@@ -169,6 +182,18 @@ export class Incarnation {
    */
   get caller(): Caller {
     return this.#calls.caller;
+  }
+
+  /** The target for calls that need the local state. */
+  get localCaller(): CallsParts['driver'] {
+    return this.router?.own ?? this.replica.driver;
+  }
+
+  /** The other members to which a link is up. */
+  get linkedMembers(): NodeId[] {
+    return [...this.newestMembership.members.keys()].filter(
+      id => id !== this.#own.id && this.#links.isUp(id),
+    );
   }
 
   get leader(): NodeId {
@@ -276,8 +301,10 @@ export class Incarnation {
   /** Tells the core if the applied membership lists this replica. Earlier entries are replayed history. */
   reportAdmission(): void {
     const committed = this.replica.membership.committedVersion();
-    if (!this.#hasStopped && listsReplica(committed, this.#own.id, this.#own.birth))
-      this.#host.stateChanged({ kind: 'admitted', index: committed.index });
+    if (this.#hasStopped || !listsReplica(committed, this.#own.id, this.#own.birth)) return;
+    this.admittedAt ||= committed.index;
+
+    this.#host.stateChanged({ kind: 'admitted', index: committed.index });
   }
 
   probe(address: string, answered: (result: ProbeResult) => void): void {
@@ -340,7 +367,10 @@ export class Incarnation {
       hasState: this.#hasSnapshot,
       received: (from, guestMessage, data) => this.#received(from, guestMessage, data),
       connected: peer => this.#connected(peer),
-      unreachable: peer => this.#calls.linkLost(peer),
+      unreachable: peer => {
+        this.#calls.linkLost(peer);
+        this.router?.forwarded.linkLost(peer);
+      },
     });
   }
 
@@ -361,6 +391,7 @@ export class Incarnation {
         return this.#clientServer.call(from, guestMessage, data);
       case 'applied':
       case 'failed':
+        this.router?.forwarded.answer(guestMessage, data);
         return this.#calls.answer(guestMessage, data);
       case 'leaseQuestion':
       case 'leaseAnswer':
@@ -411,6 +442,7 @@ export class Incarnation {
         this.#hasStopped = true;
         events.stopped?.(error);
         this.#calls.stop();
+        this.router?.stop();
         this.#clientServer.release();
       },
     };

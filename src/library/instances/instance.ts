@@ -20,6 +20,8 @@ import { REQUEST_TIMEOUT_MS } from '../../core/replica/settings.ts';
 import { FORMATS_INSTANCES_MIN } from '../../core/wire/message.ts';
 import { localProblem } from '../../shared/health/problems.ts';
 import type { CheckpointSettings } from '../stores/checkpoint-options.ts';
+import { Agreement } from './agreement/agreement.ts';
+import { keepState } from './agreement/repair.ts';
 import { withClientAdvice } from './clients/texts.ts';
 import { InstanceCore } from './core/core.ts';
 import type { BootstrapPlan, Effect, Input, InstanceSettings, RestartReason } from './core/io.ts';
@@ -60,6 +62,7 @@ export interface InstanceParts extends IncarnationParts {
   readonly addressWait?: AddressWait | undefined;
   readonly source: Discovery;
   readonly handOverMs: number;
+  readonly compareMs: number;
   readonly checkpoint: CheckpointSettings | undefined;
   /** The instance is never a guest. */
   readonly needsState: boolean;
@@ -86,6 +89,7 @@ export class Instance implements InstanceReplica {
   readonly #clock: Clock;
   readonly #port: PeerPort;
   readonly #progress: ProgressLog;
+  readonly #agreement: Agreement;
   /** Null without a checkpoint store. */
   readonly #store: StoreHost | null;
   /** The calls that wait for the next replica. */
@@ -108,6 +112,7 @@ export class Instance implements InstanceReplica {
     this.#port = new PeerPort(parts.options.transport);
     this.#progress = new ProgressLog(this.#clock, parts.log);
     this.#store = parts.checkpoint ? this.#createStoreHost(parts.checkpoint) : null;
+    this.#agreement = this.#createAgreement();
     const ready = new Promise<void>((resolve, reject) => {
       this.#settleReady = { resolve, reject };
     });
@@ -149,6 +154,7 @@ export class Instance implements InstanceReplica {
       ...localProblem('TWO_CLUSTERS', rivals[0] && splitBrainText(rivals[0])),
       ...localProblem('INSTANCES_LEFT_OUT', leftOut.length > 0 && leftOutText(leftOut)),
       ...(this.#store?.problems ?? []),
+      ...this.#agreement.problems,
     ];
     const alarms = problems.map(({ detail }) => detail);
     const error = this.#end?.error ?? null;
@@ -182,6 +188,13 @@ export class Instance implements InstanceReplica {
     return this.#store?.saveRunStart(due, isAtMostOnce) ?? null;
   }
 
+  keepState(...args: Parameters<InstanceReplica['keepState']>): Promise<void> {
+    return keepState(
+      { clock: this.#clock, record: this.#agreement.record, replica: this },
+      ...args,
+    );
+  }
+
   async close(): Promise<void> {
     if (this.#addressWait !== undefined) return this.#finish(null);
     const { handOverMs, log } = this.#parts;
@@ -192,7 +205,7 @@ export class Instance implements InstanceReplica {
       );
       void this.#finish(null, true);
     });
-    this.#step({ kind: 'leave' });
+    this.#agreement.handOver(handOverMs / 2, () => this.#step({ kind: 'leave' }));
     await this.driver.closed;
     deadline.cancel();
   }
@@ -215,7 +228,21 @@ export class Instance implements InstanceReplica {
       isRunning: () => this.#switching === null && this.#end === null,
       hasState: () => !this.#lacksState,
       versions: () => this.versions(),
+      fail: error => this.#fail(error),
       tickWithin: ms => this.#tickWithin(ms),
+    });
+  }
+
+  #createAgreement(): Agreement {
+    const isRunning = () => this.#switching === null && this.#end === null;
+    return new Agreement({
+      ...this.#parts,
+      clock: this.#clock,
+      store: this.#store,
+      incarnation: () => this.#incarnation,
+      isRunning,
+      isMember: () => isRunning() && this.#core.state.kind === 'replicated',
+      fail: error => this.#fail(error),
     });
   }
 
@@ -350,8 +377,16 @@ export class Instance implements InstanceReplica {
     const isSaved = journal === 'current' || !!store?.standby?.caller;
     const savesCheckpoints = isSaved || store?.checkpoints.isWorking === true;
     const leaseFacts = store?.lease?.sync() && this.#incarnation.leaseFacts;
-    const facts = { ...this.#incarnation.facts, ...leaseFacts, savesCheckpoints, journal };
+    const { neededVoter } = this.#agreement;
+    const facts = {
+      ...this.#incarnation.facts,
+      ...leaseFacts,
+      savesCheckpoints,
+      journal,
+      neededVoter,
+    };
     this.#step({ kind: 'tick', facts });
+    this.#agreement.step();
     store?.tick();
     const { membership } = this.#incarnation;
     const { id } = this.driver;
@@ -394,6 +429,7 @@ export class Instance implements InstanceReplica {
       {
         events: this.#driverEvents(),
         lease: this.#store,
+        routes: this.#agreement,
         status: () => this.#core.status,
         leaderChanged: (leader, term) => {
           this.#tickWithin(0);
@@ -425,7 +461,10 @@ export class Instance implements InstanceReplica {
         this.#tickWithin(0);
         events.restored(meta);
       },
-      configApplied: () => this.#tickWithin(0),
+      configApplied: () => {
+        this.#tickWithin(0);
+        if (this.#switching === null) events.membersChanged?.();
+      },
       stopped: error => {
         if (this.#switching === null) void this.#finish(error);
       },
@@ -512,6 +551,7 @@ export class Instance implements InstanceReplica {
     this.#end = { error };
     this.#next?.timer.cancel();
     source.stop();
+    this.#agreement.stop();
     this.#store?.replicaStopped();
     this.#sendDeferred();
     this.#rejectReady(error ?? stoppedError('not-applied'));

@@ -8,6 +8,8 @@ import {
   encodeAddressBook,
   type MembershipVersion,
 } from '../../core/members/address-book.ts';
+import { supports } from '../../core/members/features.ts';
+import type { NodeId } from '../../core/raft/types.ts';
 import { type LogId, type LogIndex, NO_NODE, ORIGIN } from '../../core/raft/types.ts';
 import { CONFIG_DATA } from '../../core/replica/driver/apply/apply-batch.ts';
 import { STATE_MARK } from '../../core/replica/driver/apply/state-mark.ts';
@@ -101,10 +103,12 @@ function isSnapshotStale(
 ): boolean {
   if (index >= Math.min(state.lastCommandIndex, membership.index)) return false;
   if (!state.tables.supports('closingSnapshots')) return false;
-  const hasOlder = [...membership.members.values()].some(
-    ({ instance }) => (instance?.version ?? 1) < state.version,
-  );
-  return !hasOlder && !state.hasNewShape && !state.state.hasSharedObject;
+  const versions = [...membership.members.values()].map(({ instance }) => instance?.version ?? 1);
+  const handsOver = state.tables.supports('stateHandOver');
+  const hasOlder = Math.min(...versions) < (handsOver ? state.readableFrom : state.version);
+  // A rollback of a later version needs the state of this one.
+  const keepsOlder = state.hasNewShape && !(handsOver && Math.max(...versions) > state.version);
+  return !hasOlder && !keepsOlder && !state.state.hasSharedObject;
 }
 
 /** A log in memory. It is empty, or begins the cluster of `plan`. */
@@ -136,11 +140,24 @@ async function writeBootstrapSnapshot(
   if (plan.hasJournal) state.locks.inherit(index);
   else state.locks.lift({ index, above: index });
   state.commit(snapshot.last, initialBookkeeping(plan));
+  if (supports(plan.formats, 'commandTypes')) inheritTypes(state, store.identity.nodeId, plan);
+  if (supports(plan.formats, 'agreement') && !state.state.description.isAbsent)
+    state.tables.agreement?.beginCluster();
   const writer = await store.createSnapshot(snapshot);
   for await (const piece of state.snapshot().content()) await writer.write(piece);
   await writer.finish();
   const hardState = { currentTerm: 1, votedFor: NO_NODE, commitIndex: index };
   await store.bootstrap({ hardState, snapshot, entries: [] });
+}
+
+/** The instances of the last cluster must not hold back the first commands of this one. */
+function inheritTypes({ tables, state }: KeptState, node: NodeId, { voters }: BootstrapPlan): void {
+  const { types, isAbsent } = state.description;
+  const nodes = tables.types.nodes.filter(one => !voters.has(one));
+  if (!isAbsent)
+    tables.types = tables.types
+      .after({ do: 'forget', nodes })
+      .after({ do: 'announce', node, types });
 }
 
 function initialBookkeeping({

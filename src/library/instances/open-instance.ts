@@ -4,7 +4,7 @@ import { randomId, wallOf } from '../../core/base/clock.ts';
 import { messageOf } from '../../core/base/errors.ts';
 import { logTo } from '../../core/base/log.ts';
 import { startError } from '../../core/replica/driver/errors.ts';
-import { ELECTION_MS } from '../../core/replica/settings.ts';
+import { COMPARE_MS, ELECTION_MS } from '../../core/replica/settings.ts';
 import type { AnyStateMachine } from '../node/machine/state-machine.ts';
 import type { KontikiNode } from '../node/node.ts';
 import { createNodeOn, type Surroundings } from '../node/open-node.ts';
@@ -65,6 +65,7 @@ function partsOf<M extends AnyStateMachine>(
     source,
     handOverMs,
     checkpoint: options.checkpoint,
+    compareMs: options.compareMs ?? COMPARE_MS,
     needsState: options.stateOnEveryInstance === true,
     log,
     warn: (logger?.warn === undefined && surroundings.warn) || (text => log('warn', text)),

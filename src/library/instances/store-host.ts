@@ -1,6 +1,7 @@
 // Connects an instance to its checkpoint store: the checkpoints, the lease and its gate, the journal, and standbys.
 
 import type { Clock } from '../../core/base/clock.ts';
+import type { KontikiError } from '../../core/base/errors.ts';
 import type { LockDelay } from '../../core/base/lock-delay.ts';
 import type { Log } from '../../core/base/log.ts';
 import type { LocalProblem } from '../../core/base/member-status.ts';
@@ -39,6 +40,7 @@ export interface StoreHostParts {
   readonly log: Log;
   warn(text: string): void;
   alarm(text: string): void;
+  fail(error: KontikiError): void;
   core(): InstanceCore;
   incarnation(): Incarnation;
   /** Whether the replica runs, as opposed to being replaced or having ended. */

@@ -6,6 +6,8 @@ import { paced } from '../../core/base/pace.ts';
 import type { Entry, LogIndex } from '../../core/raft/types.ts';
 import { HalfAppliedError, machineError } from '../../core/replica/driver/errors.ts';
 import type { BackupHeader } from '../node/backups/format.ts';
+import type { IndexRange } from '../node/machine/apply-progress.ts';
+import { ApplyProgress } from '../node/machine/apply-progress.ts';
 import { type Checkpoint, infoOf, streamOf } from './checkpoint-format.ts';
 import type { CheckpointInfo } from './core/io.ts';
 import { EMPTY_HEAD, type RecordHeader, type StoredOutcomes } from './journal/record.ts';
@@ -13,6 +15,10 @@ import { entriesOf, outcomesOf, type ReplayHost, replay } from './journal/replay
 import { continuationOf } from './journal/rules.ts';
 import type { JournalStore } from './journal/store.ts';
 import { damagedText } from './journal/texts.ts';
+import type { KeptState } from './kept-state.ts';
+
+/** The most entries in one record of the journal. */
+const SUSPECTS_MAX = 4096;
 
 export interface StoredState {
   readonly checkpoint: Checkpoint | null;
@@ -73,6 +79,22 @@ export interface RestoreHost extends ReplayHost {
   discarding(): void;
 }
 
+/** The leader that wrote the journal has ended, perhaps within a command whose outcome is not recorded. */
+export function nameSuspects(
+  { checkpoint, entries, outcomes, info }: StoredState,
+  machine: KeptState,
+  warn: (text: string) => void,
+): void {
+  const first =
+    outcomes.reduce((index, { upTo }) => Math.max(index, upTo), checkpoint!.header.index) + 1;
+  if (outcomes.length === 0 || entries.length === 0) return;
+  const range: IndexRange = [first, first + SUSPECTS_MAX];
+  machine.progress = new ApplyProgress({ read: () => range, write() {}, close() {} }, warn);
+  machine.progress.begin({ applied: machine.applied.index, last: info!.index }, index =>
+    machine.userCommandIn(entries[index - entries[0]!.index]),
+  );
+}
+
 /** Brings the state machine to the stored state. No replica may have it. */
 export async function restoreState(
   { checkpoint, entries, outcomes }: StoredState,
@@ -82,9 +104,12 @@ export async function restoreState(
   const { machine } = host;
   const { header } = checkpoint!;
   const { index } = machine.applied;
+  const isWrong = Boolean(machine.tables.agreement?.wrongAt);
+  if (isWrong) machine.divergenceCheck?.replay.forget();
   // Readers of a state that the journal continues must not see it go back.
   let isContinued =
     mayContinue &&
+    !isWrong &&
     machine.isSettled &&
     index >= header.index &&
     index <= (entries.at(-1) ?? header).index;
@@ -107,6 +132,7 @@ async function restoreCheckpoint(
   try {
     await machine.restore({ term: 1, index: header.index }, paced(streamOf(image), clock));
   } catch (cause) {
+    if (machine.state.description.isAbsent) throw machineError(cause);
     const text = `the state machine's restore() or codec failed on ${checkpointName(header)}: ${messageOf(cause)}. The checkpoint is intact: deploy a release that can read it.`;
     throw new KontikiError('MACHINE_FAILED', 'not-applied', text, { cause });
   }

@@ -243,6 +243,7 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
    * Ends a difference between the nodes' states while the cluster serves. Every node but `keep` saves its own state as a
    * backup in its data directory, and fetches that of `keep`. Resolves when all connected nodes have it; the others follow when
    * they return. `timeoutMs` defaults to ten minutes. It and `signal` end only the wait.
+   * Instances end a difference by themselves. There it accepts the present state, and clears ANSWERS_DIFFERED.
    */
   repair(options: RepairOptions): Promise<void> {
     return this.#runtime.consistency.repair(options);
@@ -291,7 +292,9 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
       {
         ...this.#runtime.locks.counts,
         keysForgotten: this.#runtime.forgottenKeys.count,
-        statePassSeconds: this.#runtime.consistency.scans.passSeconds,
+        statePassSeconds:
+          (this.#runtime.machine.tables.agreement?.scanMs ?? 0) / 1000 ||
+          this.#runtime.consistency.scans.passSeconds,
       },
       this.#runtime.timedBackups?.counts,
     );

@@ -149,6 +149,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
     const gate = new FormatGate({
       ...parts,
       reader: this.tableReader,
+      admitting: () => this.consistency.types.checkIfChanged(),
       hasStamps: () => supports(this.replica.membership.formats, 'commandStamps'),
     });
     this.#migrator = this.#createMigrator(parts, gate);
@@ -294,8 +295,9 @@ export class NodeRuntime<M extends AnyStateMachine> {
     this.#closing ??= this.schedules.close(closeLocks).then(() => {
       // Save now: a replica's thread closes its files before the service's thread learns that it has stopped.
       this.consistency.results.saveChecksums();
-      this.#savesState = !this.#hasEnded && this.consistency.canSaveState();
-      return this.replica.close(this.#savesState);
+      const snapshot = this.#hasEnded ? null : this.consistency.closingSnapshot();
+      this.#savesState = snapshot !== null;
+      return this.replica.close(snapshot);
     });
     await this.#closing;
   }
@@ -401,6 +403,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
       joined: index => this.consistency.results.divergenceCheck.joined(index),
       leaderChanged: (leader, term) => {
         this.consistency.versions.announce();
+        if (leader !== 0) this.consistency.types.check();
         this.schedules.leaderChanged(leader !== 0 && leader !== this.driver.id);
         this.#migrator?.leaderChanged();
         this.writer?.leaderChanged();
@@ -412,6 +415,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
         this.consistency.results.applied();
         this.changes.publish(commands, results, this.#pastIndex ?? 0);
       },
+      membersChanged: () => this.consistency.types.check(),
       stalled: (error, index) => this.consistency.stalled(error, index),
       restored: meta => {
         this.consistency.restored(meta.last.index);

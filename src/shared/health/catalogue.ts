@@ -413,7 +413,16 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     meaning:
       "The node's state or results differ from those of other nodes, so answers may be wrong.",
     advice:
-      'Run the same deterministic program on all nodes. Then run `kontiki repair --keep NAME`, or call node.repair({ keep: ID }), with a node whose state is right. Without disks, restart the other replicas instead.',
+      'Run the same deterministic program on all nodes. Then run `kontiki repair --keep NAME`, or call node.repair({ keep: ID }), with a node whose state is right. Replicas without disks repair themselves.',
+  },
+  ANSWERS_DIFFERED: {
+    only: 'library',
+    severity: 'critical',
+    impact: 'degraded',
+    meaning:
+      'Replicas without disks have answered callers from different states. They agree again, but the state may contradict some of those answers.',
+    advice:
+      'Check the data against the states that were set aside in the store, and correct it with commands. Then run `kontiki repair --keep NAME`, or call node.repair({ keep: node.id }), to accept it.',
   },
   MACHINE_STALLED: {
     only: 'library',

@@ -4,6 +4,7 @@ import type { Input } from '../../core/raft/io.ts';
 import type { TraceEvent } from '../../core/raft/trace.ts';
 import { type CalmParts, checkElections, idleTime, isCalm } from './calm.ts';
 import { CarelessRun, isCareless } from './careless/careless-run.ts';
+import { ShopRun } from './careless/shop-run.ts';
 import { AppliedTable } from './cluster/applied.ts';
 import { Cluster } from './cluster/cluster.ts';
 import { DeclaredRun } from './declared/declared-run.ts';
@@ -47,6 +48,7 @@ export async function simulateWorkload(
 ): Promise<SimResult> {
   const plan = drawPlan(options);
   if (hasInstanceFaults(plan) && plan.singleFault) return runSingleServiceFault(options, plan);
+  if (plan.careless && hasInstanceFaults(plan)) return new ShopRun(options, plan).run();
   if (hasInstanceFaults(plan)) return new InstancesRun(options, plan).run();
   if (runsServers(plan)) {
     // The server is most of the code, and other runs need none of it.

@@ -24,6 +24,9 @@ import { encodeOutvoted } from '../../../src/etcd/server/corruption/outvoted-fil
 import type { CheckCommand } from '../../../src/etcd/server/corruption/store-check.ts';
 import { encodeHistory } from '../../../src/etcd/server/member/compaction-history.ts';
 import { encodeMember } from '../../../src/etcd/server/member/members.ts';
+import { fingerprintOf } from '../../../src/library/instances/agreement/fingerprint.ts';
+import { StateRecord } from '../../../src/library/instances/agreement/state-record.ts';
+import type { AgreementCommand } from '../../../src/library/instances/agreement/table.ts';
 import { MapReader } from '../../../src/library/instances/clients/map-reader.ts';
 import { encodeStatus, type InstanceStatus } from '../../../src/library/instances/core/status.ts';
 import { encodeBinary } from '../../../src/library/instances/guests/binary-messages.ts';
@@ -51,9 +54,16 @@ import {
   tracedData,
 } from '../../../src/library/node/machine/envelope.ts';
 import { KeyTable } from '../../../src/library/node/machine/key-table.ts';
-import { refusalReply, resultReply } from '../../../src/library/node/machine/reply.ts';
-import { encodeFieldNames } from '../../../src/library/node/machine/state-shape.ts';
+import { objectMachine } from '../../../src/library/node/machine/object-machine.ts';
+import {
+  notSharedReply,
+  refusalReply,
+  resultReply,
+} from '../../../src/library/node/machine/reply.ts';
+import { fieldNamesOf } from '../../../src/library/node/machine/state-shape.ts';
 import { encodeStateVersion } from '../../../src/library/node/machine/state-version.ts';
+import { TypedMachine } from '../../../src/library/node/machine/typed-machine.ts';
+import { CommandTypes } from '../../../src/library/node/versions/command-types.ts';
 import { LockTable } from '../../../src/shared/coordination/locks/lock-table.ts';
 import { MapTable } from '../../../src/shared/coordination/maps/map-table.ts';
 import type { CombinedCommand } from '../../../src/shared/coordination/schedules/combined-commands.ts';
@@ -557,7 +567,8 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
       outcomes: { code: 0x34333231, after: 3, upTo: 9, refused: [4, 7] },
     }).data,
   ],
-  'closing snapshot': [encodeFieldNames({ b: [], a: { c: 1 } }), recentChanges()],
+  'closing snapshot': [jsonCodec.encode(fieldNamesOf({ b: [], a: { c: 1 } })), recentChanges()],
+  'changing programs': changingPrograms(),
 };
 
 function comparisonSamples(): Uint8Array[] {
@@ -587,6 +598,68 @@ function comparisonSamples(): Uint8Array[] {
       mark: 3,
       hash: 4,
       ignoresWording: true,
+    }),
+  ];
+}
+
+function changingPrograms(): Uint8Array[] {
+  const machine = new TypedMachine(objectMachine({ state: { a: [1] }, commands: { b() {} } }));
+  const record = new StateRecord({
+    clock: { now: () => 0 },
+    machine,
+    scans: () => true,
+    changed() {},
+  });
+  const reply = resultReply({ b: 1, a: new Set([2]) }, jsonCodec);
+  const print = { ...fingerprintOf(machine, { results: 1, refusals: 2 }, true), migration: 2 };
+  const report = {
+    node: 2,
+    print,
+    answered: 2,
+    isOutvoted: false,
+    isLeader: true,
+    isLeaving: false,
+    since: 3,
+    version: 2,
+    readableFrom: 1,
+    code: 4,
+  };
+  const commands: AgreementCommand[] = [
+    { do: 'keep', node: 2 },
+    { do: 'begin', expected: [1, 2] },
+    { do: 'report', round: 2, node: 2, report },
+    { do: 'end', round: 2 },
+    { do: 'fetch' },
+    { do: 'holds', round: 2, node: 3 },
+    { do: 'lost', loss: { round: 5, what: 'state.a', isSaved: true } },
+    { do: 'begin', expected: [1] },
+  ];
+  for (const [i, command] of commands.entries()) record.apply(i + 1, command);
+  record.recordResult(9, reply);
+  const announce = { do: 'announce', node: 1, types: ['b'] } as const;
+  const hash = machine.hasher.hashOf(reply);
+  return [
+    ...commands.map(order => internalCommandData({ kind: 'agree', order })),
+    record.encode()!,
+    internalCommandData({ kind: 'types', order: announce }),
+    internalCommandData({ kind: 'types', order: { do: 'forget', nodes: [2] } }),
+    new CommandTypes().after(announce).encode(),
+    notSharedReply('b', [2]),
+    encodeStateVersion({ commandVersion: 2 }, null, 1)!,
+    internalCommandData({
+      kind: 'compare',
+      cluster: 9,
+      order: { do: 'copied', node: 1, source: 2, index: 3, birth: 4 },
+      isLasting: true,
+    }),
+    internalCommandData({
+      kind: 'digest',
+      node: 1,
+      version: 2,
+      mark: 3,
+      hash,
+      ignoresWording: true,
+      ignoresOrder: true,
     }),
   ];
 }

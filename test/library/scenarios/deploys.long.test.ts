@@ -1,6 +1,7 @@
 // An application that changes or has a bug, on nodes with disks in virtual time.
 
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { noMachine } from '../../../src/library/node/machine/no-machine.ts';
 import { objectMachine } from '../../../src/library/node/machine/object-machine.ts';
 import type { KontikiNode } from '../../../src/library/node/node.ts';
 import { NodeCluster } from '../../support/node-cluster.ts';
@@ -15,11 +16,23 @@ interface Release {
   readonly isFixed?: boolean;
   readonly more?: object;
   readonly commandVersion?: number;
+  readonly migrates?: boolean;
+  readonly hasGifts?: boolean;
 }
 
-const shop = ({ fee = 1, refusal = 'no', isBroken, isFixed, more, commandVersion = 1 }: Release) =>
+const shop = ({
+  fee = 1,
+  refusal = 'no',
+  isBroken,
+  isFixed,
+  more,
+  commandVersion = 1,
+  migrates,
+  hasGifts,
+}: Release) =>
   objectMachine({
     commandVersion,
+    ...(migrates && { migrate: saved => saved }),
     versionOf: ({ type }) => (type === 'newer' ? 2 : 1),
     state: { total: 0, items: {} as Record<string, unknown>, ...more },
     commands: {
@@ -27,6 +40,11 @@ const shop = ({ fee = 1, refusal = 'no', isBroken, isFixed, more, commandVersion
       loud: state => (state.total += fee),
       fee: () => fee,
       newer() {},
+      ...(hasGifts && {
+        gift: (state: { total: number; items: Record<string, unknown> }) => (state.total += 5),
+      }),
+      receipt: () => (isFixed ? { b: new Set([2, 1]), a: 1 } : { a: 1, b: new Set([1, 2]) }),
+      freeze: ({ items }) => void (items['a'] = items['b'] = Object.freeze({})),
       rare(state) {
         state.total += 10;
         return isBroken ? Promise.resolve() : undefined;
@@ -165,6 +183,14 @@ describe('results', () => {
     expect(await c.problems()).toEqual([]);
   });
 
+  test('the order of fields and sets is not compared', async () => {
+    const c = await (await start()).deploy({ isFixed: true }, 3);
+    await c.send(3, 'receipt');
+    expect(await c.problems()).toEqual([]);
+    await c.run(c.at(1).kill());
+    expect(await (await c.deploy({ isFixed: true }, 1)).problems()).toEqual([]);
+  });
+
   test('a fast rollout of changed results takes one node out, and a repair ends the difference', async () => {
     const c = await start({ compareMs: 10_000 });
     for (const id of ALL)
@@ -232,6 +258,33 @@ describe('states', () => {
     await c.run(c.at(id).repair({ keep: id }));
     expect(await c.totals()).toEqual([1001, 1001, 1001]);
     expect(await c.problems()).toEqual([]);
+  });
+
+  test('an outvoted state stays in quarantine when its witnesses get new disks', async () => {
+    const c = await start({ snapshotCount: 10 });
+    c.edit(3);
+    for (let i = 0; i < 40; i++) await c.send(1, 'quiet');
+    await c.problems();
+    for (const id of [2, 1]) {
+      await c.stop(id);
+      c.wipe(id);
+      await c.run((await c.deploy({}, id)).at(id).ready);
+      expect(await c.problems()).toEqual(['STATE_DIFFERS node 3']);
+      await expect(c.run((await c.leader()).transferLeadership(3))).rejects.toThrow();
+      await expect(c.at(3).backup()).rejects.toThrow('no backup');
+    }
+    expect(await c.totals()).toEqual([40, 40, 1040]);
+    c.at(3).localRead(({ state }) => (state.total = 40));
+    await c.send(1, 'quiet');
+    expect(await c.problems()).toEqual([]);
+  });
+
+  test('a field that a rollback leaves behind is no difference', async () => {
+    const c = await start();
+    for (const release of [{ more: { added: 7 } }, {}, {}]) {
+      await (await c.deploy(release, 3)).send(3, 'quiet');
+      expect(await c.problems()).toEqual([]);
+    }
   });
 
   test('a copy is no second witness for its source', async () => {
@@ -313,13 +366,54 @@ describe('a deploy', () => {
     },
   );
 
-  test('of a new version can be rolled back without meeting its snapshot', async () => {
+  test.each([false, true])(
+    'of new versions replays no old command, and can be rolled back (migrate: %s)',
+    async migrates => {
+      const c = await start({}, {}, [1]);
+      for (const version of [2, 3, 2]) {
+        await c.send(1, 'quiet');
+        await c.deploy({ commandVersion: version, fee: version, migrates }, 1);
+      }
+      // A rollback from a new shape replays the commands of that version, and only those.
+      expect([await c.problems(), await c.totals()]).toEqual([[], [migrates ? 5 : 6]]);
+    },
+  );
+
+  test('reports a rollback that replays a newer version with other results', async () => {
     const c = await start({}, {}, [1]);
-    for (const commandVersion of [2, 1]) {
+    await (await c.deploy({ commandVersion: 2, fee: 2, migrates: true }, 1)).send(1, 'loud');
+    expect(await (await c.deploy({}, 1)).problems()).toEqual(['REPLAY_DIFFERS node 1']);
+  });
+
+  test('refuses a new type until all nodes have it, and never drops an accepted one', async () => {
+    const c = await (await start()).deploy({ hasGifts: true }, 1, 2);
+    for (const id of [1, 3])
+      await expect(c.send(id, 'gift')).rejects.toThrow('node 3 has no command');
+    await (await c.deploy({ hasGifts: true }, 3)).stop(3);
+    expect(await c.send(1, 'gift')).toBe(5);
+    await expect(c.deploy({}, 3).then(() => c.run(c.at(3).closed))).rejects.toThrow(
+      'lacks its type',
+    );
+    await c.deploy({ hasGifts: true }, 3);
+    expect([await c.problems(), await c.totals()]).toEqual([[], [5, 5, 5]]);
+  });
+
+  test.each(['close', 'kill'] as const)(
+    'without the state machine is refused after %s()',
+    async end => {
+      const c = await start({}, {}, [1]);
       await c.send(1, 'quiet');
-      await c.deploy({ commandVersion }, 1);
-    }
-    expect([await c.problems(), await c.totals()]).toEqual([[], [2]]);
+      await c.run(c.at(1)[end]());
+      const started = c.start(1, { with: [1], options: { machine: noMachine() as never } });
+      await expect(started.then(() => c.run(c.at(1).closed))).rejects.toThrow('without `machine`');
+      expect(await (await c.deploy({}, 1)).totals()).toEqual([1]);
+    },
+  );
+
+  test('hands over a state that shares a frozen object', async () => {
+    const c = await start({}, {}, [1]);
+    for (const type of ['freeze', 'quiet']) await c.send(1, type);
+    expect(await (await c.deploy({ fee: 2 }, 1)).totals()).toEqual([1]);
   });
 
   test('keeps one object in two places', async () => {

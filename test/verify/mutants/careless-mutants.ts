@@ -7,6 +7,22 @@ function planted(name: string, trap: string, file: string, find: string, replace
   return { name, trap, stack: 'node', plan: 'careless', edits };
 }
 
+function onInstances(
+  name: string,
+  trap: string,
+  file: string,
+  find: string,
+  replace: string,
+): Mutant {
+  return {
+    name,
+    trap,
+    stack: 'node',
+    plan: 'careless-instances',
+    edits: [{ file: `src/library/${file}`, find, replace }],
+  };
+}
+
 export const CARELESS_MUTANTS: readonly Mutant[] = [
   planted(
     'needed-node-stops',
@@ -45,5 +61,57 @@ export const CARELESS_MUTANTS: readonly Mutant[] = [
     'verdict/comparison-table.ts',
     'node => node !== keep',
     'node => node !== keep && isSuspect(table, node)',
+  ),
+  planted(
+    'verdict-ends-with-witness',
+    'an outvoted state is trusted again when a witness gets a new disk',
+    'verdict/comparison-table.ts',
+    'table.isLasting && found.outvoted.length === 0',
+    'false',
+  ),
+  {
+    ...planted(
+      'outvoted-state-leads',
+      'an outvoted state is not quarantined',
+      'verdict/fault-handler.ts',
+      'isQuarantined: !givesCopies',
+      'isQuarantined: !serves',
+    ),
+    scene: ['test/library/scenarios/deploys.long.test.ts', 'stays in quarantine'],
+  },
+  onInstances(
+    'stop-without-hand-over',
+    'an instance stops before its successor has its state',
+    'instances/instance.ts',
+    'handOverMs / 2',
+    '0',
+  ),
+  onInstances(
+    'silent-side-continues',
+    'a state that has answered nobody replaces one that has',
+    'instances/agreement/decision.ts',
+    'Math.max(...side.map(one => one.answered))',
+    '0',
+  ),
+  onInstances(
+    'answers-not-set-aside',
+    'a state that has answered callers is replaced without a copy',
+    'instances/agreement/replacement.ts',
+    '!(hasAnswered || outvoted.mayBeRight)',
+    'true',
+  ),
+  onInstances(
+    'types-not-shared',
+    'one instance applies a type of command that another refuses',
+    'node/machine/typed-machine.ts',
+    'this.tables.types.size === 0',
+    'true',
+  ),
+  onInstances(
+    'worker-takes-the-state',
+    'a process without the state machine saves an empty checkpoint',
+    'node/machine/user-state.ts',
+    'this.description.isAbsent && !this.#isEmpty(first)',
+    'false',
   ),
 ];

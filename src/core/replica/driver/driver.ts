@@ -40,6 +40,7 @@ import {
 } from './driver-types.ts';
 import { lacksStateError, StandingError, startError } from './errors.ts';
 import { Loop } from './loop.ts';
+import type { ClosingSnapshot } from './machine.ts';
 import { recover } from './recovery.ts';
 import { outOfServiceError } from './service.ts';
 
@@ -273,9 +274,9 @@ export class Driver {
   }
 
   /** @internal Applies nothing more, and saves the state. Never rejects. */
-  async takeLastSnapshot(): Promise<void> {
+  async takeLastSnapshot(snapshot: ClosingSnapshot): Promise<void> {
     const loop = this.#running;
-    if (loop !== null) await this.#logFailureOf('state machine', loop.takeLastSnapshot());
+    if (loop !== null) await this.#logFailureOf('state machine', loop.takeLastSnapshot(snapshot));
   }
 
   /** Asks for an election now, as if the election timeout had passed. */

@@ -38,6 +38,7 @@ import { internalError, storageError } from './errors.ts';
 import { haltError } from './halt-error.ts';
 import { Intake, overloaded, randomStart } from './intake.ts';
 import { leaderUnreachableError } from './leader-link.ts';
+import type { ClosingSnapshot } from './machine.ts';
 import { Outgoing } from './outgoing.ts';
 import { OverloadRejections } from './overload-rejections.ts';
 import { Persister } from './persister.ts';
@@ -212,8 +213,8 @@ export class Loop implements TransportEvents {
     return this.#snapshots.close();
   }
 
-  takeLastSnapshot(): Promise<void> {
-    return this.#snapshots.maker.takeLast();
+  takeLastSnapshot(snapshot: ClosingSnapshot): Promise<void> {
+    return this.#snapshots.maker.takeLast(snapshot);
   }
 
   releaseLog(): Promise<void> {

@@ -18,6 +18,11 @@ export interface AwaitedResults {
   has(command: Entry): boolean;
 }
 
+export interface ClosingSnapshot {
+  /** If set, the log after this index stays for a rollback, with the snapshot from which it continues. */
+  readonly keepsLogAfter: LogIndex | null;
+}
+
 export interface Machine {
   /** The last entry that the state includes. A durable machine starts above 0 after a restart. */
   readonly applied: LogId;
@@ -86,7 +91,11 @@ export interface Machine {
   isReadyForSnapshot?(): boolean;
   /** Whether a follower should rather get a new snapshot than the one of this index. */
   isSnapshotStale?(index: number): boolean;
-  /** Replaces the whole state by an image; atomic, also across a crash. */
-  restore(last: LogId, content: AsyncIterable<Uint8Array>): Promise<void>;
+  /**
+   * Replaces the whole state by an image; atomic, also across a crash.
+   *
+   * @param isOptional The log has all entries of the image. The machine may decline it unchanged, with VERSION_AHEAD.
+   */
+  restore(last: LogId, content: AsyncIterable<Uint8Array>, isOptional?: boolean): Promise<void>;
   close(): Promise<void>;
 }

@@ -86,7 +86,7 @@ async function restoreState(
 ): Promise<void> {
   const { snapshot } = recovered;
   const ahead = snapshotAhead(store, machine, recovered);
-  const isDamaged = ahead !== null && !(await tryRestore(machine, store, ahead, clock));
+  const obstacle = ahead && (await tryRestore(machine, store, ahead, clock));
   if (machine.applied.index < snapshot.last.index) {
     await restoreMachine(machine, store, snapshot, clock).catch(error => {
       const isLost = storageError(error).code === 'STORAGE_CORRUPT';
@@ -98,13 +98,13 @@ async function restoreState(
       );
     });
   }
-  if (!isDamaged) return;
-  const what = `the snapshot at index ${ahead.last.index} is damaged`;
+  if (ahead === null || obstacle === null) return;
+  const what = `the snapshot at index ${ahead.last.index} ${obstacle}`;
   log?.(
     'warn',
     `${what}. The log still has all its entries, so the file is removed and nothing is lost.`,
   );
-  // Left in place, the damaged file could be taken for a good one when the state is at that index
+  // Left in place, the file could be taken for a good one when the state is at that index
   // again.
   await store.removeSnapshotsExcept(snapshot.last);
 }
@@ -144,19 +144,21 @@ function snapshotAhead(
   return entry?.term === newest.last.term ? newest : null;
 }
 
-/** Restores the snapshot. Returns false, with the machine unchanged, if the file is damaged. */
+/** Restores the snapshot. If the file can't be used, returns the reason and leaves the machine unchanged. */
 async function tryRestore(
   machine: Machine,
   store: LogStore,
   meta: SnapshotMeta,
   clock: Clock,
-): Promise<boolean> {
+): Promise<string | null> {
   try {
-    await restoreMachine(machine, store, meta, clock);
-    return true;
+    await restoreMachine(machine, store, meta, clock, true);
+    return null;
   } catch (error) {
+    if (error instanceof KontikiError && error.code === 'VERSION_AHEAD')
+      return 'is of a newer version of the state machine';
     if (!(error instanceof StorageError) || error.code !== 'CORRUPT') throw error;
-    return false;
+    return 'is damaged';
   }
 }
 

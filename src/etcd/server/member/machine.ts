@@ -104,8 +104,8 @@ export class ServerMachine implements Machine {
     return this.kv.snapshot();
   }
 
-  async restore(...image: Parameters<Machine['restore']>): Promise<void> {
-    await this.kv.restore(...image);
+  async restore(last: LogId, content: AsyncIterable<Uint8Array>): Promise<void> {
+    await this.kv.restore(last, content);
     this.#loadRecords();
   }
 

@@ -1,5 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { removeDirectory, temporaryDirectory } from '../../../../test/support/process-ports.ts';
+import { objectMachine } from '../../node/machine/object-machine.ts';
 import { joinCluster } from './join-cluster.ts';
 
 const PATIENT = { timeout: 30_000 };
@@ -37,6 +38,22 @@ test('a module that is loaded again replaces its job, and a run in progress cont
   finish();
   await expect.poll(() => seen.slice(0, 3), PATIENT).toEqual(['old', 'aborted false', 'newest']);
   expect(warnings.filter(text => text.includes('registered again'))).toHaveLength(1);
+});
+
+test('a reload with other commands warns once that they need a restart', async () => {
+  const warnings: string[] = [];
+  const load = (get: () => number) =>
+    joinCluster({
+      ...ISOLATED,
+      logger: { warn: text => warnings.push(text) },
+      machine: objectMachine({ state: {}, commands: { get } }),
+    });
+  await using node = await load(() => 1);
+  await load(() => 1);
+  expect(warnings).toEqual([]);
+  for (const _ of [1, 2]) await load(() => 2);
+  expect(warnings).toEqual([expect.stringContaining('Restart it')]);
+  expect(await node.propose({ type: 'get' })).toBe(1);
 });
 
 test('a handler that is registered again gets the retry of a run in progress, and later jobs', async () => {

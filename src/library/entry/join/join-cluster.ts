@@ -2,6 +2,7 @@
 
 import { invalid } from '../../../core/base/check-options.ts';
 import { type Logger, logTo } from '../../../core/base/log.ts';
+import { sourceOf } from '../../node/machine/description.ts';
 import type { NoMachine } from '../../node/machine/no-machine.ts';
 import type {
   AnyStateMachine,
@@ -82,6 +83,19 @@ function open(given: AnyJoinOptions): Joined {
   return entry;
 }
 
+/** The node keeps its first state machine: other commands in one process would make its state differ. */
+function warnOfEdit(known: Joined, { machine }: AnyJoinOptions): void {
+  const first = known.options.machine;
+  if (machine === undefined || first === undefined) return;
+  const source = sourceOf(machine);
+  if (source === sourceOf(first) || source === known.editedSource) return;
+  known.editedSource = source;
+  known.log(
+    'warn',
+    'the commands of the state machine have changed, but this process keeps running the old ones. Restart it to use the new ones.',
+  );
+}
+
 function checkedAgainst(known: Joined, options: AnyJoinOptions): Joined {
   const first = known.options;
   const differs = (option: keyof typeof FIXED): boolean => {
@@ -94,7 +108,10 @@ function checkedAgainst(known: Joined, options: AnyJoinOptions): Joined {
   const lacksMachine = options.machine !== undefined && first.machine === undefined;
   const names = Object.keys(FIXED) as (keyof typeof FIXED)[];
   const option = lacksMachine ? 'machine' : names.find(differs);
-  if (option === undefined) return known;
+  if (option === undefined) {
+    warnOfEdit(known, options);
+    return known;
+  }
   throw invalid(
     `this process has already joined ${JSON.stringify(options.name)} with another \`${option}\`. Set it in the first call or by its KONTIKI_* variable, and restart the process.`,
   );

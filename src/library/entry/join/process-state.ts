@@ -12,6 +12,8 @@ export interface Joined {
   /** The result of `node`, once it has one. */
   opened?: KontikiNode<AnyStateMachine>;
   readonly log: Log;
+  /** The commands of the last reload that has caused a warning. */
+  editedSource?: string;
   /** Close the web frameworks that use the node, before a signal closes the node itself. */
   readonly closers: (() => PromiseLike<unknown>)[];
   /** Makes `node` reject if it waits for a repair, or for being added again. Missing before 0.7. */

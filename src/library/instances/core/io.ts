@@ -65,6 +65,8 @@ export interface Facts {
   readonly leader?: NodeId;
   readonly linked?: readonly NodeId[];
   readonly lockTtlMs?: number;
+  /** A member whose state the leader must take, which it can give only as the leader. */
+  readonly neededVoter?: NodeId | undefined;
   /** Omitted unless the cluster writes a journal. `ahead`: this instance has committed entries that the store may lack. */
   readonly journal?: 'current' | 'ahead' | 'unknown' | undefined;
 }

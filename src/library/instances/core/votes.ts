@@ -37,15 +37,19 @@ export function nextStep(
   const nextLeader = instances.find(
     instance => instance.votes && instance.isCaughtUp && !instance.isDeparting,
   );
-  const changes = moveVotes(self, instances);
+  const changes = moveVotes(self, instances, facts.neededVoter);
   if (changes.length > 0) return proposal(membership, changes);
   return self.isLeaving && nextLeader !== undefined
     ? { kind: 'transfer', to: nextLeader.id }
     : null;
 }
 
-function moveVotes(self: LocalInstance, instances: readonly InstanceView[]): ConfigChange[] {
-  const voters = nextVoters(self, instances);
+function moveVotes(
+  self: LocalInstance,
+  instances: readonly InstanceView[],
+  needed?: NodeId,
+): ConfigChange[] {
+  const voters = nextVoters(self, instances, needed);
   return instances.flatMap((instance): ConfigChange[] => {
     const node = instance.id;
     if (voters.includes(instance)) return instance.votes ? [] : [{ kind: 'addVoter', node }];
@@ -58,6 +62,7 @@ function moveVotes(self: LocalInstance, instances: readonly InstanceView[]): Con
 function nextVoters(
   { settings, isLeaving }: LocalInstance,
   instances: readonly InstanceView[],
+  needed?: NodeId,
 ): Placement[] {
   const present = instances.filter(({ votes }) => votes);
   const staying = instances.filter(({ isDeparting }) => !isDeparting);
@@ -68,7 +73,8 @@ function nextVoters(
   );
   if (isLeaving && able.some(instance => instance.votes && instance.isCaughtUp)) return present;
   const count = voterCount(able.length + 1, settings.votersMax);
-  const chosen = spreadOverZones<Placement>([settings], able.sort(byVoterPreference), count);
+  const first = [settings, ...able.filter(({ id }) => id === needed)];
+  const chosen = spreadOverZones<Placement>(first, able.sort(byVoterPreference), count);
   // Keep a silent third voter: it may come back, and two voters alone tolerate no failure either.
   if (count === 2)
     chosen.push(

@@ -18,6 +18,7 @@ import {
   type GuestLinks,
   type LeaderUpdate,
 } from './messages.ts';
+import type { Caller } from './requests.ts';
 import { perform } from './requests.ts';
 
 export interface GuestServerParts {
@@ -25,6 +26,7 @@ export interface GuestServerParts {
   readonly links: GuestLinks;
   readonly state: KeptState;
   readonly driver: Driver;
+  readonly caller: Caller;
   /** Clients get the same updates as guests, but only while `servesClients()`. */
   readonly clients: ReadonlySet<NodeId>;
   readonly clientFormats: ReadonlyMap<NodeId, number>;
@@ -86,7 +88,7 @@ export class GuestServer {
       applied: (result, index, term) => this.answer(guest, { id, index, term }, result),
       failed: error => this.refuse(guest, id, error),
     };
-    perform(this.#parts.driver, { request, data, sink, timeoutMs });
+    perform(this.#parts.caller, { request, data, sink, timeoutMs });
   }
 
   get #isLeader(): boolean {

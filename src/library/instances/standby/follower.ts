@@ -14,7 +14,13 @@ import { entriesOf, outcomesOf, replay } from '../journal/replay.ts';
 import { continuationOf } from '../journal/rules.ts';
 import type { JournalStore } from '../journal/store.ts';
 import type { KeptState } from '../kept-state.ts';
-import { loadState, type ReadCheckpoint, restoreState, type StoredState } from '../stored-state.ts';
+import {
+  loadState,
+  nameSuspects,
+  type ReadCheckpoint,
+  restoreState,
+  type StoredState,
+} from '../stored-state.ts';
 import { Poller } from './mailboxes.ts';
 
 export interface FollowerHost {
@@ -34,6 +40,7 @@ export interface FollowerHost {
   applied(commands: readonly Entry[], results: readonly unknown[]): void;
   /** The state machine has failed on the stored state. The follower stops for good. */
   failed(error: KontikiError): void;
+  warn?(text: string): void;
 }
 
 const POLL_MS = 100;
@@ -96,7 +103,12 @@ export class Follower {
     await this.#changing;
   }
 
+  get #wrongAt(): LogIndex {
+    return this.#host.machine.tables.agreement?.wrongAt ?? 0;
+  }
+
   async #poll(): Promise<number | null> {
+    if (this.#wrongAt !== 0) this.#sequence = null;
     try {
       const ms = await (this.#sequence === null ? this.#load() : this.#follow(this.#sequence));
       this.problem = null;
@@ -112,7 +124,7 @@ export class Follower {
   }
 
   async #load(): Promise<number> {
-    const { clock, machine, journal, readCheckpoint, discarding, loaded } = this.#host;
+    const { clock, machine, journal, readCheckpoint, discarding, loaded, warn } = this.#host;
     if (clock.now() - this.#loadedAt < RETRY_MS.load) return POLL_MS;
     const stored = await loadState(journal, readCheckpoint, 0);
     const { checkpoint, info, head } = stored;
@@ -125,6 +137,10 @@ export class Follower {
       info.index < machine.applied.index;
     if (checkpoint === null || isOlder || this.#isStopped) return POLL_MS;
     if (this.#awaitsCheckpoint(stored)) return POLL_MS;
+    // The agreement asks the leader for a checkpoint that can replace a wrong state.
+    if (checkpoint.header.index < this.#wrongAt && this.cluster !== 0) return POLL_MS;
+    if (warn && (this.#history?.index ?? 0) > checkpoint.header.index)
+      nameSuspects(stored, machine, warn);
     const { cluster } = checkpoint.header;
     const how = {
       isReplaced: false,

@@ -1,6 +1,7 @@
 // An instance that can't reach the holder of the lease, but shares its store. It follows the journal and sends its calls
 // through the store, until it joins a cluster or takes over.
 
+import type { KontikiError } from '../../../core/base/errors.ts';
 import type { LockDelay } from '../../../core/base/lock-delay.ts';
 import { EMPTY_CONFIG } from '../../../core/members/address-book.ts';
 import { type LogIndex, NO_NODE, type NodeId } from '../../../core/raft/types.ts';
@@ -14,13 +15,15 @@ import { CLIENT_VERSION } from './messages.ts';
 
 export interface StandbyHost
   extends Omit<StandbyCallsHost, 'hasApplied' | 'journalProblem' | 'wantsJournal'>,
-    Pick<FollowerHost, 'machine' | 'journal' | 'readCheckpoint'> {
+    Pick<FollowerHost, 'machine' | 'journal' | 'readCheckpoint' | 'warn'> {
   readonly events: ReplicaEvents;
   /** Whether the application may read the state. */
   hasState(): boolean;
   stateChanged(event: StateEvent): void;
   changed(): void;
   alarm(text: string): void;
+  /** Ends the instance. */
+  fail?(error: KontikiError): void;
 }
 
 const HEARTBEAT_MS = 2000;
@@ -43,7 +46,10 @@ export class Standby {
     this.#calls = new StandbyCalls({
       ...host,
       hasApplied: index =>
-        host.hasState() && host.machine.isSettled && host.machine.applied.index >= index,
+        host.hasState() &&
+        !host.machine.tables.agreement?.wrongAt &&
+        host.machine.isSettled &&
+        host.machine.applied.index >= index,
       journalProblem: () => this.problem,
       wantsJournal: () => this.#follower?.hurry(),
     });
@@ -136,7 +142,9 @@ export class Standby {
         events.applied(commands, results);
         this.#calls.advance();
       },
-      failed: ({ text }) => {
+      failed: error => {
+        const { text } = error;
+        if (machine.state.description.isAbsent) return this.#host.fail?.(error);
         this.canFollow = false;
         stateChanged({ kind: 'discarded' });
         void this.stopFollowing();

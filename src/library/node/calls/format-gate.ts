@@ -13,6 +13,8 @@ export interface FormatGateParts {
   readonly reader: Pick<Driver, 'read'>;
   /** Whether the cluster's format, as this node knows it, has stamps. */
   hasStamps(): boolean;
+  /** Called before a command with a stamp is proposed. */
+  admitting?(): void;
 }
 
 /** Holds a command back until the cluster can apply it. */
@@ -35,7 +37,9 @@ export class FormatGate implements Gate {
   }
 
   admits(data: Uint8Array): boolean {
-    return !isStamped(data) || this.#parts.hasStamps();
+    if (!isStamped(data)) return true;
+    this.#parts.admitting?.();
+    return this.#parts.hasStamps();
   }
 
   /** A node that has just started learns the format when it catches up. */

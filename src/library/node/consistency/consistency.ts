@@ -4,16 +4,17 @@ import type { Timer } from '../../../core/base/clock.ts';
 import { KontikiError } from '../../../core/base/errors.ts';
 import type { LocalProblem, ServiceStatus } from '../../../core/base/member-status.ts';
 import type { LogIndex } from '../../../core/raft/types.ts';
+import type { ClosingSnapshot } from '../../../core/replica/driver/machine.ts';
 import { outOfServiceError } from '../../../core/replica/driver/service.ts';
 import type { NodeReplica } from '../../../core/replica/replica.ts';
 import { localProblem } from '../../../shared/health/problems.ts';
 import { captureBackup } from '../backups/take-backup.ts';
 import { ApplyProgress } from '../machine/apply-progress.ts';
-import { contentOf } from '../machine/envelope.ts';
 import type { MachineSettings } from '../machine/machine-settings.ts';
 import type { AnyStateMachine } from '../machine/state-machine.ts';
 import type { TypedMachine } from '../machine/typed-machine.ts';
 import type { NodeParts } from '../parts.ts';
+import { TypeAnnouncer } from '../versions/type-announcer.ts';
 import { VersionAnnouncer } from '../versions/version-announcer.ts';
 import { ResultReporter } from './results/result-reporter.ts';
 import { ScanRunner } from './scans/scan-runner.ts';
@@ -40,6 +41,7 @@ export class Consistency {
   readonly machineSettings: Pick<MachineSettings, 'divergenceCheck' | 'progress' | 'onCompared'>;
   verdict!: Verdict;
   scans!: ScanRunner;
+  types!: TypeAnnouncer;
   /** Null on an instance. */
   faults: FaultHandler | null = null;
   readonly #parts: Parts;
@@ -77,6 +79,7 @@ export class Consistency {
     const { replica } = host;
     const common = { ...this.#parts, ...host };
     this.#host = host;
+    this.types = new TypeAnnouncer({ ...host, versions: this.versions });
     this.verdict = new Verdict(common);
     this.results.attach(host.machine, this.verdict);
     this.scans = new ScanRunner({
@@ -101,7 +104,7 @@ export class Consistency {
     this.results.begin(replica);
     this.#scheduleTick();
     const log = { applied: machine.applied.index, last: replica.report().raft.last.index };
-    this.#progress?.begin(log, index => this.#commandAt(index));
+    this.#progress?.begin(log, index => machine.userCommandIn(replica.driver.entryAt(index)));
     this.verdict.begin();
     this.scans.begin();
     this.faults?.begin();
@@ -116,21 +119,25 @@ export class Consistency {
     await this.faults.settled();
   }
 
-  /** Whether close() saves a snapshot, which keeps the next release from replaying the commands of this one. */
-  canSaveState(): boolean {
-    const { lastCommandIndex, tables, state, user, version } = this.#host.machine;
+  /** The snapshot of close(), which keeps the next release from replaying the commands of this one; null for none. */
+  closingSnapshot(): ClosingSnapshot | null {
+    const { lastCommandIndex, tables, state, version, readableFrom, inheritedIndex, backend } =
+      this.#host.machine;
     if (this.faults === null || lastCommandIndex === 0 || !tables.supports('closingSnapshots'))
-      return false;
+      return null;
+    // The commands may be those of a state machine that this process was not given.
+    if (state.description.isAbsent) return null;
     // The next start may be a rollback, or send the snapshot to a node that is not updated.
     const others =
       version === 1 ? [] : this.verdict.roster().members.filter(id => id !== this.#parts.id);
     const oldest = Math.min(this.#previousVersion, ...others.map(id => tables.versionAt(id)));
-    if ((user.snapshotReadableFrom ?? version) > oldest) return false;
-    if (!state.hasSharedObject) return true;
+    const keepsLog = readableFrom > oldest;
+    if (keepsLog && (backend !== null || !tables.supports('stateHandOver'))) return null;
+    if (!state.hasSharedObject) return { keepsLogAfter: keepsLog ? inheritedIndex : null };
     this.#parts.warn(
-      'the state has one object in two places, which a snapshot turns into two objects. close() therefore saves none, but later snapshots will. Store the object once, and refer to it by its id.',
+      'the state has one object in two places, which a snapshot turns into two objects. close() therefore saves none, but later snapshots will. Store the object once, and refer to it by its id, or freeze it.',
     );
-    return false;
+    return null;
   }
 
   stop(): void {
@@ -193,6 +200,7 @@ export class Consistency {
     this.#timer = clock.after(Math.min(compareMs, TICK_MS), () => {
       this.#scheduleTick();
       this.versions.announce();
+      this.types.check();
       this.results.tick();
       this.#tick();
     });
@@ -217,17 +225,5 @@ export class Consistency {
       warn(
         `this node's state may be replaced, and is kept as the backup ${path}. Delete it when you no longer need it.`,
       );
-  }
-
-  #commandAt(index: LogIndex): { readonly command: unknown } | null {
-    const { machine, replica } = this.#host;
-    const entry = replica.driver.entryAt(index);
-    if (entry?.kind !== 'command' || this.#parts.skipCommands.includes(index)) return null;
-    try {
-      const content = contentOf(entry.data);
-      return content.note === null ? { command: machine.decode(content.command, index) } : null;
-    } catch {
-      return null;
-    }
   }
 }

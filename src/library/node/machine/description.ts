@@ -9,11 +9,13 @@ import type { MachineSchema } from '../durable/schema.ts';
 import { HAS_SCHEMA } from '../durable/schema.ts';
 import type { TransactionEngine } from '../transactions/engine.ts';
 import { TRANSACTION_ENGINE } from '../transactions/engine.ts';
+import type { TypeList } from '../versions/command-types.ts';
 import { NEEDS_STAMPS } from './command-context.ts';
 import type { WarningMachine } from './durable-state-machine.ts';
 import { FORMAT_FROM, WARN_WITH } from './durable-state-machine.ts';
 import { isNoMachine } from './no-machine.ts';
-import { COMMANDS, INITIAL_STATE } from './state-shape.ts';
+import type { AnyStateMachine, Versioned } from './state-machine.ts';
+import { COMMANDS, INITIAL_STATE, MIGRATES, TYPES } from './state-shape.ts';
 
 export interface MachineDescription {
   /** The node was created without `machine`. */
@@ -21,6 +23,9 @@ export interface MachineDescription {
   /** Its commands are proposed with a time and a random seed. */
   readonly needsStamps: boolean;
   readonly scanner: StateScanner | null;
+  readonly types: TypeList;
+  /** The lowest version that is known to read its snapshots. */
+  readonly readableFrom: number;
   /** Set for an objectMachine(). */
   readonly object: ObjectParts | null;
   /** Set for a sqliteMachine(). */
@@ -38,9 +43,12 @@ export interface ObjectParts {
   /** Returns a new copy each time. */
   readonly initialState: () => unknown;
   readonly commands: object;
+  readonly migrates: boolean;
 }
 
-interface Declarations extends WarningMachine {
+interface Declarations extends WarningMachine, Versioned<never> {
+  readonly apply?: { readonly [TYPES]?: readonly string[] };
+  readonly [MIGRATES]?: boolean;
   readonly [SCANNER]?: StateScanner;
   readonly [INITIAL_STATE]?: () => unknown;
   readonly [COMMANDS]?: object;
@@ -50,14 +58,24 @@ interface Declarations extends WarningMachine {
   [FORMAT_FROM]?(format: () => number): void;
 }
 
+/** The source text of the commands. It misses the functions and constants that they use. */
+export function sourceOf(machine: AnyStateMachine): string {
+  const { [COMMANDS]: commands } = machine as Declarations;
+  return `${Object.entries(commands ?? [machine.constructor, machine.apply])}`;
+}
+
 export function describeMachine(machine: object): MachineDescription {
   const declared: Declarations = machine;
   const { [INITIAL_STATE]: initialState, [COMMANDS]: commands } = declared;
+  const { [MIGRATES]: migrates = true, commandVersion = 1 } = declared;
   return {
+    types: isNoMachine(machine) ? [] : (declared.apply?.[TYPES] ?? null),
+    // An objectMachine() without migrate() takes the previous version's state as it is, so they have one shape.
+    readableFrom: declared.snapshotReadableFrom ?? Math.max(1, commandVersion - (migrates ? 0 : 1)),
     isAbsent: isNoMachine(machine),
     needsStamps: NEEDS_STAMPS in machine,
     scanner: declared[SCANNER] ?? null,
-    object: initialState && commands ? { initialState, commands } : null,
+    object: initialState && commands ? { initialState, commands, migrates } : null,
     schema: declared[HAS_SCHEMA],
     engine: declared[TRANSACTION_ENGINE],
     importSource: declared[IMPORT_SOURCE],

@@ -22,6 +22,7 @@ import type { CoordinationCommand } from '../../../shared/coordination/host.ts';
 import type { Fence } from '../../../shared/coordination/locks/lock-table.ts';
 import type { ComparisonCommand } from '../consistency/verdict/comparison-table.ts';
 import type { SchemaCommand } from '../durable/schema.ts';
+import type { TypesCommand } from '../versions/command-types.ts';
 import { isKnownKind } from './internal-commands.ts';
 import { readLockCommand, writeLockCommand } from './lock-command-codec.ts';
 
@@ -51,7 +52,15 @@ const slab = new Slab();
 export type InternalCommand =
   | Announcement
   | CoordinationCommand
-  | { readonly kind: 'compare'; readonly cluster: number; readonly order: ComparisonCommand }
+  | {
+      readonly kind: 'compare';
+      readonly cluster: number;
+      readonly order: ComparisonCommand;
+      readonly isLasting?: true;
+    }
+  | { readonly kind: 'types'; readonly order: TypesCommand }
+  /** Only instances read these (instances/agreement). */
+  | { readonly kind: 'agree'; readonly order: { readonly do: string } }
   | { readonly kind: 'schema'; readonly order: SchemaCommand };
 
 /** An internal command by which a node reports its version or takes part in the divergence check. */
@@ -80,6 +89,7 @@ type Report<Kind extends string, Content> = Content & {
   readonly version: number;
   readonly mark: LogIndex;
   readonly ignoresWording?: true;
+  readonly ignoresOrder?: true;
 };
 
 /** The W3C Trace Context headers, in the form that OpenTelemetry's carriers use. */

@@ -31,6 +31,8 @@ interface Table extends Record<Exclude<InternalCommand['kind'], 'lock' | 'schedu
 const TRAITS: Table = {
   version: ANNOUNCED,
   compare: ANNOUNCED,
+  types: ANNOUNCED,
+  agree: ANNOUNCED,
   mark: STATELESS,
   digest: STATELESS,
   answers: STATELESS,

@@ -1,6 +1,7 @@
 // The replicated state that a node keeps beside the user's: locks, maps, schedules, idempotency keys and bookkeeping.
 // It applies the internal commands, and is saved as the named values of a snapshot.
 
+import type { KontikiError } from '../../../core/base/errors.ts';
 import { Pace } from '../../../core/base/pace.ts';
 import { formatsIn } from '../../../core/members/address-book.ts';
 import { type Feature, supports } from '../../../core/members/features.ts';
@@ -18,6 +19,7 @@ import {
   type Comparison,
   emptyComparison,
 } from '../consistency/verdict/comparison-table.ts';
+import { CommandTypes } from '../versions/command-types.ts';
 import { Bookkeeping } from './bookkeeping.ts';
 import type { InternalCommand } from './envelope.ts';
 import { traitsOf } from './internal-commands.ts';
@@ -42,6 +44,8 @@ export const MAPS = 'maps';
 export const LAST_CHANGE = 'last-change';
 export const INITIAL_FIELDS = 'initial-fields';
 export const RECENT_CHANGES = 'recent-changes';
+const COMMAND_TYPES = 'command-types';
+const AGREEMENT = 'agreement';
 const LINES_PER_TURN = 32;
 
 /** The named values of a snapshot: the bookkeeping and the tables. */
@@ -49,6 +53,24 @@ export type Names = Map<string, Uint8Array>;
 
 /** NodeTables.capture(), with the version of the state. */
 export type CaptureNames = () => () => Promise<Iterable<Frame>>;
+
+/** The part of the state by which instances agree on it (instances/agreement). */
+export interface AgreementRecord {
+  /** The state must be replaced by one of this index or a later one; 0 if it is right. */
+  readonly wrongAt: LogIndex;
+  readonly missed: { readonly indexes: readonly LogIndex[] } | null;
+  /** The duration of the last scan; 0 if there was none. */
+  readonly scanMs: number;
+  /** Called before the state becomes the first snapshot of a cluster. */
+  beginCluster(): void;
+  apply(index: LogIndex, command: { readonly do: string }): void;
+  recordResult(index: LogIndex, reply: Uint8Array): void;
+  /** The cluster has accepted a command whose type this program lacks. */
+  recordMissed(index: LogIndex, error: KontikiError): void;
+  /** Throws INVALID_STATE if the state must not be saved. */
+  encode(): Uint8Array | null;
+  load(saved: Uint8Array | undefined): void;
+}
 
 export class NodeTables {
   /** Called with each lock or schedule command, and the previous value of `sharedIndex`. */
@@ -68,6 +90,9 @@ export class NodeTables {
   keys = new KeyTable();
   comparison = emptyComparison(0);
   #decoded: { readonly book: Uint8Array; readonly format: number } | null = null;
+  types = new CommandTypes();
+  /** Set on an instance. */
+  agreement: AgreementRecord | null = null;
 
   constructor(settings: MachineSettings) {
     this.#settings = settings;
@@ -93,6 +118,9 @@ export class NodeTables {
     if (this.lastChangeIndex !== null && this.supports('lastChange'))
       names.push([LAST_CHANGE, jsonCodec.encode(this.lastChangeIndex)]);
     if (this.comparison.cluster !== 0) names.push([COMPARISON, jsonCodec.encode(this.comparison)]);
+    if (this.types.size > 0) names.push([COMMAND_TYPES, this.types.encode()]);
+    const agreement = this.agreement?.encode();
+    if (agreement) names.push([AGREEMENT, agreement]);
     if (this.supports('closingSnapshots')) names.push(...more);
     return async () => nameFrames([...(await this.#encodeTables(tables)), ...names]);
   }
@@ -140,11 +168,15 @@ export class NodeTables {
       COMPARISON,
       INITIAL_FIELDS,
       RECENT_CHANGES,
+      COMMAND_TYPES,
+      AGREEMENT,
     ])
       names.delete(name);
     return index => {
       this.names = new Bookkeeping(names);
       this.keys = keys;
+      this.types = CommandTypes.decode(all.get(COMMAND_TYPES));
+      this.agreement?.load(all.get(AGREEMENT));
       this.comparison = comparison
         ? (jsonCodec.decode(comparison) as Comparison)
         : emptyComparison(0);
@@ -201,8 +233,15 @@ export class NodeTables {
         if (note.cluster === 0) return ANNOUNCEMENT_REPLY;
         if (note.cluster !== this.comparison.cluster)
           this.comparison = emptyComparison(note.cluster);
+        if (note.isLasting) this.comparison.isLasting = true;
         applyComparison(this.comparison, entry.index, note.order);
         this.#settings.onCompared?.(entry.index, note.order);
+        return ANNOUNCEMENT_REPLY;
+      case 'types':
+        this.types = this.types.after(note.order);
+        return ANNOUNCEMENT_REPLY;
+      case 'agree':
+        this.agreement?.apply(entry.index, note.order);
         return ANNOUNCEMENT_REPLY;
       case 'version':
         this.names.encoded.set(

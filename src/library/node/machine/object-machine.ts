@@ -8,7 +8,7 @@ import { SCANNER, type StateScanner } from '../consistency/scans/state-scanner.t
 import { type CommandContext, commandContext, NEEDS_STAMPS } from './command-context.ts';
 import { show } from './reply.ts';
 import type { ApplyContext, StateMachine, Versioned } from './state-machine.ts';
-import { COMMANDS, INITIAL_STATE } from './state-shape.ts';
+import { COMMANDS, INITIAL_STATE, MIGRATES, TYPES } from './state-shape.ts';
 
 /** The functions of the commands, by their `type`. Each gets the state, its command and the context. */
 export type CommandHandlers<State> = Record<
@@ -80,6 +80,7 @@ export function objectMachine<State extends object, Handlers extends CommandHand
     [NEEDS_STAMPS]: true,
     [INITIAL_STATE]: initialState,
     [COMMANDS]: commands,
+    [MIGRATES]: options.migrate !== undefined,
     [SCANNER]: { engine: '', scan: () => scanObject(state) } satisfies StateScanner,
     get state() {
       return state;
@@ -100,6 +101,7 @@ export function objectMachine<State extends object, Handlers extends CommandHand
       state = migrated;
     },
   };
+  Object.assign(machine.apply, { [TYPES]: Object.getOwnPropertyNames(commands).sort() });
   return machine as ObjectMachine<State, Handlers>;
 }
 

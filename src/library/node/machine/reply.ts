@@ -14,7 +14,7 @@ import {
 import type { Codec } from '../../../core/base/json-codec.ts';
 import { jsonCodec, jsonTextOf } from '../../../core/base/json-codec.ts';
 import { IN_HEAP_BYTES_MAX, utf8Of } from '../../../core/base/utf8.ts';
-import type { LogIndex } from '../../../core/raft/types.ts';
+import type { LogIndex, NodeId } from '../../../core/raft/types.ts';
 import type { Fence } from '../../../shared/coordination/locks/lock-table.ts';
 
 const RESULT = 0;
@@ -28,6 +28,7 @@ const COORDINATION_RESULT = 6;
 /** Followed by the reply to the first command with the same idempotency key. */
 const REPEATED = 7;
 const KEY_REUSED = 8;
+const TYPE_NOT_SHARED = 9;
 const COORDINATION_PREFIX = String.fromCharCode(COORDINATION_RESULT);
 const ZERO = '0'.charCodeAt(0);
 const EXACT_DIGITS_MAX = 15;
@@ -110,6 +111,30 @@ export function repeatedReply(first: Uint8Array): Uint8Array {
   return tagged(REPEATED, first);
 }
 
+export function notSharedReply(type: string, lacking: readonly NodeId[]): Uint8Array {
+  return tagged(TYPE_NOT_SHARED, jsonCodec.encode([type, lacking]));
+}
+
+export function isNotShared(reply: Uint8Array): boolean {
+  return reply[0] === TYPE_NOT_SHARED;
+}
+
+/** The reply of an instance that lacks the type of a command which the others have applied. */
+export const MISSED_REPLY = tagged(
+  RESULT_UNENCODABLE,
+  jsonCodec.encode("this replica's program lacks its type"),
+);
+
+/** Whether apply() has refused the command. */
+export function isRefusal(reply: Uint8Array): boolean {
+  return reply[0] === REFUSED;
+}
+
+/** The reply to the first command with the same idempotency key, or else the reply itself. */
+export function firstReply(reply: Uint8Array): Uint8Array {
+  return reply[0] === REPEATED ? reply.subarray(1) : reply;
+}
+
 export function lockLostReply({ name }: Fence): Uint8Array {
   return tagged(LOCK_LOST, jsonCodec.encode(name));
 }
@@ -143,6 +168,8 @@ export function readReply(reply: Uint8Array, codec: Codec<unknown>): unknown {
       throw lockLost(jsonCodec.decode(content) as string);
     case REPEATED:
       return readReply(content, codec);
+    case TYPE_NOT_SHARED:
+      throw notSharedError(jsonCodec.decode(content) as [string, NodeId[]]);
     case KEY_REUSED:
       throw keyReusedError();
     default:
@@ -265,6 +292,18 @@ export function keyReusedError(): KontikiError {
   const text =
     'the idempotency key was already used for a different command. Use a new key for each request, and send the same command in each retry.';
   return new KontikiError('KEY_REUSED', 'not-applied', text);
+}
+
+function notSharedError([type, lacking]: [string, NodeId[]]): KontikiError {
+  const text = `the program on node ${lacking.join(', ')} has no command of the type ${show(type)}. Try again when all nodes have it. To rename a command, keep both names for one release.`;
+  return new KontikiError('VERSION_AHEAD', 'not-applied', text);
+}
+
+export function missingTypeError(index: LogIndex, type: string): KontikiError {
+  return stopError(
+    `the cluster has accepted the command at index ${index}, but this program lacks its type ${show(type)}.`,
+    index,
+  );
 }
 
 function skippedError(): KontikiError {

@@ -7,6 +7,7 @@ import type { Entry, LogId, LogIndex } from '../../../core/raft/types.ts';
 import { ORIGIN } from '../../../core/raft/types.ts';
 import { HalfAppliedError } from '../../../core/replica/driver/errors.ts';
 import type { BookkeepingChanges, Machine } from '../../../core/replica/driver/machine.ts';
+import { ResultHasher } from '../consistency/results/result-hasher.ts';
 import { DurableBackend } from '../durable/durable-machine.ts';
 import type { OpenedState } from '../durable/open-state.ts';
 import { otherFormError } from '../transactions/transaction-table.ts';
@@ -32,6 +33,7 @@ import {
   writeImage,
 } from './machine-image.ts';
 import type { MachineSettings } from './machine-settings.ts';
+import { missingMachineError } from './no-machine.ts';
 import {
   type CaptureNames,
   INITIAL_FIELDS,
@@ -45,9 +47,13 @@ import {
   applyBugMessage,
   failsOnAllNodes,
   isApplyBug,
+  isNotShared,
   isPromise,
   KEY_REUSED_REPLY,
   lockLostReply,
+  MISSED_REPLY,
+  missingTypeError,
+  notSharedReply,
   OutdatedError,
   promiseError,
   refusalReply,
@@ -66,6 +72,7 @@ import {
   isNewShape,
   type NewerState,
   STATE_VERSION,
+  writerVersion,
 } from './state-version.ts';
 import { UserState } from './user-state.ts';
 
@@ -91,6 +98,10 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
   isOutdated = false;
   /** The program that wrote the restored snapshot could not read one of this program. */
   hasNewShape = false;
+  /** The index of the restored snapshot if an older version has written it, and 0 otherwise. */
+  inheritedIndex: LogIndex = 0;
+  progress: MachineSettings['progress'];
+  readonly hasher: ResultHasher;
   readonly #settings: MachineSettings;
   readonly #command: Codec<unknown>;
   readonly #result: Codec<unknown>;
@@ -116,6 +127,7 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     opened?: OpenedState,
   ) {
     this.#settings = settings;
+    this.progress = settings.progress;
     this.tables = new NodeTables(settings);
     ({ locks: this.locks, maps: this.maps, schedules: this.schedules } = this.tables);
     this.backend =
@@ -124,6 +136,7 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     this.runsAlone = this.backend === null ? undefined : ({ data }) => runsAlone(data);
     this.#skipped = new Set(settings.skipCommands);
     this.#result = (codecs.result as Codec<unknown> | undefined) ?? jsonCodec;
+    this.hasher = new ResultHasher(this.#result === jsonCodec);
     const part = codecOfState(codecs.part);
     this.#command = (codecs.command as Codec<unknown> | undefined) ?? jsonCodec;
     const state = codecOfState(codecs.state);
@@ -172,9 +185,26 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     return this.user.commandVersion ?? 1;
   }
 
+  /** The lowest version that reads this machine's snapshots without a warning. */
+  get readableFrom(): number {
+    if (this.tables.supports('stateHandOver')) return this.state.description.readableFrom;
+    return this.user.snapshotReadableFrom ?? this.version;
+  }
+
   /** Formats an encoded command for a message. */
   describe(data: Uint8Array): string {
     return show(this.#command.decode(data));
+  }
+
+  /** Null unless the entry has a command that apply() will get. */
+  userCommandIn(entry: Entry | undefined): { readonly command: unknown } | null {
+    if (entry?.kind !== 'command' || this.#skipped.has(entry.index)) return null;
+    try {
+      const content = contentOf(entry.data);
+      return content.note === null ? { command: this.decode(content.command, entry.index) } : null;
+    } catch {
+      return null;
+    }
   }
 
   /** Applies the entries, and returns their encoded replies (reply.ts). */
@@ -271,14 +301,22 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     const more: Names = new Map();
     const changes = this.#settings.recentChanges?.(withChanges);
     if (changes) more.set(RECENT_CHANGES, changes);
-    if (this.state.initialFields) more.set(INITIAL_FIELDS, this.state.initialFields);
-    return this.tables.capture(encodeStateVersion(this.user, this.#newerState), more);
+    const fields = this.state.encodeNames(this.tables.supports('dataEquality'));
+    if (fields) more.set(INITIAL_FIELDS, fields);
+    return this.tables.capture(
+      encodeStateVersion(this.user, this.#newerState, this.readableFrom),
+      more,
+    );
   };
 
-  async restore(last: LogId, content: AsyncIterable<Uint8Array>): Promise<void> {
+  async restore(
+    last: LogId,
+    content: AsyncIterable<Uint8Array>,
+    isOptional = false,
+  ): Promise<void> {
     const frames = readImage(content);
     try {
-      await this.#restoreFrames(last, frames);
+      await this.#restoreFrames(last, frames, isOptional);
     } finally {
       await frames.return(undefined);
     }
@@ -292,17 +330,22 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     this.#loaded(this.#applied, this.#newerState);
   }
 
-  async #restoreFrames(last: LogId, frames: AsyncGenerator<Frame>): Promise<void> {
+  async #restoreFrames(
+    last: LogId,
+    frames: AsyncGenerator<Frame>,
+    isOptional: boolean,
+  ): Promise<void> {
     const { names, frame } = await takeNames(frames);
-    const newer = checkStateVersion(names.get(STATE_VERSION), this.user);
+    const newer = checkStateVersion(names.get(STATE_VERSION), this.user, isOptional);
     const loadTables = await this.tables.decode(names);
     this.#isChanging = true;
     if (this.backend !== null) await this.backend.restore(frame, frames, { last, names, newer });
     else if (names.has(DURABLE_STATE)) throw otherKindError('on disk', 'in memory');
     else await this.state.restore(frame, frames);
     this.state.addNewFields(names.get(INITIAL_FIELDS));
-    this.hasNewShape = isNewShape(names.get(STATE_VERSION), this.user);
     loadTables(last.index);
+    this.hasNewShape = isNewShape(names.get(STATE_VERSION), this.readableFrom);
+    this.inheritedIndex = writerVersion(names.get(STATE_VERSION)) < this.version ? last.index : 0;
     this.#loaded(last, newer, names.get(RECENT_CHANGES));
   }
 
@@ -358,9 +401,10 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     const reply = known ?? this.#applyOne(entry, userCommand);
     if (tookEffect(reply)) this.tables.lastChangeIndex = index;
     else this.outcomes.refused(index);
-    if (key !== undefined && !isSkipped)
+    if (key !== undefined && !isSkipped && !isNotShared(reply))
       this.tables.keys.add(key, userCommand.command, reply, this.#settings.onKeyEvicted);
     this.#settings.divergenceCheck?.recordResult(index, reply);
+    this.tables.agreement?.recordResult(index, reply);
     if (this.#devChecks === null) this.state.testEncoding();
     else {
       const describe = () =>
@@ -372,13 +416,15 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
 
   #applyOne({ index, term }: Entry, userCommand: UserCommand): Uint8Array {
     if (this.backend?.transactions) {
-      this.#settings.progress?.applying(index, null);
+      this.progress?.applying(index, null);
       return this.backend.transactions.apply(userCommand, index);
     }
     if (userCommand.isTransaction) throw otherFormError(true);
     const { command: data, trace, stamp } = userCommand;
     const command = this.decode(data, index);
-    this.#settings.progress?.applying(index, command);
+    const ofType = this.tables.types.size === 0 ? null : this.#replyToType(index, command);
+    if (ofType !== null) return ofType;
+    this.progress?.applying(index, command);
     const plain = trace === undefined ? { index, term } : { index, term, trace };
     const context: StampedContext = stamp === undefined ? plain : Object.assign(plain, { stamp });
     let result: unknown;
@@ -394,6 +440,26 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     // The promise's value is not used, but an unhandled rejection would end the process.
     result.then(undefined, () => {});
     throw promiseError(index, command);
+  }
+
+  /** Returns null if apply() decides. It refuses a type that no node knows. */
+  #replyToType(index: LogIndex, command: unknown): Uint8Array | null {
+    const type = (command as { readonly type?: unknown } | null | undefined)?.type;
+    if (typeof type !== 'string') return null;
+    const { types, isAbsent } = this.state.description;
+    const isKnown = types === null || types.includes(type);
+    const lacking = this.tables.types.lacking(type);
+    if (lacking === null)
+      return isKnown
+        ? refusalReply(`no node has announced the type ${show(type)} yet. Try again.`)
+        : null;
+    if (lacking.length > 0) return notSharedReply(type, lacking);
+    if (isKnown) return null;
+    if (isAbsent) throw missingMachineError();
+    const error = missingTypeError(index, type);
+    if (this.tables.agreement === null) throw error;
+    this.tables.agreement.recordMissed(index, error);
+    return MISSED_REPLY;
   }
 
   /** Handles a crash of apply(). The command may be half applied, so every node rebuilds its state without it. */

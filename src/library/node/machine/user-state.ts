@@ -1,18 +1,27 @@
 // Writes the state of a user's state machine to a snapshot and restores it, either whole or in parts.
 
 import { KontikiError, messageOf } from '../../../core/base/errors.ts';
-import { type Codec, stateCodec } from '../../../core/base/json-codec.ts';
+import { type Codec, jsonCodec, stateCodec } from '../../../core/base/json-codec.ts';
 import type { Log } from '../../../core/base/log.ts';
 import { crc32c } from '../../../core/wire/crc32c.ts';
+import { scanObject } from '../consistency/scans/object-scanner.ts';
 import { NO_SLICE, type Slice, type StateScanner } from '../consistency/scans/state-scanner.ts';
 import { isLocalFailure } from '../durable/open-state.ts';
 import type { MachineDescription } from './description.ts';
-import { describeMachine } from './description.ts';
+import { describeMachine, sourceOf } from './description.ts';
 import { isDurable } from './durable-state-machine.ts';
 import { type Frame, FrameKind, invalidSnapshotError, nextFrame } from './machine-image.ts';
+import { missingMachineError } from './no-machine.ts';
 import { encodingMs } from './snapshot-cost.ts';
 import { type AnyStateMachine, type StateMachine, snapshotsInParts } from './state-machine.ts';
-import { addNewFields, encodeFieldNames, hasSharedObject } from './state-shape.ts';
+import type { FieldNames } from './state-shape.ts';
+import {
+  addNewFields,
+  fieldNamesOf,
+  hasSharedObject,
+  withForeignNames,
+  withoutForeignFields,
+} from './state-shape.ts';
 
 /** A warning is logged, once, if encoding or restoring a state or one of its parts blocks for longer than this. */
 const BLOCK_WARN_MS = 10;
@@ -32,7 +41,7 @@ export class UserState {
   /** Null if only the results of this state machine can be compared. */
   readonly scanner: StateScanner | null;
   /** The names in the initial state of an objectMachine(). */
-  readonly initialFields: Uint8Array | undefined;
+  readonly initialNames: FieldNames;
   /** Differs between programs whose states may differ on purpose. */
   readonly program: string;
   /** The reason why the last attempt to encode the state has failed; null if it has not. */
@@ -42,6 +51,8 @@ export class UserState {
   readonly #part: Codec<unknown>;
   readonly #settings: Settings;
   #codeChecksum: number | undefined;
+  /** `initialNames`, and the names that other releases have left in the state. */
+  #allNames: FieldNames;
   #hasWarned = false;
   /** The methods whose last call was slow. */
   readonly #slow = new Set<string>();
@@ -63,16 +74,16 @@ export class UserState {
     // Only the user's codec knows what belongs to such a state.
     this.scanner = codecs.state === stateCodec ? this.description.scanner : null;
     this.#initialState = this.description.object?.initialState;
-    this.initialFields = this.#initialState && encodeFieldNames(this.#initialState());
-    this.program = `${user.commandVersion ?? 1} ${this.initialFields ? crc32c(this.initialFields) : 0}`;
+    this.initialNames = this.#allNames = fieldNamesOf(this.#initialState?.());
+    const fields = this.encodeNames(false);
+    this.program = `${user.commandVersion ?? 1} ${fields ? crc32c(fields) : 0}`;
   }
 
   /** A checksum of `program` and of the source text of the commands. It misses changes in the functions that they call. */
   get codeChecksum(): number {
-    const { user, description } = this;
-    const code = () =>
-      Object.entries(description.object?.commands ?? [user.constructor, user.apply]);
-    this.#codeChecksum ??= crc32c(new TextEncoder().encode(`${this.program} ${code()}`));
+    this.#codeChecksum ??= crc32c(
+      new TextEncoder().encode(`${this.program} ${sourceOf(this.user)}`),
+    );
     return this.#codeChecksum;
   }
 
@@ -84,6 +95,23 @@ export class UserState {
       if (isLocalFailure(error)) throw error;
       return NO_SLICE;
     }
+  }
+
+  /** As scan(), without the fields that only another release has in its initial state. */
+  scanOwnFields(cursor: unknown): Slice {
+    const { user, initialNames } = this;
+    if (this.scanner === null || initialNames === null || !('state' in user))
+      return this.scan(cursor);
+    try {
+      return scanObject(withoutForeignFields(user.state, initialNames, this.#allNames) as object);
+    } catch {
+      return NO_SLICE;
+    }
+  }
+
+  /** Undefined unless the machine is an objectMachine(). */
+  encodeNames(withForeign: boolean): Uint8Array | undefined {
+    return this.#initialState && jsonCodec.encode(withForeign ? this.#allNames : this.initialNames);
   }
 
   /** Whether a snapshot would turn one object into two. */
@@ -99,10 +127,12 @@ export class UserState {
     }
   }
 
-  /** @param savedFields The `initialFields` of the program that saved the restored state. */
+  /** @param savedFields The result of encodeNames() in the program that saved the restored state. */
   addNewFields(savedFields: Uint8Array | undefined): void {
-    if (savedFields && this.#initialState && 'snapshot' in this.user)
-      addNewFields(this.user.snapshot(), this.#initialState(), savedFields);
+    if (!this.#initialState || !('snapshot' in this.user)) return;
+    const saved = savedFields ? (jsonCodec.decode(savedFields) as FieldNames) : null;
+    addNewFields(this.user.snapshot(), this.#initialState(), saved);
+    this.#allNames = withForeignNames(this.initialNames, saved, this.user.snapshot());
   }
 
   /** Brings `unsavable` up to date for an objectMachine() or after a failure, unless that would block the event loop. */
@@ -126,6 +156,7 @@ export class UserState {
   }
 
   restore(first: Frame, rest: AsyncGenerator<Frame>): Promise<void> {
+    if (this.description.isAbsent && !this.#isEmpty(first)) throw missingMachineError();
     this.#commands = TRIALS_MAX;
     return first.kind === FrameKind.STATE
       ? this.#restoreWhole(first, rest)
@@ -170,6 +201,10 @@ export class UserState {
     } catch {
       return null;
     }
+  }
+
+  #isEmpty({ kind, bytes }: Frame): boolean {
+    return kind === FrameKind.STATE && (this.#state.decode(bytes) ?? null) === null;
   }
 
   #stateFrame(user: StateMachine<never, unknown, unknown>): Frame {

@@ -32,7 +32,7 @@ export interface MachineCalls extends StreamCalls {
   apply(commands: readonly Entry[]): Promise<readonly Uint8Array[]>;
   commit(last: LogId, names: BookkeepingChanges): void;
   /** Returns the bookkeeping of the new state. */
-  restore(last: LogId, content: number): Promise<Names>;
+  restore(last: LogId, content: number, isOptional: boolean): Promise<Names>;
   reset(): Promise<Names>;
   /** Returns the id of the snapshot's content stream. */
   snapshot(): number;

@@ -92,10 +92,14 @@ export class MachineProxy implements Machine {
     return { last: this.#applied, content: () => contentOf(this.#rpc, streamId) };
   }
 
-  async restore(last: LogId, content: AsyncIterable<Uint8Array>): Promise<void> {
+  async restore(
+    last: LogId,
+    content: AsyncIterable<Uint8Array>,
+    isOptional = false,
+  ): Promise<void> {
     const streamId = this.#contents.openStream(content);
     try {
-      this.#begin(last, await this.#rpc.call('restore', last, streamId));
+      this.#begin(last, await this.#rpc.call('restore', last, streamId, isOptional));
     } catch (error) {
       throw this.#contents.takeError(streamId) ?? error;
     }

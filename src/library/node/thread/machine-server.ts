@@ -56,8 +56,8 @@ export class MachineServer extends SnapshotStreams implements MachineCalls {
     if (commands.length > 0) this.#applied(commands, replies);
   }
 
-  async restore(last: LogId, content: number): Promise<Names> {
-    await this.#machine.restore(last, readRemoteStream(this.#rpc, content));
+  async restore(last: LogId, content: number, isOptional: boolean): Promise<Names> {
+    await this.#machine.restore(last, readRemoteStream(this.#rpc, content), isOptional);
     return this.#names();
   }
 

@@ -7,6 +7,7 @@ import { endedError, KontikiError, type Outcome } from '../../../core/base/error
 import type { Log } from '../../../core/base/log.ts';
 import type { Lineage } from '../../../core/members/lineage.ts';
 import type { Configuration, Entry, LogIndex, NodeId, Term } from '../../../core/raft/types.ts';
+import type { ClosingSnapshot } from '../../../core/replica/driver/machine.ts';
 import type { MemberChange } from '../../../core/replica/members/changes.ts';
 import type {
   AddOptions,
@@ -130,8 +131,8 @@ export class ReplicaProxy implements DiskReplica, NodeMembership, ReplicaNotific
     if (!this.#isOver) this.#rpc.notify('keepAnswers', text);
   }
 
-  close(savesState = false): Promise<void> {
-    return this.#ended(this.#rpc.call('close', savesState));
+  close(snapshot: ClosingSnapshot | null = null): Promise<void> {
+    return this.#ended(this.#rpc.call('close', snapshot));
   }
 
   stop(): Promise<void> {

@@ -21,7 +21,7 @@ export class VersionAnnouncer {
 
   constructor(parts: VersionParts) {
     this.#parts = parts;
-    this.problems = new VersionProblems({ ...parts, versions: () => this.#versions() });
+    this.problems = new VersionProblems({ ...parts, versions: () => this.all() });
   }
 
   /** Called once the driver has started. */
@@ -35,13 +35,13 @@ export class VersionAnnouncer {
 
   /** True while an instance is in no cluster. */
   get lacksVersions(): boolean {
-    return this.#versions() === null;
+    return this.all() === null;
   }
 
   /** Throws VERSION_AHEAD if a member does not support this command version, because it would stop at the command. */
   checkVersion(version: number): void {
     if (version === 1 || this.#host === null) return;
-    const versions = this.#versions();
+    const versions = this.all();
     if (versions === null)
       throw aheadError(
         version,
@@ -64,7 +64,8 @@ export class VersionAnnouncer {
       driver.propose(internalCommandData({ kind: 'version', node, version }), IGNORING_SINK);
   }
 
-  #versions(): ReadonlyMap<NodeId, number> | null {
+  /** The version of each member; null if they are unknown. */
+  all(): ReadonlyMap<NodeId, number> | null {
     if (this.#host === null) return null;
     const { tables, replica } = this.#host;
     if (replica.kind !== 'disk') return replica.versions();

@@ -30,21 +30,38 @@ export class Execution {
   #verdict: RunResult | null = null;
   #settle: (result: RunResult) => void = () => {};
   #isOver = false;
+  /** The function has read its signal or failed a check, and so may return early. */
+  #mayStopEarly = false;
 
   constructor(parts: RunParts, lock: HeldLock, { due, attempt, stored }: ClaimedRun) {
     this.#parts = parts;
     this.#lock = lock;
     this.#inContext = contextOf(parts.clock);
+    const watchSignal = () => {
+      this.#mayStopEarly = true;
+      return this.#abort.signal;
+    };
     this.run = {
       name: lock.name,
       token: lock.token,
-      signal: this.#abort.signal,
+      get signal() {
+        return watchSignal();
+      },
       check: () => this.#check(),
       key: keyOf(parts.name, due),
       due: new Date(due),
       attempt,
       ...(stored && { id: parts.name, data: dataOf(stored) }),
     };
+  }
+
+  get isAborted(): boolean {
+    return this.#abort.signal.aborted;
+  }
+
+  /** Whether the function has lost its lock without a way to notice. If it returns, it has done all its work. */
+  get hasMissedLoss(): boolean {
+    return !this.#mayStopEarly && !isHeld(this.#lock);
   }
 
   /** Calls the function. Never rejects. */
@@ -79,6 +96,7 @@ export class Execution {
 
   #check(): void {
     if (this.#verdict !== null) throw this.#abort.signal.reason;
+    this.#mayStopEarly ||= !isHeld(this.#lock);
     this.#lock.check();
   }
 
@@ -110,7 +128,7 @@ export class Execution {
       return this.#verdict ?? this.#returned();
     } catch (error) {
       // A function that rejects after it was told to stop has not failed.
-      const wasAborted = !isHeld(this.#lock) || this.run.signal.aborted;
+      const wasAborted = !isHeld(this.#lock) || this.isAborted;
       return (
         this.#verdict ?? (wasAborted ? { outcome: 'interrupted' } : { outcome: 'failed', error })
       );
@@ -119,9 +137,9 @@ export class Execution {
 
   /** A function that returns after its signal was aborted may have left its work unfinished. */
   #returned(): RunResult {
-    const { key, signal } = this.run;
+    const { key } = this.run;
     const { policy, warn } = this.#parts;
-    if (!signal.aborted) return { outcome: 'done' };
+    if (!this.isAborted || this.hasMissedLoss) return { outcome: 'done' };
     if (policy.drainMs !== null) {
       warn(`the run ${key} returned after its signal was aborted, and counts as interrupted.`);
       return { outcome: 'interrupted' };

@@ -155,7 +155,7 @@ export class Runner {
   #abort(reason: unknown): void {
     const { policy, warn } = this.#parts;
     const run = this.#execution?.run;
-    if (run?.signal.aborted === false) {
+    if (run !== undefined && !this.#execution!.isAborted) {
       warn(
         policy.drainMs === null
           ? `the run ${run.key} is aborted because its schedule is stopping in this process. Set the schedule's option drainMs to let a run finish first.`
@@ -227,12 +227,13 @@ export class Runner {
     if (ENDS[result.outcome] === 'failed') this.#reportFailure(result.error, run);
     const end = this.#endCommand(claimed, result);
     const wasHeld = isHeld(lock);
+    const isComplete = result.outcome === 'done' && execution.hasMissedLoss;
     // The lock is kept for a run that is waiting already.
     if (finish !== undefined && (table.get(name)?.runs.length ?? 0) <= 1) {
       if (await finish(end)) return 'release';
     } else if (await this.#propose(end, ttlMs))
       return result.outcome === 'done' || result.outcome === 'failed' ? 'continue' : 'release';
-    if (wasHeld && (await this.#endLate(end, ttlMs))) return 'release';
+    if ((wasHeld || isComplete) && (await this.#endLate(end, ttlMs))) return 'release';
     // A stored schedule may have been removed and created again during the run.
     const hasExpired = claimed.stored === undefined || !wasHeld || table.wasTaken(end);
     if (table.get(name) !== undefined && hasExpired) {

@@ -45,6 +45,8 @@ export class AppHost {
   /** It has stopped for a result, and needs a repair or an empty disk. */
   isOutvoted = false;
   starts = 0;
+  /** The hashes of the states that it has set aside. */
+  readonly aside: number[] = [];
   readonly #parts: AppParts;
   readonly #chance: Prng;
   #disk!: SimDisk;
@@ -148,7 +150,8 @@ export class AppHost {
       {
         ...{ clock, random: () => chance.float(), createCalendar: plainCalendar },
         sideFiles: () => ({
-          async setAside(capture) {
+          setAside: async capture => {
+            this.aside.push(journal.place.hash);
             for await (const _ of await capture()) process.stir();
             judge.mark('setAside');
             return 'replaced';

@@ -2,6 +2,8 @@
 // partitions. Replicas differ here, so the usual oracles do not apply. Instead:
 // - the cluster takes writes while any node can apply them;
 // - states that differ are reported, and a reworded refusal is not;
+// - an orderly deploy keeps each acknowledged command, or the difference is reported and some disk has its effect;
+// - an outvoted state is not trusted again when a witness gets a new disk;
 // - following the advice once ends the difference, with the state that the operator has chosen.
 
 import { messageOf } from '../../../core/base/errors.ts';
@@ -44,6 +46,8 @@ export class CarelessRun {
   readonly #noticeMs: number;
   /** The commands that clients send now. */
   #types: readonly string[] = [];
+  /** The state in which each node has last acknowledged a command of this episode. */
+  readonly #told = new Map<AppHost, number>();
 
   constructor(options: SimulateOptions, plan: Plan) {
     const [{ seed }, world] = [options, this.#world];
@@ -140,6 +144,7 @@ export class CarelessRun {
     const types = COMMAND_TYPES.filter(type => type !== 'place' || chance.chance(0.5));
     // A rare command may first come when the rollout is far along.
     this.#types = chance.chance(0.5) ? types : types.filter(type => type !== 'rare');
+    this.#told.clear();
     const release = releaseWith(mistake, before);
     if (mistake === 'edit')
       hosts[0]!.journal.apply({ operation: -number, text: '' }, { index: 0, term: 0 });
@@ -148,6 +153,8 @@ export class CarelessRun {
     await this.#wait(this.#noticeMs);
     if (hosts.some(host => host.release.bug !== 'cannotApply')) await this.#checkQuorum();
     await this.#checkReport(mistake);
+    if (!isRough) this.#checkEffects();
+    if (mistake === 'edit' && !isRough) await this.#replaceWitness(hosts[0]!, hosts[1]!);
     this.#types = types;
     const final = release.bug !== undefined || chance.chance(0.5) ? before : release;
     await this.#deploy(
@@ -235,6 +242,49 @@ export class CarelessRun {
       );
   }
 
+  #checkEffects(): void {
+    const serving = this.#hosts.filter(({ isReady }) => isReady);
+    const copies = this.#hosts.flatMap(({ journal, aside }) => [journal.place.hash, ...aside]);
+    const isReported = this.#hosts.some(host => host.isOutvoted || reports(host, 'STATE_DIFFERS'));
+    for (const [{ id }, told] of this.#told) {
+      const isKept = serving.every(({ journal }) => this.#descends(journal.place.hash, told));
+      const hasCopy = copies.some(hash => this.#descends(hash, told));
+      this.#judge.check(
+        'effects',
+        id,
+        isKept || (isReported && hasCopy),
+        () => `a state that has answered callers is gone:\n${this.#describe()}`,
+      );
+    }
+  }
+
+  #descends(from: number, ancestor: number): boolean {
+    let hash: number | undefined = from;
+    for (
+      let left = this.#parents.size;
+      left >= 0 && hash !== undefined && hash !== ancestor;
+      left--
+    )
+      hash = this.#parents.get(hash);
+    return hash === ancestor;
+  }
+
+  async #replaceWitness(edited: AppHost, witness: AppHost): Promise<void> {
+    const isOutvoted = () => /outvote/.test(`${edited.node?.health().alarms}`);
+    if (!isOutvoted() || this.#hosts.some(({ isReady }) => !isReady)) return;
+    this.#judge.mark('careless.newDisk');
+    witness.wipe();
+    witness.start();
+    await this.#expect('heals', 'a node with a new disk serves', () => witness.isReady);
+    await this.#wait(this.#noticeMs);
+    this.#judge.check(
+      'verdict',
+      edited.id,
+      isOutvoted(),
+      () => `an outvoted state is trusted again:\n${this.#describe()}`,
+    );
+  }
+
   async #followAdvice(isRough: boolean): Promise<void> {
     await this.#wait(this.#noticeMs);
     const serving = this.#hosts.filter(({ isReady }) => isReady);
@@ -258,13 +308,11 @@ export class CarelessRun {
     await this.#expect('heals', 'following the advice ends the difference', () =>
       this.#isHealthy(),
     );
-    let hash: number | undefined = this.#hosts[0]!.journal.place.hash;
-    for (let left = this.#parents.size; left >= 0 && hash !== undefined && hash !== chosen; left--)
-      hash = this.#parents.get(hash);
+
     this.#judge.check(
       'heals',
       0,
-      keep === null || hash === chosen,
+      keep === null || this.#descends(this.#hosts[0]!.journal.place.hash, chosen!),
       () => `the state of node ${keep!.id} was not kept`,
     );
   }
@@ -289,12 +337,12 @@ export class CarelessRun {
         operation: ++this.#counts.operations,
         text: '',
       };
-      chance.pick(this.#hosts).use(node =>
-        node.propose(command).then(
-          () => this.#counts.acknowledged++,
-          () => {},
-        ),
-      );
+      const host = chance.pick(this.#hosts);
+      const told = () => {
+        this.#counts.acknowledged += 1;
+        this.#told.set(host, host.journal.place.hash);
+      };
+      host.use(node => node.propose(command).then(told, () => {}));
     });
   }
 

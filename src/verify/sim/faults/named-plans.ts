@@ -98,6 +98,7 @@ export const NAMED_PLANS: Readonly<Record<string, (stack: Stack) => Partial<Plan
     operationsPerSecond: 5,
   }),
   careless: () => ({ careless: true, durationMs: 20_000, operationsPerSecond: 5 }),
+  'careless-instances': () => ({ careless: true, classes: ['rollOut'] }),
   transactions: () => ({
     transactions: true,
     durableMachine: true,

@@ -8,7 +8,7 @@ import type { TransportRequest } from '../../../core/replica/kinds.ts';
 import type { Answer, GuardedTransport } from '../../../core/transport/transport.ts';
 import { openInstance } from '../../../library/instances/open-instance.ts';
 import type { InstanceOptions } from '../../../library/instances/options.ts';
-import type { ApplyContext } from '../../../library/node/machine/state-machine.ts';
+import type { AnyStateMachine, ApplyContext } from '../../../library/node/machine/state-machine.ts';
 import type { KontikiNode } from '../../../library/node/node.ts';
 import type { Judge } from '../oracles/judge.ts';
 import { Prng } from '../time/prng.ts';
@@ -25,6 +25,9 @@ import { LAG_MS_MAX, type SimDiscovery } from './sim-discovery.ts';
 /** Replaces the options and the calls of a pod. */
 export interface Application {
   options(pod: Pod): Partial<InstanceOptions<Writes>>;
+  /** Replaces the state machine, and with it the writes with idempotency keys. */
+  machine?(pod: Pod): AnyStateMachine;
+  mayFail?(pod: Pod): boolean;
   run(pod: Pod, node: KontikiNode<Writes>, clock: Clock): Promise<void>;
 }
 
@@ -105,8 +108,11 @@ export class Pod {
     // Nothing counts the node's promises here, so the world looks for them after each event.
     this.process.requests = 1;
     this.#clock = new SimClock(this.process, 0);
-    const failed = (error: unknown) =>
-      this.process.isDead || parts.judge.fail('A-53', this.id, messageOf(error));
+    const failed = (error: unknown) => {
+      if (this.process.isDead) return;
+      if (parts.application?.mayFail?.(this)) this.kill();
+      else parts.judge.fail('A-53', this.id, messageOf(error));
+    };
     this.#clock.after(this.#chance.below(500), () => void this.#live().catch(failed));
     if (parts.busyMsMax !== undefined) this.#keepBusy(parts.busyMsMax);
   }
@@ -150,7 +156,8 @@ export class Pod {
     this.node = node;
     if (this.#parts.application === undefined) this.#use(node);
     else void this.#parts.application.run(this, node, this.#clock);
-    void this.#parts.watch.keyed.run(this.#parts.seed, node, this.#clock);
+    if (this.#parts.application?.machine === undefined)
+      void this.#parts.watch.keyed.run(this.#parts.seed, node, this.#clock);
     await node.closed;
     this.kill();
   }
@@ -195,9 +202,11 @@ export class Pod {
       ...(application?.options(this) ?? this.#drawnOptions()),
       instances: () => listing.seenBy(this.address),
       transport: { create: (request: TransportRequest) => this.#connect(request) },
-      machine: new Writes((operation, index) =>
-        watch.applied.command(this.id, { session: 0, sequence: 0, index }, operation),
-      ),
+      machine:
+        (application?.machine?.(this) as Writes | undefined) ??
+        new Writes((operation, index) =>
+          watch.applied.command(this.id, { session: 0, sequence: 0, index }, operation),
+        ),
       zone: this.zone,
       ...(logger && { logger }),
     };

@@ -13,6 +13,7 @@ import {
   isNewer,
   type StoredLease,
 } from '../../../library/stores/checkpoint-options.ts';
+import { ASIDE_KEPT } from '../../../library/stores/common.ts';
 import { notPerformed } from '../../../library/stores/not-performed.ts';
 import type { Prng } from '../time/prng.ts';
 import type { Process } from '../time/process.ts';
@@ -54,6 +55,8 @@ export class SimCheckpoints {
   /** Null for a store without the methods of the journal. */
   journal: MemoryJournal | null = null;
   newest: Stored | null = null;
+  /** The newest states that were set aside. Null for a store that keeps none. */
+  aside: (readonly Uint8Array[])[] | null = null;
   /** The calls of these instances fail or hang. */
   readonly unreachableBy = new Set<NodeId>();
   lease: LeaseRecord = NO_LEASE;
@@ -103,6 +106,9 @@ export class SimCheckpoints {
     return {
       ...(hasLease && this.#leaseFor(process)),
       ...(this.journal && this.#journalFor(process)),
+      ...(this.aside && {
+        saveAside: (state: AsyncIterable<Uint8Array>) => this.#saveAside(process, state),
+      }),
       save: async (checkpoint, { replacesUpTo }) => {
         if (this.fault === 'unwritable') throw new Error('the store is read-only');
         const chunks = await readAll(process, checkpoint);
@@ -120,6 +126,13 @@ export class SimCheckpoints {
         return fault === 'damaged' ? (chunks?.slice(0, -1) ?? null) : chunks;
       },
     };
+  }
+
+  async #saveAside(process: Process, state: AsyncIterable<Uint8Array>): Promise<void> {
+    const chunks = await readAll(process, state);
+    await this.#later(process, () => {
+      this.aside = [...this.aside!, chunks].slice(-ASIDE_KEPT);
+    });
   }
 
   #leaseFor(process: Process): Pick<CheckpointStore, 'loadLease' | 'saveLease'> {

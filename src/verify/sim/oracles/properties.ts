@@ -95,6 +95,8 @@ export const PROPERTIES = {
   retention: 'a cluster keeps as many backups as it was told to',
   restored: "a restored cluster has its predecessor's keys, leases, users and roles",
   ownData: 'no data reaches another lineage',
+  effects:
+    'an acknowledged command keeps its effect, or the difference is reported and a copy has that effect',
   heals: 'once the faults stop, the cluster becomes healthy, by itself or by following the advice',
   verdict:
     'a cluster that commits nothing does not stay "healthy", and a healed one keeps no problem',

@@ -69,6 +69,7 @@ export async function restoreMachine(
   store: LogStore,
   meta: SnapshotMeta,
   clock: Clock,
+  isOptional = false,
 ): Promise<void> {
   const reader = await store.openSnapshot(meta);
   if (reader === null) {
@@ -78,7 +79,7 @@ export async function restoreMachine(
     throw new KontikiError('STORAGE_CORRUPT', 'unknown', text);
   }
   try {
-    await machine.restore(meta.last, paced(reader.content(), clock));
+    await machine.restore(meta.last, paced(reader.content(), clock), isOptional);
   } finally {
     await reader.close();
   }

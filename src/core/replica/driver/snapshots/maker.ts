@@ -16,7 +16,7 @@ import { isFull, type LogStore, type SnapshotWriter } from '../../../storage/log
 import type { Applier } from '../apply/applier.ts';
 import type { DriverEvents, DriverLimits } from '../driver-types.ts';
 import { storageError } from '../errors.ts';
-import type { Machine } from '../machine.ts';
+import type { ClosingSnapshot, Machine } from '../machine.ts';
 import { SnapshotBackoff } from './backoff.ts';
 
 /** Replaying this many entries takes only a few milliseconds, so a snapshot that is this close counts as recent. */
@@ -86,8 +86,8 @@ export class SnapshotMaker {
     this.#taken = this.#take().catch(error => this.#failed(error));
   }
 
-  /** Ends applying, and compacts the log up to the final state, so that the next start replays nothing. */
-  async takeLast(): Promise<void> {
+  /** Ends applying, and saves the final state, so that the next start replays nothing. */
+  async takeLast({ keepsLogAfter }: ClosingSnapshot): Promise<void> {
     const applier = this.#applier;
     applier.isHeld = true;
     await applier.settled();
@@ -95,8 +95,11 @@ export class SnapshotMaker {
     await this.#writing;
     const hasState =
       !applier.restoring && !applier.isRebuilding && !applier.isStalled && !applier.lacksState;
-    if (hasState && !this.#stopped && this.#machine.applied.index > this.#lastIndex)
-      await this.#takeOne();
+    if (!hasState || this.#stopped || this.#machine.applied.index <= this.#lastIndex) return;
+    if (keepsLogAfter === null) return this.#takeOne();
+    const newest = this.#store.newestSnapshot;
+    if (newest?.last.index === keepsLogAfter) await this.#compact(newest);
+    await this.#writeFile();
   }
 
   /** Requests a snapshot without waiting for snapshotCount, unless the last one is recent. */

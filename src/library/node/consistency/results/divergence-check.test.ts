@@ -1,7 +1,8 @@
 import { describe, expect, test } from 'vitest';
+import { crc32c } from '../../../../core/wire/crc32c.ts';
 import { type Announcement, contentOf, internalCommandData } from '../../machine/envelope.ts';
 import { DivergenceCheck } from './divergence-check.ts';
-import { decodeChecksumFile, encodeChecksumFile } from './result-checksums.ts';
+import { decodeChecksumFile, digestOf, encodeChecksumFile } from './result-checksums.ts';
 
 /** Nodes that hear one log; each answers every command with what `answer` says. */
 class Log {
@@ -154,4 +155,30 @@ describe('the audit', () => {
     log.mark();
     expect(log.failed.size).toBe(1);
   });
+});
+
+test('a member that becomes a standby within a window does not take its replay for the whole window', () => {
+  const log = new Log([1, 2], () => 0);
+  const check = log.audits.get(1)!;
+  const reply = Uint8Array.of(0);
+  check.applyAnnouncement(1, { kind: 'mark' });
+  check.recordResult(2, reply);
+  check.replayingJournal(5);
+  check.recordResult(3, reply);
+  check.applyAnnouncement(4, { kind: 'mark' });
+  const hash = digestOf({
+    version: 1,
+    since: 0,
+    indexes: [2, 3],
+    hashes: [crc32c(reply), crc32c(reply)],
+  });
+  check.applyAnnouncement(5, {
+    kind: 'digest',
+    node: 2,
+    version: 1,
+    mark: 4,
+    hash,
+    ignoresWording: true,
+  });
+  expect(check.replay.changed).toBeNull();
 });

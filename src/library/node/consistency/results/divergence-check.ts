@@ -22,14 +22,15 @@ import type { Announcement } from '../../machine/envelope.ts';
 import { withoutWording } from '../../machine/reply.ts';
 import { ChecksumWindow } from './checksum-window.ts';
 import { ReplayCheck } from './replay-check.ts';
+import type { Scheme } from './result-checksums.ts';
 import {
   digestOf,
   firstDifference,
   pack,
   type ResultChecksums,
+  schemeOf,
   unpack,
   unpackHashes,
-  wordingOf,
 } from './result-checksums.ts';
 
 /** The leader ends a window early once it has this many commands. */
@@ -56,8 +57,10 @@ export interface DivergenceCheckHost {
   commandAt(index: LogIndex): string;
   /** Called if a node with another version has a different result. `what` describes the commands. */
   versionsDiffer?(node: NodeId, version: number, what: () => string): void;
-  /** Whether the cluster's format compares refusals without their wording. */
-  ignoresWording?(): boolean;
+  /** The way in which the cluster's format compares results. */
+  scheme?(): Scheme;
+  /** The checksum for a scheme that ignores the order. */
+  hashOf?(reply: Uint8Array): number;
   /** Reports that these nodes have another result. An outvoted node stops at once unless this returns true. */
   resultDiffers?(index: LogIndex, others: readonly NodeId[]): boolean;
   replayChanged?(what: string): void;
@@ -159,13 +162,16 @@ export class DivergenceCheck {
     this.#unmarked += 1;
     if (index <= this.#liveAfter) {
       this.#isComplete = false;
-      this.replay.record(index, crc32c(withoutWording(reply)));
+      const hash = crc32c(withoutWording(reply));
+      this.replay.record(index, hash, this.#host.hashOf?.(reply) ?? hash);
       return;
     }
-    if (this.#current.size === 0) this.#current = this.#newWindow(this.#host.ignoresWording?.());
-    const { indexes, hashes, ignoresWording } = this.#current.answers;
+    this.replay.skip();
+    if (this.#current.size === 0) this.#current = this.#newWindow(this.#host.scheme?.());
+    const { indexes, hashes, ignoresWording, ignoresOrder } = this.#current.answers;
     indexes.push(index);
-    hashes.push(crc32c(ignoresWording ? withoutWording(reply) : reply));
+    if (ignoresOrder) hashes.push(this.#host.hashOf!(reply));
+    else hashes.push(crc32c(ignoresWording ? withoutWording(reply) : reply));
     this.#changes += 1;
     // Bounds memory use when no leader has proposed a mark for a long time.
     if (hashes.length > 2 * WINDOW_COMMANDS_MAX) this.#endCurrent(0);
@@ -175,7 +181,7 @@ export class DivergenceCheck {
   recordCrash(index: LogIndex, reply: Uint8Array): void {
     this.replay.crashed(index);
     const { size, answers } = this.#current;
-    if (size === 0 ? this.#host.ignoresWording?.() : answers.ignoresWording)
+    if (size === 0 ? this.#host.scheme?.().ignoresWording : answers.ignoresWording)
       this.recordResult(index, reply);
     this.replayingUpTo(index);
   }
@@ -228,15 +234,19 @@ export class DivergenceCheck {
   #windowsLike({
     version,
     ignoresWording,
-  }: Pick<ResultChecksums, 'version' | 'ignoresWording'>): ChecksumWindow[] {
+    ignoresOrder,
+  }: Scheme & { readonly version: number }): ChecksumWindow[] {
     return [...this.#ended, this.#current].filter(
-      ({ answers }) => answers.version === version && answers.ignoresWording === ignoresWording,
+      ({ answers }) =>
+        answers.version === version &&
+        answers.ignoresWording === ignoresWording &&
+        answers.ignoresOrder === ignoresOrder,
     );
   }
 
-  #newWindow(ignoresWording = false): ChecksumWindow {
+  #newWindow(scheme: Scheme = {}): ChecksumWindow {
     return new ChecksumWindow({
-      ...wordingOf({ ignoresWording }),
+      ...scheme,
       version: this.#host.version,
       since: this.#since,
       indexes: [],
@@ -273,7 +283,7 @@ export class DivergenceCheck {
       version,
       mark,
       hash: window.digest,
-      ...wordingOf(answers),
+      ...schemeOf(answers),
     });
   }
 
@@ -374,7 +384,7 @@ function divergedError(
 ): KontikiError {
   const text =
     `this node answered ${commandAt(index)} differently than most others. ` +
-    'apply() must depend only on the state, the command and the context. To change its results on purpose, add a new command or raise commandVersion. ' +
+    'apply() must depend only on the state, the command and the context. To change its results on purpose, add a new command. ' +
     advice;
   return new KontikiError('NON_DETERMINISTIC_APPLY', 'unknown', text);
 }

@@ -4,11 +4,13 @@
 
 import type { LogIndex } from '../../../../core/raft/types.ts';
 import type { Outcomes } from '../../machine/outcomes.ts';
+import type { Scheme } from './result-checksums.ts';
 import {
   digestOf,
   firstDifference,
   REFUSAL_HASH,
   type ResultChecksums,
+  schemeOf,
 } from './result-checksums.ts';
 
 /** A report follows its mark within seconds. */
@@ -22,8 +24,8 @@ export class ReplayCheck {
   readonly #onChange: (what: string) => void;
   #last: LogIndex = 0;
   #seen: LogIndex = 0;
-  readonly #kept = new Map<LogIndex, number>();
-  #current: ResultChecksums;
+  readonly #kept = new Map<LogIndex, Scheme & { readonly hash: number }>();
+  #current: Replayed;
   #isComplete = true;
   /** The commands of the journal that the replay has refused, until their first outcome is known. In ascending order. */
   readonly #refused = new Set<LogIndex>();
@@ -31,7 +33,7 @@ export class ReplayCheck {
   readonly #crashes = new Set<LogIndex>();
   /** The refused commands that were accepted at first. */
   #accepted: LogIndex[] = [];
-  #ended: { readonly mark: LogIndex; readonly answers: ResultChecksums }[] = [];
+  #ended: { readonly mark: LogIndex; readonly answers: Replayed }[] = [];
 
   constructor(version: number, onChange: (what: string) => void) {
     this.#version = version;
@@ -42,8 +44,9 @@ export class ReplayCheck {
   /** @param last The end of the log at the start. */
   load(last: LogIndex, kept: readonly ResultChecksums[]): void {
     this.#last = last;
-    for (const { indexes, hashes } of kept.filter(list => this.#isComparable(list)))
-      for (const [i, index] of indexes.entries()) this.#kept.set(index, hashes[i]!);
+    for (const list of kept.filter(one => this.#isComparable(one)))
+      for (const [i, index] of list.indexes.entries())
+        this.#kept.set(index, { ...schemeOf(list), hash: list.hashes[i]! });
   }
 
   readJournal(last: LogIndex): void {
@@ -84,6 +87,7 @@ export class ReplayCheck {
   /** Called when a state that others have computed replaces the replayed one. */
   forget(): void {
     this.changed = null;
+    this.#seen = 0;
     this.#crashes.clear();
     this.#refused.clear();
     this.#accepted = [];
@@ -92,14 +96,22 @@ export class ReplayCheck {
     this.#ended = [];
   }
 
-  record(index: LogIndex, hash: number): void {
+  /** A result that is not replayed. A member can become a standby in the middle of a window. */
+  skip(): void {
+    this.#isComplete = false;
+  }
+
+  record(index: LogIndex, hash: number, unorderedHash: number): void {
     // A rebuild of the state passes the same entries again.
     if (index > this.#last || index <= this.#seen) return;
     this.#seen = index;
     this.#current.indexes.push(index);
     this.#current.hashes.push(hash);
+    this.#current.unorderedHashes.push(unorderedHash);
     if (this.isOfJournal && hash === REFUSAL_HASH) this.#refused.add(index);
-    if ((this.#kept.get(index) ?? hash) !== hash) this.#report(`the command at index ${index}`);
+    const kept = this.#kept.get(index);
+    if (kept !== undefined && kept.hash !== (kept.ignoresOrder ? unorderedHash : hash))
+      this.#report(`the command at index ${index}`);
   }
 
   mark(index: LogIndex): void {
@@ -112,10 +124,10 @@ export class ReplayCheck {
     this.#isComplete = true;
   }
 
-  compareDigest(report: { mark: LogIndex; hash: number } & Scheme): void {
+  compareDigest(report: { mark: LogIndex; hash: number } & Origin): void {
     const answers = this.#ended.find(({ mark }) => mark === report.mark)?.answers;
     if (!answers?.indexes.length || !report.ignoresWording) return;
-    if (digestOf(answers) === report.hash || !this.#isComparable(report)) return;
+    if (digestOf(inScheme(answers, report)) === report.hash || !this.#isComparable(report)) return;
     this.#report(
       `a command between the indexes ${answers.indexes[0]} and ${answers.indexes.at(-1)}`,
     );
@@ -124,7 +136,7 @@ export class ReplayCheck {
   compareList(list: ResultChecksums): void {
     if (!list.ignoresWording) return;
     for (const answers of [...this.#ended.map(one => one.answers), this.#current]) {
-      const index = firstDifference(answers, list);
+      const index = firstDifference(inScheme(answers, list), list);
       if (index !== undefined && this.#isComparable(list))
         this.#report(`the command at index ${index}`);
     }
@@ -136,13 +148,13 @@ export class ReplayCheck {
     return this.#refused.delete(index);
   }
 
-  /** Another version may change its results on purpose. */
-  #isComparable({ version, ignoresWording }: Scheme): boolean {
-    return version === this.#version && ignoresWording === true;
+  /** From cluster format 9 on, a higher version does not excuse another result for an old command. */
+  #isComparable({ version, ignoresWording, ignoresOrder }: Origin): boolean {
+    return ignoresOrder === true || (version === this.#version && ignoresWording === true);
   }
 
-  #newList(): ResultChecksums {
-    return { version: this.#version, since: 0, indexes: [], hashes: [] };
+  #newList(): Replayed {
+    return { version: this.#version, since: 0, indexes: [], hashes: [], unorderedHashes: [] };
   }
 
   #report(what: string): void {
@@ -162,4 +174,13 @@ function countUpTo(ascending: readonly LogIndex[], index: LogIndex): number {
   return low;
 }
 
-type Scheme = Pick<ResultChecksums, 'version' | 'ignoresWording'>;
+type Origin = Scheme & { readonly version: number };
+
+/** A replay may cross an upgrade, so it has the checksums of both schemes. */
+interface Replayed extends ResultChecksums {
+  readonly unorderedHashes: number[];
+}
+
+function inScheme(list: Replayed, { ignoresOrder }: Scheme): ResultChecksums {
+  return ignoresOrder ? { ...list, hashes: list.unorderedHashes } : list;
+}

@@ -17,6 +17,8 @@ export interface ResultChecksums {
   readonly since: LogIndex;
   /** From cluster format 8 on, all refusals have one checksum. Only lists with the same value can be compared. */
   readonly ignoresWording?: true;
+  /** From cluster format 9 on (result-hasher.ts). The same holds. */
+  readonly ignoresOrder?: true;
   /** The log indexes of the commands, in ascending order. */
   readonly indexes: LogIndex[];
   readonly hashes: number[];
@@ -26,6 +28,7 @@ export interface PackedChecksums {
   readonly version: number;
   readonly since?: LogIndex;
   readonly ignoresWording?: true;
+  readonly ignoresOrder?: true;
   /** The difference between each index and the previous one, as varints. */
   readonly indexes: Uint8Array;
   /** Four bytes per checksum, little-endian. */
@@ -50,11 +53,14 @@ export function digestOf({ hashes }: ResultChecksums): number {
   return crc32c(packHashes(hashes));
 }
 
-/** The field as it is stored, where it is left out unless it is set. */
-export function wordingOf({ ignoresWording }: { readonly ignoresWording?: boolean }): {
-  ignoresWording?: true;
-} {
-  return ignoresWording ? { ignoresWording } : {};
+export type Scheme = Pick<ResultChecksums, 'ignoresWording' | 'ignoresOrder'>;
+
+/** The fields as they are stored, where each is left out unless it is set. */
+export function schemeOf({
+  ignoresWording,
+  ignoresOrder,
+}: { readonly [Name in keyof Scheme]?: boolean | undefined }): Scheme {
+  return { ...(ignoresWording && { ignoresWording }), ...(ignoresOrder && { ignoresOrder }) };
 }
 
 export function packHashes(hashes: readonly number[]): Uint8Array {
@@ -72,7 +78,7 @@ export function pack(list: ResultChecksums): PackedChecksums {
   const { version, since, indexes, hashes } = list;
   const writer = new ByteWriter(indexes.length + 8);
   for (let i = 0; i < indexes.length; i++) writer.varint(indexes[i]! - (indexes[i - 1] ?? 0));
-  return { version, since, indexes: writer.copy(), hashes: packHashes(hashes), ...wordingOf(list) };
+  return { version, since, indexes: writer.copy(), hashes: packHashes(hashes), ...schemeOf(list) };
 }
 
 export function unpack(packed: PackedChecksums): ResultChecksums {
@@ -80,12 +86,13 @@ export function unpack(packed: PackedChecksums): ResultChecksums {
   const indexes: LogIndex[] = [];
   while (reader.remaining > 0) indexes.push((indexes.at(-1) ?? 0) + reader.varint());
   const { version, since = 0 } = packed;
-  return { version, since, indexes, hashes: unpackHashes(packed.hashes), ...wordingOf(packed) };
+  return { version, since, indexes, hashes: unpackHashes(packed.hashes), ...schemeOf(packed) };
 }
 
 /** Encodes checksums for the file. Merges the lists of each process, so that few lists are proposed after a restart. */
 export function encodeChecksumFile(runs: readonly ResultChecksums[]): string {
-  const keyOf = (run: ResultChecksums) => `${run.version} ${run.since} ${run.ignoresWording}`;
+  const keyOf = (run: ResultChecksums) =>
+    `${run.version} ${run.since} ${run.ignoresWording} ${run.ignoresOrder}`;
   const processes = new Map(runs.map(run => [keyOf(run), run]));
   const joined = [...processes.values()].slice(-PROCESSES_KEPT_MAX).map(last => {
     const own = runs.filter(run => keyOf(run) === keyOf(last));

@@ -20,6 +20,11 @@ export function scanObject(state: object): Slice {
   return budget.left < 0 ? NO_SLICE : { parts, next: null };
 }
 
+/** The hash of a value of any size. Values that a scan takes for equal have the same one. */
+export function hashOfData(value: unknown): number {
+  return hashOf(value, { left: Number.POSITIVE_INFINITY }, 0);
+}
+
 function hashOf(given: unknown, budget: { left: number }, depth: number): number {
   budget.left -= depth > STATE_DEPTH_MAX ? STATE_VALUES_MAX : costOf(given);
   if (budget.left < 0) return 0;

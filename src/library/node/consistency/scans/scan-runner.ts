@@ -56,12 +56,15 @@ export class ScanRunner {
   /** Called for each applied command of the table, while the state is that of its index. */
   applied(index: LogIndex, command: ComparisonCommand): void {
     const { machine, clock, isPast, verdict } = this.#parts;
-    const { scanner, program } = machine.state;
+    const { state } = machine;
+    const { scanner, program } = state;
     if (command.do !== 'scan' || scanner === null || !this.#isRunning || isPast(index)) return;
     if (!command.members.includes(verdict.id)) return;
     const { cursor } = machine.tables.comparison.pass!;
     this.#roundAt = clock.now();
-    const slice = machine.state.scan(cursor);
+    const slice = machine.tables.comparison.isLasting
+      ? state.scanOwnFields(cursor)
+      : state.scan(cursor);
     this.#sliceMs = clock.now() - this.#roundAt;
     if (cursor === null) this.#passBeganAt = this.#roundAt;
     if (slice.parts.length === 0) this.#cannotCompare();
@@ -78,6 +81,7 @@ export class ScanRunner {
     const { clock, machine, replica, compareMs, verdict } = this.#parts;
     this.#timer = null;
     if (machine.state.scanner === null || !replica.driver.isLeader || !verdict.isSupported) return;
+    if (verdict.isDelegated) return;
     const { pass, round, passedAt, wantedAt } = verdict.table;
     const waitedMs = clock.now() - this.#roundAt;
     const hasChanged =

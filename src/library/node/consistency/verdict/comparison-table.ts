@@ -31,6 +31,8 @@ export type ComparisonCommand =
       readonly node: NodeId;
       readonly source: NodeId;
       readonly index: LogIndex;
+      /** From cluster format 9 on. */
+      readonly birth?: number;
     }
   /** Every node hashes the next slice. The round ends when the `expected` nodes have answered, or with the next one. */
   | ({ readonly do: 'scan'; readonly expected: readonly NodeId[] } & Roster)
@@ -60,6 +62,8 @@ export interface Finding {
 export interface Comparison {
   /** A table of another cluster, as after a recovery, means nothing. */
   readonly cluster: number;
+  /** From cluster format 9 on, a state stays outvoted until it is replaced or found equal. */
+  isLasting?: true;
   births: Record<NodeId, number>;
   findings: Finding[];
   /** The nodes that are out of service for a result, each with the index of its command. */
@@ -144,7 +148,7 @@ export function isSuspect(table: Comparison, node: NodeId): boolean {
   return (
     awaitsRepair(table, node) ||
     table.suspended.some(one => one.node === node) ||
-    table.findings.some(({ outvoted }) => outvoted.includes(node))
+    wasOutvoted(table, node)
   );
 }
 
@@ -188,7 +192,9 @@ function forgetState(table: Comparison, isGone: (node: NodeId) => boolean): void
       const groups = one.groups.map(remaining).filter(group => group.length > 0);
       return { ...one, groups, outvoted: remaining(one.outvoted) };
     })
-    .filter(({ groups }) => groups.length > 1);
+    .filter(
+      ({ groups, outvoted }) => groups.length > 1 || (table.isLasting && outvoted.length > 0),
+    );
   if (table.pass !== null) table.pass.complete = remaining(table.pass.complete);
   if (table.round !== null)
     table.round.reports = table.round.reports.filter(({ node }) => !isGone(node));
@@ -199,9 +205,11 @@ type CommandOf<Verb> = Extract<ComparisonCommand, { do: Verb }>;
 function copied(
   table: Comparison,
   at: LogIndex,
-  { node, source, index }: CommandOf<'copied'>,
+  { node, source, index, birth }: CommandOf<'copied'>,
 ): void {
+  if (birth !== undefined) table.births[node] = birth;
   forgetState(table, one => one === node);
+  if (table.isLasting) inheritFindings(table, node, source);
   table.wantedAt = at;
   // Only a scan could end that state, and some state machines have none.
   if (table.passedAt > 0 && !table.copies.includes(node)) table.copies.push(node);
@@ -211,6 +219,21 @@ function copied(
   if (awaitsRepair(table, node)) table.repairedAt = Math.max(table.repairedAt, index);
   const others = repair.pending.filter(one => one !== node);
   repair.pending = others.includes(source) ? [...others, node] : others;
+}
+
+/** The copy of an outvoted state is outvoted too. */
+function inheritFindings(table: Comparison, copy: NodeId, source: NodeId): void {
+  const withCopy = (nodes: readonly NodeId[]) =>
+    nodes.includes(source) ? [...nodes, copy] : nodes;
+  table.findings = table.findings.map(one => ({
+    ...one,
+    groups: one.groups.map(withCopy),
+    outvoted: withCopy(one.outvoted),
+  }));
+}
+
+function wasOutvoted(table: Comparison, node: NodeId): boolean {
+  return table.findings.some(({ outvoted }) => outvoted.includes(node));
 }
 
 function resultDiffers(table: Comparison, at: LogIndex, command: CommandOf<'differs'>): void {
@@ -232,7 +255,11 @@ function resultDiffers(table: Comparison, at: LogIndex, command: CommandOf<'diff
   });
 }
 
-function addFinding(table: Comparison, finding: Finding): void {
+/** A comparison without a majority does not overrule one that had it. */
+function addFinding(table: Comparison, found: Finding): void {
+  const isUndecided = table.isLasting && found.outvoted.length === 0;
+  const earlier = found.groups.flat().filter(node => wasOutvoted(table, node));
+  const finding = isUndecided ? { ...found, outvoted: earlier } : found;
   table.findings = [...table.findings.filter(({ key }) => key !== finding.key), finding].slice(
     -FINDINGS_MAX,
   );
@@ -276,8 +303,10 @@ function endRound(table: Comparison): void {
   table.pass = null;
   const wereCompared = (nodes: readonly NodeId[]) =>
     nodes.every(node => pass.complete.includes(node));
+  const hasWitness = ({ outvoted }: Finding) =>
+    !table.isLasting || pass.complete.some(node => !outvoted.includes(node));
   table.findings = table.findings.filter(
-    one => one.foundAt >= table.passedAt || !wereCompared(one.groups.flat()),
+    one => one.foundAt >= table.passedAt || !wereCompared(one.groups.flat()) || !hasWitness(one),
   );
   if (table.findings.length === 0 && wereCompared(round.voters))
     table.copies = table.copies.filter(node => !pass.complete.includes(node));

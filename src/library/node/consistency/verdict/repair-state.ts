@@ -11,6 +11,8 @@ import type { Clock } from '../../../../core/base/clock.ts';
 import { endedError, KontikiError, type Outcome } from '../../../../core/base/errors.ts';
 import type { NodeId } from '../../../../core/raft/types.ts';
 import type { NodeReplica } from '../../../../core/replica/replica.ts';
+import type { AnyStateMachine } from '../../machine/state-machine.ts';
+import type { TypedMachine } from '../../machine/typed-machine.ts';
 import { isApplying, POLL_MS } from './fault-handler.ts';
 import type { Verdict } from './verdict.ts';
 
@@ -27,19 +29,22 @@ interface RepairParts {
   readonly clock: Clock;
   readonly replica: NodeReplica;
   readonly verdict: Verdict;
+  readonly machine: TypedMachine<AnyStateMachine>;
 }
 
 export async function repairState(
-  { id, clock, replica, verdict }: RepairParts,
+  { id, clock, replica, machine, verdict }: RepairParts,
   options: RepairOptions,
 ): Promise<void> {
   checkNames(options, ['keep', 'timeoutMs', 'signal']);
   const { keep, timeoutMs = REPAIR_TIMEOUT_MS } = options;
   checkId('keep', keep);
   checkPositive('timeoutMs', timeoutMs);
+  if (replica.kind === 'instance' && verdict.isDelegated && !machine.state.description.isAbsent)
+    return replica.keepState(keep, { ...options, timeoutMs });
   if (replica.kind !== 'disk')
     throw invalid(
-      'repair() is for nodes with disks. Restart the instances whose state is wrong, and keep one running whose state is right.',
+      'repair() is for nodes with disks, and from cluster format 9 on for instances with a state machine. Restart the instances whose state is wrong, and keep one running whose state is right.',
     );
   const deadline = clock.now() + timeoutMs;
   const wait = async (outcome: Outcome) => {

@@ -3,6 +3,7 @@
 
 import { call } from '../../../../core/base/call.ts';
 import type { LocalProblem } from '../../../../core/base/member-status.ts';
+import type { Feature } from '../../../../core/members/features.ts';
 import { supports } from '../../../../core/members/features.ts';
 import { membersOf } from '../../../../core/raft/quorum.ts';
 import { type LogIndex, NO_NODE, type NodeId } from '../../../../core/raft/types.ts';
@@ -45,11 +46,23 @@ export class Verdict {
     const { machine, replica } = this.#parts;
     const { comparison } = machine.tables;
     const isOwn = comparison.cluster === 0 || comparison.cluster === replica.membership.cluster;
-    return isOwn ? comparison : emptyComparison(0);
+    return isOwn && !this.isDelegated ? comparison : emptyComparison(0);
   }
 
   get isSupported(): boolean {
     return supports(this.#parts.replica.membership.formats, 'stateComparison');
+  }
+
+  /** From cluster format 9 on, instances compare their states by themselves (instances/agreement). */
+  get isDelegated(): boolean {
+    const { kind, membership } = this.#parts.replica;
+    return kind !== 'disk' && supports(membership.formats, 'agreement');
+  }
+
+  /** Goes by the state too, whose format a restored snapshot shows first. */
+  supports(feature: Feature): boolean {
+    const { replica, machine } = this.#parts;
+    return supports(replica.membership.formats, feature) || machine.tables.supports(feature);
   }
 
   get hasUnannouncedCopy(): boolean {
@@ -77,7 +90,10 @@ export class Verdict {
         .filter(group => group.length > 0)
         .sort((a, b) => a[0]! - b[0]!);
       const isConcerned = (outvoted.length > 0 ? outvoted : groups.flat()).includes(id);
-      if (sides.length < 2 || !isConcerned) return [];
+      if (!isConcerned || (sides.length < 2 && !(table.isLasting && outvoted.length > 0)))
+        return [];
+      if (sides.length < 2)
+        return `This node was outvoted on ${what}, by nodes whose data is gone.`;
       const verdict =
         outvoted.length > 0
           ? 'The majority outvotes this node'
@@ -119,6 +135,7 @@ export class Verdict {
   /** Returns false if an outvoted node must stop at once, because no fault handler will act. */
   resultDiffers(index: LogIndex, others: readonly NodeId[]): boolean {
     if (!this.isSupported) return false;
+    if (this.isDelegated) return true;
     if (others.length >= (this.#difference?.others.length ?? 0))
       this.#difference = { index, others };
     this.#announce();
@@ -133,7 +150,12 @@ export class Verdict {
   propose(order: ComparisonCommand): Promise<unknown> {
     const { replica } = this.#parts;
     const { driver, membership } = replica;
-    const data = internalCommandData({ kind: 'compare', cluster: membership.cluster, order });
+    const data = internalCommandData({
+      kind: 'compare',
+      cluster: membership.cluster,
+      order,
+      ...(this.#isLasting && { isLasting: true }),
+    });
     if (replica.kind === 'disk') return replica.control.announce(data);
     return call({}, 'unknown', sink => driver.propose(data, sink));
   }
@@ -142,6 +164,10 @@ export class Verdict {
   get id(): NodeId {
     const { id, replica } = this.#parts;
     return replica.kind !== 'disk' ? replica.driver.id : id;
+  }
+
+  get #isLasting(): boolean {
+    return supports(this.#parts.replica.membership.formats, 'lastingFindings');
   }
 
   get #birth(): number {
@@ -160,10 +186,10 @@ export class Verdict {
       return;
     const [node, birth, copy, difference] = [this.id, this.#birth, this.#copy, this.#difference];
     const { comparison } = machine.tables;
-    const isNew = !this.#hasStarted && comparison.passedAt > 0;
+    const isNew = !this.#hasStarted && !this.isDelegated && comparison.passedAt > 0;
     const isUnknown = mentions(comparison, node) && comparison.births[node] !== birth;
     if (copy !== null) {
-      this.send({ do: 'copied', node, ...copy }, () => {
+      this.send({ do: 'copied', node, ...copy, ...(this.#isLasting && { birth }) }, () => {
         if (this.#copy === copy) this.#copy = null;
       });
     } else if (difference !== null) {

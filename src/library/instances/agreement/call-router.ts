@@ -1,0 +1,145 @@
+// Stands between a member's callers and its driver. It records what the local state answers, holds calls while that state
+// is replaced, and forwards commands whose results must come from another member's state.
+
+import { stoppedError } from '../../../core/base/errors.ts';
+import type { LogIndex, NodeId } from '../../../core/raft/types.ts';
+import { NO_NODE } from '../../../core/raft/types.ts';
+import type { ProposalSink } from '../../../core/replica/driver/driver-types.ts';
+import { IGNORING_SINK } from '../../../core/replica/driver/driver-types.ts';
+import { outOfServiceError } from '../../../core/replica/driver/service.ts';
+import { isInternal } from '../../node/machine/envelope.ts';
+import type { CallsParts } from '../guests/guest-calls.ts';
+import { GuestCalls } from '../guests/guest-calls.ts';
+import type { Caller, PendingCall } from '../guests/requests.ts';
+import { callerOf, perform } from '../guests/requests.ts';
+import type { Pending } from '../pending-calls.ts';
+import { PendingCalls } from '../pending-calls.ts';
+
+/** A number is the member that answers. */
+export type CallRoute = 'local' | 'hold' | NodeId;
+
+export interface RoutePolicy {
+  /** @param isCommand The call is a command for the application's state machine. */
+  route(isCommand: boolean): CallRoute;
+  answered(index: LogIndex, reply: Uint8Array): void;
+  /** The reason why calls are held. */
+  readonly holdReason: string;
+}
+
+type RouterParts = Pick<
+  CallsParts,
+  'clock' | 'links' | 'driver' | 'birth' | 'requestTimeoutMs' | 'entryBytesMax'
+>;
+
+/** Keeps the ids of forwarded calls apart from those that the instance has made as a guest. */
+const ID_OFFSET = 2 ** 30;
+
+export class CallRouter {
+  /** For the application. Its commands stay in order. */
+  readonly own: RouterParts['driver'];
+  /** For other instances. Their calls never wait for forwarded ones, which may be the same calls. */
+  readonly served: Caller = callerOf(call => this.#take(call, false));
+  readonly forwarded: GuestCalls;
+  /** The number of calls that the local driver has yet to answer, and of the commands among them. */
+  inFlight = 0;
+  commandsInFlight = 0;
+  readonly #parts: RouterParts;
+  readonly #policy: RoutePolicy;
+  /** With whether the call is the application's. */
+  readonly #held: PendingCalls<boolean>;
+  readonly #target = { leader: NO_NODE, index: Number.POSITIVE_INFINITY, page: null };
+  /** The application's commands that are in flight, all on one route. */
+  readonly #commands = { count: 0, route: 'local' as CallRoute };
+  #isStopped = false;
+
+  constructor(parts: RouterParts, policy: RoutePolicy) {
+    this.#parts = parts;
+    this.#policy = policy;
+    this.own = {
+      ...callerOf(call => this.#take(call, true)),
+      whenApplied: (...args) => parts.driver.whenApplied(...args),
+    };
+    const expired = (call: Pending<boolean>) =>
+      this.#held.fail(call, () => outOfServiceError(policy.holdReason));
+    this.#held = new PendingCalls({ ...parts, expired });
+    this.forwarded = new GuestCalls({
+      ...parts,
+      birth: parts.birth + ID_OFFSET,
+      guest: this.#target,
+      hasState: () => false,
+      isCatchingUp: () => false,
+      exposed() {},
+    });
+  }
+
+  /** Called when a route may have changed. */
+  advance(): void {
+    for (const call of this.#held) {
+      const route = this.#routeOf(call, call.route);
+      if (route !== 'hold' && this.#held.end(call))
+        this.#send({ ...call, timeoutMs: this.#held.leftMs(call) }, route, call.route);
+    }
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    for (const call of [...this.#held]) this.#held.fail(call, stoppedError);
+    this.forwarded.stop();
+  }
+
+  #take(call: PendingCall, isOwn: boolean): void {
+    if (this.#isStopped || call.sink === IGNORING_SINK) return perform(this.#parts.driver, call);
+    const route = this.#routeOf(call, isOwn);
+    if (route === 'hold') return void this.#held.admit(call, isOwn);
+    if (this.#held.size > 0) this.advance();
+    this.#send(call, route, isOwn);
+  }
+
+  #routeOf(call: PendingCall, isOwn: boolean): CallRoute {
+    if (!isCommand(call)) return this.#policy.route(false);
+    const route = this.#policy.route(true);
+    return isOwn && this.#commands.count > 0 && route !== this.#commands.route ? 'hold' : route;
+  }
+
+  #send(call: PendingCall, route: 'local' | NodeId, isOwn: boolean): void {
+    const { driver } = this.#parts;
+    const [isLocal, isOrdered] = [route === 'local', isOwn && isCommand(call)];
+    const end = () => {
+      if (isLocal) this.inFlight -= 1;
+      if (isLocal && isCommand(call)) this.commandsInFlight -= 1;
+      if (isOrdered && --this.#commands.count === 0 && this.#held.size > 0)
+        this.#parts.clock.endOfTurn(() => this.advance());
+    };
+    const sink: ProposalSink = {
+      applied: (result, index, term) => {
+        end();
+        if (isLocal && isCommand(call)) this.#policy.answered(index, result as Uint8Array);
+        if (isLocal) return call.sink.applied(result, index, term);
+        // A localRead() after the call must show its effect.
+        const deliver = () => call.sink.applied(result, index, term);
+        driver.whenApplied(index, { ready: deliver, failed: deliver });
+      },
+      failed(error) {
+        end();
+        call.sink.failed(error);
+      },
+    };
+    const routed = { request: call.request, data: call.data, timeoutMs: call.timeoutMs, sink };
+    if (isOrdered) {
+      this.#commands.count += 1;
+      this.#commands.route = route;
+    }
+    if (route === 'local') {
+      this.inFlight += 1;
+      if (isCommand(call)) this.commandsInFlight += 1;
+      perform(driver, routed);
+    } else {
+      this.#target.leader = route;
+      this.forwarded.take(routed);
+    }
+  }
+}
+
+function isCommand({ request, data }: PendingCall): boolean {
+  return (request.do === 'propose' || request.do === 'proposeInSession') && !isInternal(data);
+}

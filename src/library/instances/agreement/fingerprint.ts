@@ -1,0 +1,57 @@
+// The summary of an instance's state at one index, and the rule by which two summaries count as equal. It is stored as JSON.
+
+import { hashOfData } from '../../node/consistency/scans/object-scanner.ts';
+import { NO_SLICE } from '../../node/consistency/scans/state-scanner.ts';
+import type { KeptState } from '../kept-state.ts';
+
+/** Sums over the commands since a state was last found equal to the one that continues. */
+export interface Tally {
+  /** The checksums of their results. */
+  results: number;
+  refusals: number;
+}
+
+export interface Fingerprint extends Readonly<Tally> {
+  /** The version of a program that has a migrate(), and 0 for any other. */
+  readonly migration: number;
+  /** The checksum of the names in the initial state. */
+  readonly shape: number;
+  /** Empty if the state can't be scanned. */
+  readonly parts: readonly (readonly [name: string, hash: number, shape: number])[];
+}
+
+export function fingerprintOf(
+  { state, version }: KeptState,
+  tally: Tally,
+  scans: boolean,
+): Fingerprint {
+  const shape = hashOfData(state.initialNames);
+  const fields = new Map(
+    state.initialNames?.map(([name, inner]) => [`state.${name}`, hashOfData(inner)]),
+  );
+  const { parts } = scans ? state.scanOwnFields(null) : NO_SLICE;
+  return {
+    ...tally,
+    migration: state.description.object?.migrates ? version : 0,
+    shape,
+    parts: parts.map(([name, hash]) => [name, hash, fields.get(name) ?? shape]),
+  };
+}
+
+/**
+ * Names what differs, or returns null. The data decides as far as both programs give it one shape, and the results decide
+ * for the rest. A field that only one of two programs has is no difference.
+ */
+export function differenceOf(a: Fingerprint, b: Fingerprint): string | null {
+  const ofResults = a.results === b.results ? null : 'the results of its commands';
+  if (a.migration !== b.migration || a.parts.length === 0 || b.parts.length === 0) return ofResults;
+  const pairs = a.parts.flatMap(([name, hash, shape]) => {
+    const other = b.parts.find(part => part[0] === name);
+    return other ? [{ name, isEqual: other[1] === hash, isComparable: other[2] === shape }] : [];
+  });
+  const differing = pairs.find(({ isComparable, isEqual }) => isComparable && !isEqual);
+  if (differing !== undefined) return differing.name;
+  if (a.shape === b.shape)
+    return pairs.length === Math.max(a.parts.length, b.parts.length) ? null : 'state';
+  return pairs.length > 0 && pairs.every(({ isEqual }) => isEqual) ? null : ofResults;
+}

@@ -1,0 +1,28 @@
+// The services of an instance that its part in the agreement needs.
+
+import type { Clock } from '../../../core/base/clock.ts';
+import type { KontikiError } from '../../../core/base/errors.ts';
+import type { InstanceSettings } from '../core/io.ts';
+import type { Incarnation } from '../incarnation.ts';
+import type { KeptState } from '../kept-state.ts';
+import type { StoreHost } from '../store-host.ts';
+import type { AgreementCommand } from './table.ts';
+
+export interface AgreementHost {
+  readonly clock: Clock;
+  readonly settings: Pick<InstanceSettings, 'id' | 'since'>;
+  readonly compareMs: number;
+  readonly machine: KeptState;
+  readonly store: Pick<StoreHost, 'checkpoints' | 'standby' | 'standbyServer'> | null;
+  incarnation(): Incarnation;
+  /** Whether the replica runs, as opposed to being replaced or having ended. */
+  isRunning(): boolean;
+  /** Whether the replica has applied the log up to its own admission. */
+  isMember(): boolean;
+  warn(text: string): void;
+  alarm(text: string): void;
+  fail(error: KontikiError): void;
+}
+
+/** Proposes a command, unless it is in flight or was just sent. The caller repeats it until the table shows its effect. */
+export type SendCommand = (command: AgreementCommand) => void;

@@ -1,0 +1,84 @@
+// Replaces a member's wrong state by the leader's. A state that has answered callers is first set aside in the store,
+// and its loss is recorded in the log.
+
+import type { NodeId } from '../../../core/raft/types.ts';
+import { NO_NODE } from '../../../core/raft/types.ts';
+import type { AsideOutcome } from '../checkpoints.ts';
+import type { AgreementHost, SendCommand } from './host.ts';
+import type { StateRecord } from './state-record.ts';
+import { ASIDE_FAILING, FETCHING } from './texts.ts';
+
+/** The copy skips the entries of the calls in flight, so they get this long to finish. */
+const DRAIN_MS = 1000;
+const ASIDE_RETRY_MS = 5000;
+const IGNORE_RESULT = { ready() {}, failed() {} };
+
+export class Replacement {
+  /** The state may now be dropped. */
+  isSecured = false;
+  readonly startedAt: number;
+  readonly #host: AgreementHost;
+  readonly #record: StateRecord;
+  readonly #send: SendCommand;
+  #aside: 'due' | 'saving' | AsideOutcome = 'due';
+  #failedAt: number | null = null;
+
+  constructor(host: AgreementHost, record: StateRecord, send: SendCommand) {
+    this.#host = host;
+    this.#record = record;
+    this.#send = send;
+    this.startedAt = host.clock.now();
+  }
+
+  get problem(): string {
+    return this.#failedAt !== null && !this.isSecured ? ASIDE_FAILING : FETCHING;
+  }
+
+  /** The connected members that have the right state. */
+  get sources(): NodeId[] {
+    const { holders } = this.#record.table;
+    return this.#host.incarnation().linkedMembers.filter(node => holders.includes(node));
+  }
+
+  /** @param fetches False for a leaving member whose state nobody will need. */
+  step(hasAnswered: boolean, fetches: boolean): void {
+    const { replica, membership } = this.#host.incarnation();
+    const { driver, control } = replica;
+    const { sources } = this;
+    this.isSecured ||= this.#secure(hasAnswered);
+    const copyFrom =
+      this.isSecured && fetches && sources.includes(driver.leader) ? driver.leader : NO_NODE;
+    const successor = sources.find(node => membership.config.voters.includes(node));
+    control.restrict({ refusal: null, isQuarantined: false, copyFrom });
+    if (copyFrom !== NO_NODE) this.#send({ do: 'fetch' });
+    if (driver.isLeader && successor !== undefined)
+      driver.transferLeadership(successor, IGNORE_RESULT);
+  }
+
+  #secure(hasAnswered: boolean): boolean {
+    const { clock, incarnation } = this.#host;
+    const { outvoted, table, missed } = this.#record;
+    if (incarnation().router!.inFlight > 0 && clock.now() - this.startedAt < DRAIN_MS) return false;
+    if (outvoted === null || !(hasAnswered || outvoted.mayBeRight)) return true;
+    if (missed !== null && this.#aside !== 'saved') this.#aside = 'unsupported';
+    const isRetryDue = this.#aside === 'failed' && clock.now() - this.#failedAt! >= ASIDE_RETRY_MS;
+    if (this.#aside === 'due' || isRetryDue) void this.#setAside();
+    if (this.#aside !== 'saved' && this.#aside !== 'unsupported') return false;
+    const { round, what } = outvoted;
+    const isSaved = this.#aside === 'saved';
+    if (
+      round <= table.acceptedAt ||
+      table.losses.some(one => one.round === round && (one.isSaved || !isSaved))
+    )
+      return true;
+    this.#send({ do: 'lost', loss: { round, what, isSaved } });
+    return false;
+  }
+
+  async #setAside(): Promise<void> {
+    const { clock, store, settings } = this.#host;
+    this.#aside = 'saving';
+    this.#aside = (await store?.checkpoints.saveOwnAside(settings.id)) ?? 'unsupported';
+    if (this.#aside === 'failed') this.#failedAt = clock.now();
+  }
+}

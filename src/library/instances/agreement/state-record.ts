@@ -1,0 +1,160 @@
+// The table of the rounds, and what they have found about this very state. Both are part of each snapshot and checkpoint.
+// So a copy of an outvoted state is outvoted too, and a state that takes no part, such as a standby's, judges itself.
+
+import type { Clock } from '../../../core/base/clock.ts';
+import { KontikiError } from '../../../core/base/errors.ts';
+import { jsonCodec } from '../../../core/base/json-codec.ts';
+import type { LogIndex } from '../../../core/raft/types.ts';
+import { mix } from '../../node/consistency/scans/state-scanner.ts';
+import type { AgreementRecord } from '../../node/machine/node-tables.ts';
+import { tookEffect } from '../../node/machine/reply.ts';
+import type { KeptState } from '../kept-state.ts';
+import type { Decision } from './decision.ts';
+import { differenceFrom } from './decision.ts';
+import type { Fingerprint, Tally } from './fingerprint.ts';
+import { fingerprintOf } from './fingerprint.ts';
+import type { AgreementCommand, AgreementTable } from './table.ts';
+import { applyAgreement, emptyTable } from './table.ts';
+
+/** The finding that a state must be replaced. */
+export interface Outvoted {
+  readonly round: LogIndex;
+  readonly what: string;
+  /** The state that continues was outvoted earlier, so this one may be the last with some acknowledged command. */
+  readonly mayBeRight: boolean;
+}
+
+/** The property names are a stored format. */
+interface Stored {
+  readonly table: AgreementTable;
+  /** The commands before the last round, and those since. */
+  older: Tally;
+  recent: Tally;
+  print: Fingerprint | null;
+  /** The last round that has kept this state. */
+  keptAt: LogIndex;
+  outvoted: Outvoted | null;
+}
+
+interface RecordHost {
+  readonly clock: Pick<Clock, 'now'>;
+  readonly machine: KeptState;
+  /** False during the replay of a whole journal, which would otherwise scan the state for each of its rounds. */
+  scans(): boolean;
+  /** Called while entries are being applied. */
+  changed(): void;
+}
+
+const NO_TABLE = emptyTable();
+
+export class StateRecord implements AgreementRecord {
+  /** The accepted commands that this state lacks, because the program has no such type. */
+  missed: { readonly indexes: LogIndex[]; readonly error: KontikiError } | null = null;
+  scanMs = 0;
+  readonly #host: RecordHost;
+  /** Null before cluster format 9. */
+  #stored: Stored | null = null;
+
+  constructor(host: RecordHost) {
+    this.#host = host;
+  }
+
+  get table(): Readonly<AgreementTable> {
+    return this.#stored?.table ?? NO_TABLE;
+  }
+
+  /** The fingerprint at the last round. */
+  get print(): Fingerprint | null {
+    return this.#stored?.print ?? null;
+  }
+
+  get keptAt(): LogIndex {
+    return this.#stored?.keptAt ?? 0;
+  }
+
+  get outvoted(): Outvoted | null {
+    return this.#stored?.outvoted ?? null;
+  }
+
+  get wrongAt(): LogIndex {
+    return this.missed?.indexes.at(-1) ?? this.outvoted?.round ?? 0;
+  }
+
+  beginCluster(): void {
+    this.#start().table.round = null;
+  }
+
+  apply(index: LogIndex, command: AgreementCommand): void {
+    const stored = this.#start();
+    const decision = applyAgreement(stored.table, index, command);
+    if (stored.table.round?.index === index) this.#takeFingerprint(stored);
+    if (decision !== null) judge(stored, decision);
+    this.#host.changed();
+  }
+
+  recordResult(index: LogIndex, reply: Uint8Array): void {
+    if (this.#stored === null) return;
+    const { recent } = this.#stored;
+    recent.results =
+      (recent.results + mix(mix(0, index), this.#host.machine.hasher.hashOf(reply))) | 0;
+    if (!tookEffect(reply)) recent.refusals += 1;
+  }
+
+  recordMissed(index: LogIndex, error: KontikiError): void {
+    this.missed ??= { indexes: [], error };
+    this.missed.indexes.push(index);
+    this.#host.changed();
+  }
+
+  encode(): Uint8Array | null {
+    if (this.missed !== null)
+      throw new KontikiError('INVALID_STATE', 'not-applied', this.missed.error.text);
+    return this.#stored && jsonCodec.encode(this.#stored);
+  }
+
+  load(saved: Uint8Array | undefined): void {
+    this.#stored = saved ? (jsonCodec.decode(saved) as Stored) : null;
+    this.missed = null;
+    if (saved) this.#host.changed();
+  }
+
+  #start(): Stored {
+    this.#stored ??= {
+      table: emptyTable(),
+      older: noTally(),
+      recent: noTally(),
+      print: null,
+      keptAt: 0,
+      outvoted: null,
+    };
+    return this.#stored;
+  }
+
+  #takeFingerprint(stored: Stored): void {
+    const { clock, machine, scans } = this.#host;
+    const from = clock.now();
+    stored.older = sum(stored.older, stored.recent, 1);
+    stored.recent = noTally();
+    stored.print = fingerprintOf(machine, stored.older, scans());
+    this.scanMs = stored.print.parts.length === 0 ? 0 : Math.max(1, clock.now() - from);
+  }
+}
+
+function judge(stored: Stored, { kept }: Decision): void {
+  const round = stored.table.decidedAt;
+  const what = differenceFrom(kept, stored.print!);
+  if (what === null) {
+    Object.assign(stored, { older: noTally(), keptAt: round, outvoted: null });
+    return;
+  }
+  stored.older = sum(stored.older, kept[0]!.print, -1);
+  stored.outvoted ??= { round, what, mayBeRight: kept.every(({ isOutvoted }) => isOutvoted) };
+}
+
+function noTally(): Tally {
+  return { results: 0, refusals: 0 };
+}
+
+function sum(a: Tally, b: Tally, sign: 1 | -1): Tally {
+  return { results: (a.results + sign * b.results) | 0, refusals: a.refusals + sign * b.refusals };
+}

@@ -1,0 +1,59 @@
+// Keeps this node's entry in the table of command types up to date. The leader also removes the nodes that are gone.
+
+import { supports } from '../../../core/members/features.ts';
+import type { NodeReplica } from '../../../core/replica/replica.ts';
+import { internalCommandData } from '../machine/envelope.ts';
+import type { AnyStateMachine } from '../machine/state-machine.ts';
+import type { TypedMachine } from '../machine/typed-machine.ts';
+import type { CommandTypes, TypesCommand } from './command-types.ts';
+import type { VersionAnnouncer } from './version-announcer.ts';
+
+interface TypeAnnouncerParts {
+  readonly machine: TypedMachine<AnyStateMachine>;
+  readonly replica: NodeReplica;
+  readonly versions: VersionAnnouncer;
+}
+
+export class TypeAnnouncer {
+  readonly #parts: TypeAnnouncerParts;
+  readonly #inFlight = new Set<TypesCommand['do']>();
+  #checked: CommandTypes | null = null;
+
+  constructor(parts: TypeAnnouncerParts) {
+    this.#parts = parts;
+  }
+
+  /** Called before each command is proposed, so that the announcement precedes it in the log. */
+  checkIfChanged(): void {
+    if (this.#checked !== this.#parts.machine.tables.types) this.check();
+  }
+
+  check(): void {
+    const { machine, replica, versions } = this.#parts;
+    const { types, isAbsent } = machine.state.description;
+    const { types: table } = machine.tables;
+    const { id: node } = replica.driver;
+    if (isAbsent || (types === null && table.size === 0)) return;
+    // Guests and clients apply no commands.
+    if (replica.kind !== 'disk' && machine.applied.index === 0) return;
+    if (!supports(replica.membership.formats, 'commandTypes')) return;
+    this.#checked = table;
+    if (!table.has(node, types)) this.#propose({ do: 'announce', node, types });
+    // With the option `thread`, listing the members blocks the event loop.
+    const isHarmless = replica.kind === 'disk' && table.nodes.every(one => table.has(one, types));
+    const present = replica.driver.isLeader && !isHarmless ? versions.all() : null;
+    const nodes = table.nodes.filter(one => present?.has(one) === false);
+    if (nodes.length > 0) this.#propose({ do: 'forget', nodes });
+  }
+
+  #propose(order: TypesCommand): void {
+    if (this.#inFlight.has(order.do)) return;
+    this.#inFlight.add(order.do);
+    const end = () => {
+      this.#inFlight.delete(order.do);
+      this.#checked = null;
+    };
+    const data = internalCommandData({ kind: 'types', order });
+    this.#parts.replica.driver.propose(data, { applied: end, failed: end });
+  }
+}

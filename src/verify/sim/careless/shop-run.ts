@@ -1,0 +1,284 @@
+// Careless releases on instances and standbys, under writes. Every acknowledged order keeps its amount, or the cluster
+// reports the difference until an operator has accepted it, and the store has a state with that amount. A deploy in which
+// only one program answers callers, or whose change is harmless, loses and reports nothing.
+
+import type { Clock } from '../../../core/base/clock.ts';
+import { pause } from '../../../core/base/clock.ts';
+import { messageOf } from '../../../core/base/errors.ts';
+import { optionsWithStore } from '../../../library/instances/with-store.ts';
+import { noMachine } from '../../../library/node/machine/no-machine.ts';
+import type { KontikiNode } from '../../../library/node/node.ts';
+import { createPlatform, episodeStats } from '../instances/instances-run.ts';
+import { MemoryJournal } from '../instances/memory-journal.ts';
+import type { Platform } from '../instances/platform.ts';
+import type { Application, Pod, Writes } from '../instances/pod.ts';
+import { SimCheckpoints } from '../instances/sim-checkpoints.ts';
+import { Prng } from '../time/prng.ts';
+import { World } from '../time/world.ts';
+import type { FaultRecord, Plan, SimResult, SimulateOptions } from '../types.ts';
+import type { ShopRelease, ShopState } from './shop.ts';
+import { FIRST_RELEASE, HARMFUL, HARMLESS, ordersIn, shopOf } from './shop.ts';
+
+const EPISODES = 2;
+const WRITE_EVERY_MS = 300;
+const COMPARE_MS = 3000;
+/** A replica that crashes takes with it the answers that no round has compared. */
+const UNCOMPARED_MS = 5 * COMPARE_MS;
+/** Shorter than the deadline of a hand-over, which an orderly stop must not need. */
+const STOP_MS = 9500;
+const WAYS = ['rolling', 'rolling', 'all at once', 'recreate'] as const;
+const ALARMS = /DIFFER|STALLED|NEWER/;
+
+export class ShopRun {
+  readonly #platform: Platform;
+  readonly #options: SimulateOptions;
+  readonly #chance: Prng;
+  readonly #store: SimCheckpoints | null;
+  readonly #size: number;
+  /** The instances reach only their store. */
+  readonly #areIsolated: boolean;
+  /** Null for a process without the state machine. */
+  readonly #releases = new Map<Pod, ShopRelease | null>();
+  readonly #told = new Map<number, { readonly amount: number; readonly atMs: number }>();
+  readonly #faults: FaultRecord[] = [];
+  readonly #counts = { operations: 0, acknowledged: 0 };
+  #release = FIRST_RELEASE;
+  #takesCalls: (pod: Pod) => boolean = () => true;
+
+  constructor(options: SimulateOptions, plan: Plan) {
+    const [world, chance] = [new World(), Prng.stream(options.seed, 'episodes')];
+    [this.#options, this.#chance] = [options, chance];
+    this.#size = chance.pick([1, 1, 2, 2, 3, 3, 4]);
+    const hasStore = this.#size < 3 || chance.chance(0.8);
+    this.#areIsolated = hasStore && chance.chance(0.3);
+    this.#store = hasStore
+      ? new SimCheckpoints(world, Prng.stream(options.seed, 'store'), 20)
+      : null;
+    if (this.#store !== null)
+      Object.assign(this.#store, { journal: new MemoryJournal(), aside: [] });
+    const application = this.#application();
+    this.#platform = createPlatform(
+      options,
+      { ...plan, delayMs: 1, queueMessagesMax: 4096, bytesPerMs: 0 },
+      { world, application, checkpoints: this.#store, hasMesh: false },
+    );
+  }
+
+  async run(): Promise<SimResult> {
+    const { world, judge, plan, seed } = this.#platform.parts;
+    await this.#start(this.#size);
+    for (let number = 1; number <= EPISODES && !world.halted; number++)
+      if (this.#options.only?.faults?.includes(number) !== false) await this.#episode(number);
+    const { violation } = judge;
+    const { network, started: restarts } = this.#platform;
+    const stats = episodeStats(world, judge, network, { ...this.#counts, restarts });
+    return {
+      ok: violation === null,
+      seed,
+      stack: 'node',
+      plan,
+      violation,
+      hash: world.hash,
+      stats,
+      faults: this.#faults,
+      operations: [],
+      trace: [],
+    };
+  }
+
+  #application(): Application {
+    return {
+      options: ({ process }) => ({
+        compareMs: COMPARE_MS,
+        stateOnEveryInstance: true,
+        ...(this.#store && optionsWithStore({ store: this.#store.for(process, true) })),
+      }),
+      machine: pod => {
+        const release = this.#releases.get(pod);
+        return release
+          ? shopOf(release, Prng.stream(this.#options.seed, 'shop', pod.id))
+          : noMachine();
+      },
+      mayFail: pod => this.#releases.get(pod) === null,
+      run: (pod, node, clock) => this.#keepOrdering(pod, node, clock),
+    };
+  }
+
+  async #episode(number: number): Promise<void> {
+    const [chance, before, { world, judge }] = [this.#chance, this.#release, this.#platform.parts];
+    const [mistake, change] = chance.pick(Object.entries({ ...HARMLESS, ...HARMFUL }));
+    const release = { ...before, isRewritten: chance.chance(0.5), ...change(before, number) };
+    const way = chance.pick(this.#store ? WAYS : WAYS.filter(one => one !== 'recreate'));
+    const callers = chance.pick(['old', 'new', 'all', 'all'] as const);
+    const isRough = this.#size > 2 && way === 'rolling' && !this.#areIsolated && chance.chance(0.4);
+    const hasWorker = chance.chance(0.15);
+    const kind = `${this.#size} ${this.#areIsolated ? 'isolated' : 'linked'} instances${this.#store ? '' : ' without a store'}`;
+    const what = `${mistake} on ${kind}, ${way}, with calls to ${callers}${isRough ? ' and crashes' : ''}${hasWorker ? ', after a worker' : ''}`;
+    this.#faults.push({ number, timeMs: world.nowMs, class: 'rollOut', what });
+    judge.mark(`careless.${mistake}`);
+    this.#takesCalls = () => true;
+    await this.#platform.pass(chance.between(500, 4000));
+    if (hasWorker) await this.#runWorker();
+    const called = callers === 'old' ? before : release;
+    this.#takesCalls = pod => callers === 'all' || this.#releases.get(pod) === called;
+    await this.#deploy(release, way, isRough);
+    await this.#platform.pass(chance.below(3000));
+    if (release.bug !== undefined || chance.chance(0.3)) await this.#deploy(before, way, false);
+    const hasOneAnswerer =
+      this.#areIsolated || (mistake !== 'random' && (callers === 'old' || way === 'recreate'));
+    await this.#audit(mistake in HARMLESS || (hasOneAnswerer && !isRough));
+  }
+
+  async #deploy(release: ShopRelease, way: (typeof WAYS)[number], isRough: boolean): Promise<void> {
+    const [chance, old] = [this.#chance, this.#chance.shuffle(this.#platform.pods)];
+    const overlapMs = chance.pick([0, 1000, 8000]);
+    this.#release = release;
+    if (way === 'recreate') {
+      await this.#stop(old);
+      return this.#start(this.#size);
+    }
+    for (const group of way === 'rolling' ? old.map(pod => [pod]) : [old]) {
+      await this.#start(group.length);
+      await this.#platform.pass(overlapMs);
+      if (isRough && chance.chance(0.5)) await this.#crash(group[0]!);
+      else await this.#stop(group);
+    }
+  }
+
+  /** The worker outlives the others if it can. */
+  async #runWorker(): Promise<void> {
+    const others = this.#platform.pods;
+    const worker = this.#launch(null);
+    this.#takesCalls = () => false;
+    await this.#platform.pass(8000);
+    if (this.#store !== null) await this.#stop(others);
+    await this.#platform.pass(2000);
+    await this.#stop(worker.process.isDead ? [] : [worker]);
+    if (this.#store !== null) await this.#start(this.#size);
+  }
+
+  #launch(release: ShopRelease | null): Pod {
+    const pod = this.#platform.start()[0]!;
+    this.#releases.set(pod, release);
+    if (this.#areIsolated) this.#platform.parts.listing.alone.add(pod.address);
+    return pod;
+  }
+
+  async #start(count: number): Promise<void> {
+    const pods = Array.from({ length: count }, () => this.#launch(this.#release));
+    await this.#platform.until('new instances', () => pods.every(({ isReady }) => isReady));
+  }
+
+  async #stop(pods: readonly Pod[]): Promise<void> {
+    for (const pod of pods) pod.stop();
+    await this.#platform.until(
+      'a stop',
+      () => pods.every(({ process }) => process.isDead),
+      STOP_MS,
+    );
+  }
+
+  async #crash(pod: Pod): Promise<void> {
+    const { world, judge } = this.#platform.parts;
+    judge.happened('crash');
+    pod.kill();
+    await this.#platform.pass(100);
+    for (const [id, { atMs }] of this.#told)
+      if (world.nowMs - atMs < UNCOMPARED_MS) this.#told.delete(id);
+    await this.#platform.pass(8000);
+  }
+
+  async #audit(mustBeQuiet: boolean): Promise<void> {
+    const [platform, { judge, world }] = [this.#platform, this.#platform.parts];
+    const { acknowledged } = this.#counts;
+    // Callers of all instances would otherwise get answers from states that the last deploy has left different.
+    await platform.pass(COMPARE_MS);
+    this.#takesCalls = () => true;
+    await platform.until('writes', () => this.#counts.acknowledged > acknowledged + 3);
+    this.#takesCalls = () => false;
+    await platform.pass(COMPARE_MS);
+    await platform.until(
+      'equal states',
+      () => new Set(platform.pods.map(ordersOn)).size === 1 && ordersOn(platform.pods[0]!) !== null,
+    );
+    if (world.halted) return;
+    const orders: ShopState['orders'] = JSON.parse(ordersOn(platform.pods[0]!)!);
+    const changed = [...this.#told].filter(([id, { amount }]) => orders[id] !== amount);
+    const describe = (some: typeof changed) =>
+      some
+        .map(([id, { amount, atMs }]) => `order ${id}: ${amount} at ${atMs} ms, now ${orders[id]}`)
+        .join('\n');
+    const isReported = platform.pods.every(pod => alarmsOn(pod).includes('ANSWERS_DIFFERED'));
+    judge.check(
+      'effects',
+      0,
+      changed.length === 0 || (isReported && !mustBeQuiet),
+      () => `orders have changed${isReported ? '' : ' in silence'}:\n${describe(changed)}`,
+    );
+    judge.check(
+      'verdict',
+      0,
+      !(isReported && mustBeQuiet),
+      () => 'a deploy that has lost nothing is accused',
+    );
+    const aside = await Promise.all((this.#store?.aside ?? []).map(ordersIn));
+    const gone = changed.filter(([id, { amount }]) => !aside.some(state => state[id] === amount));
+    judge.check(
+      'effects',
+      0,
+      gone.length === 0 || this.#store === null,
+      () => `the store has no copy of:\n${describe(gone)}`,
+    );
+    for (const [id] of changed) this.#told.delete(id);
+    if (isReported) this.#accept(this.#chance.pick(platform.pods));
+    await platform.until(
+      'the end of all alarms',
+      () => platform.pods.flatMap(alarmsOn).length === 0,
+    );
+  }
+
+  #accept({ id, node, process }: Pod): void {
+    const { judge } = this.#platform.parts;
+    judge.mark('careless.accepted');
+    const failed = (error: unknown) =>
+      judge.fail('heals', id, `repair() fails: ${messageOf(error)}`);
+    process.enter(() => void node!.repair({ keep: id }).catch(failed));
+  }
+
+  async #keepOrdering(pod: Pod, node: KontikiNode<Writes>, clock: Clock): Promise<void> {
+    const [release, chance] = [
+      this.#releases.get(pod),
+      Prng.stream(this.#options.seed, 'orders', pod.id),
+    ];
+    await node.ready.catch(() => {});
+    // A load balancer keeps sending calls to an instance that is stopping.
+    while (release) {
+      await pause(clock, chance.below(2 * WRITE_EVERY_MS));
+      if (!this.#takesCalls(pod)) continue;
+      const id = ++this.#counts.operations;
+      const told = (result: unknown) => {
+        this.#counts.acknowledged += 1;
+        this.#told.set(id, {
+          amount: (result as { amount: number }).amount,
+          atMs: pod.process.world.nowMs,
+        });
+      };
+      node.propose({ type: chance.pick(release.types), id } as never).then(told, () => {});
+    }
+  }
+}
+
+/** As JSON; null while the instance has no state. */
+function ordersOn({ node }: Pod): string | null {
+  try {
+    return node!.localRead(machine =>
+      JSON.stringify((machine.snapshot() as unknown as ShopState).orders),
+    );
+  } catch {
+    return null;
+  }
+}
+
+function alarmsOn({ node }: Pod): string[] {
+  return (node?.health().problems ?? []).map(({ name }) => name).filter(name => ALARMS.test(name));
+}

@@ -1,0 +1,213 @@
+// Instances whose programs differ, in virtual time. The plan `careless-instances` of the simulator adds load and overlap.
+
+import { describe, expect, test, vi } from 'vitest';
+import { objectMachine } from '../../../src/library/entry/index.ts';
+import { noMachine } from '../../../src/library/node/machine/no-machine.ts';
+import { JournaledService, type Replica } from './leased-service.ts';
+import { Sum } from './virtual-service.ts';
+
+interface Release {
+  readonly fee?: number;
+  readonly type?: string;
+  readonly commandVersion?: number;
+  readonly more?: object;
+  readonly migrate?: (saved: { total: number }) => { total: number };
+}
+
+function shop({ fee = 1, type = 'pay', more, ...options }: Release = {}) {
+  const commands = { [type]: (state: { total: number }) => (state.total += fee) };
+  return {
+    machine: objectMachine({ ...options, state: { total: 0, ...more }, commands }) as never,
+  };
+}
+
+class Shops extends JournaledService {
+  readonly list: string[] = [];
+
+  async add(options: object = shop(), kind = 'peer'): Promise<Replica> {
+    return (await this.cluster(1, options, kind === 'peer' ? this.list : []))[0];
+  }
+
+  pay(node: Replica, type = 'pay', key?: string): Promise<unknown> {
+    return this.done(node.propose({ type } as never, { key }));
+  }
+
+  /** The total, and the names of the problems. */
+  async seenOn(node: Replica, afterMs = 12_000): Promise<unknown[]> {
+    await this.clock.advance(afterMs);
+    const { total } = (await this.done(node.read(machine => machine.snapshot()))) as never;
+    const names = new Set(node.health().problems.map(({ name }) => name));
+    return [total, ...[...names].filter(name => !/FLAPPING|TOLERANCE/.test(name))];
+  }
+}
+
+async function pair(next: object, kind = 'peer', first: object = shop()) {
+  const s = new Shops();
+  const old = await s.add(first);
+  const node = await s.add(next, kind);
+  await s.clock.advance(3000);
+  return { s, old, node };
+}
+
+describe.each(['peer', 'standby'])('a new %s', kind => {
+  test.each([1, 2])(
+    'of version %d takes the state that has answered callers',
+    async commandVersion => {
+      const { s, old, node } = await pair(shop({ fee: 10, commandVersion }), kind);
+      await s.pay(old);
+      expect((await s.seenOn(node))[0]).toBe(1);
+      await s.pay(old);
+      await s.done(old.close());
+      expect([await s.seenOn(node), s.store.aside]).toEqual([[2], []]);
+    },
+  );
+
+  test('with a renamed command makes both names wait, and uses up no key', async () => {
+    const { s, old, node } = await pair(shop({ type: 'charge' }), kind);
+    const refusal = { code: 'VERSION_AHEAD', outcome: 'not-applied' };
+    await expect(s.pay(old)).rejects.toMatchObject(refusal);
+    await expect(s.pay(node, 'charge', 'k')).rejects.toMatchObject(refusal);
+    await expect(s.pay(node, 'unknown')).rejects.toThrow('there is no command');
+    await s.done(old.close());
+    expect([await s.pay(node, 'charge', 'k'), await s.seenOn(node)]).toEqual([1, [1]]);
+  });
+
+  test('without the state machine is refused, also as the only process', async () => {
+    const s = new Shops();
+    const old = await s.add();
+    await s.pay(old);
+    const worker = () => s.add({ machine: noMachine() }, kind).then(node => s.done(node.closed));
+    await expect(worker()).rejects.toThrow("role: 'client'");
+    await s.done(old.close());
+    await expect(worker()).rejects.toThrow("role: 'client'");
+    expect(await s.seenOn(await s.add())).toEqual([1]);
+  });
+
+  test('with a further field is not accused', async () => {
+    const { s, old, node } = await pair(shop({ more: { added: 1 } }), kind);
+    await Promise.all([s.pay(old), s.pay(node)]);
+    expect([await s.seenOn(node), s.warnings.join()]).toEqual([
+      [2],
+      expect.not.stringContaining('differ'),
+    ]);
+  });
+});
+
+test.each([undefined, (saved: { total: number }) => saved])(
+  'a third version starts from the state of the second (migrate: %s)',
+  async migrate => {
+    const s = new Shops();
+    let old: Replica | undefined;
+    for (const version of [1, 2, 3]) {
+      const node = await s.add(
+        shop({ fee: version, commandVersion: version, ...(migrate && { migrate }) }),
+      );
+      if (old) await s.done(old.close());
+      await s.pay(node);
+      old = node;
+    }
+    expect([await s.seenOn(old!), s.warnings.join()]).toEqual([
+      [6],
+      expect.not.stringContaining('differ'),
+    ]);
+  },
+);
+
+test('the old release answers for one with another source text', async () => {
+  const machine = Object.assign(new Sum(), {
+    apply: (n: number): number => (machine.value += 10 * n),
+  });
+  const s = new Shops();
+  const old = await s.add({});
+  await s.done(old.propose(1));
+  const node = await s.add({ machine });
+  expect(await s.done(Promise.all([2, 3, 4].map(n => node.propose(n))))).toEqual([3, 6, 10]);
+  await s.done(old.close());
+  expect([await s.done(node.propose(1)), s.store.aside]).toEqual([20, []]);
+});
+
+test('three voters take the state of a learner that has answered alone', async () => {
+  const { s, old } = await pair(shop());
+  await s.add();
+  const node = await s.add(shop({ fee: 10 }));
+  expect(node.instances.at(-1)!.votes).toBe(false);
+  await s.pay(node);
+  expect([await s.seenOn(old), s.store.aside]).toEqual([[10], []]);
+});
+
+describe('if both sides have answered callers', () => {
+  test('one state is set aside, which is reported across restarts until repair()', async () => {
+    const { s, old, node } = await pair(shop({ fee: 10 }));
+    await Promise.all([s.pay(old), s.pay(node)]);
+    expect(await s.seenOn(node)).toEqual([2, 'ANSWERS_DIFFERED']);
+    expect(await s.pay(node)).toBe(3);
+    await s.done(Promise.all([old.close(), node.close()]));
+    const next = await s.add();
+    expect([await s.seenOn(next), s.store.aside.length]).toEqual([[3, 'ANSWERS_DIFFERED'], 1]);
+    await expect(s.done(next.repair({ keep: 5 }))).rejects.toThrow('keep must be');
+    await s.done(next.repair({ keep: next.id }));
+    expect(await s.seenOn(next)).toEqual([3]);
+  });
+
+  test('no state is replaced before the store has it', async () => {
+    const { s, old, node } = await pair(shop({ fee: 10 }));
+    const saveAside = vi.spyOn(node.store, 'saveAside').mockRejectedValue(new Error('full'));
+    await Promise.all([s.pay(old), s.pay(node)]);
+    await s.clock.advance(20_000);
+    expect(node.localRead(machine => machine.snapshot())).toEqual({ total: 20 });
+    expect(node.health().alarms?.join()).toContain('until it can set its state aside');
+    await expect(s.pay(node)).rejects.toMatchObject({ outcome: 'not-applied' });
+    saveAside.mockRestore();
+    expect((await s.seenOn(node))[0]).toBe(2);
+  });
+});
+
+test('an outvoted state that is the last to run is reported', async () => {
+  const { s, old, node } = await pair(shop({ fee: 10 }));
+  await s.pay(old);
+  s.delayMs = 20;
+  await s.clock.until(() => s.warnings.join().includes('differs from the others'));
+  old.store.fault = 'down';
+  await s.done(old.kill());
+  expect(await s.seenOn(node, 30_000)).toEqual([10, 'ANSWERS_DIFFERED']);
+});
+
+describe('after a crash', () => {
+  test('a release that lacks an accepted command leaves the journal to the rollback', async () => {
+    const s = new Shops();
+    const old = await s.add();
+    await s.pay(old);
+    await s.done(old.kill());
+    await expect(s.add(shop({ type: 'charge' }))).rejects.toThrow('The journal is intact');
+    expect(await s.seenOn(await s.add())).toEqual([1]);
+  });
+
+  test('a command without a recorded outcome is named before it is replayed', async () => {
+    const s = new Shops();
+    const old = await s.add();
+    await s.done(old.propose({ type: 'pay' } as never).then(() => old.kill()));
+    let logged = '';
+    const commands = { pay: () => void (logged ||= `before: ${s.warnings}`) };
+    await s.add({ machine: objectMachine({ state: {}, commands }) });
+    expect(logged).toMatch(/of the type "pay".*skipCommands: \[\d+\]/);
+  });
+});
+
+test.each([
+  ['has not looked at its signal is done', false, 1],
+  ['may have stopped at its signal is repeated', true, 2],
+])('a run that returns after a long outage of the store and %s', async (_, looks, expected) => {
+  const s = new Shops();
+  const node = await s.add({ drainMs: 1000 });
+  let runs = 0;
+  node.schedules.handle('report', {}, async run => {
+    if (++runs > 1) return;
+    if (looks) run.signal.throwIfAborted();
+    node.store.fault = 'down';
+    await s.pause(40_000);
+    node.store.fault = null;
+  });
+  await s.done(node.schedules.upsert('monthly', { handler: 'report', at: 1_800_000_020_000 }));
+  await s.clock.advance(120_000);
+  expect(runs).toBe(expected);
+});

@@ -54,6 +54,9 @@ interface Entry {
   readonly command?: ByKind<Command>;
 }
 
+const REPAIR_STEP =
+  'Run `kontiki repair --keep NAME`, or call node.repair({ keep: ID }), with a node whose state is right.';
+
 /** A command of `kontiki` that connects to the cluster. */
 function client(
   words: string,
@@ -412,8 +415,13 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     impact: 'impaired',
     meaning:
       "The node's state or results differ from those of other nodes, so answers may be wrong.",
-    advice:
-      'Run the same deterministic program on all nodes. Then run `kontiki repair --keep NAME`, or call node.repair({ keep: ID }), with a node whose state is right. Replicas without disks repair themselves.',
+    advice: 'Run the same deterministic program on all nodes.',
+    steps: {
+      instances:
+        'The replicas then repair themselves. During an upgrade from 0.7, restart those whose state is wrong.',
+      declared: REPAIR_STEP,
+      fixed: REPAIR_STEP,
+    },
   },
   ANSWERS_DIFFERED: {
     only: 'library',
@@ -440,7 +448,12 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     meaning:
       'At its start the node replayed old commands with other results than their callers got.',
     advice:
-      'Check the data, and use node.repair() if another node still has the right state. To accept this state, restart the node. Await close() before each deploy, so that new code replays nothing.',
+      'Check the data. To accept it, restart the node. Await close() before each deploy, so that new code replays nothing.',
+    steps: {
+      instances: 'Correct wrong data with commands.',
+      declared: REPAIR_STEP,
+      fixed: REPAIR_STEP,
+    },
   },
   STATE_UNSAVABLE: {
     only: 'library',

@@ -263,16 +263,15 @@ export class Agreement implements RoutePolicy {
 
   /** A new member answers no command before it is known to start from the state of the others. */
   get #awaitsComparison(): boolean {
-    const { machine, incarnation, isMember } = this.#host;
+    const { incarnation, isMember } = this.#host;
     const { admittedAt, firstIndex } = incarnation();
     if (!this.#isSupported) return false;
     if (!isMember()) return true;
-    const hasCommands =
-      Math.max(machine.tables.lastChangeIndex ?? 0, machine.lastCommandIndex) > firstIndex;
+
     const seen = this.#seen;
     const isCompared =
       seen?.incarnation === incarnation() && this.record.table.decidedAt > seen.first;
-    return hasCommands && admittedAt > firstIndex && !isCompared;
+    return admittedAt > firstIndex && !isCompared;
   }
 
   get #hasLastRound(): boolean {

@@ -96,6 +96,10 @@ export function objectMachine<State extends object, Handlers extends CommandHand
     snapshot: () => state,
     restore(saved: State): void {
       const migrated: State | undefined = migrate(saved);
+      if (saved === null && migrated === null)
+        throw invalid(
+          'a process without `machine` has saved this state. Give all replicas the machine. To begin with its initial state, return that from migrate() for null.',
+        );
       if (typeof migrated !== 'object' || migrated === null)
         throw invalid('migrate() must return the state.');
       state = migrated;

@@ -8,13 +8,10 @@
 
 import { messageOf } from '../../../core/base/errors.ts';
 import type { ProblemName } from '../../../shared/health/report.ts';
-import { AddressedNetwork } from '../environment/addressed-network.ts';
-import { SimNetwork } from '../environment/sim-network.ts';
-import { Judge } from '../oracles/judge.ts';
 import { keptProblems } from '../oracles/verdict.ts';
+import { RECOVERY_MS, ScriptedRun } from '../scripted-run.ts';
 import { Prng } from '../time/prng.ts';
-import { World } from '../time/world.ts';
-import type { FaultRecord, Plan, SimResult, SimulateOptions } from '../types.ts';
+import type { Plan, SimResult, SimulateOptions } from '../types.ts';
 import { AppHost } from './app-host.ts';
 import { COMMAND_TYPES, type Release } from './program.ts';
 
@@ -24,24 +21,16 @@ type Mistake = (typeof MISTAKES)[number];
 const WRITE_EVERY_MS = 250;
 /** Two rounds of statuses bring a problem to every node. */
 const STATUSES_MS = 12_000;
-const RECOVERY_MS = 60_000;
 
 /** The other seeds of the plan run a correct application under all faults (node-workload.ts). */
 export function isCareless({ seed }: SimulateOptions, plan: Plan): boolean {
   return plan.careless === true && Prng.stream(seed, 'careless').chance(0.75);
 }
 
-export class CarelessRun {
-  readonly #options: SimulateOptions;
-  readonly #plan: Plan;
-  readonly #world = new World();
-  readonly #judge: Judge;
-  readonly #chance: Prng;
-  readonly #network: SimNetwork;
+export class CarelessRun extends ScriptedRun {
   readonly #hosts: readonly AppHost[];
   readonly #parents = new Map<number, number>();
-  readonly #faults: FaultRecord[] = [];
-  readonly #counts = { operations: 0, acknowledged: 0 };
+
   /** The time in which a difference is found and reported. */
   readonly #noticeMs: number;
   /** The commands that clients send now. */
@@ -50,26 +39,8 @@ export class CarelessRun {
   readonly #told = new Map<AppHost, number>();
 
   constructor(options: SimulateOptions, plan: Plan) {
-    const [{ seed }, world] = [options, this.#world];
-    const [judge, chance] = [
-      new Judge(world, options.properties ?? null),
-      Prng.stream(seed, 'episodes'),
-    ];
-    [this.#options, this.#plan, this.#judge, this.#chance] = [options, plan, judge, chance];
-    const rates = { lossRate: 0, corruptRate: 0, duplicateRate: 0, reorderRate: 0, bytesPerMs: 0 };
-    const links = {
-      ...rates,
-      delayUs: 1000,
-      queueMessagesMax: 4096,
-      encode: false,
-      holdsOverRestart: false,
-      takesChanges: true,
-    };
-    this.#network = new SimNetwork(world, Prng.stream(seed, 'network'), links, {
-      sent() {},
-      happened() {},
-      corruptionUnnoticed() {},
-    });
+    super(options, plan);
+    const [{ seed }, { world, judge, chance, addressed: network }] = [options, this];
     const ids = Array.from({ length: chance.pick([2, 3, 3, 3, 3, 5]) }, (_, i) => i + 1);
     const settings = {
       peers: Object.fromEntries(ids.map(id => [id, `node-${id}:1`])),
@@ -78,7 +49,7 @@ export class CarelessRun {
       trailingEntries: chance.pick([5, 5000]),
     };
     this.#noticeMs = 2 * settings.compareMs + STATUSES_MS;
-    const network = new AddressedNetwork(world, this.#network);
+
     const parts = {
       world,
       seed,
@@ -92,43 +63,16 @@ export class CarelessRun {
   }
 
   async run(): Promise<SimResult> {
-    const [world, judge, { seed, only }] = [this.#world, this.#judge, this.#options];
+    const { seed } = this.options;
     for (const host of this.#hosts) host.start();
     this.#keepWriting(Prng.stream(seed, 'writes'));
-    await this.#wait(this.#noticeMs);
-    for (let number = 1; number <= EPISODES && judge.violation === null; number++)
-      if (only?.faults?.includes(number) !== false) await this.#episode(number);
-    const { violation, checks, faults, marks } = judge;
-    const stats = {
-      ...{ ...this.#counts, checks, faults, marks, simulatedMs: world.nowMs, events: world.events },
-      messages: this.#network.delivered,
-      restarts: this.#hosts.reduce((sum, { starts }) => sum + starts - 1, 0),
-      committed: Math.max(...this.#hosts.map(({ node }) => node?.metrics().commitIndex ?? 0)),
-      unknown: this.#counts.operations - this.#counts.acknowledged,
-      // This run observes no Raft core.
-      ...{
-        steps: 0,
-        elections: 0,
-        failed: 0,
-        snapshotsTaken: 0,
-        snapshotsInstalled: 0,
-        membershipChanges: 0,
-      },
-    };
-    const run = { seed, stack: 'node', plan: this.#plan, hash: world.hash } as const;
-    return {
-      ...run,
-      ok: violation === null,
-      violation,
-      stats,
-      faults: this.#faults,
-      operations: [],
-      trace: [],
-    };
+    await this.wait(this.#noticeMs);
+    for (const number of this.episodes(EPISODES)) await this.#episode(number);
+    return this.result(this.#hosts);
   }
 
   async #episode(number: number): Promise<void> {
-    const [chance, hosts] = [this.#chance, this.#chance.shuffle(this.#hosts)];
+    const [chance, hosts] = [this.chance, this.chance.shuffle(this.#hosts)];
     const [mistake, before] = [
       chance.pick([...MISTAKES, 'cannotApply'] as const),
       hosts[0]!.release,
@@ -139,8 +83,8 @@ export class CarelessRun {
     );
     const [pauseMs, isRough] = [chance.pick([0, 1000, 15_000]), chance.chance(0.4)];
     const what = `${mistake} on node ${updated.map(({ id }) => id)}, ${pauseMs} ms apart${isRough ? ', with crashes and partitions' : ''}`;
-    this.#faults.push({ number, timeMs: this.#world.nowMs, class: 'settings', what });
-    this.#judge.mark(`careless.${mistake}`);
+    this.record(number, 'settings', what);
+    this.judge.mark(`careless.${mistake}`);
     const types = COMMAND_TYPES.filter(type => type !== 'place' || chance.chance(0.5));
     // A rare command may first come when the rollout is far along.
     this.#types = chance.chance(0.5) ? types : types.filter(type => type !== 'rare');
@@ -150,7 +94,7 @@ export class CarelessRun {
       hosts[0]!.journal.apply({ operation: -number, text: '' }, { index: 0, term: 0 });
     await this.#deploy(mistake === 'edit' ? updated.slice(1) : updated, release, pauseMs, isRough);
     this.#types = types;
-    await this.#wait(this.#noticeMs);
+    await this.wait(this.#noticeMs);
     if (hosts.some(host => host.release.bug !== 'cannotApply')) await this.#checkQuorum();
     await this.#checkReport(mistake);
     if (!isRough) this.#checkEffects();
@@ -173,73 +117,71 @@ export class CarelessRun {
     isRough: boolean,
   ): Promise<void> {
     for (const host of hosts) {
-      if (isRough && this.#chance.chance(0.5)) host.crash();
+      if (isRough && this.chance.chance(0.5)) host.crash();
       host.close();
-      await this.#expect('heals', `node ${host.id} closes`, () => host.isDown);
+      await this.expect('heals', `node ${host.id} closes`, () => host.isDown);
       host.release = release;
       host.start();
-      await this.#wait(5000, () => host.isReady);
-      if (isRough) await this.#disturb(this.#chance.pick(this.#hosts));
-      await this.#wait(pauseMs);
+      await this.wait(5000, () => host.isReady);
+      if (isRough) await this.#disturb(this.chance.pick(this.#hosts));
+      await this.wait(pauseMs);
     }
   }
 
   async #disturb(host: AppHost): Promise<void> {
-    const fault = this.#chance.pick(['crash', 'partition'] as const);
-    await this.#wait(this.#chance.below(3000));
-    this.#judge.happened(fault);
+    const fault = this.chance.pick(['crash', 'partition'] as const);
+    await this.wait(this.chance.below(3000));
+    this.judge.happened(fault);
     if (fault === 'crash') host.crash();
     for (const { id } of fault === 'partition' ? this.#hosts.filter(other => other !== host) : []) {
-      this.#network.cut(id, host.id);
-      this.#network.cut(host.id, id);
+      this.network.cut(id, host.id);
+      this.network.cut(host.id, id);
     }
-    await this.#wait(this.#chance.below(4000));
-    this.#network.healAll();
+    await this.wait(this.chance.below(4000));
+    this.network.healAll();
     host.start();
   }
 
   async #checkQuorum(): Promise<void> {
-    const { acknowledged } = this.#counts;
+    const { acknowledged } = this.counts;
     const failing = this.#hosts.filter(({ release }) => release.bug === 'cannotApply');
-    await this.#expect(
+    await this.expect(
       'outage',
       'a node that can apply the commands takes writes',
-      () => this.#counts.acknowledged > acknowledged + 10,
+      () => this.counts.acknowledged > acknowledged + 10,
     );
     // A node that its supervisor restarts again and again lets some writes through too.
     const isShort = () =>
       2 * this.#hosts.filter(({ isDown }) => isDown).length >= this.#hosts.length;
-    await this.#wait(STATUSES_MS, isShort);
-    this.#judge.check(
+    await this.wait(STATUSES_MS, isShort);
+    this.judge.check(
       'outage',
       0,
       !isShort(),
-      () => `a node that the quorum needs has stopped:\n${this.#describe()}`,
+      () => `a node that the quorum needs has stopped:\n${this.describe()}`,
     );
     const out = this.#hosts.filter(({ isReady }) => !isReady);
-    this.#judge.check(
+    this.judge.check(
       'outage',
       0,
       2 * out.length < this.#hosts.length || failing.length > 0,
-      () => `half of the nodes are out of service:\n${this.#describe()}`,
+      () => `half of the nodes are out of service:\n${this.describe()}`,
     );
   }
 
   async #checkReport(mistake: Mistake): Promise<void> {
     this.#types = [];
-    await this.#wait(this.#noticeMs);
+    await this.wait(this.#noticeMs);
     const serving = this.#hosts.filter(({ isReady }) => isReady);
     const isReported = serving.every(host => reports(host, 'STATE_DIFFERS'));
-    this.#judge.check(
+    this.judge.check(
       'verdict',
       0,
       areEqual(serving) || isReported,
-      () => `the states differ in silence:\n${this.#describe()}`,
+      () => `the states differ in silence:\n${this.describe()}`,
     );
     if (mistake === 'wording')
-      await this.#expect('verdict', 'a correct application is not accused', () =>
-        this.#isHealthy(),
-      );
+      await this.expect('verdict', 'a correct application is not accused', () => this.#isHealthy());
   }
 
   #checkEffects(): void {
@@ -249,11 +191,11 @@ export class CarelessRun {
     for (const [{ id }, told] of this.#told) {
       const isKept = serving.every(({ journal }) => this.#descends(journal.place.hash, told));
       const hasCopy = copies.some(hash => this.#descends(hash, told));
-      this.#judge.check(
+      this.judge.check(
         'effects',
         id,
         isKept || (isReported && hasCopy),
-        () => `a state that has answered callers is gone:\n${this.#describe()}`,
+        () => `a state that has answered callers is gone:\n${this.describe()}`,
       );
     }
   }
@@ -272,44 +214,42 @@ export class CarelessRun {
   async #replaceWitness(edited: AppHost, witness: AppHost): Promise<void> {
     const isOutvoted = () => /outvote/.test(`${edited.node?.health().alarms}`);
     if (!isOutvoted() || this.#hosts.some(({ isReady }) => !isReady)) return;
-    this.#judge.mark('careless.newDisk');
+    this.judge.mark('careless.newDisk');
     witness.wipe();
     witness.start();
-    await this.#expect('heals', 'a node with a new disk serves', () => witness.isReady);
-    await this.#wait(this.#noticeMs);
-    this.#judge.check(
+    await this.expect('heals', 'a node with a new disk serves', () => witness.isReady);
+    await this.wait(this.#noticeMs);
+    this.judge.check(
       'verdict',
       edited.id,
       isOutvoted(),
-      () => `an outvoted state is trusted again:\n${this.#describe()}`,
+      () => `an outvoted state is trusted again:\n${this.describe()}`,
     );
   }
 
   async #followAdvice(isRough: boolean): Promise<void> {
-    await this.#wait(this.#noticeMs);
+    await this.wait(this.#noticeMs);
     const serving = this.#hosts.filter(({ isReady }) => isReady);
-    const wipes = this.#chance.chance(0.3);
+    const wipes = this.chance.chance(0.3);
     const keep =
       serving.some(host => reports(host, 'STATE_DIFFERS')) ||
       (!wipes && this.#hosts.some(({ isOutvoted }) => isOutvoted))
-        ? this.#chance.pick(serving)
+        ? this.chance.pick(serving)
         : null;
     const chosen = keep?.journal.place.hash;
-    if (keep !== null) await this.#repair(keep, this.#chance.pick(serving), isRough);
+    if (keep !== null) await this.#repair(keep, this.chance.pick(serving), isRough);
     for (const host of this.#hosts.filter(({ isOutvoted }) => isOutvoted)) {
       if (wipes) host.wipe();
       host.start();
-      await this.#wait(RECOVERY_MS, () => host.isReady);
+      await this.wait(RECOVERY_MS, () => host.isReady);
     }
     const replayed = this.#hosts.filter(host => reports(host, 'REPLAY_DIFFERS', `node ${host.id}`));
     await this.#deploy(replayed, this.#hosts[0]!.release, 0, false);
     this.#types = [];
-    await this.#wait(this.#noticeMs);
-    await this.#expect('heals', 'following the advice ends the difference', () =>
-      this.#isHealthy(),
-    );
+    await this.wait(this.#noticeMs);
+    await this.expect('heals', 'following the advice ends the difference', () => this.#isHealthy());
 
-    this.#judge.check(
+    this.judge.check(
       'heals',
       0,
       keep === null || this.#descends(this.#hosts[0]!.journal.place.hash, chosen!),
@@ -320,26 +260,26 @@ export class CarelessRun {
   async #repair(keep: AppHost, caller: AppHost, isRough: boolean): Promise<void> {
     let isDone = false;
     const failed = (error: unknown) =>
-      this.#judge.fail('heals', caller.id, `repair() fails: ${messageOf(error)}`);
+      this.judge.fail('heals', caller.id, `repair() fails: ${messageOf(error)}`);
     caller.use(node => node.repair({ keep: keep.id }).then(() => (isDone = true), failed));
-    await this.#wait(1000);
+    await this.wait(1000);
     const others = this.#hosts.filter(host => host !== caller && host !== keep);
-    if (isRough && others.length > 0) await this.#disturb(this.#chance.pick(others));
-    await this.#expect('heals', 'repair() resolves', () => isDone);
+    if (isRough && others.length > 0) await this.#disturb(this.chance.pick(others));
+    await this.expect('heals', 'repair() resolves', () => isDone);
   }
 
   #keepWriting(chance: Prng): void {
-    this.#world.after(2000 * chance.below(WRITE_EVERY_MS), 'client', null, () => {
+    this.world.after(2000 * chance.below(WRITE_EVERY_MS), 'client', null, () => {
       this.#keepWriting(chance);
       if (this.#types.length === 0) return;
       const command = {
         type: chance.pick(this.#types),
-        operation: ++this.#counts.operations,
+        operation: ++this.counts.operations,
         text: '',
       };
       const host = chance.pick(this.#hosts);
       const told = () => {
-        this.#counts.acknowledged += 1;
+        this.counts.acknowledged += 1;
         this.#told.set(host, host.journal.place.hash);
       };
       host.use(node => node.propose(command).then(told, () => {}));
@@ -360,7 +300,7 @@ export class CarelessRun {
     );
   }
 
-  #describe(): string {
+  protected describe(): string {
     const lines = this.#hosts.map(({ id, node, journal, isOutvoted }) => {
       const state =
         node === null
@@ -369,18 +309,6 @@ export class CarelessRun {
       return `node ${id} at ${JSON.stringify(journal.place)}: ${state}`;
     });
     return [...lines, ...this.#problems()].join('\n');
-  }
-
-  async #expect(property: string, what: string, holds: () => boolean): Promise<void> {
-    await this.#wait(RECOVERY_MS, holds);
-    this.#judge.check(property, 0, holds(), () => `expected that ${what}:\n${this.#describe()}`);
-  }
-
-  async #wait(ms: number, isDone?: () => boolean): Promise<void> {
-    const world = this.#world;
-    const until = world.now + 1000 * ms;
-    while (world.now < until && !world.halted && !isDone?.())
-      await world.runUntil(isDone ? Math.min(until, world.now + 200_000) : until);
   }
 }
 

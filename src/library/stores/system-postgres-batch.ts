@@ -19,7 +19,7 @@ export interface Statement {
   readonly before?: string;
   /** Returns columns of text. */
   readonly sql: string;
-  /** The application's data, which must stay out of the server's log. */
+  /** The application's data, which must stay out of the server's log. `sql` then ends with `RETURNING 1`. */
   readonly data?: Uint8Array;
 }
 
@@ -49,7 +49,24 @@ export function batchSql(settings: string, statements: readonly Statement[]): st
     return `'${text.replaceAll("'", "''")}'`;
   });
   return `BEGIN; ${settings}; SELECT set_config('kontiki.calls', ARRAY[${calls.join(', ')}]::text, true) IS NULL${payloads.join('')};
-    ${BLOCK}; COMMIT; SELECT current_setting('kontiki.results') AS results; RESET kontiki.results`;
+    ${BLOCK}; COMMIT; SHOW kontiki.results; RESET kontiki.results`;
+}
+
+/** BLOCK for one statement. PostgreSQL compiles and plans a block each time, so every expression counts. */
+const WRITE_BLOCK = `DO $$ BEGIN EXECUTE current_setting('kontiki.calls');
+EXCEPTION WHEN OTHERS OR query_canceled THEN
+  PERFORM set_config('kontiki.results', json_build_array(json_build_object('code', SQLSTATE, 'message', SQLERRM))::text, true);
+END $$`;
+
+/** batchSql() for one write, which is all that a lone caller sends. Its result is too small to hold up the commit. */
+export function writeSql(settings: string, { before = '', sql, data }: Statement): string {
+  const filled = sql.replace(PAYLOAD, "decode(current_setting('kontiki.data'), 'base64')");
+  const text = `${before} ${filled.replace(/RETURNING 1$/, "RETURNING set_config('kontiki.results', '[[{}]]', true)")}`;
+  const values = { calls: text.replaceAll("'", "''"), data: base64(data!), results: '[null]' };
+  const columns = Object.entries(values).map(
+    ([name, value]) => `set_config('kontiki.${name}', '${value}', true) IS NULL`,
+  );
+  return `${settings}, ${columns.join(', ')}; ${WRITE_BLOCK}; SHOW kontiki.results`;
 }
 
 /** One statement without the block. */
@@ -63,7 +80,7 @@ function base64({ buffer, byteOffset, length }: Uint8Array): string {
 
 /** The rows or the error of each statement. */
 export function batchResults(rows: readonly Row[]): (Row[] | Error)[] {
-  const results: Result[] = JSON.parse(String(rows.at(-1)?.['results']));
+  const results: Result[] = JSON.parse(String(rows.at(-1)?.['kontiki.results']));
   return results.map(result =>
     result === null || Array.isArray(result)
       ? (result ?? [])

@@ -14,7 +14,13 @@ import type {
 } from './checkpoint-options.ts';
 import { ASIDE_KEPT, checkLease, type JournalMethods } from './common.ts';
 import { withIdentity } from './store-identity.ts';
-import { batchResults, batchSql, plainSql, type Statement } from './system-postgres-batch.ts';
+import {
+  batchResults,
+  batchSql,
+  plainSql,
+  type Statement,
+  writeSql,
+} from './system-postgres-batch.ts';
 import {
   INSUFFICIENT_PRIVILEGE,
   JOURNAL_TABLES,
@@ -257,7 +263,9 @@ class Tables {
     if (statements.length === 1 && !statements[0]!.data) return [await alone(statements[0]!)];
     if (performance.now() >= this.#batchesFrom) {
       try {
-        const sql = batchSql(settings(LEASE_LOCK_MS, this.#schema), statements);
+        const first = settings(LEASE_LOCK_MS, this.#schema);
+        const sql =
+          statements.length === 1 ? writeSql(first, statements[0]!) : batchSql(first, statements);
         return batchResults(fromPrimary(await query(sql)));
       } catch (error) {
         const isRefused = hasCode(error, INSUFFICIENT_PRIVILEGE, UNDEFINED_OBJECT);
@@ -351,7 +359,7 @@ async function ask(
   return fromPrimary(await query(`${settings(lockMs, schema)}; ${sql}`));
 }
 
-/** Overrides the defaults under which a lost comparison is an error, or a crash undoes a commit. Returns one row. */
+/** Overrides the defaults under which a lost comparison is an error, or a crash undoes a commit. Ends with the columns of its one row. */
 function settings(lockMs: number, schema: string | null): string {
   const path = schema === null ? '' : `SET LOCAL search_path = ${identifier(schema)};`;
   return `SET TRANSACTION ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = ${lockMs};

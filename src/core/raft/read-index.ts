@@ -4,7 +4,7 @@
 import type { Core, LeaderRole } from './core.ts';
 import { holdsLease } from './lease.ts';
 import type { ReadIndexReply, ReadIndexRequest } from './messages.ts';
-import { quorumValue } from './quorum.ts';
+import { quorumHolds, quorumValue } from './quorum.ts';
 import { awaitsCommit, beginRound } from './replication.ts';
 import type { LogIndex, NodeId } from './types.ts';
 import { NO_NODE } from './types.ts';
@@ -23,8 +23,21 @@ export function readIndex(core: Core, read: number): void {
 }
 
 export function handleReadIndex(core: Core, m: ReadIndexRequest): void {
-  if (core.role.kind === 'leader') admitRead(core, core.role, m.from, m.read);
-  else answer(core, m.from, m.read, UNKNOWN);
+  if (core.role.kind !== 'leader') return answer(core, m.from, m.read, UNKNOWN);
+  if (!confirmsLeadership(core, core.role, m)) return admitRead(core, core.role, m.from, m.read);
+  core.cite('§6.4', `${m.from} and the leader are a quorum`);
+  answer(core, m.from, m.read, core.log.commitIndex);
+}
+
+/**
+ * Whether the request can stand in for a round of heartbeats. It shows that its sender was still in this term after the
+ * read began. It may be older than any other read, so it counts for no round and no lease.
+ */
+function confirmsLeadership(core: Core, role: LeaderRole, m: ReadIndexRequest): boolean {
+  if (m.term !== core.currentTerm || core.log.commitIndex < role.termStart) return false;
+  // After a broken link the sender may have another disk, which only an append reveals.
+  if (!role.progress.get(m.from)?.verifiedIndex) return false;
+  return quorumHolds(core.membership, id => id === core.id || id === m.from);
 }
 
 export function handleReadIndexReply(core: Core, m: ReadIndexReply): void {

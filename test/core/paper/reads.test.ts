@@ -78,6 +78,52 @@ describe('ReadIndex', () => {
   });
 });
 
+describe('A follower’s request for a read index', () => {
+  /** The kinds of the messages with which node 1, the leader, reacts to a read on node 3. */
+  function reaction(c: CoreCluster, change = {}): string[] {
+    c.read(3);
+    const [request, ...more] = c.take();
+    assert.deepEqual([request!.kind, more], ['readIndex', []]);
+    c.deliver({ ...request!, ...change });
+    return [...new Set(c.take().map(({ kind }) => kind))];
+  }
+
+  function led(ids: number[]): CoreCluster {
+    const c = new CoreCluster(ids);
+    c.elect(1);
+    c.run(2);
+    return c;
+  }
+
+  test('§6.4: is answered with one message if the two are a quorum', () => {
+    assert.deepEqual(reaction(led([1, 2, 3])), ['readIndexReply']);
+  });
+
+  test('§6.4: needs a round if they are no quorum, or its term is older', () => {
+    assert.deepEqual(reaction(led([1, 2, 3, 4])), ['append']);
+    assert.deepEqual(reaction(led([1, 2, 3]), { term: 0 }), ['append']);
+  });
+
+  test('§6.4: needs a round after a broken link, and from a learner', () => {
+    const broken = led([1, 2, 3]);
+    broken.step(1, { kind: 'unreachable', peer: 3 });
+    broken.take();
+    assert.deepEqual(reaction(broken), ['append']);
+    const c = led([1, 2, 3]);
+    c.change(1, [{ kind: 'addLearner', node: 3 }]);
+    c.run(2);
+    assert.deepEqual(reaction(c), ['append']);
+  });
+
+  test('§6.4: confirms no other read', () => {
+    const c = led([1, 2, 3]);
+    const own = c.read(1);
+    c.take();
+    assert.deepEqual(reaction(c), ['readIndexReply']);
+    assert.equal(c.readState(1, own), undefined);
+  });
+});
+
 describe('Leases', () => {
   const leased = { leaseReads: true, electionTicks: 20, heartbeatTicks: 1 };
 

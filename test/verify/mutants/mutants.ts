@@ -325,6 +325,13 @@ export const MUTANTS: readonly Mutant[] = [
     '',
   ),
   raft(
+    'follower-confirms-alone',
+    "a follower's request confirms the leadership, although the two are no quorum",
+    'read-index.ts',
+    'id => id === core.id || id === m.from',
+    '() => true',
+  ),
+  raft(
     'read-old-round',
     'an older confirmation counts',
     'read-index.ts',

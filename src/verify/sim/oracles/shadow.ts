@@ -199,6 +199,7 @@ export class Shadow {
     const { was, now } = event;
     if (was.role !== 'leader') this.#elected(node, now.term, core.report().config);
     if (this.committed.lastTerm > now.term) this.#deposed(event);
+    if (event.input === 'receive readIndex') this.#checkShortRead(event, core);
     if (was.role === 'leader' && was.term === now.term) {
       this.#leaderSteps += 1;
       if (now.last.index < was.last.index) {
@@ -206,6 +207,15 @@ export class Shadow {
         judge.fail('A-08', node.id, `leader ${node.id} of term ${now.term} ${lost}`);
       }
     }
+  }
+
+  /** A-22: only a quorum confirms a read. Stale answers of a minority are too rare to rely on the clients' history. */
+  #checkShortRead({ node, from, rules }: TraceEvent, core: WatchableCore): void {
+    const { config, pendingReads } = core.report();
+    if (pendingReads > 0 || rules.some(({ rule }) => rule === '§6.4.1')) return;
+    this.judge.check('A-22', node, isQuorum(config, [node, from]), () => {
+      return `leader ${node} answers a read of ${from} at once, although they are no quorum of ${describe(config)}`;
+    });
   }
 
   /** A-26: a deposed leader serves no read under its lease. */

@@ -77,6 +77,8 @@ const FIRST_FORMAT = {
   stateHandOver: 9,
   /** Instances: the rounds in which they agree on one state. */
   agreement: 9,
+  /** A commit of statements that takes the free write lock, and one that keeps no idle lock. */
+  unlockedCommits: 9,
 } as const;
 
 export type Feature = keyof typeof FIRST_FORMAT;

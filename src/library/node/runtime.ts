@@ -173,6 +173,8 @@ export class NodeRuntime<M extends AnyStateMachine> {
           hasLeader: () => this.driver.leader !== 0,
           catchUp: () => this.access.read(() => null),
           isSupported: () => allows('transactions'),
+          hasUnlockedCommits: () => allows('unlockedCommits'),
+          lockRequests: () => this.locks.requestCount,
           checkServes: () => this.consistency.checkServes(),
         })
       : null;

@@ -21,6 +21,7 @@ import { Level } from './nesting.ts';
 import { NO_RESULT, type Query, queryOf, type Result } from './query.ts';
 import type { SqliteDatabase } from './sqlite-database.ts';
 import { statementsOf, withoutBoundaries } from './statements.ts';
+import { requestScopeOf } from './with-request.ts';
 
 /** A node, or a devCluster(), which uses any of its running nodes. */
 export type SqlNode<M extends AnyStateMachine = SqliteDatabase> = KontikiNode<M> | DevCluster<M>;
@@ -382,7 +383,7 @@ async function read(
   source: SqlNode,
   { sql }: Query,
   run: (machine: BaseMachine<never>) => Result | Promise<Result>,
-  options: CallOptions = {},
+  options?: CallOptions,
 ): Promise<Result> {
   if (OF_CONNECTION.test(sql) && OF_CONNECTION.test(keywordsIn(sql)))
     throw invalid(
@@ -390,12 +391,27 @@ async function read(
     );
   // A callback may write what it has read here, so the read must see the transactions before it.
   const scope = openScopeOf(source);
-  if (scope !== null) await scope.useAlone(() => {}).catch(() => {});
-  return source.read(machine => {
+  if (scope !== null) {
+    warnOfOuterRead(nodeOf(source), sql);
+    await scope.useAlone(() => {}).catch(() => {});
+  }
+  const query = (machine: SqliteDatabase) => {
     if (!('database' in machine))
       throw invalid("this node's state machine has no SQLite database.");
     return run(machine as unknown as BaseMachine<never>);
-  }, options);
+  };
+  const request = scope === null && options === undefined ? requestScopeOf(source) : null;
+  return request?.read(query) ?? source.read(query, options);
+}
+
+const warned = new WeakSet<object>();
+
+function warnOfOuterRead(node: KontikiNode<SqliteDatabase>, sql: string): void {
+  if (warned.has(node)) return;
+  warned.add(node);
+  node.inspector.warn(
+    `a transaction's callback reads ${excerptOf(sql)} through the outer database. That misses its own writes, and makes all writers wait for up to two round trips. Use the callback's argument. This is logged once.`,
+  );
 }
 
 const OF_CONNECTION = /\b(last_insert_rowid|changes)\s*\(\s*\)/i;

@@ -26,3 +26,4 @@ export {
   type SqliteMachineOptions,
   sqliteMachine,
 } from './sqlite-machine.ts';
+export { withRequest } from './with-request.ts';

@@ -63,6 +63,7 @@ import {
 import { fieldNamesOf } from '../../../src/library/node/machine/state-shape.ts';
 import { encodeStateVersion } from '../../../src/library/node/machine/state-version.ts';
 import { TypedMachine } from '../../../src/library/node/machine/typed-machine.ts';
+import type { TransactionCommand } from '../../../src/library/node/transactions/transaction-table.ts';
 import { CommandTypes } from '../../../src/library/node/versions/command-types.ts';
 import { LockTable } from '../../../src/shared/coordination/locks/lock-table.ts';
 import { MapTable } from '../../../src/shared/coordination/maps/map-table.ts';
@@ -455,6 +456,15 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
       formats: 9,
       declared: { ...DECLARED, returned: [2] },
     }),
+  ],
+  'write lock': [
+    JSON.stringify({
+      do: 'commit',
+      writer: [1, 2],
+      base: 3,
+      next: 'free',
+      takes: true,
+    } satisfies TransactionCommand),
   ],
   lineage: [
     JSON.stringify(LINEAGE),

@@ -30,7 +30,9 @@ export interface BatchHost<D extends Draft> {
   stamp(): Stamp;
   /** Takes the next waiting transaction, unless it has announced a long hold. */
   takeShort(): Request<D> | undefined;
-  hasMore(): boolean;
+  /** The batch has begun without the lock, which its first commit takes. */
+  readonly isUnlocked: boolean;
+  afterLastCommit(): AfterCommit;
   /** Applies the command at most once, and resolves to whether it was accepted. */
   commit(command: TransactionCommand, runsAlone: boolean): Promise<boolean>;
   warn(text: string): void;
@@ -74,7 +76,7 @@ export class Batch<D extends Draft> {
 
   /** Resolves when all its callers are answered. Never rejects. */
   async run(): Promise<void> {
-    const { clock, engine, takeShort, hasMore } = this.#host;
+    const { clock, engine, takeShort, afterLastCommit } = this.#host;
     if (this.#first.holdMs > 0) await this.#commit('keep');
     const until = clock.now() + BATCH_MS;
     const timer = every(clock, BATCH_MS, () => this.#tick());
@@ -85,7 +87,7 @@ export class Batch<D extends Draft> {
     }
     timer.cancel();
     engine.discard();
-    await this.#commit(hasMore() ? 'queue' : 'pass');
+    await this.#commit(afterLastCommit());
   }
 
   fail(error: KontikiError): void {
@@ -238,6 +240,7 @@ export class Batch<D extends Draft> {
     const command: TransactionCommand = {
       ...{ do: 'commit', writer: self, base: this.base, next },
       ...(next === 'keep' && holdMs > 0 && { holdMs }),
+      ...(this.#host.isUnlocked && { takes: true }),
       ...(writes.length > 0 && { writes: engine.pack(writes) }),
       ...(keys.length > 0 && { keys }),
     };

@@ -19,6 +19,8 @@ export const HOLD_MS = 5000;
 /** The hold of the drivers' migrators, and the shortest of a statement that is tried again. */
 export const LONG_HOLD_MS = 60_000;
 export const HOLD_MS_MAX = 600_000;
+/** Statements that have taken this long may be the reason why their node has lost the lock. */
+export const SLOW_MS = 500;
 const RESULT_BYTES_MAX = 1024 * 1024;
 
 export interface TransactionOptions {

@@ -11,7 +11,7 @@ import type { MachineSettings } from '../machine/machine-settings.ts';
 import type { NodeTables } from '../machine/node-tables.ts';
 import { coordinationReply, refusalReply } from '../machine/reply.ts';
 import type { TransactionEngine } from './engine.ts';
-import { FREE_LOCK, type LockCommand, stepLock, type WriteLock } from './write-lock.ts';
+import { FREE_LOCK, type LockCommand, mayCommit, stepLock, type WriteLock } from './write-lock.ts';
 
 /** The names in the bookkeeping. The first is empty, and marks the kind of state. Only that one is restored from a backup. */
 export const HAS_TRANSACTIONS = 'transactions';
@@ -64,6 +64,10 @@ export class TransactionTable {
     const command = jsonCodec.decode(data) as TransactionCommand;
     const next = stepLock(this.lock, command);
     if (next === null) return coordinationReply(false);
+    if (command.do === 'commit' && !mayCommit(this.lock, command)) {
+      this.#store(next);
+      return coordinationReply(false);
+    }
     if (command.writes !== undefined) this.#repeat(command.writes, index);
     for (const [key, checksum, time, result] of command.keys ?? []) {
       this.#tables.keys.advance(time);

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import {
   FREE_LOCK,
   type LockCommand,
+  mayCommit,
   nextAction,
   stepLock,
   type WriteLock,
@@ -82,4 +83,14 @@ test('a node takes over after the announced silence, and from its own earlier pr
   expect(nextAction({ ...facts, self: RESTARTED_A, hasTransactions: false })).toBe('takeOver');
   expect(nextAction({ ...facts, self: A })).toBe('run');
   expect(nextAction({ ...facts, self: A, failedBase: 2 })).toBe('release');
+});
+
+test('a commit takes a free lock on its version, and otherwise asks for the lock', () => {
+  const taking = (base: number, writer = A) =>
+    ({ do: 'commit', writer, base, next: 'free', takes: true }) as const;
+  expect(after(taking(0), taking(1))).toMatchObject({ version: 2, holder: null });
+  expect(mayCommit(after(taking(0)), taking(0, B))).toBe(false);
+  expect(after(taking(0), taking(0, B)).holder).toEqual(B);
+  expect(mayCommit(after(acquire()), taking(1, B))).toBe(false);
+  expect(after(acquire(), taking(1, B))).toMatchObject({ version: 1, holder: A, waiting: [B] });
 });

@@ -25,9 +25,9 @@ export interface WriteLock {
 
 /**
  * After a commit, `keep` continues a batch, `queue` has more transactions but lets the waiters go first, and `pass` has
- * none.
+ * none. `free`, from cluster format 9 on, has none and keeps no idle lock.
  */
-export type AfterCommit = 'keep' | 'queue' | 'pass';
+export type AfterCommit = 'keep' | 'queue' | 'pass' | 'free';
 
 /** A stored format. `base` and `expired` are versions. */
 export type LockCommand = { readonly writer: WriterId } & (
@@ -37,6 +37,8 @@ export type LockCommand = { readonly writer: WriterId } & (
       readonly base: number;
       readonly next: AfterCommit;
       readonly holdMs?: number;
+      /** From cluster format 9 on: the commit takes a free lock. If it is refused, it counts as `acquire`. */
+      readonly takes?: true;
     }
   | { readonly do: 'release'; readonly base: number }
 );
@@ -49,7 +51,15 @@ export const FREE_LOCK: WriteLock = {
   lastNode: 0,
 };
 
-/** Returns null if the command changes nothing. The transactions of such a commit must not be applied. */
+/** Whether the transactions of this commit have run on the current state, and so are to be applied. */
+export function mayCommit(
+  lock: WriteLock,
+  { writer, base, takes }: LockCommand & { readonly do: 'commit' },
+): boolean {
+  return takes && lock.holder === null ? lock.version === base : holds(lock, writer, base);
+}
+
+/** Returns null if the command changes nothing. */
 export function stepLock(lock: WriteLock, command: LockCommand): WriteLock | null {
   const { writer } = command;
   const others = lock.waiting.filter(([node]) => node !== writer[0]);
@@ -63,12 +73,14 @@ export function stepLock(lock: WriteLock, command: LockCommand): WriteLock | nul
       if (holds(lock, writer, command.base)) return grant(lock, lock.waiting);
       return isWaiting(lock, writer) ? { ...lock, waiting: others } : null;
     case 'commit': {
-      if (!holds(lock, writer, command.base)) return null;
+      if (!mayCommit(lock, command))
+        return command.takes ? stepLock(lock, { do: 'acquire', writer }) : null;
       const { next, holdMs = 0 } = command;
       const committed = { ...lock, lastNode: writer[0] };
       if (next === 'keep') return { ...grant(committed, [writer, ...lock.waiting]), holdMs };
       // Behind a load balancer the next write comes from another node, so only a repeated writer keeps an idle lock.
-      const stays = next === 'queue' || (lock.waiting.length === 0 && lock.lastNode === writer[0]);
+      const isRepeated = lock.waiting.length === 0 && lock.lastNode === writer[0];
+      const stays = next === 'queue' || (next === 'pass' && isRepeated);
       return grant(committed, stays ? [...lock.waiting, writer] : lock.waiting);
     }
     default:
@@ -99,6 +111,8 @@ export interface WriterFacts {
   readonly lock: WriteLock;
   readonly self: WriterId;
   readonly hasTransactions: boolean;
+  /** The first transaction can run again unnoticed, so it need not wait for a free lock. */
+  readonly mayRunUnlocked?: boolean;
   readonly isClosing: boolean;
   /** The base of a commit that has failed. It may still be applied, so no other transaction runs on that version. */
   readonly failedBase: number | null;
@@ -123,6 +137,8 @@ export function nextAction(facts: WriterFacts): WriterAction {
   // The holder is an earlier process of this node.
   if (lock.holder?.[0] === self[0]) return 'takeOver';
   if (!hasTransactions) return isWaiting(lock, self) ? 'release' : 'none';
+  if (lock.holder === null && facts.mayRunUnlocked && facts.failedBase !== lock.version)
+    return 'run';
   if (!isWaiting(lock, self)) return 'acquire';
   return facts.silentMs > facts.takeoverMs + lock.holdMs ? 'takeOver' : 'wait';
 }

@@ -29,16 +29,18 @@ import {
   keyOf,
   LONG_HOLD_MS,
   type Request,
+  SLOW_MS,
   type TransactionOptions,
 } from './request.ts';
 import type { TransactionCommand, TransactionTable } from './transaction-table.ts';
-import { nextAction, type WriterAction, type WriterId } from './write-lock.ts';
+import { UnlockedRun } from './unlocked-run.ts';
+import { type AfterCommit, nextAction, type WriterAction, type WriterId } from './write-lock.ts';
 
 const TICK_MS = 50;
 /** A waiter takes over from a holder that has been silent for this long, or for an election timeout if that is longer. */
 const TAKEOVER_MS = 1500;
-/** Statements that have taken this long may be the reason why their node has lost the lock. */
-const SLOW_MS = 500;
+/** An idle lock delays the next write of another node. It pays only after this many batches without one. */
+const STREAK_MIN = 3;
 const WAITING_MAX = 10_000;
 /** close() lets the accepted transactions run for this long. */
 const DRAIN_MS = 2000;
@@ -54,6 +56,9 @@ export interface WriterHost extends Pick<BatchHost<Draft>, 'keys' | 'stamp' | 'w
   /** A linearizable read, after which the cluster's format is known. */
   catchUp(): Promise<unknown>;
   isSupported(): boolean;
+  hasUnlockedCommits(): boolean;
+  /** The number of distributed locks that this node has asked for, also for jobs. */
+  lockRequests(): number;
   /** Throws while the node is out of service. */
   checkServes(): void;
 }
@@ -61,6 +66,7 @@ export interface WriterHost extends Pick<BatchHost<Draft>, 'keys' | 'stamp' | 'w
 interface Waiting<D extends Draft> extends Request<D> {
   readonly since: number;
   readonly timeoutMs: number;
+  mayRunUnlocked: boolean;
   /** Removes the listener of its signal. */
   forget(): void;
 }
@@ -73,7 +79,7 @@ export class Writer<D extends Draft = Draft> {
   readonly #self: WriterId;
   /** A session makes the retry of a commit safe, and tells its outcome. */
   readonly #session: Session;
-  readonly #queue = new Set<Waiting<D>>();
+  #queue = new Set<Waiting<D>>();
   #batch: Batch<D> | null = null;
   /** A batch or a command for the lock is in progress. */
   #isBusy = false;
@@ -85,6 +91,9 @@ export class Writer<D extends Draft = Draft> {
   #retryAt = 0;
   #failedBase: number | null = null;
   #ranAt = 0;
+  /** The batches since the last commit of another node. */
+  #streak = STREAK_MIN;
+  #interruptions = 0;
   #seen = { version: -1, at: 0 };
   /** Set from close() on. */
   #onDrained: (() => void) | null = null;
@@ -125,6 +134,7 @@ export class Writer<D extends Draft = Draft> {
       const request: Waiting<D> = {
         ...{ holdMs, signal, origin, resolve, reject, key: keyOf(options), since: clock.now() },
         isRetried,
+        mayRunUnlocked: isRetried,
         callback: scope => inContext(() => callback(scope)),
         timeoutMs: options.timeoutMs ?? requestTimeoutMs + Math.max(HOLD_MS, 2 * holdMs),
         forget() {},
@@ -145,7 +155,7 @@ export class Writer<D extends Draft = Draft> {
     const { clock } = this.#host;
     let [from, to]: (number | undefined)[] = [];
     const timed: typeof statements = async scope => {
-      from = clock.now();
+      [from, to] = [clock.now(), undefined];
       try {
         return await statements(scope);
       } finally {
@@ -164,6 +174,11 @@ export class Writer<D extends Draft = Draft> {
     }
   }
 
+  /** Changes with each event that ends the request scopes: an unknown outcome, a replaced state, a lock or a job. */
+  get scopeEpoch(): number {
+    return this.#interruptions + this.#host.lockRequests();
+  }
+
   get problems(): LocalProblem[] {
     const [first] = this.#queue;
     const { holder } = this.#table.lock;
@@ -179,6 +194,7 @@ export class Writer<D extends Draft = Draft> {
 
   /** Called when another node's snapshot has replaced the state. After a repair, the same version has other rows. */
   restored(): void {
+    this.#interruptions += 1;
     this.#batch?.fail(lockLostError());
   }
 
@@ -245,12 +261,15 @@ export class Writer<D extends Draft = Draft> {
   }
 
   #nextAction(): WriterAction {
-    const { clock, electionMs } = this.#host;
+    const { clock, electionMs, hasLeader, hasUnlockedCommits } = this.#host;
+    const [first] = this.#queue;
     this.#noteProgress();
     const [{ lock }, self, now] = [this.#table, this.#self, clock.now()];
     return nextAction({
       ...{ lock, self, failedBase: this.#failedBase },
       hasTransactions: this.#queue.size > 0,
+      mayRunUnlocked:
+        first?.mayRunUnlocked === true && this.#hasCaughtUp && hasLeader() && hasUnlockedCommits(),
       isClosing: this.#onDrained !== null,
       idleMs: now - this.#ranAt,
       silentMs: now - this.#seen.at,
@@ -283,16 +302,26 @@ export class Writer<D extends Draft = Draft> {
 
   async #runBatch(): Promise<void> {
     const { clock, keys, stamp, warn } = this.#host;
-    const first = this.#take(() => true)!;
+    const { holder, lastNode } = this.#table.lock;
+    const unlocked = holder === null ? new UnlockedRun<D, Waiting<D>>(clock) : null;
+    const take = (fits: (request: Waiting<D>) => boolean) =>
+      unlocked === null ? this.#take(fits) : unlocked.add(this.#take(one => one.mayRunUnlocked));
+    const first = take(() => true)!;
+    this.#streak = lastNode === 0 || lastNode === this.#host.id ? this.#streak + 1 : 0;
     // Each node blocks for as long as the holder did when it repeats the statements.
     const session = first.holdMs > 0 ? this.#openSession(2 * first.holdMs) : this.#session;
     const host: BatchHost<D> = {
       ...{ clock, keys, stamp, warn, self: this.#self },
       engine: this.#table.engine as TransactionEngine<D>,
       version: () => this.#table.lock.version,
-      takeShort: () => this.#take(({ holdMs }) => holdMs === 0),
-      hasMore: () => this.#queue.size > 0,
-      commit: async (command, runsAlone) => session.propose(dataOf(command, runsAlone) as never),
+      takeShort: () => take(({ holdMs }) => holdMs === 0),
+      isUnlocked: unlocked !== null,
+      afterLastCommit: () => this.#afterBatch(unlocked !== null),
+      commit: async (command, runsAlone) =>
+        session.propose(dataOf(command, runsAlone) as never).catch(error => {
+          this.#interruptions += 1;
+          throw error;
+        }),
     };
     const batch = new Batch(host, first);
     this.#batch = batch;
@@ -301,6 +330,20 @@ export class Writer<D extends Draft = Draft> {
     this.#ranAt = clock.now();
     if (batch.error !== null) this.#failedBase = batch.base;
     if (session !== this.#session) session.close().catch(() => {});
+    if (unlocked !== null && batch.error !== null) this.#runFirst(unlocked.refused);
+  }
+
+  #afterBatch(wasUnlocked: boolean): AfterCommit {
+    if (this.#queue.size > 0) return 'queue';
+    const pays = !wasUnlocked && this.#streak >= STREAK_MIN;
+    return pays || !this.#host.hasUnlockedCommits() ? 'pass' : 'free';
+  }
+
+  /** Refused statements run again under the lock, and keep their order among those that were not awaited. */
+  #runFirst(requests: readonly Waiting<D>[]): void {
+    for (const request of requests) request.mayRunUnlocked = false;
+    this.#queue = new Set([...requests, ...this.#queue]);
+    if (this.#ended !== null) this.#rejectAll(this.#ended);
   }
 
   #openSession(moreMs: number): Session {

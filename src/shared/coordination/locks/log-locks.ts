@@ -50,6 +50,8 @@ export interface LockCounts {
 }
 
 export class Locks {
+  /** The number of requests so far, including those of elections and schedules. */
+  requestCount = 0;
   readonly #parts: LocksParts;
   readonly #requests = new OpenGrants<string, LockRequest>();
   readonly #renewals: Renewals;
@@ -197,6 +199,7 @@ export class Locks {
   }
 
   #newRequest(name: string, ttlMs: number): LockRequest {
+    this.requestCount += 1;
     if (this.#end !== null) throw this.#end;
     const id = `${this.#parts.id}/${this.#parts.random().toString(36).slice(2)}`;
     const request = new LockRequest(this.#host, name, id, ttlMs);

@@ -160,6 +160,15 @@ export class NodeClients implements ClientPool {
     const command = { ...this.#workload.typeAt(member, number), operation: number, text };
     const session = () => this.#session(incarnation, this.#workload.nodeOf(member)!);
     const { transactions } = this.#workload;
+    const web = Prng.stream(seed, 'web', number);
+    // With many slow callbacks the lock is never free, so some seeds have few.
+    if (transactions !== null && web.chance(Prng.stream(seed, 'web').pick([0, 0.3, 0.95]))) {
+      return web.pick<UserAction>([
+        { kind: 'read', run: node => transactions.request(node, null) },
+        { kind: 'propose', run: node => transactions.request(node, command) },
+        { kind: 'propose', run: node => transactions.statement(node, command) },
+      ]);
+    }
     if (transactions !== null && !chance.chance(plan.readShare / 2)) {
       const run = (node: JournalNode, written: JournalCommand | null, options?: { key: string }) =>
         transactions.run(node, incarnation, chance, written, options);

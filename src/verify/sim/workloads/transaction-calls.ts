@@ -6,6 +6,7 @@ import { jsonCodec } from '../../../core/base/json-codec.ts';
 import { transactionData } from '../../../library/node/machine/envelope.ts';
 import type { TransactionScope } from '../../../library/node/transactions/open-transaction.ts';
 import { HOLD_MS, type TransactionOptions } from '../../../library/node/transactions/request.ts';
+import { RequestScope } from '../../../library/node/transactions/request-scope.ts';
 import type { TransactionCommand } from '../../../library/node/transactions/transaction-table.ts';
 import { writerOf } from '../../../library/node/transactions/writer.ts';
 import type { Incarnation } from '../cluster/member.ts';
@@ -84,6 +85,36 @@ export class TransactionCalls {
       this.#judge.mark(`transaction.${(error as { code?: string }).code}`);
       throw error;
     }
+  }
+
+  /** A web request: reads in one scope around a single statement. Resolves like run(). */
+  async request(node: Node, command: JournalCommand | null): Promise<Position> {
+    const scope = new RequestScope(node);
+    let newest = await scope.read(({ place }) => place);
+    const see = (next: Position): Position => {
+      this.#judge.check(
+        'A-22',
+        node.id,
+        next.count >= newest.count,
+        () => `a request sees position ${next.count} after ${newest.count}`,
+      );
+      return (newest = next);
+    };
+    if (command === null) return see(await scope.read(({ place }) => place));
+    const written = see(await this.statement(node, command));
+    // The write has happened, so a read that fails must not deny it.
+    await scope.read(({ place }) => place).then(see, () => {});
+    return written;
+  }
+
+  /** A write without a callback of the user, which may run before its node has the lock. */
+  statement(node: Node, command: JournalCommand): Promise<Position> {
+    return writerOf<JournalDraft>(node)!.runStatements(scope =>
+      scope.use(draft => {
+        draft.append(command);
+        return draft.place;
+      }),
+    );
   }
 
   /** Whether each of these nodes has committed a transaction since the first call. */

@@ -1,0 +1,38 @@
+// The statements of a batch that runs before its node has the write lock. If another node commits first, their callers
+// have seen nothing, not even an error, and they can run again.
+
+import type { Clock } from '../../../core/base/clock.ts';
+import { KontikiError } from '../../../core/base/errors.ts';
+import type { Draft } from './engine.ts';
+import { type Request, SLOW_MS } from './request.ts';
+
+export class UnlockedRun<D extends Draft, R extends Request<D>> {
+  readonly #clock: Clock;
+  readonly #isRefused = new Map<R, boolean>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** The requests that are still unanswered, in their order. */
+  get refused(): R[] {
+    return [...this.#isRefused.keys()].filter(request => this.#isRefused.get(request));
+  }
+
+  /** Returns the request for the batch. A slow one gets its refusal, because its next attempt needs a hold. */
+  add(request: R | undefined): R | undefined {
+    if (request === undefined) return undefined;
+    const from = this.#clock.now();
+    let to: number | undefined;
+    this.#isRefused.set(request, false);
+    const callback: R['callback'] = scope =>
+      Promise.resolve(request.callback(scope)).finally(() => (to = this.#clock.now()));
+    const reject = (error: unknown): void => {
+      const isRefusal = error instanceof KontikiError && error.code === 'LOCK_LOST';
+      if (isRefusal && (to ?? this.#clock.now()) - from < SLOW_MS)
+        this.#isRefused.set(request, true);
+      else request.reject(error);
+    };
+    return { ...request, callback, reject };
+  }
+}

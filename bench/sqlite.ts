@@ -6,10 +6,10 @@
 
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { until } from '../test/support/process-wait.ts';
-import { requirePostgres, startPostgres, startStandby } from './peers/servers.ts';
+import { requirePostgres, startPostgres } from './peers/servers.ts';
 import { requireLinux, requireNode, requirePackage } from './peers/set-up.ts';
 import { SqliteNodes } from './peers/sqlite/nodes.ts';
+import { quorumOf } from './peers/sqlite/postgres-quorum.ts';
 import { Testbed } from './peers/testbed.ts';
 import type { Worker } from './peers/worker.ts';
 import { type Figures, pairedRounds, positive, tableOf } from './versus/table.ts';
@@ -105,18 +105,6 @@ async function kontiki(testbed: Testbed): Promise<Worker> {
 async function postgres(testbed: Testbed): Promise<Worker> {
   const worker = await quorumOf(testbed, await startPostgres(testbed), CALLERS_MAX);
   await worker.call('setUp');
-  return worker;
-}
-
-/** Adds the standbys, and resolves to a client with this many connections. */
-async function quorumOf(
-  testbed: Testbed,
-  connection: Awaited<ReturnType<typeof startPostgres>>,
-  callers: number,
-): Promise<Worker> {
-  for (const name of ['a', 'b']) await startStandby(testbed, connection, name);
-  const worker = await testbed.startWorker('./sqlite/postgres.mjs', { connection, callers });
-  await until('both standbys stream', async () => (await worker.call('standbys')) === 2);
   return worker;
 }
 

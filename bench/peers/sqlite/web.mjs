@@ -1,0 +1,75 @@
+// One replica of a web application. Its requests arrive at random times, and make their database calls one after another.
+
+import { setTimeout as pause } from 'node:timers/promises';
+import { eq, sql } from 'drizzle-orm';
+
+const ITEMS = 1000;
+const SCHEMA = `CREATE TABLE items (id INTEGER PRIMARY KEY, stock INTEGER); CREATE TABLE events (item INTEGER);
+  INSERT INTO items VALUES ${Array.from({ length: ITEMS }, (_, i) => `(${i + 1}, 0)`)}`;
+const anyItem = () => 1 + Math.floor(Math.random() * ITEMS);
+
+const PLAIN = {
+  read: (db, id) => db.all('SELECT * FROM items WHERE id = ?', id),
+  update: (db, id) => db.all('UPDATE items SET stock = stock - 1 WHERE id = ?', id),
+  insert: (db, id) => db.all('INSERT INTO events VALUES (?)', id),
+};
+
+function drizzleStatements(table, { integer }) {
+  const items = table('items', { id: integer(), stock: integer() });
+  const events = table('events', { item: integer() });
+  return {
+    read: (db, id) => db.select().from(items).where(eq(items.id, id)),
+    update: (db, id) => db.update(items).set({ stock: sql`stock - 1` }).where(eq(items.id, id)),
+    insert: (db, item) => db.insert(events).values({ item }),
+  };
+}
+
+function requestsOf(db, { read, update, insert }) {
+  return {
+    async page() {
+      for (let i = 0; i < 10; i++) await read(db, anyItem());
+    },
+    insert: async () => insert(db, anyItem()),
+    transaction: () =>
+      db.transaction(async tx => {
+        const id = anyItem();
+        for (const statement of [read, update, insert, read]) await statement(tx, id);
+      }),
+  };
+}
+
+/** `plain` has exec(), all() and transaction(). `inScope` runs a request in a request scope, if the system has those. */
+export function webCalls({ plain, drizzle, table, columns, inScope = run => run() }) {
+  const cell = new Int32Array(new SharedArrayBuffer(4));
+  return {
+    setUp: async () => void (await plain.exec(SCHEMA)),
+    /** Resolves to the times of each kind of request, without its rendering. */
+    async serve({ seconds, rate, renderMs = 0, usesDrizzle, usesScope }) {
+      const requests = usesDrizzle
+        ? requestsOf(drizzle, drizzleStatements(table, columns))
+        : requestsOf(plain, PLAIN);
+      const times = { page: [], insert: [], transaction: [] };
+      const serveOne = async share => {
+        const kind = share < 0.8 ? 'page' : share < 0.95 ? 'insert' : 'transaction';
+        const from = performance.now();
+        await (usesScope ? inScope(requests[kind]) : requests[kind]());
+        times[kind].push(performance.now() - from);
+        // Blocks the event loop without using a core, as if each replica had a machine of its own.
+        if (renderMs > 0) Atomics.wait(cell, 0, 0, renderMs);
+      };
+      const running = [];
+      const end = performance.now() + 1000 * seconds;
+      for (
+        let due = performance.now();
+        due < end;
+        due += (-1000 * Math.log(Math.random())) / rate
+      ) {
+        const leftMs = due - performance.now();
+        await (leftMs > 0 ? pause(leftMs) : new Promise(setImmediate));
+        running.push(serveOne(Math.random()));
+      }
+      await Promise.all(running);
+      return times;
+    },
+  };
+}

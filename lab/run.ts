@@ -1,13 +1,18 @@
-// Runs one scenario with one seed, on Kontiki or on a student's Raft.
+// Runs one scenario or set of small cases with one seed, on Kontiki or on a student's Raft.
 
+import { AddedFields } from './cases/added-fields.ts';
+import { CaseLab, TESTED } from './cases/case-lab.ts';
+import { type CaseSet, casesOf } from './cases/index.ts';
+import { isScenario, STUDENT_CHECKS, type StudentCheck } from './checks.ts';
 import type { Cluster } from './cluster/cluster.ts';
-import { type Failure, ScenarioFailed } from './cluster/failure.ts';
+import { type Activity, type Failure, ScenarioFailed } from './cluster/failure.ts';
 import { RaftLab } from './cluster/raft-lab.ts';
 import { Recorder } from './cluster/recorder.ts';
 import { InputError } from './command/input-error.ts';
 import { kontikiLab } from './kontiki/kontiki.ts';
 import { ServiceLab } from './kontiki/service-lab.ts';
 import type { RaftScenario, Scenario } from './scenarios/scenario.ts';
+import type { Step } from './student/step.ts';
 import { type Listener, Student } from './student/student.ts';
 import type { StudentModule } from './student/student-module.ts';
 
@@ -17,6 +22,14 @@ export interface Print {
   readonly server: number;
   readonly text: string;
   readonly atMs: number;
+}
+
+export interface CaseEvent {
+  readonly server: number;
+  readonly atMs: number;
+  readonly activity: Activity;
+  /** Null if the event ended with an exception. */
+  step: Step | null;
 }
 
 export interface Result {
@@ -30,7 +43,23 @@ export interface Result {
   readonly prints: readonly Print[];
   /** The run for the playground, if it was recorded. */
   readonly recording: string | null;
+  /** The number of small cases that have passed. */
+  readonly cases?: number;
+  /** The events of the server that failed a small case. */
+  readonly failedCase?: { readonly servers: number; readonly events: readonly CaseEvent[] };
+  /** The added field of a request because of which the small cases could not run. */
+  readonly unknownField?: string;
 }
+
+export const EMPTY_RESULT: Result = {
+  failure: null,
+  virtualMs: 0,
+  messages: 0,
+  bytes: 0,
+  hash: '',
+  prints: [],
+  recording: null,
+};
 
 export interface RunOptions {
   readonly seed: number;
@@ -49,22 +78,85 @@ export function runKontiki(
     : new Run(kontikiLab(settings), options).play(scenario.run);
 }
 
-export async function runStudent(
-  scenario: RaftScenario,
+type StudentOptions = RunOptions & Partial<Pick<Listener, 'begins' | 'ended'>>;
+
+export function runStudent(
+  check: StudentCheck,
   module: StudentModule,
-  options: RunOptions & Partial<Pick<Listener, 'begins'>>,
+  options: StudentOptions,
 ): Promise<Result> {
-  const settings = { ...scenario.settings, seed: options.seed };
-  const persists = scenario.part === '2C' || scenario.part === '2D';
-  const student = new Student(module, settings.servers, persists, {
+  if (!isScenario(check)) return runCases(check, module, options);
+  const settings = { ...check.settings, seed: options.seed };
+  const createLab = (student: Student): RaftLab => new RaftLab(settings, student);
+  return play(
+    { part: check.part, servers: settings.servers, createLab, run: check.run },
+    module,
+    options,
+  );
+}
+
+/** Runs each case on new servers, and stops at the first failure. */
+async function runCases(
+  { part, sample }: CaseSet,
+  module: StudentModule,
+  options: StudentOptions,
+): Promise<Result> {
+  const added = new AddedFields();
+  // The sample's own failure is reported when it runs as a scenario.
+  await runStudent(STUDENT_CHECKS.find(({ name }) => name === sample)!, module, {
+    ...options,
+    ended: (_, { sent }) => {
+      for (const request of sent) added.observe(request);
+    },
+  });
+  if (added.varying !== null) return { ...EMPTY_RESULT, unknownField: added.varying };
+  const cases = casesOf(part);
+  for (const { servers, run } of cases) {
+    const events: CaseEvent[] = [];
+    const createLab = (student: Student): CaseLab =>
+      new CaseLab(servers, options.seed, student, added);
+    const result = await play({ part, servers, createLab, run }, module, {
+      seed: options.seed,
+      begins: (server, activity, atMs) => {
+        options.begins?.(server, activity, atMs);
+        events.push({ server, atMs, activity, step: null });
+      },
+      ended: (_, step) => {
+        events.at(-1)!.step = step;
+      },
+    });
+    if (result.failure === null) continue;
+    const failed = result.failure.server ?? TESTED;
+    return {
+      ...result,
+      failedCase: { servers, events: events.filter(({ server }) => server === failed) },
+    };
+  }
+  return { ...EMPTY_RESULT, cases: cases.length };
+}
+
+interface Script<Lab> {
+  readonly part: RaftScenario['part'];
+  readonly servers: number;
+  createLab(student: Student): Lab;
+  run(lab: Lab): Promise<void>;
+}
+
+async function play<Lab extends Cluster>(
+  script: Script<Lab>,
+  module: StudentModule,
+  options: StudentOptions,
+): Promise<Result> {
+  const student = new Student(module, script.servers, script.part, {
     begins: options.begins ?? (() => {}),
+    ended: options.ended ?? (() => {}),
     printed: (server, text, atMs) => run.print({ server, text, atMs }),
   });
-  const run: Run<RaftLab> = new Run(new RaftLab(settings, student), options);
+  const run: Run<Lab> = new Run(script.createLab(student), options);
   const onRejection = (error: unknown): void => student.rejected(error);
   process.on('unhandledRejection', onRejection);
   try {
-    return await run.play(scenario.run);
+    return await run.play(script.run);
   } finally {
     await student.world.settle();
     process.off('unhandledRejection', onRejection);

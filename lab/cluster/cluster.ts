@@ -62,9 +62,10 @@ export class Cluster<S extends Server = Server> implements Surroundings {
     return ms * (this.settings.patience ?? 1);
   }
 
-  async open(): Promise<this> {
+  /** Creates the servers, and starts these or all. */
+  async open(started?: readonly number[]): Promise<this> {
     while (this.servers.length < this.settings.servers) this.#create();
-    await this.restart(...this.ids);
+    await this.restart(...(started ?? this.ids));
     return this;
   }
 

@@ -6,6 +6,8 @@ import type { AppliedLog } from './applied-log.ts';
 import type { Failure } from './failure.ts';
 import type { Conditions, Network } from './network.ts';
 
+export type RaftPart = '2A' | '2B' | '2C' | '2D';
+
 export interface Settings {
   readonly servers: number;
   readonly seed?: number;
@@ -18,6 +20,8 @@ export interface Settings {
   readonly snapshotEvery?: number;
   /** The clock of server 0 runs this many times as fast as the others. */
   readonly firstClockSpeed?: number;
+  /** The clocks of a student's other servers stand still. */
+  readonly onlyClockOf?: number;
 }
 
 export interface ServerView {
@@ -67,6 +71,6 @@ export interface Implementation<S extends Server> {
   createServer(id: number, surroundings: Surroundings): S;
   /** Returns a failure that was not reported to the cluster. */
   check(): Failure | null;
-  /** Returns the likely cause of a lack of progress, or the failure itself. */
+  /** Returns a broken rule that holds up progress, or the failure itself. */
   explain(failure: Failure): Failure;
 }

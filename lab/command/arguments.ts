@@ -1,8 +1,8 @@
 // The command line of `npm run lab`.
 
 import { parseArgs } from 'node:util';
+import { CHECKS, type Check, STUDENT_CHECKS } from '../checks.ts';
 import { SCENARIOS } from '../scenarios/index.ts';
-import type { Scenario } from '../scenarios/scenario.ts';
 import type { Language } from '../words/words.ts';
 import { InputError } from './input-error.ts';
 
@@ -18,7 +18,7 @@ const NUMBER_MAX = 1_000_000_000;
 export interface Arguments {
   /** The student's file. Null runs Kontiki. */
   readonly file: string | null;
-  readonly scenarios: readonly Scenario[];
+  readonly scenarios: readonly Check[];
   readonly firstSeed: number;
   readonly seeds: number;
   readonly opens: boolean;
@@ -67,15 +67,15 @@ function positive(option: string, value: string | boolean = '1'): number {
 }
 
 /** `names` are parts and scenarios. Without any, all scenarios that the Raft can run are selected. */
-function select(names: readonly string[], isStudent: boolean): Scenario[] {
-  if (names.length === 0) return SCENARIOS.filter(({ part }) => !isStudent || part !== '3');
-  const isNamed = ({ part, name }: Scenario, word: string): boolean =>
+function select(names: readonly string[], isStudent: boolean): readonly Check[] {
+  const available: readonly Check[] = isStudent ? STUDENT_CHECKS : SCENARIOS;
+  if (names.length === 0) return available;
+  const isNamed = ({ part, name }: Check, word: string): boolean =>
     word.toUpperCase() === part || word === name;
-  const unknown = names.find(word => !SCENARIOS.some(scenario => isNamed(scenario, word)));
-  if (unknown !== undefined) throw new InputError('unknownPart', { name: unknown });
-  const selected = SCENARIOS.filter(scenario => names.some(word => isNamed(scenario, word)));
-  if (isStudent && selected.some(({ part }) => part === '3')) {
-    throw new InputError('serviceOnlyKontiki');
+  for (const name of names) {
+    if (available.some(check => isNamed(check, name))) continue;
+    if (!CHECKS.some(check => isNamed(check, name))) throw new InputError('unknownPart', { name });
+    throw new InputError(isStudent ? 'serviceOnlyKontiki' : 'casesNeedFile', { name });
   }
-  return selected;
+  return available.filter(check => names.some(word => isNamed(check, word)));
 }

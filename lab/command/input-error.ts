@@ -9,6 +9,7 @@ export type InputErrorKind =
   | 'unknownPart'
   | 'twoFiles'
   | 'serviceOnlyKontiki'
+  | 'casesNeedFile'
   | 'noFile'
   | 'notCompiled'
   | 'forbiddenImport'

@@ -2,12 +2,19 @@
 
 import { openBrowser, servePage } from '../../src/cli/demo/page-server.ts';
 import { LAB_RECORDING } from '../../ui/engine/lab-lines.ts';
-import type { Scenario } from '../scenarios/scenario.ts';
+import { type Check, isScenario } from '../checks.ts';
 import { compile } from '../student/compile.ts';
 import { fill, WORDS } from '../words/words.ts';
 import { type Arguments, languageOf, readArguments } from './arguments.ts';
 import { InputError } from './input-error.ts';
-import { failureLines, helpLines, passedLine, repeatCommand, titleOf } from './report.ts';
+import {
+  failureLines,
+  helpLines,
+  passedLine,
+  repeatCommand,
+  skippedLine,
+  titleOf,
+} from './report.ts';
 import { Runner } from './runner.ts';
 
 const args = process.argv.slice(2);
@@ -16,7 +23,7 @@ const words = WORDS[language];
 
 /** The scenario that ran last. */
 interface Outcome {
-  readonly scenario: Scenario;
+  readonly scenario: Check;
   readonly seed: number;
   readonly status: 'passed' | 'failed' | 'stuck';
 }
@@ -24,6 +31,7 @@ interface Outcome {
 /** Prints one line for each scenario, or for each seed if there are several. Stops at the first failure. */
 async function runAll(runner: Runner, options: Arguments): Promise<Outcome> {
   const { file, scenarios, firstSeed, seeds } = options;
+  const skipped = new Set<Check>();
   for (let seed = firstSeed; seed < firstSeed + seeds; seed++) {
     const totals = { virtualMs: 0, messages: 0, bytes: 0 };
     for (const scenario of scenarios) {
@@ -37,6 +45,12 @@ async function runAll(runner: Runner, options: Arguments): Promise<Outcome> {
           status: result.failure.kind === 'endlessLoop' ? 'stuck' : 'failed',
         };
       }
+      if (result.unknownField !== undefined) {
+        if (!skipped.has(scenario))
+          console.log(skippedLine(words, titleOf(scenario), result.unknownField));
+        skipped.add(scenario);
+        continue;
+      }
       if (seeds === 1) console.log(passedLine(words, titleOf(scenario), result));
       totals.virtualMs += result.virtualMs;
       totals.messages += result.messages;
@@ -44,12 +58,20 @@ async function runAll(runner: Runner, options: Arguments): Promise<Outcome> {
     }
     if (seeds > 1) console.log(passedLine(words, fill(words.seed, { seed }), totals));
   }
-  console.log(fill(words.passed, { raft: file ?? 'Kontiki', scenarios: scenarios.length, seeds }));
-  return { scenario: scenarios.at(-1)!, seed: firstSeed + seeds - 1, status: 'passed' };
+  console.log(
+    fill(words.passed, {
+      raft: file ?? 'Kontiki',
+      scenarios: scenarios.length - skipped.size,
+      seeds,
+    }),
+  );
+  const last = scenarios.filter(isScenario).at(-1) ?? scenarios[0]!;
+  return { scenario: last, seed: firstSeed + seeds - 1, status: 'passed' };
 }
 
 /** Repeats the run with a recorder, and serves the playground until the process is interrupted. */
 async function show(runner: Runner, { scenario, seed }: Outcome): Promise<void> {
+  if (!isScenario(scenario)) return console.log(words.caseNotShown);
   const { recording } = await runner.run({ scenario: scenario.name, seed, records: true });
   const page = await servePage(0, new Map([[`/${LAB_RECORDING}`, recording ?? '']]));
   const url = `${page.url}?lab#lesson=own`;

@@ -1,7 +1,7 @@
 // Runs scenarios in a worker thread, and ends the worker if one event of a student's Raft never finishes.
 
 import { Worker } from 'node:worker_threads';
-import type { Result } from '../run.ts';
+import { EMPTY_RESULT, type Result } from '../run.ts';
 import type { Program } from '../student/compile.ts';
 import type { Language } from '../words/words.ts';
 import { InputError } from './input-error.ts';
@@ -71,6 +71,6 @@ export class Runner {
 
   #endlessLoop(): Result {
     const [failure, virtualMs] = [this.#progress.endlessLoop(), this.#progress.atMs];
-    return { failure, virtualMs, messages: 0, bytes: 0, hash: '', prints: [], recording: null };
+    return { ...EMPTY_RESULT, failure, virtualMs };
   }
 }

@@ -1,6 +1,7 @@
 // The thread in which scenarios run, so that the main thread can end an endless loop.
 
 import { parentPort, workerData } from 'node:worker_threads';
+import { STUDENT_CHECKS } from '../checks.ts';
 import type { Failure } from '../cluster/failure.ts';
 import { type Result, runKontiki, runStudent } from '../run.ts';
 import { SCENARIOS } from '../scenarios/index.ts';
@@ -30,11 +31,11 @@ const module = program === null ? null : new StudentModule(program);
 const progress = new Progress(buffer);
 
 function run({ scenario: name, seed, records }: Job): Promise<Result> {
-  const scenario = SCENARIOS.find(one => one.name === name)!;
   const record = (failure: Failure): string => describeFailure(WORDS[language], failure);
   const options = { seed, ...(records && { record }) };
-  if (module === null || scenario.part === '3') return runKontiki(scenario, options);
-  return runStudent(scenario, module, { ...options, begins: progress.begins.bind(progress) });
+  if (module === null) return runKontiki(SCENARIOS.find(one => one.name === name)!, options);
+  const check = STUDENT_CHECKS.find(one => one.name === name)!;
+  return runStudent(check, module, { ...options, begins: progress.begins.bind(progress) });
 }
 
 async function answer(job: Job): Promise<Answer> {

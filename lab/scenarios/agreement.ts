@@ -2,7 +2,7 @@
 
 import { DISTANT, LOSSY, type Packet, SLOW } from '../cluster/network.ts';
 import { QUIET_MS, type RaftLab, type Submitted } from '../cluster/raft-lab.ts';
-import { HOSTILE_NETWORK, type RaftScenario, SLOW_DISKS } from './scenario.ts';
+import { HOSTILE_NETWORK, ofUnusualSizes, type RaftScenario, SLOW_DISKS } from './scenario.ts';
 
 const LARGE_COMMAND = 8000;
 const DIVERGED_ENTRIES = 70;
@@ -212,6 +212,11 @@ async function divergedLogs(lab: RaftLab): Promise<void> {
   await commitAmong(lab, lab.ids, 1);
 }
 
+/** A bare majority commits, even if that is a single server. Half of the servers do not. */
+async function bareMajority(lab: RaftLab): Promise<void> {
+  await (lab.servers.length === 1 ? oneByOne(lab) : followersLeave(lab));
+}
+
 const part = '2B';
 const harsh = HOSTILE_NETWORK;
 
@@ -282,4 +287,5 @@ export const AGREEMENT: readonly RaftScenario[] = [
     settings: { servers: 5 },
     harsh: { network: DISTANT, syncMs: 5, patience: 3, scale: 3 },
   },
+  ...ofUnusualSizes(part, 'agreement', bareMajority),
 ];

@@ -2,7 +2,7 @@
 
 import { SLOW } from '../cluster/network.ts';
 import { QUIET_MS, type RaftLab } from '../cluster/raft-lab.ts';
-import { HOSTILE_NETWORK, type RaftScenario, SLOW_DISKS } from './scenario.ts';
+import { HOSTILE_NETWORK, ofUnusualSizes, type RaftScenario, SLOW_DISKS } from './scenario.ts';
 
 const IDLE_SECONDS = 4;
 /** For each follower: in the first election, and in each idle second. */
@@ -93,6 +93,16 @@ async function lateVotes(lab: RaftLab): Promise<void> {
   }
 }
 
+/** Half of the servers elect nobody. A single server elects itself. */
+async function halves(lab: RaftLab): Promise<void> {
+  const leader = await lab.leader();
+  const half = lab.others(leader).slice(0, lab.servers.length / 2);
+  lab.network.separate(...half);
+  await lab.expectNoElection(half, 2 * QUIET_MS);
+  lab.network.heal();
+  await lab.leader();
+}
+
 const part = '2A';
 const harsh = HOSTILE_NETWORK;
 
@@ -128,4 +138,5 @@ export const ELECTIONS: readonly RaftScenario[] = [
     harsh,
   },
   { part, name: 'late-votes', run: lateVotes, settings: { servers: 5 }, harsh: SLOW_DISKS },
+  ...ofUnusualSizes(part, 'election', halves),
 ];

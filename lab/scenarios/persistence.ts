@@ -2,7 +2,7 @@
 
 import { LATE_REPLIES, LOSSY } from '../cluster/network.ts';
 import { QUIET_MS, type RaftLab } from '../cluster/raft-lab.ts';
-import { HOSTILE_NETWORK, type RaftScenario, SLOW_DISKS } from './scenario.ts';
+import { HOSTILE_NETWORK, ofUnusualSizes, type RaftScenario, SLOW_DISKS } from './scenario.ts';
 
 /** All servers restart together, then single ones, with and without commands that they miss. */
 async function restarts(lab: RaftLab): Promise<void> {
@@ -119,6 +119,15 @@ async function randomFaults(lab: RaftLab): Promise<void> {
   await lab.agree();
 }
 
+/** All servers restart right after a command is applied. */
+async function restartAll(lab: RaftLab): Promise<void> {
+  for (let round = 0; round < lab.scaled(2); round++) {
+    await lab.agree(1);
+    await lab.restart(...lab.ids);
+  }
+  await lab.agree();
+}
+
 const part = '2C';
 const harsh = HOSTILE_NETWORK;
 const lossy = { servers: 5, network: LOSSY, patience: 3 };
@@ -155,4 +164,5 @@ export const PERSISTENCE: readonly RaftScenario[] = [
     settings: lossy,
     harsh: { ...harsh, scale: 5 },
   },
+  ...ofUnusualSizes(part, 'restart', restartAll),
 ];

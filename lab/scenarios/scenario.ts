@@ -3,7 +3,7 @@
 import type { Cluster } from '../cluster/cluster.ts';
 import { HOSTILE, SLOW } from '../cluster/network.ts';
 import type { RaftLab } from '../cluster/raft-lab.ts';
-import type { Settings } from '../cluster/server.ts';
+import type { RaftPart, Settings } from '../cluster/server.ts';
 import type { KontikiSettings } from '../kontiki/server.ts';
 import type { ServiceLab } from '../kontiki/service-lab.ts';
 
@@ -16,7 +16,7 @@ interface Definition<Part, Lab> {
   run(lab: Lab): Promise<void>;
 }
 
-export type RaftScenario = Definition<'2A' | '2B' | '2C' | '2D', RaftLab>;
+export type RaftScenario = Definition<RaftPart, RaftLab>;
 export type ServiceScenario = Definition<'3', ServiceLab>;
 export type Scenario = RaftScenario | ServiceScenario;
 
@@ -35,6 +35,21 @@ export const SLOW_DISKS = {
   scale: 2,
   syncMs: 20,
 } as const satisfies Partial<KontikiSettings>;
+
+/** Returns a scenario for a server without peers, and for two clusters that can split into equal halves. */
+export function ofUnusualSizes(
+  part: RaftPart,
+  name: string,
+  run: RaftScenario['run'],
+): RaftScenario[] {
+  return [1, 2, 4].map(servers => ({
+    part,
+    name: `${name}-of-${servers}`,
+    run,
+    settings: { servers },
+    harsh: SLOW_DISKS,
+  }));
+}
 
 /** Fails if a server keeps more than five snapshot intervals of entries. */
 export async function expectShortLogs(lab: Cluster, snapshotEvery: number): Promise<void> {

@@ -11,7 +11,7 @@ export interface Callee {
 
 export interface Caller {
   readonly id: number;
-  readonly isAlive: boolean;
+  isAlive(): boolean;
   /** Called with the reply as JSON. */
   answered(exchange: Exchange, reply: string): void;
   lost(): void;
@@ -34,7 +34,7 @@ export function call(
   const { method, peer } = request;
   let isSettled = false;
   const settle = (notify: () => void): void => {
-    if (!isSettled && caller.isAlive) notify();
+    if (!isSettled && caller.isAlive()) notify();
     isSettled = true;
   };
   const lose = (): void => settle(() => caller.lost());
@@ -42,7 +42,7 @@ export function call(
     const exchange = { ...request, reply: JSON.parse(reply) } as Exchange;
     const deliver = (): boolean => {
       settle(() => caller.answered(exchange, reply));
-      return caller.isAlive;
+      return caller.isAlive();
     };
     const route = { from: peer, to: caller.id, bytes: reply.length, entries: 0 };
     network.send({ ...route, ...describeReply(exchange), deliver, lose });

@@ -21,7 +21,9 @@ const DELAY_MS_MAX = 2 ** 31 - 1;
 export interface Machine {
   readonly process: Process;
   readonly random: Prng;
+  /** With 0, no timer fires. */
   readonly clockSpeed: number;
+  readonly pendingTimers: Set<object>;
   /** Counts a new timer against the budget. */
   timerSet(): void;
   /** Runs a timer's callback as an event of the server. */
@@ -54,10 +56,13 @@ class Timer {
     const { process } = this.#machine;
     if (this.#isClosed || process.isDead) return this;
     this.#machine.timerSet();
+    this.#machine.pendingTimers.add(this);
+    if (this.#machine.clockSpeed === 0) return this;
     if (this.#event !== null) process.world.cancel(this.#event);
     this.#event = process.world.after(this.#delayUs, 'timer', process, () => {
       this.#machine.fire(() => {
         if (this.#repeats) this.refresh();
+        else this.#machine.pendingTimers.delete(this);
         this.#callback();
       });
     });
@@ -66,6 +71,7 @@ class Timer {
 
   close(): this {
     this.#isClosed = true;
+    this.#machine.pendingTimers.delete(this);
     if (this.#event !== null) this.#machine.process.world.cancel(this.#event);
     return this;
   }
@@ -104,7 +110,12 @@ export function virtualGlobals(machine: Machine): Globals {
     performance: { now: elapsedMs },
     Math: Object.create(Math, { random: { value: () => machine.random.float() } }),
     console: only('console', {
-      ...{ log: print, info: print, debug: print, warn: print, error: print, dir: print },
+      log: print,
+      info: print,
+      debug: print,
+      warn: print,
+      error: print,
+      dir: print,
       assert: (holds: unknown, ...values: unknown[]) =>
         holds || print('Assertion failed', ...values),
     }),

@@ -8,8 +8,11 @@ import type { Surroundings } from '../cluster/server.ts';
 import { InputError } from '../command/input-error.ts';
 import type { ApplyMsg, Host, Raft } from '../skeleton.ts';
 import { type Callee, call } from './calls.ts';
+import * as electionRules from './election-rules.ts';
+import { ElectionTimer } from './election-timer.ts';
 import { virtualGlobals } from './globals.ts';
 import { Monitor, REACTION_MS } from './monitor.ts';
+import { checkRequests } from './request-rules.ts';
 import type { SavedState } from './saved-state.ts';
 import { BadValue, checkShape, copyState, entryAt, INDEX, type State } from './state.ts';
 import {
@@ -46,6 +49,10 @@ export class Incarnation implements Callee {
   readonly #process: Process;
   readonly #random: Prng;
   readonly #monitor: Monitor;
+  readonly #peers: readonly number[];
+  readonly #clockSpeed: number;
+  readonly #electionTimer: ElectionTimer;
+  readonly #timers = new Set<object>();
   #raft!: Raft;
   #event: Event | null = null;
 
@@ -57,11 +64,24 @@ export class Incarnation implements Callee {
     this.#saved = saved;
     this.#process = new Process(world, id, 0);
     this.#random = Prng.stream(cluster.settings.seed ?? 1, 'student', id, world.events);
-    this.#monitor = new Monitor(id, elections, world.nowMs);
+    this.#monitor = new Monitor(id, elections);
+    const { servers, firstClockSpeed = 1, onlyClockOf = id } = cluster.settings;
+    this.#peers = [...Array(servers).keys()].filter(peer => peer !== id);
+    const speed = id === 0 ? firstClockSpeed : 1;
+    this.#clockSpeed = onlyClockOf === id ? speed : 0;
+    this.#electionTimer = new ElectionTimer(this.#clockMs);
     // An event of its own, so that all servers exist before the first one runs.
     world.after(0, 'timer', this.#process, () => {
       this.#run({ kind: 'constructor' }, () => this.#construct());
     });
+  }
+
+  get pendingTimers(): number {
+    return this.#timers.size;
+  }
+
+  get #clockMs(): number {
+    return this.#student.world.nowMs * this.#clockSpeed;
   }
 
   kill(): void {
@@ -78,6 +98,10 @@ export class Incarnation implements Callee {
       index = result.isLeader ? result.index : null;
     });
     return index;
+  }
+
+  snapshot(index: number, data: string): void {
+    this.#run({ kind: 'snapshot' }, () => this.#raft.snapshot(index, data));
   }
 
   receive(peer: number, method: Method, content: string, respond: (json: string) => void): boolean {
@@ -117,8 +141,10 @@ export class Incarnation implements Callee {
   /** Returns a reason why this server holds up progress, or null. */
   diagnose(): Failure | null {
     const lastApplied = this.#cluster.applied.lastIndexOf(this.#id);
-    const { nowMs } = this.#student.world;
-    const verdict = this.state && this.#monitor.diagnose(this.state, lastApplied, nowMs);
+    if (this.state === null || this.#clockSpeed === 0) return null;
+    const leads = this.state.role === 'leader';
+    const overdue = leads ? null : this.#electionTimer.diagnose(this.#clockMs, this.pendingTimers);
+    const verdict = overdue ?? this.#monitor.diagnose(this.state, lastApplied);
     return verdict && { kind: verdict[0], details: verdict[1], server: this.#id };
   }
 
@@ -144,18 +170,18 @@ export class Incarnation implements Callee {
   }
 
   #construct(): void {
-    const { firstClockSpeed = 1, servers } = this.#cluster.settings;
     const globals = virtualGlobals({
       process: this.#process,
       random: this.#random,
-      clockSpeed: this.#id === 0 ? firstClockSpeed : 1,
+      clockSpeed: this.#clockSpeed,
+      pendingTimers: this.#timers,
       timerSet: () => this.#spend('timerStorm', 1),
       fire: callback => this.#run({ kind: 'timer' }, callback),
       print: text => this.#student.print(this.#id, text),
     });
     const host: Host = {
       me: this.#id,
-      peers: Array.from({ length: servers }, (_, id) => id).filter(id => id !== this.#id),
+      peers: [...this.#peers],
       call: (peer, method, args) => this.#call(peer, method, args) as Promise<null>,
       save: state => {
         if (!this.#process.isDead) this.#saved.save(state);
@@ -191,9 +217,7 @@ export class Incarnation implements Callee {
       this.#event?.sent.push(request);
       const caller = {
         id: this.#id,
-        get isAlive() {
-          return !process.isDead;
-        },
+        isAlive: () => !process.isDead,
         answered: (exchange: Exchange, content: string) =>
           this.#run({ kind: 'reply', method, peer, content }, event => {
             event.answered = { ...exchange, roundTripMs: world.nowMs - sentMs };
@@ -206,7 +230,8 @@ export class Incarnation implements Callee {
           });
         },
       };
-      call(network, caller, this.#student.incarnationOf(peer), request, json);
+      if (this.#student.intercept !== null) this.#student.intercept(caller, request);
+      else call(network, caller, this.#student.incarnationOf(peer), request, json);
     });
   }
 
@@ -223,28 +248,49 @@ export class Incarnation implements Callee {
   #check(event: Event): void {
     if (event.unanswered !== null)
       return this.#report(['handlerWaits', { method: event.unanswered }]);
-    const { world, checksPersistence } = this.#student;
-    const { durable } = this.#saved;
-    const after = copyState(this.#raft, this.state ?? durable);
-    const field = this.state === null ? this.#saved.unrestoredField(after) : null;
-    const step: Step = { ...event, before: this.state ?? after, after };
+    const { world } = this.#student;
+    const after = copyState(this.#raft, this.state ?? this.#saved.durable);
+    const { handled, answered, sent, applied, started } = event;
+    const step: Step = {
+      handled,
+      answered,
+      sent,
+      applied,
+      started,
+      before: this.state ?? after,
+      after,
+    };
+    const atStart = this.state === null ? this.#saved.checkStart(after) : null;
     this.state = after;
-    if (field !== null) return this.#report(['notRestored', { field }]);
-    this.#report(
-      rules.checkTerms(step) ??
-        rules.checkRequestVote(step) ??
-        rules.checkAppendEntries(step) ??
-        rules.checkCompaction(step) ??
-        this.#monitor.check(step, world.nowMs) ??
-        rules.checkLeaderLog(step) ??
-        (checksPersistence ? rules.checkSaved(step, durable) : null),
-    );
+    this.#student.end(this.#id, step);
+    this.#report(atStart ?? this.#brokenRule(step));
     for (const message of event.applied) this.#deliver(message, step);
     const expectation = this.#monitor.expectation(step);
     if (expectation === null) return;
     world.after(REACTION_MS * 1000, 'check', this.#process, () => {
       this.#report(expectation(this.state!), event.activity);
     });
+  }
+
+  #brokenRule(step: Step): Verdict {
+    const { checksReplication, checksPersistence } = this.#student;
+    return (
+      electionRules.checkTerms(step) ??
+      electionRules.checkRole(step, this.#id) ??
+      electionRules.checkRequestVote(step) ??
+      rules.checkAppendEntries(step) ??
+      (checksReplication ? rules.checkRejection(step) : null) ??
+      rules.checkInstallSnapshot(step) ??
+      rules.checkCompaction(step) ??
+      this.#monitor.check(step) ??
+      electionRules.checkVotedFor(step) ??
+      rules.checkLeaderLog(step) ??
+      rules.checkUnchanged(step) ??
+      (checksReplication ? rules.checkLeaderIndexes(step, this.#peers) : null) ??
+      checkRequests(step, this.#id) ??
+      this.#electionTimer.check(step, this.#clockMs, this.pendingTimers) ??
+      (checksPersistence ? rules.checkSaved(step, this.#saved.durable) : null)
+    );
   }
 
   /** Passes a message of `host.apply()` to the service. */
@@ -268,12 +314,19 @@ export class Incarnation implements Callee {
     if (settings.snapshotEvery === undefined || index % settings.snapshotEvery !== 0) return;
     const data = applied.snapshotOf(this.#id);
     this.#student.world.after(SNAPSHOT_DELAY_US, 'timer', this.#process, () => {
-      this.#run({ kind: 'snapshot' }, () => this.#raft.snapshot(index, data));
+      this.snapshot(index, data);
     });
   }
 }
 
 function newEvent(activity: Activity): Event {
-  const lists = { sent: [], applied: [], started: [] };
-  return { activity, unanswered: null, handled: null, answered: null, ...lists };
+  return {
+    activity,
+    unanswered: null,
+    handled: null,
+    answered: null,
+    sent: [],
+    applied: [],
+    started: [],
+  };
 }

@@ -3,16 +3,13 @@
 
 import { commitMistake, isMajority, type Votes } from '../../ui/engine/figure-2.ts';
 import { serverName } from '../cluster/failure.ts';
-import { type State, termAt } from './state.ts';
+import { lastOf, type State, termAt } from './state.ts';
 import type { Exchange, Step, Verdict } from './step.ts';
 
 /** A server must act on a reply within this time. */
 export const REACTION_MS = 50;
 /** A server may have stopped waiting for a reply that took longer. */
 const ROUND_TRIP_MS_MAX = 100;
-/** Three times the longest election timeout that the lab permits. */
-const SILENCE_MS = 3000;
-const EQUAL_TIMEOUTS = 5;
 
 /** The records that the monitors of one cluster share. They outlive crashes. */
 export interface Elections {
@@ -36,15 +33,12 @@ export class Monitor {
   readonly #acknowledged = new Map<number, number>();
   #hasOldVote = false;
   #highestCommit = 0;
-  /** The last time at which Figure 2 let the server reset its election timer, and the votes refused since. */
-  #timerResetMs: number;
-  #refusals = 0;
-  readonly #campaignsMs: number[] = [];
+  /** The highest term of a message that the server has received. */
+  #highestTerm = 0;
 
-  constructor(id: number, elections: Elections, nowMs: number) {
+  constructor(id: number, elections: Elections) {
     this.#id = id;
     this.#elections = elections;
-    this.#timerResetMs = nowMs;
   }
 
   /** Figure 2 lets a follower's commitIndex decrease, so applying is judged by its highest value. */
@@ -52,9 +46,10 @@ export class Monitor {
     return this.#highestCommit;
   }
 
-  check(step: Step, nowMs: number): Verdict {
-    this.#record(step, nowMs);
+  check(step: Step): Verdict {
+    this.#record(step);
     const verdict =
+      this.#checkTerm(step) ??
       this.#checkVote(step) ??
       this.#checkElection(step) ??
       this.#checkSenders(step) ??
@@ -65,45 +60,39 @@ export class Monitor {
   }
 
   /** Returns what a reply in this step obliges the server to do, if it has not done so yet. */
-  expectation({ before, after, answered }: Step): Expectation | null {
-    const term = before.currentTerm;
-    if (answered?.args.term !== term || after.currentTerm !== term) return null;
-    const awaitedAs = answered.method === 'requestVote' ? 'candidate' : 'leader';
-    if (after.role !== awaitedAs || answered.roundTripMs > ROUND_TRIP_MS_MAX) return null;
-    const seen = answered.reply.term;
-    const isUnchanged = (state: State): boolean =>
-      state.currentTerm === term && state.role === awaitedAs;
+  expectation({ after, answered }: Step): Expectation | null {
+    if (answered === null || answered.roundTripMs > ROUND_TRIP_MS_MAX) return null;
+    const [term, seen] = [after.currentTerm, answered.reply.term];
     if (seen > term) {
       return state =>
         state.currentTerm === term ? ['higherTermIgnored', { seen, term, role: state.role }] : null;
     }
+    if (after.role !== 'candidate') return null;
     const votes = 1 + [...this.#voters.values()].filter(isPrompt => isPrompt).length;
-    if (awaitedAs === 'leader' || !isMajority(votes, this.#elections.servers)) return null;
-    return state => (isUnchanged(state) ? ['majorityIgnored', { votes, term }] : null);
+    if (!isMajority(votes, this.#elections.servers)) return null;
+    return ({ currentTerm, role }) =>
+      currentTerm === term && role === 'candidate' ? ['majorityIgnored', { votes, term }] : null;
   }
 
   /** Returns a reason why this server holds up an election or a commit, or null. */
-  diagnose(state: State, lastApplied: number, nowMs: number): Verdict {
-    const ms = Math.round(nowMs - this.#timerResetMs);
-    if (state.role !== 'leader' && ms > SILENCE_MS) {
-      const refusals = this.#refusals;
-      return refusals > 2 ? ['timerResetByRefusal', { ms, refusals }] : ['noElection', { ms }];
-    }
-    const times = this.#campaignsMs;
-    const timeouts = times.slice(1).map((time, i) => time - times[i]!);
-    if (timeouts.length === EQUAL_TIMEOUTS && Math.max(...timeouts) - Math.min(...timeouts) <= 2) {
-      return ['timeoutNotRandom', { ms: Math.round(timeouts[0]!) }];
+  diagnose(state: State, lastApplied: number): Verdict {
+    if (state.role === 'candidate' && this.#elections.servers === 1) {
+      return ['majorityIgnored', { votes: 1, term: state.currentTerm }];
     }
     const index = state.commitIndex;
     if (index > lastApplied) return ['applyStalled', { index, last: lastApplied }];
-    const committable = [...this.#acknowledged.values()].find(
+    const committable = [...this.#acknowledged.values(), lastOf(state).index].find(
       acknowledged => acknowledged > index && this.#commitMistake(state, acknowledged) === null,
     );
     if (state.role !== 'leader' || committable === undefined) return null;
     return ['commitStalled', { index: committable, commitIndex: index }];
   }
 
-  #record({ before, after, handled, answered, sent }: Step, nowMs: number): void {
+  #record({ after, handled, answered }: Step): void {
+    this.#highestTerm = Math.max(
+      this.#highestTerm,
+      handled?.args.term ?? answered?.reply.term ?? 0,
+    );
     if (after.currentTerm !== this.#term) {
       this.#term = after.currentTerm;
       this.#voters.clear();
@@ -118,18 +107,12 @@ export class Monitor {
       const index = Math.max(acknowledgedBy(answered), this.#acknowledged.get(answered.peer) ?? 0);
       this.#acknowledged.set(answered.peer, index);
     }
-    const campaigns =
-      after.currentTerm > before.currentTerm && sent.some(({ method }) => method === 'requestVote');
-    if (campaigns && this.#campaignsMs.push(nowMs) > EQUAL_TIMEOUTS + 1) this.#campaignsMs.shift();
-    const isRefusal = handled?.method === 'requestVote' && !handled.reply.voteGranted;
-    if (isRefusal) this.#refusals += 1;
-    if (
-      campaigns ||
-      before.role === 'leader' ||
-      (handled?.args.term === this.#term && !isRefusal)
-    ) {
-      [this.#timerResetMs, this.#refusals] = [nowMs, 0];
-    }
+  }
+
+  #checkTerm({ before, after: { currentTerm: term, role } }: Step): Verdict {
+    const from = before.currentTerm;
+    if (role !== 'follower' || term <= Math.max(from, this.#highestTerm)) return null;
+    return ['roleChanged', { old: before.role, from, role, term }];
   }
 
   #checkVote({ after: { currentTerm: term, votedFor }, handled }: Step): Verdict {
@@ -174,6 +157,9 @@ export class Monitor {
     if (peer === -1) return null;
     const details = { peer, index: after.matchIndex[peer]!, limit: limitOf(peer) };
     if (before.role !== 'leader') return ['matchIndexKept', details];
+    const seen = answered?.reply.term ?? 0;
+    if (seen > this.#term)
+      return ['higherTermIgnored', { seen, term: this.#term, role: after.role }];
     const old = answered?.args.term ?? this.#term;
     return old < this.#term
       ? ['oldReplyUsed', { ...details, old }]

@@ -1,7 +1,8 @@
 // The disk of a student's server: the last argument of `host.save()`.
 
 import type { PersistentState } from '../skeleton.ts';
-import { copyDurable, type Durable, NOTHING_SAVED } from './state.ts';
+import { copyDurable, type Durable, NOTHING_SAVED, type State } from './state.ts';
+import type { Verdict } from './step.ts';
 import { firstDifference } from './step-rules.ts';
 
 export class SavedState {
@@ -19,9 +20,18 @@ export class SavedState {
     this.#atStart = this.durable;
   }
 
-  /** Returns a field that a constructor has not restored, or null. */
-  unrestoredField(state: Durable): keyof Durable | null {
-    return this.#atStart === NOTHING_SAVED ? null : firstDifference(state, this.#atStart);
+  /** Checks the state after the constructor: a follower with what was saved, or with the initial values. */
+  checkStart(state: State): Verdict {
+    const isFirst = this.#atStart === NOTHING_SAVED;
+    const field = firstDifference(state, this.#atStart);
+    if (field !== null && !isFirst) return ['notRestored', { field }];
+    if (state.role !== 'follower')
+      return ['initialValueWrong', { field: 'role', value: state.role }];
+    const wrong =
+      field ?? (['commitIndex', 'lastApplied'] as const).find(name => isFirst && state[name] > 0);
+    return wrong
+      ? ['initialValueWrong', { field: wrong, value: JSON.stringify(state[wrong]) }]
+      : null;
   }
 
   save(state: PersistentState): void {

@@ -12,6 +12,7 @@ export interface State extends Durable {
   readonly role: Raft['role'];
   readonly commitIndex: number;
   readonly lastApplied: number;
+  readonly nextIndex: readonly number[];
   readonly matchIndex: readonly number[];
 }
 
@@ -64,6 +65,7 @@ const VOLATILE: Shape = {
   role: "'follower' | 'candidate' | 'leader'",
   commitIndex: INDEX,
   lastApplied: INDEX,
+  nextIndex: 'number[]',
   matchIndex: 'number[]',
 };
 
@@ -86,9 +88,20 @@ export function copyDurable(name: string, live: Durable, previous: Durable): Dur
 
 export function copyState(raft: Raft, previous: Durable): State {
   checkShape('this', raft, VOLATILE);
-  const { role, commitIndex, lastApplied, matchIndex } = raft;
-  const volatile = { role, commitIndex, lastApplied, matchIndex: [...matchIndex] };
-  return Object.assign(volatile, copyDurable('this', raft, previous));
+  checkShape('this', raft, DURABLE);
+  return {
+    role: raft.role,
+    currentTerm: raft.currentTerm,
+    votedFor: raft.votedFor,
+    log: copyLog('this', raft.log, previous.log),
+    lastIncludedIndex: raft.lastIncludedIndex,
+    lastIncludedTerm: raft.lastIncludedTerm,
+    snapshotData: raft.snapshotData,
+    commitIndex: raft.commitIndex,
+    lastApplied: raft.lastApplied,
+    nextIndex: raft.nextIndex.slice(),
+    matchIndex: raft.matchIndex.slice(),
+  };
 }
 
 function copyLog(name: string, live: readonly Entry[], known: readonly Entry[]): readonly Entry[] {

@@ -1,6 +1,5 @@
-// The rules of Figures 2 and 13 that one step of one server is enough to check.
+// The rules of Figures 2 and 13 on the log that one step of one server is enough to check.
 
-import { isMoreUpToDate } from '../../ui/engine/figure-2.ts';
 import { serverName } from '../cluster/failure.ts';
 import type { AppendEntriesArgs } from '../skeleton.ts';
 import {
@@ -14,42 +13,14 @@ import {
 } from './state.ts';
 import type { Step, Verdict } from './step.ts';
 
-export function checkTerms({ before, after, handled }: Step): Verdict {
-  const term = after.currentTerm;
-  if (term < before.currentTerm) return ['termDecreased', { from: before.currentTerm, term }];
-  if (handled === null) return null;
-  const seen = handled.args.term;
-  // All2: a higher term makes a follower.
-  const isHigher = seen > before.currentTerm;
-  if (isHigher && (term < seen || (term === seen && after.role !== 'follower'))) {
-    return ['higherTermIgnored', { seen, term, role: after.role }];
-  }
-  // Cand3: the leader of the same term ends a candidacy.
-  const isFromLeader = handled.method === 'appendEntries' && seen === term;
-  return isFromLeader && after.role === 'candidate' ? ['leaderNotFollowed', { term }] : null;
-}
-
-export function checkRequestVote({ before, after, handled }: Step): Verdict {
-  if (handled?.method !== 'requestVote' || !handled.reply.voteGranted) return null;
-  const { term, lastLogIndex, lastLogTerm } = handled.args;
-  const candidate = serverName(handled.peer);
-  if (term < before.currentTerm) return ['oldTermVote', { seen: term, term: before.currentTerm }];
-  const own = lastOf(before);
-  if (isMoreUpToDate(own, { index: lastLogIndex, term: lastLogTerm })) {
-    return ['votedForStale', { candidate, lastLogIndex, lastLogTerm, ...own }];
-  }
-  const isRecorded = after.currentTerm > term || after.votedFor === handled.peer;
-  return isRecorded ? null : ['voteNotRecorded', { candidate, vote: String(after.votedFor) }];
-}
-
 export function checkAppendEntries({ before, after, handled }: Step): Verdict {
   if (handled?.method !== 'appendEntries') return null;
   const { term, prevLogIndex, prevLogTerm, entries, leaderCommit } = handled.args;
   const { success } = handled.reply;
   const hasMatch =
     prevLogIndex < before.lastIncludedIndex || termAt(before, prevLogIndex) === prevLogTerm;
-  if (success && term < before.currentTerm) {
-    return ['oldTermAccepted', { seen: term, term: before.currentTerm }];
+  if (term < before.currentTerm) {
+    return success ? ['oldTermAccepted', { seen: term, term: before.currentTerm }] : null;
   }
   if (success && !hasMatch) return ['acceptedWithoutMatch', { prevLogIndex, prevLogTerm }];
   // AE3. An entry at prevLogIndex with another term conflicts too, so deleting it is safe.
@@ -58,9 +29,70 @@ export function checkAppendEntries({ before, after, handled }: Step): Verdict {
   if (lost !== null && lost < conflict) return ['truncatedWithoutConflict', { index: lost }];
   const missing = success ? firstMissing(after, handled.args) : null;
   if (missing !== null) return ['entriesNotStored', { index: missing }];
-  const limit = hasMatch ? Math.min(leaderCommit, prevLogIndex + entries.length) : 0;
-  if (after.commitIndex <= Math.max(before.commitIndex, limit)) return null;
-  return ['commitBeyondNewEntries', { index: after.commitIndex, limit }];
+  const lastNew = hasMatch ? prevLogIndex + entries.length : 0;
+  const lastKept = success ? Math.min(lastOf(before).index, conflict - 1) : lastOf(before).index;
+  const end = Math.max(lastKept, lastNew);
+  if (lastOf(after).index > end) return ['logTooLong', { index: lastOf(after).index, limit: end }];
+  const [index, limit] = [after.commitIndex, Math.min(leaderCommit, lastNew)];
+  if (index > Math.max(before.commitIndex, limit))
+    return ['commitBeyondNewEntries', { index, limit }];
+  // AE5, read literally, lowers commitIndex if the request ends before it.
+  const least = success && leaderCommit > before.commitIndex ? limit : before.commitIndex;
+  return index < least ? ['commitTooLow', { index, limit: least }] : null;
+}
+
+/** AE1 and AE2 are the only reasons for a rejection. */
+export function checkRejection({ before, handled }: Step): Verdict {
+  if (handled?.method !== 'appendEntries' || handled.reply.success) return null;
+  const { term, prevLogIndex, prevLogTerm } = handled.args;
+  if (term < before.currentTerm) return null;
+  const index = before.lastIncludedIndex;
+  if (prevLogIndex < index) return ['rejectedBeforeSnapshot', { prevLogIndex, index }];
+  const hasMatch = termAt(before, prevLogIndex) === prevLogTerm;
+  return hasMatch ? ['rejectedWithMatch', { prevLogIndex, prevLogTerm }] : null;
+}
+
+export function checkInstallSnapshot({ before, after, handled }: Step): Verdict {
+  if (handled?.method !== 'installSnapshot') return null;
+  const { term, lastIncludedIndex: index } = handled.args;
+  const last = after.lastIncludedIndex;
+  const isChanged = last !== before.lastIncludedIndex;
+  if (term < before.currentTerm) {
+    return isChanged ? ['oldTermSnapshot', { seen: term, term: before.currentTerm }] : null;
+  }
+  const isNew = index > Math.max(before.commitIndex, before.lastApplied, before.lastIncludedIndex);
+  if ((isNew || isChanged) && last !== index) return ['snapshotNotKept', { index, last }];
+  if (after.commitIndex >= before.commitIndex) return null;
+  return ['oldSnapshotInstalled', { index, last: before.commitIndex }];
+}
+
+/** Only a leader, its AppendEntries and a snapshot change the log or commitIndex. */
+export function checkUnchanged({ before, after, handled }: Step): Verdict {
+  if (handled?.method === 'appendEntries' && handled.args.term >= before.currentTerm) return null;
+  const leads = after.role === 'leader';
+  const [from, index] = [before.commitIndex, after.commitIndex];
+  const limit = leads ? lastOf(after).index : Math.max(from, after.lastIncludedIndex);
+  if (index < from || index > Math.max(from, limit)) return ['commitChanged', { from, index }];
+  if (leads || after.lastIncludedIndex !== before.lastIncludedIndex) return null;
+  if (after.log === before.log && after.lastIncludedTerm === before.lastIncludedTerm) return null;
+  return ['logChanged', { role: after.role }];
+}
+
+/** A new leader starts each nextIndex after its log, with or without an empty first entry, and each matchIndex at 0. */
+export function checkLeaderIndexes({ before, after }: Step, peers: readonly number[]): Verdict {
+  if (after.role !== 'leader') return null;
+  for (const peer of peers) {
+    const [from, index] = [before.matchIndex[peer]!, after.matchIndex[peer]!];
+    if (before.role === 'leader') {
+      if (index < from) return ['matchIndexDecreased', { peer, from, index }];
+      continue;
+    }
+    if (index < 0) return ['matchIndexKept', { peer, index }];
+    const [next, last] = [after.nextIndex[peer]!, lastOf(before).index];
+    if (next > last && next <= lastOf(after).index + 1) continue;
+    return ['nextIndexNotReset', { peer, next: String(next), last }];
+  }
+  return null;
 }
 
 function firstConflict(state: Durable, { prevLogIndex, entries }: AppendEntriesArgs): number {
@@ -91,6 +123,9 @@ export function checkCompaction({ before, after, handled }: Step): Verdict {
   const lost = firstLost(before, after);
   // IS7: the log goes if it does not contain the last entry of a received snapshot.
   const mayDiscard = received !== null && termAt(before, index) !== term;
+  if (received !== null && !mayDiscard && lost !== null && after.log.length === 0) {
+    return ['snapshotDroppedEntries', { index, lost }];
+  }
   const isWrong =
     after.lastIncludedTerm !== term ||
     lastOf(after).index > Math.max(index, lastOf(before).index) ||
@@ -101,13 +136,15 @@ export function checkCompaction({ before, after, handled }: Step): Verdict {
 export function checkLeaderLog({ before, after, sent, started }: Step): Verdict {
   const leads = after.role === 'leader';
   for (const { isLeader, index, term, command } of started) {
-    const isRight = isLeader ? isSameEntry(entryAt(after, index), { term, command }) : true;
+    const isRight =
+      !isLeader ||
+      (term === after.currentTerm && isSameEntry(entryAt(after, index), { term, command }));
     if (isLeader !== leads || !isRight) {
       return ['startResultWrong', { index, term, isLeader: String(isLeader), role: after.role }];
     }
   }
   if (!leads) return null;
-  const lost = before.role === 'leader' ? firstLost(before, after) : null;
+  const lost = firstLost(before, after);
   if (lost !== null) return ['leaderChangedLog', { index: lost }];
   for (const { method, peer, args } of sent) {
     if (method !== 'appendEntries' || args.term !== after.currentTerm) continue;
@@ -129,9 +166,11 @@ export function firstDifference(a: Durable, b: Durable): keyof Durable | null {
   return a.snapshotData === b.snapshotData ? null : 'snapshotData';
 }
 
-/** The persistent state is saved before a message that may depend on it leaves the server. */
-export function checkSaved({ after, sent, handled }: Step, saved: Durable): Verdict {
-  const field = handled === null && sent.length === 0 ? null : firstDifference(after, saved);
+/** The persistent state is saved before a message that may depend on it leaves the server, and before a commit. */
+export function checkSaved({ before, after, sent, handled }: Step, saved: Durable): Verdict {
+  const commitsUnsaved = after.commitIndex > Math.max(before.commitIndex, lastOf(saved).index);
+  const isDue = handled !== null || sent.length > 0 || commitsUnsaved;
+  const field = isDue ? firstDifference(after, saved) : null;
   if (field === null) return null;
   if (field !== 'currentTerm' && field !== 'votedFor') return ['logNotSaved', { field }];
   return ['voteNotSaved', { field, value: String(after[field]), saved: String(saved[field]) }];

@@ -30,6 +30,11 @@ export interface Step extends Readonly<Effects> {
   readonly after: State;
 }
 
+/** A server that is alone may also win the election in the same step. */
+export function startsElection({ before, after }: Step): boolean {
+  return after.currentTerm > before.currentTerm && after.role !== 'follower';
+}
+
 /** A broken rule, or null. */
 export type Verdict = readonly [kind: FailureKind, details: Details] | null;
 

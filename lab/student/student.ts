@@ -3,12 +3,13 @@
 import { World } from '../../src/verify/sim/time/world.ts';
 import { Votes } from '../../ui/engine/figure-2.ts';
 import { type Activity, type Failure, RULE_OF } from '../cluster/failure.ts';
-import type { Implementation, Surroundings } from '../cluster/server.ts';
+import type { Implementation, RaftPart, Surroundings } from '../cluster/server.ts';
 import type { InputError } from '../command/input-error.ts';
+import type { Caller } from './calls.ts';
 import type { Incarnation } from './incarnation.ts';
 import type { Elections } from './monitor.ts';
 import { StudentServer } from './server.ts';
-import type { Verdict } from './step.ts';
+import type { Request, Step, Verdict } from './step.ts';
 import type { StudentModule } from './student-module.ts';
 
 /** For the whole cluster, in one virtual second. A correct Raft stays far below them. */
@@ -20,6 +21,8 @@ const BUDGETS = {
 export interface Listener {
   /** Called before the student's code runs. */
   begins(server: number, activity: Activity, atMs: number): void;
+  /** Called after the event, before it is checked. */
+  ended(server: number, step: Step): void;
   printed(server: number, text: string, atMs: number): void;
 }
 
@@ -45,16 +48,21 @@ export class Student implements Implementation<StudentServer> {
   readonly elections: Elections;
   /** Parts 2A and 2B can be passed before `host.save()` is used. */
   readonly checksPersistence: boolean;
+  /** Part 2A can be passed without `nextIndex` and `success`. */
+  readonly checksReplication: boolean;
+  /** Gets the servers' requests in place of the network. */
+  intercept: ((caller: Caller, request: Request) => void) | null = null;
   readonly #listener: Listener;
   readonly #servers: StudentServer[] = [];
   readonly #spent = { messageStorm: newWindow(0), timerStorm: newWindow(0) };
   #current: Incarnation | null = null;
   #refusal: InputError | null = null;
 
-  constructor(module: StudentModule, servers: number, persists: boolean, listener: Listener) {
+  constructor(module: StudentModule, servers: number, part: RaftPart, listener: Listener) {
     this.module = module;
     this.elections = { servers, votes: new Votes(), leaders: new Map() };
-    this.checksPersistence = persists;
+    this.checksPersistence = part === '2C' || part === '2D';
+    this.checksReplication = part !== '2A';
     this.#listener = listener;
   }
 
@@ -83,6 +91,10 @@ export class Student implements Implementation<StudentServer> {
     this.#listener.begins(id, activity, this.world.nowMs);
   }
 
+  end(id: number, step: Step): void {
+    this.#listener.ended(id, step);
+  }
+
   print(id: number, text: string): void {
     this.#listener.printed(id, text, this.world.nowMs);
   }
@@ -106,7 +118,11 @@ export class Student implements Implementation<StudentServer> {
     spent.count += 1;
     spent.bytes += bytes;
     if (spent.count < limit.count && spent.bytes < limit.bytes) return null;
-    return [budget, { count: spent.count, megabytes: Math.ceil(spent.bytes / 1e6) }];
+    const timers = this.#servers.reduce(
+      (sum, one) => sum + (one.incarnation?.pendingTimers ?? 0),
+      0,
+    );
+    return [budget, { count: spent.count, timers, megabytes: Math.ceil(spent.bytes / 1e6) }];
   }
 }
 

@@ -23,6 +23,11 @@ export interface Words {
   /** Padded to one width. */
   readonly labels: Readonly<Record<Label, string>>;
   readonly figures: string;
+  readonly cases: string;
+  readonly smallestCase: string;
+  readonly repliesTo: string;
+  readonly casesSkipped: string;
+  readonly caseNotShown: string;
   readonly seed: string;
   readonly failedAt: string;
   readonly passed: string;

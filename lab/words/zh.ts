@@ -6,72 +6,95 @@ import type { Words } from './words.ts';
 export const ZH: Words = {
   failures: {
     termDecreased: '{server} 的任期从 {from} 退回到了 {term}。',
-    higherTermIgnored:
-      '{server} 收到了任期 {seen}，却仍是任期 {term} 的 {role}。每个请求和每个回复的任期都要检查。',
+    initialValueWrong: '{server} 启动时 {field} 是 {value}。',
+    roleChanged:
+      '{server} 从任期 {from} 的 {old} 变成了任期 {term} 的 {role}，但没有规则允许在此事件中这样做。',
+    replyTermWrong: '{server} 处于任期 {term}，回复中的任期却是 {value}。',
+    requestFieldWrong:
+      '{server} 发给 {peer} 的 {method} 中 {field} 是 {value}，但按它自己的状态应为 {expected}。',
+    higherTermIgnored: '{server} 收到了任期 {seen}，却仍是任期 {term} 的 {role}。',
     oldTermAccepted: '{server} 处于任期 {term}，却接受了任期 {seen} 的 AppendEntries。',
     oldTermVote: '{server} 处于任期 {term}，却把票投给了任期 {seen} 的候选人。',
-    votedTwice:
-      '{server} 在任期 {term} 已投票给 {first}，却又投给了 {second}。注意 0 也是服务器编号，而它在 JavaScript 中是假值。',
+    votedTwice: '{server} 在任期 {term} 已投票给 {first}，却又投给了 {second}。',
     voteForgotten:
       '{server} 忘记了任期 {term} 投给 {first} 的票。只有任期增大时才能清空 votedFor。',
     voteNotRecorded: '{server} 把票投给了 {candidate}，但它的 votedFor 是 {vote}。',
     votedForStale:
-      '{server} 把票投给了 {candidate}，后者的日志止于索引 {lastLogIndex}（任期 {lastLogTerm}），而它自己的日志止于索引 {index}（任期 {term}）。应先比较最后条目的任期，再比较长度。',
+      '{server} 把票投给了 {candidate}，后者的日志止于索引 {lastLogIndex}（任期 {lastLogTerm}），而它自己的日志止于索引 {index}（任期 {term}）。',
+    voteRefused:
+      '{server} 拒绝投票给 {candidate}，后者的日志止于索引 {lastLogIndex}（任期 {lastLogTerm}）。它自己的日志止于索引 {index}（任期 {term}），且在这次选举中没有投票给别人。',
+    voteNotGranted: '{server} 在任期 {term} 的 votedFor 是 {vote}，但它在该任期没有投过这一票。',
+    noOwnVote: '{server} 发起了任期 {term} 的选举，但它的 votedFor 是 {vote}。',
+    votesNotRequested:
+      '{server} 发起了选举，但 {ms} 毫秒内没有向 {peer} 发送该任期的 RequestVote。',
     leaderWithoutMajority: '{server} 只有 {votes} 票，未达多数，却成了任期 {term} 的领导者。',
-    oldVotesCounted:
-      '{server} 在任期 {term} 只有 {votes} 票，却在收到更早任期的选票后成了领导者。await 之后要确认任期没有变。',
-    majorityIgnored:
-      '{server} 在任期 {term} 已得到 {votes} 票，却仍是候选人。要 await 每个 host.call()，每到一票就计数，不要像 Promise.all() 那样等待所有回复。',
+    oldVotesCounted: '{server} 在任期 {term} 只有 {votes} 票，却在收到更早任期的选票后成了领导者。',
+    majorityIgnored: '{server} 在任期 {term} 连同自己已有 {votes} 票，达到多数，却仍是候选人。',
     leaderNotFollowed: '{server} 收到了任期 {term} 的领导者发来的 AppendEntries，却仍是候选人。',
     twoLeaders: '{server} 和 {other} 都成了任期 {term} 的领导者。',
-    sentByNonLeader:
-      '{server} 不是任期 {term} 的领导者，却发送了该任期的 {method}。领导者卸任时要停止心跳。',
-    needlessElection:
-      '网络没有故障，{server} 却失去了任期 {term} 的领导权。心跳间隔必须短于选举超时，且心跳要重置选举计时器。',
-    noElection: '{server} 已有 {ms} 毫秒没有收到领导者的消息，却没有发起选举。',
-    timerResetByRefusal:
-      '{server} 已有 {ms} 毫秒没有收到领导者的消息，却没有发起选举。其间它拒绝了 {refusals} 次投票请求，计时器很可能因此被重置。',
-    timeoutNotRandom: '{server} 每隔 {ms} 毫秒就发起一次选举，选票因此一再被瓜分。',
+    sentByNonLeader: '{server} 不是任期 {term} 的领导者，却发送了该任期的 {method}。',
+    noHeartbeat: '领导者 {server} 已有 {ms} 毫秒没有向 {peer} 发送心跳。',
+    needlessElection: '网络没有故障，{server} 却失去了任期 {term} 的领导权。',
+    noElection:
+      '{server} 已有 {ms} 毫秒没有收到领导者的消息，却没有发起选举。其间它拒绝了 {refusals} 个请求，现有 {timers} 个未触发的计时器。',
+    electionTooEarly:
+      '{server} 在收到领导者的请求、投出选票或发起选举之后仅 {ms} 毫秒就发起了选举。它有 {timers} 个未触发的计时器。',
+    timeoutNotRandom: '{server} 连续 {count} 次在相同的 {ms} 毫秒超时后发起选举。',
     acceptedWithoutMatch:
-      '{server} 接受了 AppendEntries，但它在索引 {prevLogIndex} 处没有任期 {prevLogTerm} 的条目。心跳也要做这项检查。',
-    truncatedWithoutConflict:
-      '{server} 删除了条目 {index}，但它与请求中的条目并不冲突。迟到的请求不能截短日志。',
+      '{server} 接受了 AppendEntries，但它在索引 {prevLogIndex} 处没有任期 {prevLogTerm} 的条目。',
+    rejectedWithMatch:
+      '{server} 的日志在索引 {prevLogIndex} 处正是任期 {prevLogTerm}，却拒绝了当前领导者的 AppendEntries。',
+    truncatedWithoutConflict: '{server} 删除了条目 {index}，但它与请求中的条目并不冲突。',
+    logTooLong: '{server} 的日志止于索引 {index}，但处理这个请求后应止于索引 {limit}。',
     entriesNotStored:
       '{server} 接受了 AppendEntries，但它的日志在索引 {index} 处不是请求中的条目。',
     commitBeyondNewEntries:
       '{server} 把 commitIndex 设为 {index}，但这个请求只能确认它的日志提交到索引 {limit}。',
+    commitTooLow: '{server} 的 commitIndex 是 {index}，但处理这个请求后应为 {limit}。',
+    commitChanged:
+      '{server} 把 commitIndex 从 {from} 改为 {index}，但没有规则允许在此事件中这样做。',
+    logChanged: '{server}（{role}）修改了日志，但没有规则允许在此事件中这样做。',
     leaderChangedLog: '领导者 {server} 删除或替换了自己的条目 {index}。',
     startResultWrong:
       '{server}（{role}）的 start() 返回了 index {index}、term {term}、isLeader {isLeader}，与它的角色或日志不符。',
     entriesNotFromLog:
-      '{server} 发给 {peer} 的 AppendEntries 在索引 {index} 处与它自己的日志不符。请检查索引到数组下标的换算。',
+      '{server} 发给 {peer} 的 AppendEntries 在索引 {index} 处与它自己的日志不符。',
+    nextIndexNotReset: '{server} 当选时 nextIndex[{peer}] 是 {next}，但它的日志止于索引 {last}。',
+    notReplicated:
+      'S{peer} 在 {ms} 毫秒内回复了每个请求。{server} 的日志止于索引 {index}，但 matchIndex[{peer}] 是 {match}，nextIndex[{peer}] 是 {next}。',
     matchIndexTooHigh:
-      '{server} 把 matchIndex[{peer}] 设为 {index}，但 S{peer} 只确认到索引 {limit}。应根据已发出的请求计算，因为 await 期间日志可能变长。',
+      '{server} 把 matchIndex[{peer}] 设为 {index}，但 S{peer} 只确认到索引 {limit}。',
+    matchIndexDecreased: '{server} 在同一任期内把 matchIndex[{peer}] 从 {from} 降到了 {index}。',
     matchIndexKept:
       '{server} 当选时 matchIndex[{peer}] 是 {index}。每次当选后都要把 matchIndex 重置为 0。',
     oldReplyUsed:
-      '{server} 根据更早的任期 {old} 的请求所得到的回复，把 matchIndex[{peer}] 设为 {index}。await 之后要确认任期没有变。',
+      '{server} 根据更早的任期 {old} 的请求所得到的回复，把 matchIndex[{peer}] 设为 {index}。',
     slowBackup: '各日志只相差几个任期，{server} 修复它们时却被拒绝了 {limit} 次以上。',
     committedOld:
       '{server} 提交到了条目 {index}，而该条目早于它的任期 {term}。只有当前任期的条目才能靠统计副本数来提交（图 8）。',
-    committedAlone:
-      '{server} 提交了条目 {index}，但任期 {term} 内还没有多数服务器确认它。如果对 matchIndex 排序，注意不带比较函数的 sort() 按字符串比较。',
+    committedAlone: '{server} 提交了条目 {index}，但任期 {term} 内还没有多数服务器确认它。',
     commitStalled:
       '多数服务器已向 {server} 确认了条目 {index}，它的 commitIndex 却仍是 {commitIndex}。',
     appliedOutOfOrder:
       '{server} 在索引 {last} 之后应用了索引 {index}。每个条目要按顺序恰好应用一次。',
     appliedUncommitted: '{server} 应用了索引 {index}，但它的 commitIndex 是 {commitIndex}。',
-    appliedWrongEntry:
-      '{server} 在索引 {index} 应用的命令与它日志中的不同。请检查索引到数组下标的换算。',
+    appliedWrongEntry: '{server} 在索引 {index} 应用的命令与它日志中的不同。',
     applyStalled: '{server} 已提交到索引 {index}，却只应用到索引 {last}。',
+    appliedNotRecorded:
+      '{server} 已应用到索引 {last}，但它的 lastApplied 是 {lastApplied}，commitIndex 是 {commitIndex}。',
     appliedDifferent:
       '{server} 在索引 {index} 应用了 {command}，而 {other} 在此应用的是 {expected}。',
-    voteNotSaved: '{server} 发送消息时 {field} 是 {value}，但已保存的值是 {saved}。',
-    logNotSaved:
-      '{server} 还没有保存 {field} 就发送了消息。每次修改后都要保存，start() 和 snapshot() 也不例外。',
+    voteNotSaved: '{server} 发送消息或提交条目时 {field} 是 {value}，但已保存的值是 {saved}。',
+    logNotSaved: '{server} 还没有保存 {field} 就发送了消息或提交了条目。',
     notRestored: '{server} 重启后没有从 host.load() 恢复 {field}。',
     oldSnapshotInstalled:
       '{server} 已到达索引 {last}，却安装了只到索引 {index} 的快照。不比 commitIndex 新的快照应当忽略。',
+    oldTermSnapshot: '{server} 处于任期 {term}，却安装了任期 {seen} 的领导者发来的快照。',
+    snapshotNotKept: '{server} 得到了到索引 {index} 的快照，但它的 lastIncludedIndex 是 {last}。',
+    snapshotDroppedEntries:
+      '{server} 的日志含有快照的最后一个条目（索引 {index}），它却删除了其后的条目 {lost}。',
+    rejectedBeforeSnapshot:
+      '{server} 拒绝了 prevLogIndex 为 {prevLogIndex} 的 AppendEntries，而它到索引 {index} 的快照已涵盖该位置。',
     snapshotWrong: '{server} 应用了索引 {index} 的快照，但其数据不是服务在该索引处的状态。',
     snapshotNotApplied: '{server} 没有先把此前的快照交给 host.apply()，就应用了索引 {index}。',
     compactionChangedLog:
@@ -87,8 +110,7 @@ export const ZH: Words = {
     termsDiffer: '互相连通的服务器一直处于不同的任期：{terms}。',
     timedOut: '场景等待服务器或客户端 {ms} 毫秒，仍无结果。',
     tooManyRequests: '一次选举、一秒空闲或一批命令用了 {count} 个请求，上限是 {limit}。',
-    tooManyBytes:
-      '服务器共发送了 {count} 字节，上限是 {limit}。只需向跟随者发送从其 nextIndex 开始的条目。',
+    tooManyBytes: '服务器共发送了 {count} 字节，上限是 {limit}。',
     tooSlow: '每次写入平均耗时 {ms} 毫秒，上限是 {limit} 毫秒。',
     minorityLeads: '{server} 只能联系到少数服务器，却成了领导者。',
     minorityCommits: '条目 {index} 只存在于少数服务器上，却被应用了。',
@@ -100,25 +122,36 @@ export const ZH: Words = {
     badValue: '{server} 的 {name} 是 {value}，但其类型必须是 {type}。',
     handlerWaits: '{server} 的 {method}() 没有立即返回回复。处理函数不能等待计时器或 RPC。',
     messageStorm:
-      '服务器在一秒内发送了 {count} 个请求（{megabytes} MB）。请检查是否有无休止的重试，或一个回复触发多个请求。',
-    timerStorm: '服务器在一秒内设置了 {count} 个计时器。请检查计时器是否在不断增多。',
+      '服务器在一秒内发送了 {count} 个请求（{megabytes} MB）。它们共有 {timers} 个未触发的计时器。',
+    timerStorm: '服务器在一秒内设置了 {count} 个计时器。它们共有 {timers} 个未触发的计时器。',
     endlessLoop: '{server} 陷入了死循环。只有代码在等待计时器或 RPC 时，时间才会前进。',
   },
   rules: {
     ...PLAYGROUND.rules,
     ...PLAYGROUND.properties,
     terms: '图 2，状态：currentTerm 只增不减。',
-    timer: '跟随者 2：只有当前领导者的请求和投出的选票才重置选举计时器（§5.2）。',
+    initial:
+      '图 2、图 4：服务器以跟随者身份启动。首次启动时任期和索引都是 0，没有投票，也没有条目。',
+    roles:
+      '图 4：超时使跟随者或候选人成为下一任期的候选人，多数选票使其成为领导者；只有更高的任期或当前领导者才使服务器成为跟随者。',
+    messages: '图 2、图 13，参数与结果：消息携带发送者的任期、编号和状态。',
+    changes: '图 2：只有当前领导者及其请求才能修改日志、推进 commitIndex。',
+    heartbeats: '领导者 1：当选后立即发送心跳，并不断重复。时限是实验自己的要求。',
+    timer:
+      '跟随者 2、候选人 1 和 4：计时器到期就发起选举。当前领导者的请求、投出选票和发起选举会重置计时器，拒绝投票和旧任期的请求则不会。时限是实验自己的要求。',
     random: '§5.2：每次的选举超时都要随机选取。',
     matchIndex: '领导者 3：matchIndex 是跟随者在本任期内确认过的最大索引。',
-    backup: '§5.3：被拒绝后，一次跳过同一任期的所有冲突条目。',
+    nextIndex: '图 2，状态：当选后，nextIndex 是领导者的最后索引加 1。',
+    backup: '实验自己的要求（论文中是可选的）：被拒绝后，一次跳过同一任期的所有冲突条目。',
     persistence: '图 2，状态：持久状态要在发送消息前保存，并在重启时恢复。',
     snapshots: '§7，图 13：快照取代到其索引为止的日志，且不能让服务回退。',
-    progress: '§2：只要多数服务器能互相通信，集群就可用。',
+    compaction: '实验自己的要求：保存每个更新的快照，并丢弃它涵盖的条目。',
+    skip: '实验自己的要求：快照涵盖的条目视为一致。',
+    progress: '§2：只要多数服务器能互相通信，集群就可用。时限是实验自己的要求。',
     majority: '§5.2、§5.3：选举和提交都需要多数。',
     cost: '实验对消息数、字节数和延迟的限制。',
     invariant: '模拟器参考模型的不变式。',
-    interface: '代码不抛出异常，并遵守 lab/skeleton.ts 中的类型。',
+    interface: '实验自己的要求：代码不抛出异常，并遵守 lab/skeleton.ts 的接口。',
     budget: '实验对单个事件和每秒工作量的限制。',
   },
   activities: {
@@ -139,6 +172,7 @@ export const ZH: Words = {
     twoFiles: '一次只能运行一个文件，但给出了 {first} 和 {second}。',
     serviceOnlyKontiki:
       '第 3 部分只能在 Kontiki 上运行。你自己的 Raft 请从 2A、2B、2C 和 2D 中选择。',
+    casesNeedFile: '{name} 只能在你自己的 Raft 上运行，请给出文件名。',
     noFile: '找不到文件 {file}。请复制 lab/skeleton.ts 来创建它。',
     notCompiled: '{place} 无法编译：{error}',
     forbiddenImport:
@@ -156,6 +190,12 @@ export const ZH: Words = {
     prints: '最后的输出',
   },
   figures: '{seconds} 秒 {messages} 条消息 {kilobytes} kB',
+  cases: '{cases} 个小用例',
+  smallestCase:
+    '最小用例：{server} 的各个事件，集群共 {servers} 台服务器。日志以各条目的任期表示。',
+  repliesTo: '对应的请求是 {request}',
+  casesSkipped: '未运行：实验无法在自己的请求中填写你添加的字段 {field}。',
+  caseNotShown: '演练场只展示场景，不展示小用例。',
   seed: '种子 {seed}',
   failedAt: '在第 {seconds} 秒失败',
   passed: '{raft}：{scenarios} 个场景、{seeds} 个种子全部通过。以上均为虚拟时间。',

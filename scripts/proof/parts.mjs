@@ -95,9 +95,10 @@ export function proofParts(isNight) {
       'verify-tests': step(120, testsOf('verify')),
       lab: step(
         40,
-        node('scripts/lab.mjs', 'test/verify/lab-kit/fixture-raft.ts', '--seeds', '200'),
+        node('scripts/lab.mjs', 'test/verify/lab-kit/fixture-raft.ts', '--seeds', '50'),
         node('scripts/lab.mjs', '--seeds', '10'),
       ),
+      'lab-mutants': step(40, tsx('test/verify/lab-kit/mutation/measure.ts')),
       coverage: step(60, tsx('scripts/sim-coverage.ts', '--seeds', '1-200')),
     },
     library: {

@@ -9,7 +9,7 @@ import { commandsIn, samplesOf } from '../../compat/docs/pages.ts';
 import { browserPath, launchBrowser } from '../../support/browser.ts';
 import { endWithThisProcess } from '../../support/process-children.ts';
 import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
-import { CLASSIC_BUGS, type Edit, editedFixture } from './student-bugs.ts';
+import { CLASSIC_BUGS, type Edit, editedFixture, RARE_BUGS } from './student-bugs.ts';
 
 const TEST_MS = 300_000;
 const PAGE = 'docs/guide/lab.md';
@@ -65,6 +65,20 @@ describe('npm run lab', { timeout: TEST_MS }, () => {
     expect(again.output).toContain(failure!.text);
   });
 
+  test('prints the smallest case of the page', async () => {
+    const { edits, scenario } = RARE_BUGS.find(({ kind }) => kind === 'snapshotDroppedEntries')!;
+    const { code, output } = await lab(write(edits), scenario);
+    expect(output).toContain(samplesOf(PAGE, 'text')[1]!.text);
+    expect(code).toBe(1);
+  });
+
+  test('says that it has not run the small cases if it cannot fill a field', async () => {
+    const file = write([['candidateId: me,', 'candidateId: me, sentAt: Date.now(),']]);
+    const { code, output } = await lab(file, 'stable-leader', 'election-cases');
+    expect(output).toMatch(/not run: .* requestVote.sentAt.*passed 1 scenario/s);
+    expect(code).toBe(0);
+  });
+
   test('runs the first commands of the page, and the skeleton fails at its first task', async () => {
     const [copy, first] = commandsIn(samplesOf(PAGE, 'sh'));
     const [, from, to] = copy!.split(' ');
@@ -116,6 +130,7 @@ describe('npm run lab', { timeout: TEST_MS }, () => {
     [['2E'], '2E is no part or scenario'],
     [['a.ts', 'b.ts'], 'The lab runs one file'],
     [['a.ts', '3'], 'Part 3 runs only on Kontiki'],
+    [['election-cases'], 'election-cases runs only on a Raft of your own'],
     [['--seeds', '0'], '--seeds needs a whole number'],
     [['--seed'], '--seed needs a whole number'],
     [['--lang', 'fr'], '--lang must be en or zh'],
@@ -142,7 +157,7 @@ describe('npm run lab', { timeout: TEST_MS }, () => {
       const page = await chromium.newPage({ locale: 'en' });
       page.setDefaultTimeout(TEST_MS);
       await page.goto(/http:\S+/.exec(run.output())![0]);
-      expect(await page.textContent('form.tool .broken')).toContain('Compare the last terms first');
+      expect(await page.textContent('form.tool .broken')).toContain('Its own log ends at index');
       await page.waitForURL(/step=/);
       await page.reload();
       expect(await page.textContent('.cause')).toMatch(/S\d ← S\d voteRequest/);

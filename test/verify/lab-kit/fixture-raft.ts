@@ -88,6 +88,7 @@ export class Raft {
     if (this.role !== 'leader') return { index: 0, term, isLeader: false };
     this.log.push({ term, command });
     this.#save();
+    if (this.host.peers.length === 0) this.#commit(this.#lastIndex);
     if (!this.#isFlushDue) {
       this.#isFlushDue = true;
       setTimeout(() => {
@@ -157,6 +158,7 @@ export class Raft {
     };
     const calls = peers.map(peer => this.host.call(peer, 'requestVote', args));
     for (const call of calls) void call.then(count);
+    if (peers.length === 0) this.#lead();
   }
 
   #lead(): void {

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { CHECKS } from '../../../lab/checks.ts';
 import { runKontiki } from '../../../lab/run.ts';
 import { SCENARIOS } from '../../../lab/scenarios/index.ts';
 
@@ -7,5 +8,5 @@ test.each(SCENARIOS.filter(({ part }) => part !== '3'))('Kontiki passes $part $n
 });
 
 test('each scenario has its own name, by which a failure is repeated', () => {
-  expect(new Set(SCENARIOS.map(({ name }) => name)).size).toBe(SCENARIOS.length);
+  expect(new Set(CHECKS.map(({ name }) => name)).size).toBe(CHECKS.length);
 });

@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import type { FailureKind } from '../../../lab/cluster/failure.ts';
 
 export const FIXTURE = 'test/verify/lab-kit/fixture-raft.ts';
+export const SECOND_RAFT = 'test/verify/lab-kit/second-raft.ts';
 
 /** The text to find must occur exactly once. */
 export type Edit = readonly [find: string, replace: string];
@@ -11,7 +12,7 @@ export type Edit = readonly [find: string, replace: string];
 export interface StudentBug {
   readonly name: string;
   readonly kind: FailureKind;
-  /** A scenario that reveals the bug with seed 1. */
+  /** A scenario or set of small cases that reveals the bug with seed 1. */
   readonly scenario: string;
   readonly edits: readonly Edit[];
 }
@@ -38,7 +39,7 @@ const STILL_LEADS = "if (this.role !== 'leader' || this.currentTerm !== term) re
 export const CLASSIC_BUGS: readonly StudentBug[] = [
   // Elections.
   bug('a fixed timeout', 'timeoutNotRandom', 'stable-leader', ['(1 + Math.random())', '1.5']),
-  bug('a refused vote resets the timer', 'timerResetByRefusal', 'insistent-candidate', [
+  bug('a refused vote resets the timer', 'noElection', 'insistent-candidate', [
     VOTE_REPLY,
     `this.#resetElectionTimer(); ${VOTE_REPLY}`,
   ]),
@@ -219,57 +220,70 @@ export const OTHER_BUGS: readonly StudentBug[] = [
   ]),
 ];
 
-/** Other ways to write a correct Raft, at the limits that the lab's page states. */
-export const CORRECT_VARIANTS: Readonly<Record<string, readonly Edit[]>> = {
-  'short timeouts': [
-    ['HEARTBEAT_MS = 100', 'HEARTBEAT_MS = 50'],
-    ['ELECTION_MS * (1 + Math.random())', '250 + 200 * Math.random()'],
-  ],
-  'long timeouts': [
-    ['HEARTBEAT_MS = 100', 'HEARTBEAT_MS = 150'],
-    ['ELECTION_MS * (1 + Math.random())', '600 + 200 * Math.random()'],
-  ],
-  'a broadcast of all missing entries in each start()': [
-    ['BATCH_MAX = 20', 'BATCH_MAX = 1e6'],
-    ['if (!this.#isFlushDue) {', 'this.#broadcast(); if (false) {'],
-    ['if (last < this.#lastIndex) void this.#replicate(peer);', ''],
-  ],
-  'a broadcast after each commit': [
-    ['if (!this.#isFlushDue) {', 'this.#broadcast(); if (false) {'],
-    [
-      'this.#advanceCommit();',
-      'const old = this.commitIndex; this.#advanceCommit(); if (this.commitIndex > old) this.#broadcast();',
-    ],
-  ],
-  'replication with heartbeats only': [
-    ['BATCH_MAX = 20', 'BATCH_MAX = 1e6'],
-    ['if (!this.#isFlushDue) {', 'if (false) {'],
-    ['if (last < this.#lastIndex) void this.#replicate(peer);', ''],
-    ['reply.conflictIndex);\n      void this.#replicate(peer);', 'reply.conflictIndex);'],
-  ],
-  'an empty entry at each election': [
-    [
-      'this.#heartbeats = setInterval(',
-      "this.log.push({ term: this.currentTerm, command: '' }); this.#save(); this.#heartbeats = setInterval(",
-    ],
-  ],
-  'a polled deadline and long chains of awaits': [
-    [
-      'this.#electionTimer = setTimeout(() => this.#campaign(), ELECTION_MS * (1 + Math.random()));',
-      'this.deadline = Date.now() + ELECTION_MS * (1 + Math.random());',
-    ],
-    [
-      'this.host = host;',
-      `this.host = host;
-       void (async () => {
-         for (;;) {
-           await new Promise(resolve => setTimeout(resolve, 20));
-           const now = performance.now();
-           for (let i = 0; i < 40; i++) await null;
-           if (performance.now() !== now) throw new Error('time has passed');
-           if (this.role !== 'leader' && Date.now() >= this.deadline) this.#campaign();
-         }
-       })();`,
-    ],
-  ],
-};
+/** Mistakes that need a state or a cluster size which the other scenarios reach rarely or never. */
+export const RARE_BUGS: readonly StudentBug[] = [
+  bug('two of four servers elect', 'leaderWithoutMajority', 'election-of-4', [
+    '2 * votes >',
+    '2 * votes >=',
+  ]),
+  bug('two of four servers commit', 'committedAlone', 'agreement-of-4', [
+    '(indexes.length - 1) >> 1',
+    'indexes.length >> 1',
+  ]),
+  bug('a single server waits for a vote', 'majorityIgnored', 'election-of-1', [
+    'if (peers.length === 0) this.#lead();',
+    '',
+  ]),
+  bug('a single server waits for an acknowledgement', 'commitStalled', 'agreement-of-1', [
+    'this.host.peers.length === 0',
+    'false',
+  ]),
+  bug('a repeated vote request is refused', 'voteRefused', 'election-cases', [
+    ' || this.votedFor === args.candidateId',
+    '',
+  ]),
+  bug('a vote does not reset the timer', 'electionTooEarly', 'election-cases', [
+    'this.#save();\n      this.#resetElectionTimer();',
+    'this.#save();',
+  ]),
+  bug('a deposed leader has no timer', 'noElection', 'election-cases', [
+    "if (this.role === 'leader') this.#resetElectionTimer();",
+    '',
+  ]),
+  bug('an old leader resets the timer', 'noElection', 'election-cases', [
+    'if (term < this.currentTerm)',
+    'if (this.role !== "leader") this.#resetElectionTimer(); if (term < this.currentTerm)',
+  ]),
+  bug('entries after a conflict stay', 'logTooLong', 'replication-cases', [
+    'this.log.length = index - this.lastIncludedIndex - 1;\n      this.log.push(entry);',
+    'this.log[index - this.lastIncludedIndex - 1] = entry;',
+  ]),
+  bug('only a log of another length is saved', 'logNotSaved', 'persistence-cases', [
+    'if (entries.length > 0)',
+    'if (this.log.length !== this.host.load().log.length)',
+  ]),
+  bug('a voter ignores the term of its snapshot', 'votedForStale', 'snapshot-cases', [
+    'lastTerm = this.#termAt(this.#lastIndex)!',
+    'lastTerm = this.log.at(-1)?.term ?? 0',
+  ]),
+  bug('a candidate ignores the term of its snapshot', 'requestFieldWrong', 'snapshot-cases', [
+    'this.#termAt(lastLogIndex)!',
+    'this.log.at(-1)?.term ?? 0',
+  ]),
+  bug('a snapshot drops the entries after it', 'snapshotDroppedEntries', 'snapshot-cases', [
+    'this.#compact(args.',
+    'this.log = []; this.#compact(args.',
+  ]),
+  bug('the term in the reply to a snapshot is ignored', 'higherTermIgnored', 'snapshot-cases', [
+    '{ term: reply.term, success',
+    '{ term, success',
+  ]),
+  bug('a batch is sent after the leader has stepped down', 'sentByNonLeader', 'replication-cases', [
+    "if (this.role === 'leader') this.#broadcast();",
+    'this.#broadcast();',
+  ]),
+  bug('a late rejection lowers nextIndex for good', 'notReplicated', 'replication-cases', [
+    'Math.max(this.matchIndex[peer]! + 1, reply.conflictIndex)',
+    'reply.conflictIndex',
+  ]),
+];

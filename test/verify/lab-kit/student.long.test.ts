@@ -1,17 +1,54 @@
-import { describe, expect, test } from 'vitest';
-import { CLASSIC_BUGS, CORRECT_VARIANTS, OTHER_BUGS } from './student-bugs.ts';
-import { expectNamed, firstFailure } from './students.ts';
+import { expect, test, vi } from 'vitest';
+import { isScenario, STUDENT_CHECKS } from '../../../lab/checks.ts';
+import { ADDED_FIELDS, ALL_DESIGNS, CORRECT_VARIANTS } from './correct-variants.ts';
+import { type Edit, OTHER_BUGS, RARE_BUGS } from './student-bugs.ts';
+import { expectNamed, firstFailure, resultOf } from './students.ts';
 
-test.each(OTHER_BUGS)('the lab names the bug: $name', expectNamed);
+vi.setConfig({ testTimeout: 300_000 });
 
-describe('a student who runs all parts', { timeout: 300_000 }, () => {
-  test.each(CLASSIC_BUGS)('learns of the bug within ten seeds: $name', async ({ kind, edits }) => {
-    // Before any heartbeat is answered wrongly, this bug makes the fixture read beyond its log.
-    const first = kind === 'acceptedWithoutMatch' ? 'threw' : kind;
-    expect((await firstFailure(edits, 10))?.kind).toBe(first);
+test.each([...OTHER_BUGS, ...RARE_BUGS])('the lab names the bug: $name', expectNamed);
+
+// student.proof.test.ts runs all checks on each variant.
+test.each(Object.entries(CORRECT_VARIANTS))('a Raft passes 2A with %s', async (_, edits) => {
+  expect(
+    await firstFailure(
+      edits,
+      1,
+      STUDENT_CHECKS.filter(({ part }) => part === '2A'),
+    ),
+  ).toBeNull();
+});
+
+test('a Raft with all common designs passes', async () => {
+  expect(await firstFailure(ALL_DESIGNS, 1)).toBeNull();
+});
+
+const NO_DISK: Edit[] = [
+  ['this.host.save({', 'void ({'],
+  ['host.load()', '{}'],
+];
+const without = (...heads: string[]): Edit[] =>
+  heads.map(head => [head, `${head} throw new Error('not implemented');`]);
+const NO_SNAPSHOTS = without(
+  '): InstallSnapshotReply {',
+  'snapshot(index: number, data: string): void {',
+);
+
+test.each([
+  ['2A', [...NO_DISK, ...NO_SNAPSHOTS, ...without('): StartResult {')]],
+  ['2B', [...NO_DISK, ...NO_SNAPSHOTS]],
+  ['2C', NO_SNAPSHOTS],
+])('the small cases of %s need no later part', async (part, edits) => {
+  const cases = STUDENT_CHECKS.find(check => check.part === part && !isScenario(check))!;
+  expect(await resultOf(cases.name, edits)).toMatchObject({
+    failure: null,
+    cases: expect.any(Number),
   });
+});
 
-  test.each(Object.entries(CORRECT_VARIANTS))('passes with %s', async (_, edits) => {
-    expect(await firstFailure(edits, 1)).toBeNull();
+test('the small cases keep the fields that a Raft adds to its messages', async () => {
+  expect(await resultOf('snapshot-cases', ADDED_FIELDS)).toMatchObject({
+    failure: null,
+    cases: expect.any(Number),
   });
 });

@@ -1,14 +1,23 @@
 import { expect, test } from 'vitest';
+import { isScenario, STUDENT_CHECKS } from '../../../lab/checks.ts';
 import { runStudent } from '../../../lab/run.ts';
 import { WORDS } from '../../../lab/words/words.ts';
 import { CLASSIC_BUGS } from './student-bugs.ts';
-import { expectNamed, firstFailure, moduleOf, scenarioNamed } from './students.ts';
+import { expectNamed, firstFailure, moduleOf, resultOf, scenarioNamed } from './students.ts';
 
-test('a correct Raft passes', { timeout: 120_000 }, async () => {
-  expect(await firstFailure([], 1)).toBeNull();
+test('a correct Raft passes the scenarios', { timeout: 120_000 }, async () => {
+  expect(await firstFailure([], 1, STUDENT_CHECKS.filter(isScenario))).toBeNull();
 });
 
 test.each(CLASSIC_BUGS)('the lab names the bug: $name', expectNamed);
+
+test('a timer that is never cleared shows in the number of pending timers', async () => {
+  const { failure } = await resultOf('stable-leader', [
+    ['clearTimeout(this.#electionTimer);\n    this.#e', 'this.#e'],
+  ]);
+  expect(failure?.kind).toBe('electionTooEarly');
+  expect(failure!.details['timers']).toBeGreaterThan(1);
+});
 
 test('a seed repeats its run, also with a recorder, and another seed gives another run', async () => {
   const [scenario, module] = [scenarioNamed('behind-after-crash-lossy'), await moduleOf([])];

@@ -3,8 +3,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
+import { STUDENT_CHECKS } from '../../../lab/checks.ts';
 import type { Failure } from '../../../lab/cluster/failure.ts';
-import { runStudent } from '../../../lab/run.ts';
+import { type Result, runStudent } from '../../../lab/run.ts';
 import { SCENARIOS } from '../../../lab/scenarios/index.ts';
 import type { RaftScenario } from '../../../lab/scenarios/scenario.ts';
 import { compile } from '../../../lab/student/compile.ts';
@@ -13,10 +14,15 @@ import { describeFailure, WORDS } from '../../../lab/words/words.ts';
 import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { type Edit, editedFixture, type StudentBug } from './student-bugs.ts';
 
-export const RAFT_SCENARIOS = SCENARIOS.filter(scenario => scenario.part !== '3');
+const RAFT_SCENARIOS = SCENARIOS.filter(scenario => scenario.part !== '3');
 
 export function scenarioNamed(name: string): RaftScenario {
   return RAFT_SCENARIOS.find(scenario => scenario.name === name)!;
+}
+
+export async function resultOf(name: string, edits: readonly Edit[]): Promise<Result> {
+  const check = STUDENT_CHECKS.find(one => one.name === name)!;
+  return runStudent(check, await moduleOf(edits), { seed: 1 });
 }
 
 export async function moduleOf(edits: readonly Edit[]): Promise<StudentModule> {
@@ -30,21 +36,22 @@ export async function moduleOf(edits: readonly Edit[]): Promise<StudentModule> {
 }
 
 export async function expectNamed({ edits, scenario, kind }: StudentBug): Promise<void> {
-  const { failure } = await runStudent(scenarioNamed(scenario), await moduleOf(edits), { seed: 1 });
+  const { failure } = await resultOf(scenario, edits);
   expect(failure?.kind).toBe(kind);
   for (const words of Object.values(WORDS)) {
     expect(describeFailure(words, failure!), 'each placeholder is filled').not.toMatch(/\{\w+\}/);
   }
 }
 
-/** Runs parts 2A to 2D with the seeds from 1 on, in the order of `npm run lab`. */
+/** Runs the checks with the seeds from 1 on, in the order of `npm run lab`. */
 export async function firstFailure(
   edits: readonly Edit[],
   seeds: number,
+  checks = STUDENT_CHECKS,
 ): Promise<(Failure & { readonly seed: number; readonly scenario: string }) | null> {
   const module = await moduleOf(edits);
   for (let seed = 1; seed <= seeds; seed++) {
-    for (const scenario of RAFT_SCENARIOS) {
+    for (const scenario of checks) {
       const { failure } = await runStudent(scenario, module, { seed });
       if (failure !== null) return { ...failure, seed, scenario: scenario.name };
     }

@@ -227,6 +227,7 @@ export class Instance implements InstanceReplica {
       incarnation: () => this.#incarnation,
       isRunning: () => this.#switching === null && this.#end === null,
       hasState: () => !this.#lacksState,
+      isRetiring: () => this.#agreement.isRetiring,
       versions: () => this.versions(),
       fail: error => this.#fail(error),
       tickWithin: ms => this.#tickWithin(ms),
@@ -348,7 +349,8 @@ export class Instance implements InstanceReplica {
       case 'left':
         // The instance stays until it has answered the calls of standbys that it has taken.
         this.#store?.standbyServer?.stopTaking();
-        if (this.#store?.standbyServer?.isBusy) return this.#tickWithin(BUSY_POLL_MS);
+        if (this.#store?.standbyServer?.isBusy || !this.#agreement.drain())
+          return this.#tickWithin(BUSY_POLL_MS);
         return void this.#finish(null, !effect.isRemoved || this.#core.savesForLeader);
       default:
         return unreachable(effect);
@@ -385,6 +387,7 @@ export class Instance implements InstanceReplica {
       journal,
       neededVoter,
     };
+    if (this.#agreement.delaysLeave) facts.followers = null;
     this.#step({ kind: 'tick', facts });
     this.#agreement.step();
     store?.tick();

@@ -46,6 +46,8 @@ export interface StoreHostParts {
   /** Whether the replica runs, as opposed to being replaced or having ended. */
   isRunning(): boolean;
   hasState(): boolean;
+  /** The instance is leaving, and other members stay connected. */
+  isRetiring(): boolean;
   /** The `commandVersion` of each instance that must be able to apply a command. */
   versions(): ReadonlyMap<NodeId, number> | null;
   tickWithin(ms: number): void;
@@ -339,6 +341,7 @@ export class StoreHost {
       isServing: () =>
         isRunning() &&
         incarnation().replica.driver.isLeader &&
+        !this.#host.isRetiring() &&
         (!core().status.isLeaving || incarnation().isOnlyVoter) &&
         this.journal!.fact === 'current' &&
         this.lease!.view.standing === 'fresh',

@@ -126,6 +126,39 @@ test('the old release answers for one with another source text', async () => {
   expect([await s.done(node.propose(1)), s.store.aside]).toEqual([20, []]);
 });
 
+test('a standby that joins while the old replica stops gets an answer to every call', async () => {
+  const { s, old, node } = await pair(shop({ fee: 10 }), 'standby');
+  s.store.delay = () => s.pause(60);
+  const calls: Promise<unknown>[] = [];
+  node.list.push(old.address);
+  s.list.push(node.address);
+  const closed = old.close();
+  for (let i = 0; i < 40; i++) {
+    calls.push(node.propose({ type: 'pay' } as never).catch(String));
+    await s.clock.advance(50);
+  }
+  const totals = (await s.done(closed.then(() => Promise.all(calls)))) as number[];
+  expect(totals.filter(total => typeof total !== 'number')).toEqual([]);
+  expect(await s.seenOn(node)).toEqual([Math.max(...totals)]);
+});
+
+test('the last checkpoint has every command of the journal, although calls go on during close()', async () => {
+  const s = new Shops();
+  const old = await s.add();
+  s.store.delay = () => s.pause(30);
+  const closed = old.close();
+  let told: unknown = 0;
+  for (let i = 0; i < 150; i++) {
+    old.propose({ type: 'pay' } as never).then(
+      total => (told = total),
+      () => {},
+    );
+    await s.clock.advance(10);
+  }
+  await s.done(closed);
+  expect(await s.seenOn(await s.add(shop({ type: 'charge' })))).toEqual([told]);
+});
+
 test('three voters take the state of a learner that has answered alone', async () => {
   const { s, old } = await pair(shop());
   await s.add();

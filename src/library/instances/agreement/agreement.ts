@@ -24,6 +24,7 @@ import type { AgreementCommand } from './table.ts';
 import { differsText, lossText } from './texts.ts';
 
 const STEP_MS = 50;
+const DRAIN_MS = 1000;
 const REPEAT_MS = 1000;
 /** A member that has differed lets another answer its commands for this long, so that it differs in no further answer. */
 const FORWARD_MS = 600_000;
@@ -38,6 +39,9 @@ interface Leave {
   ledAt: number;
   readonly until: number;
   done: (() => void) | null;
+  handedOverAt?: number;
+  /** Set once the instance is about to end. */
+  drainsUntil?: number;
 }
 
 export class Agreement implements RoutePolicy {
@@ -111,9 +115,10 @@ export class Agreement implements RoutePolicy {
     const isWrong = this.#replacement !== null || this.record.wrongAt !== 0;
     if (!isCommand) return isWrong && !this.#isDispensable ? 'hold' : 'local';
     if (isWrong && !this.#isDispensable) return 'hold';
+    if (this.#leave?.drainsUntil !== undefined) return 'hold';
     if (this.#compared !== incarnation() && this.#awaitsComparison) return 'hold';
     const { answerer } = this.record.table;
-    if (this.#leave !== null && this.#hasPeers)
+    if (this.isRetiring)
       return this.#hasLastRound && answerer !== null && this.#isLinked(answerer.node)
         ? answerer.node
         : 'hold';
@@ -136,6 +141,27 @@ export class Agreement implements RoutePolicy {
     const now = this.#host.clock.now();
     this.#leave = { after: null, ledAt: now, until: now + withinMs, done };
     this.step();
+  }
+
+  /** Whether this member is leaving, and others can answer in its place. */
+  get isRetiring(): boolean {
+    return this.#leave !== null && this.#hasPeers;
+  }
+
+  /** Whether a leader that began to leave alone must keep its place, because its successor has only just joined. */
+  get delaysLeave(): boolean {
+    const leave = this.#leave;
+    if (leave?.done !== null || this.#replacement !== null) return false;
+    return this.#host.clock.now() < leave.until && !this.#mayLeave(leave);
+  }
+
+  /** Takes no more commands. Returns false while the journal may get one that the last checkpoint would lack. */
+  drain(): boolean {
+    const { clock, incarnation } = this.#host;
+    const { router, replica } = incarnation();
+    if (this.#leave === null || router === null || !replica.driver.isLeader) return true;
+    this.#leave.drainsUntil ??= clock.now() + DRAIN_MS;
+    return router.commandsInFlight === 0 || clock.now() >= this.#leave.drainsUntil;
   }
 
   stop(): void {
@@ -239,9 +265,9 @@ export class Agreement implements RoutePolicy {
   }
 
   #stepLeave(leave: Leave): void {
-    const { clock, store, settings, incarnation, isMember } = this.#host;
+    const { clock, store, settings, incarnation } = this.#host;
     if (incarnation().leader !== NO_NODE) leave.ledAt = clock.now();
-    const isDone = !isMember() || !this.#hasPeers || (this.#hasLastRound && this.#isHandedOver);
+    const isDone = this.#mayLeave(leave);
     if (!isDone && clock.now() < Math.min(leave.until, leave.ledAt + LEADERLESS_MS)) return;
     // The others report the loss, because only outvoted states are left.
     if (!isDone && this.#replacement === null && this.record.table.differences > 0)
@@ -249,6 +275,16 @@ export class Agreement implements RoutePolicy {
     const { done } = leave;
     leave.done = null;
     done!();
+  }
+
+  #mayLeave(leave: Leave): boolean {
+    const { clock, incarnation, isMember } = this.#host;
+    if (!isMember() || !this.#hasPeers) return true;
+    if (!this.#hasLastRound || !this.#isHandedOver) return false;
+    leave.handedOverAt ??= clock.now();
+    // The removal cuts the links on which the answers to forwarded calls travel.
+    const awaitsAnswers = incarnation().router!.hasBacklog && typeof this.route(true) === 'number';
+    return !awaitsAnswers || clock.now() - leave.handedOverAt >= DRAIN_MS;
   }
 
   get #isSupported(): boolean {

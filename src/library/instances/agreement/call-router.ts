@@ -51,6 +51,8 @@ export class CallRouter {
   /** The application's commands that are in flight, all on one route. */
   readonly #commands = { count: 0, route: 'local' as CallRoute };
   #isStopped = false;
+  /** The calls in flight that were held, or are passed on for another instance. */
+  #awaited = 0;
 
   constructor(parts: RouterParts, policy: RoutePolicy) {
     this.#parts = parts;
@@ -72,12 +74,17 @@ export class CallRouter {
     });
   }
 
+  /** Whether such a call, or a held one, is still unanswered. */
+  get hasBacklog(): boolean {
+    return this.#held.size + this.#awaited > 0;
+  }
+
   /** Called when a route may have changed. */
   advance(): void {
     for (const call of this.#held) {
       const route = this.#routeOf(call, call.route);
       if (route !== 'hold' && this.#held.end(call))
-        this.#send({ ...call, timeoutMs: this.#held.leftMs(call) }, route, call.route);
+        this.#send({ ...call, timeoutMs: this.#held.leftMs(call) }, route, call.route, true);
     }
   }
 
@@ -101,10 +108,13 @@ export class CallRouter {
     return isOwn && this.#commands.count > 0 && route !== this.#commands.route ? 'hold' : route;
   }
 
-  #send(call: PendingCall, route: 'local' | NodeId, isOwn: boolean): void {
+  #send(call: PendingCall, route: 'local' | NodeId, isOwn: boolean, wasHeld = false): void {
+    const isAwaited = wasHeld || (!isOwn && route !== 'local');
+    if (isAwaited) this.#awaited += 1;
     const { driver } = this.#parts;
     const [isLocal, isOrdered] = [route === 'local', isOwn && isCommand(call)];
     const end = () => {
+      if (isAwaited) this.#awaited -= 1;
       if (isLocal) this.inFlight -= 1;
       if (isLocal && isCommand(call)) this.commandsInFlight -= 1;
       if (isOrdered && --this.#commands.count === 0 && this.#held.size > 0)

@@ -5,8 +5,8 @@ import type { Report } from './decision.ts';
 import type { AgreementHost, SendCommand } from './host.ts';
 import type { StateRecord } from './state-record.ts';
 
-/** The wait for a member that is connected, but does not report. */
-const ROUND_TIMEOUT_MS = 1000;
+/** The wait for a member that is connected, but does not report. The answerer's state usually has to continue. */
+const TIMEOUT_MS = { usual: 1000, answerer: 5000 };
 /** An unchanged state is compared at the longest pause, because code may have changed it outside a command. */
 const PAUSE_MS = { min: 1000, max: 600_000 };
 /** The pause is at least this many times the last scan. */
@@ -29,7 +29,7 @@ export class Rounds {
   /** @param isNeeded This member waits for a decision. */
   step(own: Pick<Report, 'answered' | 'isLeaving'>, isNeeded: boolean): void {
     const { clock, settings, incarnation } = this.#host;
-    const { round, decidedAt, keep } = this.#record.table;
+    const { round, decidedAt, keep, answerer } = this.#record.table;
     const { membership, linkedMembers } = incarnation();
     const [index, at, node] = [round?.index ?? decidedAt, clock.now(), settings.id];
     if (index !== this.#round.index) this.#round = { index, at };
@@ -42,7 +42,10 @@ export class Rounds {
     if (!round.reports.some(one => one.node === node))
       this.#send({ do: 'report', round: index, node, report: this.#report(own) });
     const isAwaited = round.awaited.some(one => one === node || membership.members.has(one));
-    if (!isAwaited || at - this.#round.at >= ROUND_TIMEOUT_MS)
+    const lacksAnswerer = round.awaited.some(
+      one => one === answerer?.node && (one === node || linkedMembers.includes(one)),
+    );
+    if (!isAwaited || at - this.#round.at >= TIMEOUT_MS[lacksAnswerer ? 'answerer' : 'usual'])
       this.#send({ do: 'end', round: index });
   }
 

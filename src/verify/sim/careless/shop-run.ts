@@ -43,6 +43,7 @@ export class ShopRun {
   readonly #faults: FaultRecord[] = [];
   readonly #counts = { operations: 0, acknowledged: 0 };
   #release = FIRST_RELEASE;
+
   #takesCalls: (pod: Pod) => boolean = () => true;
 
   constructor(options: SimulateOptions, plan: Plan) {
@@ -52,7 +53,7 @@ export class ShopRun {
     const hasStore = this.#size < 3 || chance.chance(0.8);
     this.#areIsolated = hasStore && chance.chance(0.3);
     this.#store = hasStore
-      ? new SimCheckpoints(world, Prng.stream(options.seed, 'store'), 20)
+      ? new SimCheckpoints(world, Prng.stream(options.seed, 'store'), chance.pick([20, 20, 200]))
       : null;
     if (this.#store !== null)
       Object.assign(this.#store, { journal: new MemoryJournal(), aside: [] });
@@ -138,8 +139,11 @@ export class ShopRun {
       return this.#start(this.#size);
     }
     for (const group of way === 'rolling' ? old.map(pod => [pod]) : [old]) {
-      await this.#start(group.length);
+      // Discovery may list an instance so late that it begins as a standby.
+      const isLate = this.#store !== null && !this.#areIsolated && chance.chance(0.25);
+      await this.#start(group.length, isLate);
       await this.#platform.pass(overlapMs);
+      if (isLate) this.#platform.parts.listing.alone.clear();
       if (isRough && chance.chance(0.5)) await this.#crash(group[0]!);
       else await this.#stop(group);
     }
@@ -164,8 +168,10 @@ export class ShopRun {
     return pod;
   }
 
-  async #start(count: number): Promise<void> {
+  async #start(count: number, isUnlisted = false): Promise<void> {
     const pods = Array.from({ length: count }, () => this.#launch(this.#release));
+    for (const { address } of isUnlisted ? pods : [])
+      this.#platform.parts.listing.alone.add(address);
     await this.#platform.until('new instances', () => pods.every(({ isReady }) => isReady));
   }
 
@@ -181,6 +187,7 @@ export class ShopRun {
   async #crash(pod: Pod): Promise<void> {
     const { world, judge } = this.#platform.parts;
     judge.happened('crash');
+
     pod.kill();
     await this.#platform.pass(100);
     for (const [id, { atMs }] of this.#told)
@@ -263,6 +270,7 @@ export class ShopRun {
           atMs: pod.process.world.nowMs,
         });
       };
+
       node.propose({ type: chance.pick(release.types), id } as never).then(told, () => {});
     }
   }

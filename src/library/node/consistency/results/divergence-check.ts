@@ -64,6 +64,8 @@ export interface DivergenceCheckHost {
   /** Reports that these nodes have another result. An outvoted node stops at once unless this returns true. */
   resultDiffers?(index: LogIndex, others: readonly NodeId[]): boolean;
   replayChanged?(what: string): void;
+  /** Whether the nodes end a difference by themselves, so that only its first command is worth a line in the log. */
+  isRepaired?(): boolean;
 }
 
 export class DivergenceCheck {
@@ -80,6 +82,7 @@ export class DivergenceCheck {
   #since: LogIndex = 0;
   #unmarked = 0;
   #changes = 0;
+  #hasLogged = false;
   /** The other voters, cached per window: with the `thread` option, fetching them blocks the event loop. */
   #others: NodeId[] | null = null;
 
@@ -342,6 +345,15 @@ export class DivergenceCheck {
     if (!isDecided && window.undecidedTicks < UNDECIDED_TICKS_MAX) return;
     window.isReported = true;
     if (!isDecided) this.#host.resultDiffers?.(first.index, [first.node]);
+    if (this.#host.isRepaired?.()) {
+      if (!this.#hasLogged)
+        log(
+          'warn',
+          `node ${first.node} has another result for ${commandAt(first.index)} than this node. The command has changed, or is not deterministic.`,
+        );
+      this.#hasLogged = true;
+      return;
+    }
     const advice = isDecided
       ? 'A majority agrees with this node.'
       : 'Neither result has a majority, so the correct one is unknown. Compare the states of the nodes.';

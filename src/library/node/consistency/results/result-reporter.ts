@@ -71,6 +71,7 @@ export class ResultReporter {
       hashOf: reply => this.#machine!.hasher.hashOf(reply),
       resultDiffers: (index, others) =>
         this.#verdict.resultDiffers(index, others) && !parts.isStrict,
+      isRepaired: () => this.#verdict.isDelegated,
       replayChanged: what =>
         parts.failed(
           `the replay of the log gave ${what} another result than its caller got, so the state may contradict what callers were told.`,

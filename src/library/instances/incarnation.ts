@@ -8,6 +8,7 @@ import {
   type MembershipVersion,
   membersAndGuests,
 } from '../../core/members/address-book.ts';
+import { isVoter } from '../../core/raft/quorum.ts';
 import { type LogIndex, NO_NODE, type NodeId, type Term } from '../../core/raft/types.ts';
 import type { CommitGate, DriverEvents } from '../../core/replica/driver/driver-types.ts';
 import { type NodeReport, Replica, type ReplicaParts } from '../../core/replica/replica.ts';
@@ -155,7 +156,7 @@ export class Incarnation {
     });
     this.#clientServer = new ClientServer({
       ...common,
-driver: this.router?.served ?? this.replica.driver,
+      driver: this.router?.served ?? this.replica.driver,
       lease: host.lease,
       replies: this.#guestServer,
       name: `${this.#own.id}/${this.#own.birth}`,
@@ -189,11 +190,16 @@ driver: this.router?.served ?? this.replica.driver,
     return this.router?.own ?? this.replica.driver;
   }
 
-  /** The other members to which a link is up. */
-  get linkedMembers(): NodeId[] {
-    return [...this.newestMembership.members.keys()].filter(
-      id => id !== this.#own.id && this.#links.isUp(id),
-    );
+  /** The other members that seem to run. Learners have no links to each other, so they rely on the leader to remove the dead. */
+  get presentMembers(): NodeId[] {
+    const { members, config } = this.newestMembership;
+    const isPresent = (id: NodeId) =>
+      this.#links.isUp(id) || !(isVoter(config, id) || isVoter(config, this.#own.id));
+    return [...members.keys()].filter(id => id !== this.#own.id && isPresent(id));
+  }
+
+  isLinkedTo(member: NodeId): boolean {
+    return this.#links.isUp(member);
   }
 
   get leader(): NodeId {

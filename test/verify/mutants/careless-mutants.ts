@@ -65,8 +65,8 @@ export const CARELESS_MUTANTS: readonly Mutant[] = [
   planted(
     'verdict-ends-with-witness',
     'an outvoted state is trusted again when a witness gets a new disk',
-    'verdict/comparison-table.ts',
-    'table.isLasting && found.outvoted.length === 0',
+    'verdict/verdict.ts',
+    "supports(this.#parts.replica.membership.formats, 'lastingFindings')",
     'false',
   ),
   {

@@ -118,16 +118,13 @@ export class Agreement implements RoutePolicy {
     if (this.#leave?.drainsUntil !== undefined) return 'hold';
     if (this.#compared !== incarnation() && this.#awaitsComparison) return 'hold';
     const { answerer } = this.record.table;
-    if (this.isRetiring)
-      return this.#hasLastRound && answerer !== null && this.#isLinked(answerer.node)
-        ? answerer.node
-        : 'hold';
+    if (this.isRetiring) return (this.#hasLastRound && this.#nextHop) || 'hold';
     if (answerer === null || answerer.node === settings.id) return 'local';
     // Programs of one version promise the same results, so the caller can take those of either.
     const isOtherCode =
       answerer.version === machine.version && answerer.code !== machine.state.codeChecksum;
     const hasDiffered = this.#difference !== null && clock.now() - this.#difference.at < FORWARD_MS;
-    return (isOtherCode || hasDiffered) && this.#isLinked(answerer.node) ? answerer.node : 'local';
+    return ((isOtherCode || hasDiffered) && this.#nextHop) || 'local';
   }
 
   answered(index: LogIndex, reply: Uint8Array): void {
@@ -231,11 +228,11 @@ export class Agreement implements RoutePolicy {
     const { machine, settings, store, incarnation, fail } = this.#host;
     const { table, missed } = this.record;
     const [replacement, leave, { id: node }] = [this.#replacement, this.#leave, settings];
-    const { router, replica, linkedMembers } = incarnation();
+    const { router, replica, presentMembers } = incarnation();
     if (router === null) return;
-    const hasNoSource = replacement?.sources.length === 0;
-    if (missed !== null && hasNoSource && replica.driver.isLeader && this.problems.length > 0)
-      return fail(missed.error);
+    // Only the leader is linked to every member. A round without the holders would keep an outvoted state.
+    const hasNoSource = replacement?.sources.length === 0 && replica.driver.isLeader;
+    if (missed !== null && hasNoSource && this.problems.length > 0) return fail(missed.error);
     if (leave !== null && this.#hasPeers && router.commandsInFlight === 0)
       leave.after ??= machine.applied.index;
     if (!this.#hasPeers && leave !== null) leave.after = null;
@@ -245,7 +242,7 @@ export class Agreement implements RoutePolicy {
       replacement === null &&
       table.decidedAt > 0 &&
       table.round === null &&
-      linkedMembers.length > 0 &&
+      presentMembers.length > 0 &&
       !table.holders.includes(node)
     )
       this.#send({ do: 'holds', round: table.decidedAt, node });
@@ -287,14 +284,22 @@ export class Agreement implements RoutePolicy {
     return !awaitsAnswers || clock.now() - leave.handedOverAt >= DRAIN_MS;
   }
 
+  /** The answerer, or the leader if both it and this member are learners; NO_NODE if it can't be reached. */
+  get #nextHop(): NodeId {
+    const incarnation = this.#host.incarnation();
+    const { node = NO_NODE } = this.record.table.answerer ?? {};
+    if (!this.#isPresent(node)) return NO_NODE;
+    return [node, incarnation.leader].find(one => incarnation.isLinkedTo(one)) ?? NO_NODE;
+  }
+
   get #isSupported(): boolean {
     return supports(this.#host.incarnation().formats, 'agreement');
   }
 
   /** Whether this replica has members to compare with. */
   get #hasPeers(): boolean {
-    const { router, linkedMembers } = this.#host.incarnation();
-    return router !== null && this.#isSupported && linkedMembers.length > 0;
+    const { router, presentMembers } = this.#host.incarnation();
+    return router !== null && this.#isSupported && presentMembers.length > 0;
   }
 
   /** A new member answers no command before it is known to start from the state of the others. */
@@ -321,7 +326,7 @@ export class Agreement implements RoutePolicy {
   get #isDispensable(): boolean {
     const { holders, leaving } = this.record.table;
     return (
-      this.#hasLastRound && holders.some(node => !leaving.includes(node) && this.#isLinked(node))
+      this.#hasLastRound && holders.some(node => !leaving.includes(node) && this.#isPresent(node))
     );
   }
 
@@ -332,7 +337,7 @@ export class Agreement implements RoutePolicy {
       return this.#replacement?.isSecured === true && this.#isDispensable;
     return (
       this.#isDispensable ||
-      this.#host.incarnation().linkedMembers.every(node => holders.includes(node))
+      this.#host.incarnation().presentMembers.every(node => holders.includes(node))
     );
   }
 
@@ -342,8 +347,8 @@ export class Agreement implements RoutePolicy {
     return this.#answeredAt.refusal > keptAt ? Answered.REFUSAL : Answered.NOTHING;
   }
 
-  #isLinked(node: NodeId): boolean {
-    return this.#host.incarnation().linkedMembers.includes(node);
+  #isPresent(node: NodeId): boolean {
+    return this.#host.incarnation().presentMembers.includes(node);
   }
 
   readonly #send: SendCommand = order => {

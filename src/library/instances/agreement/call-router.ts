@@ -33,6 +33,7 @@ type RouterParts = Pick<
 
 /** Keeps the ids of forwarded calls apart from those that the instance has made as a guest. */
 const ID_OFFSET = 2 ** 30;
+const APPLY_WAIT_MS = 2000;
 
 export class CallRouter {
   /** For the application. Its commands stay in order. */
@@ -102,6 +103,19 @@ export class CallRouter {
     this.#send(call, route, isOwn);
   }
 
+  /** A localRead() after a call should show its effect. A member that was removed meanwhile never applies the entry. */
+  #whenApplied(index: LogIndex, deliver: () => void): void {
+    let isDelivered = false;
+    const once = () => {
+      if (isDelivered) return;
+      isDelivered = true;
+      timer.cancel();
+      deliver();
+    };
+    const timer = this.#parts.clock.after(APPLY_WAIT_MS, once);
+    this.#parts.driver.whenApplied(index, { ready: once, failed: once });
+  }
+
   #routeOf(call: PendingCall, isOwn: boolean): CallRoute {
     if (!isCommand(call)) return this.#policy.route(false);
     const route = this.#policy.route(true);
@@ -125,9 +139,7 @@ export class CallRouter {
         end();
         if (isLocal && isCommand(call)) this.#policy.answered(index, result as Uint8Array);
         if (isLocal) return call.sink.applied(result, index, term);
-        // A localRead() after the call must show its effect.
-        const deliver = () => call.sink.applied(result, index, term);
-        driver.whenApplied(index, { ready: deliver, failed: deliver });
+        this.#whenApplied(index, () => call.sink.applied(result, index, term));
       },
       failed(error) {
         end();

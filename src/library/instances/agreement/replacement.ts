@@ -34,10 +34,10 @@ export class Replacement {
     return this.#failedAt !== null && !this.isSecured ? ASIDE_FAILING : FETCHING;
   }
 
-  /** The connected members that have the right state. */
+  /** The running members that have the right state. */
   get sources(): NodeId[] {
     const { holders } = this.#record.table;
-    return this.#host.incarnation().linkedMembers.filter(node => holders.includes(node));
+    return this.#host.incarnation().presentMembers.filter(node => holders.includes(node));
   }
 
   /** @param fetches False for a leaving member whose state nobody will need. */

@@ -29,21 +29,25 @@ export class Rounds {
   /** @param isNeeded This member waits for a decision. */
   step(own: Pick<Report, 'answered' | 'isLeaving'>, isNeeded: boolean): void {
     const { clock, settings, incarnation } = this.#host;
-    const { round, decidedAt, keep, answerer } = this.#record.table;
-    const { membership, linkedMembers } = incarnation();
+    const { round, decidedAt, keep, answerer, holders } = this.#record.table;
+    const { membership, presentMembers } = incarnation();
     const [index, at, node] = [round?.index ?? decidedAt, clock.now(), settings.id];
     if (index !== this.#round.index) this.#round = { index, at };
     if (membership.index !== this.#members.index) this.#members = { index: membership.index, at };
     if (round === null) {
+      // A link may be about to come up, as after a join. A holder must not lose by missing the round.
+      const others = [...membership.members.keys()].filter(
+        one => presentMembers.includes(one) || holders.includes(one),
+      );
       if (isNeeded || keep !== NO_NODE || this.#isDue)
-        this.#send({ do: 'begin', expected: [node, ...linkedMembers] });
+        this.#send({ do: 'begin', expected: [...new Set([node, ...others])] });
       return;
     }
     if (!round.reports.some(one => one.node === node))
       this.#send({ do: 'report', round: index, node, report: this.#report(own) });
     const isAwaited = round.awaited.some(one => one === node || membership.members.has(one));
     const lacksAnswerer = round.awaited.some(
-      one => one === answerer?.node && (one === node || linkedMembers.includes(one)),
+      one => one === answerer?.node && (one === node || presentMembers.includes(one)),
     );
     if (!isAwaited || at - this.#round.at >= TIMEOUT_MS[lacksAnswerer ? 'answerer' : 'usual'])
       this.#send({ do: 'end', round: index });
@@ -53,8 +57,8 @@ export class Rounds {
   get #isDue(): boolean {
     const { clock, compareMs, machine, store, incarnation } = this.#host;
     const { table, scanMs } = this.#record;
-    const { replica, linkedMembers } = incarnation();
-    const hasOthers = linkedMembers.length > 0 || Boolean(store?.standbyServer?.versions.length);
+    const { replica, presentMembers } = incarnation();
+    const hasOthers = presentMembers.length > 0 || Boolean(store?.standbyServer?.versions.length);
     if (!replica.driver.isLeader || !hasOthers) return false;
     const { lastCommandIndex, tables } = machine;
     const hasChanged =

@@ -98,7 +98,7 @@ export class CarelessRun extends ScriptedRun {
     if (hosts.some(host => host.release.bug !== 'cannotApply')) await this.#checkQuorum();
     await this.#checkReport(mistake);
     if (!isRough) this.#checkEffects();
-    if (mistake === 'edit' && !isRough) await this.#replaceWitness(hosts[0]!, hosts[1]!);
+    await this.#replaceWitness();
     this.#types = types;
     const final = release.bug !== undefined || chance.chance(0.5) ? before : release;
     await this.#deploy(
@@ -211,9 +211,11 @@ export class CarelessRun extends ScriptedRun {
     return hash === ancestor;
   }
 
-  async #replaceWitness(edited: AppHost, witness: AppHost): Promise<void> {
-    const isOutvoted = () => /outvote/.test(`${edited.node?.health().alarms}`);
-    if (!isOutvoted() || this.#hosts.some(({ isReady }) => !isReady)) return;
+  async #replaceWitness(): Promise<void> {
+    const isOutvoted = ({ node }: AppHost) => /outvote/.test(`${node?.health().alarms}`);
+    const suspect = this.#hosts.find(isOutvoted);
+    const [witness, source] = this.#hosts.filter(host => !isOutvoted(host));
+    if (!suspect || !witness || !source || this.#hosts.some(({ isReady }) => !isReady)) return;
     this.judge.mark('careless.newDisk');
     witness.wipe();
     witness.start();
@@ -221,8 +223,8 @@ export class CarelessRun extends ScriptedRun {
     await this.wait(this.#noticeMs);
     this.judge.check(
       'verdict',
-      edited.id,
-      isOutvoted(),
+      suspect.id,
+      isOutvoted(suspect) || !suspect.isReady || areEqual(this.#hosts),
       () => `an outvoted state is trusted again:\n${this.describe()}`,
     );
   }

@@ -236,7 +236,12 @@ export class Agreement implements RoutePolicy {
     if (leave !== null && this.#hasPeers && router.commandsInFlight === 0)
       leave.after ??= machine.applied.index;
     if (!this.#hasPeers && leave !== null) leave.after = null;
-    if (!this.#awaitsComparison) this.#compared = incarnation();
+    if (this.#compared !== incarnation() && !this.#awaitsComparison) {
+      this.#compared = incarnation();
+      // The rounds now judge whatever this process has replayed as a standby.
+      if (this.#isSupported && incarnation().admittedAt > incarnation().firstIndex)
+        machine.divergenceCheck?.replay.forget();
+    }
     replacement?.step(this.#answered !== Answered.NOTHING, !this.#isDispensable);
     if (
       replacement === null &&

@@ -463,6 +463,7 @@ export class Instance implements InstanceReplica {
       restored: meta => {
         this.#tickWithin(0);
         events.restored(meta);
+        if (this.#switching === null) this.#clock.endOfTurn(() => events.membersChanged?.());
       },
       configApplied: () => {
         this.#tickWithin(0);

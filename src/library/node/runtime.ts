@@ -417,7 +417,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
         this.consistency.results.applied();
         this.changes.publish(commands, results, this.#pastIndex ?? 0);
       },
-      membersChanged: () => this.consistency.types.check(),
+      membersChanged: () => this.consistency.types.membersChanged(),
       stalled: (error, index) => this.consistency.stalled(error, index),
       restored: meta => {
         this.consistency.restored(meta.last.index);

@@ -230,6 +230,13 @@ export class Agreement implements RoutePolicy {
     const [replacement, leave, { id: node }] = [this.#replacement, this.#leave, settings];
     const { router, replica, presentMembers } = incarnation();
     if (router === null) return;
+    // Until its types are known, the others could accept a command that it lacks after they have handed over to it.
+    if (
+      replacement === null &&
+      leave === null &&
+      !machine.tables.types.has(node, machine.state.description.types)
+    )
+      return this.#stepAfter(STEP_MS);
     // Only the leader is linked to every member. A round without the holders would keep an outvoted state.
     const hasNoSource = replacement?.sources.length === 0 && replica.driver.isLeader;
     if (missed !== null && hasNoSource && this.problems.length > 0) return fail(missed.error);

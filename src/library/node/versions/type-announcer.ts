@@ -28,6 +28,12 @@ export class TypeAnnouncer {
     if (this.#checked !== this.#parts.machine.tables.types) this.check();
   }
 
+  /** A standby that has become a member must not wait for a command that it has sent through the store. */
+  membersChanged(): void {
+    this.#inFlight.clear();
+    this.check();
+  }
+
   check(): void {
     const { machine, replica, versions } = this.#parts;
     const { types, isAbsent } = machine.state.description;

@@ -43,6 +43,8 @@ export class ShopRun {
   readonly #faults: FaultRecord[] = [];
   readonly #counts = { operations: 0, acknowledged: 0 };
   #release = FIRST_RELEASE;
+  /** The leader has answered a standby's callers in this episode, whatever its program is. */
+  #hadStandby = false;
 
   #takesCalls: (pod: Pod) => boolean = () => true;
 
@@ -120,13 +122,15 @@ export class ShopRun {
     this.#takesCalls = () => true;
     await this.#platform.pass(chance.between(500, 4000));
     if (hasWorker) await this.#runWorker();
+    this.#hadStandby = false;
     const called = callers === 'old' ? before : release;
     this.#takesCalls = pod => callers === 'all' || this.#releases.get(pod) === called;
     await this.#deploy(release, way, isRough);
     await this.#platform.pass(chance.below(3000));
     if (release.bug !== undefined || chance.chance(0.3)) await this.#deploy(before, way, false);
     const hasOneAnswerer =
-      this.#areIsolated || (mistake !== 'random' && (callers === 'old' || way === 'recreate'));
+      this.#areIsolated ||
+      (mistake !== 'random' && !this.#hadStandby && (callers === 'old' || way === 'recreate'));
     await this.#audit(mistake in HARMLESS || (hasOneAnswerer && !isRough));
   }
 
@@ -141,6 +145,7 @@ export class ShopRun {
     for (const group of way === 'rolling' ? old.map(pod => [pod]) : [old]) {
       // Discovery may list an instance so late that it begins as a standby.
       const isLate = this.#store !== null && !this.#areIsolated && chance.chance(0.25);
+      this.#hadStandby ||= isLate;
       await this.#start(group.length, isLate);
       await this.#platform.pass(overlapMs);
       if (isLate) this.#platform.parts.listing.alone.clear();

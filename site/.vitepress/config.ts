@@ -82,7 +82,8 @@ export default defineConfig({
     // Few pages are translated, so the language menu leads to the home page.
     i18nRouting: false,
     nav: [
-      page('Service', '/guide/join'),
+      page('SQLite', '/guide/sqlite'),
+      page('Jobs', '/guide/join'),
       page('State machine', '/guide/start'),
       page('Server', '/operate/server'),
       page('Reference', '/reference/join-cluster'),

@@ -17,16 +17,22 @@ function leadsSomewhere(page: string, link: string): boolean {
   return existsSync(target) && (anchor === undefined || anchorsOf(target).includes(anchor));
 }
 
-test.each(PAGES)('the links, files and scripts that %s names are there', page => {
-  const { scripts } = JSON.parse(textOf('package.json'));
-  const files = found(page, /[` ]((?:src|test|docs|scripts|examples)\/[\w./-]+\.(?:ts|mjs|md))\b/g);
-  const benches = found(page, /npm run bench -- (\w[\w-]*)/g).map(name => `bench/${name}.ts`);
-  expect([
-    ...found(page, /\]\((?!https?:)([^)\s]+)\)/g).filter(link => !leadsSomewhere(page, link)),
-    ...[...files, ...benches].filter(file => !existsSync(file) && file !== 'test/stock.test.ts'),
-    ...found(page, /npm run ([\w:-]+)/g).filter(name => !(name in scripts)),
-  ]).toEqual([]);
-});
+test.each([...PAGES, 'examples/README.md', 'test/README.md'])(
+  'the links, files and scripts that %s names are there',
+  page => {
+    const { scripts } = JSON.parse(textOf('package.json'));
+    const files = found(
+      page,
+      /[` ]((?:src|test|docs|scripts|examples)\/[\w./-]+\.(?:ts|mjs|md))\b/g,
+    );
+    const benches = found(page, /npm run bench -- (\w[\w-]*)/g).map(name => `bench/${name}.ts`);
+    expect([
+      ...found(page, /\]\((?!https?:)([^)\s]+)\)/g).filter(link => !leadsSomewhere(page, link)),
+      ...[...files, ...benches].filter(file => !existsSync(file) && file !== 'test/stock.test.ts'),
+      ...found(page, /npm run ([\w:-]+)/g).filter(name => !(name in scripts)),
+    ]).toEqual([]);
+  },
+);
 
 const linksOf = (text: string) =>
   [...text.matchAll(/\]\((.+)\)/g)].map(([, link]) => join('docs', link!));
@@ -43,7 +49,7 @@ test('the contents list each English page once', () => {
 test('among the paths, only the upgrade guide names older releases', () => {
   const paths = linksOf(CONTENTS.split('\n## Reference\n')[0]!);
   const release =
-    /\b(?:of|from|to|before|since|until|runs?|release|Kontiki) 0\.[1-5]\b(?![.\d]| [s%m])/;
+    /\b(?:of|from|to|before|since|until|runs?|release|Kontiki) 0\.[1-6]\b(?![.\d]| [s%m])/;
   expect(paths.filter(page => release.test(textOf(page)))).toEqual(['docs/operate/upgrade.md']);
 });
 

@@ -60,15 +60,8 @@ test('the programs compile with the tsconfig.json of the manual', () => {
 }, 120_000);
 
 test('each program of three processes is one that another test starts', () => {
-  // test/platforms/package/package.long.test.ts, test/library/instances/examples.long.test.ts and test/etcd/chaos/service.long.test.ts
-  const pages = [
-    'README.md',
-    'docs/guide/join.md',
-    'docs/guide/service.md',
-    'docs/guide/service.md',
-    'docs/guide/service.md',
-    'docs/guide/start.md',
-  ];
+  // test/platforms/package/package.long.test.ts and test/library/instances/examples.long.test.ts
+  const pages = ['README.md', 'docs/guide/join.md', 'docs/guide/start.md'];
   expect(services.map(({ page }) => page)).toEqual(pages);
 });
 

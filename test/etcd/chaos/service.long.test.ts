@@ -1,4 +1,4 @@
-// The service of docs/guide/service.md as it is printed there, in three processes with nothing else to run: one is killed in
+// The service of examples/README.md as it is printed there, in three processes with nothing else to run: one is killed in
 // the middle of its job, another one's event loop stands still for five seconds in the middle of one.
 
 import type { ChildProcess } from 'node:child_process';
@@ -49,7 +49,7 @@ let services: Service[] = [];
 
 beforeAll(async () => {
   const ports = await freePorts(3);
-  const [, text] = SERVICE.exec(readFileSync('docs/guide/service.md', 'utf8'))!;
+  const [, text] = SERVICE.exec(readFileSync('examples/README.md', 'utf8'))!;
   const own = text!.replace(/:700(\d)/g, (_, id: string) => `:${ports[Number(id) - 1]}`);
   program = await BundledService.build(own);
   services = ['1', '2', '3'].map(id => new Service(id));

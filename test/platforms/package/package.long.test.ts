@@ -134,7 +134,7 @@ test.each([
 });
 
 test('of three processes one works at a time, and another when it is killed', async () => {
-  const quick = programOf('docs/guide/service.md', 2).text.replace(
+  const quick = programOf('examples/README.md', 2).text.replace(
     /\}\);\n$/,
     '}, { ttlMs: 1000 });\n',
   );
@@ -265,7 +265,7 @@ test('a service that is bundled as CommonJS keeps its data on a disk, with and w
 });
 
 test('the three processes of the example take turns with a lock', async () => {
-  const { text } = programOf('docs/guide/service.md', 1);
+  const { text } = programOf('examples/README.md', 1);
   const file = program(await withFreePorts(text), 'lock/lock.mjs');
   const tokens: number[] = [];
   const workers = new Set<string>();

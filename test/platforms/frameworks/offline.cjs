@@ -1,3 +1,3 @@
 // Preloaded into the applications of the proof, none of which needs fetch().
 
-globalThis.fetch = () => Promise.reject(new TypeError('the proof runs offline'));
+Object.assign(globalThis, { fetch: () => Promise.reject(new TypeError('the proof runs offline')) });

@@ -105,7 +105,11 @@ const PROBLEMS: Record<ProblemName, Entry> = {
   ],
   STATE_DIFFERS: [
     '该节点的状态或结果与其他节点不同，因此应答可能有误。',
-    '请在所有节点上运行同一个确定性的程序，然后运行 kontiki repair --keep NAME 或调用 node.repair({ keep: ID })，指定状态正确的节点。没有磁盘时，请改为重启其他副本。',
+    '请在所有节点上运行同一个确定性的程序，然后运行 kontiki repair --keep NAME 或调用 node.repair({ keep: ID })，指定状态正确的节点。没有磁盘的副本会自行修复。',
+  ],
+  ANSWERS_DIFFERED: [
+    '没有磁盘的副本曾依据不同的状态应答调用方。它们现已一致，但当前状态可能与部分应答矛盾。',
+    '请对照存储中另存的状态检查数据，并用命令加以更正。然后运行 kontiki repair --keep NAME 或调用 node.repair({ keep: node.id }) 来确认。',
   ],
   MACHINE_STALLED: [
     '该节点的程序无法应用某条命令。它不再处理调用，但在法定人数需要它时会继续投票。',

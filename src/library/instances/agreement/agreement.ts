@@ -1,6 +1,7 @@
-// Keeps instances on one state although their programs may differ (docs/adr/0039). They compare their states in rounds: when
-// one joins, when one leaves, and regularly. Each round keeps one state (decision.ts), and every other one is replaced.
-// Each step looks at the table afresh, so a lost command, a new leader or a rebuilt state needs no special case.
+// Keeps instances on one state although their programs may differ (docs/adr/0039). They compare their states in rounds:
+// when one joins, when one leaves, and regularly. Each round keeps one state (decision.ts), and every other one is
+// replaced. Each step looks at the table afresh, so a lost command, a new leader or a rebuilt state needs no special
+// case.
 
 import type { Timer } from '../../../core/base/clock.ts';
 import type { LocalProblem } from '../../../core/base/member-status.ts';
@@ -26,7 +27,9 @@ import { differsText, lossText } from './texts.ts';
 const STEP_MS = 50;
 const DRAIN_MS = 1000;
 const REPEAT_MS = 1000;
-/** A member that has differed lets another answer its commands for this long, so that it differs in no further answer. */
+/**
+ * A member that has differed lets another answer its commands for this long, so that it differs in no further answer.
+ */
 const FORWARD_MS = 600_000;
 /** A leaving member waits this long for a leader. */
 const LEADERLESS_MS = 2000;
@@ -117,8 +120,12 @@ export class Agreement implements RoutePolicy {
     if (isWrong && !this.#isDispensable) return 'hold';
     if (this.#leave?.drainsUntil !== undefined) return 'hold';
     if (this.#compared !== incarnation() && this.#awaitsComparison) return 'hold';
-    const { answerer } = this.record.table;
-    if (this.isRetiring) return (this.#hasLastRound && this.#nextHop) || 'hold';
+    const { answerer, holders } = this.record.table;
+    if (this.isRetiring) {
+      // The answerer may not know yet that it is outvoted.
+      const isReady = this.#hasLastRound && answerer !== null && holders.includes(answerer.node);
+      return (isReady && this.#nextHop) || 'hold';
+    }
     if (answerer === null || answerer.node === settings.id) return 'local';
     // Programs of one version promise the same results, so the caller can take those of either.
     const isOtherCode =

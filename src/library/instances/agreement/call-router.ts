@@ -1,5 +1,5 @@
-// Stands between a member's callers and its driver. It records what the local state answers, holds calls while that state
-// is replaced, and forwards commands whose results must come from another member's state.
+// Stands between a member's callers and its driver. It records what the local state answers, holds calls while that
+// state is replaced, and forwards commands whose results must come from another member's state.
 
 import { stoppedError } from '../../../core/base/errors.ts';
 import type { LogIndex, NodeId } from '../../../core/raft/types.ts';

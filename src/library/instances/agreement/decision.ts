@@ -18,7 +18,9 @@ export interface Report {
   readonly isLeaving: boolean;
   /** When the instance started. */
   readonly since: number;
-  /** The `commandVersion`, the lowest version that reads its snapshots, and the checksum of its commands' source text. */
+  /**
+   * The `commandVersion`, the lowest version that reads its snapshots, and the checksum of its commands' source text.
+   */
   readonly version: number;
   readonly readableFrom: number;
   readonly code: number;

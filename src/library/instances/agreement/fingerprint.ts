@@ -1,4 +1,5 @@
-// The summary of an instance's state at one index, and the rule by which two summaries count as equal. It is stored as JSON.
+// The summary of an instance's state at one index, and the rule by which two summaries count as equal. It is stored as
+// JSON.
 
 import { hashOfData } from '../../node/consistency/scans/object-scanner.ts';
 import { NO_SLICE } from '../../node/consistency/scans/state-scanner.ts';
@@ -39,8 +40,8 @@ export function fingerprintOf(
 }
 
 /**
- * Names what differs, or returns null. The data decides as far as both programs give it one shape, and the results decide
- * for the rest. A field that only one of two programs has is no difference.
+ * Names what differs, or returns null. The data decides as far as both programs give it one shape, and the results
+ * decide for the rest. A field that only one of two programs has is no difference.
  */
 export function differenceOf(a: Fingerprint, b: Fingerprint): string | null {
   const ofResults = a.results === b.results ? null : 'the results of its commands';

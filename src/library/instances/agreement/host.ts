@@ -24,5 +24,7 @@ export interface AgreementHost {
   fail(error: KontikiError): void;
 }
 
-/** Proposes a command, unless it is in flight or was just sent. The caller repeats it until the table shows its effect. */
+/**
+ * Proposes a command, unless it is in flight or was just sent. The caller repeats it until the table shows its effect.
+ */
 export type SendCommand = (command: AgreementCommand) => void;

@@ -1,4 +1,5 @@
-// node.repair() on instances. They end their differences by themselves, so it mainly accepts the losses that are reported.
+// node.repair() on instances. They end their differences by themselves, so it mainly accepts the losses that are
+// reported.
 
 import type { CallOptions } from '../../../core/base/call.ts';
 import { call } from '../../../core/base/call.ts';

@@ -1,4 +1,5 @@
-// A member's part in the rounds: it begins those that it needs, reports in each, and as the leader paces the regular ones.
+// A member's part in the rounds: it begins those that it needs, reports in each, and as the leader paces the regular
+// ones.
 
 import { NO_NODE } from '../../../core/raft/types.ts';
 import type { Report } from './decision.ts';
@@ -53,7 +54,9 @@ export class Rounds {
       this.#send({ do: 'end', round: index });
   }
 
-  /** Rounds are frequent after a change of the members, and become rare if each finds a difference and causes a copy. */
+  /**
+   * Rounds are frequent after a change of the members, and become rare if each finds a difference and causes a copy.
+   */
   get #isDue(): boolean {
     const { clock, compareMs, machine, store, incarnation } = this.#host;
     const { table, scanMs } = this.#record;

@@ -1,5 +1,6 @@
-// The table of the rounds, and what they have found about this very state. Both are part of each snapshot and checkpoint.
-// So a copy of an outvoted state is outvoted too, and a state that takes no part, such as a standby's, judges itself.
+// The table of the rounds, and what they have found about this very state. Both are part of each snapshot and
+// checkpoint. So a copy of an outvoted state is outvoted too, and a state that takes no part, such as a standby's,
+// judges itself.
 
 import type { Clock } from '../../../core/base/clock.ts';
 import { KontikiError } from '../../../core/base/errors.ts';

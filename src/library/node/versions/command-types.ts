@@ -1,5 +1,5 @@
-// The replicated table of the types of commands that each node's objectMachine() knows. All nodes consult it at the same
-// index, so none applies a command that another refuses for its type. Commands and table are stored as JSON.
+// The replicated table of the types of commands that each node's objectMachine() knows. All nodes consult it at the
+// same index, so none applies a command that another refuses for its type. Commands and table are stored as JSON.
 
 import { jsonCodec } from '../../../core/base/json-codec.ts';
 import type { NodeId } from '../../../core/raft/types.ts';

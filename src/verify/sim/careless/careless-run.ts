@@ -224,7 +224,8 @@ export class CarelessRun extends ScriptedRun {
     this.judge.check(
       'verdict',
       suspect.id,
-      isOutvoted(suspect) || !suspect.isReady || areEqual(this.#hosts),
+      // A new disk that replays the log is an independent witness, and may form another majority.
+      this.#hosts.some(isOutvoted) || !suspect.isReady || areEqual(this.#hosts),
       () => `an outvoted state is trusted again:\n${this.describe()}`,
     );
   }

@@ -1,6 +1,6 @@
 // Careless releases on instances and standbys, under writes. Every acknowledged order keeps its amount, or the cluster
-// reports the difference until an operator has accepted it, and the store has a state with that amount. A deploy in which
-// only one program answers callers, or whose change is harmless, loses and reports nothing.
+// reports the difference until an operator has accepted it, and the store has a state with that amount. A deploy in
+// which only one program answers callers, or whose change is harmless, loses and reports nothing.
 
 import type { Clock } from '../../../core/base/clock.ts';
 import { pause } from '../../../core/base/clock.ts';

@@ -1,4 +1,5 @@
-// The checksum of a reply from cluster format 9 on. Like a scan of the state, it ignores the order of fields, maps and sets.
+// The checksum of a reply from cluster format 9 on. Like a scan of the state, it ignores the order of fields, maps and
+// sets.
 
 import { jsonCodec } from '../../../../core/base/json-codec.ts';
 import { crc32c } from '../../../../core/wire/crc32c.ts';

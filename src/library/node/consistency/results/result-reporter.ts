@@ -1,5 +1,5 @@
-// Runs the divergence check (divergence-check.ts) on a node: it proposes and saves the checksums of results, and reports
-// a difference to the verdict.
+// Runs the divergence check (divergence-check.ts) on a node: it proposes and saves the checksums of results, and
+// reports a difference to the verdict.
 
 import type { Clock } from '../../../../core/base/clock.ts';
 import type { LogIndex, NodeId } from '../../../../core/raft/types.ts';

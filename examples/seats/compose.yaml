@@ -9,6 +9,8 @@ x-member: &member
     KONTIKI_PEERS: seats-0,seats-1,seats-2
     KONTIKI_SECRET: ${SECRET:?put SECRET into .env}
     KONTIKI_REFUSE_EMPTY_CLUSTER: ${HAS_DATA:-false}
+    # Optional, for `kontiki sql --write`.
+    KONTIKI_SQL_TOKEN: ${SQL_TOKEN:-}
     # On one machine a volume does. Copy it elsewhere, or set BACKUP_BUCKET and the AWS_* variables instead.
     BACKUP_DIR: /backups
   restart: unless-stopped

@@ -11,7 +11,7 @@ import { Server } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import { backupDirectory, joinCluster } from 'kontiki';
 import { createConsole } from 'kontiki/console';
-import { database, sqliteDatabase } from 'kontiki/sqlite';
+import { database, libsqlHandler, sqliteDatabase } from 'kontiki/sqlite';
 
 const {
   HOST = '127.0.0.1',
@@ -20,6 +20,7 @@ const {
   DATA_DIR = 'data',
   BACKUP_BUCKET,
   BACKUP_DIR,
+  KONTIKI_SQL_TOKEN,
 } = process.env;
 const DRAIN_MS = 9000;
 const OWNER_BYTES_MAX = 200;
@@ -42,7 +43,12 @@ const machine = sqliteDatabase();
 const node = await joinCluster({ name: 'seats', machine, dataDir: DATA_DIR, backups });
 // Only processes of this machine or pod reach the console. The check of the host keeps web pages out.
 const authorize = ({ headers }) => headers.host === `127.0.0.1:${ADMIN_PORT}`;
-createServer(createConsole(node, { authorize, admin: true })).listen(ADMIN_PORT, '127.0.0.1');
+const admin = createConsole(node, { authorize, admin: true });
+// With a token, seed.mjs and `kontiki sql --write` can change the database through the same port.
+const sql = KONTIKI_SQL_TOKEN && libsqlHandler(node, { token: KONTIKI_SQL_TOKEN });
+createServer((request, response) =>
+  (sql && request.url.startsWith('/v2') ? sql : admin)(request, response),
+).listen(ADMIN_PORT, '127.0.0.1');
 await node.ready;
 
 const db = database(node);

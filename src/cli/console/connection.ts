@@ -135,7 +135,7 @@ export class ConsoleConnection {
   async open(flags: ConsoleFlags): Promise<Session> {
     const session = await this.read('session');
     if (session?.schema !== 'kontiki.console/1')
-      throw this.#failure('The address is not that of a console.', this.#ifUnreachable, CHECK_URL);
+      throw this.failure('The address is not that of a console.', this.#ifUnreachable, CHECK_URL);
     const auth = session.needsSignIn ? authOf(flags, this.#context.process.env) : undefined;
     if (auth === undefined) return session;
     const { token } = await this.act('sign-in', { name: auth.username, password: auth.password });
@@ -183,23 +183,25 @@ export class ConsoleConnection {
     ifUnknown = CHECK_OUTCOME,
   ): Promise<Result> {
     const isChange = request !== undefined && name !== 'sign-in';
-    const { status, body } = await this.#send(
-      name,
-      request,
-      this.#timeoutMs ?? defaultTimeoutMs,
-    ).catch((error: Error) => {
-      const headline = `The console does not answer: ${printable(reasonOf(error))}.`;
-      if (isChange && codeOf(error) !== 'ECONNREFUSED')
-        throw this.#failure(headline, ExitCode.OUTCOME_UNKNOWN, ifUnknown);
-      throw this.#failure(headline, this.#ifUnreachable, isTlsError(error) ? CHECK_TLS : CHECK_URL);
-    });
+    const { status, body } = await this.send(`_api/${name}`, request, defaultTimeoutMs).catch(
+      (error: Error) => {
+        const headline = `The console does not answer: ${printable(reasonOf(error))}.`;
+        if (isChange && codeOf(error) !== 'ECONNREFUSED')
+          throw this.failure(headline, ExitCode.OUTCOME_UNKNOWN, ifUnknown);
+        throw this.failure(
+          headline,
+          this.#ifUnreachable,
+          isTlsError(error) ? CHECK_TLS : CHECK_URL,
+        );
+      },
+    );
     if (status === 200 && body !== undefined) return body as Result;
     const { code, message } = (body as Partial<ApiFailure> | null | undefined)?.error ?? {};
     if (typeof code === 'string' && typeof message === 'string') {
       const headline = printable(shortened(message, MESSAGE_CHARS_MAX));
       const isKnown = Object.hasOwn(ERROR_STATUS, code);
       const exitCode = name === 'session' ? this.#ifUnreachable : isKnown && EXIT_CODES[code];
-      throw this.#failure(
+      throw this.failure(
         headline,
         exitCode || ExitCode.FAILED,
         isKnown ? { ...ADVICE, OUTCOME_UNKNOWN: ifUnknown }[code] : undefined,
@@ -208,9 +210,9 @@ export class ConsoleConnection {
     // The service's authentication, a proxy or another route has answered.
     const headline = `The answer, with status ${status}, is not from a console.`;
     if (isChange && status >= 500)
-      throw this.#failure(headline, ExitCode.OUTCOME_UNKNOWN, ifUnknown);
+      throw this.failure(headline, ExitCode.OUTCOME_UNKNOWN, ifUnknown);
     const wantsCredentials = status === 401 || status === 403 || (status >= 300 && status < 400);
-    throw this.#failure(
+    throw this.failure(
       headline,
       this.#ifUnreachable,
       wantsCredentials ? SEND_CREDENTIALS : CHECK_URL,
@@ -218,7 +220,7 @@ export class ConsoleConnection {
   }
 
   /** Follows no redirect, which would take the credentials elsewhere. */
-  async #send(name: string, body: string | undefined, timeoutMs: number): Promise<Answer> {
+  async send(path: string, body: string | undefined, defaultTimeoutMs: number): Promise<Answer> {
     const action = body !== undefined && {
       'content-type': 'application/json',
       'x-kontiki-console': '1',
@@ -228,16 +230,16 @@ export class ConsoleConnection {
       method: action ? 'POST' : 'GET',
       headers: { ...this.#headers, ...action },
       agent: false,
-      signal: AbortSignal.timeout(timeoutMs),
+      signal: AbortSignal.timeout(this.#timeoutMs ?? defaultTimeoutMs),
     };
     const client = this.url.startsWith('https:') ? https : http;
     const response = await new Promise<IncomingMessage>((resolve, reject) =>
-      client.request(`${this.url}/_api/${name}`, options, resolve).on('error', reject).end(body),
+      client.request(`${this.url}/${path}`, options, resolve).on('error', reject).end(body),
     );
     return { status: response.statusCode!, body: await jsonOf(response) };
   }
 
-  #failure(headline: string, exitCode: ExitCode, next: string | undefined): CliError {
+  failure(headline: string, exitCode: ExitCode, next: string | undefined): CliError {
     const advice = next === undefined ? [] : [['next', [next]] as const];
     return new CliError({ headline, details: [['asked', [this.url]], ...advice], exitCode });
   }
@@ -301,7 +303,7 @@ async function jsonOf(response: IncomingMessage): Promise<unknown> {
   }
 }
 
-function codeOf(error: Error): string | undefined {
+export function codeOf(error: Error): string | undefined {
   return (error as NodeJS.ErrnoException).code;
 }
 
@@ -309,7 +311,7 @@ function isTlsError(error: Error): boolean {
   return tlsProblem(error) !== null || /CERT|SSL|TLS/.test(codeOf(error) ?? '');
 }
 
-function reasonOf(error: Error): string {
+export function reasonOf(error: Error): string {
   if (codeOf(error) === 'ABORT_ERR') return 'the request has timed out';
   // The explanation of a reset is written for peers.
   const explained = codeOf(error) === 'ECONNRESET' ? null : tlsProblem(error);

@@ -1,16 +1,30 @@
-// `kontiki sql`: reads the SQLite database of a service, through its console.
+// `kontiki sql`: reads the SQLite database of a service, through its console, or changes it.
 
 import { buildCommand } from '@stricli/core';
 import type { SqlCell, SqlRows } from '../../shared/console/api.ts';
 import type { CliContext } from '../terminal/context.ts';
-import { argument } from '../terminal/flags.ts';
+import { ExitCode } from '../terminal/exit-codes.ts';
+import { argument, flag } from '../terminal/flags.ts';
+import { reporting } from '../terminal/report.ts';
 import { clientAliases } from '../terminal/session.ts';
 import { formatTable, printable } from '../terminal/table.ts';
 import { runAdminCommand } from './admin.ts';
-import { type ConsoleConnection, type ConsoleFlags, consoleFlags } from './connection.ts';
+import { ConsoleConnection, type ConsoleFlags, consoleFlags } from './connection.ts';
+import { writeSql } from './sql-write.ts';
 
-function sql(this: CliContext, flags: ConsoleFlags, statement: string): Promise<void> {
-  return runAdminCommand(this, flags, 'sql', { sql: statement }, printRows);
+type SqlFlags = ConsoleFlags & { readonly write: boolean };
+
+function sql(this: CliContext, flags: SqlFlags, statement: string): Promise<void> {
+  if (!flags.write) return runAdminCommand(this, flags, 'sql', { sql: statement }, printRows);
+  return reporting(this, async () => {
+    const token = this.process.env['KONTIKI_SQL_TOKEN'];
+    const header = [...(token ? [`Authorization: Bearer ${token}`] : []), ...(flags.header ?? [])];
+    const connection = new ConsoleConnection(this, { ...flags, header }, ExitCode.UNAVAILABLE);
+    const answer = await writeSql(connection, statement);
+    if (answer.columns.length > 0 || connection.format === 'json') printRows(connection, answer);
+    else connection.print(`Rows changed: ${answer.changes}\n`);
+    return ExitCode.OK;
+  });
 }
 
 function printRows(connection: ConsoleConnection, answer: SqlRows): void {
@@ -34,19 +48,19 @@ function textOf(cell: SqlCell): string {
   return printable('hex' in cell ? `x'${cell.hex}'` : cell.integer);
 }
 
-export const sqlCommand = buildCommand<ConsoleFlags, [string], CliContext>({
+export const sqlCommand = buildCommand<SqlFlags, [string], CliContext>({
   func: sql,
   parameters: {
     positional: {
       kind: 'tuple',
-      parameters: [argument(String, 'STATEMENT', 'One statement that only reads')],
+      parameters: [argument(String, 'STATEMENT', 'One statement')],
     },
-    flags: consoleFlags,
+    flags: { write: flag('Allow changes; needs KONTIKI_SQL_TOKEN'), ...consoleFlags },
     aliases: clientAliases,
   },
   docs: {
-    brief: 'Read the SQLite database of a service, through its web console',
+    brief: 'Read or change the SQLite database of a service',
     fullDescription:
-      'The read is linearizable, ends after a minute, and returns at most 1,000 rows. The console needs the option `admin`.',
+      'A read is linearizable, ends after a minute, and returns at most 1,000 rows. The console needs the option `admin`.\nWith --write, --url is the address of a libsqlHandler() of the service, which logs the statement.',
   },
 });

@@ -23,7 +23,8 @@ const DATE_CALL =
 const EXCERPT_LENGTH = 160;
 
 /** Strings, quoted names and comments. */
-const NO_KEYWORDS = /'[^']*'|"[^"]*"|`[^`]*`|\[[^\]]*\]|--.*|\/\*[\s\S]*?(?:\*\/|$)/g;
+export const NO_KEYWORDS: RegExp =
+  /'[^']*'|"[^"]*"|`[^`]*`|\[[^\]]*\]|--.*|\/\*[\s\S]*?(?:\*\/|$)/g;
 
 /** Returns why SQLite's authorizer must deny an action; null if it is allowed. */
 export function denialOf(

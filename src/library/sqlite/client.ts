@@ -26,6 +26,11 @@ import { requestScopeOf } from './with-request.ts';
 /** A node, or a devCluster(), which uses any of its running nodes. */
 export type SqlNode<M extends AnyStateMachine = SqliteDatabase> = KontikiNode<M> | DevCluster<M>;
 
+/** A node, a devCluster() or a testCluster(). */
+export type SqlSource =
+  | SqlNode
+  | { readonly nodes: KontikiNode<SqliteDatabase>[]; tick(ms: number): Promise<void> };
+
 export interface RunResult {
   readonly changes: number;
   readonly lastInsertRowid: number | bigint;
@@ -55,7 +60,8 @@ const REPORT_TIMEOUT_MS = 60_000;
 const RETRY_MS = 50;
 
 /** Returns the database of a node whose `machine` is sqliteDatabase(). Reads are linearizable, and a single write is a transaction. */
-export function database(node: SqlNode): SqlClient {
+export function database(source: SqlSource): SqlClient {
+  const node = (source as { devCluster?: SqlNode })?.devCluster ?? (source as SqlNode);
   if (writerOf(nodeOf(node)) === null)
     throw invalid(
       'this node has no database for transactions. Create it with machine: sqliteDatabase().',
@@ -85,13 +91,13 @@ export function reports<M extends AnyStateMachine & { readonly db: Database }>(
 }
 
 /** For the drivers, which also take a transaction or reports(). */
-export function clientOf(source: SqlNode | SqlClient): Client {
+export function clientOf(source: SqlSource | SqlClient): Client {
   return (
     typeof (source as Client)?.execute === 'function' ? source : database(source as SqlNode)
   ) as Client;
 }
 
-function nodeOf<M extends AnyStateMachine>(source: SqlNode<M>): KontikiNode<M> {
+export function nodeOf<M extends AnyStateMachine>(source: SqlNode<M>): KontikiNode<M> {
   if (typeof source?.read !== 'function')
     throw invalid('pass the node that createNode() resolves to, or a devCluster().');
   return 'pickNode' in source ? source.pickNode() : source;
@@ -179,7 +185,7 @@ function countsOf({ changes, lastInsertRowid }: Result): RunResult {
 
 function executeIn(scope: Scope, query: Query): Promise<Result> {
   const run = (draft: SqlDraft) => draft.execute(query);
-  return query.kind === 'keysOff' ? scope.useAlone(run) : scope.use(run);
+  return query.kind === 'keysOff' || query.keys === 'off' ? scope.useAlone(run) : scope.use(run);
 }
 
 class NodeClient extends Client {

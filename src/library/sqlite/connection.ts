@@ -180,7 +180,7 @@ export class Connection {
   }
 
   /** Throws if the user's statement is invalid or not allowed. */
-  compile(sql: string): Pick<UserStatement, 'changesStatistics'> {
+  compile(sql: string): Pick<UserStatement, 'changesStatistics' | 'dropped'> {
     return this.#statementOf(sql, false);
   }
 

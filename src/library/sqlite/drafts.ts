@@ -11,6 +11,13 @@ import type { Draft, TransactionEngine, Writes } from '../node/transactions/engi
 import { excerptOf, trimStart } from './allowed-sql.ts';
 import { type Connection, FLUSH } from './connection.ts';
 import { foreignKeyError } from './deferred-keys.ts';
+import {
+  type ChildRows,
+  cascadeText,
+  checkRebuilds,
+  childRowsOf,
+  refusedDropError,
+} from './dropped-parents.ts';
 import { isBindingError } from './failures.ts';
 import { checkOrphans, knownOrphansIn, orphansIn } from './foreign-keys.ts';
 import { keySwitchError, MissedActions } from './key-actions.ts';
@@ -93,6 +100,9 @@ export class SqlDraft implements Draft {
   #builtIn: DraftState | null = null;
   /** The user's last PRAGMA foreign_keys. The mode `keysOff` outlasts it. */
   #wantsKeys = true;
+  #allowsOrphans = false;
+  /** The rows that DROP TABLE has deleted or changed in tables that still exist. */
+  #cascades: ChildRows[] = [];
   #hasIgnoredEndOfDeferral = false;
   /** After this error the transaction can only be rolled back. */
   #failure: Error | null = null;
@@ -115,6 +125,10 @@ export class SqlDraft implements Draft {
   execute(query: Query): Result {
     if (this.#failure !== null) throw this.#failure;
     this.#lastSql = query.sql;
+    if (query.keys === 'off' && this.#mode !== 'keysOff') {
+      [this.#wantsKeys, this.#allowsOrphans] = [false, true];
+      this.#turnKeysOff();
+    }
     switch (query.kind) {
       case 'ignored':
         return NO_RESULT;
@@ -152,8 +166,11 @@ export class SqlDraft implements Draft {
     }
     this.#build();
     this.#prepareCommit();
+    if (this.#cascades.length > 0) this.#checkCascades();
     const { writes } = this.#database;
-    if (recording.keysOff || writes.connection().deferredKeys!.hasForgotten) this.#checkOrphans();
+    if (this.#allowsOrphans) writes.dropDraft();
+    else if (recording.keysOff || writes.connection().deferredKeys!.hasForgotten)
+      this.#checkOrphans();
     else if (this.#mode === 'shared') writes.endUnit(true);
     else writes.dropDraft();
     this.#builtIn = null;
@@ -191,7 +208,8 @@ export class SqlDraft implements Draft {
     this.#build();
     if (kind === 'change' || kind === 'write') {
       // An error of the text changes nothing, and another version of SQLite may not have it.
-      const { changesStatistics } = this.#inspect(connection => connection.compile(sql));
+      const { changesStatistics, dropped } = this.#inspect(connection => connection.compile(sql));
+      if (dropped !== null && this.#mode !== 'keysOff') this.#beforeDrop(dropped, query);
       if (changesStatistics) this.#flushInFormat8();
     }
     this.#count(query);
@@ -207,6 +225,21 @@ export class SqlDraft implements Draft {
       if (/^VACUUM\b/i.test(trimStart(sql))) (error as Error).message = NO_VACUUM;
       throw error;
     }
+  }
+
+  #beforeDrop(table: string, { keys }: Query): void {
+    const children = this.#inspect(connection => childRowsOf(connection, table));
+    if (keys === 'on' && children.length > 0) throw refusedDropError(children[0]!);
+    this.#cascades = [...this.#cascades.filter(({ child }) => child !== table), ...children];
+  }
+
+  /** Without a RENAME the drop may be meant, or the rest of a rebuild comes in a later transaction. */
+  #checkCascades(): void {
+    if ([...this.#texts].some(sql => /\bRENAME\s+TO\b/i.test(sql)))
+      this.#inspect(connection => checkRebuilds(connection, this.#cascades));
+    this.#database.warn(
+      `${cascadeText(this.#cascades[0]!)}. A rebuild keeps them with PRAGMA foreign_keys = OFF in the same transaction.`,
+    );
   }
 
   /** Release 0.7 loads statistics while a full-text table has buffered rows, which damages its index. */

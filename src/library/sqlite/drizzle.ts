@@ -4,22 +4,21 @@
  * @module kontiki/drizzle
  */
 
-import {
-  createTableRelationsHelpers,
-  DefaultLogger,
-  type DrizzleConfig,
-  type ExtractTablesWithRelations,
-  extractTablesRelationalConfig,
-  type RelationalSchemaConfig,
-  type TablesRelationalConfig,
+import type {
+  DrizzleConfig,
+  ExtractTablesWithRelations,
+  RelationalSchemaConfig,
+  TablesRelationalConfig,
 } from 'drizzle-orm';
+import * as orm from 'drizzle-orm';
 import { type MigrationConfig, type MigrationMeta, readMigrationFiles } from 'drizzle-orm/migrator';
-import {
+import type {
   BaseSQLiteDatabase,
   SQLiteAsyncDialect,
   SQLiteTransaction,
-  type SQLiteTransactionConfig,
+  SQLiteTransactionConfig,
 } from 'drizzle-orm/sqlite-core';
+import * as core from 'drizzle-orm/sqlite-core';
 import {
   type AsyncRemoteCallback,
   SQLiteRemoteSession,
@@ -34,11 +33,17 @@ import {
   clientOf,
   type RunResult,
   type SqlClient,
-  type SqlNode,
+  type SqlSource,
   TransactionClient,
 } from './client.ts';
 import { queryOf } from './query.ts';
 import { isRebuild, statementsOf, withoutBoundaries } from './statements.ts';
+
+// Named imports of what Drizzle 1.0 has removed would fail before this check.
+if (!('extractTablesRelationalConfig' in orm && 'BaseSQLiteDatabase' in core))
+  throw invalid(
+    'kontiki/drizzle needs drizzle-orm 0.x. With any version, use drizzle({ client: libsqlClient(node) }) of drizzle-orm/libsql (docs/guide/sqlite.md).',
+  );
 
 type Tables = Record<string, unknown>;
 
@@ -62,20 +67,20 @@ export interface KontikiDrizzle<UserTables extends Tables = Record<string, never
 
 /** @param source A node or a devCluster(), or a client such as reports(node). */
 export function drizzle<UserTables extends Tables = Record<string, never>>(
-  source: SqlNode | SqlClient,
+  source: SqlSource | SqlClient,
   config: DrizzleConfig<UserTables> = {},
 ): KontikiDrizzle<UserTables> {
   const { schema: fullSchema, casing, cache } = config;
-  const logger = config.logger === true ? new DefaultLogger() : config.logger;
+  const logger = config.logger === true ? new orm.DefaultLogger() : config.logger;
   const tables =
-    fullSchema && extractTablesRelationalConfig(fullSchema, createTableRelationsHelpers);
+    fullSchema && orm.extractTablesRelationalConfig(fullSchema, orm.createTableRelationsHelpers);
   const setup: Setup = {
-    dialect: new SQLiteAsyncDialect(casing && { casing }),
+    dialect: new core.SQLiteAsyncDialect(casing && { casing }),
     schema: tables && { fullSchema, schema: tables.tables, tableNamesMap: tables.tableNamesMap },
     options: { ...(logger && { logger }), ...(cache && { cache }) },
   };
   const client = clientOf(source);
-  const db = new BaseSQLiteDatabase(
+  const db = new core.BaseSQLiteDatabase(
     'async',
     setup.dialect,
     new Session(client, setup),
@@ -210,7 +215,7 @@ class Session extends SQLiteRemoteSession<Tables, TablesRelationalConfig> {
   }
 }
 
-class Transaction extends SQLiteTransaction<
+class Transaction extends core.SQLiteTransaction<
   'async',
   { rows?: unknown[] },
   Tables,

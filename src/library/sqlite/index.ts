@@ -15,6 +15,10 @@ export type {
   Statement,
 } from './database.ts';
 export { exportDatabase } from './export-database.ts';
+export { libsqlClient } from './libsql/client.ts';
+export { type LibsqlHandler, libsqlHandler } from './libsql/handler.ts';
+export { withMigrationLock } from './libsql/migration-lock.ts';
+export type { LibsqlClient } from './libsql/types.ts';
 export {
   type SqliteDatabase,
   type SqliteDatabaseOptions,

@@ -10,7 +10,7 @@ import { sqlite } from './native.ts';
 import type { Query, Result } from './query.ts';
 import { runStep } from './recording.ts';
 
-const KEYS_TO = `SELECT t.name AS child, k."from" AS childColumn, ?1 AS parent,
+export const KEYS_TO = `SELECT t.name AS child, k."from" AS childColumn, ?1 AS parent,
     coalesce(k."to", (SELECT name FROM pragma_table_info(?1) WHERE pk = k.seq + 1), '') AS parentColumn,
     k.on_delete NOT IN ('NO ACTION', 'RESTRICT') AS onDelete, k.on_update NOT IN ('NO ACTION', 'RESTRICT') AS onUpdate
   FROM sqlite_schema t, pragma_foreign_key_list(t.name) k WHERE t.type = 'table' AND k."table" = ?1 COLLATE NOCASE`;
@@ -19,7 +19,7 @@ const ORPHANS =
   'SELECT count(*) AS n FROM pragma_foreign_key_check(?) WHERE parent = ? COLLATE NOCASE';
 const REPLACES = /\b((OR|CONFLICT)\s+REPLACE|REPLACE\s+INTO)\b/i;
 
-type Key = Record<'child' | 'childColumn' | 'parent' | 'parentColumn', string> &
+export type Key = Record<'child' | 'childColumn' | 'parent' | 'parentColumn', string> &
   Record<'onDelete' | 'onUpdate', number>;
 
 export class MissedActions {
@@ -92,7 +92,7 @@ function watchesFor(connection: Connection, sql: string): Watch[] {
 }
 
 /** Returns 0 for a table that is gone, or a key that can't be checked. */
-function count({ native }: Connection, sql: string, ...values: string[]): number {
+export function count({ native }: Connection, sql: string, ...values: string[]): number {
   try {
     return Number(native.prepare(sql).get(...values)?.['n'] ?? 0);
   } catch (error) {

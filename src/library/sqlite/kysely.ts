@@ -15,21 +15,25 @@ import {
   SqliteIntrospector,
   SqliteQueryCompiler,
 } from 'kysely';
-import { checkNames } from '../../core/base/check-options.ts';
+import { checkNames, wrongValue } from '../../core/base/check-options.ts';
 import { LONG_HOLD_MS, type TransactionOptions } from '../node/transactions/request.ts';
 import { quoted, RECORDS_TABLE } from './allowed-sql.ts';
 import {
   type Client,
   clientOf,
   type SqlClient,
-  type SqlNode,
+  type SqlSource,
   type TransactionClient,
 } from './client.ts';
+import type { Row } from './database.ts';
+import { nameOfCode } from './error-names.ts';
 import { queryOf } from './query.ts';
 
 export interface DialectOptions {
   /** The time for which each migration may hold the write lock. Default 60,000. */
   readonly migrationHoldMs?: number;
+  /** Errors have codes such as SQLITE_CONSTRAINT_UNIQUE, and a BLOB is a Buffer. Default false. */
+  readonly likeBetterSqlite3?: boolean;
 }
 
 /**
@@ -38,12 +42,17 @@ export interface DialectOptions {
  *
  * @param source A node or a devCluster(), or a client such as a transaction or reports(node).
  */
-export function kontikiDialect(source: SqlNode | SqlClient, options: DialectOptions = {}): Dialect {
-  checkNames(options, ['migrationHoldMs']);
-  const { migrationHoldMs = LONG_HOLD_MS } = options;
+export function kontikiDialect(
+  source: SqlSource | SqlClient,
+  options: DialectOptions = {},
+): Dialect {
+  checkNames(options, ['migrationHoldMs', 'likeBetterSqlite3']);
+  const { migrationHoldMs = LONG_HOLD_MS, likeBetterSqlite3 = false } = options;
+  if (typeof likeBetterSqlite3 !== 'boolean')
+    throw wrongValue('likeBetterSqlite3', likeBetterSqlite3, 'true or false');
   const client = clientOf(source);
   return {
-    createDriver: () => driverOf(client),
+    createDriver: () => driverOf(client, likeBetterSqlite3 ? BetterSqlite3Connection : Connection),
     createAdapter: () => new Adapter(migrationHoldMs),
     createQueryCompiler: () => new SqliteQueryCompiler(),
     createIntrospector: db => new Introspector(db, client),
@@ -85,14 +94,14 @@ export function allowNewerMigrations<Migration>(
   };
 }
 
-function driverOf(client: Client): Driver {
+function driverOf(client: Client, Kind: typeof Connection): Driver {
   const nothing = async () => {};
   const run = async (connection: DatabaseConnection, verb: string, name: string) =>
     void (await (connection as Connection).client.run(`${verb} ${quoted(name)}`));
   return {
     init: nothing,
     destroy: nothing,
-    acquireConnection: async () => new Connection(client),
+    acquireConnection: async () => new Kind(client),
     releaseConnection: nothing,
     beginTransaction: connection => (connection as Connection).begin(),
     commitTransaction: connection => (connection as Connection).end(true),
@@ -176,6 +185,24 @@ class Connection implements DatabaseConnection {
       this.client = outer;
     }
   }
+}
+
+class BetterSqlite3Connection extends Connection {
+  override async executeQuery<R>(query: CompiledQuery): Promise<QueryResult<R>> {
+    const result = await super.executeQuery<Row>(query).catch(throwWithName);
+    for (const row of result.rows)
+      for (const [name, value] of Object.entries(row))
+        if (ArrayBuffer.isView(value)) row[name] = Buffer.from(value);
+    return result as QueryResult<R>;
+  }
+
+  override end(commits: boolean): Promise<void> {
+    return super.end(commits).catch(throwWithName);
+  }
+}
+
+function throwWithName(error: Error & { errcode?: number }): never {
+  throw error.errcode ? Object.assign(error, { code: nameOfCode(error.errcode) }) : error;
 }
 
 /**

@@ -10,7 +10,7 @@ export interface NativeStatement {
   all(...parameters: SqlParameters): Row[];
   iterate(...parameters: SqlParameters): IterableIterator<Row>;
   run(...parameters: SqlParameters): { changes: number | bigint; lastInsertRowid: number | bigint };
-  columns(): { name: string }[];
+  columns(): { name: string; type: string | null }[];
   setReturnArrays(enabled: boolean): void;
   setReadBigInts(enabled: boolean): void;
   /** Missing in Node 24.16. */

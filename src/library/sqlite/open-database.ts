@@ -77,6 +77,10 @@ export class OpenDatabase {
     return this.storage.paused ?? this.#importing;
   }
 
+  warn(text: string): void {
+    this.#host.warn(text);
+  }
+
   records(): Map<string, Uint8Array> {
     const rows = this.writes.own(writer => writer.own(ALL_RECORDS).all());
     return new Map(rows.map(({ name, value }) => [name as string, value as Uint8Array]));

@@ -1,10 +1,12 @@
 // One statement of sqliteDatabase() with its parameters, and its result. Integers are numbers, or BigInts beyond 2^53.
 
+import { KontikiError } from '../../core/base/errors.ts';
 import type { Connection } from './connection.ts';
 import type { Row, SqlParameters, SqlValue } from './database.ts';
 import { bindable } from './guarded-database.ts';
 import { allRows, type NativeStatement } from './native.ts';
 import { kindOf, type StatementKind } from './statements.ts';
+import { tuningOf } from './tuning.ts';
 
 export interface Query {
   readonly sql: string;
@@ -15,14 +17,30 @@ export interface Query {
   readonly isFirstOnly?: boolean;
   /** For a read of arrays: the first row has the names of the columns. */
   readonly hasHeader?: boolean;
+  /** The result has `columns`, and all its integers are BigInts. */
+  readonly isTyped?: boolean;
+  /** The size that rows of arrays may still have. The statement lowers it, or fails. */
+  readonly budget?: { bytes: number };
+  /** A session's foreign_keys. `off` allows rows without a parent, and `on` refuses a DROP TABLE that cascades. */
+  readonly keys?: 'on' | 'off';
+}
+
+export interface Column {
+  readonly name: string;
+  /** The declared type; null for an expression. */
+  readonly type: string | null;
 }
 
 export interface Result {
   /** Null if the statement has no columns. */
   readonly rows: (Row | SqlValue[])[] | null;
+  readonly columns?: readonly Column[];
   readonly changes: number;
   readonly lastInsertRowid: number | bigint;
 }
+
+/** The size of a value in JSON, without its text or bytes. */
+const CELL_BYTES = 32;
 
 export const NO_RESULT: Result = { rows: null, changes: 0, lastInsertRowid: 0 };
 
@@ -34,7 +52,7 @@ export function queryOf(
   isFirstOnly = false,
 ): Query {
   const parameters = bindable([...given] as SqlParameters, copyOf);
-  return { sql, parameters, kind: kindOf(sql), shape, isFirstOnly };
+  return { sql, parameters, kind: kindOf(sql), shape, isFirstOnly, ...tuningOf(sql) };
 }
 
 function copyOf({ buffer, byteOffset, byteLength }: ArrayBufferView): Uint8Array {
@@ -57,7 +75,8 @@ export function runQuery(connection: Connection, query: Query): Result {
     if (query.hasHeader) rows.unshift(statement.columns().map(({ name }) => name) as never);
     const isChange = kind === 'change';
     return {
-      rows: rows.map(exactRow),
+      rows: query.isTyped ? rows : rows.map(exactRow),
+      ...(query.isTyped && { columns: statement.columns() }),
       changes: isChange ? count : 0,
       lastInsertRowid: isChange ? exact(connection.lastRowId()) : 0,
     };
@@ -76,10 +95,28 @@ function countRows(statement: NativeStatement, parameters: SqlParameters): numbe
   }
 }
 
-function rowsOf(statement: NativeStatement, { kind, isFirstOnly, parameters }: Query): Row[] {
+function rowsOf(statement: NativeStatement, query: Query): Row[] {
+  const { kind, isFirstOnly, parameters, budget } = query;
+  if (budget !== undefined) return rowsWithin(budget, statement.iterate(...parameters));
   if (kind !== 'read' || !isFirstOnly) return allRows(statement, parameters);
   const row = statement.get(...parameters);
   return row === undefined ? [] : [row];
+}
+
+function rowsWithin(budget: { bytes: number }, source: Iterable<Row>): Row[] {
+  const rows: Row[] = [];
+  let left = budget.bytes;
+  for (const row of source) {
+    for (const cell of Object.values(row))
+      left -= CELL_BYTES + ((cell as string | null)?.length ?? 0);
+    if (left < 0) {
+      const text = `the rows exceed the ${budget.bytes} bytes that are left for this response. Select fewer rows at a time.`;
+      throw new KontikiError('TOO_LARGE', 'not-applied', text);
+    }
+    rows.push(row);
+  }
+  budget.bytes = left;
+  return rows;
 }
 
 /** Also gives an object the usual prototype. */

@@ -6,7 +6,7 @@ import { dirname } from 'node:path';
 import { invalid } from '../../core/base/check-options.ts';
 import { KontikiError, messageOf, stoppedError } from '../../core/base/errors.ts';
 import type { Row } from './database.ts';
-import { exactRow, type Query, type Result } from './query.ts';
+import { type Column, exactRow, type Query, type Result } from './query.ts';
 import { BUSY_MS } from './storage.ts';
 
 /** Further reports wait for one of these. */
@@ -33,7 +33,7 @@ process.on('message', ({ path, query }) => {
       if (rows.push(row) === ${ROWS_PER_MESSAGE}) process.send({ rows: rows.splice(0) });
       if (query.isFirstOnly) break;
     }
-    process.send({ rows, isLast: true });
+    process.send({ rows, isLast: true, columns: statement.columns() });
   } catch ({ message, code, errcode, errstr }) {
     process.send({ failure: { message, code, errcode, errstr } });
   } finally {
@@ -43,6 +43,7 @@ process.on('message', ({ path, query }) => {
 
 interface Answer {
   readonly rows?: Row[];
+  readonly columns?: Column[];
   readonly isLast?: true;
   readonly failure?: { readonly message: string };
 }
@@ -50,7 +51,7 @@ interface Answer {
 interface Report {
   readonly query: Query;
   readonly rows: NonNullable<Result['rows']>;
-  end(error: unknown): void;
+  end(error: unknown, columns?: Column[]): void;
 }
 
 interface Runner {
@@ -81,10 +82,11 @@ export class ReportProcesses {
       const report: Report = {
         query,
         rows: [],
-        end: error => {
+        end: (error, columns = []) => {
           ended.removeEventListener('abort', abort);
           this.#waiting.delete(report);
-          if (error === null) resolve({ rows: report.rows, changes: 0, lastInsertRowid: 0 });
+          if (error === null)
+            resolve({ rows: report.rows, columns, changes: 0, lastInsertRowid: 0 });
           else reject(error);
           this.#startNext();
         },
@@ -142,13 +144,16 @@ export class ReportProcesses {
     return runner;
   }
 
-  #receive(runner: Runner, { rows = [], isLast, failure }: Answer): void {
+  #receive(runner: Runner, { rows = [], columns, isLast, failure }: Answer): void {
     const { report } = runner;
-    report?.rows.push(...rows.map(exactRow));
+    report?.rows.push(...(report.query.isTyped ? rows : rows.map(exactRow)));
     if (report === null || (!isLast && failure === undefined)) return;
     runner.report = null;
     runner.idleTimer = setTimeout(() => this.#kill(runner), IDLE_MS);
-    report.end(failure === undefined ? null : Object.assign(new Error(failure.message), failure));
+    report.end(
+      failure === undefined ? null : Object.assign(new Error(failure.message), failure),
+      columns,
+    );
   }
 
   #kill(runner: Runner): void {

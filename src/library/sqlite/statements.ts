@@ -20,7 +20,7 @@ export type StatementKind =
 
 const NAME = String.raw`(?:[\w\x80-\uffff$]+|"[^"]+"|'[^']+'|\`[^\`]+\`|\[[^\]]+\])`;
 const SAVEPOINT = new RegExp(
-  String.raw`^(?:SAVEPOINT|(?:RELEASE|ROLLBACK(?:\s+TRANSACTION)?\s+TO)(?:\s+SAVEPOINT)?)\s*${NAME}`,
+  String.raw`^(?:SAVEPOINT|(?:RELEASE|ROLLBACK(?:\s+TRANSACTION)?\s+TO)(?:\s+SAVEPOINT)?)\s*(${NAME})`,
   'i',
 );
 const OPTIMIZE = /^PRAGMA\s+(?:main\.)?optimize(?:\s*[=(]\s*-?\w+\s*\)?)?/i;
@@ -63,6 +63,13 @@ export function kindOf(sql: string): StatementKind {
     default:
       return 'write';
   }
+}
+
+/** For a statement of the kind `savepoint`. The name is without its quotes. */
+export function savepointOf(sql: string): { verb: string; name: string } {
+  const [text, name] = SAVEPOINT.exec(trimStart(sql))!;
+  const verb = /^[a-z]+/i.exec(text)![0].toUpperCase();
+  return { verb, name: /^['"`[]/.test(name!) ? name!.slice(1, -1) : name! };
 }
 
 function kindOfPragma(text: string, keys: RegExpExecArray | null): StatementKind {

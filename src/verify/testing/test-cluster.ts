@@ -88,6 +88,11 @@ export class TestCluster<M extends AnyStateMachine = NoMachine> {
     return this.#cluster.nodes;
   }
 
+  /** @internal For the SQL drivers, whose calls must not advance time themselves. */
+  get devCluster(): DevCluster<M> {
+    return this.#cluster;
+  }
+
   node(id: NodeId): KontikiNode<M> {
     return this.#cluster.node(id);
   }
@@ -111,7 +116,9 @@ export class TestCluster<M extends AnyStateMachine = NoMachine> {
   }
 
   /** Advances virtual time until the promise settles. */
-  async run<T>(promise: Promise<T>): Promise<T> {
+  async run<T>(call: PromiseLike<T>): Promise<T> {
+    // A query of an ORM runs again at each call of its then().
+    const promise = Promise.resolve(call);
     let isSettled = false;
     const settled = () => {
       isSettled = true;

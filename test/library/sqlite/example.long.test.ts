@@ -1,9 +1,10 @@
 // The example of a booking service, run as its first lines say.
 
-import { spawn } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { request } from 'node:http';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { runHere } from '../../cli/program.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
@@ -73,3 +74,60 @@ test.skipIf(!HAS_SQLITE)('the seats example books once', { timeout: 120_000 }, a
   expect(response.resume()).toMatchObject({ statusCode: 200, headers: { connection: 'close' } });
   expect(await stopped).toEqual([0, null]);
 });
+
+test.skipIf(!HAS_SQLITE)(
+  'a script and an operator write to three nodes',
+  { timeout: 120_000 },
+  async () => {
+    const ports = (await freePorts(9)).map(String);
+    const peers = ports.slice(6).map(port => `127.0.0.1:${port}`);
+    const root = temporaryDirectory();
+    onTestFinished(() => removeDirectory(root));
+    const token = { KONTIKI_SQL_TOKEN: 'a-token-for-this-test' };
+    const envOf = (i: number) => ({
+      ...process.env,
+      ...token,
+      PORT: ports[i],
+      ADMIN_PORT: ports[3 + i],
+      DATA_DIR: join(root, `${i}`),
+      KONTIKI_PEERS: peers.join(),
+      KONTIKI_ADDRESS: peers[i],
+    });
+    let log = '';
+    for (const i of [0, 1, 2]) {
+      const child = spawn(process.execPath, [FILE], { env: envOf(i) });
+      const ended = once(child, 'close');
+      child.stderr.on('data', chunk => (log += chunk));
+      onTestFinished(async () => void (await (child.kill('SIGKILL') && ended)));
+    }
+    const seatsOn = (i: number) =>
+      until(
+        'the node serves',
+        () =>
+          fetch(`http://127.0.0.1:${ports[i]}/seats`).then(
+            one => one.ok && one.json(),
+            () => false,
+          ),
+        60_000,
+      );
+    await Promise.all([0, 1, 2].map(seatsOn));
+    const run = promisify(execFile);
+    await run(process.execPath, [join(FILE, '../seed.mjs')], { env: envOf(0) });
+    const fix = [
+      'sql',
+      "UPDATE seats SET owner = 'Ada' WHERE id = '1B'",
+      '--url',
+      `http://127.0.0.1:${ports[4]}`,
+    ];
+    expect((await runHere(fix, { env: token })).stderr).toContain('--write');
+    expect((await runHere([...fix, '--write'])).stderr).toContain('KONTIKI_SQL_TOKEN');
+    expect((await runHere([...fix, '--write'], { env: token })).stdout).toBe('Rows changed: 1\n');
+    expect(await seatsOn(2)).toMatchObject([{ owner: 'crew' }, { owner: 'Ada' }]);
+    await until('the write is logged', () => log.includes('sql --write "`UPDATE seats'));
+    expect(log).not.toContain("'Ada'");
+    for (const KONTIKI_ROLE of ['member', 'client'])
+      await expect(
+        run(process.execPath, [FILE], { env: { ...envOf(0), KONTIKI_ROLE } }),
+      ).rejects.toThrow('A script must not start a node');
+  },
+);

@@ -243,7 +243,7 @@ describe.runIf(HAS_SQLITE)('the SQL of a transaction', { timeout: 180_000 }, () 
     await expect(db.run('BEGIN')).rejects.toThrow('Use transaction(callback)');
     await expect(db.run('SAVEPOINT a')).rejects.toThrow('Use transaction(callback)');
     await expect(db.run('PRAGMA foreign_keys = OFF')).rejects.toThrow('lasts for one transaction');
-    await expect(db.run('PRAGMA journal_mode = DELETE')).rejects.toThrow('the node sets up SQLite');
+    await expect(db.run('PRAGMA writable_schema = ON')).rejects.toThrow('the node sets up SQLite');
     await expect(db.get('SELECT last_insert_rowid()')).rejects.toThrow('only within a transaction');
     await expect(db.run('SELECT 1; DELETE FROM accounts')).rejects.toThrow('takes one statement');
     await expect(db.run("INSERT OR ROLLBACK INTO accounts VALUES ('a', 1)")).rejects.toThrow(

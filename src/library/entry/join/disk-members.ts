@@ -22,6 +22,8 @@ export interface DiskMembers {
   readonly declared: readonly DiskMember[] | null;
 }
 
+export const SCRIPT_ADVICE =
+  'A script must not start a node: it reaches the SQLite database of a running service through libsqlHandler(), with @libsql/client or kontiki sql --write (docs/guide/sqlite.md).';
 export const DISK_GUIDE = 'See docs/operate/library-running.md';
 
 /** The id of a member, or the `clusterId` of a service. */

@@ -11,6 +11,7 @@ import type { TransportKind } from '../../../core/replica/kinds.ts';
 import { fileStorage } from '../../../core/replica/system-storage.ts';
 import { memoryTransport, tcpTransport } from '../../../core/replica/system-transport.ts';
 import { readIdentity } from '../../../core/storage/identity.ts';
+import { StorageError } from '../../../core/storage/log-store.ts';
 import { DATABASE_DIR } from '../../../core/storage/set-aside.ts';
 import { NodeDisk } from '../../../core/storage/system/disk.ts';
 import { formatAddress, isLoopback, parseAddress } from '../../../core/transport/address.ts';
@@ -21,8 +22,15 @@ import type { AnyStateMachine } from '../../node/machine/state-machine.ts';
 import type { KontikiNode } from '../../node/node.ts';
 import { type OpenOptions, openNode } from '../../node/open-node.ts';
 import { nodeSurroundings } from '../../node/system-surroundings.ts';
+import { TRANSACTION_ENGINE } from '../../node/transactions/engine.ts';
 import { identityOf } from '../../stores/store-identity.ts';
-import { DISK_GUIDE, type DiskMembers, idOfName, loneMember } from './disk-members.ts';
+import {
+  DISK_GUIDE,
+  type DiskMembers,
+  idOfName,
+  loneMember,
+  SCRIPT_ADVICE,
+} from './disk-members.ts';
 import { memberOptionsOf, namedMembersOf } from './disk-settings.ts';
 import { DRAIN_MS } from './hosting.ts';
 import { type AnyJoinOptions, nodeOptionsOf } from './options.ts';
@@ -63,6 +71,14 @@ export async function openOnDisk(
       throw mismatch(
         `${resolve(dataDir!)} has a database, but \`machine\` is no SQLite state machine. Start the release that has written the data. If this one is right, the data is damaged: ${messageOf(error)}`,
       );
+    const isHeld =
+      error instanceof KontikiError &&
+      error.cause instanceof StorageError &&
+      error.cause.code === 'LOCKED';
+    if (isHeld && TRANSACTION_ENGINE in all.machine) {
+      const text = `another node is running on ${resolve(dataDir!)}. To restart the service, stop that node first. ${SCRIPT_ADVICE}`;
+      throw new KontikiError(error.code, error.outcome, text);
+    }
     const stored = await storedIdentity(dataDir!);
     const isMismatch = error instanceof KontikiError && error.code === 'STORAGE_MISMATCH';
     if (!isMismatch || stored === null || stored.nodeId === members.self.id) throw error;

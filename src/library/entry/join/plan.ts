@@ -4,8 +4,15 @@ import { invalid } from '../../../core/base/check-options.ts';
 import { KontikiError } from '../../../core/base/errors.ts';
 import { hostOf, isLoopback } from '../../../core/transport/address.ts';
 import { hostedPlatform } from '../../instances/system-instance-checks.ts';
+import { TRANSACTION_ENGINE } from '../../node/transactions/engine.ts';
 import { identityOf } from '../../stores/store-identity.ts';
-import { DISK_GUIDE, type DiskMembers, declaredMembers, loneMember } from './disk-members.ts';
+import {
+  DISK_GUIDE,
+  type DiskMembers,
+  declaredMembers,
+  loneMember,
+  SCRIPT_ADVICE,
+} from './disk-members.ts';
 import { type ShortStop, serverlessText, shortStopOf, throttlingText } from './hosting.ts';
 import type { AnyJoinOptions, Variables } from './options.ts';
 import { type Peers, parsePeers } from './peers.ts';
@@ -45,6 +52,8 @@ export function planJoin(given: AnyJoinOptions, platform: Platform): Plan {
   const { variables, exists = () => false } = platform;
   const { options, warnings, recoverFrom } = withVariables(given, variables, exists);
   if (options.isolated === true) return isolatedPlan(options);
+  if (options.dataDir !== undefined && isNextDevWorker(variables))
+    return isolatedPlan({ ...options, runJobs: false });
   const peers = withWarnings(warnings, () => peersOf(options, platform));
   if (options.role === 'client') return { options, peers, warnings };
   const serverless = serverlessText(variables);
@@ -57,6 +66,12 @@ export function planJoin(given: AnyJoinOptions, platform: Platform): Plan {
     recoverFrom,
     caution: throttlingText(variables) ?? undefined,
   };
+}
+
+/** `next dev` also loads each dynamic route in a child of its server, which only asks for generateStaticParams(). */
+function isNextDevWorker(variables: Platform['variables']): boolean {
+  const isDev = variables['NEXT_PRIVATE_WORKER'] === '1' && variables['NODE_ENV'] === 'development';
+  return isDev && (variables['IS_NEXT_WORKER'] ?? variables['JEST_WORKER_ID']) !== undefined;
 }
 
 /** Null for an instance, and for an isolated node. */
@@ -76,6 +91,8 @@ function withWarnings<T>(warnings: readonly string[], decide: () => T): T {
 
 function peersOf(options: AnyJoinOptions, platform: Platform): Plan['peers'] {
   if (options.dataDir !== undefined) return diskMembers(options, platform);
+  if (options.role === 'client' && options.machine && TRANSACTION_ENGINE in options.machine)
+    throw invalid(`sqliteDatabase() has no role \`client\`. ${SCRIPT_ADVICE}`);
   if (options.peers === undefined) return defaultPeers(options, platform);
   const peers = parsePeers(options.peers);
   checkPeers(peers, options);
@@ -91,7 +108,7 @@ function diskMembers(options: AnyJoinOptions, platform: Platform): DiskMembers {
     );
   if (options.role === 'client')
     throw invalid(
-      "dataDir can't be combined with the role `client` (KONTIKI_ROLE), because nodes with disks have no clients.",
+      `dataDir can't be combined with the role \`client\` (KONTIKI_ROLE), because nodes with disks have no clients. ${SCRIPT_ADVICE}`,
     );
   if (options.peers !== undefined) {
     const members = declaredMembers(options, hostName);

@@ -17,7 +17,10 @@ const LOGGED_CHARS_MAX = 500;
 export async function readSql(node: KontikiNode<AnyStateMachine>, text: string): Promise<SqlRows> {
   const [statement, ...others] = statementsOf(text);
   if (statement === undefined || others.length > 0 || kindOf(statement) !== 'read')
-    throw new ApiError('BAD_REQUEST', 'Give one statement that only reads, such as a SELECT.');
+    throw new ApiError(
+      'BAD_REQUEST',
+      'Give one statement that only reads, such as a SELECT. To change rows, use kontiki sql --write.',
+    );
   // An object would put the columns whose names are numbers first.
   const result = await clientOf(reports(node as unknown as SqlNode))
     .execute({ ...queryOf(limited(statement), [], 'arrays'), hasHeader: true })

@@ -13,6 +13,8 @@ export interface TransactionScope<D extends Draft> {
   useAlone<T>(run: (draft: D) => T): Promise<T>;
   /** Commits the writes so far, and continues as a new transaction without giving up the write lock. */
   commit(): Promise<void>;
+  /** As commit(), but discards the writes. */
+  rollBack(): Promise<void>;
 }
 
 export interface OpenHost<D extends Draft> {
@@ -67,6 +69,13 @@ export class OpenTransaction<D extends Draft> implements TransactionScope<D> {
         return committed;
       }),
     );
+  }
+
+  rollBack(): Promise<void> {
+    return this.use(draft => {
+      draft.rollBack();
+      this.draft = null;
+    });
   }
 
   /** @param abortedBy The error for later steps, if the callback has not ended by itself. */

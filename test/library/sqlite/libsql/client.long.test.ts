@@ -1,0 +1,188 @@
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { drizzle } from 'drizzle-orm/libsql';
+import { migrate } from 'drizzle-orm/libsql/migrator';
+import { sqliteTable, text } from 'drizzle-orm/sqlite-core';
+import { Kysely, sql } from 'kysely';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import {
+  database,
+  libsqlClient,
+  reports,
+  type SqlClient,
+  sqliteDatabase,
+  withMigrationLock,
+} from '../../../../src/library/sqlite/index.ts';
+import { kontikiDialect } from '../../../../src/library/sqlite/kysely.ts';
+import { testCluster } from '../../../../src/verify/testing/index.ts';
+import { removeDirectory, temporaryDirectory } from '../../../support/process-ports.ts';
+import { HAS_SQLITE } from '../bank.ts';
+import { fileCluster, memoryCluster } from '../database.ts';
+import { REBUILD, SCHEMA } from './serve.ts';
+
+const users = sqliteTable('users', { email: text() });
+const ADD = 'INSERT INTO users DEFAULT VALUES';
+
+async function virtual() {
+  const cluster = await testCluster(3, { machine: () => sqliteDatabase(), logger: { warn() {} } });
+  onTestFinished(() => cluster.close());
+  const [db, client] = [database(cluster), libsqlClient(cluster.node(1))];
+  await cluster.run(db.exec(SCHEMA));
+  const count = async (table = 'users') =>
+    (await cluster.run(db.all(`SELECT * FROM ${table}`))).length;
+  return { cluster, db, client, count, run: (text: string) => cluster.run(client.execute(text)) };
+}
+
+describe.runIf(HAS_SQLITE)('libsqlClient()', { timeout: 60_000 }, () => {
+  test('fails every statement of an aborted transaction until ROLLBACK', async () => {
+    const { cluster, run, count } = await virtual();
+    for (const text of ['BEGIN', ADD]) await run(text);
+    await cluster.tick(6000);
+    for (const text of [ADD, 'SELECT 1', 'COMMIT', 'BEGIN', ADD])
+      await expect(run(text)).rejects.toMatchObject({ code: 'TIMEOUT', outcome: 'not-applied' });
+    for (const text of ['ROLLBACK', ADD]) await run(text);
+    expect(await count()).toBe(3);
+  });
+
+  test('commits no statement that has waited for a failed BEGIN', async () => {
+    const { cluster, client, run, count } = await virtual();
+    cluster.partition([2, 3]);
+    const calls = [client.execute('BEGIN').finally(() => cluster.heal()), client.execute(ADD)];
+    expect(await cluster.run(Promise.allSettled(calls))).toMatchObject(
+      Array(2).fill({ status: 'rejected' }),
+    );
+    await run(ADD);
+    expect(await count()).toBe(3);
+  });
+
+  test('shares commits between independent calls, also behind a transaction', async () => {
+    const { cluster, client, count } = await virtual();
+    const before = cluster.node(1).inspector.appliedIndex();
+    const texts = ['BEGIN', ADD, 'ROLLBACK', ...Array(50).fill(ADD)];
+    await cluster.run(Promise.all(texts.map(text => client.execute(text))));
+    expect(cluster.node(1).inspector.appliedIndex() - before).toBeLessThan(10);
+    expect(await count()).toBe(52);
+  });
+
+  test('loses no update if a transaction reads through the outer client', async () => {
+    const { cluster, client, count } = await virtual();
+    const orm = drizzle({ client });
+    const add = () =>
+      orm.transaction(async tx => tx.insert(users).values({ email: `${await orm.$count(users)}` }));
+    await cluster.run(Promise.all([add(), add(), add()]));
+    expect(await count()).toBe(5);
+  });
+
+  test('runs a query once on a testCluster(), and a transaction once for its key', async () => {
+    const { cluster, db, count } = await virtual();
+    await cluster.run(
+      drizzle({ client: libsqlClient(cluster) })
+        .insert(users)
+        .values({}),
+    );
+    const add = (tx: SqlClient) =>
+      drizzle({ client: libsqlClient(tx) }).transaction(inner =>
+        inner.insert(users).values({ email: 'c' }).returning(),
+      );
+    for (const _ of [1, 2])
+      expect(await cluster.run(db.transaction(add, { key: 'k' }))).toEqual([{ email: 'c' }]);
+    expect(await count()).toBe(4);
+  });
+
+  test('keeps foreign_keys between calls, and refuses a drop that cascades', async () => {
+    const { cluster, client, run, count } = await virtual();
+    await expect(
+      cluster.run(client.batch(['PRAGMA foreign_keys = OFF', ...REBUILD])),
+    ).rejects.toThrow('migrate()');
+    for (const text of ['PRAGMA foreign_keys = OFF', ...REBUILD, 'PRAGMA foreign_keys = ON'])
+      await run(text);
+    await run('DELETE FROM users WHERE id = 1');
+    expect(await count('posts')).toBe(1);
+    await expect(run('INSERT INTO posts VALUES (9, 0)')).rejects.toMatchObject({
+      code: 'SQLITE_CONSTRAINT',
+      extendedCode: 'SQLITE_CONSTRAINT_FOREIGNKEY',
+      rawCode: 787,
+    });
+  });
+
+  test('rolls back when it is closed', async () => {
+    const { cluster, client, run, count } = await virtual();
+    const tx = await cluster.run(client.transaction());
+    await cluster.run(tx.execute(ADD));
+    client.close();
+    await expect(cluster.run(tx.commit())).rejects.toThrow('closed');
+    await expect(run(ADD)).rejects.toMatchObject({ code: 'CLIENT_CLOSED' });
+    expect(await count()).toBe(2);
+  });
+
+  test("runs Drizzle's migrator on all nodes at once, and reports", async () => {
+    const [cluster, migrationsFolder] = [await fileCluster(), temporaryDirectory()];
+    onTestFinished(() => removeDirectory(migrationsFolder));
+    mkdirSync(`${migrationsFolder}/meta`);
+    writeFileSync(`${migrationsFolder}/meta/_journal.json`, '{"entries":[{"tag":"0","when":1}]}');
+    writeFileSync(
+      `${migrationsFolder}/0.sql`,
+      [...SCHEMA.split(';'), ...REBUILD].join(';--> statement-breakpoint\n'),
+    );
+    await Promise.all(
+      [1, 2, 3].map(id =>
+        withMigrationLock(cluster.sql(id), client =>
+          migrate(drizzle({ client }), { migrationsFolder }),
+        ),
+      ),
+    );
+    const { rows } = await libsqlClient(reports(cluster.sql(2)), { intMode: 'bigint' }).execute(
+      'SELECT author FROM posts',
+    );
+    expect(rows).toEqual([{ author: 1n }, { author: 2n }]);
+  });
+
+  test('commits only the finished transactions of a migrator', async () => {
+    const { cluster, count } = await virtual();
+    const migrated = withMigrationLock(cluster, async client => {
+      const orphan = ['PRAGMA defer_foreign_keys = ON', 'INSERT INTO posts VALUES (9, 0)'];
+      await expect(client.batch([ADD, ...orphan])).rejects.toThrow('FOREIGN KEY');
+      await expect(client.migrate([ADD, 'wrong'])).rejects.toMatchObject({ statementIndex: 1 });
+      await client.execute('DELETE FROM users WHERE id = 1');
+      await (await client.transaction()).execute(ADD);
+    });
+    await cluster.run(migrated);
+    expect([await count(), await count('posts')]).toEqual([1, 1]);
+  });
+});
+
+describe.runIf(HAS_SQLITE)('the other drivers', { timeout: 60_000 }, () => {
+  test('answer tuning PRAGMAs without running them', async () => {
+    const { db } = await memoryCluster(1);
+    await db.exec('PRAGMA synchronous = OFF; PRAGMA cache_size = -64000; PRAGMA busy_timeout(1)');
+    expect(await db.get('PRAGMA journal_mode = OFF')).toEqual({ journal_mode: 'wal' });
+    expect(await db.get('PRAGMA synchronous')).toEqual({ synchronous: 2 });
+  });
+
+  test('refuse a rebuild that loses child rows, and log any other drop that does', async () => {
+    const { db, log } = await memoryCluster(1);
+    await db.exec(SCHEMA);
+    await expect(db.exec(REBUILD.join(';'))).rejects.toThrow('rows of posts');
+    await db.exec(
+      `CREATE TABLE kept AS SELECT * FROM posts; ${REBUILD.join(';')}; INSERT INTO posts SELECT * FROM kept`,
+    );
+    log.length = 0;
+    await db.run('DROP TABLE users');
+    expect(log.join()).toContain('rows of posts');
+  });
+
+  test('give Kysely the codes and Buffers of better-sqlite3 on request', async () => {
+    const { db } = await memoryCluster(1);
+    await db.exec(SCHEMA);
+    for (const [likeBetterSqlite3, code] of [
+      [true, 'SQLITE_CONSTRAINT_UNIQUE'],
+      [false, 'ERR_SQLITE_ERROR'],
+    ] as const) {
+      const kysely = new Kysely({ dialect: kontikiDialect(db, { likeBetterSqlite3 }) });
+      await expect(sql`UPDATE users SET email = 'a'`.execute(kysely)).rejects.toMatchObject({
+        code,
+      });
+      const { rows } = await sql<{ b: unknown }>`SELECT x'01' AS b`.execute(kysely);
+      expect(Buffer.isBuffer(rows[0]!.b)).toBe(likeBetterSqlite3);
+    }
+  });
+});

@@ -1,0 +1,146 @@
+import { createClient } from '@libsql/client';
+import express from 'express';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { libsqlHandler } from '../../../../src/library/sqlite/index.ts';
+import { Prng } from '../../../../src/verify/sim/time/prng.ts';
+import { HAS_SQLITE } from '../bank.ts';
+import { memoryCluster } from '../database.ts';
+import { SCHEMA, serve, TOKEN } from './serve.ts';
+
+const execute = (sql: string) => ({ type: 'execute', stmt: { sql } });
+const UNFINISHED = { requests: [execute('BEGIN'), execute('DELETE FROM posts')] };
+
+async function open() {
+  const { cluster, db } = await memoryCluster(1);
+  await db.exec(SCHEMA);
+  const handler = libsqlHandler(cluster, { token: TOKEN });
+  const url = await serve(handler);
+  const post = async (json: unknown, to = handler) => {
+    const body = typeof json === 'string' ? json : JSON.stringify(json);
+    const headers = { authorization: `Bearer ${TOKEN}` };
+    const response = await to.fetch(`${url}/v2/pipeline`, { method: 'POST', headers, body });
+    return {
+      status: response.status,
+      ...((await response.json()) as { baton?: string; code?: string }),
+    };
+  };
+  /** Needs the write lock. */
+  const countPosts = async () => (await db.run('UPDATE posts SET score = 0')).changes;
+  return {
+    cluster,
+    handler,
+    url,
+    post,
+    countPosts,
+    client: createClient({ url, authToken: TOKEN }),
+  };
+}
+
+describe.runIf(HAS_SQLITE)('libsqlHandler()', { timeout: 60_000 }, () => {
+  test('needs its token on node:http, behind express.json() and as fetch', async () => {
+    const { cluster, handler, url } = await open();
+    for (const options of [undefined, {}, { token: '' }, { token: 'short' }])
+      expect(() => libsqlHandler(cluster, options as never)).toThrow('needs a `token`');
+    const mounted = `${await serve(express().use(express.json()).use('/sql', handler))}/sql/`;
+    for (const config of [{ url }, { url: mounted }, { url, fetch: handler.fetch }]) {
+      const ask = (auth: object) => createClient({ ...config, ...auth }).execute('SELECT 1 AS n');
+      for (const auth of [{}, { authToken: `${TOKEN}x` }])
+        await expect(ask(auth)).rejects.toMatchObject({ code: 'UNAUTHORIZED' });
+      expect((await ask({ authToken: TOKEN })).rows).toEqual([{ n: 1 }]);
+    }
+  });
+
+  test('changes nothing for a large body, a large result, or a drop that cascades', async () => {
+    const { client, countPosts } = await open();
+    for (const sql of [
+      `DELETE FROM posts -- ${'x'.repeat(17 << 20)}`,
+      'DELETE FROM posts RETURNING zeroblob(17000000)',
+      'WITH n AS (SELECT 1 UNION ALL SELECT 1 FROM n) SELECT zeroblob(100000) FROM n',
+    ])
+      await expect(client.execute(sql)).rejects.toMatchObject({ code: 'TOO_LARGE' });
+    await client.execute('PRAGMA foreign_keys = OFF');
+    await expect(client.execute('DROP TABLE users')).rejects.toThrow('the same executeMultiple()');
+    expect(await countPosts()).toBe(2);
+  });
+
+  test('commits nothing of a stream that reaches another handler, and frees its lock', async () => {
+    const { cluster, post, countPosts } = await open();
+    const commit = {
+      baton: (await post(UNFINISHED)).baton,
+      requests: [execute('DELETE FROM users'), execute('COMMIT')],
+    };
+    expect((await post(commit, libsqlHandler(cluster, { token: TOKEN }))).code).toBe(
+      'STREAM_EXPIRED',
+    );
+    expect(await countPosts()).toBe(2);
+    expect(await post(commit)).toMatchObject({
+      results: Array(2).fill({ error: { code: 'TIMEOUT', outcome: 'not-applied' } }),
+    });
+    expect((await post(commit)).code).toBe('STREAM_EXPIRED');
+    expect(await countPosts()).toBe(2);
+  });
+
+  test('bounds the open streams, and closes idle ones', async () => {
+    const { cluster, post } = await open();
+    await cluster.close();
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+    onTestFinished(() => void vi.useRealTimers());
+    for (let i = 0; i < 256; i++) await post({ requests: [] });
+    expect((await post({ requests: [] })).code).toBe('OVERLOADED');
+    vi.advanceTimersByTime(30_000);
+    expect((await post({ requests: [] })).status).toBe(200);
+  });
+
+  test('answers or refuses any malformed request', async () => {
+    const { post, countPosts } = await open();
+    const random = new Prng(1);
+    const args = [
+      { type: 'integer', value: '1' },
+      { type: 'blob', base64: 'AA==' },
+      { type: 'float', value: 1 },
+    ];
+    const stmt = {
+      sql_id: 1,
+      args,
+      named_args: [{ name: 'a', value: { type: 'text', value: '' } }],
+    };
+    const condition = { type: 'or', conds: [{ type: 'not', cond: { type: 'error', step: 0 } }] };
+    const requests = [
+      { type: 'store_sql', sql_id: 1, sql: 'SELECT ?, ?, ?, :a' },
+      { type: 'batch', batch: { steps: [{ stmt }, { condition, stmt }] } },
+      { type: 'sequence', sql: 'BEGIN; DELETE FROM posts' },
+      { type: 'close_sql', sql_id: 1 },
+      { type: 'close' },
+    ];
+    const junk = [
+      undefined,
+      null,
+      -1,
+      1e99,
+      true,
+      '',
+      '\0',
+      '\ud800',
+      '__proto__',
+      'describe',
+      '9'.repeat(19),
+      [],
+      [null],
+      {},
+    ];
+    const statuses = new Set<number>();
+    for (let i = 0; i < 600; i++) {
+      const body = JSON.stringify({ baton: null, requests }, (key, value) =>
+        key && random.chance(0.02) ? random.pick(junk) : value,
+      );
+      const { status, baton } = await post(
+        i % 10 ? body : body.slice(0, random.below(body.length)),
+      );
+      statuses.add(status);
+      // A malformed request also ends its stream.
+      if (baton) await post({ baton });
+    }
+    expect(statuses).toEqual(new Set([200, 400]));
+    expect(await countPosts()).toBe(2);
+  });
+});

@@ -44,7 +44,7 @@ const TRANSACTION_BYTES_MAX = 8 * 1024 * 1024;
 const STEP_BYTES = 24;
 const HAS_VIRTUAL_TABLE = `SELECT 1 FROM sqlite_schema WHERE type = 'table' AND rootpage = 0`;
 const NO_VACUUM =
-  "a replicated database can't use VACUUM. New rows reuse free pages, and exportDatabase() writes a compact file (docs/guide/sqlite.md).";
+  "a replicated database can't use VACUUM. New rows reuse free pages, and exportDatabase() writes a compact file (docs/guide/sqlite-data.md).";
 
 interface SqlWrites extends Writes {
   readonly recording: Recording;

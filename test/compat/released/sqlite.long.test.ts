@@ -77,6 +77,25 @@ describe.runIf(hasSqlite() && hasHistory())('sqliteDatabase() of 0.7', { timeout
     expect(await db.values('SELECT * FROM grants')).toEqual([[1]]);
   });
 
+  test('shares single statements and reads with new nodes', async () => {
+    const { previous, start } = await clusterOf(3);
+    const clients = await Promise.all([start(1, previous), start(2, CURRENT), start(3, CURRENT)]);
+    await clients[0].exec('CREATE TABLE counter AS SELECT 0 AS n');
+    const counts: number[] = [];
+    const count = async (db: sqlite.SqlClient, i: number) => {
+      for (let round = 0; round < 20; round++) {
+        const n = Number(await db.values('UPDATE counter SET n = n + 1 RETURNING n'));
+        counts.push(n);
+        const seen = await clients[(i + 1) % 3]!.values('SELECT n FROM counter');
+        expect(Number(seen)).toBeGreaterThanOrEqual(n);
+      }
+    };
+    await Promise.all(clients.map(count));
+    clients[0] = await start(1, CURRENT);
+    await Promise.all(clients.map(count));
+    expect(counts.sort((a, b) => a - b)).toEqual(Array.from({ length: 120 }, (_, i) => i + 1));
+  });
+
   test('agrees with a new node, and the corrections begin when the upgrade is finished', async () => {
     const { previous, start } = await clusterOf(2);
     const [old, db] = await Promise.all([start(1, previous), start(2, CURRENT)]);

@@ -147,6 +147,7 @@ export class NodeWorkload implements Workload {
         ...(plan.careless && { compareMs: 1000 }),
         storage: { open: openStore, openDamaged, machineDirectory: 'db' },
         autoRepair: plan.autoRepair === true,
+        finishUpgrade: !this.transactions?.holdsUpgrade(this.#parts.seed, member),
         transport: {
           create: ({ clusterId, nodeId, address }) => {
             const end = this.#wires.transportFor(process, { clusterId, nodeId, address });
@@ -161,6 +162,7 @@ export class NodeWorkload implements Workload {
         recordLimits: RECORD_LIMITS,
         observeMachine: machine => {
           if (!process.isDead) this.#rollouts?.opened(member, machine);
+          this.transactions?.checkFormats(id, machine as TypedMachine<AnyJournal>);
           if (plan.careless) this.#expectNoFinding(id, machine as TypedMachine<AnyJournal>);
           slowDownSnapshots(machine, {
             ...{ node: id, clock, judge: this.#parts.judge, mayDelay: () => this.#mayBlock },

@@ -3,17 +3,19 @@
 // must be a position of the one journal, and no earlier than any that was known when the call began.
 
 import { jsonCodec } from '../../../core/base/json-codec.ts';
+import type { NodeId } from '../../../core/raft/types.ts';
 import { transactionData } from '../../../library/node/machine/envelope.ts';
+import type { TypedMachine } from '../../../library/node/machine/typed-machine.ts';
 import type { TransactionScope } from '../../../library/node/transactions/open-transaction.ts';
 import { HOLD_MS, type TransactionOptions } from '../../../library/node/transactions/request.ts';
 import { RequestScope } from '../../../library/node/transactions/request-scope.ts';
 import type { TransactionCommand } from '../../../library/node/transactions/transaction-table.ts';
 import { writerOf } from '../../../library/node/transactions/writer.ts';
-import type { Incarnation } from '../cluster/member.ts';
+import type { Incarnation, Member } from '../cluster/member.ts';
 import type { Judge } from '../oracles/judge.ts';
-import type { Prng } from '../time/prng.ts';
+import { Prng } from '../time/prng.ts';
 import type { JournalCommand, Position } from './journal.ts';
-import { type Node, Task } from './task.ts';
+import { type AnyJournal, type Node, Task } from './task.ts';
 import type { JournalDraft } from './transactional-journal.ts';
 
 const STRAY: TransactionCommand = { do: 'release', writer: [0, 0], base: -1 };
@@ -41,6 +43,30 @@ export class TransactionCalls {
   constructor(judge: Judge, mayBlock: () => boolean) {
     this.#judge = judge;
     this.#mayBlock = mayBlock;
+  }
+
+  /** In a third of the runs, the cluster has the format of the previous release until node 1 has restarted. */
+  holdsUpgrade(seed: number, { id, starts }: Member): boolean {
+    return id === 1 && starts <= 1 && Prng.stream(seed, 'upgrade').chance(1 / 3);
+  }
+
+  /** A node of the previous release would give a commit without the lock another meaning. */
+  checkFormats(id: NodeId, { backend, tables }: TypedMachine<AnyJournal>): void {
+    const table = backend!.transactions!;
+    const apply = table.apply.bind(table);
+    table.apply = (content, index) => {
+      if (!content.isTransaction || tables.supports('unlockedCommits'))
+        return apply(content, index);
+      const command = jsonCodec.decode(content.command) as TransactionCommand;
+      const isNew = command.do === 'commit' && (command.takes || command.next === 'free');
+      this.#judge.check(
+        'format',
+        id,
+        !isNew,
+        () => `entry ${index} is too new for format ${tables.format}`,
+      );
+      return apply(content, index);
+    };
   }
 
   /** The wait for the lock, the callback, and the commits before and after it. */

@@ -132,16 +132,16 @@ describe.runIf(HAS_SQLITE)('a slow statement', { timeout: 180_000 }, () => {
     const holder = (leader % 3) + 1;
     cutOff = () => cluster.network.cut(holder, leader);
     const outcomes = Promise.allSettled([
-      db(holder).run(SLOW),
       db(holder).transaction(tx => tx.run(SLOW)),
+      db(holder).run(SLOW),
     ]);
     await clock.advance(100);
     cutOff = () => {};
     await run(db(leader).run('INSERT INTO t VALUES (2)'));
     cluster.network.healAll();
     expect(await run(outcomes)).toMatchObject([
-      { value: { changes: 1 } },
       { reason: { code: 'LOCK_LOST' } },
+      { value: { changes: 1 } },
     ]);
     expect(await run(db(leader).values('SELECT n FROM t'))).toEqual([[2], [1]]);
   });

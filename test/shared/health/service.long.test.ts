@@ -493,6 +493,25 @@ test('a store with a journal that fails or loses its data, and a standby with li
   await observer.finds([node], 'degraded STORE_LOST_DATA');
 });
 
+test('instances that have answered from different states, until that is accepted', async () => {
+  const service = new JournaledService();
+  const observer = new Observer(service);
+  const [nodes, list] = [[] as Node[], [] as string[]];
+  for (const fee of [1, 2]) {
+    const machine = objectMachine({
+      state: { sum: 0 },
+      commands: { pay: state => (state.sum += fee) },
+    });
+    const options = { machine: machine as never, ...observer.named(`fee${fee}`) };
+    nodes.push(...(await service.cluster(1, options, list)));
+  }
+  await observer.finds(nodes, 'healthy');
+  await service.done(Promise.all(nodes.map(node => node.propose({ type: 'pay' } as never))));
+  await observer.finds(nodes, 'degraded ANSWERS_DIFFERED');
+  await service.done(nodes[0]!.repair({ keep: nodes[0]!.id }));
+  await observer.finds(nodes, 'healthy');
+});
+
 test('a single instance that loses its lease, and its successor', async () => {
   const service = new LeasedService({ requireLease: true, everyMs: 600_000 });
   const observer = new Observer(service);

@@ -131,18 +131,23 @@ const TOPICS = {
     ],
     () => ['DROP TRIGGER IF EXISTS copy'],
   ],
+  plans: [
+    r => [`UPDATE jobs SET queue = ${r.pick(['7', 'id % 40'])}`, 'ANALYZE jobs'],
+    () => [PICK],
+  ],
   statistics: [
     r => [r.pick(['ANALYZE', 'ANALYZE jobs'])],
-    r => [`UPDATE jobs SET queue = ${r.pick(['7', 'id % 40'])}`],
     () => [PICK],
-    () => INDEXES,
     r => [`INSERT INTO search (search, rank) VALUES ('rank', 'bm25(${r.pick([0, 1])})')`],
     r => [r.pick(['DELETE FROM sqlite_stat1', 'DROP TABLE sqlite_stat1', 'PRAGMA optimize'])],
-    () => [
+    r => [
+      r.pick(['ANALYZE', PICK]),
       'ALTER TABLE jobs RENAME TO old',
       `CREATE TABLE ${JOBS}`,
       'INSERT INTO jobs SELECT * FROM old',
       'DROP TABLE old',
+      ...INDEXES,
+      PICK,
     ],
   ],
   fullText: [
@@ -229,8 +234,12 @@ export class Programs {
 
   #statements(count: number, draws?: readonly Draw[]): Statement[] {
     const random = this.#random;
-    return Array.from({ length: count })
-      .flatMap(() => random.pick<Draw>(draws ?? TOPICS[random.pick(this.#topics)])(random))
-      .map(one => (typeof one === 'string' ? { sql: one } : one));
+    const draw = () => random.pick<Draw>(draws ?? TOPICS[random.pick(this.#topics)])(random);
+    // A full-text table buffers its rows across the statements in between.
+    const buffered =
+      !draws && random.chance(0.15) ? [`INSERT INTO search VALUES (${text(random)})`] : [];
+    return [...buffered, ...Array.from({ length: count }).flatMap(draw), ...buffered].map(one =>
+      typeof one === 'string' ? { sql: one } : one,
+    );
   }
 }

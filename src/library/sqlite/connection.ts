@@ -30,6 +30,7 @@ import {
 /** Each savepoint makes the full-text tables write the rows that they have buffered. */
 export const FLUSH = ['SAVEPOINT buffers', 'RELEASE buffers'] as const;
 const HAS_STATISTICS = `SELECT 1 FROM sqlite_schema WHERE name = 'sqlite_stat1'`;
+const HAS_VIRTUAL_TABLE = `SELECT 1 FROM sqlite_schema WHERE type = 'table' AND rootpage = 0`;
 const DEFINITION = /^(CREATE|ALTER|DROP|ANALYZE)\b/i;
 const STATISTICS = /^sqlite_stat\d$/i;
 /** The command of FTS5 that sets a table's options. The authorizer sees only an insert. */
@@ -59,6 +60,7 @@ export class Connection {
   /** SQLite prepares a statement again after a change of the schema, so this is set while one runs too. */
   #current: UserStatement | null = null;
   #denial: string | null = null;
+  #mayHaveVirtualTables: boolean | undefined;
   #actions: Action[] | null = null;
 
   /** @param hasDrafts Selects the rules of sqliteDatabase(). */
@@ -80,6 +82,8 @@ export class Connection {
         (code !== constants['SQLITE_READ'] && STATISTICS.test(table ?? ''))
       )
         statement.changesStatistics = true;
+      if (code === constants['SQLITE_CREATE_VTABLE'] || code === constants['SQLITE_DROP_VTABLE'])
+        this.#mayHaveVirtualTables = true;
       if (code === constants['SQLITE_DROP_TABLE']) statement.dropped = table;
       if (code === constants['SQLITE_CREATE_TABLE']) statement.createsTable = true;
       if (code === constants['SQLITE_INSERT'] || code === constants['SQLITE_UPDATE'])
@@ -110,8 +114,15 @@ export class Connection {
     this.native.exec('PRAGMA writable_schema = RESET');
   }
 
+  /** For the connection that writes. */
+  get mayHaveVirtualTables(): boolean {
+    this.#mayHaveVirtualTables ??= this.own(HAS_VIRTUAL_TABLE).get() !== undefined;
+    return this.#mayHaveVirtualTables;
+  }
+
   flushVirtualTables(): void {
-    if (this.native.isTransaction) for (const sql of FLUSH) this.runOwn(sql);
+    if (this.mayHaveVirtualTables && this.native.isTransaction)
+      for (const sql of FLUSH) this.runOwn(sql);
   }
 
   /** Has no effect within a transaction of SQLite. */

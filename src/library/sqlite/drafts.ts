@@ -42,7 +42,6 @@ import type { DraftMode, DraftState } from './write-connection.ts';
 /** The statements and parameters that one transaction writes with, as JSON. */
 const TRANSACTION_BYTES_MAX = 8 * 1024 * 1024;
 const STEP_BYTES = 24;
-const HAS_VIRTUAL_TABLE = `SELECT 1 FROM sqlite_schema WHERE type = 'table' AND rootpage = 0`;
 const NO_VACUUM =
   "a replicated database can't use VACUUM. New rows reuse free pages, and exportDatabase() writes a compact file (docs/guide/sqlite-data.md).";
 
@@ -244,9 +243,7 @@ export class SqlDraft implements Draft {
 
   /** Release 0.7 loads statistics while a full-text table has buffered rows, which damages its index. */
   #flushInFormat8(): void {
-    if (!this.#isFormat8) return;
-    this.#build();
-    if (this.#inspect(connection => connection.own(HAS_VIRTUAL_TABLE).get()))
+    if (this.#isFormat8 && this.#database.writes.own(writer => writer.mayHaveVirtualTables))
       for (const sql of FLUSH) this.#write(queryOf(sql, [], 'none'));
   }
 

@@ -23,6 +23,8 @@ const SAVEPOINT = new RegExp(
   String.raw`^(?:SAVEPOINT|(?:RELEASE|ROLLBACK(?:\s+TRANSACTION)?\s+TO)(?:\s+SAVEPOINT)?)\s*(${NAME})`,
   'i',
 );
+/** Every node tells the kind of each statement that it repeats, so the usual ones take a short way. */
+const CHANGE = /^(?:INSERT|UPDATE|DELETE) /i;
 const OPTIMIZE = /^PRAGMA\s+(?:main\.)?optimize(?:\s*[=(]\s*-?\w+\s*\)?)?/i;
 const BOUNDARY =
   /^(BEGIN|COMMIT|END|ROLLBACK)(?:\s+(?:DEFERRED|IMMEDIATE|EXCLUSIVE))?(?:\s+TRANSACTION)?[\s;]*$/i;
@@ -31,6 +33,7 @@ const KEYS_PRAGMA = /^PRAGMA\s+(?:main\.)?(defer_)?foreign_keys\s*[=(]\s*['"]?(\
 /** A text that is misjudged as a read can't write, because a read gets a read-only connection, or a draft that is discarded. */
 export function kindOf(sql: string): StatementKind {
   if (typeof sql !== 'string') throw new TypeError('SQL must be a string.');
+  if (CHANGE.test(sql)) return 'change';
   const text = trimStart(sql);
   const matchAll = (pattern: RegExp) => {
     const match = pattern.exec(text);

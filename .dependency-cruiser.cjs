@@ -78,7 +78,7 @@ const MODULES = {
     'server',
     'client',
   ],
-  sqlite: ['base', 'node', 'storage'],
+  sqlite: ['base', 'raft', 'members', 'node', 'storage'],
   frameworks: ['base', 'node', 'entry', 'coordination', 'console', 'health', 'sqlite'],
   testing: ['base', 'raft', 'replica', 'node', 'stores', 'sim'],
   cli: [

@@ -22,12 +22,6 @@ export interface Outcome {
 
 export const THROWN = 'thrown by the callback';
 
-/**
- * Kontiki guards AUTOINCREMENT with such a trigger. It makes FTS4 write its buffered rows one statement earlier, and FTS4
- * then resets last_insert_rowid().
- */
-const GUARD = `CREATE TEMP TRIGGER guard BEFORE INSERT ON users WHEN NEW.id < -1 BEGIN SELECT RAISE(ABORT, ''); END`;
-
 export function errorTextOf(error: unknown): string {
   return messageOf(error)
     .replace(/(FOREIGN KEY constraint failed).*/, '$1')
@@ -101,7 +95,7 @@ class Run {
   toEnd(): string {
     const { steps, end } = this.#program;
     try {
-      this.#db.exec(`${GUARD}; BEGIN`);
+      this.#db.exec('BEGIN');
       const unawaitedError = this.#steps(steps);
       if (end !== 'return') return { throw: THROWN, abort: 'ABORTED', timeout: 'TIMEOUT' }[end];
       if (unawaitedError !== null) return unawaitedError;

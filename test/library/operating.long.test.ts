@@ -232,3 +232,38 @@ describe('nodes with disks', { timeout: 180_000 }, () => {
     },
   );
 });
+
+// A program that awaits either of these at its start exits at once. Without the marker, each start would end the same way.
+describe('the reason for a failure is on disk before the program learns of it', {
+  timeout: 120_000,
+}, () => {
+  const isMarked = (service: Service) => () =>
+    readdirSync(service.dataDir(2), { recursive: true }).some(name =>
+      `${name}`.endsWith('condemned'),
+    );
+
+  test('a call of a node that was removed while it was down', async () => {
+    const service = await Service.of(3);
+    const { id } = service.nodes[2]!;
+    await service.stop([2]);
+    await service.nodes[0]!.members.remove(id);
+    await service.start([2]);
+    const call = service.nodes[2]!.read(() => null, { timeoutMs: WAIT_MS });
+    expect(await call.catch(isMarked(service))).toBe(true);
+  });
+
+  test('`ready` of a node whose volume is an old copy', async () => {
+    const service = await Service.of(3, () => ({ electionMs: 3000 }));
+    const copy = join(service.directory, 'copy');
+    await service.stop([2]);
+    cpSync(service.dataDir(2), copy, { recursive: true });
+    await service.start([2]);
+    await service.set('second');
+    await service.values(ALL);
+    await service.stop([2]);
+    rmSync(service.dataDir(2), { recursive: true });
+    cpSync(copy, service.dataDir(2), { recursive: true });
+    await service.start([2]);
+    expect(await service.nodes[2]!.ready.catch(isMarked(service))).toBe(true);
+  });
+});

@@ -330,7 +330,7 @@ export class FileLogStore implements LogStore, UnverifiedFolders {
   }
 
   condemn(reason: string): Promise<void> {
-    return writeDataLossMarker(this.#disk, reason);
+    return this.#queueSmallWrite(() => writeDataLossMarker(this.#disk, reason));
   }
 
   keepHeir(heir: RecoveryRecord | null): Promise<void> {

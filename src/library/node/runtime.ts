@@ -61,7 +61,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
   readonly driver: NodeDriver;
   readonly commands: TypedDriver;
   readonly inspector: Inspector;
-  /** Null unless the node waits for more than its membership. */
+  /** Null without a disk. */
   readonly ready: Promise<void> | null;
   /** Null unless the state machine has transactions. */
   readonly writer: Writer | null;
@@ -153,7 +153,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
       hasStamps: () => supports(this.replica.membership.formats, 'commandStamps'),
     });
     this.#migrator = this.#createMigrator(parts, gate);
-    this.ready = this.#migrator?.ready ?? null;
+    this.ready = this.replica.kind === 'disk' ? this.#readyOnDisk() : null;
     this.commands = new TypedDriver(this.driver, result, clock, this.#migrator ?? gate);
     const isBinary = () => supports(this.replica.membership.formats, 'binaryCommands');
     const propose = proposerFor(this.commands, sink => this.meter.timed(sink), isBinary);
@@ -209,6 +209,16 @@ export class NodeRuntime<M extends AnyStateMachine> {
     this.#staggeredSnapshots = new StaggeredSnapshots(this.#staggerHost(parts.electionMs));
     this.machine.isReadyForSnapshot = () =>
       !transactions?.engine.hasLongDraft && this.#staggeredSnapshots.maySnapshotNow();
+  }
+
+  /** A program may exit when this rejects. The next start repairs the node only if the failure is recorded by then. */
+  #readyOnDisk(): Promise<void> {
+    const ready = (this.#migrator ?? this.replica.membership).ready.catch(async error => {
+      await this.driver.closed;
+      throw error;
+    });
+    ready.catch(() => {});
+    return ready;
   }
 
   async start(): Promise<void> {

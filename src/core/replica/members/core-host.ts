@@ -33,6 +33,9 @@ import { recoveredAgainText } from './lineage-texts.ts';
 import { Restorer } from './restorer.ts';
 import { noticeText } from './texts.ts';
 
+/** A removed node stops after this time even if its disk hangs. */
+const MARKER_WAIT_MS = 1000;
+
 export interface MembershipParts
   extends Omit<MembersSettings, 'confirmsRemoval' | 'hasBackupLocation'> {
   readonly driver: Driver;
@@ -236,10 +239,17 @@ export class CoreHost implements Doorkeeper {
     driver.fail(new KontikiError('HISTORY_DIVERGED', 'unknown', text));
   }
 
+  /** A program may exit at its first failed call, and only the marker lets the next start rejoin. */
   #endAsRemoved(): void {
-    const { id, clock, driver, words } = this.#parts;
+    const { id, clock, driver, store, words } = this.#parts;
     const text = `${words.nameOf(id)} was removed from its cluster, and has ended. ${adviceText(REMOVED_ADVICE, words)}.`;
     this.#onRemoved();
-    clock.after(0, () => driver.fail(new KontikiError('REMOVED', 'unknown', text)));
+    const error = new KontikiError('REMOVED', 'unknown', text);
+    const limit = clock.after(MARKER_WAIT_MS, () => driver.fail(error));
+    const end = (): void => {
+      limit.cancel();
+      clock.after(0, () => driver.fail(error));
+    };
+    store.condemn(error.message).then(end, end);
   }
 }

@@ -65,8 +65,8 @@ export async function recoverAtStart(
 async function report(recovery: NodeRecovery, member: string, log: Log): Promise<void> {
   await recovery
     .run(loss => {
-      log(
-        'warn',
+      warnByLine(
+        log,
         `${VARIABLE} has changed nothing.\n${describeNodeLoss(loss, '`backups.store`')}To accept this loss, start this member with ${VARIABLE}=${member}:${recovery.cluster}`,
       );
       return false;
@@ -80,8 +80,8 @@ async function report(recovery: NodeRecovery, member: string, log: Log): Promise
 async function recover(recovery: NodeRecovery, log: Log): Promise<void> {
   await recovery
     .run(loss => {
-      log(
-        'warn',
+      warnByLine(
+        log,
         `${VARIABLE} accepts this loss:\n${describeNodeLoss(loss, '`backups.store`').trimEnd()}`,
       );
       return true;
@@ -96,4 +96,9 @@ async function recover(recovery: NodeRecovery, log: Log): Promise<void> {
     'warn',
     'recovered: this member is now a new cluster. The other members rejoin when they start with empty data directories.',
   );
+}
+
+/** The log escapes line breaks. */
+function warnByLine(log: Log, text: string): void {
+  for (const line of text.split('\n').filter(Boolean)) log('warn', line);
 }

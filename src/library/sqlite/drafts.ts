@@ -103,6 +103,8 @@ export class SqlDraft implements Draft {
   /** The rows that DROP TABLE has deleted or changed in tables that still exist. */
   #cascades: ChildRows[] = [];
   #hasIgnoredEndOfDeferral = false;
+  /** A script that was cut off before its COMMIT must not be committed. */
+  #hasOpenBegin = false;
   /** After this error the transaction can only be rolled back. */
   #failure: Error | null = null;
 
@@ -138,8 +140,9 @@ export class SqlDraft implements Draft {
         return NO_RESULT;
       case 'boundary':
         // The usual steps of a rebuild have their own transaction.
-        if (this.#mode === 'keysOff') return NO_RESULT;
-        throw boundaryError();
+        if (this.#mode !== 'keysOff') throw boundaryError();
+        this.#hasOpenBegin = /^BEGIN/i.test(trimStart(query.sql));
+        return NO_RESULT;
       case 'endDeferral':
         this.#hasIgnoredEndOfDeferral = this.#isFormat8;
         return this.#isFormat8 ? NO_RESULT : this.#write(query);
@@ -157,6 +160,7 @@ export class SqlDraft implements Draft {
   }
 
   finish(): SqlWrites | null {
+    if (this.#hasOpenBegin) this.fail(boundaryError());
     const recording = this.#recording;
     if (this.#failure !== null) throw this.#failure;
     if (recording.steps.length === 0) {

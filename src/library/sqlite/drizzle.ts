@@ -178,7 +178,10 @@ class Session extends SQLiteRemoteSession<Tables, TablesRelationalConfig> {
     if (this.#client instanceof TransactionClient)
       afterEachCall(query, (result, method) => {
         this.needsAwait ||= method !== 'run';
-        return this.#client.watch(result as Promise<unknown>);
+        // A synchronous callback would take these for the statement's counts.
+        const count = { get: () => void (this.needsAwait = true) };
+        const call = this.#client.watch(result as Promise<unknown>);
+        return Object.defineProperties(call, { changes: count, lastInsertRowid: count });
       });
     return query as never;
   };

@@ -412,6 +412,7 @@ describe.runIf(HAS_SQLITE)(
         tx => void tx.transaction((inner: Loose) => add(inner, 'a')),
         'Failed query',
       ],
+      ['it reads a count', tx => void tx.delete(users).run().changes, 'Make the callback async'],
       ['it reads', tx => void tx.select().from(users).get(), 'Make the callback async'],
       [
         'its raw SQL would never run',

@@ -136,7 +136,7 @@ test.runIf(hasBrowser)(
     await allShow('a killed instance', pages.slice(0, 2), [
       'Degraded, and cannot lose another member',
       'MEMBER_UNREACHABLE c',
-      'Start the node',
+      'start the node',
     ]);
     await shows(pages[2]!, 'main', 'This member does not answer', 'Shown is the state of');
 

@@ -59,6 +59,7 @@ export class Connection {
   readonly #users = new StatementCache();
   /** SQLite prepares a statement again after a change of the schema, so this is set while one runs too. */
   #current: UserStatement | null = null;
+  #mayListTables = false;
   #denial: string | null = null;
   #mayHaveVirtualTables: boolean | undefined;
   #actions: Action[] | null = null;
@@ -88,7 +89,9 @@ export class Connection {
       if (code === constants['SQLITE_CREATE_TABLE']) statement.createsTable = true;
       if (code === constants['SQLITE_INSERT'] || code === constants['SQLITE_UPDATE'])
         statement.writes(table!, column);
-      const denial = denialOf(action, hasDrafts);
+      const listsTables =
+        this.#mayListTables && code === constants['SQLITE_PRAGMA'] && table === 'table_list';
+      const denial = listsTables ? null : denialOf(action, hasDrafts);
       this.#denial ??= denial;
       return constants[denial === null ? 'SQLITE_OK' : 'SQLITE_DENY']!;
     });
@@ -175,6 +178,16 @@ export class Connection {
     const statement = this.#statementOf(sql, this.schema.isFormat8);
     if (statement.countValues(parameters)) this.#users.keep(sql, statement);
     return this.#run(statement, run);
+  }
+
+  /** Allows pragma_table_list for a read. Its order depends on the connection, so no write may use it. */
+  withTableList<T>(read: () => T): T {
+    this.#mayListTables = true;
+    try {
+      return read();
+    } finally {
+      this.#mayListTables = false;
+    }
   }
 
   /** What SQLite's authorizer is asked for the user's statement, with the present schema; null if it is invalid. */

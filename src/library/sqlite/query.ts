@@ -61,6 +61,12 @@ function copyOf({ buffer, byteOffset, byteLength }: ArrayBufferView): Uint8Array
 
 /** A statement that writes takes the same steps whatever its shape, so that it has the same effect on every node. */
 export function runQuery(connection: Connection, query: Query): Result {
+  return query.isTyped && query.kind === 'read'
+    ? connection.withTableList(() => resultOf(connection, query))
+    : resultOf(connection, query);
+}
+
+function resultOf(connection: Connection, query: Query): Result {
   const { sql, parameters, kind, shape } = query;
   return connection.runAsUser(sql, parameters, prepared => {
     const statement = prepared.withOptions(shape !== 'objects', true);

@@ -94,6 +94,18 @@ test.each([
   });
 });
 
+test('only a worker of next dev leaves the data directory alone', () => {
+  const isIsolated = (variables: Record<string, string>) =>
+    plan(variables, { dataDir: 'data', oneMachine: true }).peers === 'isolated';
+  const server = { NEXT_PRIVATE_WORKER: '1', NODE_ENV: 'development' };
+  const worker = { ...server, IS_NEXT_WORKER: 'true' };
+  expect([server, worker, { ...worker, NODE_ENV: 'production' }].map(isIsolated)).toEqual([
+    false,
+    true,
+    false,
+  ]);
+});
+
 test('a rehearsal runs jobs only with the option, whatever the variable says', () => {
   const variables = { ...DEPLOYED, KONTIKI_RUN_JOBS: 'true' };
   const backups = { rehearsal: true };

@@ -10,13 +10,15 @@ export interface Counters {
   readonly changes: number;
 }
 
-const MAY_CHANGE = /last_insert_rowid|changes|sqlite_/i;
+const MAY_CHANGE = /last_insert_rowid|changes|sqlite_|table_list/i;
 const CALL = new RegExp(
   String.raw`${NO_KEYWORDS.source}|\b(last_insert_rowid|changes|sqlite_version)\s*\(\s*\)`,
   'gi',
 );
 const REPLACED_CALL = /\(\/\*=([^*]+)\*\/.*?\/\*=\*\/\)/g;
-const SCHEMA_TABLE = /\bsqlite_(master|schema)\b/i;
+const SCHEMA_TABLE = /\bsqlite_(master|schema)\b|table_list/i;
+const LISTS_TABLES = /^PRAGMA\s+table_list[\s;]*$/i;
+const TABLE_LIST = `, pragma_table_list AS (SELECT * FROM main.pragma_table_list WHERE name NOT GLOB '${RECORDS_TABLE}*')`;
 const SCHEMA_PREFIX = new RegExp(
   String.raw`(["\x60[]?\bmain["\x60\]]?\.)(?=\W?sqlite_(?:master|schema)\b)|${NO_KEYWORDS.source}`,
   'gi',
@@ -47,6 +49,7 @@ export function originalName(column: string): string {
 
 /** A common table expression hides the table of the same name. */
 function withoutRecordsTable(sql: string): string {
+  if (LISTS_TABLES.test(sql)) return withoutRecordsTable('SELECT * FROM pragma_table_list');
   const start = /^(?:WITH\b(?:\s+RECURSIVE\b)?|(?=SELECT|VALUES))/i.exec(sql)?.[0];
   if (start === undefined) return sql;
   const columns = /\browid\b/i.test(keywordsIn(sql)) ? '*, rowid' : '*';
@@ -54,7 +57,8 @@ function withoutRecordsTable(sql: string): string {
   const rest = sql
     .slice(start.length)
     .replace(SCHEMA_PREFIX, (token, prefix) => (prefix ? '' : token));
-  return `WITH sqlite_master AS ${rows}, sqlite_schema AS ${rows}${start && ','} ${rest}`;
+  const list = /pragma_table_list\s*\(/i.test(sql) ? '' : TABLE_LIST;
+  return `WITH sqlite_master AS ${rows}, sqlite_schema AS ${rows}${list}${start && ','} ${rest}`;
 }
 
 /** Unlike `node:sqlite`, libSQL also binds a named parameter by its position, and ignores unused names. */

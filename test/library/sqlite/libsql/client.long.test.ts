@@ -104,6 +104,15 @@ describe.runIf(HAS_SQLITE)('libsqlClient()', { timeout: 60_000 }, () => {
     });
   });
 
+  test("lists the user's tables, but not for a write", async () => {
+    const { run } = await virtual();
+    const names = (await run('PRAGMA table_list')).rows.map(({ name }) => String(name));
+    expect(names.filter(name => !name.startsWith('sqlite_')).sort()).toEqual(['posts', 'users']);
+    await expect(run('CREATE TABLE t AS SELECT * FROM pragma_table_list')).rejects.toThrow(
+      "can't use",
+    );
+  });
+
   test('rolls back when it is closed', async () => {
     const { cluster, client, run, count } = await virtual();
     const tx = await cluster.run(client.transaction());

@@ -209,7 +209,7 @@ test
         ['DELETE FROM users', 'only reads'],
         ['SELECT 1; DELETE FROM users', 'only reads'],
         ['', 'only reads'],
-        ['PRAGMA journal_mode = OFF', 'PRAGMA'],
+        ['PRAGMA writable_schema = ON', 'PRAGMA'],
         ['SELECT * FROM missing', 'no such table: missing'],
         ["SELECT 1 'hunter2' 'hunter2'", 'syntax error'],
       ] as const)

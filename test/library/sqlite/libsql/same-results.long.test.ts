@@ -95,10 +95,14 @@ async function trace(client: Client, seed: number): Promise<unknown[]> {
         'INSERT INTO users DEFAULT VALUES',
         'SELECT last_insert_rowid(), 1 + changes()',
       ];
-      if (r.chance(0.3)) first.push('PRAGMA defer_foreign_keys = ON');
+      const defers = r.chance(0.3);
+      if (defers) first.push('PRAGMA defer_foreign_keys = ON');
       for (const one of [...first, ...r.shuffle([...some(statement), ...some(savepoint)])])
         await note(one, () => tx.execute(one));
-      await note(r.pick(['commit', 'commit', 'rollback'] as const), end => tx[end]());
+      // With commit(), libSQL's file can answer a later DROP TABLE with SQLITE_LOCKED once a commit has failed.
+      if (r.chance(2 / 3))
+        await note('COMMIT', sql => (defers ? tx.executeMultiple(sql) : tx.commit()));
+      tx.close();
     },
   ];
   await client.executeMultiple(SCHEMA);

@@ -35,7 +35,7 @@ export default defineConfig({
       { name: 'sqlite', include: SQLITE, exclude: NAMED },
       // These tests replace a module, so they share no modules with other files.
       { name: 'mock', include: named('mock'), isolate: true },
-      { name: 'long', include: named('long') },
+      { name: 'long', include: named('long'), testTimeout: 60_000 },
       // Their load would starve the processes of other tests.
       { name: 'alone', include: named('alone'), maxWorkers: 1 },
       { name: 'proof', include: named('proof') },

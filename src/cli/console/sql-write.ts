@@ -58,6 +58,12 @@ export async function writeSql(
     };
   }
   const { code, message, outcome } = error ?? reply;
+  if (code === 'SQL_MANY_STATEMENTS')
+    throw connection.failure(
+      'Give one statement at a time. None has run.',
+      ExitCode.FAILED,
+      undefined,
+    );
   const isFromHandler = error !== undefined || outcome !== undefined;
   const headline = isFromHandler
     ? printable(`${code}: ${message}`)

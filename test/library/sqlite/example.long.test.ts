@@ -122,6 +122,10 @@ test.skipIf(!HAS_SQLITE)(
     expect((await runHere(fix, { env: token })).stderr).toContain('--write');
     expect((await runHere([...fix, '--write'])).stderr).toContain('KONTIKI_SQL_TOKEN');
     expect((await runHere([...fix, '--write'], { env: token })).stdout).toBe('Rows changed: 1\n');
+    const two = await runHere(['sql', 'SELECT 1; SELECT 2', ...fix.slice(2), '--write'], {
+      env: token,
+    });
+    expect(two.stderr).toContain('one statement at a time');
     expect(await seatsOn(2)).toMatchObject([{ owner: 'crew' }, { owner: 'Ada' }]);
     await until('the write is logged', () => log.includes('sql --write "`UPDATE seats'));
     expect(log).not.toContain("'Ada'");

@@ -3,6 +3,7 @@
 // must be a position of the one journal, and no earlier than any that was known when the call began.
 
 import { jsonCodec } from '../../../core/base/json-codec.ts';
+import { supports } from '../../../core/members/features.ts';
 import type { NodeId } from '../../../core/raft/types.ts';
 import { transactionData } from '../../../library/node/machine/envelope.ts';
 import type { TypedMachine } from '../../../library/node/machine/typed-machine.ts';
@@ -39,6 +40,8 @@ export class TransactionCalls {
   readonly #mayBlock: () => boolean;
   /** The processes that have been asked for a transaction since the faults ended, and whether it has committed. */
   readonly #probes = new Map<Incarnation, boolean>();
+  /** Whether any process has seen the end of the upgrade. */
+  #isUpgraded = false;
 
   constructor(judge: Judge, mayBlock: () => boolean) {
     this.#judge = judge;
@@ -51,19 +54,25 @@ export class TransactionCalls {
   }
 
   /** A node of the previous release would give a commit without the lock another meaning. */
-  checkFormats(id: NodeId, { backend, tables }: TypedMachine<AnyJournal>): void {
+  checkFormats(
+    id: NodeId,
+    { backend }: TypedMachine<AnyJournal>,
+    nodes: ReadonlyMap<Incarnation, Node>,
+  ): void {
     const table = backend!.transactions!;
     const apply = table.apply.bind(table);
     table.apply = (content, index) => {
-      if (!content.isTransaction || tables.supports('unlockedCommits'))
-        return apply(content, index);
+      this.#isUpgraded ||= [...nodes.values()].some(node =>
+        supports(node.clusterFormat, 'unlockedCommits'),
+      );
+      if (!content.isTransaction || this.#isUpgraded) return apply(content, index);
       const command = jsonCodec.decode(content.command) as TransactionCommand;
       const isNew = command.do === 'commit' && (command.takes || command.next === 'free');
       this.#judge.check(
         'format',
         id,
         !isNew,
-        () => `entry ${index} is too new for format ${tables.format}`,
+        () => `entry ${index} is too new for the cluster's format`,
       );
       return apply(content, index);
     };

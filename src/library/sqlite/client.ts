@@ -205,8 +205,6 @@ class NodeClient extends Client {
       throw invalid(
         'this PRAGMA lasts for one transaction. Run it in the same transaction() or exec() as the statements that need it.',
       );
-    // In an upsert or a RETURNING clause, the functions refer to this statement.
-    if (kind === 'change' && !query.isTyped) refuseCounters(query.sql, /\b(RETURNING|CONFLICT)\b/i);
     const outcome = await this.#writer().runStatements(scope =>
       executeIn(scope, query).catch(error => keptError(query, error)),
     );
@@ -393,7 +391,10 @@ async function read(
   run: (machine: BaseMachine<never>) => Result | Promise<Result>,
   options?: CallOptions,
 ): Promise<Result> {
-  refuseCounters(sql);
+  if (OF_CONNECTION.test(sql) && OF_CONNECTION.test(keywordsIn(sql)))
+    throw invalid(
+      'last_insert_rowid() and changes() work only within a transaction. run() resolves to both.',
+    );
   // A callback may write what it has read here, so the read must see the transactions before it.
   const scope = openScopeOf(source);
   if (scope !== null) {
@@ -420,14 +421,6 @@ function warnOfOuterRead(node: KontikiNode<SqliteDatabase>, sql: string): void {
 }
 
 const OF_CONNECTION = /\b(last_insert_rowid|changes)\s*\(\s*\)/i;
-
-/** Outside of a transaction they would be 0. The text after `end` is not checked. */
-function refuseCounters(sql: string, end = /$/): void {
-  if (OF_CONNECTION.test(sql) && OF_CONNECTION.test(keywordsIn(sql).split(end)[0]!))
-    throw invalid(
-      'last_insert_rowid() and changes() work only within a transaction. run() resolves to both.',
-    );
-}
 
 function readOnlyError(): KontikiError {
   return invalid('reports() runs single statements that only read. Use database(node) for others.');

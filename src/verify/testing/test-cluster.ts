@@ -116,7 +116,7 @@ export class TestCluster<M extends AnyStateMachine = NoMachine> {
   }
 
   /** Advances virtual time until the promise settles. */
-  async run<T>(call: PromiseLike<T>): Promise<T> {
+  async run<T>(call: Promise<T> | PromiseLike<T>): Promise<T> {
     // A query of an ORM runs again at each call of its then().
     const promise = Promise.resolve(call);
     let isSettled = false;

@@ -29,9 +29,6 @@ describe.runIf(HAS_SQLITE)('a script', () => {
     await expect(db.exec(open4)).rejects.toThrow('each BEGIN has its COMMIT');
     await expect(db.exec(`PRAGMA foreign_keys = OFF; ${open4}`)).rejects.toThrow('its COMMIT');
     await expect(db.exec('PRAGMA foreign_keys = OFF; BEGIN')).rejects.toThrow('its COMMIT');
-    await expect(db.run('INSERT INTO notes VALUES (last_insert_rowid())')).rejects.toThrow(
-      'only within a transaction',
-    );
     expect(await notes()).toEqual([1, 3]);
   });
 

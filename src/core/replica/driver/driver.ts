@@ -274,7 +274,7 @@ export class Driver {
   }
 
   /** @internal Applies nothing more, and saves the state. Never rejects. */
-  async takeLastSnapshot(snapshot: ClosingSnapshot): Promise<void> {
+  async takeLastSnapshot(snapshot: ClosingSnapshot = { keepsLogAfter: null }): Promise<void> {
     const loop = this.#running;
     if (loop !== null) await this.#logFailureOf('state machine', loop.takeLastSnapshot(snapshot));
   }

@@ -26,7 +26,10 @@ test('a cluster grows, shrinks below its majority, and grows again with the kept
 
   set.create(1, 2);
   await set.ready(1);
-  expect(await voters()).toBe(2);
+  // It may be a retired machine, so it votes only once a member has its list.
+  expect(await voters()).toBe(1);
+  await set.apply(2);
+  await expect.poll(voters, { timeout: 60_000 }).toBe(2);
   expect(readdirSync(join(set.pod(1).dataDir, 'member'))).toContain('removed-1');
   await using second = new EtcdClient({ endpoints: [set.pod(1).endpoint], deadlineMs: 60_000 });
   expect(new TextDecoder().decode((await second.get('a'))?.value)).toBe('1');

@@ -1,20 +1,25 @@
 // This build beside another one, when V8 has optimized both. A few percent are less than the machine drifts within seconds, so
 // a round keeps a cluster of each running, and they take turns of half a second.
 //
-//   npm run bench -- warm --peer OTHER/dist/node/index.js [--rounds 5] [--turns 12] [--only proposals|sqlite]
+//   npm run bench -- warm --peer OTHER/dist/node/index.js [--rounds 5] [--turns 12] [--only proposals|sqlite|drizzle]
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { pause } from '../test/support/process-wait.ts';
 import { THIS_BUILD } from './peers/clusters.ts';
-import { chosen, otherBuild, requireLinux, requireNode } from './peers/set-up.ts';
+import { chosen, otherBuild, requireLinux, requireNode, requirePackage } from './peers/set-up.ts';
 import { SqliteNodes } from './peers/sqlite/nodes.ts';
 import { Testbed } from './peers/testbed.ts';
 import type { Worker } from './peers/worker.ts';
 import { type Figures, median, type Pair, positive, tableOf } from './versus/table.ts';
 
-const CALLERS = { proposals: [1024, 64, 1], sqlite: [64] };
+const CALLERS = { proposals: [1024, 64, 1], sqlite: [64], drizzle: [64, 1] };
+const TITLES = {
+  proposals: 'proposals',
+  sqlite: 'SQLite transfers',
+  drizzle: 'transactions of Drizzle',
+};
 const TURN_SECONDS = 0.5;
 const WARM_UP_SECONDS = 12;
 /** The comparison of states finishes its pass, and makes another, before a cluster is idle. */
@@ -43,8 +48,9 @@ const [rounds, turns] = [positive('rounds', values.rounds), positive('turns', va
 const slicesMs: number[] = [];
 let loadedCpuMs = 0;
 
-for (const kind of chosen<Kind>('only', values.only, ['proposals', 'sqlite'])) {
+for (const kind of chosen<Kind>('only', values.only, ['proposals', 'sqlite', 'drizzle'])) {
   if (kind === 'sqlite' && !existsSync(sqliteOf(other))) continue;
+  if (kind === 'drizzle') requirePackage('drizzle-orm');
   const pairs: Pair[] = [];
   while (pairs.length < rounds) pairs.push(await round(kind, pairs.length));
   console.log(`\n${tableOf(values.peer, pairs)}`);
@@ -75,8 +81,12 @@ async function round(kind: Kind, number: number): Promise<Pair> {
 
 async function start(testbed: Testbed, library: string, kind: Kind): Promise<Cluster> {
   const sqlite = kind === 'sqlite' ? sqliteOf(library) : undefined;
-  const nodes = new SqliteNodes(testbed, 'other-build', { library, sqlite });
+  const nodes = new SqliteNodes(testbed, kind === 'drizzle' ? 'drizzle-kontiki' : 'other-build', {
+    library,
+    sqlite,
+  });
   const leader = nodes.workers.get(await nodes.startAll())!;
+  if (kind === 'drizzle') await leader.call('setUp');
   return { leader, workers: [...nodes.workers.values()], figures: {} };
 }
 
@@ -100,7 +110,7 @@ async function takeTurns(both: readonly Cluster[], kind: Kind, callers: number):
       sum.cpuMs += cpuMs;
     }
   }
-  const title = `${kind === 'sqlite' ? 'SQLite transfers' : 'proposals'} a second, ${callers.toLocaleString('en')} in flight`;
+  const title = `${TITLES[kind]} a second, ${callers.toLocaleString('en')} in flight`;
   for (const { cluster, count, seconds, cpuMs } of sums)
     cluster.figures[title] = { value: count / seconds, cpuUs: (1000 * cpuMs) / count };
 }

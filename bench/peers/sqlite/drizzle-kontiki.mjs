@@ -1,14 +1,17 @@
 // One node with sqliteDatabase(), Drizzle and the default settings.
 
 import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import * as columns from 'drizzle-orm/sqlite-core';
-import { createNode, fileStorage, tcpTransport } from '../../../dist/node/index.js';
-import { drizzle } from '../../../dist/sqlite/drizzle.js';
-import { sqliteDatabase } from '../../../dist/sqlite/index.js';
 import { SCHEMA } from './bank.mjs';
 import { drizzleCalls } from './drizzle.mjs';
 
-export async function open({ id, peers, directory, importFrom }) {
+const THIS_BUILD = join(import.meta.dirname, '../../../dist/node/index.js');
+
+export async function open({ id, peers, directory, importFrom, library = THIS_BUILD }) {
+  const { createNode, fileStorage, tcpTransport } = await import(library);
+  const { drizzle } = await import(join(library, '../../sqlite/drizzle.js'));
+  const { sqliteDatabase } = await import(join(library, '../../sqlite/index.js'));
   // Resets the peak of memory, which loading Drizzle has set.
   writeFileSync('/proc/self/clear_refs', '5');
   const node = await createNode({
@@ -20,6 +23,8 @@ export async function open({ id, peers, directory, importFrom }) {
     ...drizzleCalls(db, columns.sqliteTable, columns),
     ready: () => node.ready,
     isLeader: () => node.isLeader,
+    cpuMs: () => (process.cpuUsage().user + process.cpuUsage().system) / 1000,
+    slicesMs: () => [],
     setUp: () => db.$client.exec(SCHEMA),
     /** Null until this node has the state. */
     files: () => db.$client.get('SELECT max(rowid) AS count FROM files').catch(() => null),

@@ -7,6 +7,16 @@ const PAGES = ['docs/reference/performance.md', 'README.md', 'README.zh-CN.md'];
 
 /** For a row of the source, the labels of its copies, in the order of PAGES. */
 const COPIES: Readonly<Record<string, readonly string[]>> = {
+  'page, in a scope': [
+    'a page of ten queries in `withRequest()`',
+    'a page of ten queries',
+    '十次查询的页面',
+  ],
+  'page, without a scope': ['that page without it'],
+  'page, in a scope, busy': ['that page with it, on busy replicas'],
+  'insert, in a scope': ['one insert', 'one insert', '单条插入'],
+  'insert, in a scope, busy': ['that insert on busy replicas'],
+  'transaction, in a scope': ['a transaction of four statements'],
   'puts a second, 64 clients': [
     'puts a second, 64 clients',
     'server puts, 64 clients',

@@ -1,7 +1,7 @@
 // One key: its value, its history, and the editor, which saves only if nobody else has changed the key meanwhile.
 
 import type { JSX } from 'preact';
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { Base64, KeyHistory, KeyVersion, Session } from '../../src/shared/console/api.ts';
 import { act, CallError, read, usePoll } from './api.ts';
 import {
@@ -34,7 +34,7 @@ export function KeyPanel({
   const heading = useRef<HTMLHeadingElement>(null);
   const perform = useAction();
   const w = words.value;
-  useEffect(() => {
+  useLayoutEffect(() => {
     if (editing === null) heading.current?.focus();
   }, [editing]);
   const remove = async ({ tag }: KeyVersion) => {
@@ -161,7 +161,7 @@ export function NewKey({
   const [name, setName] = useState(start);
   const field = useRef<HTMLInputElement>(null);
   const w = words.value;
-  useEffect(() => field.current?.focus(), []);
+  useLayoutEffect(() => field.current?.focus(), []);
   const end = (isSaved: boolean) => {
     onEnd();
     if (isSaved) go({ ...route.value, key: base64Of(name) });
@@ -223,7 +223,7 @@ function Editor({ space, name, base, onEnd }: EditorProps): JSX.Element {
   const field = useRef<HTMLTextAreaElement>(null);
   const perform = useAction();
   const w = words.value;
-  useEffect(() => field.current?.focus(), []);
+  useLayoutEffect(() => field.current?.focus(), []);
   const value = valueOfDraft(draft);
   const conflict = found?.name === name ? found : null;
 

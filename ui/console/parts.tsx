@@ -2,7 +2,7 @@
 
 import { signal } from '@preact/signals';
 import type { ComponentChildren, JSX } from 'preact';
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { Listing } from '../../src/shared/console/api.ts';
 import { CallError, type Polled } from './api.ts';
 import { visible } from './bytes.ts';
@@ -154,7 +154,8 @@ export function confirmed(text: string, verb: string): Promise<boolean> {
 export function Confirmation(): JSX.Element | null {
   const dialog = useRef<HTMLDialogElement>(null);
   const asked = question.value;
-  useEffect(() => dialog.current?.showModal(), [asked]);
+  // Opened at once: until then, keys would go to the page behind it.
+  useLayoutEffect(() => dialog.current?.showModal(), [asked]);
   if (asked === null) return null;
   const onClose = () => {
     asked.answer(dialog.current!.returnValue === 'yes');

@@ -83,6 +83,17 @@ export async function pressByKeyboard(page: Page, text: string): Promise<void> {
   throw new Error(`the keyboard does not reach ${text}`);
 }
 
+/** As on a busy machine, keys arrive before the page's timers and frames. Resolves to a function that ends this. */
+export async function delayFrames(page: Page): Promise<() => Promise<unknown>> {
+  await page.evaluate(`{
+    const later = setTimeout;
+    window.undelayed = { setTimeout, requestAnimationFrame };
+    window.setTimeout = window.requestAnimationFrame = (run, ms = 0) => later(run, Math.max(ms, 500));
+    undefined;
+  }`);
+  return () => page.evaluate('void Object.assign(window, undelayed)');
+}
+
 /** Also checks that no text has become markup, and that the page does not scroll sideways. */
 export async function expectAccessible(page: Page): Promise<void> {
   // Evaluated, because the page's policy allows no other script.

@@ -9,6 +9,7 @@ import { JobProblems } from '../../../src/shared/coordination/schedules/job-prob
 import { until } from '../../support/process-wait.ts';
 import {
   allShow,
+  delayFrames,
   expectAccessible,
   follow,
   hasBrowser,
@@ -77,9 +78,11 @@ test.runIf(hasBrowser)(
     await until('the job runs', () => runs.length > 0, 60_000);
     judgeJobsLater(HUNG_MS_MIN);
     await allShow('a hung job', [page], ['JOB_HUNG', `cancel --run ${runs[0]!.key} hangs`], 5000);
+    const endDelay = await delayFrames(page);
     await press(page, 'Cancel run', '.job:has-text("hangs")');
     await shows(page, 'dialog', 'Cancel the run hangs@');
     await pressByKeyboard(page, 'Cancel run');
+    await endDelay();
     await until('the run is aborted', () => runs[0]!.signal.aborted, 60_000);
     await press(page, 'Pause', '.job:has-text("hangs")');
     await shows(page, '.job:has-text("hangs")', 'paused', 'Resume');

@@ -1,15 +1,16 @@
 // A replica of the web application with its node, from this build or another.
 
 import { join } from 'node:path';
+import { drizzle } from 'drizzle-orm/libsql';
 import * as columns from 'drizzle-orm/sqlite-core';
 import { webCalls } from './web.mjs';
 
 export async function open({ library, id, peers, directory }) {
   const { createNode, fileStorage, tcpTransport } = await import(library);
-  const { database, sqliteDatabase, withRequest } = await import(
+  const { database, libsqlClient, sqliteDatabase, withRequest } = await import(
     join(library, '../../sqlite/index.js')
   );
-  const { drizzle } = await import(join(library, '../../sqlite/drizzle.js'));
+  const own = await import(join(library, '../../sqlite/drizzle.js'));
   const node = await createNode({
     id,
     peers,
@@ -21,7 +22,8 @@ export async function open({ library, id, peers, directory }) {
   return {
     ...webCalls({
       plain: database(node),
-      drizzle: drizzle(node),
+      // Release 0.7 has only its own driver.
+      drizzle: libsqlClient ? drizzle({ client: libsqlClient(node) }) : own.drizzle(node),
       table: columns.sqliteTable,
       columns,
       inScope,

@@ -86,6 +86,7 @@ const EXIT_CODES: Readonly<Partial<Record<ApiErrorCode, ExitCode>>> = {
 
 const SEND_CREDENTIALS =
   "--header 'Authorization: Bearer ...'     sends what the service's authentication needs";
+const USE_WRITE = 'kontiki sql --write sends a statement to it, also one that only reads';
 const CHECK_URL = '--url is the address at which a browser opens the console';
 const CHECK_TLS =
   '--cacert FILE names the CA to trust, and --cert FILE --key FILE send a client certificate';
@@ -207,6 +208,12 @@ export class ConsoleConnection {
         isKnown ? { ...ADVICE, OUTCOME_UNKNOWN: ifUnknown }[code] : undefined,
       );
     }
+    if ((body as { outcome?: unknown } | null | undefined)?.outcome === 'not-applied')
+      throw this.failure(
+        'This is the address of a libsqlHandler(), not of a console.',
+        this.#ifUnreachable,
+        USE_WRITE,
+      );
     // The service's authentication, a proxy or another route has answered.
     const headline = `The answer, with status ${status}, is not from a console.`;
     if (isChange && status >= 500)

@@ -1,6 +1,6 @@
 // joinCluster({ dataDir }) with real files and sockets, and the operator's commands through its console.
 
-import { cpSync, existsSync, mkdirSync, readdirSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import {
@@ -13,7 +13,7 @@ import {
 import { database, sqliteDatabase, sqliteMachine } from '../../../src/library/sqlite/index.ts';
 import { runHere } from '../../cli/program.ts';
 import { HAS_SQLITE } from '../../library/sqlite/bank.ts';
-import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
+import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { DiskService } from './disk-service.ts';
 
 vi.setConfig({ testTimeout: 120_000 });
@@ -38,6 +38,24 @@ const seats = () =>
 function kontiki(url: string, role: string, ...args: string[]) {
   return runHere([...args, '--url', url, '--header', `x-role: ${role}`, '--timeout', '60s']);
 }
+
+test.runIf(HAS_SQLITE)('the first line of the log names the file to import', async () => {
+  const root = temporaryDirectory();
+  onTestFinished(() => removeDirectory(root));
+  const [importFrom, address] = [join(root, 'old.sql'), `127.0.0.1:${await freePorts(1)}`];
+  writeFileSync(importFrom, 'CREATE TABLE t (n);');
+  const logger = { info: vi.fn() };
+  await using node = await joinCluster({
+    name: 'orders',
+    machine: sqliteDatabase({ importFrom }),
+    dataDir: join(root, 'data'),
+    address,
+    peers: [address],
+    logger,
+  });
+  await node.ready;
+  expect(logger.info.mock.calls[0]![0]).toContain(`a new cluster imports ${importFrom}`);
+});
 
 test('on a laptop the node keeps its data, says that it has no peers, and refuses that of another service', async () => {
   const dataDir = temporaryDirectory();

@@ -184,7 +184,7 @@ describe('a failing write', () => {
     expect(read.error).toMatchObject({ code: 'STOPPED' });
   });
 
-  test('one of the store itself, with no append under way, stops the node at once', async () => {
+  test('one of the store itself, with no append in progress, stops the node at once', async () => {
     const { clock, store, driver } = await setup();
     const read = new ReadOutcome();
     driver.read(read);

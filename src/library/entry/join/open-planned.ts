@@ -5,6 +5,7 @@ import { type Logger, logTo } from '../../../core/base/log.ts';
 import { memoryTransport, tcpTransport } from '../../../core/replica/system-transport.ts';
 import { MemoryNetwork } from '../../../core/transport/memory.ts';
 import { optionsWithStore } from '../../instances/with-store.ts';
+import { describeMachine } from '../../node/machine/description.ts';
 import type { AnyStateMachine } from '../../node/machine/state-machine.ts';
 import type { KontikiNode } from '../../node/node.ts';
 import { createNode, type InstanceNodeOptions } from '../create-node.ts';
@@ -118,7 +119,7 @@ function isolatedPeers(): Peers {
 }
 
 function diskSummaryOf(plan: Plan, members: DiskMembers | null): string {
-  const { dataDir, backups, refuseEmptyCluster } = plan.options;
+  const { dataDir, backups } = plan.options;
   if (members === null)
     return summaryWith(plan, [
       'isolated from all other processes',
@@ -132,8 +133,13 @@ function diskSummaryOf(plan: Plan, members: DiskMembers | null): string {
   const parts = [member, ...securityOf(plan), data];
   if (declared.length < 3) parts.push('three members are needed to survive a failure');
   if (backups === undefined) parts.push('no backups');
-  parts.push(refuseEmptyCluster ? 'never starts an empty cluster' : 'may start an empty cluster');
-  return summaryWith(plan, parts);
+  return summaryWith(plan, [...parts, firstStateOf(plan)]);
+}
+
+function firstStateOf({ options: { machine, refuseEmptyCluster } }: Plan): string {
+  if (refuseEmptyCluster) return 'never starts an empty cluster';
+  const source = machine && describeMachine(machine).importSource;
+  return source ? `a new cluster imports ${source.name}` : 'may start an empty cluster';
 }
 
 function securityOf({ options: { secret, tls } }: Plan): string[] {

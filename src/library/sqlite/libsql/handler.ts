@@ -23,7 +23,7 @@ export interface LibsqlHandler {
   readonly fetch: (request: Request | URL | string, init?: RequestInit) => Promise<Response>;
 }
 
-/** Serves the database to @libsql/client and `kontiki sql --write`. Whoever has the token can read and change all of it. */
+/** Serves the database to @libsql/client and `kontiki sql --write`. The token gives access to all data. */
 export function libsqlHandler(node: SqlNode, options: { readonly token: string }): LibsqlHandler {
   if (typeof options?.token !== 'string' || !TOKEN.test(options.token))
     throw invalid(

@@ -3,6 +3,7 @@ import express from 'express';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { libsqlHandler } from '../../../../src/library/sqlite/index.ts';
 import { Prng } from '../../../../src/verify/sim/time/prng.ts';
+import { runHere } from '../../../cli/program.ts';
 import { HAS_SQLITE } from '../bank.ts';
 import { memoryCluster } from '../database.ts';
 import { SCHEMA, serve, TOKEN } from './serve.ts';
@@ -48,6 +49,13 @@ describe.runIf(HAS_SQLITE)('libsqlHandler()', { timeout: 60_000 }, () => {
         await expect(ask(auth)).rejects.toMatchObject({ code: 'UNAUTHORIZED' });
       expect((await ask({ authToken: TOKEN })).rows).toEqual([{ n: 1 }]);
     }
+  });
+
+  test('is named by a command that has expected a console', async () => {
+    const command = ['sql', 'SELECT 7', '--url', (await open()).url];
+    const env = { KONTIKI_SQL_TOKEN: TOKEN };
+    expect((await runHere(command, { env })).stderr).toContain('kontiki sql --write');
+    expect((await runHere([...command, '--write'], { env })).stdout).toBe('7\n');
   });
 
   test('changes nothing for a large body, a large result, or a drop that cascades', async () => {

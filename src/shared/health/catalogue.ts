@@ -108,7 +108,7 @@ function serverText(name: ProblemName): string {
   return `${adviceText(SERVER_ADVICE[name]!)}.`;
 }
 
-const RECOVERY_PAGE = 'docs/operate/library-recovery.md';
+const RECOVERY_PAGE = 'docs/operate/recovery.md';
 const FETCH_AGAIN = {
   instances: 'Then restart the instance.',
   declared: 'Then move the data directory of the node away, and start it again.',

@@ -12,7 +12,7 @@ import { sampledInCi } from '../../support/proof.ts';
 import { LAST_RELEASE } from '../../support/released.ts';
 import { hasProgram } from '../../support/requirements.ts';
 import { RunningProgram, releasedSimulations, Sandbox } from '../programs/sandbox.ts';
-import { allSamples, commandsIn, installCommands, samplesOf } from './pages.ts';
+import { allSamples, commandsIn, installCommands, samplesOf, textOf } from './pages.ts';
 
 const NAMES = ['a', 'b', 'c', 'd'];
 const TEST_MS = 180_000;
@@ -142,7 +142,8 @@ test(
 test(
   "docs/operate/backup.md: yesterday's backup undoes a wrong write",
   async () => {
-    const [list, move, restore] = commandsOf('docs/operate/backup.md').filter(line =>
+    const flags = /its usual flags and `(.+?)`/.exec(textOf('docs/operate/backup.md'))![1];
+    const [list, move] = commandsOf('docs/operate/backup.md').filter(line =>
       /\/mnt|\/var/.test(line),
     );
     const folder = join(sandbox.folder, 'backups');
@@ -162,7 +163,7 @@ test(
     expect(await start(list!).ended()).toContain(env['FILE']);
     for (const name of NAMES.slice(0, 3))
       await start(move!.replaceAll('/var/lib/kontiki', `data-${name}`)).ended();
-    await serve(...onThree(restore!));
+    await serve(...onThree(`${SERVE} ${flags}`));
     expect(await start('kontiki get greeting').ended()).toContain('hello');
   },
   TEST_MS,
@@ -171,9 +172,8 @@ test(
 test(
   "docs/operate/recovery.md: a disk and a machine are replaced, and one member's data goes on alone",
   async () => {
-    const [status, remove, add, serveNew, defrag, ask, accept] = commandsOf(
-      'docs/operate/recovery.md',
-    );
+    const [add, serveNew] = commandsOf('docs/operate/running.md');
+    const [status, remove, defrag, ask, accept] = commandsOf('docs/operate/recovery.md');
     await loseDisk('b');
     await serve(asMember(SERVE, 1));
     await succeeds(status!);
@@ -181,7 +181,7 @@ test(
     await loseDisk('c');
     await succeeds(remove!);
     await succeeds(add!);
-    await serve(serveNew!);
+    await serve(serveNew!.replace(/,c=[^,]+/, ''));
     await succeeds(status!);
     await start(defrag!).ended();
 

@@ -11,8 +11,8 @@ import { Bookings } from './bookings.ts';
 import { startBucket } from './bucket.ts';
 
 const PODS = ['seats-0', 'seats-1', 'seats-2'];
-const MANUAL = ['running', 'backup', 'recovery']
-  .map(name => readFileSync(join(root, `docs/operate/library-${name}.md`), 'utf8'))
+const MANUAL = ['library-running', 'library-backup', 'recovery']
+  .map(name => readFileSync(join(root, `docs/operate/${name}.md`), 'utf8'))
   .join();
 
 export async function liveOnKubernetes(lab: Lab, example: string) {

@@ -66,9 +66,7 @@ export function referencePages(): [file: string, text: string][] {
   ]);
   return [
     page('docs/reference/errors.md', [table(['code', 'meaning, and what to do'], codes)]),
-    page('docs/operate/health.md', [
-      table(['problem', 'meaning', 'what to do', 'command'], problemRows()),
-    ]),
+    page('docs/operate/health.md', [table(['problem', 'meaning'], problemRows())]),
     page('docs/reference/options.md', [
       ...options,
       '## Limits',

@@ -1,10 +1,11 @@
-// The tables of docs/reference/etcd.md say what the server does with each flag and each call of etcd.
+// The help and the tables of docs/reference/etcd.md say what the server does with each flag and each call of etcd.
 
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { MISSING_FLAGS, OLD_NAMES, REFUSED_FLAGS } from '../../../src/cli/serve/other-flags.ts';
 import { serveSettings } from '../../../src/cli/serve/serve-config.ts';
 import { SERVE_FLAGS, USED_FLAGS } from '../../../src/cli/serve/serve-flags.ts';
+import { serveHelp } from '../../../src/cli/serve/serve-help.ts';
 import { methods } from '../../../src/etcd/api/methods.ts';
 import type { Member } from '../../../src/etcd/server/member/member.ts';
 import { systemMemberHost } from '../../../src/etcd/server/member/system-host.ts';
@@ -43,18 +44,29 @@ function stateOf(name: string): [state: string, words: string] {
     expect(start).toThrow(`--${name}: ${why}`);
     return ['refused', why];
   }
-  const reason = start().warnings.join().replace(`--${name} has no effect here: `, '');
+  const [, reason = ''] = start().warnings.join().split(`--${name} has no effect here: `);
+  expect(reason, name).not.toBe('');
   return [today in MISSING_FLAGS ? 'missing' : 'no effect', reason];
 }
 
-test('each flag has one row, with its state and the reason that the server gives', () => {
+test('a missing or refused flag has one row, with its state and the reason that the server gives', () => {
   for (const name of SERVE_FLAGS.names) {
     const own = rows.filter(([flags]) => flags?.split(', ').includes(`\`--${name}\``));
+    const [state, words] = stateOf(name);
     expect(
       own.map(row => row.slice(1)),
       name,
-    ).toEqual([stateOf(name)]);
+    ).toEqual(state === 'missing' || state === 'refused' ? [[state, words]] : []);
   }
+});
+
+test('the help explains each flag that works', () => {
+  const lines = serveHelp().split('\n');
+  for (const { name, brief } of USED_FLAGS)
+    expect(
+      lines.find(line => line.startsWith(`  --${name} `)),
+      name,
+    ).toContain(brief);
 });
 
 test('each call is listed as served or as missing', () => {

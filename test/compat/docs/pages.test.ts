@@ -28,7 +28,7 @@ test.each([...PAGES, 'examples/README.md', 'test/README.md'])(
     const benches = found(page, /npm run bench -- (\w[\w-]*)/g).map(name => `bench/${name}.ts`);
     expect([
       ...found(page, /\]\((?!https?:)([^)\s]+)\)/g).filter(link => !leadsSomewhere(page, link)),
-      ...[...files, ...benches].filter(file => !existsSync(file) && file !== 'test/stock.test.ts'),
+      ...[...files, ...benches].filter(file => !existsSync(file)),
       ...found(page, /npm run ([\w:-]+)/g).filter(name => !(name in scripts)),
     ]).toEqual([]);
   },

@@ -1,4 +1,4 @@
-// The table of runtimes in docs/guide/install.md, with the newest Bun and Deno.
+// The section on runtimes in docs/guide/install.md, with the newest Bun and Deno.
 
 import { spawn } from 'node:child_process';
 import { mkdtempSync, readFileSync } from 'node:fs';

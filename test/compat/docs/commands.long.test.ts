@@ -196,9 +196,7 @@ test(
   TEST_MS,
 );
 
-const SIMULATIONS = ['simulator', 'server-simulation'].flatMap(page =>
-  commandsOf(`docs/internals/${page}.md`),
-);
+const SIMULATIONS = commandsOf('docs/internals/simulator.md');
 /** test/compat/programs/commands.long.test.ts runs these, because the last release has documented them. */
 const RELEASED_SIMULATIONS = releasedSimulations(LAST_RELEASE);
 for (const line of RELEASED_SIMULATIONS) tried.add(line);

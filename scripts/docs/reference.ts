@@ -66,7 +66,13 @@ export function referencePages(): [file: string, text: string][] {
   ]);
   return [
     page('docs/reference/errors.md', [table(['code', 'meaning, and what to do'], codes)]),
-    page('docs/operate/health.md', [table(['problem', 'meaning'], problemRows())]),
+    page('docs/operate/health.md', [
+      table(['problem', 'meaning'], problemRows('both')),
+      '### Only in the server',
+      table(['problem', 'meaning'], problemRows('server')),
+      '### Only in the library',
+      table(['problem', 'meaning'], problemRows('library')),
+    ]),
     page('docs/reference/options.md', [
       ...options,
       '## Limits',

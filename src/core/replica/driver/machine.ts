@@ -55,7 +55,10 @@ export interface Machine {
   reset?(): Promise<void>;
   /** Whether none of the commands is the user's, so that no advice about their cost applies. */
   isInternal?(commands: readonly Entry[]): boolean;
-  /** Whether the entry must be the only one in its batch. */
+  /**
+   * Whether the entry must be the only one in its batch. A machine that has this also gets each configuration alone, so
+   * the cluster format in its bookkeeping is the same for a command on every node.
+   */
   readonly runsAlone?: ((entry: Entry) => boolean) | undefined;
   /** Only a machine whose apply() may return null needs it. */
   resume?(): unknown[] | null;

@@ -299,7 +299,8 @@ export class Applier {
   #takeBatch(): readonly Entry[] {
     const entries = this.#queue.take(this.#batchSize.max);
     const { runsAlone } = this.#machine;
-    const at = runsAlone === undefined || entries.length === 1 ? -1 : entries.findIndex(runsAlone);
+    if (runsAlone === undefined || entries.length === 1) return entries;
+    const at = entries.findIndex(entry => entry.kind === 'config' || runsAlone(entry));
     if (at < 0) return entries;
     const length = Math.max(1, at);
     this.#queue.putBack(entries.slice(length));

@@ -1,0 +1,38 @@
+// The cluster format selects the rules for SQL, so it must depend on a command's index alone.
+
+import { rmSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { expect, test } from 'vitest';
+import type { BaseMachine } from '../../../src/library/sqlite/base-machine.ts';
+import { type SqliteContext, sqliteMachine } from '../../../src/library/sqlite/index.ts';
+import { until } from '../../support/process-wait.ts';
+import { FileCluster, HAS_SQLITE } from './bank.ts';
+
+test.runIf(HAS_SQLITE)(
+  'a replay in large batches applies each command by the rules of its first run',
+  { timeout: 120_000 },
+  async () => {
+    const cluster = new FileCluster({}, [1]);
+    const formats = new Map<number, number>();
+    cluster.machine = () => {
+      const note = (_: unknown, __: unknown, { index }: SqliteContext) =>
+        void formats.set(index, (machine as BaseMachine<never>).database.isFormat8 ? 8 : 9);
+      const machine: object = sqliteMachine({ migrations: [], commands: { note } });
+      return machine;
+    };
+    const note = () => cluster.node(1).propose({ type: 'note' } as never);
+    await cluster.start(1, { finishUpgrade: false });
+    await Promise.all(Array.from({ length: 100 }, note));
+    await cluster.node(1).kill();
+    const node = await cluster.start(1);
+    await until('the upgrade is finished', () => note().then(() => node.clusterFormat > 8), 90_000);
+    await note();
+    const first = new Map(formats);
+    expect(new Set(first.values())).toEqual(new Set([8, 9]));
+    await cluster.node(1).kill();
+    formats.clear();
+    rmSync(dirname(cluster.file(1)), { recursive: true });
+    await (await cluster.start(1)).read(() => {});
+    expect(formats).toEqual(first);
+  },
+);

@@ -3,6 +3,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { checkNames, wrongValue } from '../../../core/base/check-options.ts';
 import { type Client, clientOf, type SqlClient, type SqlSource } from '../client.ts';
+import { kindOf, statementsOf } from '../statements.ts';
 import { LibsqlError } from './errors.ts';
 import { nestedBeginError, Session } from './session.ts';
 import type {
@@ -35,6 +36,7 @@ export function libsqlClient(
 
 /** The last transaction that the calling function has begun. */
 const begunHere = new AsyncLocalStorage<Session>();
+const WRITES = ['change', 'write', 'boundary', 'savepoint'];
 const ignore = (): void => {};
 
 class SessionsClient implements LibsqlClient {
@@ -55,8 +57,11 @@ class SessionsClient implements LibsqlClient {
     return this.#call(async () => {
       const query = queryFor(statement, args);
       // A transaction may write what it has read here, so the read must see the transactions before it.
-      const isolated = query.kind === 'read' && begunHere.getStore()?.isolate();
-      if (isolated) await isolated;
+      const turn =
+        query.kind === 'read'
+          ? begunHere.getStore()?.isolate()
+          : WRITES.includes(query.kind) && this.#afterOwn();
+      if (turn) await turn;
       return new Results(await this.#shared.execute(query), this.#intMode);
     });
   }
@@ -73,8 +78,9 @@ class SessionsClient implements LibsqlClient {
     return this.#call(async () => {
       const begin = beginOf(mode);
       const { session, close } = this.#openSession();
+      const turn = this.#afterOwn();
       begunHere.enterWith(session);
-      await session.run(begin).catch(async error => {
+      await (turn?.then(() => session.run(begin)) ?? session.run(begin)).catch(async error => {
         await close();
         throw error;
       });
@@ -84,6 +90,9 @@ class SessionsClient implements LibsqlClient {
 
   executeMultiple(script: string): Promise<void> {
     return this.#call(async () => {
+      const turn =
+        statementsOf(script).some(sql => WRITES.includes(kindOf(sql))) && this.#afterOwn();
+      if (turn) await turn;
       const shared = this.#shared;
       if (shared.isInTransaction) return shared.runScript(script);
       const { session, close } = this.#openSession();
@@ -115,6 +124,15 @@ class SessionsClient implements LibsqlClient {
     return Promise.reject(new LibsqlError('CLIENT_CLOSED', 'the client is closed.'));
   }
 
+  /**
+   * A write waits here for its caller's open transaction, so that it is not committed alone if the two wait for each
+   * other. It can't be refused at once: without a callback, a caller may have begun it beside the transaction.
+   */
+  #afterOwn(): Promise<void> | null {
+    const session = begunHere.getStore();
+    return session !== undefined && this.#others.has(session) ? session.whenEnded() : null;
+  }
+
   async #batch(
     statements: BatchStatement[],
     mode: TransactionMode,
@@ -124,6 +142,8 @@ class SessionsClient implements LibsqlClient {
     const { session, close } = this.#openSession();
     session.hasKeysOff ||= hasKeysOff;
     try {
+      const turn = this.#afterOwn();
+      if (turn) await turn;
       await session.run(begin);
       const answers = await session.executeAll(queries);
       const results = answers.map(answer => new Results(answer, this.#intMode));

@@ -31,6 +31,8 @@ interface Transaction {
   /** Set when it was aborted, or its BEGIN or COMMIT has failed. Every statement but ROLLBACK then gets this error. */
   failure: unknown;
   hasReportedFailure: boolean;
+  /** The calls of whenEnded(). Each gets the error that has aborted the transaction, if any. */
+  readonly waiters: ((error?: unknown) => void)[];
   end(commits: boolean): Promise<void>;
 }
 
@@ -99,6 +101,17 @@ export class Session {
   /** Resolves when the transactions before the open one are committed. Null if none is open. */
   isolate(): Promise<void> | null {
     return this.#open?.client?.scope.useAlone(ignore).catch(ignore) ?? null;
+  }
+
+  /** Null unless a transaction holds the write lock. Rejects if that transaction runs out of time. */
+  whenEnded(): Promise<void> | null {
+    const open = this.#open;
+    if (!open?.client?.scope.isOpen || open.failure) return null;
+    return new Promise((resolve, reject) =>
+      open.waiters.push(error =>
+        hasExceededHold(error) ? reject(outerWriteError(error)) : resolve(),
+      ),
+    );
   }
 
   /** Rolls back after the earlier calls, and refuses later ones. Rejects as ROLLBACK does. */
@@ -215,6 +228,7 @@ export class Session {
       savepoints: [],
       failure: null,
       hasReportedFailure: false,
+      waiters: [],
       async end() {},
     };
     this.#open = open;
@@ -231,9 +245,13 @@ export class Session {
             begun();
           }),
       );
-      ended.catch(error => {
+      const notify = (error?: unknown) => {
+        for (const waiter of open.waiters) waiter(error);
+      };
+      ended.then(notify, error => {
         open.failure = error;
         failed(error);
+        notify(error);
       });
     });
   }
@@ -253,10 +271,20 @@ export class Session {
     this.#open = null;
     await open.end(false).catch(error => {
       if (!(error instanceof KontikiError) || open.hasReportedFailure) return;
-      const hasExceededHold = error.code === 'TIMEOUT' && error.cause === undefined;
-      if (!hasExceededHold) throw error;
+      if (!hasExceededHold(error)) throw error;
     });
   }
+}
+
+function hasExceededHold(error: unknown): boolean {
+  if (!(error instanceof KontikiError)) return false;
+  return error.code === 'TIMEOUT' && error.outcome === 'not-applied' && error.cause === undefined;
+}
+
+function outerWriteError(cause: unknown): KontikiError {
+  const text =
+    "this call of the outer client has waited for its caller's own transaction, until that ran out of time. Neither has changed anything. Within a transaction, write through the transaction.";
+  return new KontikiError('TIMEOUT', 'not-applied', text, { cause });
 }
 
 export function nestedBeginError(): Error {

@@ -72,6 +72,30 @@ describe.runIf(HAS_SQLITE)('libsqlClient()', { timeout: 60_000 }, () => {
     expect(await count()).toBe(5);
   });
 
+  test.each(['execute', 'executeMultiple', 'batch', 'transaction'] as const)(
+    'commits nothing, and names the cause, if a transaction waits for %s() of the outer client',
+    async method => {
+      const { cluster, client, count } = await virtual();
+      const orm = drizzle({ client });
+      const ended = orm.transaction(async tx => {
+        await tx.run(ADD);
+        if (method === 'transaction') await orm.transaction(other => other.run(ADD));
+        else await (method === 'batch' ? client.batch([ADD]) : client[method](ADD));
+      });
+      await expect(cluster.run(ended)).rejects.toThrow('outer client');
+      expect(await count()).toBe(2);
+    },
+  );
+
+  test('commits a write of the outer client for which the transaction does not wait', async () => {
+    const { cluster, client, count } = await virtual();
+    for (const end of ['commit', 'rollback'] as const) {
+      const tx = await cluster.run(client.transaction());
+      await cluster.run(Promise.all([client.execute(ADD), tx.execute(ADD), tx[end]()]));
+    }
+    expect(await count()).toBe(5);
+  });
+
   test('runs a query once on a testCluster(), and a transaction once for its key', async () => {
     const { cluster, db, count } = await virtual();
     await cluster.run(

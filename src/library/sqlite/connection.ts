@@ -10,6 +10,7 @@ import {
 import type { SqlParameters, SqlValue } from './database.ts';
 import type { DeferredKeys } from './deferred-keys.ts';
 import { isBindingError, isLocalError } from './failures.ts';
+import { fullTextIndexTables } from './full-text.ts';
 import { LoadedSchema } from './loaded-schema.ts';
 import {
   type Action,
@@ -76,7 +77,7 @@ export class Connection {
       statement.countAction();
       this.#actions?.push(action);
       const [code, table, column] = action;
-      if (code === constants['SQLITE_ANALYZE'] && table === RECORDS_TABLE)
+      if (code === constants['SQLITE_ANALYZE'] && statement.unanalyzed?.includes(table!))
         return constants['SQLITE_IGNORE']!;
       if (
         code === constants['SQLITE_ANALYZE'] ||
@@ -265,7 +266,10 @@ export class Connection {
   /** `node:sqlite` checks the names of parameters only at the first run of a statement. */
   #statementOf(sql: string, reusesFailed: boolean): UserStatement {
     const cached = this.#users.get(sql);
-    const isUsable = cached?.dropped === null && (reusesFailed || !cached.hasFailedToBind);
+    const isUsable =
+      cached?.dropped === null &&
+      cached.unanalyzed === null &&
+      (reusesFailed || !cached.hasFailedToBind);
     return isUsable ? cached : this.#prepare(sql);
   }
 
@@ -300,6 +304,12 @@ export class Connection {
 
   #prepareFirst(sql: string): UserStatement {
     const statement = new UserStatement();
+    if (/^ANALYZE\b/i.test(sql)) {
+      const indexes = this.schema.isFormat8 ? [] : fullTextIndexTables(this.native);
+      statement.unanalyzed = [RECORDS_TABLE, ...indexes];
+      // It also deletes the old statistics of a table that it skips.
+      statement.changesStatistics = indexes.length > 0;
+    }
     const native = this.#asUser(statement, () => this.native.prepare(sql));
     const text = native.sourceSQL;
     statement.prepared(native, text.length);

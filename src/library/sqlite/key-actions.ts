@@ -15,8 +15,11 @@ export const KEYS_TO = `SELECT t.name AS child, k."from" AS childColumn, ?1 AS p
     k.on_delete NOT IN ('NO ACTION', 'RESTRICT') AS onDelete, k.on_update NOT IN ('NO ACTION', 'RESTRICT') AS onUpdate
   FROM sqlite_schema t, pragma_foreign_key_list(t.name) k WHERE t.type = 'table' AND k."table" = ?1 COLLATE NOCASE`;
 const DEFINITIONS = `SELECT sql FROM sqlite_schema WHERE tbl_name = ? COLLATE NOCASE AND sql LIKE '%REPLACE%'`;
-const ORPHANS =
-  'SELECT count(*) AS n FROM pragma_foreign_key_check(?) WHERE parent = ? COLLATE NOCASE';
+/** The name is NULL for a table without row ids. */
+const ORPHANS = `SELECT "rowid" || ' ' || fkid AS name FROM pragma_foreign_key_check(?1) WHERE parent = ?2 COLLATE NOCASE`;
+const LIST_ORPHANS = `SELECT json_group_array(name) AS n FROM (${ORPHANS})`;
+const HAS_NEW_ORPHAN = `SELECT 1 AS n FROM (${ORPHANS})
+  WHERE name IS NULL OR name NOT IN (SELECT value FROM json_each(?3))`;
 const REPLACES = /\b((OR|CONFLICT)\s+REPLACE|REPLACE\s+INTO)\b/i;
 
 export type Key = Record<'child' | 'childColumn' | 'parent' | 'parentColumn', string> &
@@ -82,21 +85,27 @@ function watchesFor(connection: Connection, sql: string): Watch[] {
     if (count(connection, inUse) === 0) return [];
     const replaces = onDelete > 0 && mayReplace && has(SQLITE_INSERT);
     const rows = () => count(connection, `SELECT count(*) AS n FROM ${quoted(parent)}`);
-    const orphans = () => count(connection, ORPHANS, child, parent);
-    const [orphansBefore, rowsBefore] = [orphans(), replaces ? rows() : 0];
+    const rowsBefore = replaces ? rows() : 0;
+    // A count would miss a statement that also gives another row its parent back.
+    const orphans = String(firstValue(connection, LIST_ORPHANS, [child, parent]) ?? '[]');
+    const hasNewOrphan = () => count(connection, HAS_NEW_ORPHAN, child, parent, orphans) > 0;
     // If another row takes the old key, the missed action leaves no row without a parent.
     const mayReuseKey = (changes: number) =>
       (updates && changes > 1) || (replaces && rows() - rowsBefore < changes);
-    return { child, hasMissed: changes => mayReuseKey(changes) || orphans() > orphansBefore };
+    return { child, hasMissed: changes => mayReuseKey(changes) || hasNewOrphan() };
   });
 }
 
 /** Returns 0 for a table that is gone, or a key that can't be checked. */
-export function count({ native }: Connection, sql: string, ...values: string[]): number {
+export function count(connection: Connection, sql: string, ...values: string[]): number {
+  return Number(firstValue(connection, sql, values) ?? 0);
+}
+
+function firstValue({ native }: Connection, sql: string, values: readonly string[]): unknown {
   try {
-    return Number(native.prepare(sql).get(...values)?.['n'] ?? 0);
+    return native.prepare(sql).get(...values)?.['n'];
   } catch (error) {
     if (isLocalError(error)) throw error;
-    return 0;
+    return undefined;
   }
 }

@@ -64,6 +64,8 @@ export class UserStatement {
   native!: NativeStatement;
   /** The table that it would drop. */
   dropped: string | null = null;
+  /** For ANALYZE: the tables that it must skip, because their rows differ between nodes. */
+  unanalyzed: readonly string[] | null = null;
   createsTable = false;
   changesStatistics = false;
   setsRank = false;

@@ -43,6 +43,18 @@ describe.runIf(HAS_SQLITE)('a script', () => {
     expect(await notes()).toEqual([]);
   });
 
+  test.each(['', 'WITHOUT ROWID'])(
+    "can't hide a missed action behind a row that gets its parent back %s",
+    async kind => {
+      const { db } = await open();
+      await db.exec(`CREATE TABLE owners (role PRIMARY KEY REFERENCES roles ON UPDATE CASCADE) ${kind};
+        INSERT INTO owners VALUES (1), (3)`);
+      const script = `PRAGMA foreign_keys = OFF; DELETE FROM roles WHERE id = 1; PRAGMA foreign_keys = ON;
+        UPDATE roles SET id = 1 WHERE id = 3; INSERT INTO roles (id) VALUES (3)`;
+      await expect(db.exec(script)).rejects.toThrow('to delete or update rows of owners');
+    },
+  );
+
   test('can turn them off beside statements whose result stays the same', async () => {
     const { db, notes } = await open();
     const harmless = `DELETE FROM roles WHERE id = 3; REPLACE INTO roles (id) VALUES (3); UPDATE roles SET name = 'a'`;
@@ -74,6 +86,21 @@ describe.runIf(HAS_SQLITE)('a transaction', () => {
       tx.run(insert).then(String).catch(String);
     });
     expect(await notes()).toEqual([1]);
+  });
+
+  // The read makes the index write its buffered rows, and is not repeated from the log.
+  test('sees the statistics that all nodes get, also after a read of a full-text index', async () => {
+    const { db } = await open();
+    await db.exec(`CREATE VIRTUAL TABLE five USING fts5(body); CREATE VIRTUAL TABLE words USING fts5vocab(five, row);
+      CREATE VIRTUAL TABLE four USING fts4(body); INSERT INTO four VALUES ('a'); CREATE TABLE four_data AS SELECT 1;
+      ANALYZE`);
+    const tables = await db.transaction(async tx => {
+      await tx.run("INSERT INTO five VALUES ('apple')");
+      await tx.all('SELECT * FROM words');
+      await tx.run('ANALYZE');
+      return tx.values('DELETE FROM sqlite_stat1 RETURNING tbl');
+    });
+    expect(tables.flat().filter(name => /_(data|idx|seg)/.test(`${name}`))).toEqual(['four_data']);
   });
 
   test("fails if a nested one can't be rolled back", async () => {

@@ -64,7 +64,7 @@ export const SQLITE_MUTANTS: readonly DirectedMutant[] = [
   ]),
   planted('missed-cascade-accepted', 'a switch of foreign keys undoes a cascade', [
     'sqlite/key-actions',
-    ' || orphans() > orphansBefore',
+    ' || hasNewOrphan()',
   ]),
   planted('forgotten-violation-accepted', 'the end of a deferral hides a row without a parent', [
     'sqlite/deferred-keys',

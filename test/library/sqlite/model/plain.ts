@@ -148,6 +148,12 @@ class Run {
         values: [job ?? 0],
       });
     }
+    // Nodes keep no statistics of a full-text index, because its layout differs between them.
+    if (sql === 'ANALYZE') {
+      db.exec(`ANALYZE; DELETE FROM sqlite_stat1
+        WHERE substr(tbl, instr(tbl, '_')) IN ('_data', '_idx', '_segments', '_segdir', '_stat')`);
+      return [];
+    }
     const statement = db.prepare(sql);
     statement.setReturnArrays(true);
     if (!isChange(sql)) return statement.all(...values);

@@ -21,6 +21,8 @@ const LOCAL_FUNCTIONS =
 const DATE_CALL =
   /\b(date|time|datetime|julianday|unixepoch|strftime|timediff)\s*\(|\bcurrent_(date|time|timestamp)\b/i;
 const EXCERPT_LENGTH = 160;
+/** No white space or comment begins with a character from `A` to `z`. */
+const [LETTER_A, LETTER_Z] = [0x41, 0x7a];
 
 /** Strings, quoted names and comments. */
 export const NO_KEYWORDS: RegExp =
@@ -118,5 +120,6 @@ export function excerptOf(sql: string): string {
 
 /** Removes the white space, comments and semicolons before the first statement. */
 export function trimStart(sql: string): string {
+  if (sql.charCodeAt(0) >= LETTER_A && sql.charCodeAt(0) <= LETTER_Z) return sql;
   return sql.replace(/^(?:[\s;]+|--.*|\/\*[\s\S]*?(?:\*\/|$))*/, '');
 }

@@ -73,7 +73,7 @@ export class Connection {
     native.setAuthorizer((...action) => {
       const statement = this.#current;
       if (statement === null) return constants['SQLITE_OK']!;
-      statement.forgetCheck();
+      statement.forgetSchema();
       statement.countAction();
       this.#actions?.push(action);
       const [code, table, column] = action;
@@ -244,7 +244,7 @@ export class Connection {
       if (statement.createsTable && this.native.isTransaction) guardSequences(this.native);
       return result;
     } catch (error) {
-      if (resultCodeOf(error) === SQLITE_ERROR) statement.forgetCheck();
+      if (resultCodeOf(error) === SQLITE_ERROR) statement.forgetSchema();
       if (isBindingError(error)) statement.hasFailedToBind = true;
       throw isFromSequenceGuard(error) ? new RowIdError() : error;
     } finally {

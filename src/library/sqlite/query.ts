@@ -20,9 +20,9 @@ export interface Query {
   /** The result has `columns`, and all its integers are BigInts. */
   readonly isTyped?: boolean;
   /** The size that rows of arrays may still have. The statement lowers it, or fails. */
-  readonly budget?: { bytes: number };
+  readonly budget?: { bytes: number } | undefined;
   /** A session's foreign_keys. `off` allows rows without a parent, and `on` refuses a DROP TABLE that cascades. */
-  readonly keys?: 'on' | 'off';
+  readonly keys?: 'on' | 'off' | undefined;
 }
 
 export interface Column {
@@ -52,7 +52,9 @@ export function queryOf(
   isFirstOnly = false,
 ): Query {
   const parameters = bindable([...given] as SqlParameters, copyOf);
-  return { sql, parameters, kind: kindOf(sql), shape, isFirstOnly, ...tuningOf(sql) };
+  const query = { sql, parameters, kind: kindOf(sql), shape, isFirstOnly };
+  const tuning = query.kind === 'change' ? null : tuningOf(sql);
+  return tuning === null ? query : { ...query, ...tuning };
 }
 
 function copyOf({ buffer, byteOffset, byteLength }: ArrayBufferView): Uint8Array {
@@ -69,23 +71,22 @@ export function runQuery(connection: Connection, query: Query): Result {
 function resultOf(connection: Connection, query: Query): Result {
   const { sql, parameters, kind, shape } = query;
   return connection.runAsUser(sql, parameters, prepared => {
-    const statement = prepared.withOptions(shape !== 'objects', true);
+    const statement = prepared.withOptions(true, true);
     if (!prepared.hasColumns) {
       const { changes, lastInsertRowid } = statement.run(...parameters);
       // After other statements, SQLite still has the count of the last change.
       const count = kind === 'change' ? Number(changes) : 0;
       return { rows: null, changes: count, lastInsertRowid: exact(lastInsertRowid) };
     }
-    const rows = shape === 'none' ? [] : rowsOf(statement, query);
-    const count = shape === 'none' ? countRows(statement, parameters) : rows.length;
-    if (query.hasHeader) rows.unshift(statement.columns().map(({ name }) => name) as never);
-    const isChange = kind === 'change';
-    return {
-      rows: query.isTyped ? rows : rows.map(exactRow),
-      ...(query.isTyped && { columns: statement.columns() }),
-      changes: isChange ? count : 0,
-      lastInsertRowid: isChange ? exact(connection.lastRowId()) : 0,
-    };
+    const cells = (shape === 'none' ? [] : rowsOf(statement, query)) as unknown as SqlValue[][];
+    const count = shape === 'none' ? countRows(statement, parameters) : cells.length;
+    const { columns } = prepared;
+    if (query.hasHeader) cells.unshift(columns.map(({ name }) => name));
+    const changes = kind === 'change' ? count : 0;
+    const lastInsertRowid = kind === 'change' ? exact(connection.lastRowId()) : 0;
+    if (query.isTyped) return { rows: cells, changes, lastInsertRowid, columns };
+    const rows = cells.map(row => (shape === 'objects' ? objectOf(columns, row) : row.map(exact)));
+    return { rows, changes, lastInsertRowid };
   });
 }
 
@@ -123,6 +124,18 @@ function rowsWithin(budget: { bytes: number }, source: Iterable<Row>): Row[] {
   }
   budget.bytes = left;
   return rows;
+}
+
+/** Faster than the objects of `node:sqlite`, which would need a copy with the usual prototype. */
+function objectOf(columns: readonly Column[], cells: readonly SqlValue[]): Row {
+  let row: Row = {};
+  for (let i = 0; i < columns.length; i++) {
+    const { name } = columns[i]!;
+    // An assignment would set the prototype.
+    if (name === '__proto__') row = { ...row, [name]: exact(cells[i]!) };
+    else row[name] = exact(cells[i]!);
+  }
+  return row;
 }
 
 /** Also gives an object the usual prototype. */

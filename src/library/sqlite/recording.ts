@@ -38,7 +38,9 @@ export function pack(recordings: readonly Recording[]): Packed {
     positions.get(sql) ?? positions.set(sql, positions.size).size - 1;
   const transactions = recordings.map(recording => ({
     ...recording,
-    steps: recording.steps.map(([sql, ...rest]): Step<number> => [positionOf(sql), ...rest]),
+    steps: recording.steps.map(
+      ([sql, parameters, count]): Step<number> => [positionOf(sql), parameters, count],
+    ),
   }));
   return { texts: [...positions.keys()], transactions };
 }

@@ -25,6 +25,7 @@ const SAVEPOINT = new RegExp(
 );
 /** Every node tells the kind of each statement that it repeats, so the usual ones take a short way. */
 const CHANGE = /^(?:INSERT|UPDATE|DELETE) /i;
+const SELECT = /^SELECT /i;
 const OPTIMIZE = /^PRAGMA\s+(?:main\.)?optimize(?:\s*[=(]\s*-?\w+\s*\)?)?/i;
 const BOUNDARY =
   /^(BEGIN|COMMIT|END|ROLLBACK)(?:\s+(?:DEFERRED|IMMEDIATE|EXCLUSIVE))?(?:\s+TRANSACTION)?[\s;]*$/i;
@@ -34,6 +35,7 @@ const KEYS_PRAGMA = /^PRAGMA\s+(?:main\.)?(defer_)?foreign_keys\s*[=(]\s*['"]?(\
 export function kindOf(sql: string): StatementKind {
   if (typeof sql !== 'string') throw new TypeError('SQL must be a string.');
   if (CHANGE.test(sql)) return 'change';
+  if (SELECT.test(sql)) return 'read';
   const text = trimStart(sql);
   const matchAll = (pattern: RegExp) => {
     const match = pattern.exec(text);

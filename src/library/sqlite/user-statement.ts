@@ -83,6 +83,13 @@ export class UserStatement {
   readonly #written = new Map<string, Set<string | null>>();
   /** Null if it can't set a row id, and undefined until that is known. */
   #check: NativeStatement | null | undefined;
+  #columns: ReturnType<NativeStatement['columns']> | undefined;
+
+  /** Read it after a run, for which SQLite may have prepared the statement again. */
+  get columns(): Readonly<ReturnType<NativeStatement['columns']>> {
+    this.#columns ??= this.native.columns().map(({ name, type }) => ({ name, type }));
+    return this.#columns;
+  }
 
   get bytes(): number {
     return (
@@ -125,9 +132,9 @@ export class UserStatement {
     this.#written.set(table, (this.#written.get(table) ?? new Set<string | null>()).add(column));
   }
 
-  /** Call it when the tables may have changed since the last check. */
-  forgetCheck(): void {
-    this.#check = undefined;
+  /** Call it when the tables may have changed since the last run. */
+  forgetSchema(): void {
+    this.#check = this.#columns = undefined;
   }
 
   checkRowIds(db: OwnStatements): void {

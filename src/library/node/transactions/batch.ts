@@ -238,7 +238,10 @@ export class Batch<D extends Draft> {
     const writes = finished.flatMap(one => one.writes ?? []);
     const keys = finished.flatMap(({ key }) => (key ? [key] : []));
     const command: TransactionCommand = {
-      ...{ do: 'commit', writer: self, base: this.base, next },
+      do: 'commit',
+      writer: self,
+      base: this.base,
+      next,
       ...(next === 'keep' && holdMs > 0 && { holdMs }),
       ...(this.#host.isUnlocked && { takes: true }),
       ...(writes.length > 0 && { writes: engine.pack(writes) }),

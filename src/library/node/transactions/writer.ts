@@ -132,7 +132,13 @@ export class Writer<D extends Draft = Draft> {
       const { holdMs = 0, signal } = options;
       const inContext = contextOf(clock);
       const request: Waiting<D> = {
-        ...{ holdMs, signal, origin, resolve, reject, key: keyOf(options), since: clock.now() },
+        holdMs,
+        signal,
+        origin,
+        resolve,
+        reject,
+        key: keyOf(options),
+        since: clock.now(),
         isRetried,
         mayRunUnlocked: isRetried,
         callback: scope => inContext(() => callback(scope)),
@@ -266,7 +272,9 @@ export class Writer<D extends Draft = Draft> {
     this.#noteProgress();
     const [{ lock }, self, now] = [this.#table, this.#self, clock.now()];
     return nextAction({
-      ...{ lock, self, failedBase: this.#failedBase },
+      lock,
+      self,
+      failedBase: this.#failedBase,
       hasTransactions: this.#queue.size > 0,
       mayRunUnlocked:
         first?.mayRunUnlocked === true && this.#hasCaughtUp && hasLeader() && hasUnlockedCommits(),
@@ -311,7 +319,11 @@ export class Writer<D extends Draft = Draft> {
     // Each node blocks for as long as the holder did when it repeats the statements.
     const session = first.holdMs > 0 ? this.#openSession(2 * first.holdMs) : this.#session;
     const host: BatchHost<D> = {
-      ...{ clock, keys, stamp, warn, self: this.#self },
+      clock,
+      keys,
+      stamp,
+      warn,
+      self: this.#self,
       engine: this.#table.engine as TransactionEngine<D>,
       version: () => this.#table.lock.version,
       takeShort: () => take(({ holdMs }) => holdMs === 0),

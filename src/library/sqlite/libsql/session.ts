@@ -188,11 +188,15 @@ export class Session {
       throw invalid(
         "the client of a transaction can't turn foreign keys off. Use withMigrationLock().",
       );
+    const keys = this.hasKeysOff ? 'off' : 'on';
     const result = await (this.#open?.client ?? this.#client).execute({
-      ...query,
       sql: adaptedSql(query, this.counters),
+      parameters: query.parameters,
+      kind: query.kind,
+      shape: query.shape,
+      budget: query.budget,
       isTyped: true,
-      ...(!isRead && { keys: this.hasKeysOff ? 'off' : 'on' }),
+      keys: isRead ? undefined : keys,
     });
     const { columns = [], changes, lastInsertRowid } = result;
     if (query.kind === 'change')

@@ -44,7 +44,7 @@ export function adaptedSql({ sql, kind }: Query, { rowId, changes }: Counters): 
 
 /** SQLite names the column of an expression by its text. */
 export function originalName(column: string): string {
-  return column.replace(REPLACED_CALL, '$1');
+  return column.includes('/*=') ? column.replace(REPLACED_CALL, '$1') : column;
 }
 
 /** A common table expression hides the table of the same name. */

@@ -6,15 +6,20 @@ import type { Answer } from './session.ts';
 import { parametersFor } from './sql-text.ts';
 import type { Arguments, BatchStatement, IntMode, LibsqlRow, ResultSet, Value } from './types.ts';
 
+const NO_NAMES: ReadonlyMap<string, SqlValue> = new Map();
+
 export function queryFor(statement: BatchStatement, given?: Arguments): Query {
   if (Array.isArray(statement)) return queryFor(...statement);
   const { sql, args } =
     typeof statement === 'string' ? { sql: statement, args: given } : (statement ?? {});
   if (typeof sql !== 'string')
     throw new TypeError('a statement must be a string, or { sql, args }.');
-  const [values, entries] = Array.isArray(args) ? [args, []] : [[], Object.entries(args ?? {})];
-  const named = new Map(entries.map(([name, value]) => [name, sqlValueOf(value)]));
-  return queryOf(sql, parametersFor(sql, Array.from(values, sqlValueOf), named), 'arrays');
+  if (Array.isArray(args))
+    return queryOf(sql, parametersFor(sql, [...args].map(sqlValueOf), NO_NAMES), 'arrays');
+  const named = new Map(
+    Object.entries(args ?? {}).map(([name, value]) => [name, sqlValueOf(value)]),
+  );
+  return queryOf(sql, parametersFor(sql, [], named), 'arrays');
 }
 
 function sqlValueOf(value: unknown): SqlValue {
@@ -57,11 +62,13 @@ export class Results implements ResultSet {
 
 /** Only the names are enumerable. A position, `length` and the first column of a name take precedence. */
 function rowOf(names: readonly string[], cells: readonly SqlValue[], intMode: IntMode): LibsqlRow {
-  const row = Object.defineProperty({}, 'length', { value: cells.length });
+  const row = Object.defineProperty({} as Record<string, Value>, 'length', { value: cells.length });
   for (const [at, name] of names.entries()) {
     const value = cellOf(cells[at]!, intMode);
     Object.defineProperty(row, at, { value });
-    if (!Object.hasOwn(row, name))
+    // An assignment is faster, but would call an inherited setter.
+    if (!(name in row)) row[name] = value;
+    else if (!Object.hasOwn(row, name))
       Object.defineProperty(row, name, {
         value,
         writable: true,

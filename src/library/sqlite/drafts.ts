@@ -27,6 +27,7 @@ import { NO_RESULT, type Query, queryOf, type Result, runQuery } from './query.t
 import {
   contextAt,
   FAILED,
+  needsSavepoint,
   type Packed,
   pack,
   prepareCommit,
@@ -174,7 +175,8 @@ export class SqlDraft implements Draft {
     if (this.#allowsOrphans) writes.dropDraft();
     else if (recording.keysOff || writes.connection().deferredKeys!.hasForgotten)
       this.#checkOrphans();
-    else if (this.#mode === 'shared') writes.endUnit(true);
+    else if (writes.draft!.hasSavepoints) writes.endUnit(true);
+    else if (this.#mode === 'shared' && !needsSavepoint(recording)) writes.endUnit(false);
     else writes.dropDraft();
     this.#builtIn = null;
     return { recording, bytes: this.#bytes, runsAlone: this.#mode !== 'shared' };
@@ -185,8 +187,11 @@ export class SqlDraft implements Draft {
     if (this.#builtIn === null || this.#builtIn !== writes.draft) return;
     this.#builtIn = null;
     try {
-      if (this.#mode === 'shared') writes.rollBackUnit();
-      else writes.dropDraft();
+      // A read of a virtual table may write too.
+      const mayHaveWritten =
+        this.#texts.size > 0 || writes.own(writer => writer.mayHaveVirtualTables);
+      if (writes.draft.hasSavepoints) writes.rollBackUnit();
+      else if (mayHaveWritten || this.#mode !== 'shared') writes.dropDraft();
     } catch {
       // The node has been told of the failure.
     }
@@ -327,9 +332,14 @@ export class SqlDraft implements Draft {
     }
   }
 
+  /**
+   * A savepoint makes SQLite copy each changed page to a temporary file, and most batches have no rollback. So a batch
+   * gets savepoints only once it has had to repeat its earlier transactions.
+   */
   #openDraft(): void {
-    this.#database.writes.openDraft(this.#mode);
-    for (const { recording } of this.#earlier()) repeat(this.#database, recording);
+    const earlier = this.#earlier();
+    this.#database.writes.openDraft(this.#mode, this.#mode === 'shared' && earlier.length > 0);
+    for (const { recording } of earlier) repeat(this.#database, recording);
   }
 
   #build(run = runStep, errorOf = unrepeatableError): void {
@@ -337,7 +347,7 @@ export class SqlDraft implements Draft {
     if (this.#builtIn !== null && this.#builtIn === writes.draft) return;
     try {
       if (writes.draft === null || this.#mode !== 'shared') this.#openDraft();
-      writes.beginUnit(this.#mode === 'shared', this.#isFormat8);
+      writes.beginUnit(writes.draft!.hasSavepoints, this.#isFormat8);
       this.#builtIn = writes.draft;
       repeatSteps(this.#database, this.#recording, run);
     } catch (cause) {

@@ -62,12 +62,16 @@ export function runStep(connection: Connection, query: Query): Result {
 
 /** Repeats a whole transaction. After an error, the caller must discard the batch or the draft. */
 export function repeat(database: OpenDatabase, recording: Recording): void {
-  // The release of this savepoint ends those that the user has left open.
-  const hasSavepoint = recording.steps.some(([sql]) => /SAVEPOINT/i.test(sql));
+  const hasSavepoint = needsSavepoint(recording);
   database.writes.beginUnit(hasSavepoint, recording.format === undefined);
   repeatSteps(database, recording);
   database.statement(contextAt(recording, 0), prepareCommit);
   database.writes.endUnit(hasSavepoint);
+}
+
+/** The release of a savepoint around the transaction ends those that the user has left open. */
+export function needsSavepoint({ steps }: Recording): boolean {
+  return steps.some(([sql]) => /SAVEPOINT/i.test(sql));
 }
 
 /** Throws what COMMIT would. That comes later and is shared, so it must never fail. */

@@ -22,6 +22,8 @@ export type DraftMode = 'shared' | 'exclusive' | 'keysOff';
 export interface DraftState {
   readonly kind: 'draft';
   readonly mode: DraftMode;
+  /** Whether each transaction in it begins with a savepoint. Otherwise a rollback drops the whole draft. */
+  readonly hasSavepoints: boolean;
   /** The state that returns when it is dropped. */
   readonly over: 'committed' | 'applied';
 }
@@ -89,7 +91,7 @@ export class WriteConnection {
     else if (!isInMemory) this.#commitTimer.batchEnded();
   }
 
-  openDraft(mode: DraftMode): void {
+  openDraft(mode: DraftMode, hasSavepoints = true): void {
     this.#checkBetweenBatches();
     if (mode !== 'shared') this.commit();
     this.own(writer => {
@@ -97,7 +99,7 @@ export class WriteConnection {
       assert(over === 'committed' || over === 'applied', 'there is one draft at a time');
       if (over === 'committed') begin(writer, mode === 'keysOff');
       else writer.runOwn(`SAVEPOINT ${DRAFT}`);
-      this.#enter({ kind: 'draft', mode, over });
+      this.#enter({ kind: 'draft', mode, hasSavepoints, over });
     });
   }
 

@@ -49,7 +49,7 @@ export const SQLITE_MUTANTS: readonly DirectedMutant[] = [
   ]),
   planted('draft-forgets-its-batch', 'a draft is built again without the earlier transactions', [
     'sqlite/drafts',
-    'of this.#earlier())',
+    'of earlier)',
     'of [])',
   ]),
   planted('failed-statement-not-recorded', 'the rows that OR FAIL keeps are lost', [

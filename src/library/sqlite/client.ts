@@ -21,6 +21,7 @@ import { Level } from './nesting.ts';
 import { NO_RESULT, type Query, queryOf, type Result } from './query.ts';
 import type { SqliteDatabase } from './sqlite-database.ts';
 import { statementsOf, withoutBoundaries } from './statements.ts';
+import { reactionsTo } from './unawaited.ts';
 import { requestScopeOf } from './with-request.ts';
 
 /** A node, or a devCluster(), which uses any of its running nodes. */
@@ -270,6 +271,7 @@ class NodeClient extends Client {
 export class TransactionClient extends Client {
   readonly scope: Scope;
   readonly #level: Level;
+  #lastCall: Promise<unknown> | undefined;
 
   constructor(scope: Scope, level: Level) {
     super();
@@ -277,9 +279,17 @@ export class TransactionClient extends Client {
     this.#level = level;
   }
 
-  /** Also waits for the calls that the callback has not awaited, so that no part of them is committed. */
+  /**
+   * Also waits for the calls that the callback has not awaited, and for those that follow them directly, as in
+   * forEach(async ...), so that no part of them is committed.
+   */
   async call<T>(callback: (transaction: TransactionClient) => T | PromiseLike<T>): Promise<T> {
     const result = await callback(this);
+    let last: Promise<unknown> | undefined;
+    do {
+      last = this.#lastCall;
+      await this.#level.inTurn(() => reactionsTo(last));
+    } while (last !== this.#lastCall);
     await this.#level.calls.check();
     return this.#level.inTurn(async () => result);
   }
@@ -289,14 +299,18 @@ export class TransactionClient extends Client {
   }
 
   execute(query: Query): Promise<Result> {
-    return this.#level.inTurn(() => executeIn(this.scope, query));
+    const call = this.#level.inTurn(() => executeIn(this.scope, query));
+    this.#lastCall = call;
+    return call;
   }
 
   transaction<T>(
     callback: (transaction: TransactionClient) => T | PromiseLike<T>,
     options: TransactionOptions = {},
   ): Promise<T> {
-    return this.watch(this.#nest(callback, options));
+    const call = this.#nest(callback, options);
+    this.#lastCall = call;
+    return this.watch(call);
   }
 
   async #nest<T>(

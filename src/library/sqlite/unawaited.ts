@@ -49,4 +49,13 @@ export class UnawaitedCalls {
   }
 }
 
+/** More than an ORM needs from a result to its caller's next statement. */
+const REACTION_MICROTASKS = 32;
+
+/** Lets the code that awaits a call make its next one. A turn of the event loop for each transaction would be slow. */
+export async function reactionsTo(call: Promise<unknown> | undefined): Promise<void> {
+  const settled = Promise.resolve(call).catch(ignore);
+  for (let i = 0; i < REACTION_MICROTASKS; i++) await settled;
+}
+
 function ignore(): void {}

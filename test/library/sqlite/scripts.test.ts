@@ -103,6 +103,18 @@ describe.runIf(HAS_SQLITE)('a transaction', () => {
     expect(tables.flat().filter(name => /_(data|idx|seg)/.test(`${name}`))).toEqual(['four_data']);
   });
 
+  test('has all statements of an asynchronous function that it has not awaited', async () => {
+    const { db, notes } = await open();
+    await db.transaction(tx => {
+      void [100, 200].map(async from => {
+        for (let n = from; n < from + 20; n++) await tx.run('INSERT INTO notes VALUES (?)', n);
+        await tx.exec('INSERT INTO notes VALUES (NULL); INSERT INTO notes VALUES (NULL)');
+        await tx.run('INSERT INTO notes VALUES (NULL)');
+      });
+    });
+    expect(await notes()).toHaveLength(46);
+  });
+
   test("fails if a nested one can't be rolled back", async () => {
     const { db, notes } = await open();
     const ended = db.transaction(async tx => {

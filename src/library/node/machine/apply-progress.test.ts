@@ -43,3 +43,14 @@ test('the first warning after a crash joins the commands of one type', () => {
     ),
   ]);
 });
+
+test('the advice to skip is withdrawn once, after the last suspect has returned', async () => {
+  const warnings: string[] = [];
+  const file = { read: (): IndexRange => [1, 16], write() {}, close() {} };
+  const progress = new ApplyProgress(file, text => warnings.push(text));
+  progress.begin({ applied: 0, last: 2 }, () => ({ command: null }));
+  for (const index of [1, 2, 3]) progress.applying(index, null);
+  expect(warnings.splice(0).at(-1)).toContain('skipCommands: [2]');
+  await null;
+  expect(warnings).toEqual([expect.stringContaining('has another cause')]);
+});

@@ -10,6 +10,8 @@ import { show } from './reply.ts';
 const RANGE_LENGTH = { min: 16, max: 256 };
 const WRITES_PER_TICK = 128;
 const NONE: IndexRange = [0, 0];
+const ALL_RETURNED =
+  'none of those commands has hung or ended the process. A crash after this line has another cause.';
 
 export type IndexRange = readonly [first: LogIndex, last: LogIndex];
 
@@ -73,6 +75,8 @@ export class ApplyProgress {
     const first = this.#suspects[0];
     const last = this.#suspects[1];
     if (index >= first) this.#suspects = index < last ? [index + 1, last] : NONE;
+    // Once the command has returned. Otherwise any later crash of the application would seem to confirm the advice.
+    if (last !== 0 && index >= last) void Promise.resolve().then(() => this.#warn(ALL_RETURNED));
     if (index >= first && index <= last) {
       this.#write(index, index);
       if (!this.#isOnlySuspectNamed)

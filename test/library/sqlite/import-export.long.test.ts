@@ -225,7 +225,10 @@ describe.runIf(HAS_SQLITE)('importFrom', { timeout: 180_000 }, () => {
     expect(await balancesIn(cluster.db(1))).toEqual([98, 102]);
     await cluster.stop();
     for (const id of [1, 2, 3]) removeDirectory(cluster.directory(id));
+    const warnings = () => cluster.log.filter(line => line.includes('will not be imported')).length;
+    expect(warnings()).toBe(0);
     await cluster.startAll();
+    expect(warnings()).toBe(3);
     expect(await pay(2)).toBe(99);
     expect(await balancesIn(cluster.db(2))).toEqual([99, 101]);
     expect(cluster.log.filter(line => line.includes('as a new cluster'))).toMatchObject([

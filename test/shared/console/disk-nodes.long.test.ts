@@ -54,7 +54,7 @@ test.runIf(HAS_SQLITE)('the first line of the log names the file to import', asy
     logger,
   });
   await node.ready;
-  expect(logger.info.mock.calls[0]![0]).toContain(`a new cluster imports ${importFrom}`);
+  expect(logger.info.mock.calls[0]![0]).toContain(`imports ${importFrom}`);
 });
 
 test('on a laptop the node keeps its data, says that it has no peers, and refuses that of another service', async () => {

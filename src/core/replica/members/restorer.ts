@@ -23,6 +23,7 @@ export class Restorer {
   readonly #parts: MembershipParts;
   readonly #step: (input: Input) => void;
   #hasWarnedOfChoice = false;
+  #hasWarnedOfImport = false;
   #work = new AbortController();
   /** The snapshot file, written but still under its temporary name. */
   #loaded: { readonly meta: SnapshotMeta; readonly writer: SnapshotWriter } | null = null;
@@ -74,7 +75,7 @@ export class Restorer {
   }
 
   async #lookUp(signal: AbortSignal): Promise<BackupLookup> {
-    const { backupLocation, choices, words, restores } = this.#parts;
+    const { backupLocation, choices, words, restores, imports } = this.#parts;
     if (restores !== true) return { kind: 'none' };
     const backups = await backupLocation!.list(signal);
     const records = backups.length === 0 ? [] : await backupLocation!.readRecords(signal);
@@ -88,6 +89,13 @@ export class Restorer {
       this.#parts.onAdvice?.(advice);
     }
     if (choice.kind !== 'chosen') return choice;
+    if (imports !== undefined && !this.#hasWarnedOfImport) {
+      this.#hasWarnedOfImport = true;
+      this.#parts.log(
+        'warn',
+        `${imports} will not be imported, because the backup ${choice.id} comes first. If that backup is from a trial, stop all nodes, and start them with new data directories and an empty backup location.`,
+      );
+    }
     return { ...choice, ...(await backupLocation!.verify(choice.id, signal)), kind: 'found' };
   }
 

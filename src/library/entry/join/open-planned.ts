@@ -139,7 +139,7 @@ function diskSummaryOf(plan: Plan, members: DiskMembers | null): string {
 function firstStateOf({ options: { machine, refuseEmptyCluster } }: Plan): string {
   if (refuseEmptyCluster) return 'never starts an empty cluster';
   const source = machine && describeMachine(machine).importSource;
-  return source ? `a new cluster imports ${source.name}` : 'may start an empty cluster';
+  return source ? `without data or a backup, imports ${source.name}` : 'may start an empty cluster';
 }
 
 function securityOf({ options: { secret, tls } }: Plan): string[] {

@@ -8,9 +8,9 @@ import { usageError } from '../terminal/report.ts';
 import { clientAliases } from '../terminal/session.ts';
 import { printable } from '../terminal/table.ts';
 import {
+  adminFlags,
   type ConsoleConnection,
   type ConsoleFlags,
-  consoleFlags,
   runConsoleCommand,
 } from './connection.ts';
 import { type Columns, printListing } from './listing.ts';
@@ -121,11 +121,11 @@ function printDone(connection: ConsoleConnection, json: object, text: string): v
 
 export const backupNowCommand = buildCommand<ConsoleFlags, [], CliContext>({
   func: backUp,
-  parameters: { flags: consoleFlags, aliases: clientAliases },
+  parameters: { flags: adminFlags, aliases: clientAliases },
   docs: {
     brief: 'Make a service save an extra backup, through its web console',
     fullDescription:
-      'The node saves a backup in the store of its option `backups`, and deletes no other. The console needs the\noption `admin`. Waits for ten minutes, unless --timeout is given.',
+      'The node saves a backup in the store of its option `backups`, and deletes no other. The console needs the\noption `admin`.',
   },
 });
 
@@ -140,14 +140,14 @@ export const repairCommand = buildCommand<ConsoleFlags & { readonly keep: string
           placeholder: 'NAME',
           brief: 'The member whose state is right',
         },
-        ...consoleFlags,
+        ...adminFlags,
       },
       aliases: clientAliases,
     },
     docs: {
       brief: 'Give all nodes of a service the state of one, through its web console',
       fullDescription:
-        'Ends the problem STATE_DIFFERS. Every other node saves its own state in its data directory, and fetches that of\nthe kept member. The console needs the option `admin`. Waits for ten minutes, unless --timeout is given.',
+        'Ends the problem STATE_DIFFERS. Every other node saves its own state in its data directory, and fetches that of\nthe kept member. The console needs the option `admin`.',
     },
   },
 );

@@ -76,6 +76,12 @@ export const consoleFlags = {
   ...sharedFlags,
 } as const;
 
+/** For the commands that wait for ADMIN_TIMEOUT_MS. */
+export const adminFlags = {
+  ...consoleFlags,
+  timeout: { ...consoleFlags.timeout, brief: 'Give up after this time [10m]' },
+} as const;
+
 const EXIT_CODES: Readonly<Partial<Record<ApiErrorCode, ExitCode>>> = {
   NOT_FOUND: ExitCode.NOT_FOUND,
   CONFLICT: ExitCode.CONFLICT,

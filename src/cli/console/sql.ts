@@ -9,7 +9,7 @@ import { reporting } from '../terminal/report.ts';
 import { clientAliases } from '../terminal/session.ts';
 import { formatTable, printable } from '../terminal/table.ts';
 import { runAdminCommand } from './admin.ts';
-import { ConsoleConnection, type ConsoleFlags, consoleFlags } from './connection.ts';
+import { adminFlags, ConsoleConnection, type ConsoleFlags } from './connection.ts';
 import { writeSql } from './sql-write.ts';
 
 type SqlFlags = ConsoleFlags & { readonly write: boolean };
@@ -55,7 +55,7 @@ export const sqlCommand = buildCommand<SqlFlags, [string], CliContext>({
       kind: 'tuple',
       parameters: [argument(String, 'STATEMENT', 'One statement')],
     },
-    flags: { write: flag('Allow changes; needs KONTIKI_SQL_TOKEN'), ...consoleFlags },
+    flags: { write: flag('Allow changes; needs KONTIKI_SQL_TOKEN'), ...adminFlags },
     aliases: clientAliases,
   },
   docs: {

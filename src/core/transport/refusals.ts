@@ -6,7 +6,7 @@ import type { HelloRefusal } from '../wire/handshake.ts';
 export function refusalMessage(refusal: HelloRefusal, peer: NodeId, self: NodeId): string {
   switch (refusal) {
     case 'unknownPeer':
-      return `node ${peer} does not know node ${self} as a member of its cluster. That is usual while new members receive their state`;
+      return `node ${peer} does not know node ${self} as a member of its cluster. That is usual while members join or leave`;
     case 'aside':
       return `node ${peer} or this node is fenced: two processes claim to be it. Stop one of them`;
     case 'undecided':

@@ -148,7 +148,8 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
   NOT_JOINED: {
     severity: 'critical',
     impact: 'degraded',
-    meaning: 'The member has not joined a cluster yet, and serves no requests.',
+    meaning:
+      'The member waits to join or form a cluster, and serves no requests. It may still have data.',
     advice: 'The log of the member says what it waits for, and what to do.',
   },
   MEMBER_STOPPED: {

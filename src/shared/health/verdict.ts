@@ -19,7 +19,7 @@ const HEALTH: Readonly<Record<Impact, ClusterHealth>> = {
 
 const SENTENCES: Partial<Record<ProblemName, string>> = {
   NO_LEADER: 'Unavailable: this member knows no leader.',
-  NOT_JOINED: 'Unavailable: this member has not joined a cluster yet.',
+  NOT_JOINED: 'Unavailable: this member waits for its cluster.',
   MEMBER_STOPPED: 'Unavailable: this member has stopped.',
   DATABASE_FULL: 'Writes are refused: the database is full.',
   DATA_DIVERGED: "Answers may be wrong: the members' data differs.",

@@ -5,7 +5,7 @@ import { explain } from './zh-problems.ts';
 /** The sentences of src/shared/health/verdict.ts, by the worst problem. */
 const FAILURES: Record<string, string> = {
   NO_LEADER: '不可用：本成员不知道谁是领导者。',
-  NOT_JOINED: '不可用：本成员尚未加入集群。',
+  NOT_JOINED: '不可用：本成员正在等待集群。',
   MEMBER_STOPPED: '不可用：本成员已停止。',
   DATABASE_FULL: '写入被拒绝：数据库已满。',
   DATA_DIVERGED: '结果可能有误：各成员的数据不一致。',

@@ -137,7 +137,7 @@ export function describeRefusal(theirs: Hello, self: Self, refusal: HelloRefusal
     case 'notMe':
       return `${who} looks for node ${theirs.expected} here, but this is node ${self.nodeId}`;
     case 'unknownPeer':
-      return `${who} is not a known member. That is usual while new members receive their state`;
+      return `${who} is not a known member. That is usual while members join or leave`;
     case 'aside':
       return `${who} connected while this node is fenced: two processes claim to be it`;
     case 'undecided':

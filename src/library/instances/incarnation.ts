@@ -115,7 +115,10 @@ export class Incarnation {
       isLoaded: plan?.source === 'checkpoint',
       membership: () => this.newestMembership,
       restoring: host.restoring,
-      restored: firstIndex => host.stateChanged({ kind: 'restored', firstIndex }),
+      restored: firstIndex => {
+        this.#links.stateRestored();
+        host.stateChanged({ kind: 'restored', firstIndex });
+      },
     });
     this.#clientLinks = new ClientLinks(parts.transport, {
       membership: () => (this.#hasSnapshot() ? this.membership : null),

@@ -13,7 +13,8 @@ import type {
   TransportEvents,
 } from '../../../core/transport/transport.ts';
 import type { Introduction, PeerAddress } from '../../../core/wire/introduction.ts';
-import type { InstanceStatus } from '../core/status.ts';
+import { type InstanceStatus, promisedVoterSet, votersOf } from '../core/status.ts';
+import { FirstAcknowledgement } from './first-acknowledgement.ts';
 import {
   decodeGuestMessage,
   encodeGuestMessage,
@@ -37,6 +38,7 @@ export class SharedLinks implements GuardedTransport, GuestLinks {
   readonly #inner: GuardedTransport;
   readonly #owner: LinksOwner;
   readonly #outbox: Message[] = [];
+  readonly #firstAcknowledgement: FirstAcknowledgement;
   #replicaPeers: readonly PeerAddress[] = [];
   /** Set once the replica has stopped. The inner transport then belongs to the next replica. */
   #closed: Promise<void> | null = null;
@@ -44,6 +46,7 @@ export class SharedLinks implements GuardedTransport, GuestLinks {
   constructor(inner: GuardedTransport, owner: LinksOwner) {
     this.#inner = inner;
     this.#owner = owner;
+    this.#firstAcknowledgement = new FirstAcknowledgement(owner.clock, held => this.#sendNow(held));
   }
 
   start(events: TransportEvents): Promise<void> {
@@ -101,12 +104,28 @@ export class SharedLinks implements GuardedTransport, GuestLinks {
     if (receivers.length === 0) return;
     const { id: from, promisedCluster } = this.#owner.card();
     if (this.#outbox.length === 0)
-      this.#owner.clock.endOfTurn(() => this.send(this.#outbox.splice(0)));
+      this.#owner.clock.endOfTurn(() => this.#sendNow(this.#outbox.splice(0)));
     const content = encodeGuestMessage(promisedCluster, guestMessage, data, isBinary);
     for (const to of receivers) this.#outbox.push({ ...content, from, to });
   }
 
   send(messages: readonly Message[]): void {
+    const isHeld = this.#isNewLearner && this.#firstAcknowledgement.hold(messages);
+    if (!isHeld) this.#sendNow(messages);
+  }
+
+  stateRestored(): void {
+    this.#firstAcknowledgement.release();
+  }
+
+  /** The voters of a bootstrap have no state at first either, but their leader needs their answers. */
+  get #isNewLearner(): boolean {
+    if (this.#owner.hasState()) return false;
+    const own = this.#owner.card();
+    return !votersOf(promisedVoterSet(own)).some(({ id }) => id === own.id);
+  }
+
+  #sendNow(messages: readonly Message[]): void {
     if (this.#closed === null) this.#inner.send(messages);
   }
 
@@ -125,6 +144,7 @@ export class SharedLinks implements GuardedTransport, GuestLinks {
   close(): Promise<void> {
     this.#outbox.length = 0;
     this.#closed ??= this.#inner.close();
+    this.#firstAcknowledgement.release();
     return this.#closed;
   }
 

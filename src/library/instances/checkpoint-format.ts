@@ -15,6 +15,8 @@ export interface Checkpoint {
   readonly header: BackupHeader;
   /** Empty if the state is not needed. */
   readonly image: readonly Uint8Array[];
+  /** The records that continue a checkpoint which was set aside (encodeJournal()). */
+  readonly journal?: Uint8Array | undefined;
 }
 
 /** Reads and verifies the newest checkpoint, and ends `limit`. */
@@ -31,9 +33,10 @@ export async function readCheckpoint(
     const header = await reader.header();
     checkService(header.service, service);
     const image: Uint8Array[] = [];
-    if (needsImage({ ...header, ...infoOf(header) }))
+    const journal = reader.hasJournal ? await reader.journal() : undefined;
+    if (needsImage({ ...header, ...infoOf(header) }) || journal !== undefined)
       for await (const block of reader.image()) image.push(block.slice());
-    return { header, image };
+    return { header, image, journal };
   } finally {
     await reader?.close();
     limit.end();

@@ -46,7 +46,8 @@ export interface JournalSize {
 
 export type AsideOutcome = 'saved' | 'failed' | 'unsupported';
 
-type Header = Omit<Required<BackupHeader>, 'time' | 'service' | 'lineage'>;
+type Header = Omit<Required<BackupHeader>, 'time' | 'service' | 'lineage'> &
+  Pick<Checkpoint, 'journal'>;
 
 /** A platform may kill a leaving instance at any moment, so it saves more often. */
 const LEAVING_EVERY_MS = 1000;
@@ -188,11 +189,15 @@ export class Checkpoints {
   }
 
   /** The save of an instance that stops. It is tried again for a few seconds. Never rejects. */
-  async saveLast(): Promise<SaveOutcome> {
+  saveLast(): Promise<SaveOutcome> {
+    return this.#withRetries(() => this.#saveState());
+  }
+
+  async #withRetries<T extends SaveOutcome | AsideOutcome>(save: () => Promise<T>): Promise<T> {
     const { clock } = this.#host;
     const until = clock.now() + Math.min(LAST_SAVE.withinMs, this.#settings.timeoutMs);
     for (;;) {
-      const outcome = await this.#saveState();
+      const outcome = await save();
       const isOver = clock.now() + LAST_SAVE.everyMs >= until || this.#stopped.signal.aborted;
       if (outcome !== 'failed' || isOver) return outcome;
       await pause(clock, LAST_SAVE.everyMs);
@@ -237,6 +242,20 @@ export class Checkpoints {
     );
     this.#savingAside = saving;
     return saving;
+  }
+
+  /** Keeps the stored checkpoint with the journal that continues it up to `last`. Never rejects. */
+  saveStoredAside(stored: Checkpoint, journal: Uint8Array, last: LogIndex): Promise<AsideOutcome> {
+    const info = infoOf(stored.header);
+    const generation = info.generation - 1 - (last % ASIDE_NAMES);
+    const header = { ...stored.header, ...info, generation, journal };
+    const what = `the checkpoint with its journal up to index ${last}`;
+    return this.#withRetries(async () => {
+      // An instance that had the whole state has not loaded the image.
+      const read = stored.image.length > 0 ? stored : await this.read(() => true).catch(() => null);
+      if (read?.header.index !== header.index) return 'failed';
+      return this.#saveAside(header, () => streamOf(read.image), what);
+    });
   }
 
   async close(): Promise<void> {
@@ -284,8 +303,8 @@ export class Checkpoints {
     const { holdsLease, raiseTokens, alarm } = this.#host;
     const isAbove = ({ generation = 0 }: BackupHeader) => generation > this.#header.generation;
     const stored = holdsLease() ? await this.read(isAbove).catch(() => null) : null;
-    if (stored === null || stored.image.length === 0 || !holdsLease()) return false;
-    const header = { ...stored.header, ...infoOf(stored.header) };
+    if (stored === null || !isAbove(stored.header) || !holdsLease()) return false;
+    const header = { ...stored.header, ...infoOf(stored.header), journal: stored.journal };
     if (header.cluster === this.#header.cluster) return false;
     await this.#saveAside(header, () => streamOf(stored.image));
     if (!holdsLease()) return false;
@@ -335,7 +354,7 @@ export class Checkpoints {
 
   /** @param image Called at once, so that it captures the state that the header describes. */
   async #write(
-    header: Header,
+    { journal, ...header }: Header,
     image: () => AsyncIterable<Uint8Array>,
     save: (checkpoint: InstanceCheckpoint, signal: AbortSignal) => Promise<unknown>,
   ): Promise<boolean> {
@@ -344,7 +363,7 @@ export class Checkpoints {
     const limit = this.#limit();
     let length = 0;
     try {
-      const blocks = writeBackup({ ...header, time, service }, paced(image(), clock));
+      const blocks = writeBackup({ ...header, time, service }, paced(image(), clock), journal);
       const { cluster, index, generation } = header;
       const checkpoint: InstanceCheckpoint = {
         ...{ cluster, index, generation, createdAt: new Date(time), isCurrent: false },

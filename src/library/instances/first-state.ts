@@ -6,10 +6,12 @@ import type { LogIndex } from '../../core/raft/types.ts';
 import type { BackupHeader } from '../node/backups/format.ts';
 import { withAdvice } from '../node/backups/store-calls.ts';
 import type { CheckpointVersion } from '../stores/checkpoint-options.ts';
+import { replayLossText } from './agreement/texts.ts';
 import { infoOf, streamOf } from './checkpoint-format.ts';
 import type { Checkpoints } from './checkpoints.ts';
 import type { BootstrapPlan, CheckpointLoaded, SaveOutcome } from './core/io.ts';
 import { PROBLEM_LENGTH_MAX } from './core/status.ts';
+import { encodeJournal } from './journal/record.ts';
 import { fenceAfter } from './journal/rules.ts';
 import type { JournalStore } from './journal/store.ts';
 import {
@@ -18,6 +20,7 @@ import {
   lostCommandText,
   unrecordedRefusalText,
 } from './journal/texts.ts';
+import { clusterOf } from './kept-state.ts';
 import {
   checkpointName,
   loadState,
@@ -90,6 +93,7 @@ export class FirstState {
       info: infoOf(header),
       entries: [],
       outcomes: [],
+      records: [],
       head,
       gap: null,
     };
@@ -119,7 +123,6 @@ export class FirstState {
   async restore(discarding: () => void): Promise<void> {
     const loaded = this.#loaded!;
     const journal = loaded.entries.length > 0 ? ' and the journal' : '';
-    this.#loaded = null;
     this.#host.log('info', `starting from ${checkpointName(loaded.checkpoint!.header)}${journal}`);
     const { machine } = this.#host;
     // After an orderly stop, the checkpoint has the results that callers got. This program may have computed others.
@@ -144,7 +147,31 @@ export class FirstState {
     if (unrecorded.length > 0) log('warn', unrecordedRefusalText(unrecorded));
   }
 
-  /** Frees the memory of a state that no bootstrap has used. */
+  /**
+   * J9. Called before the state begins a cluster, also if it has followed the last one as a member or standby. Returns
+   * null if there is nothing to wait for. Other results never prevent the start: a changed constant can't be told from
+   * an unchanged program that is not deterministic.
+   */
+  checkResults(plan: BootstrapPlan): Promise<void> | null {
+    const { machine, checkpoints, alarm } = this.#host;
+    const { agreement } = machine.tables;
+    const loaded = this.#loaded;
+    this.forget();
+    if (!loaded?.checkpoint || loaded.checkpoint.header.cluster !== clusterOf(machine)) return null;
+    const { checkpoint, records, info } = loaded;
+    const stored = records.findLast(({ outcomes }) => outcomes?.results !== undefined)?.outcomes;
+    if (stored === undefined || stored.upTo > machine.applied.index) return null;
+    const own = agreement?.resultsAt(stored.upTo);
+    if (own === undefined || own === stored.results) return null;
+    return checkpoints
+      .saveStoredAside(checkpoint, encodeJournal(records), info!.index)
+      .then(outcome => {
+        agreement!.recordReplayLoss(plan.index, outcome === 'saved');
+        alarm(replayLossText(plan.index, outcome === 'saved'));
+      });
+  }
+
+  /** Frees the memory of the loaded state. */
   forget(): void {
     this.#loaded = null;
   }

@@ -485,6 +485,8 @@ export class Instance implements InstanceReplica {
     this.#switchIncarnation(async () => {
       await this.#store?.standby?.stopFollowing();
       if (plan.source === 'checkpoint') await this.#restoreCheckpoint();
+      const savingAside = this.#store?.firstState.checkResults(plan);
+      if (savingAside) await savingAside;
       await this.#startIncarnation(plan);
     });
   }

@@ -10,7 +10,13 @@ import type { IndexRange } from '../node/machine/apply-progress.ts';
 import { ApplyProgress } from '../node/machine/apply-progress.ts';
 import { type Checkpoint, infoOf, streamOf } from './checkpoint-format.ts';
 import type { CheckpointInfo } from './core/io.ts';
-import { EMPTY_HEAD, type RecordHeader, type StoredOutcomes } from './journal/record.ts';
+import {
+  type DecodedRecord,
+  decodeJournal,
+  EMPTY_HEAD,
+  type RecordHeader,
+  type StoredOutcomes,
+} from './journal/record.ts';
 import { entriesOf, outcomesOf, type ReplayHost, replay } from './journal/replay.ts';
 import { continuationOf } from './journal/rules.ts';
 import type { JournalStore } from './journal/store.ts';
@@ -26,6 +32,8 @@ export interface StoredState {
   readonly info: CheckpointInfo | null;
   readonly entries: readonly Entry[];
   readonly outcomes: readonly StoredOutcomes[];
+  /** The records with those entries, and with their outcomes. */
+  readonly records: readonly DecodedRecord[];
   readonly head: RecordHeader;
   /** The first record whose entries do not continue the checkpoint. */
   readonly gap: RecordHeader | null;
@@ -49,14 +57,17 @@ export async function loadState(
     header => continuationOf(startOf(withCluster(header, records)), records).index > ownIndex,
   );
   const checkpoint = read && { ...read, header: withCluster(read.header, records) };
-  const { records: used, index, obstacle } = continuationOf(startOf(checkpoint?.header), records);
+  const start = startOf(checkpoint?.header);
+  const all = read?.journal ? [...decodeJournal(read.journal), ...records] : records;
+  const { records: used, index, obstacle } = continuationOf(start, all);
   if (obstacle?.cluster === 0) throw new Error(damagedText(obstacle));
   const base = checkpoint && infoOf(checkpoint.header);
   return {
     checkpoint,
     info: base && { ...base, index, token: base.token + index - base.index },
     entries: entriesOf(used),
-    outcomes: outcomesOf(records, startOf(checkpoint?.header).cluster),
+    outcomes: outcomesOf(all, start.cluster),
+    records: all.filter(({ cluster, last }) => cluster === start.cluster && last > start.index),
     head: records.at(-1) ?? EMPTY_HEAD,
     gap: obstacle,
   };

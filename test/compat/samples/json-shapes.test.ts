@@ -27,14 +27,16 @@ import { encodeMember } from '../../../src/etcd/server/member/members.ts';
 import { fingerprintOf } from '../../../src/library/instances/agreement/fingerprint.ts';
 import { StateRecord } from '../../../src/library/instances/agreement/state-record.ts';
 import type { AgreementCommand } from '../../../src/library/instances/agreement/table.ts';
+import { streamOf } from '../../../src/library/instances/checkpoint-format.ts';
 import { MapReader } from '../../../src/library/instances/clients/map-reader.ts';
 import { encodeStatus, type InstanceStatus } from '../../../src/library/instances/core/status.ts';
 import { encodeBinary } from '../../../src/library/instances/guests/binary-messages.ts';
 import type { GuestMessage } from '../../../src/library/instances/guests/messages.ts';
-import { encodeRecord } from '../../../src/library/instances/journal/record.ts';
+import { encodeJournal, encodeRecord } from '../../../src/library/instances/journal/record.ts';
 import { encodeLease, NO_LEASE } from '../../../src/library/instances/lease/record.ts';
 import { encodeMessage as encodeStandbyMessage } from '../../../src/library/instances/standby/messages.ts';
 import type { BackupHeader } from '../../../src/library/node/backups/format.ts';
+import { writeBackup } from '../../../src/library/node/backups/format.ts';
 import { ChangeHistory } from '../../../src/library/node/calls/change-history.ts';
 import { encodeChecksumFile } from '../../../src/library/node/consistency/results/result-checksums.ts';
 import { scanObject } from '../../../src/library/node/consistency/scans/object-scanner.ts';
@@ -579,7 +581,35 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
   ],
   'closing snapshot': [jsonCodec.encode(fieldNamesOf({ b: [], a: { c: 1 } })), recentChanges()],
   'changing programs': changingPrograms(),
+  'journal results': await journalResults(),
 };
+
+async function journalResults(): Promise<Uint8Array[]> {
+  const outcomes = { code: 0x34333231, after: 3, upTo: 9, refused: [4], results: 0x38373635 };
+  const record = {
+    sequence: 1,
+    cluster: 2,
+    after: 9,
+    last: 9,
+    covered: 5,
+    bytes: 6,
+    entries: [],
+    outcomes,
+  };
+  const header = { cluster: 2, index: 3, token: 4, time: 5, generation: 1, formats: 9 };
+  const aside: Uint8Array[] = [];
+  for await (const block of writeBackup(header, streamOf([bytes]), encodeJournal([record])))
+    aside.push(block);
+  const machine = new TypedMachine(objectMachine({ state: {}, commands: { a() {} } }));
+  const state = new StateRecord({
+    clock: { now: () => 0 },
+    machine,
+    scans: () => false,
+    changed() {},
+  });
+  state.recordReplayLoss(10, true);
+  return [encodeRecord(record).data, Buffer.concat(aside), jsonCodec.encode(state.table.losses)];
+}
 
 function comparisonSamples(): Uint8Array[] {
   const roster = { members: [1, 2, 3], voters: [1, 2, 3] };

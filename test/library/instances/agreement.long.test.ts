@@ -2,6 +2,7 @@
 
 import { describe, expect, test, vi } from 'vitest';
 import { objectMachine } from '../../../src/library/entry/index.ts';
+import { BackupReader, verifyBackup } from '../../../src/library/node/backups/format.ts';
 import { noMachine } from '../../../src/library/node/machine/no-machine.ts';
 import { JournaledService, type Replica } from './leased-service.ts';
 import { Sum } from './virtual-service.ts';
@@ -21,6 +22,14 @@ function shop({ fee = 1, type = 'pay', more, ...options }: Release = {}) {
   };
 }
 
+function inParts(restored: () => Promise<void>) {
+  const restoreParts = async (parts: AsyncIterable<unknown>) => {
+    for await (const _ of parts);
+    await restored();
+  };
+  return { machine: { apply: () => 1, snapshotParts: () => [0], restoreParts } as never };
+}
+
 class Shops extends JournaledService {
   readonly list: string[] = [];
 
@@ -30,6 +39,19 @@ class Shops extends JournaledService {
 
   pay(node: Replica, type = 'pay', key?: string): Promise<unknown> {
     return this.done(node.propose({ type } as never, { key }));
+  }
+
+  /** Ends a replica once the journal has the outcomes of its commands. */
+  async crash(node: Replica): Promise<void> {
+    await this.clock.advance(200);
+    await this.done(node.kill());
+  }
+
+  /** What a separate instance of the first release finds in the last state that was set aside. */
+  async seenAside(): Promise<unknown[]> {
+    const other = new Shops();
+    other.store.newest = this.store.lastAside;
+    return other.seenOn(await other.add());
   }
 
   /** The total, and the names of the problems. */
@@ -70,6 +92,18 @@ describe.each(['peer', 'standby'])('a new %s', kind => {
     await expect(s.pay(node, 'unknown')).rejects.toThrow('there is no command');
     await s.done(old.close());
     expect([await s.pay(node, 'charge', 'k'), await s.seenOn(node)]).toEqual([1, [1]]);
+  });
+
+  test('that outlives a crash before any comparison keeps a copy of what callers were told', async () => {
+    const { s, old, node } = await pair(shop({ fee: 10 }), kind, { ...shop(), compareMs: 60_000 });
+    await s.pay(old);
+    await s.clock.advance(8000);
+    await s.pay(old);
+    await s.crash(old);
+    expect([await s.seenOn(node, 30_000), await s.seenAside()]).toEqual([
+      [11, 'ANSWERS_DIFFERED'],
+      [2],
+    ]);
   });
 
   test('without the state machine is refused, also as the only process', async () => {
@@ -182,6 +216,18 @@ describe('if both sides have answered callers', () => {
     expect(await s.seenOn(next)).toEqual([3]);
   });
 
+  test('a replica that has answered nobody logs nothing about the copies of others', async () => {
+    const { s, old, node } = await pair(shop({ fee: 10 }));
+    for (const fee of [1, 10]) await s.add(shop({ fee }));
+    const { saveAside } = node.store;
+    node.store.saveAside = (...args) => s.pause(2000).then(() => saveAside!(...args));
+    await Promise.all([s.pay(old), s.pay(node)]);
+    await s.clock.advance(15_000);
+    expect(s.errors.filter(text => /^(?!problem).*(copy|aside)/.test(text))).toEqual([
+      expect.stringContaining('Its own state is set aside'),
+    ]);
+  });
+
   test('no state is replaced before the store has it', async () => {
     const { s, old, node } = await pair(shop({ fee: 10 }));
     const saveAside = vi.spyOn(node.store, 'saveAside').mockRejectedValue(new Error('full'));
@@ -203,6 +249,92 @@ test('an outvoted state that is the last to run is reported', async () => {
   old.store.fault = 'down';
   await s.done(old.kill());
   expect(await s.seenOn(node, 30_000)).toEqual([10, 'ANSWERS_DIFFERED']);
+});
+
+// As the second of two voters, it would end the cluster. The same holds for a worker without the state machine.
+test('a process that fails to restore the state costs a lone replica no write', async () => {
+  const s = new Shops();
+  const old = await s.add(inParts(async () => {}));
+  await s.done(old.propose(1));
+  const failing = inParts(() => s.pause(600).then(() => Promise.reject(new Error('a typo'))));
+  const [node] = await s.group(1, failing, s.list);
+  const failure = node.closed.catch(String);
+  const { cluster } = old;
+  const calls: Promise<unknown>[] = [];
+  for (let i = 0; i < 100; i++) {
+    calls.push(old.propose(1, { timeoutMs: 500 }).catch(String));
+    await s.clock.advance(50);
+  }
+  const errors = (await s.done(Promise.all(calls))).filter(sum => typeof sum !== 'number');
+  expect([await s.done(failure), errors, old.cluster]).toEqual([
+    expect.stringContaining('a typo'),
+    [],
+    cluster,
+  ]);
+});
+
+test('a replica joins although its restore takes longer than a member may be silent', async () => {
+  const s = new Shops();
+  const old = await s.add(inParts(async () => {}));
+  const restored = vi.fn(() => s.pause(45_000));
+  await s.group(1, inParts(restored), s.list);
+  await s.clock.advance(60_000);
+  expect([old.instances.map(({ votes }) => votes), restored.mock.calls.length]).toEqual([
+    [true, true],
+    1,
+  ]);
+});
+
+describe('a changed constant after a crash', () => {
+  async function crashed(): Promise<Shops> {
+    const s = new Shops();
+    const old = await s.add();
+    await s.pay(old);
+    await s.pay(old);
+    await s.crash(old);
+    return s;
+  }
+
+  test('is reported across restarts until repair(), and the store keeps a copy', async () => {
+    const s = await crashed();
+    await s.crash(await s.add(shop({ fee: 10 })));
+    const node = await s.add(shop({ fee: 10 }));
+    expect([await s.seenOn(node), await s.seenAside()]).toEqual([[20, 'ANSWERS_DIFFERED'], [2]]);
+    await s.done(node.repair({ keep: node.id }));
+    expect([await s.seenOn(node), s.store.aside.length]).toEqual([[20], 1]);
+  });
+
+  test('leaves a copy that is never restored without its journal', async () => {
+    const s = await crashed();
+    await s.add(shop({ fee: 10 }));
+    const { bytes } = s.store.lastAside!;
+    await verifyBackup(bytes);
+    const reader = new BackupReader(bytes);
+    await reader.header();
+    await expect(reader.image().next()).rejects.toThrow('only as the checkpoint');
+  });
+
+  // An unchanged program with random results looks the same, and must start.
+  test.each([
+    [2, 'are set aside'],
+    [100, 'could not be set aside'],
+  ])('starts although the store refuses the copy %d times', async (times, text) => {
+    const s = await crashed();
+    const [node] = await s.group(1, shop({ fee: 10 }));
+    const saveAside = vi.spyOn(node.store, 'saveAside');
+    for (let i = 0; i < times; i++) saveAside.mockRejectedValueOnce(new Error('full'));
+    expect(await s.seenOn(node, 30_000)).toEqual([20, 'ANSWERS_DIFFERED']);
+    expect(node.health().alarms?.join()).toContain(text);
+  });
+
+  test('is noticed on a lone replica that has finished an upgrade', async () => {
+    const { s, old, node } = await pair(shop(), 'peer', { ...shop(), finishUpgrade: false });
+    await s.done(old.close());
+    await s.clock.advance(120_000);
+    await s.pay(node);
+    await s.crash(node);
+    expect(await s.seenOn(await s.add(shop({ fee: 10 })))).toEqual([10, 'ANSWERS_DIFFERED']);
+  });
 });
 
 describe('after a crash', () => {

@@ -95,7 +95,13 @@ test('a new shape of the state can be rolled back after several replicas have jo
 
 describe('after a crash', () => {
   test.each([
-    ['other results are reported', () => ({}), withFee, 12_000, ['REPLAY_DIFFERS']],
+    [
+      'other results are reported',
+      () => ({}),
+      withFee,
+      12_000,
+      ['ANSWERS_DIFFERED', 'REPLAY_DIFFERS'],
+    ],
     ['an unchanged bug is not', withBug, withBug, 12_000, []],
   ])('%s', async (_, first, next, pauseMs, problems) => {
     const { service, old } = await serving(first(), pauseMs);
@@ -110,7 +116,11 @@ describe('after a crash', () => {
     await service.done(Promise.allSettled([old.propose(1), old.propose(2)]));
     await service.clock.advance(12_000);
     await service.done(old.kill());
-    expect(problemsOf((await service.cluster(1, program()))[0])).toEqual(['REPLAY_DIFFERS']);
+    const [node] = await service.cluster(1, program());
+    expect(problemsOf(node)).toEqual(['ANSWERS_DIFFERED', 'REPLAY_DIFFERS']);
+    await service.done(node.repair({ keep: node.id }));
+    await service.clock.advance(2000);
+    expect(problemsOf(node)).toEqual([]);
   });
 
   test('skipCommands gives up the commands that a release refuses', async () => {

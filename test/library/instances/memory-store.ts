@@ -26,6 +26,7 @@ export class StoreWithLease extends Store {
   lease: StoredLease | null = null;
   /** The clusters whose state was saved aside. */
   readonly aside: number[] = [];
+  lastAside: Store['newest'] = null;
   fault: Fault = null;
   /** Awaited before each call reaches the store. */
   delay: (() => Promise<void>) | null = null;
@@ -59,7 +60,10 @@ export class StoreWithLease extends Store {
       },
       saveAside: async state => {
         await reach(true);
-        for await (const _ of state);
+        const chunks = [];
+        for await (const chunk of state) chunks.push(chunk);
+        const { generation, index } = state;
+        this.lastAside = { generation, index, bytes: Buffer.concat(chunks) };
         this.aside.push(state.cluster);
       },
       ...(this.journal && {

@@ -101,6 +101,20 @@ export const CARELESS_MUTANTS: readonly Mutant[] = [
     'true',
   ),
   onInstances(
+    'replay-not-compared',
+    'after a crash, a changed constant rewrites acknowledged commands in silence',
+    'instances/first-state.ts',
+    'own === stored.results',
+    'true',
+  ),
+  onInstances(
+    'journal-not-set-aside',
+    'the copy after a crash lacks the commands whose results have changed',
+    'instances/first-state.ts',
+    'encodeJournal(records)',
+    'encodeJournal([])',
+  ),
+  onInstances(
     'types-not-shared',
     'one instance applies a type of command that another refuses',
     'node/machine/typed-machine.ts',

@@ -70,7 +70,6 @@ export class Agreement implements RoutePolicy {
   #seen: { readonly incarnation: Incarnation; readonly first: LogIndex; index: LogIndex } | null =
     null;
   #savedFor: LogIndex = 0;
-  #loggedLoss: LogIndex = 0;
 
   constructor(host: AgreementHost) {
     this.#host = host;
@@ -205,8 +204,8 @@ export class Agreement implements RoutePolicy {
   }
 
   #noteFindings(): void {
-    const { clock, machine, incarnation, warn, alarm, fail } = this.#host;
-    const { outvoted, wrongAt, keptAt, table } = this.record;
+    const { clock, machine, incarnation, warn, fail } = this.#host;
+    const { outvoted, wrongAt, keptAt } = this.record;
     if (wrongAt !== 0 && machine.state.description.isAbsent) return fail(missingMachineError());
     if (wrongAt !== 0) this.#replacement ??= new Replacement(this.#host, this.record, this.#send);
     else if (this.#replacement !== null) {
@@ -220,15 +219,6 @@ export class Agreement implements RoutePolicy {
       if (last === null || clock.now() - last.at >= FORWARD_MS) warn(differsText(outvoted.what));
       this.#difference = { ...outvoted, at: clock.now(), isRepeated: last?.round === keptAt };
     }
-    const loss = table.losses.at(-1);
-    if (
-      loss === undefined ||
-      loss.round === this.#loggedLoss ||
-      this.#replacement?.isSecured !== true
-    )
-      return;
-    if (loss.round === outvoted?.round) alarm(lossText([loss]));
-    this.#loggedLoss = loss.round;
   }
 
   #stepAsMember(): void {
@@ -266,7 +256,9 @@ export class Agreement implements RoutePolicy {
     )
       this.#send({ do: 'holds', round: table.decidedAt, node });
     const needsLastRound = leave !== null && leave.after !== null && !this.#hasLastRound;
-    const isNeeded = hasNoSource || needsLastRound || this.#compared !== incarnation();
+    // After an upgrade, the first round starts the checksum of results that the journal needs.
+    const needsFirstRound = this.#compared !== incarnation() || !this.record.isStarted;
+    const isNeeded = hasNoSource || needsLastRound || needsFirstRound;
     // Another member answers in its place from that round on, so the round must have all its answers.
     const isLeaving = (leave?.after ?? Number.POSITIVE_INFINITY) < (table.round?.index ?? 0);
     this.#rounds.step({ answered: this.#answered, isLeaving }, isNeeded);

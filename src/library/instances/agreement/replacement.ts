@@ -6,7 +6,7 @@ import { NO_NODE } from '../../../core/raft/types.ts';
 import type { AsideOutcome } from '../checkpoints.ts';
 import type { AgreementHost, SendCommand } from './host.ts';
 import type { StateRecord } from './state-record.ts';
-import { ASIDE_FAILING, FETCHING } from './texts.ts';
+import { ASIDE_FAILING, FETCHING, ownLossText } from './texts.ts';
 
 /** The copy skips the entries of the calls in flight, so they get this long to finish. */
 const DRAIN_MS = 1000;
@@ -56,7 +56,7 @@ export class Replacement {
   }
 
   #secure(hasAnswered: boolean): boolean {
-    const { clock, incarnation } = this.#host;
+    const { clock, incarnation, alarm } = this.#host;
     const { outvoted, table, missed } = this.#record;
     if (incarnation().router!.inFlight > 0 && clock.now() - this.startedAt < DRAIN_MS) return false;
     if (outvoted === null || !(hasAnswered || outvoted.mayBeRight)) return true;
@@ -66,13 +66,12 @@ export class Replacement {
     if (this.#aside !== 'saved' && this.#aside !== 'unsupported') return false;
     const { round, what } = outvoted;
     const isSaved = this.#aside === 'saved';
-    if (
-      round <= table.acceptedAt ||
-      table.losses.some(one => one.round === round && (one.isSaved || !isSaved))
-    )
-      return true;
-    this.#send({ do: 'lost', loss: { round, what, isSaved } });
-    return false;
+    const loss = { round, what, isSaved };
+    if (round <= table.acceptedAt) return true;
+    const isRecorded = table.losses.some(one => one.round === round && (one.isSaved || !isSaved));
+    if (isRecorded) alarm(ownLossText(loss));
+    else this.#send({ do: 'lost', loss });
+    return isRecorded;
   }
 
   async #setAside(): Promise<void> {

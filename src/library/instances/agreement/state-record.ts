@@ -15,7 +15,7 @@ import { differenceFrom } from './decision.ts';
 import type { Fingerprint, Tally } from './fingerprint.ts';
 import { fingerprintOf } from './fingerprint.ts';
 import type { AgreementCommand, AgreementTable } from './table.ts';
-import { applyAgreement, emptyTable } from './table.ts';
+import { addLoss, applyAgreement, emptyTable } from './table.ts';
 
 /** The finding that a state must be replaced. */
 export interface Outvoted {
@@ -47,6 +47,8 @@ interface RecordHost {
 }
 
 const NO_TABLE = emptyTable();
+/** Twice the entries of a full record of the journal. The outcomes lag by less. */
+const CHECKSUMS_KEPT = 8192;
 
 export class StateRecord implements AgreementRecord {
   /** The accepted commands that this state lacks, because the program has no such type. */
@@ -55,6 +57,11 @@ export class StateRecord implements AgreementRecord {
   readonly #host: RecordHost;
   /** Null before cluster format 9. */
   #stored: Stored | null = null;
+  /** The last changes of the tallies' checksum, in ascending order. */
+  #history: { readonly indexes: LogIndex[]; readonly results: number[] } = {
+    indexes: [],
+    results: [],
+  };
 
   constructor(host: RecordHost) {
     this.#host = host;
@@ -62,6 +69,10 @@ export class StateRecord implements AgreementRecord {
 
   get table(): Readonly<AgreementTable> {
     return this.#stored?.table ?? NO_TABLE;
+  }
+
+  get isStarted(): boolean {
+    return this.#stored !== null;
   }
 
   /** The fingerprint at the last round. */
@@ -90,6 +101,8 @@ export class StateRecord implements AgreementRecord {
     const decision = applyAgreement(stored.table, index, command);
     if (stored.table.round?.index === index) this.#takeFingerprint(stored);
     if (decision !== null) judge(stored, decision);
+    this.#noteResults(index);
+    if (command.do === 'keep') this.#host.machine.divergenceCheck?.replay.accept(index);
     this.#host.changed();
   }
 
@@ -99,6 +112,16 @@ export class StateRecord implements AgreementRecord {
     recent.results =
       (recent.results + mix(mix(0, index), this.#host.machine.hasher.hashOf(reply))) | 0;
     if (!tookEffect(reply)) recent.refusals += 1;
+    this.#noteResults(index);
+  }
+
+  resultsAt(index: LogIndex): number | undefined {
+    const { indexes, results } = this.#history;
+    return results[indexes.findLastIndex(one => one <= index)];
+  }
+
+  recordReplayLoss(firstIndex: LogIndex, isSaved: boolean): void {
+    addLoss(this.#start().table, { round: firstIndex, what: 'results', isSaved, isOfReplay: true });
   }
 
   recordMissed(index: LogIndex, error: KontikiError): void {
@@ -113,10 +136,22 @@ export class StateRecord implements AgreementRecord {
     return this.#stored && jsonCodec.encode(this.#stored);
   }
 
-  load(saved: Uint8Array | undefined): void {
+  load(saved: Uint8Array | undefined, index: LogIndex): void {
     this.#stored = saved ? (jsonCodec.decode(saved) as Stored) : null;
     this.missed = null;
-    if (saved) this.#host.changed();
+    this.#history = { indexes: [], results: [] };
+    if (!saved) return;
+    this.#noteResults(index);
+    this.#host.changed();
+  }
+
+  #noteResults(index: LogIndex): void {
+    const { older, recent } = this.#stored!;
+    const { indexes, results } = this.#history;
+    results.push((older.results + recent.results) >>> 0);
+    if (indexes.push(index) < 2 * CHECKSUMS_KEPT) return;
+    indexes.splice(0, CHECKSUMS_KEPT);
+    results.splice(0, CHECKSUMS_KEPT);
   }
 
   #start(): Stored {

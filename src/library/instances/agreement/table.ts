@@ -33,8 +33,10 @@ export type AgreementCommand =
 export interface Loss {
   readonly round: LogIndex;
   readonly what: string;
-  /** Whether the store has that state. */
+  /** Whether the store is known to have such a state. Several replicas may lose theirs in one round. */
   readonly isSaved: boolean;
+  /** The state ended in a crash, and `round` is the first index of the next cluster. */
+  readonly isOfReplay?: true;
 }
 
 export interface AgreementTable {
@@ -131,7 +133,7 @@ function endRound(table: AgreementTable): Decision | null {
   return decision;
 }
 
-function addLoss(table: AgreementTable, loss: Loss): void {
+export function addLoss(table: AgreementTable, loss: Loss): void {
   if (loss.round <= table.acceptedAt) return;
   const known = table.losses.find(({ round }) => round === loss.round);
   const merged = { ...loss, isSaved: loss.isSaved || known?.isSaved === true };

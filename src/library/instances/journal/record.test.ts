@@ -12,7 +12,7 @@ test('a record with any changed byte, or cut short, counts as damaged', () => {
     covered: 1,
     bytes: 200,
     entries: [],
-    outcomes: { code: 0xfedcba98, after: 3, upTo: 9, refused: [4, 9] },
+    outcomes: { code: 0xfedcba98, after: 3, upTo: 9, refused: [4, 9], results: 0x89abcdef },
   };
   const { data } = encodeRecord(record);
   expect(decodeRecord({ sequence: 3, data })).toEqual(record);

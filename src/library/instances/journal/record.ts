@@ -3,6 +3,7 @@
 //   version (1 byte), cluster, after, covered, bytes (varints), a run of entries (wire/entry.ts), outcomes, CRC-32C of all that
 //
 // The outcomes are optional: code (4 bytes), after, upTo - after, a count, and each refused index less the previous one (varints).
+// From cluster format 9 on, `results` (4 bytes) may follow.
 
 import { newerFormat } from '../../../core/base/newer-data.ts';
 import type { Entry, LogIndex } from '../../../core/raft/types.ts';
@@ -28,6 +29,8 @@ export interface RecordHeader {
 export interface StoredOutcomes extends Outcomes {
   /** The `codeChecksum` of the leader's state machine. */
   readonly code: number;
+  /** The checksum of the leader's results at `upTo` (agreement/state-record.ts). */
+  readonly results?: number | undefined;
 }
 
 export interface DecodedRecord extends RecordHeader {
@@ -84,10 +87,12 @@ export function decodeRecord({ sequence, data }: JournalRecord): DecodedRecord {
   return reader.remaining === 0 ? record : { ...record, outcomes: decodeOutcomes(reader) };
 }
 
-function encodeOutcomes(writer: ByteWriter, { code, after, upTo, refused }: StoredOutcomes): void {
+function encodeOutcomes(writer: ByteWriter, outcomes: StoredOutcomes): void {
+  const { code, after, upTo, refused, results } = outcomes;
   writer.u32(code);
   for (const value of [after, upTo - after, refused.length]) writer.varint(value);
   for (const [i, index] of refused.entries()) writer.varint(index - (refused[i - 1] ?? after));
+  if (results !== undefined) writer.u32(results);
 }
 
 function decodeOutcomes(reader: ByteReader): StoredOutcomes {
@@ -96,5 +101,23 @@ function decodeOutcomes(reader: ByteReader): StoredOutcomes {
   const refused: LogIndex[] = [];
   for (let left = reader.varint(); left > 0; left--)
     refused.push((refused.at(-1) ?? after) + reader.varint());
-  return { code, after, upTo, refused };
+  return { code, after, upTo, refused, ...(reader.remaining > 0 && { results: reader.u32() }) };
+}
+
+/** The journal within a checkpoint that is set aside: each record's sequence number, length (varints) and bytes. */
+export function encodeJournal(records: readonly DecodedRecord[]): Uint8Array {
+  const writer = new ByteWriter();
+  for (const record of records) {
+    writer.varint(record.sequence);
+    writer.bytes(encodeRecord(record).data);
+  }
+  return writer.view();
+}
+
+export function decodeJournal(bytes: Uint8Array): DecodedRecord[] {
+  const reader = new ByteReader(bytes);
+  const records: DecodedRecord[] = [];
+  while (reader.remaining > 0)
+    records.push(decodeRecord({ sequence: reader.varint(), data: reader.bytes() }));
+  return records;
 }

@@ -21,7 +21,7 @@ export interface WriterHost {
   readonly store: Pick<JournalStore, 'head' | 'append' | 'prune'>;
   readonly machine: Pick<
     KeptState,
-    'applied' | 'isSettled' | 'locks' | 'lastCommandIndex' | 'outcomes' | 'state'
+    'applied' | 'isSettled' | 'locks' | 'lastCommandIndex' | 'outcomes' | 'state' | 'tables'
   >;
   storesOutcomes(): boolean;
   entryAt(index: LogIndex): Entry | undefined;
@@ -341,6 +341,7 @@ export class JournalWriter {
     return {
       ...machine.outcomes.between(this.#outcomesUpTo, upTo),
       code: machine.state.codeChecksum,
+      results: machine.tables.agreement?.resultsAt(upTo),
     };
   }
 

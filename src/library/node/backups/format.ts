@@ -4,6 +4,8 @@
 //     length(4) bytes crc(4)      blocks: the header as JSON, then the state machine's image (machine-image.ts)
 //     0(4) crc(4)                 the end
 //
+// If the header has `journalBytes`, blocks with that many bytes of a journal precede the image.
+//
 // Numbers are little-endian. Each CRC-32C covers everything before it except earlier CRCs, so a block is verified before
 // it is used, and a missing or misplaced block is detected.
 
@@ -11,6 +13,7 @@ import { KontikiError } from '../../../core/base/errors.ts';
 import { newerFormat, RELEASE_BYTES } from '../../../core/base/newer-data.ts';
 import { type Lineage, parseLineage } from '../../../core/members/lineage.ts';
 import type { LogIndex } from '../../../core/raft/types.ts';
+import { ByteWriter } from '../../../core/wire/bytes.ts';
 import { crc32c } from '../../../core/wire/crc32c.ts';
 import { ByteQueue } from '../machine/machine-image.ts';
 
@@ -42,11 +45,17 @@ const WORD_BYTES = 4;
 export const HEADER_BYTES_MAX: number = MAGIC.length + 1 + BLOCK_BYTES_MAX + 2 * WORD_BYTES;
 /** The last millisecond of the year 2200. Later times would give log indexes that are no safe integers. */
 const TIME_MAX = 7_289_654_399_999;
+const HAS_JOURNAL =
+  'this file has a journal, so it can be restored only as the checkpoint of replicas without disks: docs/guide/stores.md';
 
-/** @param image Chunks of at most 64 KiB. */
+/**
+ * @param image Chunks of at most 64 KiB.
+ * @param journal Continues the image. Only in a checkpoint that is set aside, from cluster format 9 on.
+ */
 export async function* writeBackup(
   header: BackupHeader,
   image: AsyncIterable<Uint8Array>,
+  journal?: Uint8Array,
 ): AsyncGenerator<Uint8Array, void> {
   const head = Uint8Array.of(...MAGIC, VERSION);
   let crc = crc32c(head);
@@ -60,7 +69,8 @@ export async function* writeBackup(
     return out;
   };
   yield head;
-  yield block(encoder.encode(JSON.stringify(header)));
+  yield block(encoder.encode(JSON.stringify({ ...header, journalBytes: journal?.length })));
+  if (journal) for await (const piece of piecesOf(journal)) yield block(piece);
   for await (const piece of image) if (piece.length > 0) yield block(piece);
   yield block(new Uint8Array(0));
 }
@@ -71,6 +81,7 @@ export class BackupReader {
   readonly #queue = new ByteQueue();
   #crc = 0;
   #bytes = 0;
+  #unreadJournalBytes = 0;
 
   constructor(content: BackupBytes) {
     this.#pieces = piecesOf(content);
@@ -84,15 +95,35 @@ export class BackupReader {
   async header(): Promise<BackupHeader> {
     try {
       await this.#readVersion();
-      return parseHeader(await this.#block());
+      const { journalBytes, ...header } = parseHeader(await this.#block());
+      this.#unreadJournalBytes = journalBytes;
+      return header;
     } catch (error) {
       await this.close();
       throw error;
     }
   }
 
+  /** Whether journal() must be called before image(). */
+  get hasJournal(): boolean {
+    return this.#unreadJournalBytes > 0;
+  }
+
+  async journal(): Promise<Uint8Array> {
+    const journal = new ByteWriter();
+    try {
+      while (journal.length < this.#unreadJournalBytes) journal.raw(await this.#block());
+    } catch (error) {
+      await this.close();
+      throw error;
+    }
+    this.#unreadJournalBytes = 0;
+    return journal.view();
+  }
+
   async *image(): AsyncGenerator<Uint8Array, void> {
     try {
+      if (this.hasJournal) throw new KontikiError('STORAGE_MISMATCH', 'not-applied', HAS_JOURNAL);
       for (let block = await this.#block(); block.length > 0; block = await this.#block())
         yield block;
       if (await this.#fill(1)) throw damaged('more bytes follow its end');
@@ -154,6 +185,7 @@ export async function verifyBackup(
 ): Promise<BackupHeader & { readonly checksum: string }> {
   const reader = new BackupReader(content);
   const header = await reader.header();
+  if (reader.hasJournal) await reader.journal();
   for await (const _ of reader.image());
   return { ...header, checksum: reader.checksum };
 }
@@ -169,13 +201,13 @@ async function* piecesOf(content: BackupBytes): AsyncGenerator<Uint8Array, void>
   }
 }
 
-function parseHeader(bytes: Uint8Array): BackupHeader {
+function parseHeader(bytes: Uint8Array): BackupHeader & { readonly journalBytes: number } {
   try {
     const fields = JSON.parse(new TextDecoder().decode(bytes));
-    const { cluster, index, token, time, generation, formats, service } = fields;
+    const { cluster, index, token, time, generation, formats, service, journalBytes = 0 } = fields;
     const lineage = parseLineage(fields.lineage);
     const more = generation === undefined ? {} : { generation, formats };
-    const header = { cluster, index, token, time, ...more };
+    const header = { cluster, index, token, time, journalBytes, ...more };
     const isCount = (value: number) => Number.isSafeInteger(value) && value >= 0;
     if (Object.values(header).every(isCount) && time <= TIME_MAX)
       return {

@@ -65,11 +65,15 @@ export interface AgreementRecord {
   beginCluster(): void;
   apply(index: LogIndex, command: { readonly do: string }): void;
   recordResult(index: LogIndex, reply: Uint8Array): void;
+  /** The checksum of the results up to a recently applied index. Undefined if unknown, as before cluster format 9. */
+  resultsAt(index: LogIndex): number | undefined;
+  /** The cluster that begins at this index has other results than the journal. */
+  recordReplayLoss(firstIndex: LogIndex, isSaved: boolean): void;
   /** The cluster has accepted a command whose type this program lacks. */
   recordMissed(index: LogIndex, error: KontikiError): void;
   /** Throws INVALID_STATE if the state must not be saved. */
   encode(): Uint8Array | null;
-  load(saved: Uint8Array | undefined): void;
+  load(saved: Uint8Array | undefined, index: LogIndex): void;
 }
 
 export class NodeTables {
@@ -176,7 +180,7 @@ export class NodeTables {
       this.names = new Bookkeeping(names);
       this.keys = keys;
       this.types = CommandTypes.decode(all.get(COMMAND_TYPES));
-      this.agreement?.load(all.get(AGREEMENT));
+      this.agreement?.load(all.get(AGREEMENT), index);
       this.comparison = comparison
         ? (jsonCodec.decode(comparison) as Comparison)
         : emptyComparison(0);

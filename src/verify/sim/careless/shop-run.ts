@@ -1,6 +1,7 @@
 // Careless releases on instances and standbys, under writes. Every acknowledged order keeps its amount, or the cluster
 // reports the difference until an operator has accepted it, and the store has a state with that amount. A deploy in
-// which only one program answers callers, or whose change is harmless, loses and reports nothing.
+// which only one program answers callers, or whose change is harmless, loses and reports nothing. After a crash of
+// all instances, the state in the store is a checkpoint with its journal, which the previous release replays.
 
 import type { Clock } from '../../../core/base/clock.ts';
 import { pause } from '../../../core/base/clock.ts';
@@ -24,6 +25,10 @@ const WRITE_EVERY_MS = 300;
 const COMPARE_MS = 3000;
 /** A replica that crashes takes with it the answers that no round has compared. */
 const UNCOMPARED_MS = 5 * COMPARE_MS;
+/** The journal gets a result after its caller: within 50 ms and two calls to the slowest store. */
+const UNRECORDED_MS = 500;
+/** A release that refuses commands of the journal does not start. */
+const REFUSING = ['rename', 'throws', 'refuses'];
 /** Shorter than the deadline of a hand-over, which an orderly stop must not need. */
 const STOP_MS = 9500;
 const WAYS = ['rolling', 'rolling', 'all at once', 'recreate'] as const;
@@ -115,8 +120,11 @@ export class ShopRun {
     const callers = chance.pick(['old', 'new', 'all', 'all'] as const);
     const isRough = this.#size > 2 && way === 'rolling' && !this.#areIsolated && chance.chance(0.4);
     const hasWorker = chance.chance(0.15);
+    const crashes = Prng.stream(this.#options.seed, 'crashes', number);
+    const mayCrash = way === 'recreate' || (way === 'all at once' && this.#areIsolated);
+    const allCrash = mayCrash && !REFUSING.includes(mistake) && crashes.chance(0.6);
     const kind = `${this.#size} ${this.#areIsolated ? 'isolated' : 'linked'} instances${this.#store ? '' : ' without a store'}`;
-    const what = `${mistake} on ${kind}, ${way}, with calls to ${callers}${isRough ? ' and crashes' : ''}${hasWorker ? ', after a worker' : ''}`;
+    const what = `${mistake} on ${kind}, ${way}, with calls to ${callers}${isRough || allCrash ? ' and crashes' : ''}${hasWorker ? ', after a worker' : ''}`;
     this.#faults.push({ number, timeMs: world.nowMs, class: 'rollOut', what });
     judge.mark(`careless.${mistake}`);
     this.#takesCalls = () => true;
@@ -125,13 +133,13 @@ export class ShopRun {
     this.#hadStandby = false;
     const called = callers === 'old' ? before : release;
     this.#takesCalls = pod => callers === 'all' || this.#releases.get(pod) === called;
-    await this.#deploy(release, way, isRough);
+    await this.#deploy(release, way, isRough || allCrash);
     await this.#platform.pass(chance.below(3000));
     if (release.bug !== undefined || chance.chance(0.3)) await this.#deploy(before, way, false);
     const hasOneAnswerer =
       this.#areIsolated ||
       (mistake !== 'random' && !this.#hadStandby && (callers === 'old' || way === 'recreate'));
-    await this.#audit(mistake in HARMLESS || (hasOneAnswerer && !isRough));
+    await this.#audit(mistake in HARMLESS || (hasOneAnswerer && !isRough && !allCrash), before);
   }
 
   async #deploy(release: ShopRelease, way: (typeof WAYS)[number], isRough: boolean): Promise<void> {
@@ -139,7 +147,7 @@ export class ShopRun {
     const overlapMs = chance.pick([0, 1000, 8000]);
     this.#release = release;
     if (way === 'recreate') {
-      await this.#stop(old);
+      await (isRough ? this.#crashAll(old) : this.#stop(old));
       return this.#start(this.#size);
     }
     for (const group of way === 'rolling' ? old.map(pod => [pod]) : [old]) {
@@ -149,7 +157,8 @@ export class ShopRun {
       await this.#start(group.length, isLate);
       await this.#platform.pass(overlapMs);
       if (isLate) this.#platform.parts.listing.alone.clear();
-      if (isRough && chance.chance(0.5)) await this.#crash(group[0]!);
+      if (isRough && way === 'all at once') await this.#crashAll(group);
+      else if (isRough && chance.chance(0.5)) await this.#crash(group[0]!);
       else await this.#stop(group);
     }
   }
@@ -200,7 +209,22 @@ export class ShopRun {
     await this.#platform.pass(8000);
   }
 
-  async #audit(mustBeQuiet: boolean): Promise<void> {
+  async #crashAll(pods: readonly Pod[]): Promise<void> {
+    const { world, judge } = this.#platform.parts;
+    judge.happened('crash');
+    for (const pod of pods) pod.kill();
+    const recordedUntilMs = world.nowMs - UNRECORDED_MS;
+    // Answers for standbys may still be in the store.
+    await this.#platform.pass(1000);
+    for (const [id, { atMs }] of this.#told) if (atMs > recordedUntilMs) this.#told.delete(id);
+    await this.#platform.until(
+      'a takeover',
+      () =>
+        this.#platform.pods.length === 0 || this.#platform.pods.some(({ node }) => node?.isLeader),
+    );
+  }
+
+  async #audit(mustBeQuiet: boolean, before: ShopRelease): Promise<void> {
     const [platform, { judge, world }] = [this.#platform, this.#platform.parts];
     const { acknowledged } = this.#counts;
     // Callers of all instances would otherwise get answers from states that the last deploy has left different.
@@ -233,7 +257,9 @@ export class ShopRun {
       !(isReported && mustBeQuiet),
       () => 'a deploy that has lost nothing is accused',
     );
-    const aside = await Promise.all((this.#store?.aside ?? []).map(ordersIn));
+    const aside = await Promise.all(
+      (this.#store?.aside?.splice(0) ?? []).map(file => ordersIn(file, before)),
+    );
     const gone = changed.filter(([id, { amount }]) => !aside.some(state => state[id] === amount));
     judge.check(
       'effects',

@@ -2,11 +2,14 @@
 
 import { jsonCodec } from '../../../core/base/json-codec.ts';
 import { streamOf } from '../../../library/instances/checkpoint-format.ts';
+import { decodeJournal } from '../../../library/instances/journal/record.ts';
+import { entriesOf } from '../../../library/instances/journal/replay.ts';
 import { BackupReader } from '../../../library/node/backups/format.ts';
 import { readImage, takeNames } from '../../../library/node/machine/machine-image.ts';
 import { objectMachine } from '../../../library/node/machine/object-machine.ts';
 import type { AnyStateMachine } from '../../../library/node/machine/state-machine.ts';
-import type { Prng } from '../time/prng.ts';
+import { TypedMachine } from '../../../library/node/machine/typed-machine.ts';
+import { Prng } from '../time/prng.ts';
 
 export interface ShopRelease {
   readonly fee: number;
@@ -74,10 +77,20 @@ export function shopOf(release: ShopRelease, chance: Prng): AnyStateMachine {
   });
 }
 
-/** The orders in a checkpoint. */
-export async function ordersIn(chunks: readonly Uint8Array[]): Promise<ShopState['orders']> {
+/** The orders that a release finds in a state that was set aside. It replays the journal, if the file has one. */
+export async function ordersIn(
+  chunks: readonly Uint8Array[],
+  release: ShopRelease,
+): Promise<ShopState['orders']> {
   const reader = new BackupReader(streamOf(chunks));
-  await reader.header();
-  const { frame } = await takeNames(readImage(reader.image()));
-  return (jsonCodec.decode(frame.bytes) as ShopState).orders;
+  const header = await reader.header();
+  if (!reader.hasJournal) {
+    const { frame } = await takeNames(readImage(reader.image()));
+    return (jsonCodec.decode(frame.bytes) as ShopState).orders;
+  }
+  const entries = entriesOf(decodeJournal(await reader.journal()));
+  const machine = new TypedMachine(shopOf(release, Prng.stream(0, 'aside')));
+  await machine.restore({ term: 1, index: header.index }, reader.image());
+  machine.apply(entries.filter(({ kind, index }) => kind === 'command' && index > header.index));
+  return (machine.user as { snapshot(): ShopState }).snapshot().orders;
 }

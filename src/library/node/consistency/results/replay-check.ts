@@ -96,6 +96,11 @@ export class ReplayCheck {
     this.#ended = [];
   }
 
+  /** Called for repair() on instances. One that is itself replayed has not accepted this replay. */
+  accept(index: LogIndex): void {
+    if (index > this.#last) this.changed = null;
+  }
+
   /** A result that is not replayed. A member can become a standby in the middle of a window. */
   skip(): void {
     this.#isComplete = false;

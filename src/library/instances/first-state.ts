@@ -163,6 +163,7 @@ export class FirstState {
     if (stored === undefined || stored.upTo > machine.applied.index) return null;
     const own = agreement?.resultsAt(stored.upTo);
     if (own === undefined || own === stored.results) return null;
+    machine.divergenceCheck?.replay.journalDiffers(stored.upTo);
     return checkpoints
       .saveStoredAside(checkpoint, encodeJournal(records), info!.index)
       .then(outcome => {

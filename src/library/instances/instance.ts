@@ -564,7 +564,7 @@ export class Instance implements InstanceReplica {
     events.stopped(error);
     if (this.#switching !== null) await this.#switching;
     await this.#incarnation.replica.driver.stop();
-    await this.#store?.close(mayBeLast && !this.#lacksState);
+    await this.#store?.close(mayBeLast && !this.#lacksState && !this.#agreement.isSuperseded);
     await this.#port.close();
     // A failure is harmless: the others drop the registration of a process that has exited.
     await source.register?.leave(this.#core.status.address).catch(() => {});

@@ -2,10 +2,13 @@
 
 import { describe, expect, test, vi } from 'vitest';
 import { objectMachine } from '../../../src/library/entry/index.ts';
+import { InstanceCore } from '../../../src/library/instances/core/core.ts';
 import { BackupReader, verifyBackup } from '../../../src/library/node/backups/format.ts';
 import { noMachine } from '../../../src/library/node/machine/no-machine.ts';
 import { JournaledService, type Replica } from './leased-service.ts';
 import { Sum } from './virtual-service.ts';
+
+const REPLAYED = ['ANSWERS_DIFFERED', 'REPLAY_DIFFERS'];
 
 interface Release {
   readonly fee?: number;
@@ -100,10 +103,7 @@ describe.each(['peer', 'standby'])('a new %s', kind => {
     await s.clock.advance(8000);
     await s.pay(old);
     await s.crash(old);
-    expect([await s.seenOn(node, 30_000), await s.seenAside()]).toEqual([
-      [11, 'ANSWERS_DIFFERED'],
-      [2],
-    ]);
+    expect([await s.seenOn(node, 30_000), await s.seenAside()]).toEqual([[11, ...REPLAYED], [2]]);
   });
 
   test('without the state machine is refused, also as the only process', async () => {
@@ -241,6 +241,34 @@ describe('if both sides have answered callers', () => {
   });
 });
 
+test('a leader that is outvoted as it leaves does not leave its state in the store', async () => {
+  const s = new Shops();
+  const first = await s.add({ ...shop(), compareMs: 60_000 });
+  const checkpoint = { store: s.store.connect(), requireLease: true, everyMs: 100 };
+  const leaving = await s.add({ ...shop({ fee: 10 }), checkpoint, compareMs: 60_000 });
+  const third = await s.add();
+  // The next leader has saved a checkpoint before, so that none is due.
+  for (const [from, to] of [
+    [first, third],
+    [third, leaving],
+  ] as const) {
+    await s.clock.advance(2000);
+    await s.done(from.transferLeadership(to.id));
+  }
+  await s.clock.advance(2000);
+  // The next regular round is then far away, and the leader saves the write before it is outvoted.
+  await s.clock.advance(20_000);
+  await s.done(first.repair({ keep: first.id }));
+  await s.pay(first);
+  await s.clock.advance(1000);
+  // A voter that has lately renewed the lease for its leader saves once more as it stops.
+  const saves = vi.spyOn(InstanceCore.prototype, 'savesForLeader', 'get').mockReturnValue(true);
+  await s.done(leaving.close()).finally(() => saves.mockRestore());
+  await s.clock.advance(2000);
+  await s.done(Promise.all([first.kill(), third.kill()]));
+  expect(await s.seenOn(await s.add())).toEqual([1]);
+});
+
 test('an outvoted state that is the last to run is reported', async () => {
   const { s, old, node } = await pair(shop({ fee: 10 }));
   await s.pay(old);
@@ -248,7 +276,7 @@ test('an outvoted state that is the last to run is reported', async () => {
   await s.clock.until(() => s.warnings.join().includes('differs from the others'));
   old.store.fault = 'down';
   await s.done(old.kill());
-  expect(await s.seenOn(node, 30_000)).toEqual([10, 'ANSWERS_DIFFERED']);
+  expect(await s.seenOn(node, 30_000)).toEqual([10, ...REPLAYED]);
 });
 
 // As the second of two voters, it would end the cluster. The same holds for a worker without the state machine.
@@ -323,7 +351,7 @@ describe('a changed constant after a crash', () => {
     const [node] = await s.group(1, shop({ fee: 10 }));
     const saveAside = vi.spyOn(node.store, 'saveAside');
     for (let i = 0; i < times; i++) saveAside.mockRejectedValueOnce(new Error('full'));
-    expect(await s.seenOn(node, 30_000)).toEqual([20, 'ANSWERS_DIFFERED']);
+    expect(await s.seenOn(node, 30_000)).toEqual([20, ...REPLAYED]);
     expect(node.health().alarms?.join()).toContain(text);
   });
 
@@ -333,7 +361,7 @@ describe('a changed constant after a crash', () => {
     await s.clock.advance(120_000);
     await s.pay(node);
     await s.crash(node);
-    expect(await s.seenOn(await s.add(shop({ fee: 10 })))).toEqual([10, 'ANSWERS_DIFFERED']);
+    expect(await s.seenOn(await s.add(shop({ fee: 10 })))).toEqual([10, ...REPLAYED]);
   });
 });
 
@@ -345,6 +373,17 @@ describe('after a crash', () => {
     await s.done(old.kill());
     await expect(s.add(shop({ type: 'charge' }))).rejects.toThrow('The journal is intact');
     expect(await s.seenOn(await s.add())).toEqual([1]);
+  });
+
+  test('the results of a replica that was outvoted accuse no replay', async () => {
+    const { s, old, node } = await pair(shop({ fee: 10, commandVersion: 2 }));
+    old.store.save = () => new Promise(() => {});
+    for (let i = 0; i < 30; i++) {
+      await s.pay(old);
+      await s.clock.advance(2000);
+    }
+    await s.done(Promise.all([old.kill(), node.kill()]));
+    expect(await s.seenOn(await s.add())).toEqual([30]);
   });
 
   test('a command without a recorded outcome is named before it is replayed', async () => {

@@ -69,7 +69,8 @@ export class Agreement implements RoutePolicy {
   /** The first and the highest index that a step has seen since this replica became a member. */
   #seen: { readonly incarnation: Incarnation; readonly first: LogIndex; index: LogIndex } | null =
     null;
-  #savedFor: LogIndex = 0;
+  #savedFor = '';
+  #hasSeenDifference = false;
 
   constructor(host: AgreementHost) {
     this.#host = host;
@@ -158,6 +159,16 @@ export class Agreement implements RoutePolicy {
     return this.#host.clock.now() < leave.until && !this.#mayLeave(leave);
   }
 
+  /** Whether this state is wrong, and a member that stays has the right one. It must not become the checkpoint. */
+  get isSuperseded(): boolean {
+    return (
+      this.record.wrongAt !== 0 &&
+      this.#leave?.handedOverAt !== undefined &&
+      this.#replacement?.isSecured === true &&
+      !this.#host.incarnation().isOnlyVoter
+    );
+  }
+
   /** Takes no more commands. Returns false while the journal may get one that the last checkpoint would lack. */
   drain(): boolean {
     const { clock, incarnation } = this.#host;
@@ -222,7 +233,7 @@ export class Agreement implements RoutePolicy {
   }
 
   #stepAsMember(): void {
-    const { machine, settings, store, incarnation, fail } = this.#host;
+    const { machine, settings, incarnation, fail } = this.#host;
     const { table, missed } = this.record;
     const [replacement, leave, { id: node }] = [this.#replacement, this.#leave, settings];
     const { router, replica, presentMembers } = incarnation();
@@ -262,14 +273,19 @@ export class Agreement implements RoutePolicy {
     // Another member answers in its place from that round on, so the round must have all its answers.
     const isLeaving = (leave?.after ?? Number.POSITIVE_INFINITY) < (table.round?.index ?? 0);
     this.#rounds.step({ answered: this.#answered, isLeaving }, isNeeded);
-    // A standby waits for this checkpoint, and the last one may be of a leader that was outvoted.
-    if (
-      replica.driver.isLeader &&
-      replacement === null &&
-      table.fetchedAt > Math.max(this.#savedFor, incarnation().firstIndex)
-    )
-      void store?.checkpoints.saveSoon();
-    this.#savedFor = table.fetchedAt;
+    this.#hasSeenDifference ||= table.differences > 0;
+    if (replica.driver.isLeader && replacement === null) this.#saveKeptState();
+  }
+
+  /** A standby waits for this checkpoint, and the last one may be of a leader that was outvoted. */
+  #saveKeptState(): void {
+    const { machine, store, incarnation } = this.#host;
+    const [{ fetchedAt }, { firstIndex, term }] = [this.record.table, incarnation()];
+    const reason = `${firstIndex} ${term} ${fetchedAt}`;
+    // From an entry of this term on, the checkpoint replaces all those of the previous leader.
+    if (reason === this.#savedFor || machine.applied.term !== term) return;
+    this.#savedFor = reason;
+    if (fetchedAt > firstIndex || this.#hasSeenDifference) void store?.checkpoints.saveSoon();
   }
 
   #stepLeave(leave: Leave): void {

@@ -201,12 +201,12 @@ export class ShopRun {
   async #crash(pod: Pod): Promise<void> {
     const { world, judge } = this.#platform.parts;
     judge.happened('crash');
-
     pod.kill();
-    await this.#platform.pass(100);
+    const [crashMs, lastId] = [world.nowMs, this.#counts.operations];
+    // A replica that has forwarded a call passes the answer on only when it has applied the command too.
+    await this.#platform.pass(8100);
     for (const [id, { atMs }] of this.#told)
-      if (world.nowMs - atMs < UNCOMPARED_MS) this.#told.delete(id);
-    await this.#platform.pass(8000);
+      if (id <= lastId && crashMs - atMs < UNCOMPARED_MS) this.#told.delete(id);
   }
 
   async #crashAll(pods: readonly Pod[]): Promise<void> {

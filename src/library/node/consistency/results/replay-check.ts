@@ -1,6 +1,6 @@
 // Compares the results of the replay at a start with those that this node gave at first. The log has its digests, and the
 // file `answers` the newest checksums. They differ if the program has changed since the last snapshot. An instance
-// compares its replay of the journal with the digests of its predecessors, and each refusal with the outcome in the journal.
+// compares each refusal with the outcome in the journal, and before cluster format 9 its results with the digests there.
 
 import type { LogIndex } from '../../../../core/raft/types.ts';
 import type { Outcomes } from '../../machine/outcomes.ts';
@@ -96,6 +96,11 @@ export class ReplayCheck {
     this.#ended = [];
   }
 
+  /** The journal's checksum of results differs at this index. */
+  journalDiffers(index: LogIndex): void {
+    this.#report(`a command up to index ${index}`);
+  }
+
   /** Called for repair() on instances. One that is itself replayed has not accepted this replay. */
   accept(index: LogIndex): void {
     if (index > this.#last) this.changed = null;
@@ -155,6 +160,8 @@ export class ReplayCheck {
 
   /** From cluster format 9 on, a higher version does not excuse another result for an old command. */
   #isComparable({ version, ignoresWording, ignoresOrder }: Origin): boolean {
+    // Such a journal has its own checksum, and these results may be those of a state that was outvoted.
+    if (this.isOfJournal && ignoresOrder) return false;
     return ignoresOrder === true || (version === this.#version && ignoresWording === true);
   }
 

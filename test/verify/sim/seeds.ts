@@ -351,7 +351,7 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     },
   },
   {
-    seed: 267,
+    seed: 2428,
     why: 'the specification did not know that a received snapshot, found whole in a restart, tells of commits',
     broken: 'spec',
     undo: [

@@ -653,4 +653,10 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     stack: 'node',
     plan: NAMED_PLANS['durable']!('node'),
   },
+  {
+    why: 'repair() failed because the leader handed over before it had answered',
+    seed: 910620066,
+    stack: 'node',
+    plan: NAMED_PLANS['careless']!('node'),
+  },
 ];

@@ -79,7 +79,18 @@ export async function repairState(
       );
     await wait('not-applied');
   }
-  await verdict.propose({ do: 'repair', keep, ...verdict.roster() });
+  const earlier = verdict.table.repair?.index;
+  do {
+    try {
+      await verdict.propose({ do: 'repair', keep, ...verdict.roster() });
+      break;
+    } catch (error) {
+      // A leader whose state is wrong hands over, perhaps before it has answered. The table then shows the outcome.
+      const hasNewLeader = error instanceof KontikiError && error.code === 'LEADER_CHANGED';
+      if (!hasNewLeader || clock.now() >= deadline) throw error;
+      await wait('unknown');
+    }
+  } while (verdict.table.repair?.index === earlier);
   for (;;) {
     await wait('unknown');
     const { repair } = verdict.table;

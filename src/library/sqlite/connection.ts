@@ -210,13 +210,22 @@ export class Connection {
   }
 
   schemaVersion(): unknown {
-    return this.own('PRAGMA schema_version').get()!['schema_version'];
+    return this.#ownInteger('PRAGMA schema_version');
   }
 
   lastRowId(): bigint {
-    const statement = this.own('SELECT last_insert_rowid() AS id');
-    statement.setReadBigInts(true);
-    return statement.get()!['id'] as bigint;
+    return this.#ownInteger('SELECT last_insert_rowid()');
+  }
+
+  /** An array is several times faster than an object of `node:sqlite`. */
+  #ownInteger(sql: string): bigint {
+    const isNew = !this.#own.has(sql);
+    const statement = this.own(sql);
+    if (isNew) {
+      statement.setReadBigInts(true);
+      statement.setReturnArrays(true);
+    }
+    return statement.get()![0] as bigint;
   }
 
   /** Throws if a statement does not fit the present schema. */

@@ -164,6 +164,8 @@ type RemoteSession = SQLiteRemoteSession<Tables, TablesRelationalConfig>;
 class Session extends SQLiteRemoteSession<Tables, TablesRelationalConfig> {
   /** Whether a query was made that gives rows, or that runs only when it is awaited. */
   needsAwait = false;
+  /** Until the transaction's callback has returned. */
+  mayBeSynchronous = true;
   readonly #client: Client;
   readonly #setup: Setup;
 
@@ -177,10 +179,11 @@ class Session extends SQLiteRemoteSession<Tables, TablesRelationalConfig> {
     const query = this.#prepare(...given);
     if (this.#client instanceof TransactionClient)
       afterEachCall(query, (result, method) => {
+        const call = this.#client.watch(result as Promise<unknown>);
+        if (!this.mayBeSynchronous) return call;
         this.needsAwait ||= method !== 'run';
         // A synchronous callback would take these for the statement's counts.
         const count = { get: () => void (this.needsAwait = true) };
-        const call = this.#client.watch(result as Promise<unknown>);
         return Object.defineProperties(call, { changes: count, lastInsertRowid: count });
       });
     return query as never;
@@ -210,6 +213,7 @@ class Session extends SQLiteRemoteSession<Tables, TablesRelationalConfig> {
         return rawQuery;
       });
       const result = callback(transaction);
+      session.mayBeSynchronous = false;
       if (isPromise(result) || !session.needsAwait) return result;
       throw invalid(
         'the transaction was rolled back, because its callback is synchronous, and this driver is not. Make the callback async, and await each query.',

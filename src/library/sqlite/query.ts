@@ -23,6 +23,8 @@ export interface Query {
   readonly budget?: { bytes: number } | undefined;
   /** A session's foreign_keys. `off` allows rows without a parent, and `on` refuses a DROP TABLE that cascades. */
   readonly keys?: 'on' | 'off' | undefined;
+  /** For a statement that is repeated: its count at the first run. Only `changes` of the result is then needed. */
+  readonly expected?: number;
 }
 
 export interface Column {
@@ -41,6 +43,8 @@ export interface Result {
 
 /** The size of a value in JSON, without its text or bytes. */
 const CELL_BYTES = 32;
+/** Up to this many, an array of the rows is cheaper than an iterator. */
+const FEW_ROWS = 8;
 
 export const NO_RESULT: Result = { rows: null, changes: 0, lastInsertRowid: 0 };
 
@@ -69,7 +73,7 @@ export function runQuery(connection: Connection, query: Query): Result {
 }
 
 function resultOf(connection: Connection, query: Query): Result {
-  const { sql, parameters, kind, shape } = query;
+  const { sql, parameters, kind, shape, expected } = query;
   return connection.runAsUser(sql, parameters, prepared => {
     const statement = prepared.withOptions(true, true);
     if (!prepared.hasColumns) {
@@ -78,6 +82,8 @@ function resultOf(connection: Connection, query: Query): Result {
       const count = kind === 'change' ? Number(changes) : 0;
       return { rows: null, changes: count, lastInsertRowid: exact(lastInsertRowid) };
     }
+    if (expected !== undefined && kind === 'change' && expected >= 0 && expected <= FEW_ROWS)
+      return { rows: null, changes: allRows(statement, parameters).length, lastInsertRowid: 0 };
     const cells = (shape === 'none' ? [] : rowsOf(statement, query)) as unknown as SqlValue[][];
     const count = shape === 'none' ? countRows(statement, parameters) : cells.length;
     const { columns } = prepared;

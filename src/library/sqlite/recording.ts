@@ -82,7 +82,7 @@ export function prepareCommit(connection: Connection): void {
 
 export function repeatSteps(database: OpenDatabase, recording: Recording, run = runStep): void {
   for (const [position, [sql, parameters, expected]] of recording.steps.entries()) {
-    const query: Query = { sql, parameters, kind: kindOf(sql), shape: 'none' };
+    const query: Query = { sql, parameters, kind: kindOf(sql), shape: 'none', expected };
     const attempt = (): { count: number; error?: unknown } => {
       try {
         const context = contextAt(recording, position);

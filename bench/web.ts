@@ -15,6 +15,7 @@ import { type Figures, pairedRounds, positive, tableOf } from './versus/table.ts
 
 const LOADS = {
   'without a scope': {},
+  'without a scope, busy': { renderMs: 10 },
   'in a scope': { usesScope: true },
   'in a scope, busy': { usesScope: true, renderMs: 10 },
   'Drizzle without a scope': { usesDrizzle: true },

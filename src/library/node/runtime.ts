@@ -167,7 +167,9 @@ export class NodeRuntime<M extends AnyStateMachine> {
     const transactions = this.machine.backend?.transactions;
     this.writer = transactions
       ? new Writer(transactions, {
-          ...{ ...parts, commands: this.commands },
+          ...parts,
+          commands: this.commands,
+          driver: this.driver,
           keys: () => this.machine.tables.keys,
           stamp: () => this.stamp(),
           hasLeader: () => this.driver.leader !== 0,

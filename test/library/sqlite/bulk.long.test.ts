@@ -4,19 +4,17 @@ import { ChildProcess } from 'node:child_process';
 import { readdirSync, readlinkSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { DevCluster } from '../../../src/library/node/dev-cluster.ts';
-import { systemSurroundings } from '../../../src/library/node/system-surroundings.ts';
 import type { BaseMachine } from '../../../src/library/sqlite/base-machine.ts';
 import { Connection } from '../../../src/library/sqlite/connection.ts';
-import { database, reports, sqliteDatabase } from '../../../src/library/sqlite/index.ts';
+import { database, reports } from '../../../src/library/sqlite/index.ts';
 import { sqlite } from '../../../src/library/sqlite/native.ts';
 import type { OpenDatabase } from '../../../src/library/sqlite/open-database.ts';
 import { queryOf, runQuery } from '../../../src/library/sqlite/query.ts';
 import { UserStatement } from '../../../src/library/sqlite/user-statement.ts';
-import { seededRandom, VirtualClock } from '../../../src/verify/testing/virtual-clock.ts';
 import { until } from '../../support/process-wait.ts';
 import { HAS_SQLITE } from './bank.ts';
 import { fileCluster } from './database.ts';
+import { virtualCluster } from './virtual-cluster.ts';
 
 const rows = (count: number) =>
   `WITH n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT ${count}) SELECT printf('%01000d', i) AS a FROM n`;
@@ -50,28 +48,7 @@ function temporaryDirectories(pid: number): string[] {
 
 /** Three nodes in virtual time, in which probe() calls `onProbe` with the id of its node. */
 async function probedCluster(onProbe: (id: number) => void) {
-  const clock = new VirtualClock();
-  const schedule = (run: () => void) => void clock.after(1, run);
-  const options = {
-    machine: () => sqliteDatabase(),
-    electionMs: 1000,
-    heartbeatMs: 200,
-    logger: { warn() {} },
-  };
-  const cluster = new DevCluster(3, options, {
-    ...systemSurroundings,
-    clock,
-    random: seededRandom(1),
-    schedule,
-  });
-  const run = async <T>(promise: Promise<T>): Promise<T> => {
-    let isSettled = false;
-    void Promise.allSettled([promise]).then(() => (isSettled = true));
-    await clock.until(() => isSettled, 100_000);
-    return promise;
-  };
-  await run(cluster.start());
-  onTestFinished(() => run(cluster.close()));
+  const { clock, cluster, run } = await virtualCluster(1);
   const db = (id: number) => database(cluster.node(id));
   await run(db(1).run('CREATE TABLE t (n)'));
   for (const node of cluster.nodes)

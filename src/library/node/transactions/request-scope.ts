@@ -33,11 +33,14 @@ export class RequestScope<M extends AnyStateMachine> {
       this.#turnAt = clock.now();
     }
     if (this.#readsLocally) return this.node.localRead(query);
-    return this.node.read(machine => {
+    const isFirst = !this.#hasCaughtUp;
+    const result = await this.node.read(machine => {
       this.#hasCaughtUp = true;
       this.#turnAt = clock.now();
       return query(machine);
     });
+    if (isFirst) await writerOf(this.node)!.admitRequest();
+    return result;
   }
 
   get #readsLocally(): boolean {

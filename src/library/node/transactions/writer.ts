@@ -20,6 +20,7 @@ import { SessionClient } from '../calls/session-client.ts';
 import { encodeCommand, type TypedDriver } from '../calls/typed-driver.ts';
 import { transactionData } from '../machine/envelope.ts';
 import { Batch, type BatchHost, lockLostError } from './batch.ts';
+import { CommitPriority, type LeaderLog } from './commit-priority.ts';
 import type { Draft, TransactionEngine } from './engine.ts';
 import {
   abortedError,
@@ -52,6 +53,7 @@ export interface WriterHost extends Pick<BatchHost<Draft>, 'keys' | 'stamp' | 'w
   readonly electionMs: number;
   readonly requestTimeoutMs: number;
   readonly commands: TypedDriver;
+  readonly driver: LeaderLog;
   hasLeader(): boolean;
   /** A linearizable read, after which the cluster's format is known. */
   catchUp(): Promise<unknown>;
@@ -79,6 +81,7 @@ export class Writer<D extends Draft = Draft> {
   readonly #self: WriterId;
   /** A session makes the retry of a commit safe, and tells its outcome. */
   readonly #session: Session;
+  readonly #priority: CommitPriority;
   #queue = new Set<Waiting<D>>();
   #batch: Batch<D> | null = null;
   /** A batch or a command for the lock is in progress. */
@@ -104,6 +107,7 @@ export class Writer<D extends Draft = Draft> {
     this.#table = table;
     this.#self = [host.id, Math.floor(host.random() * 2 ** 48)];
     this.#session = this.#openSession(0);
+    this.#priority = new CommitPriority(host.clock, host.driver);
   }
 
   begin(): void {
@@ -183,6 +187,10 @@ export class Writer<D extends Draft = Draft> {
   /** Changes with each event that ends the request scopes: an unknown outcome, a replaced state, a lock or a job. */
   get scopeEpoch(): number {
     return this.#interruptions + this.#host.lockRequests();
+  }
+
+  admitRequest(): Promise<void> {
+    return this.#priority.admit(this.#batch !== null || this.#queue.size > 0);
   }
 
   get problems(): LocalProblem[] {
@@ -343,6 +351,7 @@ export class Writer<D extends Draft = Draft> {
     if (batch.error !== null) this.#failedBase = batch.base;
     if (session !== this.#session) session.close().catch(() => {});
     if (unlocked !== null && batch.error !== null) this.#runFirst(unlocked.refused);
+    else this.#priority.batchEnded();
   }
 
   #afterBatch(wasUnlocked: boolean): AfterCommit {

@@ -1,0 +1,51 @@
+// Requests that block the event loop let the commits in progress finish first. In virtual time.
+
+import { describe, expect, test } from 'vitest';
+import { database, withRequest } from '../../../src/library/sqlite/index.ts';
+import { hasSqlite } from '../../support/requirements.ts';
+import { virtualCluster } from './virtual-cluster.ts';
+
+const MESSAGE_MS = 0.25;
+
+/** A node whose earlier requests have each blocked the loop for `renderMs`. */
+async function serving(role: string, renderMs: number) {
+  const { clock, cluster, run } = await virtualCluster(MESSAGE_MS);
+  await run(cluster.leader());
+  for (const one of cluster.nodes) await run(database(one).run('CREATE TABLE IF NOT EXISTS t (n)'));
+  const node = cluster.nodes.find(one => one.isLeader === (role === 'leader'))!;
+  const db = database(node);
+  const page = () =>
+    withRequest(node, () => db.all('SELECT 1').then(() => db.values('SELECT n FROM t')));
+  for (let i = 0; i < 10; i++) await run(page().then(() => clock.skip(renderMs)));
+  await clock.advance(200);
+  return { clock, run, db, page, other: database(cluster.nodes.find(one => one !== node)!) };
+}
+
+describe.skipIf(!hasSqlite())('a request', () => {
+  describe.each([
+    ['that blocks the loop waits', 10, [[1]]],
+    ['that does not block it does not wait', 1, []],
+  ])('%s', (_, renderMs, rows) => {
+    test('for a write of its node', async () => {
+      const { run, db, page } = await serving('follower', renderMs);
+      expect((await run(Promise.all([page(), db.run('INSERT INTO t VALUES (1)')])))[0]).toEqual(
+        rows,
+      );
+    });
+
+    test('on the leader for the write of another node', async () => {
+      const { run, other, page } = await serving('leader', renderMs);
+      expect((await run(Promise.all([page(), other.run('INSERT INTO t VALUES (1)')])))[0]).toEqual(
+        rows,
+      );
+    });
+  });
+
+  test('waits 4 ms for a slow transaction, and not at all without one', async () => {
+    const { clock, run, db, page } = await serving('follower', 10);
+    const waitMs = (from = clock.now()) => page().then(() => clock.now() - from - 2 * MESSAGE_MS);
+    expect(await run(waitMs())).toBe(0);
+    const waited = waitMs();
+    expect(await run(db.transaction(() => waited))).toBe(4);
+  });
+});

@@ -1,0 +1,33 @@
+// Three nodes in virtual time, whose messages take a fixed time.
+
+import { onTestFinished } from 'vitest';
+import { DevCluster } from '../../../src/library/node/dev-cluster.ts';
+import { systemSurroundings } from '../../../src/library/node/system-surroundings.ts';
+import { sqliteDatabase } from '../../../src/library/sqlite/index.ts';
+import { seededRandom, VirtualClock } from '../../../src/verify/testing/virtual-clock.ts';
+
+export async function virtualCluster(messageMs: number) {
+  const clock = new VirtualClock();
+  const schedule = (run: () => void) => void clock.after(messageMs, run);
+  const options = {
+    machine: () => sqliteDatabase(),
+    electionMs: 1000,
+    heartbeatMs: 200,
+    logger: { warn() {} },
+  };
+  const cluster = new DevCluster(3, options, {
+    ...systemSurroundings,
+    clock,
+    random: seededRandom(1),
+    schedule,
+  });
+  const run = async <T>(promise: Promise<T>): Promise<T> => {
+    let isSettled = false;
+    void Promise.allSettled([promise]).then(() => (isSettled = true));
+    await clock.until(() => isSettled, 100_000);
+    return promise;
+  };
+  await run(cluster.start());
+  onTestFinished(() => run(cluster.close()));
+  return { clock, cluster, run };
+}

@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { requirePostgres, startPostgres } from './peers/servers.ts';
 import { requireLinux, requireNode, requirePackage } from './peers/set-up.ts';
+import { DRIZZLE_ROWS } from './peers/sqlite/drizzle-rows.ts';
 import { SqliteNodes } from './peers/sqlite/nodes.ts';
 import { quorumOf } from './peers/sqlite/postgres-quorum.ts';
 import { Testbed } from './peers/testbed.ts';
@@ -21,15 +22,7 @@ const COMMAND_ROWS = [
   ['nine reads to one write, 64 callers', 'mixed', 64],
 ] as const;
 const CALLERS_MAX = 64;
-/** The title, the call, and the callers in each process. */
-const DRIZZLE_ROWS = [
-  ['Drizzle, 1 caller', 'transfers', [1]],
-  ['Drizzle, 64 callers on one node', 'transfers', [64]],
-  ['Drizzle, 1 caller on each node', 'transfers', [1, 1, 1]],
-  ['Drizzle, 64 callers on three nodes', 'transfers', [22, 21, 21]],
-  ['Drizzle, point reads, 64 callers on one node', 'reads', [64]],
-  ['Drizzle, point reads, 64 callers on three nodes', 'reads', [22, 21, 21]],
-] as const;
+
 type Times = Record<'count' | 'rate' | 'median' | 'p99', number>;
 
 const { values } = parseArgs({

@@ -9,16 +9,25 @@ import { parseArgs } from 'node:util';
 import { pause } from '../test/support/process-wait.ts';
 import { THIS_BUILD } from './peers/clusters.ts';
 import { chosen, otherBuild, requireLinux, requireNode, requirePackage } from './peers/set-up.ts';
+import { DRIZZLE_ROWS } from './peers/sqlite/drizzle-rows.ts';
 import { SqliteNodes } from './peers/sqlite/nodes.ts';
 import { Testbed } from './peers/testbed.ts';
 import type { Worker } from './peers/worker.ts';
 import { type Figures, median, type Pair, positive, tableOf } from './versus/table.ts';
 
-const CALLERS = { proposals: [1024, 64, 1], sqlite: [64], drizzle: [64, 1] };
-const TITLES = {
-  proposals: 'proposals',
-  sqlite: 'SQLite transfers',
-  drizzle: 'transactions of Drizzle',
+/** The callers are those of each node, beginning with the leader. */
+type Load = readonly [title: string, call: string, callers: readonly number[]];
+const LOADS: Record<'proposals' | 'sqlite' | 'drizzle', readonly Load[]> = {
+  proposals: [
+    ['proposals a second, 1,024 in flight', 'transfers', [1024]],
+    ['proposals a second, 64 in flight', 'transfers', [64]],
+    ['proposals a second, 1 in flight', 'transfers', [1]],
+  ],
+  sqlite: [
+    ['SQLite transfers a second, 64 in flight', 'transfers', [64]],
+    ['nine reads to one transfer, 64 in flight', 'mixed', [64]],
+  ],
+  drizzle: DRIZZLE_ROWS,
 };
 const TURN_SECONDS = 0.5;
 const WARM_UP_SECONDS = 12;
@@ -26,11 +35,11 @@ const WARM_UP_SECONDS = 12;
 const REST_SECONDS = { before: 60, measured: 20 };
 
 interface Cluster {
-  readonly leader: Worker;
+  /** The leader comes first. */
   readonly workers: readonly Worker[];
   readonly figures: Figures;
 }
-type Kind = keyof typeof CALLERS;
+type Kind = keyof typeof LOADS;
 type Times = Record<'count' | 'rate', number>;
 
 const { values } = parseArgs({
@@ -70,11 +79,9 @@ async function round(kind: Kind, number: number): Promise<Pair> {
   const ours = await start(ourTestbed, THIS_BUILD, kind);
   const theirs = await start(theirTestbed, other, kind);
   const both = number % 2 === 0 ? [ours, theirs] : [theirs, ours];
-  for (const callers of CALLERS[kind]) {
-    const seconds = WARM_UP_SECONDS / CALLERS[kind].length;
-    for (const { leader } of both) await leader.call('transfers', { callers, seconds });
-  }
-  for (const callers of CALLERS[kind]) await takeTurns(both, kind, callers);
+  for (const load of LOADS[kind])
+    for (const cluster of both) await run(cluster, load, WARM_UP_SECONDS / LOADS[kind].length);
+  for (const load of LOADS[kind]) await takeTurns(both, load);
   if (kind === 'sqlite') await rest(both);
   return [ours.figures, theirs.figures];
 }
@@ -87,18 +94,24 @@ async function start(testbed: Testbed, library: string, kind: Kind): Promise<Clu
   });
   const leader = nodes.workers.get(await nodes.startAll())!;
   if (kind === 'drizzle') await leader.call('setUp');
-  return { leader, workers: [...nodes.workers.values()], figures: {} };
+  return { workers: [...new Set([leader, ...nodes.workers.values()])], figures: {} };
 }
 
-async function takeTurns(both: readonly Cluster[], kind: Kind, callers: number): Promise<void> {
+async function run({ workers }: Cluster, [, call, callers]: Load, seconds: number): Promise<Times> {
+  const times = await Promise.all(
+    callers.map((callers, i) => workers[i]!.call<Times>(call, { callers, seconds })),
+  );
+  return times.reduce((a, b) => ({ count: a.count + b.count, rate: a.rate + b.rate }));
+}
+
+async function takeTurns(both: readonly Cluster[], load: Load): Promise<void> {
   const sums = both.map(cluster => ({ cluster, count: 0, seconds: 0, cpuMs: 0 }));
   for (let turn = 0; turn < turns; turn++) {
     for (const sum of turn % 2 === 0 ? sums : sums.toReversed()) {
       const { cluster } = sum;
       await slicesOf(cluster);
       const before = await cpuMsOf(cluster);
-      const load = { callers, seconds: TURN_SECONDS };
-      const { count, rate } = await cluster.leader.call<Times>('transfers', load);
+      const { count, rate } = await run(cluster, load, TURN_SECONDS);
       // The followers apply the last commands, and SQLite commits.
       await pause(50);
       const cpuMs = (await cpuMsOf(cluster)) - before;
@@ -110,7 +123,7 @@ async function takeTurns(both: readonly Cluster[], kind: Kind, callers: number):
       sum.cpuMs += cpuMs;
     }
   }
-  const title = `${TITLES[kind]} a second, ${callers.toLocaleString('en')} in flight`;
+  const [title] = load;
   for (const { cluster, count, seconds, cpuMs } of sums)
     cluster.figures[title] = { value: count / seconds, cpuUs: (1000 * cpuMs) / count };
 }

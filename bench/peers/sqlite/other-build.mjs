@@ -1,6 +1,6 @@
 // One node of any build, with a counter in memory or with sqliteMachine(). It times the slices of the comparison of states.
 
-import { SCHEMA, transfer, transfersFor } from './bank.mjs';
+import { BALANCE, loadsFor, SCHEMA, transfer } from './bank.mjs';
 
 export async function open({ id, peers, directory, library, sqlite }) {
   const { createNode, fileStorage, tcpTransport } = await import(library);
@@ -12,7 +12,10 @@ export async function open({ id, peers, directory, library, sqlite }) {
   return {
     ready: () => node.ready,
     isLeader: () => node.isLeader,
-    transfers: transfersFor(command => node.propose({ type: 'transfer', ...command })),
+    ...loadsFor(
+      command => node.propose({ type: 'transfer', ...command }),
+      ({ source }) => node.read(({ db }) => db.prepare(BALANCE).get(source)),
+    ),
     /** The processor times since the last call. */
     slicesMs: () => slicesMs.splice(0),
     cpuMs: () => totalMs(process.cpuUsage()),

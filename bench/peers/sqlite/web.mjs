@@ -44,13 +44,12 @@ export function webCalls({ plain, drizzle, table, columns, inScope = run => run(
   return {
     setUp: async () => void (await plain.exec(SCHEMA)),
     /** Resolves to the times of each kind of request, without its rendering. */
-    async serve({ seconds, rate, renderMs = 0, usesDrizzle, usesScope }) {
+    async serve(arrivals, { renderMs = 0, usesDrizzle, usesScope }) {
       const requests = usesDrizzle
         ? requestsOf(drizzle, drizzleStatements(table, columns))
         : requestsOf(plain, PLAIN);
       const times = { page: [], insert: [], transaction: [] };
-      const serveOne = async share => {
-        const kind = share < 0.8 ? 'page' : share < 0.95 ? 'insert' : 'transaction';
+      const serveOne = async kind => {
         const from = performance.now();
         await (usesScope ? inScope(requests[kind]) : requests[kind]());
         times[kind].push(performance.now() - from);
@@ -58,15 +57,11 @@ export function webCalls({ plain, drizzle, table, columns, inScope = run => run(
         if (renderMs > 0) Atomics.wait(cell, 0, 0, renderMs);
       };
       const running = [];
-      const end = performance.now() + 1000 * seconds;
-      for (
-        let due = performance.now();
-        due < end;
-        due += (-1000 * Math.log(Math.random())) / rate
-      ) {
-        const leftMs = due - performance.now();
+      const start = performance.now();
+      for (const { atMs, kind } of arrivals) {
+        const leftMs = start + atMs - performance.now();
         await (leftMs > 0 ? pause(leftMs) : new Promise(setImmediate));
-        running.push(serveOne(Math.random()));
+        running.push(serveOne(kind));
       }
       await Promise.all(running);
       return times;

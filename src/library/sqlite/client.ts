@@ -420,8 +420,12 @@ async function read(
       throw invalid("this node's state machine has no SQLite database.");
     return run(machine as unknown as BaseMachine<never>);
   };
-  const request = scope === null && options === undefined ? requestScopeOf(source) : null;
-  return request?.read(query) ?? source.read(query, options);
+  if (scope !== null || options !== undefined) return source.read(query, options);
+  const request = requestScopeOf(source);
+  if (request !== null) return request.read(query);
+  const result = await source.read(query);
+  if (!('pickNode' in source)) await writerOf(source)?.admitRead();
+  return result;
 }
 
 const warned = new WeakSet<object>();

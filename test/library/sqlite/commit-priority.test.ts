@@ -8,14 +8,14 @@ import { virtualCluster } from './virtual-cluster.ts';
 const MESSAGE_MS = 0.25;
 
 /** A node whose earlier requests have each blocked the loop for `renderMs`. */
-async function serving(role: string, renderMs: number) {
+async function serving(role: string, renderMs: number, hasScope = true) {
   const { clock, cluster, run } = await virtualCluster(MESSAGE_MS);
   await run(cluster.leader());
   for (const one of cluster.nodes) await run(database(one).run('CREATE TABLE IF NOT EXISTS t (n)'));
   const node = cluster.nodes.find(one => one.isLeader === (role === 'leader'))!;
   const db = database(node);
-  const page = () =>
-    withRequest(node, () => db.all('SELECT 1').then(() => db.values('SELECT n FROM t')));
+  const queries = () => db.all('SELECT 1').then(() => db.values('SELECT n FROM t'));
+  const page = () => (hasScope ? withRequest(node, queries) : queries());
   for (let i = 0; i < 10; i++) await run(page().then(() => clock.skip(renderMs)));
   await clock.advance(200);
   return { clock, run, db, page, other: database(cluster.nodes.find(one => one !== node)!) };
@@ -39,6 +39,34 @@ describe.skipIf(!hasSqlite())('a request', () => {
         rows,
       );
     });
+
+    test.each([true, false])(
+      'on the leader for both entries of a transaction (scope: %s)',
+      async hasScope => {
+        const { run, other, page } = await serving('leader', renderMs, hasScope);
+        const written = other.transaction(tx => tx.run('INSERT INTO t VALUES (1)'));
+        expect((await run(Promise.all([page(), written])))[0]).toEqual(rows);
+      },
+    );
+  });
+
+  test('waits for a quarter of the time for which it blocks, if a write never ends', async () => {
+    const { clock, run, db, page } = await serving('follower', 10, false);
+    const [pages, from] = [40, clock.now()];
+    const served = (async () => {
+      for (let i = 0; i < pages; i++) await page().then(() => clock.skip(10));
+      return clock.now() - from - pages * (10 + 4 * MESSAGE_MS);
+    })();
+    const waitedMs = await run(db.transaction(() => served));
+    expect(waitedMs).toBeGreaterThan(pages * 2);
+    expect(waitedMs).toBeLessThanOrEqual(pages * 2.5 + 12);
+  });
+
+  test('does not wait because many short requests have made a turn long', async () => {
+    const { clock, run, db, page } = await serving('follower', 0);
+    for (let i = 0; i < 10; i++)
+      await run(Promise.all(Array.from({ length: 64 }, () => page().then(() => clock.skip(0.25)))));
+    expect((await run(Promise.all([page(), db.run('INSERT INTO t VALUES (1)')])))[0]).toEqual([]);
   });
 
   test('waits 4 ms for a slow transaction, and not at all without one', async () => {

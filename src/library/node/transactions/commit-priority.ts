@@ -1,64 +1,99 @@
-// After its first read, a request scope runs without a pause, and may then block the event loop to render a page. A commit
-// needs several turns of that loop, and would wait for a page in each. So where requests block the loop, they briefly
-// let the commits in progress finish first. This only delays results, and so has no effect on consistency.
+// After a read, a request may block the event loop to render a page. A transaction needs several turns of that loop, and
+// would wait for a page in each. So where requests block the loop, their reads briefly let the writes in progress finish
+// first. This only delays results, and so has no effect on consistency.
 
 import { call } from '../../../core/base/call.ts';
-import { type Clock, waitAtMost } from '../../../core/base/clock.ts';
+import type { Clock } from '../../../core/base/clock.ts';
 import type { NodeDriver } from '../../../core/replica/replica.ts';
 
-/** Time for two commits on a local network. Requests wait only if they block the loop for longer on average. */
+/** Time for two commits on a local network. */
 const WAIT_MS_MAX = 4;
-/** With these, one or two long turns, as for a garbage collection, do not count as blocking. */
-const SAMPLE = { weight: 1 / 8, msMax: 12 };
+/**
+ * Reads wait for at most this share of the time for which their callers have blocked the loop. That bounds the cost where
+ * waiting does not help, as with distant nodes or constant writes.
+ */
+const BUDGET = { share: 1 / 4, msMax: 2 * WAIT_MS_MAX };
+/** A turn that is long only because it answers many reads does not count as blocking. */
+const READ_MS = 1;
 
 export type LeaderLog = Pick<NodeDriver, 'isLeader' | 'report' | 'whenApplied'>;
 
+export interface PriorityHost {
+  readonly clock: Clock;
+  readonly driver: LeaderLog;
+  hasOwnWrites(): boolean;
+  /** When another node got the write lock, or null unless one holds it. */
+  lockGrantedAt(): number | null;
+}
+
 export class CommitPriority {
-  readonly #clock: Clock;
-  readonly #driver: LeaderLog;
-  /** The requests that wait for the next batch of this node. */
-  readonly #waiting = new Set<() => void>();
-  #meanTurnMs = 0;
-  #isMeasuring = false;
+  readonly #host: PriorityHost;
+  #budgetMs = 0;
+  #readsInTurn = 0;
+  /** All reads share one wait, so they keep their order. */
+  #wait: Promise<void> | null = null;
+  #wake = (): void => {};
 
-  constructor(clock: Clock, driver: LeaderLog) {
-    this.#clock = clock;
-    this.#driver = driver;
+  constructor(host: PriorityHost) {
+    this.#host = host;
   }
 
-  batchEnded(): void {
-    for (const resume of this.#waiting) resume();
+  /** Called when the write lock has changed or a batch has ended. */
+  writesAdvanced(): void {
+    this.#wake();
   }
 
-  /** Resolves when a request may continue after its first read. Never rejects. */
-  async admit(hasOwnWrites: boolean): Promise<void> {
-    const clock = this.#clock;
-    if (this.#meanTurnMs > WAIT_MS_MAX) await this.#commitsEnded(hasOwnWrites);
-    if (this.#isMeasuring) return;
-    this.#isMeasuring = true;
+  /** Resolves when a caller may get the result of its read. Never rejects. */
+  async admit(): Promise<void> {
+    if (this.#budgetMs > 0 && this.#hasWrites()) this.#wait ??= this.#waitForWrites();
+    if (this.#wait !== null) await this.#wait;
+    if (this.#readsInTurn++ === 0) this.#measureTurn();
+  }
+
+  #measureTurn(): void {
+    const { clock } = this.#host;
     const from = clock.now();
     clock.endOfTurn(() => {
-      const turnMs = Math.min(clock.now() - from, SAMPLE.msMax);
-      this.#meanTurnMs += SAMPLE.weight * (turnMs - this.#meanTurnMs);
-      this.#isMeasuring = false;
+      const turnMs = clock.now() - from;
+      if (turnMs > WAIT_MS_MAX + READ_MS * this.#readsInTurn)
+        this.#budgetMs = Math.min(this.#budgetMs + BUDGET.share * turnMs, BUDGET.msMax);
+      this.#readsInTurn = 0;
     });
   }
 
-  async #commitsEnded(hasOwnWrites: boolean): Promise<void> {
-    const driver = this.#driver;
-    const commits: Promise<void>[] = [];
-    let resume = (): void => {};
-    if (hasOwnWrites)
-      commits.push(
-        new Promise(resolve => {
-          resume = resolve;
-          this.#waiting.add(resolve);
-        }),
-      );
-    const log = driver.isLeader ? driver.report().raft : null;
-    if (log !== null && log.last.index > log.commitIndex)
-      commits.push(call<void>({}, 'unknown', sink => driver.whenApplied(log.last.index, sink)));
-    if (commits.length > 0) await waitAtMost(this.#clock, WAIT_MS_MAX, Promise.all(commits));
-    this.#waiting.delete(resume);
+  /** The leader takes part in every write. It also waits between the two entries of another node's transaction. */
+  #hasWrites(): boolean {
+    const { clock, driver, hasOwnWrites, lockGrantedAt } = this.#host;
+    if (hasOwnWrites()) return true;
+    if (!driver.isLeader) return false;
+    const grantedAt = lockGrantedAt();
+    const expectsCommit = grantedAt !== null && clock.now() - grantedAt < WAIT_MS_MAX;
+    return expectsCommit || this.#uncommittedIndex() !== null;
+  }
+
+  #uncommittedIndex(): number | null {
+    const { last, commitIndex } = this.#host.driver.report().raft;
+    return last.index > commitIndex ? last.index : null;
+  }
+
+  async #waitForWrites(): Promise<void> {
+    const { clock, driver } = this.#host;
+    const from = clock.now();
+    let isOver = false;
+    const timer = clock.after(WAIT_MS_MAX, () => {
+      isOver = true;
+      this.#wake();
+    });
+    do {
+      await new Promise<void>(wake => {
+        this.#wake = wake;
+        const index = driver.isLeader ? this.#uncommittedIndex() : null;
+        if (index !== null)
+          call<void>({}, 'unknown', sink => driver.whenApplied(index, sink)).then(wake, () => {});
+      });
+    } while (!isOver && this.#hasWrites());
+    timer.cancel();
+    this.#budgetMs -= Math.min(clock.now() - from, WAIT_MS_MAX);
+    this.#wait = null;
   }
 }

@@ -33,13 +33,12 @@ export class RequestScope<M extends AnyStateMachine> {
       this.#turnAt = clock.now();
     }
     if (this.#readsLocally) return this.node.localRead(query);
-    const isFirst = !this.#hasCaughtUp;
     const result = await this.node.read(machine => {
       this.#hasCaughtUp = true;
       this.#turnAt = clock.now();
       return query(machine);
     });
-    if (isFirst) await writerOf(this.node)!.admitRequest();
+    await writerOf(this.node)!.admitRead();
     return result;
   }
 

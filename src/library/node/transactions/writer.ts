@@ -107,13 +107,19 @@ export class Writer<D extends Draft = Draft> {
     this.#table = table;
     this.#self = [host.id, Math.floor(host.random() * 2 ** 48)];
     this.#session = this.#openSession(0);
-    this.#priority = new CommitPriority(host.clock, host.driver);
+    this.#priority = new CommitPriority({
+      clock: host.clock,
+      driver: host.driver,
+      hasOwnWrites: () => this.#batch !== null || this.#queue.size > 0,
+      lockGrantedAt: () => ((table.lock.holder?.[0] ?? host.id) === host.id ? null : this.#seen.at),
+    });
   }
 
   begin(): void {
     const table = this.#table;
     table.onChanged = () => {
       this.#noteProgress();
+      this.#priority.writesAdvanced();
       if (this.#ticker !== null || table.lock.holder?.[0] === this.#host.id) this.#schedule();
     };
     table.onChanged();
@@ -189,8 +195,8 @@ export class Writer<D extends Draft = Draft> {
     return this.#interruptions + this.#host.lockRequests();
   }
 
-  admitRequest(): Promise<void> {
-    return this.#priority.admit(this.#batch !== null || this.#queue.size > 0);
+  admitRead(): Promise<void> {
+    return this.#priority.admit();
   }
 
   get problems(): LocalProblem[] {
@@ -351,7 +357,7 @@ export class Writer<D extends Draft = Draft> {
     if (batch.error !== null) this.#failedBase = batch.base;
     if (session !== this.#session) session.close().catch(() => {});
     if (unlocked !== null && batch.error !== null) this.#runFirst(unlocked.refused);
-    else this.#priority.batchEnded();
+    else this.#priority.writesAdvanced();
   }
 
   #afterBatch(wasUnlocked: boolean): AfterCommit {

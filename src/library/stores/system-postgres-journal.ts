@@ -25,10 +25,14 @@ export const INSUFFICIENT_PRIVILEGE = '42501';
 /** The first key of the advisory lock, "Kont" in ASCII. It keeps the lock apart from the application's. */
 const LOCK_CLASS = 0x4b6f6e74;
 
+/** With the statistics of a table that was nearly empty, the planner would read all its rows, also the dead ones. */
+export const BY_INDEX = 'SET LOCAL enable_seqscan = off; SET LOCAL enable_bitmapscan = off;';
+
 export function journalMethods({ prefix, service, run, slowly }: TableAccess): JournalMethods {
   const journal = `${prefix}kontiki_journal`;
   const own = `${journal} WHERE service = ${service}`;
-  const last = `(SELECT coalesce(max(sequence), 0) FROM ${own})`;
+  // PostgreSQL plans every append, and would make two plans for max().
+  const last = `coalesce((SELECT sequence FROM ${own} ORDER BY sequence DESC LIMIT 1), 0)`;
   let wasRead = false;
   return {
     async loadJournal(after, call) {
@@ -37,7 +41,7 @@ export function journalMethods({ prefix, service, run, slowly }: TableAccess): J
         FROM ${own} AND sequence > ${after === 'last' ? `${last} - 1` : Number(after)} ORDER BY sequence LIMIT ${JOURNAL_PAGE.records}`;
       try {
         const sql = `SELECT sequence::text AS number, ${DATA} FROM (${page}) page WHERE before < ${JOURNAL_PAGE.bytes} ORDER BY sequence`;
-        const rows = await run({ subject: 'journal', sql }, call?.signal);
+        const rows = await run({ subject: 'journal', before: BY_INDEX, sql }, call?.signal);
         wasRead = true;
         return rows.map(row => ({ sequence: Number(row['number']), data: dataOf(row) }));
       } catch (error) {
@@ -58,7 +62,7 @@ export function journalMethods({ prefix, service, run, slowly }: TableAccess): J
     async appendJournal(record, call) {
       checkJournalRecord(record);
       const { sequence, data } = record;
-      const before = `SELECT WHERE pg_advisory_xact_lock(${LOCK_CLASS}, hashtext(${service})) IS NULL;`;
+      const before = `${BY_INDEX} SELECT WHERE pg_advisory_xact_lock(${LOCK_CLASS}, hashtext(${service})) IS NULL;`;
       const sql = `INSERT INTO ${journal} SELECT ${service}, ${sequence}, ${PAYLOAD} WHERE ${last} = ${sequence - 1} RETURNING 1`;
       return (await run({ subject: 'journal', before, sql, data }, call?.signal)).length === 1;
     },

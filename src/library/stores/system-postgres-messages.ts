@@ -4,7 +4,7 @@
 import { randomBytes } from 'node:crypto';
 import { checkMailbox, type JournalMethods, MESSAGE_KEPT_MS } from './common.ts';
 import { PAYLOAD } from './system-postgres-batch.ts';
-import { DATA, dataOf, type TableAccess } from './system-postgres-journal.ts';
+import { BY_INDEX, DATA, dataOf, type TableAccess } from './system-postgres-journal.ts';
 
 /** A stored format. The table is not logged: a crash of the database empties it, and the calls in it time out. */
 export const MESSAGE_TABLES = {
@@ -17,8 +17,6 @@ const OVERLAP_US = 10_000_000;
 /** At this interval a poll reads all rows of the service, and deletes those that have expired. */
 const SWEEP_MS = 60_000;
 const TAKE_BYTES_MAX = 64 * 1024 * 1024;
-/** The planner sees an empty table, and would read all its dead rows. */
-const BY_INDEX = 'SET LOCAL enable_seqscan = off; SET LOCAL enable_bitmapscan = off;';
 
 export function messageMethods({ prefix, service, run }: TableAccess): JournalMethods {
   const table = `${prefix}kontiki_messages`;

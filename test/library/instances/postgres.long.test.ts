@@ -72,11 +72,14 @@ describe.runIf(requirement('postgresql', INITDB !== undefined))(
       const connection = await pool.connect();
       onTestFinished(() => connection.release(true));
       await connection.query('BEGIN');
-      const query = (text: string) => connection.query(text.replace('COMMIT;', ''));
+      const query = (text: string) =>
+        connection.query(
+          `RESET enable_seqscan; RESET enable_bitmapscan; ${text.replace('COMMIT;', '')}`,
+        );
       const held = { query, on() {}, off() {}, release() {} };
       const rowsRead = async (table: string) => {
         const count = (name: string) => `pg_stat_get_xact_tuples_returned('${name}'::regclass)`;
-        const result = await query(
+        const result = await connection.query(
           `SELECT (${count(table)} + ${count(`${table}_pkey`)})::int AS read`,
         );
         return (result as { rows: { read: number }[] }).rows[0]!.read;
@@ -191,14 +194,20 @@ describe.runIf(requirement('postgresql', INITDB !== undefined))(
         const { admin, pool } = await setUp({ max: 1 });
         const store = postgresStore(pool, { service });
         await store.loadLease();
-        await admin.query(
-          "INSERT INTO kontiki_journal SELECT $1, i, repeat('x', 300)::bytea FROM generate_series(1, 5000) i",
-          [service],
-        );
+        const fill = (from: number, to: number) =>
+          admin.query(
+            `INSERT INTO kontiki_journal SELECT $1, i, repeat('x', 300)::bytea FROM generate_series(${from}, ${to}) i`,
+            [service],
+          );
+        // The statistics are from a time when the journal was just pruned, and had one row in many pages.
+        await fill(1, 5000);
+        await admin.query('DELETE FROM kontiki_journal WHERE sequence < 5000');
+        await admin.query('VACUUM ANALYZE kontiki_journal');
+        await fill(5001, 6000);
         const { counted, rowsRead } = await counting(pool, service);
-        const record = { sequence: 5001, data: Uint8Array.of(1) };
+        const record = { sequence: 6001, data: Uint8Array.of(1) };
         expect(await counted.appendJournal!(record, OVER_ANY)).toBe(true);
-        for (const after of ['last', 5000] as const)
+        for (const after of ['last', 6000] as const)
           expect(await counted.loadJournal!(after, OVER_ANY)).toHaveLength(1);
         expect(await rowsRead('kontiki_journal')).toBeLessThan(20);
       },

@@ -423,9 +423,8 @@ async function read(
   if (scope !== null || options !== undefined) return source.read(query, options);
   const request = requestScopeOf(source);
   if (request !== null) return request.read(query);
-  const result = await source.read(query);
-  if (!('pickNode' in source)) await writerOf(source)?.admitRead();
-  return result;
+  if ('pickNode' in source) return source.read(query);
+  return writerOf(source)?.priority.read(source, query) ?? source.read(query);
 }
 
 const warned = new WeakSet<object>();

@@ -6,6 +6,8 @@ import { hasSqlite } from '../../support/requirements.ts';
 import { virtualCluster } from './virtual-cluster.ts';
 
 const MESSAGE_MS = 0.25;
+const INSERT = 'INSERT INTO t VALUES (1)';
+const SELECT = 'SELECT n FROM t';
 
 /** A node whose earlier requests have each blocked the loop for `renderMs`. */
 async function serving(role: string, renderMs: number, hasScope = true) {
@@ -14,11 +16,26 @@ async function serving(role: string, renderMs: number, hasScope = true) {
   for (const one of cluster.nodes) await run(database(one).run('CREATE TABLE IF NOT EXISTS t (n)'));
   const node = cluster.nodes.find(one => one.isLeader === (role === 'leader'))!;
   const db = database(node);
-  const queries = () => db.all('SELECT 1').then(() => db.values('SELECT n FROM t'));
+  const queries = () => db.all('SELECT 1').then(() => db.values(SELECT));
   const page = () => (hasScope ? withRequest(node, queries) : queries());
   for (let i = 0; i < 10; i++) await run(page().then(() => clock.skip(renderMs)));
   await clock.advance(200);
-  return { clock, run, db, page, other: database(cluster.nodes.find(one => one !== node)!) };
+  const other = database(cluster.nodes.find(one => one !== node)!);
+  /** Runs the work outside of any transaction, while `holder` keeps one open. */
+  function whileOpen<T>(holder: typeof db, work: () => Promise<T>) {
+    let begin = () => {};
+    const result = new Promise<void>(resolve => (begin = resolve)).then(work);
+    return holder.transaction(() => {
+      begin();
+      return result;
+    });
+  }
+  const whileWriteWaits = <T>(work: () => Promise<T>) =>
+    whileOpen(other, () => {
+      db.run(INSERT).catch(() => {});
+      return work();
+    });
+  return { clock, run, node, db, page, other, whileOpen, whileWriteWaits };
 }
 
 describe.skipIf(!hasSqlite())('a request', () => {
@@ -28,36 +45,34 @@ describe.skipIf(!hasSqlite())('a request', () => {
   ])('%s', (_, renderMs, rows) => {
     test('for a write of its node', async () => {
       const { run, db, page } = await serving('follower', renderMs);
-      expect((await run(Promise.all([page(), db.run('INSERT INTO t VALUES (1)')])))[0]).toEqual(
-        rows,
-      );
+      expect((await run(Promise.all([db.run(INSERT), page()])))[1]).toEqual(rows);
     });
 
     test('on the leader for the write of another node', async () => {
       const { run, other, page } = await serving('leader', renderMs);
-      expect((await run(Promise.all([page(), other.run('INSERT INTO t VALUES (1)')])))[0]).toEqual(
-        rows,
-      );
+      expect((await run(Promise.all([page(), other.run(INSERT)])))[0]).toEqual(rows);
     });
 
     test.each([true, false])(
       'on the leader for both entries of a transaction (scope: %s)',
       async hasScope => {
         const { run, other, page } = await serving('leader', renderMs, hasScope);
-        const written = other.transaction(tx => tx.run('INSERT INTO t VALUES (1)'));
+        const written = other.transaction(tx => tx.run(INSERT));
         expect((await run(Promise.all([page(), written])))[0]).toEqual(rows);
       },
     );
   });
 
   test('waits for a quarter of the time for which it blocks, if a write never ends', async () => {
-    const { clock, run, db, page } = await serving('follower', 10, false);
-    const [pages, from] = [40, clock.now()];
-    const served = (async () => {
-      for (let i = 0; i < pages; i++) await page().then(() => clock.skip(10));
-      return clock.now() - from - pages * (10 + 4 * MESSAGE_MS);
-    })();
-    const waitedMs = await run(db.transaction(() => served));
+    const { clock, run, page, whileWriteWaits } = await serving('follower', 10, false);
+    const pages = 40;
+    const waitedMs = await run(
+      whileWriteWaits(async () => {
+        const from = clock.now();
+        for (let i = 0; i < pages; i++) await page().then(() => clock.skip(10));
+        return clock.now() - from - pages * (10 + 4 * MESSAGE_MS);
+      }),
+    );
     expect(waitedMs).toBeGreaterThan(pages * 2);
     expect(waitedMs).toBeLessThanOrEqual(pages * 2.5 + 12);
   });
@@ -66,14 +81,37 @@ describe.skipIf(!hasSqlite())('a request', () => {
     const { clock, run, db, page } = await serving('follower', 0);
     for (let i = 0; i < 10; i++)
       await run(Promise.all(Array.from({ length: 64 }, () => page().then(() => clock.skip(0.25)))));
-    expect((await run(Promise.all([page(), db.run('INSERT INTO t VALUES (1)')])))[0]).toEqual([]);
+    expect((await run(Promise.all([db.run(INSERT), page()])))[1]).toEqual([]);
   });
 
-  test('waits 4 ms for a slow transaction, and not at all without one', async () => {
-    const { clock, run, db, page } = await serving('follower', 10);
+  test('waits 4 ms at most, and not for a callback, which may need this very read', async () => {
+    const { clock, run, db, page, whileOpen, whileWriteWaits } = await serving('follower', 10);
     const waitMs = (from = clock.now()) => page().then(() => clock.now() - from - 2 * MESSAGE_MS);
     expect(await run(waitMs())).toBe(0);
-    const waited = waitMs();
-    expect(await run(db.transaction(() => waited))).toBe(4);
+    expect(await run(whileOpen(db, waitMs))).toBe(0);
+    expect(await run(whileWriteWaits(waitMs))).toBe(4);
+  });
+
+  // An old result that arrives after the write would stay in a cache that the write has just cleared.
+  test.each(['leader', 'follower'])('on a %s sees the write that it has waited for', async role => {
+    const { run, db } = await serving(role, 10);
+    expect((await run(Promise.all([db.run(INSERT), db.values(SELECT)])))[1]).toEqual([[1]]);
+  });
+
+  test('does not wait for a write that is called later', async () => {
+    const { run, db } = await serving('follower', 10);
+    expect((await run(Promise.all([db.values(SELECT), db.run(INSERT)])))[0]).toEqual([]);
+  });
+
+  test.each([
+    ['close', []],
+    ['kill', 'STOPPED'],
+  ] as const)('that waits is answered at %s()', async (end, answer) => {
+    const { clock, run, node, db, whileWriteWaits } = await serving('follower', 10);
+    const read = () => {
+      clock.after(2, () => void node[end]());
+      return db.values(SELECT).catch(error => error.code);
+    };
+    expect(await run(whileWriteWaits(read))).toEqual(answer);
   });
 });

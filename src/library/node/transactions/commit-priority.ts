@@ -1,6 +1,9 @@
 // After a read, a request may block the event loop to render a page. A transaction needs several turns of that loop, and
 // would wait for a page in each. So where requests block the loop, their reads briefly let the writes in progress finish
-// first. This only delays results, and so has no effect on consistency.
+// first.
+//
+// Programs rely on the usual order of overlapping calls, as when a write clears a cache. So a query runs after its wait,
+// and never returns rows from before the write that it waited for. Nor does it wait for a write that was called after it.
 
 import { call } from '../../../core/base/call.ts';
 import type { Clock } from '../../../core/base/clock.ts';
@@ -18,9 +21,17 @@ const READ_MS = 1;
 
 export type LeaderLog = Pick<NodeDriver, 'isLeader' | 'report' | 'whenApplied'>;
 
+interface Reader<M> {
+  read<T>(query: (machine: M) => T): Promise<T>;
+  localRead<T>(query: (machine: M) => T): T;
+}
+
 export interface PriorityHost {
   readonly clock: Clock;
   readonly driver: LeaderLog;
+  /** Changes when the local state may no longer be as new as an earlier read has found it. */
+  epoch(): number;
+  /** False while a callback waits for something else, which may be a read. */
   hasOwnWrites(): boolean;
   /** When another node got the write lock, or null unless one holds it. */
   lockGrantedAt(): number | null;
@@ -30,7 +41,9 @@ export class CommitPriority {
   readonly #host: PriorityHost;
   #budgetMs = 0;
   #readsInTurn = 0;
-  /** All reads share one wait, so they keep their order. */
+  /** Reads that began before the last release() do not wait. */
+  #releases = 0;
+  /** All reads share one wait. */
   #wait: Promise<void> | null = null;
   #wake = (): void => {};
 
@@ -43,11 +56,28 @@ export class CommitPriority {
     this.#wake();
   }
 
-  /** Resolves when a caller may get the result of its read. Never rejects. */
-  async admit(): Promise<void> {
-    if (this.#budgetMs > 0 && this.#hasWrites()) this.#wait ??= this.#waitForWrites();
-    if (this.#wait !== null) await this.#wait;
-    if (this.#readsInTurn++ === 0) this.#measureTurn();
+  batchBegins(): void {
+    if (this.#wait !== null) this.#host.clock.endOfTurn(() => this.#wake());
+  }
+
+  /** Lets all reads that have begun continue. Called for each new write, and when the node closes. */
+  release(): void {
+    this.#releases += 1;
+    this.#wake();
+  }
+
+  /** A linearizable read. */
+  async read<M, T>(node: Reader<M>, query: (machine: M) => T): Promise<T> {
+    const [releases, epoch] = [this.#releases, this.#host.epoch()];
+    const measured = (machine: M): T => {
+      if (this.#readsInTurn++ === 0) this.#measureTurn();
+      return query(machine);
+    };
+    const mustWait = () => releases === this.#releases && this.#budgetMs > 0 && this.#hasWrites();
+    const answer = await node.read(machine => (mustWait() ? null : { result: measured(machine) }));
+    if (answer !== null) return answer.result;
+    if (mustWait()) await (this.#wait ??= this.#waitForWrites());
+    return epoch === this.#host.epoch() ? node.localRead(measured) : node.read(measured);
   }
 
   #measureTurn(): void {
@@ -78,7 +108,7 @@ export class CommitPriority {
 
   async #waitForWrites(): Promise<void> {
     const { clock, driver } = this.#host;
-    const from = clock.now();
+    const [from, releases] = [clock.now(), this.#releases];
     let isOver = false;
     const timer = clock.after(WAIT_MS_MAX, () => {
       isOver = true;
@@ -91,7 +121,7 @@ export class CommitPriority {
         if (index !== null)
           call<void>({}, 'unknown', sink => driver.whenApplied(index, sink)).then(wake, () => {});
       });
-    } while (!isOver && this.#hasWrites());
+    } while (!isOver && releases === this.#releases && this.#hasWrites());
     timer.cancel();
     this.#budgetMs -= Math.min(clock.now() - from, WAIT_MS_MAX);
     this.#wait = null;

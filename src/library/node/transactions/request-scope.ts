@@ -33,13 +33,11 @@ export class RequestScope<M extends AnyStateMachine> {
       this.#turnAt = clock.now();
     }
     if (this.#readsLocally) return this.node.localRead(query);
-    const result = await this.node.read(machine => {
+    return writerOf(this.node)!.priority.read(this.node, (machine: M) => {
       this.#hasCaughtUp = true;
       this.#turnAt = clock.now();
       return query(machine);
     });
-    await writerOf(this.node)!.admitRead();
-    return result;
   }
 
   get #readsLocally(): boolean {

@@ -76,12 +76,12 @@ interface Waiting<D extends Draft> extends Request<D> {
 type Session = SessionClient<Uint8Array, boolean>;
 
 export class Writer<D extends Draft = Draft> {
+  readonly priority: CommitPriority;
   readonly #host: WriterHost;
   readonly #table: TransactionTable;
   readonly #self: WriterId;
   /** A session makes the retry of a commit safe, and tells its outcome. */
   readonly #session: Session;
-  readonly #priority: CommitPriority;
   #queue = new Set<Waiting<D>>();
   #batch: Batch<D> | null = null;
   /** A batch or a command for the lock is in progress. */
@@ -107,10 +107,11 @@ export class Writer<D extends Draft = Draft> {
     this.#table = table;
     this.#self = [host.id, Math.floor(host.random() * 2 ** 48)];
     this.#session = this.#openSession(0);
-    this.#priority = new CommitPriority({
+    this.priority = new CommitPriority({
       clock: host.clock,
       driver: host.driver,
-      hasOwnWrites: () => this.#batch !== null || this.#queue.size > 0,
+      epoch: () => this.#interruptions,
+      hasOwnWrites: () => (this.#batch === null ? this.#queue.size > 0 : !this.#batch.isInCallback),
       lockGrantedAt: () => ((table.lock.holder?.[0] ?? host.id) === host.id ? null : this.#seen.at),
     });
   }
@@ -119,7 +120,7 @@ export class Writer<D extends Draft = Draft> {
     const table = this.#table;
     table.onChanged = () => {
       this.#noteProgress();
-      this.#priority.writesAdvanced();
+      this.priority.writesAdvanced();
       if (this.#ticker !== null || table.lock.holder?.[0] === this.#host.id) this.#schedule();
     };
     table.onChanged();
@@ -156,6 +157,7 @@ export class Writer<D extends Draft = Draft> {
         forget() {},
       };
       this.#queue.add(request);
+      this.priority.release();
       request.forget = onAbort(signal, () => this.#reject(request, abortedError(signal!)));
       this.#schedule();
     });
@@ -195,10 +197,6 @@ export class Writer<D extends Draft = Draft> {
     return this.#interruptions + this.#host.lockRequests();
   }
 
-  admitRead(): Promise<void> {
-    return this.#priority.admit();
-  }
-
   get problems(): LocalProblem[] {
     const [first] = this.#queue;
     const { holder } = this.#table.lock;
@@ -221,6 +219,7 @@ export class Writer<D extends Draft = Draft> {
   /** Lets the accepted transactions finish, and gives up the lock, so that no other node waits for a takeover. */
   async close(): Promise<void> {
     if (this.#ended !== null) return;
+    this.priority.release();
     const drained = new Promise<void>(resolve => {
       this.#onDrained = resolve;
     });
@@ -230,6 +229,8 @@ export class Writer<D extends Draft = Draft> {
 
   stop(error: KontikiError | null): void {
     this.#ended ??= endedError(error, 'not-applied');
+    this.#interruptions += 1;
+    this.priority.release();
     this.#rejectAll(this.#ended);
     this.#batch?.fail(this.#ended);
     this.#rest();
@@ -351,13 +352,14 @@ export class Writer<D extends Draft = Draft> {
     };
     const batch = new Batch(host, first);
     this.#batch = batch;
+    this.priority.batchBegins();
     await batch.run();
     this.#batch = null;
     this.#ranAt = clock.now();
     if (batch.error !== null) this.#failedBase = batch.base;
     if (session !== this.#session) session.close().catch(() => {});
     if (unlocked !== null && batch.error !== null) this.#runFirst(unlocked.refused);
-    else this.#priority.writesAdvanced();
+    else this.priority.writesAdvanced();
   }
 
   #afterBatch(wasUnlocked: boolean): AfterCommit {

@@ -98,9 +98,10 @@ describe.skipIf(!hasSqlite())('a request', () => {
     expect((await run(Promise.all([db.run(INSERT), db.values(SELECT)])))[1]).toEqual([[1]]);
   });
 
-  test('does not wait for a write that is called later', async () => {
-    const { run, db } = await serving('follower', 10);
-    expect((await run(Promise.all([db.values(SELECT), db.run(INSERT)])))[0]).toEqual([]);
+  test('waits for a write that is called later only in a scope', async () => {
+    const { run, db, page } = await serving('follower', 10);
+    const results = await run(Promise.all([db.values(SELECT), page(), db.run(INSERT)]));
+    expect(results.slice(0, 2)).toEqual([[], [[1]]]);
   });
 
   test.each([

@@ -3,7 +3,8 @@
 // first.
 //
 // Programs rely on the usual order of overlapping calls, as when a write clears a cache. So a query runs after its wait,
-// and never returns rows from before the write that it waited for. Nor does it wait for a write that was called after it.
+// and never returns rows from before the write that it waited for. Outside a request scope, it also does not wait
+// for a write that was called after it.
 
 import { call } from '../../../core/base/call.ts';
 import type { Clock } from '../../../core/base/clock.ts';
@@ -41,10 +42,11 @@ export class CommitPriority {
   readonly #host: PriorityHost;
   #budgetMs = 0;
   #readsInTurn = 0;
-  /** Reads that began before the last release() do not wait. */
-  #releases = 0;
+  #writesCalled = 0;
+  #isClosed = false;
   /** All reads share one wait. */
-  #wait: Promise<void> | null = null;
+  #isWaiting = false;
+  readonly #held = new Set<{ readonly mayWait: () => boolean; readonly resume: () => void }>();
   #wake = (): void => {};
 
   constructor(host: PriorityHost) {
@@ -57,27 +59,44 @@ export class CommitPriority {
   }
 
   batchBegins(): void {
-    if (this.#wait !== null) this.#host.clock.endOfTurn(() => this.#wake());
+    if (this.#isWaiting) this.#host.clock.endOfTurn(() => this.#wake());
   }
 
-  /** Lets all reads that have begun continue. Called for each new write, and when the node closes. */
-  release(): void {
-    this.#releases += 1;
-    this.#wake();
+  writeCalled(): void {
+    this.#writesCalled += 1;
+    this.#resumeReads();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#resumeReads();
   }
 
   /** A linearizable read. */
-  async read<M, T>(node: Reader<M>, query: (machine: M) => T): Promise<T> {
-    const [releases, epoch] = [this.#releases, this.#host.epoch()];
+  async read<M, T>(node: Reader<M>, query: (machine: M) => T, isInScope = false): Promise<T> {
+    const [writesCalled, epoch] = [this.#writesCalled, this.#host.epoch()];
     const measured = (machine: M): T => {
       if (this.#readsInTurn++ === 0) this.#measureTurn();
       return query(machine);
     };
-    const mustWait = () => releases === this.#releases && this.#budgetMs > 0 && this.#hasWrites();
+    const mayWait = () => !this.#isClosed && (isInScope || writesCalled === this.#writesCalled);
+    const mustWait = () => mayWait() && this.#budgetMs > 0 && this.#hasWrites();
     const answer = await node.read(machine => (mustWait() ? null : { result: measured(machine) }));
     if (answer !== null) return answer.result;
-    if (mustWait()) await (this.#wait ??= this.#waitForWrites());
+    if (mustWait()) {
+      if (!this.#isWaiting) void this.#waitForWrites();
+      await new Promise<void>(resume => this.#held.add({ mayWait, resume }));
+    }
     return epoch === this.#host.epoch() ? node.localRead(measured) : node.read(measured);
+  }
+
+  #resumeReads(): void {
+    for (const read of this.#held) {
+      if (this.#isWaiting && read.mayWait()) continue;
+      this.#held.delete(read);
+      read.resume();
+    }
+    if (this.#held.size === 0) this.#wake();
   }
 
   #measureTurn(): void {
@@ -108,7 +127,8 @@ export class CommitPriority {
 
   async #waitForWrites(): Promise<void> {
     const { clock, driver } = this.#host;
-    const [from, releases] = [clock.now(), this.#releases];
+    const from = clock.now();
+    this.#isWaiting = true;
     let isOver = false;
     const timer = clock.after(WAIT_MS_MAX, () => {
       isOver = true;
@@ -121,9 +141,10 @@ export class CommitPriority {
         if (index !== null)
           call<void>({}, 'unknown', sink => driver.whenApplied(index, sink)).then(wake, () => {});
       });
-    } while (!isOver && releases === this.#releases && this.#hasWrites());
+    } while (!isOver && this.#held.size > 0 && this.#hasWrites());
     timer.cancel();
     this.#budgetMs -= Math.min(clock.now() - from, WAIT_MS_MAX);
-    this.#wait = null;
+    this.#isWaiting = false;
+    this.#resumeReads();
   }
 }

@@ -33,11 +33,12 @@ export class RequestScope<M extends AnyStateMachine> {
       this.#turnAt = clock.now();
     }
     if (this.#readsLocally) return this.node.localRead(query);
-    return writerOf(this.node)!.priority.read(this.node, (machine: M) => {
+    const catchUp = (machine: M): T => {
       this.#hasCaughtUp = true;
       this.#turnAt = clock.now();
       return query(machine);
-    });
+    };
+    return writerOf(this.node)!.priority.read(this.node, catchUp, true);
   }
 
   get #readsLocally(): boolean {

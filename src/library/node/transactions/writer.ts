@@ -157,7 +157,7 @@ export class Writer<D extends Draft = Draft> {
         forget() {},
       };
       this.#queue.add(request);
-      this.priority.release();
+      this.priority.writeCalled();
       request.forget = onAbort(signal, () => this.#reject(request, abortedError(signal!)));
       this.#schedule();
     });
@@ -219,7 +219,7 @@ export class Writer<D extends Draft = Draft> {
   /** Lets the accepted transactions finish, and gives up the lock, so that no other node waits for a takeover. */
   async close(): Promise<void> {
     if (this.#ended !== null) return;
-    this.priority.release();
+    this.priority.close();
     const drained = new Promise<void>(resolve => {
       this.#onDrained = resolve;
     });
@@ -230,7 +230,7 @@ export class Writer<D extends Draft = Draft> {
   stop(error: KontikiError | null): void {
     this.#ended ??= endedError(error, 'not-applied');
     this.#interruptions += 1;
-    this.priority.release();
+    this.priority.close();
     this.#rejectAll(this.#ended);
     this.#batch?.fail(this.#ended);
     this.#rest();

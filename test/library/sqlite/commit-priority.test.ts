@@ -84,12 +84,25 @@ describe.skipIf(!hasSqlite())('a request', () => {
     expect((await run(Promise.all([db.run(INSERT), page()])))[1]).toEqual([]);
   });
 
-  test('waits 4 ms at most, and not for a callback, which may need this very read', async () => {
+  test('waits 4 ms for a slow write, and not for a callback, which may need this very read', async () => {
     const { clock, run, db, page, whileOpen, whileWriteWaits } = await serving('follower', 10);
     const waitMs = (from = clock.now()) => page().then(() => clock.now() - from - 2 * MESSAGE_MS);
     expect(await run(waitMs())).toBe(0);
     expect(await run(whileOpen(db, waitMs))).toBe(0);
     expect(await run(whileWriteWaits(waitMs))).toBe(4);
+  });
+
+  test('lets writes pass between the pages of a burst, but only for 30 ms', async () => {
+    const { clock, run, page, whileWriteWaits } = await serving('follower', 10);
+    const starts: number[] = [];
+    const render = () => {
+      starts.push(clock.now());
+      clock.skip(10);
+    };
+    await run(
+      whileWriteWaits(() => Promise.all(Array.from({ length: 6 }, () => page().then(render)))),
+    );
+    expect(starts.slice(1).map((at, i) => at - starts[i]! - 10)).toEqual([4, 4, 0, 0, 0]);
   });
 
   // An old result that arrives after the write would stay in a cache that the write has just cleared.

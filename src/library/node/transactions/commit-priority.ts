@@ -17,6 +17,8 @@ const WAIT_MS_MAX = 4;
  * waiting does not help, as with distant nodes or constant writes.
  */
 const BUDGET = { share: 1 / 4, msMax: 2 * WAIT_MS_MAX };
+/** Request scopes continue one at a time, so that a write can pass between two pages. After this long, all continue. */
+const QUEUED_MS_MAX = 30;
 /** A turn that is long only because it answers many reads does not count as blocking. */
 const READ_MS = 1;
 
@@ -25,6 +27,12 @@ export type LeaderLog = Pick<NodeDriver, 'isLeader' | 'report' | 'whenApplied'>;
 interface Reader<M> {
   read<T>(query: (machine: M) => T): Promise<T>;
   localRead<T>(query: (machine: M) => T): T;
+}
+
+interface HeldRead {
+  readonly isInScope: boolean;
+  readonly since: number;
+  resume(): void;
 }
 
 export interface PriorityHost {
@@ -44,9 +52,8 @@ export class CommitPriority {
   #readsInTurn = 0;
   #writesCalled = 0;
   #isClosed = false;
-  /** All reads share one wait. */
-  #isWaiting = false;
-  readonly #held = new Set<{ readonly mayWait: () => boolean; readonly resume: () => void }>();
+  readonly #held = new Set<HeldRead>();
+  #isDraining = false;
   #wake = (): void => {};
 
   constructor(host: PriorityHost) {
@@ -59,17 +66,17 @@ export class CommitPriority {
   }
 
   batchBegins(): void {
-    if (this.#isWaiting) this.#host.clock.endOfTurn(() => this.#wake());
+    if (this.#isDraining) this.#host.clock.endOfTurn(() => this.#wake());
   }
 
   writeCalled(): void {
     this.#writesCalled += 1;
-    this.#resumeReads();
+    this.#resume(({ isInScope }) => !isInScope);
   }
 
   close(): void {
     this.#isClosed = true;
-    this.#resumeReads();
+    this.#resume(() => true);
   }
 
   /** A linearizable read. */
@@ -79,20 +86,42 @@ export class CommitPriority {
       if (this.#readsInTurn++ === 0) this.#measureTurn();
       return query(machine);
     };
-    const mayWait = () => !this.#isClosed && (isInScope || writesCalled === this.#writesCalled);
-    const mustWait = () => mayWait() && this.#budgetMs > 0 && this.#hasWrites();
+    const mustWait = () =>
+      (isInScope || writesCalled === this.#writesCalled) && this.#writesGoFirst();
     const answer = await node.read(machine => (mustWait() ? null : { result: measured(machine) }));
     if (answer !== null) return answer.result;
-    if (mustWait()) {
-      if (!this.#isWaiting) void this.#waitForWrites();
-      await new Promise<void>(resume => this.#held.add({ mayWait, resume }));
-    }
+    if (mustWait()) await this.#hold(isInScope);
     return epoch === this.#host.epoch() ? node.localRead(measured) : node.read(measured);
   }
 
-  #resumeReads(): void {
+  #hold(isInScope: boolean): Promise<void> {
+    return new Promise(resume => {
+      this.#held.add({ isInScope, since: this.#host.clock.now(), resume });
+      if (!this.#isDraining) void this.#drain();
+    });
+  }
+
+  async #drain(): Promise<void> {
+    const { clock } = this.#host;
+    this.#isDraining = true;
+    while (this.#held.size > 0) {
+      if (this.#writesGoFirst()) await this.#waitForWrites();
+      const [[first], now] = [this.#held, clock.now()];
+      this.#resume(read => read === first || !read.isInScope || now - read.since >= QUEUED_MS_MAX);
+      // The messages that arrive during that page take one turn to be received, and another to be processed.
+      if (this.#held.size > 0)
+        await new Promise<void>(next => clock.endOfTurn(() => clock.endOfTurn(next)));
+    }
+    this.#isDraining = false;
+  }
+
+  #writesGoFirst(): boolean {
+    return !this.#isClosed && this.#budgetMs > 0 && this.#hasWrites();
+  }
+
+  #resume(isDue: (read: HeldRead) => boolean): void {
     for (const read of this.#held) {
-      if (this.#isWaiting && read.mayWait()) continue;
+      if (!isDue(read)) continue;
       this.#held.delete(read);
       read.resume();
     }
@@ -128,7 +157,6 @@ export class CommitPriority {
   async #waitForWrites(): Promise<void> {
     const { clock, driver } = this.#host;
     const from = clock.now();
-    this.#isWaiting = true;
     let isOver = false;
     const timer = clock.after(WAIT_MS_MAX, () => {
       isOver = true;
@@ -144,7 +172,5 @@ export class CommitPriority {
     } while (!isOver && this.#held.size > 0 && this.#hasWrites());
     timer.cancel();
     this.#budgetMs -= Math.min(clock.now() - from, WAIT_MS_MAX);
-    this.#isWaiting = false;
-    this.#resumeReads();
   }
 }

@@ -3,7 +3,7 @@
 // first.
 //
 // Programs rely on the usual order of overlapping calls, as when a write clears a cache. So a query runs after its wait,
-// and never returns rows from before the write that it waited for. Outside a request scope, it also does not wait
+// and sees every write that this node has acknowledged meanwhile. Outside a request scope, it also does not wait
 // for a write that was called after it.
 
 import { call } from '../../../core/base/call.ts';

@@ -60,6 +60,8 @@ export interface Machine {
    * the cluster format in its bookkeeping is the same for a command on every node.
    */
   readonly runsAlone?: ((entry: Entry) => boolean) | undefined;
+  /** While true, a leader sends each commit index at once, because nodes other than the proposer wait for it. */
+  readonly hasWaiters?: boolean;
   /** Only a machine whose apply() may return null needs it. */
   resume?(): unknown[] | null;
   /**

@@ -146,6 +146,10 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     this.#initial = this.state.encodeInitial();
   }
 
+  get hasWaiters(): boolean {
+    return (this.backend?.transactions?.lock.waiting.length ?? 0) > 0;
+  }
+
   get applied(): LogId {
     return this.#applied;
   }

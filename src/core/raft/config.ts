@@ -25,7 +25,8 @@ export interface RaftConfig {
   readonly leaseDriftPercent: number;
   /**
    * Piggybacks the commit index on the next append, or sends it at the next `tellCommit`, instead of sending it at
-   * once. A follower with a caller waiting for that commit is still notified at once.
+   * once. A follower with a caller waiting for that commit is still notified at once. Followers do not reply to an append
+   * whose only news is the commit index.
    */
   readonly commitsTravelAlong?: boolean;
   /**

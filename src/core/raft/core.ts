@@ -5,7 +5,7 @@ import { assert } from './assert.ts';
 import { type CommitLimit, type RaftConfig, type WholeConfig, wholeConfig } from './config.ts';
 import type { Halt, ReadState, Ready, Receipt, SnapshotRead, SnapshotWrite } from './io.ts';
 import { Log } from './log.ts';
-import type { Message, RefusalReason } from './messages.ts';
+import type { AppendAccepted, Message, RefusalReason } from './messages.ts';
 import type { Progress } from './progress.ts';
 import { isMember, isVoter } from './quorum.ts';
 import type { RoleName } from './report.ts';
@@ -169,6 +169,7 @@ export class Core {
   /** Randomized at each reset of the timer, between electionTicks and twice as many (§5.2). */
   electionTimeoutTicks = 0;
   receiving: Receiving | null = null;
+  lastAck: AppendAccepted | null = null;
   /** The latest known leader, which may be this replica, and its term. */
   knownLeader = { term: 0, id: NO_NODE };
   /** The tick at which a leader was last heard. Starts at 0, because one may have been heard just before a restart. */

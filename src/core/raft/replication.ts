@@ -222,8 +222,15 @@ export function handleAppend(core: Core, m: AppendRequest): void {
   }
   const lastNew = m.prev.index + m.entries.length;
   takeEntries(core, m.entries);
-  replyAccepted(core, m, lastNew);
+  if (!onlyTellsCommit(core, m)) replyAccepted(core, m, lastNew);
   commitFrom(core, m, lastNew);
+}
+
+/** The reply to such an append would repeat the last one. If that was lost, the next heartbeat gets another. */
+function onlyTellsCommit({ config, log, lastAck }: Core, m: AppendRequest): boolean {
+  if (!config.commitsTravelAlong || m.entries.length > 0 || m.leaderCommit <= log.commitIndex)
+    return false;
+  return lastAck?.term === m.term && lastAck.round === m.round && lastAck.match === m.prev.index;
 }
 
 function takeEntries(core: Core, entries: readonly Entry[]): void {
@@ -267,6 +274,7 @@ function replyAccepted(core: Core, m: AppendRequest, agreed: LogIndex): void {
     patienceMs: core.patienceMs,
     lacksState: core.log.lacksState,
   };
+  core.lastAck = ack;
   // An ack that depends on no pending write is sent at once, so that read confirmations do not wait for the disk.
   if (isDurable) core.send(ack);
   else sendAckAfterPersist(core, ack);

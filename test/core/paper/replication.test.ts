@@ -321,6 +321,29 @@ describe('With commits that travel along', () => {
     assert.equal(c.report(3).commitIndex, 3);
   });
 
+  test('an append with only a commit gets no reply, and the next heartbeat makes up for a lost one', () => {
+    const c = settled();
+    c.propose(1, 'a');
+    c.deliverAll(m => m.from !== 3);
+    assert.equal(c.take().length, 1);
+    c.step(1, { kind: 'tellCommit', index: 2 });
+    c.deliverAll(m => m.from === 1);
+    assert.deepEqual([commits(c), c.take()], [[2, 2, 2], []]);
+    c.tick(1);
+    c.deliverAll(m => m.from === 1);
+    const matches = c.take().map(m => m.kind === 'appendAccepted' && m.match);
+    assert.deepEqual(matches, [2, 2]);
+  });
+
+  test('an append with a commit and a new round gets a reply, for which a read waits', () => {
+    const c = settled();
+    c.propose(1, 'a');
+    c.deliverAll();
+    const read = c.read(1);
+    c.deliverAll();
+    assert.equal(c.readState(1, read)?.index, 2);
+  });
+
   test('a leader that leaves with its own removal tells the others', () => {
     const c = settled();
     c.change(1, [{ kind: 'remove', node: 1 }]);

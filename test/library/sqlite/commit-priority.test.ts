@@ -74,7 +74,7 @@ describe.skipIf(!hasSqlite())('a request', () => {
       }),
     );
     expect(waitedMs).toBeGreaterThan(pages * 2);
-    expect(waitedMs).toBeLessThanOrEqual(pages * 2.5 + 12);
+    expect(waitedMs).toBeLessThanOrEqual(pages * 2.5 + 25 + 20);
   });
 
   test('does not wait because many short requests have made a turn long', async () => {
@@ -84,16 +84,32 @@ describe.skipIf(!hasSqlite())('a request', () => {
     expect((await run(Promise.all([db.run(INSERT), page()])))[1]).toEqual([]);
   });
 
-  test('waits 4 ms for a slow write, and not for a callback, which may need this very read', async () => {
+  test('waits for a slow write as long as two pages take, and not for a callback, which may need this very read', async () => {
     const { clock, run, db, page, whileOpen, whileWriteWaits } = await serving('follower', 10);
     const waitMs = (from = clock.now()) => page().then(() => clock.now() - from - 2 * MESSAGE_MS);
     expect(await run(waitMs())).toBe(0);
     expect(await run(whileOpen(db, waitMs))).toBe(0);
-    expect(await run(whileWriteWaits(waitMs))).toBe(4);
+    expect(await run(whileWriteWaits(waitMs))).toBe(20);
   });
 
-  test('lets writes pass between the pages of a burst, but only for 30 ms', async () => {
+  test('waits at most 25 ms', async () => {
+    const { clock, run, page, whileWriteWaits } = await serving('follower', 40);
+    const waitMs = (from = clock.now()) => page().then(() => clock.now() - from - 2 * MESSAGE_MS);
+    expect(await run(whileWriteWaits(waitMs))).toBe(25);
+  });
+
+  test('lets a write pass that is called during the first page of a burst', async () => {
+    const { clock, run, db, page } = await serving('follower', 10);
+    const first = page().then(() => {
+      clock.skip(10);
+      return db.run(INSERT);
+    });
+    expect((await run(Promise.all([first, page()])))[1]).toEqual([[1]]);
+  });
+
+  test('lets writes pass between the pages of a burst, but only for 75 ms', async () => {
     const { clock, run, page, whileWriteWaits } = await serving('follower', 10);
+    for (let i = 0; i < 10; i++) await run(page().then(() => clock.skip(10)));
     const starts: number[] = [];
     const render = () => {
       starts.push(clock.now());
@@ -102,7 +118,7 @@ describe.skipIf(!hasSqlite())('a request', () => {
     await run(
       whileWriteWaits(() => Promise.all(Array.from({ length: 6 }, () => page().then(render)))),
     );
-    expect(starts.slice(1).map((at, i) => at - starts[i]! - 10)).toEqual([4, 4, 0, 0, 0]);
+    expect(starts.slice(1).map((at, i) => at - starts[i]! - 10)).toEqual([20, 20, 0, 0, 0]);
   });
 
   // An old result that arrives after the write would stay in a cache that the write has just cleared.

@@ -10,15 +10,20 @@ import { call } from '../../../core/base/call.ts';
 import type { Clock } from '../../../core/base/clock.ts';
 import type { NodeDriver } from '../../../core/replica/replica.ts';
 
-/** Time for two commits on a local network. */
-const WAIT_MS_MAX = 4;
+/** Time for two commits on a local network. A shorter turn does not count as blocking. */
+const COMMITS_MS = 4;
+/**
+ * A write may find another node in the middle of a page, so a wait lasts for up to two pages. With a shorter one, the two
+ * nodes would block in turns.
+ */
+const WAIT = { pages: 2, msMax: 25 };
 /**
  * Reads wait for at most this share of the time for which their callers have blocked the loop. That bounds the cost where
  * waiting does not help, as with distant nodes or constant writes.
  */
-const BUDGET = { share: 1 / 4, msMax: 2 * WAIT_MS_MAX };
+const BUDGET = { share: 1 / 4, msMax: 2 * WAIT.msMax };
 /** Request scopes continue one at a time, so that a write can pass between two pages. After this long, all continue. */
-const QUEUED_MS_MAX = 30;
+const QUEUED_MS_MAX = 75;
 /** A turn that is long only because it answers many reads does not count as blocking. */
 const READ_MS = 1;
 
@@ -49,7 +54,9 @@ export interface PriorityHost {
 export class CommitPriority {
   readonly #host: PriorityHost;
   #budgetMs = 0;
+  #waitMs = 0;
   #readsInTurn = 0;
+  #wasBlocked = false;
   #writesCalled = 0;
   #isClosed = false;
   readonly #held = new Set<HeldRead>();
@@ -87,7 +94,8 @@ export class CommitPriority {
       return query(machine);
     };
     const mustWait = () =>
-      (isInScope || writesCalled === this.#writesCalled) && this.#writesGoFirst();
+      (isInScope && this.#followsPage()) ||
+      ((isInScope || writesCalled === this.#writesCalled) && this.#writesGoFirst());
     const answer = await node.read(machine => (mustWait() ? null : { result: measured(machine) }));
     if (answer !== null) return answer.result;
     if (mustWait()) await this.#hold(isInScope);
@@ -104,15 +112,20 @@ export class CommitPriority {
   async #drain(): Promise<void> {
     const { clock } = this.#host;
     this.#isDraining = true;
-    while (this.#held.size > 0) {
-      if (this.#writesGoFirst()) await this.#waitForWrites();
+    for (let followsPage = this.#readsInTurn > 0; this.#held.size > 0; followsPage = true) {
+      // The messages that arrive during a page take one turn to be received, and another to be processed.
+      if (followsPage)
+        await new Promise<void>(next => clock.endOfTurn(() => clock.endOfTurn(next)));
+      if (this.#held.size > 0 && this.#writesGoFirst()) await this.#waitForWrites();
       const [[first], now] = [this.#held, clock.now()];
       this.#resume(read => read === first || !read.isInScope || now - read.since >= QUEUED_MS_MAX);
-      // The messages that arrive during that page take one turn to be received, and another to be processed.
-      if (this.#held.size > 0)
-        await new Promise<void>(next => clock.endOfTurn(() => clock.endOfTurn(next)));
     }
     this.#isDraining = false;
+  }
+
+  /** Several pages in one turn would also hold up the writes and the reads of other nodes that arrive meanwhile. */
+  #followsPage(): boolean {
+    return !this.#isClosed && this.#wasBlocked && (this.#readsInTurn > 0 || this.#held.size > 0);
   }
 
   #writesGoFirst(): boolean {
@@ -133,9 +146,11 @@ export class CommitPriority {
     const from = clock.now();
     clock.endOfTurn(() => {
       const turnMs = clock.now() - from;
-      if (turnMs > WAIT_MS_MAX + READ_MS * this.#readsInTurn)
-        this.#budgetMs = Math.min(this.#budgetMs + BUDGET.share * turnMs, BUDGET.msMax);
+      this.#wasBlocked = turnMs > COMMITS_MS + READ_MS * this.#readsInTurn;
       this.#readsInTurn = 0;
+      if (!this.#wasBlocked) return;
+      this.#budgetMs = Math.min(this.#budgetMs + BUDGET.share * turnMs, BUDGET.msMax);
+      this.#waitMs = Math.min(WAIT.pages * turnMs, WAIT.msMax);
     });
   }
 
@@ -145,7 +160,7 @@ export class CommitPriority {
     if (hasOwnWrites()) return true;
     if (!driver.isLeader) return false;
     const grantedAt = lockGrantedAt();
-    const expectsCommit = grantedAt !== null && clock.now() - grantedAt < WAIT_MS_MAX;
+    const expectsCommit = grantedAt !== null && clock.now() - grantedAt < COMMITS_MS;
     return expectsCommit || this.#uncommittedIndex() !== null;
   }
 
@@ -156,9 +171,9 @@ export class CommitPriority {
 
   async #waitForWrites(): Promise<void> {
     const { clock, driver } = this.#host;
-    const from = clock.now();
+    const [from, waitMs] = [clock.now(), this.#waitMs];
     let isOver = false;
-    const timer = clock.after(WAIT_MS_MAX, () => {
+    const timer = clock.after(waitMs, () => {
       isOver = true;
       this.#wake();
     });
@@ -171,6 +186,6 @@ export class CommitPriority {
       });
     } while (!isOver && this.#held.size > 0 && this.#hasWrites());
     timer.cancel();
-    this.#budgetMs -= Math.min(clock.now() - from, WAIT_MS_MAX);
+    this.#budgetMs -= Math.min(clock.now() - from, waitMs);
   }
 }

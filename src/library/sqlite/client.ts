@@ -197,9 +197,13 @@ class NodeClient extends Client {
     this.#source = source;
   }
 
-  async execute(query: Query): Promise<Result> {
+  execute(query: Query): Promise<Result> {
+    if (query.kind !== 'read') return this.#write(query);
+    return read(this.#source, query, machine => machine.database.query(query));
+  }
+
+  async #write(query: Query): Promise<Result> {
     const { kind } = query;
-    if (kind === 'read') return read(this.#source, query, machine => machine.database.query(query));
     if (kind === 'ignored' || kind === 'keysOn' || kind === 'endDeferral') return NO_RESULT;
     if (kind === 'boundary' || kind === 'savepoint') throw boundaryError();
     if (kind === 'keysOff' || kind === 'deferKeys')
@@ -422,9 +426,9 @@ async function read(
   };
   if (scope !== null || options !== undefined) return source.read(query, options);
   const request = requestScopeOf(source);
-  if (request !== null) return request.read(query);
+  if (request !== null) return await request.read(query);
   if ('pickNode' in source) return source.read(query);
-  return writerOf(source)?.priority.read(source, query) ?? source.read(query);
+  return await (writerOf(source)?.priority.read(source, query) ?? source.read(query));
 }
 
 const warned = new WeakSet<object>();

@@ -245,12 +245,11 @@ function afterEachCall(
 function callbackOf(client: Client, shape: 'arrays' | 'objects'): AsyncRemoteCallback {
   return async (sql, parameters, method) => {
     const wanted = method === 'run' ? 'none' : method === 'values' ? 'arrays' : shape;
-    const { rows, ...counts } = await client.execute(
+    const { rows, changes, lastInsertRowid } = await client.execute(
       queryOf(sql, parameters, wanted, method === 'get'),
     );
     // Drizzle hands on whatever it gets for `run`, and takes one row for `get`.
-    return (method === 'run' ? counts : { rows: method === 'get' ? rows?.[0] : (rows ?? []) }) as {
-      rows: [];
-    };
+    if (method === 'run') return { changes, lastInsertRowid } as never;
+    return { rows: (method === 'get' ? rows?.[0] : (rows ?? [])) as [] };
   };
 }

@@ -35,7 +35,7 @@ async function serving(role: string, renderMs: number, hasScope = true) {
       db.run(INSERT).catch(() => {});
       return work();
     });
-  return { clock, run, node, db, page, other, whileOpen, whileWriteWaits };
+  return { clock, cluster, run, node, db, page, other, whileOpen, whileWriteWaits };
 }
 
 describe.skipIf(!hasSqlite())('a request', () => {
@@ -125,6 +125,28 @@ describe.skipIf(!hasSqlite())('a request', () => {
   test.each(['leader', 'follower'])('on a %s sees the write that it has waited for', async role => {
     const { run, db } = await serving(role, 10);
     expect((await run(Promise.all([db.run(INSERT), db.values(SELECT)])))[1]).toEqual([[1]]);
+  });
+
+  test('lets no write pass between its parallel first reads', async () => {
+    const { run, node, db } = await serving('follower', 10);
+    const request = () => {
+      const reads = [db.values(SELECT), db.values(SELECT), db.values(SELECT)];
+      return Promise.all([Promise.all(reads), reads[0]!.then(() => db.run(INSERT))]);
+    };
+    expect((await run(withRequest(node, request)))[0]).toEqual([[], [], []]);
+  });
+
+  test('shares the failure of its barrier among parallel reads, but not that of a query', async () => {
+    const { clock, cluster, run, node, db } = await serving('follower', 10);
+    const both = () => Promise.allSettled([db.values('SELECT typo'), db.values(SELECT)]);
+    expect(await run(withRequest(node, both))).toMatchObject([
+      { status: 'rejected' },
+      { value: [] },
+    ]);
+    for (const other of cluster.nodes.filter(one => one !== node)) await run(other.kill());
+    const failedAt = () => db.values(SELECT).catch(() => clock.now());
+    const times = await run(withRequest(node, () => Promise.all([failedAt(), failedAt()])));
+    expect(times).toEqual([expect.any(Number), times[0]]);
   });
 
   test('waits for a write that is called later only in a scope', async () => {

@@ -163,8 +163,10 @@ export class NodeClients implements ClientPool {
     const web = Prng.stream(seed, 'web', number);
     // With many slow callbacks the lock is never free, so some seeds have few.
     if (transactions !== null && web.chance(Prng.stream(seed, 'web').pick([0, 0.3, 0.95]))) {
+      // Lease reads assume that no clock jumps.
+      const render = () => plan.leaseReads || transactions.render(incarnation);
       return web.pick<UserAction>([
-        { kind: 'read', run: node => transactions.request(node, null) },
+        { kind: 'read', run: node => transactions.request(node, null, render) },
         { kind: 'propose', run: node => transactions.request(node, command) },
         { kind: 'propose', run: node => transactions.statement(node, command) },
       ]);

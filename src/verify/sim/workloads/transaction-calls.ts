@@ -24,6 +24,7 @@ const STRAY: TransactionCommand = { do: 'release', writer: [0, 0], base: -1 };
 export const STRAY_COMMAND = transactionData(jsonCodec.encode(STRAY), false);
 
 const LONG_HOLD_MS = 8000;
+const RENDER_MS = 10;
 /** Most callbacks do not wait. The longest delay exceeds the time of a takeover. */
 const DELAYS_MS = [0, 0, 0, 0, 0, 0, 0, 0, 1, 5, 30, 30, 400, 2000] as const;
 
@@ -123,9 +124,16 @@ export class TransactionCalls {
   }
 
   /** A web request: reads in one scope around a single statement. Resolves like run(). */
-  async request(node: Node, command: JournalCommand | null): Promise<Position> {
+  async request(
+    node: Node,
+    command: JournalCommand | null,
+    render = (): void => {},
+  ): Promise<Position> {
     const scope = new RequestScope(node);
-    let newest = await scope.read(({ place }) => place);
+    let newest = await scope.read(({ place }) => {
+      render();
+      return place;
+    });
     const see = (next: Position): Position => {
       this.#judge.check(
         'A-22',
@@ -140,6 +148,11 @@ export class TransactionCalls {
     // The write has happened, so a read that fails must not deny it.
     await scope.read(({ place }) => place).then(see, () => {});
     return written;
+  }
+
+  /** A simulated turn takes no time, so a jump of the clock stands for a blocked one. Later reads then wait for writes. */
+  render({ clock }: Incarnation): void {
+    if (this.#mayBlock()) clock.step(RENDER_MS);
   }
 
   /** A write without a callback of the user, which may run before its node has the lock. */

@@ -1,5 +1,6 @@
 // The database's share of a web request, on three replicas behind a load balancer: replicated SQLite beside PostgreSQL
-// with two standbys and quorum commit, and optionally beside another build, in paired rounds.
+// with two standbys and quorum commit, and optionally beside another build. The machine's speed drifts, so a round keeps
+// all systems running, and they take short turns.
 //
 //   npm run bench -- web [--rounds 3] [--seconds 8] [--rate 40] [--only busy] [--peer OTHER/dist/node/index.js]
 
@@ -12,7 +13,7 @@ import { SqliteNodes } from './peers/sqlite/nodes.ts';
 import { quorumOf } from './peers/sqlite/postgres-quorum.ts';
 import { Testbed } from './peers/testbed.ts';
 import type { Worker } from './peers/worker.ts';
-import { type Figures, pairedRounds, positive, tableOf } from './versus/table.ts';
+import { describeMachine, type Figures, type Pair, positive, tableOf } from './versus/table.ts';
 
 const LOADS = {
   'without a scope': {},
@@ -24,8 +25,11 @@ const LOADS = {
   'Drizzle in a scope, busy': { usesDrizzle: true, usesScope: true, renderMs: 10 },
 };
 const SHARES = { median: 0.5, '95th percentile': 0.95 };
+const TURN_SECONDS = 2;
+const WARM_UP = { seconds: 6, rate: 100 };
 
 type Start = (testbed: Testbed) => Promise<Worker[]>;
+type Times = Record<string, number[]>;
 interface Arrival {
   readonly atMs: number;
   readonly kind: 'page' | 'insert' | 'transaction';
@@ -43,20 +47,28 @@ const { values } = parseArgs({
 requireLinux();
 requireNode('24.16', 'kontiki/sqlite');
 const [seconds, rate] = [positive('seconds', values.seconds), positive('rate', values.rate)];
+const rounds = positive('rounds', values.rounds);
 const only = chosen('only', values.only, ['idle', 'busy']);
 const loads = Object.entries(LOADS).filter(([, load]) =>
   only.includes('renderMs' in load ? 'busy' : 'idle'),
 );
 const others = values.peer === undefined ? [] : [otherBuild(values.peer, ['left out'])];
 console.log(`${requirePostgres()}, ${requirePackage('pg')}, ${requirePackage('drizzle-orm')}`);
-const onBuild = (library: string) => side(testbed => kontiki(testbed, library));
-const results = await pairedRounds(positive('rounds', values.rounds), [
-  onBuild(THIS_BUILD),
-  side(postgres),
-  ...others.map(onBuild),
-]);
-for (const [i, rounds] of results.entries())
-  console.log(`\n${tableOf(i === 0 ? 'PostgreSQL' : 'other build', rounds)}`);
+console.log(describeMachine());
+const onBuild =
+  (library: string): Start =>
+  testbed =>
+    kontiki(testbed, library);
+const starts = [postgres, onBuild(THIS_BUILD), ...others.map(onBuild)];
+const random = seededRandom(1);
+const results: Figures[][] = [];
+while (results.length < rounds) {
+  console.error(`round ${results.length + 1} of ${rounds}`);
+  results.push(await round());
+}
+const beside = (peer: number) => results.map((figures): Pair => [figures[1]!, figures[peer]!]);
+console.log(`\n${tableOf('PostgreSQL', beside(0))}`);
+if (others.length > 0) console.log(`\n${tableOf('other build', beside(2))}`);
 
 async function kontiki(testbed: Testbed, library: string): Promise<Worker[]> {
   const nodes = new SqliteNodes(testbed, 'web-kontiki', { library });
@@ -72,13 +84,7 @@ async function postgres(testbed: Testbed): Promise<Worker[]> {
   );
 }
 
-/** A tail depends most on the bursts among the arrivals, so all systems get the same requests at the same times in a round. */
-function side(start: Start): () => Promise<Figures> {
-  const random = seededRandom(1);
-  return () => measure(start, random);
-}
-
-function arrivalsOf(random: () => number, seconds: number, rate: number): Arrival[] {
+function arrivalsOf(seconds: number, rate: number): Arrival[] {
   const gapMs = () => (-1000 * Math.log(1 - random())) / rate;
   const arrivals: Arrival[] = [];
   for (let atMs = gapMs(); atMs < 1000 * seconds; atMs += gapMs()) {
@@ -88,29 +94,46 @@ function arrivalsOf(random: () => number, seconds: number, rate: number): Arriva
   return arrivals;
 }
 
-async function measure(start: Start, random: () => number): Promise<Figures> {
-  await using testbed = new Testbed();
-  const replicas = await start(testbed);
-  const serve = (load: object, seconds: number, rate: number) =>
-    Promise.all(
-      replicas.map(one =>
-        one.call<Record<string, number[]>>('serve', arrivalsOf(random, seconds, rate), load),
-      ),
-    );
-  await replicas[0]!.call('setUp');
+async function round(): Promise<Figures[]> {
+  await using testbeds = new AsyncDisposableStack();
+  const systems: Worker[][] = [];
+  for (const start of starts) systems.push(await start(testbeds.use(new Testbed())));
+  for (const [replica] of systems) await replica!.call('setUp');
   for (const load of [LOADS['Drizzle in a scope'], LOADS['without a scope']])
-    await serve(load, 3, 100);
+    await takeTurns(systems, load, WARM_UP);
+  const figures = systems.map((): Figures => ({}));
+  for (const [title, load] of loads)
+    for (const [i, served] of (await takeTurns(systems, load, { seconds, rate })).entries())
+      Object.assign(figures[i]!, figuresOf(title, served));
+  return figures;
+}
+
+/** A tail depends most on the bursts among the arrivals, so all systems get the same requests at the same times. */
+async function takeTurns(
+  systems: readonly Worker[][],
+  load: object,
+  { seconds, rate }: typeof WARM_UP,
+): Promise<Times[][]> {
+  const sides = systems.map(replicas => ({ replicas, served: [] as Times[] }));
+  const turns = Math.ceil(seconds / TURN_SECONDS);
+  for (let turn = 0; turn < turns; turn++) {
+    const arrivals = systems[0]!.map(() => arrivalsOf(seconds / turns, rate));
+    const serve = (replica: Worker, i: number) => replica.call<Times>('serve', arrivals[i], load);
+    for (const { replicas, served } of turn % 2 === 0 ? sides : sides.toReversed())
+      served.push(...(await Promise.all(replicas.map(serve))));
+  }
+  return sides.map(({ served }) => served);
+}
+
+function figuresOf(title: string, served: readonly Times[]): Figures {
   const figures: Figures = {};
-  for (const [title, load] of loads) {
-    const served = await serve(load, seconds, rate);
-    for (const kind of Object.keys(served[0]!)) {
-      const times = served.flatMap(own => own[kind]!).sort((a, b) => a - b);
-      for (const [name, share] of Object.entries(SHARES))
-        figures[`${kind}, ${title}: ${name}, ms`] = {
-          value: times[Math.floor(share * times.length)] ?? Number.NaN,
-          isLessBetter: true,
-        };
-    }
+  for (const kind of Object.keys(served[0]!)) {
+    const times = served.flatMap(own => own[kind]!).sort((a, b) => a - b);
+    for (const [name, share] of Object.entries(SHARES))
+      figures[`${kind}, ${title}: ${name}, ms`] = {
+        value: times[Math.floor(share * times.length)] ?? Number.NaN,
+        isLessBetter: true,
+      };
   }
   return figures;
 }

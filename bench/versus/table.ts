@@ -27,9 +27,7 @@ export async function pairedRounds(
   count: number,
   [ours, ...peers]: readonly [Side, ...Side[]],
 ): Promise<Pair[][]> {
-  console.log(
-    `Node ${process.version}, ${cpus().length} cores of ${cpus()[0]?.model}, load ${loadavg()[0]}`,
-  );
+  console.log(describeMachine());
   const sides = peers.toSpliced(1, 0, ours);
   const rounds: Map<Side, Figures>[] = [];
   while (rounds.length < count) {
@@ -40,6 +38,10 @@ export async function pairedRounds(
     rounds.push(round);
   }
   return peers.map(peer => rounds.map(round => [round.get(ours)!, round.get(peer)!]));
+}
+
+export function describeMachine(): string {
+  return `Node ${process.version}, ${cpus().length} cores of ${cpus()[0]?.model}, load ${loadavg()[0]}`;
 }
 
 export function tableOf(peer: string, rounds: readonly Pair[]): string {

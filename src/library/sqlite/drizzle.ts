@@ -238,7 +238,9 @@ function afterEachCall(
 ): void {
   for (const method of METHODS) {
     const original = target[method];
-    target[method] = argument => change(original.call(target, argument), method);
+    // Not assigned directly: V8 would create it in the old generation, where it keeps the whole transaction alive.
+    const changed = (argument: never) => change(original.call(target, argument), method);
+    target[method] = changed;
   }
 }
 

@@ -240,12 +240,14 @@ export class Session {
       const ended: Promise<void> = this.#client.transaction(
         client =>
           new Promise<void>((commit, rollBack) => {
-            open.client = client;
-            open.end = commits => {
+            // Not assigned directly: V8 would create it in the old generation, where it keeps the whole transaction alive.
+            const end = (commits: boolean) => {
               if (commits) commit();
               else rollBack(ROLLED_BACK);
               return ended;
             };
+            open.client = client;
+            open.end = end;
             begun();
           }),
       );

@@ -1,6 +1,7 @@
 // Requests that block the event loop let the commits in progress finish first. In virtual time.
 
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { Driver } from '../../../src/core/replica/driver/driver.ts';
 import { database, withRequest } from '../../../src/library/sqlite/index.ts';
 import { hasSqlite } from '../../support/requirements.ts';
 import { virtualCluster } from './virtual-cluster.ts';
@@ -61,6 +62,14 @@ describe.skipIf(!hasSqlite())('a request', () => {
         expect((await run(Promise.all([page(), written])))[0]).toEqual(rows);
       },
     );
+  });
+
+  test('on a leader without writes builds no report for its reads', async () => {
+    const { run, page } = await serving('leader', 10, false);
+    const report = vi.spyOn(Driver.prototype, 'report');
+    onTestFinished(() => report.mockRestore());
+    await run(Promise.all(Array.from({ length: 100 }, page)));
+    expect(report.mock.calls.length).toBeLessThan(20);
   });
 
   test('waits for a quarter of the time for which it blocks, if a write never ends', async () => {

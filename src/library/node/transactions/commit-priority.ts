@@ -27,7 +27,10 @@ const QUEUED_MS_MAX = 75;
 /** A turn that is long only because it answers many reads does not count as blocking. */
 const READ_MS = 1;
 
-export type LeaderLog = Pick<NodeDriver, 'isLeader' | 'report' | 'whenApplied'>;
+export type LeaderLog = Pick<
+  NodeDriver,
+  'isLeader' | 'appliedIndex' | 'entryAt' | 'report' | 'whenApplied'
+>;
 
 interface Reader<M> {
   read<T>(query: (machine: M) => T): Promise<T>;
@@ -165,7 +168,10 @@ export class CommitPriority {
   }
 
   #uncommittedIndex(): number | null {
-    const { last, commitIndex } = this.#host.driver.report().raft;
+    const { driver } = this.#host;
+    // A report costs about as much as a small query.
+    if (driver.entryAt(driver.appliedIndex + 1) === undefined) return null;
+    const { last, commitIndex } = driver.report().raft;
     return last.index > commitIndex ? last.index : null;
   }
 

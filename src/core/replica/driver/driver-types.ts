@@ -188,7 +188,7 @@ export interface DriverReport {
   readonly persistsInFlight: number;
   /** The age of the oldest Ready that is being persisted. */
   readonly persistOldestMs: number;
-  /** True once a write has had no answer from the disk for an election timeout. */
+  /** True once a write has had no answer from the disk for an election timeout, not counting pauses of the event loop. */
   readonly stalled: boolean;
   readonly applyBacklog: number;
   readonly sessions: number;

@@ -144,6 +144,20 @@ describe('persisting and sending', () => {
     expect(driver.report()).toMatchObject({ persistsInFlight: 1, stalled: true });
     expect(driver.report().persistOldestMs).toBeGreaterThanOrEqual(490);
   });
+
+  test('only the time in which the event loop runs makes a write stalled', async () => {
+    const { clock, core, store, driver } = await setup();
+    store.held = true;
+    core.say({ entries: [noop(1)] });
+    driver.campaign();
+    await clock.settle();
+    clock.skip(5000);
+    expect(driver.report()).toMatchObject({ persistsInFlight: 1, stalled: false });
+    await clock.advance(1);
+    expect(driver.report().stalled).toBe(false);
+    await clock.advance(500);
+    expect(driver.report().stalled).toBe(true);
+  });
 });
 
 describe('a failing write', () => {

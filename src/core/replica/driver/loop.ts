@@ -244,16 +244,15 @@ export class Loop implements TransportEvents {
   }
 
   report(): Omit<DriverReport, 'state' | 'error'> {
-    const { clock, store, transport, raft, tickMs } = this.#options;
-    const persistOldestMs = this.#persister.oldestMs(clock.now());
+    const { clock, store, transport, raft } = this.#options;
     return {
       raft: this.core.report(),
       pendingProposals: this.#tracker.count,
       pendingBytes: this.#tracker.bytes,
       pendingReads: this.#reads.count,
       persistsInFlight: this.#persister.inFlight,
-      persistOldestMs,
-      stalled: persistOldestMs > raft.electionTicks * tickMs,
+      persistOldestMs: this.#persister.oldestMs(clock.now()),
+      stalled: this.#persister.oldestTicks(this.#ticks.stepped) > raft.electionTicks,
       applyBacklog: this.#applier.backlog,
       sessions: this.#applier.sessions,
       newestSnapshot: store.newestSnapshot,
@@ -538,7 +537,7 @@ export class Loop implements TransportEvents {
     for (let i = 0; i < receipts.length; i++) this.#tracker.receipt(receipts[i]!);
     this.#outgoing.add(messages);
     this.#announceConfigs(ready);
-    this.#persister.submit(ready, now);
+    this.#persister.submit(ready, now, this.#ticks.stepped);
     if (ready.snapshot !== null) this.#applier.enqueueSnapshot(ready.snapshot, ready.number);
     if (ready.committed.length > 0) this.#options.events?.committed?.(ready.committed);
     this.#applier.enqueue(ready.committed);

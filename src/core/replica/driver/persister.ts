@@ -10,6 +10,7 @@ interface Pending {
   readonly number: number;
   readonly afterPersist: readonly Message[];
   readonly startedAt: number;
+  readonly tick: number;
   readonly wrote: boolean;
   durable: boolean;
 }
@@ -52,7 +53,12 @@ export class Persister {
     return oldest === undefined ? 0 : now - oldest.startedAt;
   }
 
-  submit(ready: Ready, now: number): void {
+  /** As oldestMs(), in ticks. They leave out the time in which a blocked event loop could not take the disk's answer. */
+  oldestTicks(tick: number): number {
+    return tick - (this.#pending[this.#head]?.tick ?? tick);
+  }
+
+  submit(ready: Ready, now: number, tick: number): void {
     const { number, afterPersist, mustPersist } = ready;
     if (!mustPersist && this.inFlight === 0) {
       this.#finish(number, afterPersist, false);
@@ -60,7 +66,7 @@ export class Persister {
     }
     // Even a Ready with nothing to write waits: its messages may depend on what earlier ones are still writing.
     const wrote = mustPersist;
-    const pending = { number, afterPersist, startedAt: now, wrote, durable: !wrote };
+    const pending = { number, afterPersist, startedAt: now, tick, wrote, durable: !wrote };
     this.#pending.push(pending);
     if (mustPersist) this.#write(pending, ready);
   }

@@ -37,6 +37,7 @@ export class Ticks {
   #isAsleep = false;
   /** Added to each sleep, once a timer of this clock has fired too early. */
   #marginMs = 0;
+  #stepped = 0;
   #skipped = 0;
   #lateHeartbeats = 0;
 
@@ -72,6 +73,11 @@ export class Ticks {
     if (!this.#core.isLeader || this.#suspension.isLikely) return false;
     const passed = Math.floor((this.#clock.now() + ms - this.#tickedAt) / this.#tickMs);
     return this.#core.leadsNow(Math.max(0, passed));
+  }
+
+  /** A measure of the time in which the event loop has run. */
+  get stepped(): number {
+    return this.#stepped;
   }
 
   /** Ticks left out because the event loop was late. */
@@ -132,6 +138,7 @@ export class Ticks {
     const slept = this.#isAsleep ? Math.max(this.#ahead - 1, 0) : 0;
     const ticks = Math.min(due, slept + TICKS_AT_ONCE_MAX);
     const missed = due - ticks;
+    this.#stepped += ticks;
     this.#skipped += missed;
     this.#ahead -= due;
     if (missed > 0 && due - slept >= 2 * this.#heartbeatTicks && this.#core.isLeader)

@@ -5,12 +5,13 @@ import { join } from 'node:path';
 import * as columns from 'drizzle-orm/sqlite-core';
 import { SCHEMA } from './bank.mjs';
 import { drizzleCalls } from './drizzle.mjs';
+import { ownDrizzleOf } from './own-drizzle.mjs';
 
 const THIS_BUILD = join(import.meta.dirname, '../../../dist/node/index.js');
 
 export async function open({ id, peers, directory, importFrom, library = THIS_BUILD }) {
   const { createNode, fileStorage, tcpTransport } = await import(library);
-  const { drizzle } = await import(join(library, '../../sqlite/drizzle.js'));
+  const { drizzle } = await ownDrizzleOf(library);
   const { sqliteDatabase } = await import(join(library, '../../sqlite/index.js'));
   // Resets the peak of memory, which loading Drizzle has set.
   writeFileSync('/proc/self/clear_refs', '5');

@@ -3,6 +3,7 @@
 import { join } from 'node:path';
 import { drizzle } from 'drizzle-orm/libsql';
 import * as columns from 'drizzle-orm/sqlite-core';
+import { ownDrizzleOf } from './own-drizzle.mjs';
 import { webCalls } from './web.mjs';
 
 export async function open({ library, id, peers, directory }) {
@@ -10,7 +11,7 @@ export async function open({ library, id, peers, directory }) {
   const { database, libsqlClient, sqliteDatabase, withRequest } = await import(
     join(library, '../../sqlite/index.js')
   );
-  const own = await import(join(library, '../../sqlite/drizzle.js'));
+  const own = await ownDrizzleOf(library);
   const node = await createNode({
     id,
     peers,

@@ -2,7 +2,7 @@
 // with two standbys and quorum commit, and optionally beside another build. The machine's speed drifts, so a round keeps
 // all systems running, and they take short turns.
 //
-//   npm run bench -- web [--rounds 3] [--seconds 8] [--rate 40] [--only busy] [--peer OTHER/dist/node/index.js]
+//   npm run bench -- web [--rounds 3] [--seconds 12] [--rate 40] [--only busy] [--peer OTHER/dist/node/index.js]
 
 import { parseArgs } from 'node:util';
 import { seededRandom } from '../src/verify/testing/virtual-clock.ts';
@@ -38,7 +38,7 @@ interface Arrival {
 const { values } = parseArgs({
   options: {
     rounds: { type: 'string', default: '3' },
-    seconds: { type: 'string', default: '8' },
+    seconds: { type: 'string', default: '12' },
     rate: { type: 'string', default: '40' },
     only: { type: 'string', default: 'idle,busy' },
     peer: { type: 'string' },
@@ -119,10 +119,16 @@ async function takeTurns(
   for (let turn = 0; turn < turns; turn++) {
     const arrivals = systems[0]!.map(() => arrivalsOf(seconds / turns, rate));
     const serve = (replica: Worker, i: number) => replica.call<Times>('serve', arrivals[i], load);
-    for (const { replicas, served } of turn % 2 === 0 ? sides : sides.toReversed())
+    for (const { replicas, served } of orderOf(sides, turn))
       served.push(...(await Promise.all(replicas.map(serve))));
   }
   return sides.map(({ served }) => served);
+}
+
+/** A system's place in the order can change its speed, so six turns give each system every place equally often. */
+function orderOf<T>(sides: readonly T[], turn: number): T[] {
+  const rotated = sides.map((_, i) => sides[(i + (turn >> 1)) % sides.length]!);
+  return turn % 2 === 0 ? rotated : rotated.toReversed();
 }
 
 function figuresOf(title: string, served: readonly Times[]): Figures {

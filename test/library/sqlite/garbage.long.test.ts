@@ -1,4 +1,4 @@
-// A finished transaction must be freed by a minor collection. Otherwise V8 copies it twice, which costs a tenth of the rate.
+// A finished transaction must be freed by a minor collection. Otherwise V8 copies it twice, and collections take three times as long.
 
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';

@@ -27,7 +27,6 @@ import {
 import { invalid } from '../../core/base/check-options.ts';
 import { isPromise } from '../node/machine/reply.ts';
 import { LONG_HOLD_MS, type TransactionOptions } from '../node/transactions/request.ts';
-import { quoted } from './allowed-sql.ts';
 import {
   type Client,
   clientOf,
@@ -35,9 +34,10 @@ import {
   type SqlClient,
   type SqlSource,
   TransactionClient,
-} from './client.ts';
-import { queryOf } from './query.ts';
-import { isRebuild, statementsOf, withoutBoundaries } from './statements.ts';
+} from './drivers/client.ts';
+import { queryOf } from './engine/query.ts';
+import { quoted } from './sql/allowed-sql.ts';
+import { isRebuild, statementsOf, withoutBoundaries } from './sql/statements.ts';
 
 // Named imports of what Drizzle 1.0 has removed would fail before this check.
 if (!('extractTablesRelationalConfig' in orm && 'BaseSQLiteDatabase' in core))

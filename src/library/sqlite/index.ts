@@ -5,7 +5,6 @@
  */
 
 export type { TransactionOptions } from '../node/transactions/request.ts';
-export { database, type RunResult, reports, type SqlClient, type SqlNode } from './client.ts';
 export type {
   Database,
   PrepareOptions,
@@ -14,20 +13,27 @@ export type {
   SqlValue,
   Statement,
 } from './database.ts';
-export { exportDatabase } from './export-database.ts';
-export { libsqlClient } from './libsql/client.ts';
-export { type LibsqlHandler, libsqlHandler } from './libsql/handler.ts';
-export { withMigrationLock } from './libsql/migration-lock.ts';
-export type { LibsqlClient } from './libsql/types.ts';
+export {
+  database,
+  type RunResult,
+  reports,
+  type SqlClient,
+  type SqlNode,
+} from './drivers/client.ts';
+export { libsqlClient } from './drivers/libsql/client.ts';
+export { type LibsqlHandler, libsqlHandler } from './drivers/libsql/handler.ts';
+export { withMigrationLock } from './drivers/libsql/migration-lock.ts';
+export type { LibsqlClient } from './drivers/libsql/types.ts';
+export { withRequest } from './drivers/with-request.ts';
+export { exportDatabase } from './import-export/export-database.ts';
 export {
   type SqliteDatabase,
   type SqliteDatabaseOptions,
   sqliteDatabase,
-} from './sqlite-database.ts';
+} from './machine/sqlite-database.ts';
 export {
   type SqliteContext,
   type SqliteMachine,
   type SqliteMachineOptions,
   sqliteMachine,
-} from './sqlite-machine.ts';
-export { withRequest } from './with-request.ts';
+} from './machine/sqlite-machine.ts';

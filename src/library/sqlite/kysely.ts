@@ -17,17 +17,17 @@ import {
 } from 'kysely';
 import { checkNames, wrongValue } from '../../core/base/check-options.ts';
 import { LONG_HOLD_MS, type TransactionOptions } from '../node/transactions/request.ts';
-import { quoted, RECORDS_TABLE } from './allowed-sql.ts';
+import type { Row } from './database.ts';
 import {
   type Client,
   clientOf,
   type SqlClient,
   type SqlSource,
   type TransactionClient,
-} from './client.ts';
-import type { Row } from './database.ts';
-import { nameOfCode } from './error-names.ts';
-import { queryOf } from './query.ts';
+} from './drivers/client.ts';
+import { nameOfCode } from './drivers/error-names.ts';
+import { queryOf } from './engine/query.ts';
+import { quoted, RECORDS_TABLE } from './sql/allowed-sql.ts';
 
 export interface DialectOptions {
   /** The time for which each migration may hold the write lock. Default 60,000. */

@@ -3,12 +3,12 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { Background } from '../../../src/library/sqlite/background.ts';
-import { Connection } from '../../../src/library/sqlite/connection.ts';
-import { DATABASE_FILE } from '../../../src/library/sqlite/file-storage.ts';
+import { Connection } from '../../../src/library/sqlite/engine/connection.ts';
+import { queryOf } from '../../../src/library/sqlite/engine/query.ts';
+import { OpenDatabase } from '../../../src/library/sqlite/machine/open-database.ts';
 import { type NativeStatement, sqlite } from '../../../src/library/sqlite/native.ts';
-import { OpenDatabase } from '../../../src/library/sqlite/open-database.ts';
-import { queryOf } from '../../../src/library/sqlite/query.ts';
+import { Background } from '../../../src/library/sqlite/storage/background.ts';
+import { DATABASE_FILE } from '../../../src/library/sqlite/storage/file-storage.ts';
 import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { until } from '../../support/process-wait.ts';
 import { HAS_SQLITE } from './bank.ts';

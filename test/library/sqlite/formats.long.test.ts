@@ -3,8 +3,8 @@
 import { rmSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { expect, test } from 'vitest';
-import type { BaseMachine } from '../../../src/library/sqlite/base-machine.ts';
 import { type SqliteContext, sqliteMachine } from '../../../src/library/sqlite/index.ts';
+import type { BaseMachine } from '../../../src/library/sqlite/machine/base-machine.ts';
 import { until } from '../../support/process-wait.ts';
 import { FileCluster, HAS_SQLITE } from './bank.ts';
 

@@ -11,7 +11,7 @@ import {
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { backupDirectory, devCluster } from '../../../src/library/entry/index.ts';
-import { importedBytes } from '../../../src/library/sqlite/import-database.ts';
+import { importedBytes } from '../../../src/library/sqlite/import-export/import-database.ts';
 import { database, exportDatabase, sqliteDatabase } from '../../../src/library/sqlite/index.ts';
 import { sqlite } from '../../../src/library/sqlite/native.ts';
 import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';

@@ -1,8 +1,8 @@
 // The slices by which nodes compare their databases.
 
 import { describe, expect, test } from 'vitest';
+import { scanRows } from '../../../src/library/sqlite/engine/scan.ts';
 import { type NativeDatabase, sqlite } from '../../../src/library/sqlite/native.ts';
-import { scanRows } from '../../../src/library/sqlite/scan.ts';
 import { HAS_SQLITE } from './bank.ts';
 
 function pass(db: NativeDatabase, share: number): unknown[] {

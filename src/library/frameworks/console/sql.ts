@@ -5,10 +5,10 @@ import type { SqlCell, SqlRows } from '../../../shared/console/api.ts';
 import { ApiError } from '../../../shared/console/source.ts';
 import type { AnyStateMachine } from '../../node/machine/state-machine.ts';
 import type { KontikiNode } from '../../node/node.ts';
-import { clientOf, reports, type SqlNode } from '../../sqlite/client.ts';
 import type { SqlValue } from '../../sqlite/database.ts';
-import { queryOf } from '../../sqlite/query.ts';
-import { kindOf, statementsOf } from '../../sqlite/statements.ts';
+import { clientOf, reports, type SqlNode } from '../../sqlite/drivers/client.ts';
+import { queryOf } from '../../sqlite/engine/query.ts';
+import { kindOf, statementsOf } from '../../sqlite/sql/statements.ts';
 
 const ROWS_MAX = 1000;
 const ANSWER_CHARS_MAX = 4 * 1024 * 1024;

@@ -1,0 +1,185 @@
+// libsqlHandler(): libSQL's protocol over HTTP, with its token and its open streams.
+
+import { createHash, randomUUID, timingSafeEqual } from 'node:crypto';
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { checkNames, invalid } from '../../../../core/base/check-options.ts';
+import { messageOf } from '../../../../core/base/errors.ts';
+import { excerptOf } from '../../sql/allowed-sql.ts';
+import { type Client, clientOf, database, nodeOf, type SqlNode } from '../client.ts';
+import { HttpError, pipelineOf, requestsOf, type StreamRequest } from './hrana-requests.ts';
+import { Stream } from './hrana-stream.ts';
+
+const BODY_BYTES_MAX = 16 * 1024 * 1024;
+const STREAMS_MAX = 256;
+const IDLE_MS = 30_000;
+const TOKEN = /^[!-~]{16,}$/;
+/** The stock client reads an error only with exactly this type. */
+const HEADERS = { 'content-type': 'application/json', 'cache-control': 'no-store' };
+
+/** A listener for node:http or Express. */
+export interface LibsqlHandler {
+  (request: IncomingMessage, response: ServerResponse): void;
+  /** The same for the `fetch` option of @libsql/client, or a route of Next.js. It needs the token too. */
+  readonly fetch: (request: Request | URL | string, init?: RequestInit) => Promise<Response>;
+}
+
+/** Serves the database to @libsql/client and `kontiki sql --write`. The token gives access to all data. */
+export function libsqlHandler(node: SqlNode, options: { readonly token: string }): LibsqlHandler {
+  if (typeof options?.token !== 'string' || !TOKEN.test(options.token))
+    throw invalid(
+      'libsqlHandler() needs a `token` of at least 16 ASCII characters without spaces, such as the output of `openssl rand -hex 32`.',
+    );
+  checkNames(options, ['token']);
+  const server = new HranaServer(node, options.token);
+  const listener = (request: IncomingMessage, response: ServerResponse): void => {
+    const { method = '', url = '', headers } = request;
+    server
+      .answer({ method, url, header: name => headers[name], body: () => chunksOf(request) })
+      .then(([status, body]) => {
+        request.resume();
+        response.writeHead(status, HEADERS).end(body);
+      })
+      .catch(() => response.destroy());
+  };
+  const fetch: LibsqlHandler['fetch'] = async (given, init) => {
+    const isRequest = typeof given === 'object' && 'headers' in given && init === undefined;
+    const request = isRequest ? given : new Request(given, init);
+    const { method, url, headers, body } = request;
+    // Older clients use node-fetch, whose body is a Buffer.
+    const chunks = () => (ArrayBuffer.isView(body) ? [body] : (body ?? [])) as Chunks;
+    const [status, text] = await server.answer({
+      method,
+      url,
+      header: name => headers.get(name),
+      body: chunks,
+    });
+    return new Response(text, { status, headers: HEADERS });
+  };
+  return Object.assign(listener, { fetch });
+}
+
+type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+
+interface Call {
+  readonly method: string;
+  readonly url: string;
+  header(name: string): unknown;
+  body(): Chunks;
+}
+
+class HranaServer {
+  readonly #node: SqlNode;
+  readonly #client: Client;
+  readonly #tokenHash: Buffer;
+  /** The streams between two requests, by their batons. A baton is used once. */
+  readonly #idle = new Map<string, { stream: Stream; timer: NodeJS.Timeout }>();
+  #running = 0;
+
+  constructor(node: SqlNode, token: string) {
+    this.#node = node;
+    this.#client = clientOf(database(node));
+    this.#tokenHash = hashOf(token);
+  }
+
+  async answer(call: Call): Promise<[status: number, body: string]> {
+    try {
+      return [200, JSON.stringify(await this.#route(call))];
+    } catch (error) {
+      const { status, code } =
+        error instanceof HttpError ? error : { status: 500, code: 'INTERNAL' };
+      const outcome = status === 500 ? 'unknown' : 'not-applied';
+      return [status, JSON.stringify({ code, message: messageOf(error), outcome })];
+    }
+  }
+
+  async #route(call: Call): Promise<object> {
+    const token = /^Bearer (.+)$/i.exec(String(call.header('authorization')))?.[1] ?? '';
+    if (!timingSafeEqual(hashOf(token), this.#tokenHash))
+      throw new HttpError(401, 'UNAUTHORIZED', 'the token of libsqlHandler() is missing or wrong.');
+    const path = call.url.split('?', 1)[0]!;
+    if (call.method === 'GET' && path.endsWith('/v2')) return {};
+    if (call.method === 'POST' && path.endsWith('/v2/pipeline')) return this.#pipeline(call);
+    throw new HttpError(404, 'NOT_FOUND', 'this handler serves Hrana 2, at POST v2/pipeline.');
+  }
+
+  async #pipeline(call: Call): Promise<object> {
+    const pipeline = pipelineOf(await textOf(call.body()));
+    const stream = pipeline.baton === null ? this.#open() : this.#take(pipeline.baton);
+    this.#running += 1;
+    try {
+      const requests = requestsOf(pipeline.requests);
+      if (call.header('x-kontiki-console')) this.#log(requests);
+      const results = await stream.run(requests);
+      return { baton: stream.isClosed ? null : this.#keep(stream), base_url: null, results };
+    } catch (error) {
+      await stream.close();
+      throw error;
+    } finally {
+      this.#running -= 1;
+    }
+  }
+
+  #open(): Stream {
+    if (this.#running + this.#idle.size < STREAMS_MAX) return new Stream(this.#client);
+    throw new HttpError(
+      503,
+      'OVERLOADED',
+      `${STREAMS_MAX} streams are open. Try again after a pause.`,
+    );
+  }
+
+  #take(baton: string): Stream {
+    const idle = this.#idle.get(baton);
+    if (idle === undefined) {
+      const text = `the request has not run, because this node does not have its stream. The stream was idle for ${IDLE_MS} ms, or began in another process, and its open transaction is rolled back. Connect to one node, not through a load balancer.`;
+      throw new HttpError(400, 'STREAM_EXPIRED', text);
+    }
+    this.#idle.delete(baton);
+    clearTimeout(idle.timer);
+    return idle.stream;
+  }
+
+  #keep(stream: Stream): string {
+    const baton = randomUUID();
+    const timer = setTimeout(() => void this.#take(baton).close(), IDLE_MS).unref();
+    this.#idle.set(baton, { stream, timer });
+    return baton;
+  }
+
+  #log(requests: readonly StreamRequest[]): void {
+    const { inspector } = nodeOf(this.#node);
+    for (const request of requests)
+      if (request.type === 'execute')
+        inspector.warn(
+          `an operator runs sql --write ${JSON.stringify(excerptOf(String(request.statement.text)))}`,
+        );
+  }
+}
+
+/** A middleware such as express.json() may have read the body already. */
+function chunksOf(request: IncomingMessage & { body?: unknown }): Chunks {
+  if (!request.readableEnded) return request.iterator({ destroyOnReturn: false });
+  const { body = '' } = request;
+  if (body instanceof Uint8Array) return [body];
+  return [Buffer.from(typeof body === 'string' ? body : JSON.stringify(body))];
+}
+
+async function textOf(body: Chunks): Promise<string> {
+  const chunks: Uint8Array[] = [];
+  let bytes = 0;
+  for await (const chunk of body) {
+    bytes += chunk.length;
+    if (bytes > BODY_BYTES_MAX)
+      throw new HttpError(
+        413,
+        'TOO_LARGE',
+        `a request can have ${BODY_BYTES_MAX} bytes. Split it.`,
+      );
+    chunks.push(chunk);
+  }
+  return Buffer.concat(chunks).toString();
+}
+
+function hashOf(token: string): Buffer {
+  return createHash('sha256').update(token).digest();
+}

@@ -1,0 +1,298 @@
+// A session behaves as one connection of SQLite: statements begin and end its transactions, and it has its own
+// foreign_keys and last_insert_rowid(). The client and the HTTP handler both run on it.
+
+import { invalid } from '../../../../core/base/check-options.ts';
+import { KontikiError } from '../../../../core/base/errors.ts';
+import type { SqlValue } from '../../database.ts';
+import { SQLITE_READONLY } from '../../engine/failures.ts';
+import { type Column, type Query, queryOf } from '../../engine/query.ts';
+import { keywordsIn, trimStart } from '../../sql/allowed-sql.ts';
+import { savepointOf, statementsOf } from '../../sql/statements.ts';
+import { type Client, TransactionClient } from '../client.ts';
+import { LibsqlError, libsqlErrorOf } from './errors.ts';
+import { adaptedSql, type Counters, originalName } from './sql-text.ts';
+
+export interface Answer {
+  readonly columns: readonly Column[];
+  /** An integer is a BigInt. */
+  readonly rows: readonly SqlValue[][];
+  readonly changes: number;
+  /** Undefined for a read. */
+  readonly rowId: bigint | undefined;
+}
+
+interface Transaction {
+  /** Null until it has the write lock. */
+  client: TransactionClient | null;
+  readonly isReadOnly: boolean;
+  /** The release of the first savepoint commits it. */
+  readonly beganWithSavepoint: boolean;
+  readonly savepoints: string[];
+  /** Set when it was aborted, or its BEGIN or COMMIT has failed. Every statement but ROLLBACK then gets this error. */
+  failure: unknown;
+  hasReportedFailure: boolean;
+  /** The calls of whenEnded(). Each gets the error that has aborted the transaction, if any. */
+  readonly waiters: ((error?: unknown) => void)[];
+  end(commits: boolean): Promise<void>;
+}
+
+const BOUNDARY =
+  /^(?:(BEGIN)(?:\s+(?:DEFERRED|IMMEDIATE|EXCLUSIVE))?|COMMIT|END|(ROLLBACK))(?:\s+TRANSACTION)?(\s+READONLY)?[\s;]*$/i;
+const ASKS_FOR_KEYS = /^PRAGMA\s+(?:main\.)?foreign_keys[\s;]*$/i;
+const ROLLED_BACK = Symbol('rolled back');
+const ignore = (): void => {};
+
+export class Session {
+  hasKeysOff = false;
+  counters: Counters = { rowId: 0n, changes: 0 };
+  readonly #client: Client;
+  readonly #isPipelined: boolean;
+  #open: Transaction | null = null;
+  #isClosed = false;
+  /** The calls that run in order, and the end of the last one. */
+  #queued = 0;
+  #last: Promise<unknown> = Promise.resolve();
+
+  /** @param isPipelined The caller may send statements before it has seen that their BEGIN has failed. */
+  constructor(client: Client, isPipelined = false) {
+    this.#client = client;
+    this.#isPipelined = isPipelined;
+  }
+
+  /** Also true while a BEGIN waits. */
+  get isInTransaction(): boolean {
+    return this.#open !== null || this.#queued > 0;
+  }
+
+  /** Outside a transaction, statements run side by side and share commits. */
+  execute(query: Query): Promise<Answer> {
+    const mayBegin = query.kind === 'boundary' || query.kind === 'savepoint';
+    if (!mayBegin && !this.isInTransaction) return this.#run(query);
+    return this.#inOrder(async () => {
+      // Behind a COMMIT it must not hold up the queue, which would never drain under load.
+      const holdsQueue = mayBegin || this.#open !== null;
+      const answer = this.#run(query);
+      await (holdsQueue ? answer : void answer.catch(ignore));
+      return { answer };
+    }).then(({ answer }) => answer);
+  }
+
+  run(sql: string): Promise<Answer> {
+    return this.execute(queryOf(sql, [], 'none'));
+  }
+
+  /** Stops at the first error, which gets the `statementIndex`. No other call runs in between. */
+  executeAll(queries: readonly Query[]): Promise<Answer[]> {
+    return this.#inOrder(async () => {
+      const answers: Answer[] = [];
+      try {
+        for (const query of queries) answers.push(await this.#run(query));
+      } catch (error) {
+        throw Object.assign(error as Error, { statementIndex: answers.length });
+      }
+      return answers;
+    });
+  }
+
+  async runScript(script: string): Promise<void> {
+    await this.executeAll(statementsOf(script).map(sql => queryOf(sql, [], 'none')));
+  }
+
+  /** Resolves when the transactions before the open one are committed. Null if none is open. */
+  isolate(): Promise<void> | null {
+    return this.#open?.client?.scope.useAlone(ignore).catch(ignore) ?? null;
+  }
+
+  /** Null unless a transaction holds the write lock. Rejects if that transaction runs out of time. */
+  whenEnded(): Promise<void> | null {
+    const open = this.#open;
+    if (!open?.client?.scope.isOpen || open.failure) return null;
+    return new Promise((resolve, reject) =>
+      open.waiters.push(error =>
+        hasExceededHold(error) ? reject(outerWriteError(error)) : resolve(),
+      ),
+    );
+  }
+
+  /** Rolls back after the earlier calls, and refuses later ones. Rejects as ROLLBACK does. */
+  close(): Promise<void> {
+    return this.#inOrder(async () => {
+      this.#isClosed = true;
+      if (this.#open !== null) await this.#rollBack();
+    });
+  }
+
+  #inOrder<T>(run: () => Promise<T>): Promise<T> {
+    this.#queued += 1;
+    const result = this.#last.then(run).finally(() => {
+      // A failed BEGIN needs no ROLLBACK, but the statements that have waited for it must not be committed alone.
+      if (--this.#queued === 0 && this.#open?.client === null && !this.#isPipelined)
+        this.#open = null;
+    });
+    this.#last = result.then(ignore, ignore);
+    return result;
+  }
+
+  async #run(query: Query): Promise<Answer> {
+    try {
+      if (this.#isClosed) throw new LibsqlError('CLIENT_CLOSED', 'the connection is closed.');
+      const answer = await this.#dispatch(query);
+      return answer || { columns: [], rows: [], changes: 0, rowId: this.counters.rowId };
+    } catch (error) {
+      const open = this.#open;
+      if (open !== null && !open.client?.scope.isOpen) open.hasReportedFailure = true;
+      throw libsqlErrorOf(error);
+    }
+  }
+
+  async #dispatch(query: Query): Promise<Answer | undefined> {
+    const [{ kind }, text, open] = [query, trimStart(query.sql), this.#open];
+    const boundary =
+      kind === 'boundary' || kind === 'write' ? BOUNDARY.exec(keywordsIn(text)) : null;
+    if (boundary?.[2]) return void (await this.#rollBack());
+    if (open?.failure) throw open.failure;
+    if (boundary?.[1]) return void (await this.#begin(boundary[3] !== undefined, false));
+    if (boundary) return void (await this.#commit());
+    if (text === '' || kind === 'ignored') return;
+    if (text.includes(';') && statementsOf(text).length > 1)
+      throw new LibsqlError(
+        'SQL_MANY_STATEMENTS',
+        'this call takes one statement. Use executeMultiple() for several.',
+      );
+    switch (kind) {
+      case 'boundary':
+        throw new Error('syntax error in BEGIN or COMMIT');
+      case 'savepoint':
+        return this.#savepoint(query);
+      case 'keysOn':
+      case 'keysOff':
+        // As in SQLite, this has no effect within a transaction.
+        if (open === null) this.hasKeysOff = kind === 'keysOff';
+        return;
+      case 'deferKeys':
+      case 'endDeferral':
+        return open === null ? undefined : this.#send(query);
+      case 'read':
+        if (!ASKS_FOR_KEYS.test(text)) return this.#send(query);
+        return this.#send({ ...query, sql: `SELECT ${!this.hasKeysOff} AS foreign_keys` });
+      default:
+        if (open?.isReadOnly)
+          throw new LibsqlError(SQLITE_READONLY, 'attempt to write a readonly database');
+        return this.#send(query);
+    }
+  }
+
+  async #send(query: Query): Promise<Answer> {
+    const isRead = query.kind === 'read';
+    if (!isRead && this.hasKeysOff && this.#client instanceof TransactionClient)
+      throw invalid(
+        "the client of a transaction can't turn foreign keys off. Use withMigrationLock().",
+      );
+    const keys = this.hasKeysOff ? 'off' : 'on';
+    const result = await (this.#open?.client ?? this.#client).execute({
+      sql: adaptedSql(query, this.counters),
+      parameters: query.parameters,
+      kind: query.kind,
+      shape: query.shape,
+      budget: query.budget,
+      isTyped: true,
+      keys: isRead ? undefined : keys,
+    });
+    const { columns = [], changes, lastInsertRowid } = result;
+    if (query.kind === 'change')
+      this.counters = { rowId: BigInt(lastInsertRowid) || this.counters.rowId, changes };
+    return {
+      columns: columns.map(({ name, type }) => ({ name: originalName(name), type })),
+      rows: (result.rows ?? []) as SqlValue[][],
+      changes,
+      rowId: isRead ? undefined : this.counters.rowId,
+    };
+  }
+
+  async #savepoint(query: Query): Promise<Answer> {
+    const { verb, name } = savepointOf(query.sql);
+    if (this.#open === null && verb === 'SAVEPOINT') await this.#begin(false, true);
+    const { savepoints = [], beganWithSavepoint } = this.#open ?? {};
+    const folded = name.replace(/[A-Z]/g, letter => letter.toLowerCase());
+    const at = savepoints.lastIndexOf(folded);
+    if (verb !== 'SAVEPOINT' && at < 0) throw new Error(`no such savepoint: ${name}`);
+    const answer = await this.#send(query);
+    if (verb === 'SAVEPOINT') savepoints.push(folded);
+    else savepoints.length = verb === 'RELEASE' ? at : at + 1;
+    if (beganWithSavepoint && savepoints.length === 0) await this.#commit();
+    return answer;
+  }
+
+  #begin(isReadOnly: boolean, beganWithSavepoint: boolean): Promise<void> {
+    if (this.#open !== null) throw nestedBeginError();
+    const open: Transaction = {
+      client: null,
+      isReadOnly,
+      beganWithSavepoint,
+      savepoints: [],
+      failure: null,
+      hasReportedFailure: false,
+      waiters: [],
+      async end() {},
+    };
+    this.#open = open;
+    return new Promise((begun, failed) => {
+      const ended: Promise<void> = this.#client.transaction(
+        client =>
+          new Promise<void>((commit, rollBack) => {
+            // Not assigned directly: V8 would create it in the old generation, where it keeps the whole transaction alive.
+            const end = (commits: boolean) => {
+              if (commits) commit();
+              else rollBack(ROLLED_BACK);
+              return ended;
+            };
+            open.client = client;
+            open.end = end;
+            begun();
+          }),
+      );
+      const notify = (error?: unknown) => {
+        for (const waiter of open.waiters) waiter(error);
+      };
+      ended.then(notify, error => {
+        open.failure = error;
+        failed(error);
+        notify(error);
+      });
+    });
+  }
+
+  async #commit(): Promise<void> {
+    const open = this.#open;
+    if (open === null) throw new Error('cannot commit - no transaction is active');
+    open.hasReportedFailure = true;
+    await open.end(true);
+    this.#open = null;
+  }
+
+  /** Always ends the transaction. Rejects only if the caller has yet to learn that it may have read uncommitted rows. */
+  async #rollBack(): Promise<void> {
+    const open = this.#open;
+    if (open === null) throw new Error('cannot rollback - no transaction is active');
+    this.#open = null;
+    await open.end(false).catch(error => {
+      if (!(error instanceof KontikiError) || open.hasReportedFailure) return;
+      if (!hasExceededHold(error)) throw error;
+    });
+  }
+}
+
+function hasExceededHold(error: unknown): boolean {
+  if (!(error instanceof KontikiError)) return false;
+  return error.code === 'TIMEOUT' && error.outcome === 'not-applied' && error.cause === undefined;
+}
+
+function outerWriteError(cause: unknown): KontikiError {
+  const text =
+    "this call of the outer client has waited for its caller's own transaction, until that ran out of time. Neither has changed anything. Within a transaction, write through the transaction.";
+  return new KontikiError('TIMEOUT', 'not-applied', text, { cause });
+}
+
+export function nestedBeginError(): Error {
+  return libsqlErrorOf(new Error('cannot start a transaction within a transaction'));
+}

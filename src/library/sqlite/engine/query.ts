@@ -1,0 +1,157 @@
+// One statement of sqliteDatabase() with its parameters, and its result. Integers are numbers, or BigInts beyond 2^53.
+
+import { KontikiError } from '../../../core/base/errors.ts';
+import type { Row, SqlParameters, SqlValue } from '../database.ts';
+import { allRows, type NativeStatement } from '../native.ts';
+import { kindOf, type StatementKind } from '../sql/statements.ts';
+import { tuningOf } from '../sql/tuning.ts';
+import type { Connection } from './connection.ts';
+import { bindable } from './guarded-database.ts';
+
+export interface Query {
+  readonly sql: string;
+  readonly parameters: SqlParameters;
+  readonly kind: StatementKind;
+  /** The form of the rows. With `none` they are left out. */
+  readonly shape: 'objects' | 'arrays' | 'none';
+  readonly isFirstOnly?: boolean;
+  /** For a read of arrays: the first row has the names of the columns. */
+  readonly hasHeader?: boolean;
+  /** The result has `columns`, and all its integers are BigInts. */
+  readonly isTyped?: boolean;
+  /** The size that rows of arrays may still have. The statement lowers it, or fails. */
+  readonly budget?: { bytes: number } | undefined;
+  /** A session's foreign_keys. `off` allows rows without a parent, and `on` refuses a DROP TABLE that cascades. */
+  readonly keys?: 'on' | 'off' | undefined;
+  /** For a statement that is repeated: its count at the first run. Only `changes` of the result is then needed. */
+  readonly expected?: number;
+}
+
+export interface Column {
+  readonly name: string;
+  /** The declared type; null for an expression. */
+  readonly type: string | null;
+}
+
+export interface Result {
+  /** Null if the statement has no columns. */
+  readonly rows: (Row | SqlValue[])[] | null;
+  readonly columns?: readonly Column[];
+  readonly changes: number;
+  readonly lastInsertRowid: number | bigint;
+}
+
+/** The size of a value in JSON, without its text or bytes. */
+const CELL_BYTES = 32;
+/** Up to this many, an array of the rows is cheaper than an iterator. */
+const FEW_ROWS = 8;
+
+export const NO_RESULT: Result = { rows: null, changes: 0, lastInsertRowid: 0 };
+
+/** Copies the bytes of the parameters, because the caller may reuse a buffer before the commit. */
+export function queryOf(
+  sql: string,
+  given: readonly unknown[],
+  shape: Query['shape'],
+  isFirstOnly = false,
+): Query {
+  const parameters = bindable([...given] as SqlParameters, copyOf);
+  const query = { sql, parameters, kind: kindOf(sql), shape, isFirstOnly };
+  const tuning = query.kind === 'change' ? null : tuningOf(sql);
+  return tuning === null ? query : { ...query, ...tuning };
+}
+
+function copyOf({ buffer, byteOffset, byteLength }: ArrayBufferView): Uint8Array {
+  return new Uint8Array(buffer, byteOffset, byteLength).slice();
+}
+
+/** A statement that writes takes the same steps whatever its shape, so that it has the same effect on every node. */
+export function runQuery(connection: Connection, query: Query): Result {
+  return query.isTyped && query.kind === 'read'
+    ? connection.withTableList(() => resultOf(connection, query))
+    : resultOf(connection, query);
+}
+
+function resultOf(connection: Connection, query: Query): Result {
+  const { sql, parameters, kind, shape, expected } = query;
+  return connection.runAsUser(sql, parameters, prepared => {
+    const statement = prepared.withOptions(true, true);
+    if (!prepared.hasColumns) {
+      const { changes, lastInsertRowid } = statement.run(...parameters);
+      // After other statements, SQLite still has the count of the last change.
+      const count = kind === 'change' ? Number(changes) : 0;
+      return { rows: null, changes: count, lastInsertRowid: exact(lastInsertRowid) };
+    }
+    if (expected !== undefined && kind === 'change' && expected >= 0 && expected <= FEW_ROWS)
+      return { rows: null, changes: allRows(statement, parameters).length, lastInsertRowid: 0 };
+    const cells = (shape === 'none' ? [] : rowsOf(statement, query)) as unknown as SqlValue[][];
+    const count = shape === 'none' ? countRows(statement, parameters) : cells.length;
+    const { columns } = prepared;
+    if (query.hasHeader) cells.unshift(columns.map(({ name }) => name));
+    const changes = kind === 'change' ? count : 0;
+    const lastInsertRowid = kind === 'change' ? exact(connection.lastRowId()) : 0;
+    if (query.isTyped) return { rows: cells, changes, lastInsertRowid, columns };
+    const rows = cells.map(row => (shape === 'objects' ? objectOf(columns, row) : row.map(exact)));
+    return { rows, changes, lastInsertRowid };
+  });
+}
+
+/** Keeps no row, because every node repeats a statement that may return a whole table. */
+function countRows(statement: NativeStatement, parameters: SqlParameters): number {
+  const rows = statement.iterate(...parameters);
+  try {
+    let count = 0;
+    while (!rows.next().done) count += 1;
+    return count;
+  } finally {
+    rows.return?.();
+  }
+}
+
+function rowsOf(statement: NativeStatement, query: Query): Row[] {
+  const { kind, isFirstOnly, parameters, budget } = query;
+  if (budget !== undefined) return rowsWithin(budget, statement.iterate(...parameters));
+  if (kind !== 'read' || !isFirstOnly) return allRows(statement, parameters);
+  const row = statement.get(...parameters);
+  return row === undefined ? [] : [row];
+}
+
+function rowsWithin(budget: { bytes: number }, source: Iterable<Row>): Row[] {
+  const rows: Row[] = [];
+  let left = budget.bytes;
+  for (const row of source) {
+    for (const cell of Object.values(row))
+      left -= CELL_BYTES + ((cell as string | null)?.length ?? 0);
+    if (left < 0) {
+      const text = `the rows exceed the ${budget.bytes} bytes that are left for this response. Select fewer rows at a time.`;
+      throw new KontikiError('TOO_LARGE', 'not-applied', text);
+    }
+    rows.push(row);
+  }
+  budget.bytes = left;
+  return rows;
+}
+
+/** Faster than the objects of `node:sqlite`, which would need a copy with the usual prototype. */
+function objectOf(columns: readonly Column[], cells: readonly SqlValue[]): Row {
+  let row: Row = {};
+  for (let i = 0; i < columns.length; i++) {
+    const { name } = columns[i]!;
+    // An assignment would set the prototype.
+    if (name === '__proto__') row = { ...row, [name]: exact(cells[i]!) };
+    else row[name] = exact(cells[i]!);
+  }
+  return row;
+}
+
+/** Also gives an object the usual prototype. */
+export function exactRow(given: Row | SqlValue[]): Row | SqlValue[] {
+  if (Array.isArray(given)) return given.map(exact);
+  const row = { ...given };
+  for (const name in row) if (typeof row[name] === 'bigint') row[name] = exact(row[name]);
+  return row;
+}
+
+function exact<T>(value: T): T | number {
+  return typeof value === 'bigint' && Number.isSafeInteger(Number(value)) ? Number(value) : value;
+}

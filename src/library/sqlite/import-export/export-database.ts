@@ -1,0 +1,101 @@
+// Writes the database in a backup as a plain SQLite file.
+
+import { randomUUID } from 'node:crypto';
+import { createReadStream, existsSync } from 'node:fs';
+import { open, rename, rm } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { invalid, wrongValue } from '../../../core/base/check-options.ts';
+import { type BackupBytes, BackupReader } from '../../node/backups/format.ts';
+import { partsOf } from '../../node/durable/durable-machine.ts';
+import { DURABLE_STATE, readImage, takeNames } from '../../node/machine/machine-image.ts';
+import { isLocalError } from '../engine/failures.ts';
+import { sqlite } from '../native.ts';
+import { quoted } from '../sql/allowed-sql.ts';
+import { Background } from '../storage/background.ts';
+import { syncDirectory, writeSynced } from '../storage/file-storage.ts';
+import { WITHOUT_RECORDS } from '../storage/storage.ts';
+
+const FULL_TEXT_TABLES = `SELECT json_group_array(name) AS names FROM sqlite_schema
+  WHERE type = 'table' AND rootpage = 0 AND sql LIKE '%USING%fts%'`;
+
+/**
+ * Writes the tables of a sqliteDatabase() or sqliteMachine() to a new file that any SQLite opens. It has no jobs, maps,
+ * idempotency keys or fencing tokens, and so does not replace a backup.
+ *
+ * @param backup What node.backup() resolves to, or the path or bytes of a stored backup.
+ */
+export async function exportDatabase(
+  backup: BackupBytes | string | URL,
+  file: string | URL,
+): Promise<void> {
+  sqlite();
+  const target = pathOf('file', file);
+  const checkIsNew = () => {
+    // SQLite would apply an old WAL or journal to the new file.
+    const found = ['', '-wal', '-journal'].find(end => existsSync(target + end));
+    if (found !== undefined)
+      throw invalid(`${target}${found} exists already. Remove it, or choose another name.`);
+  };
+  checkIsNew();
+  const partial = `${target}.${randomUUID()}.partial`;
+  const compact = `${partial}-compact`;
+  const background = new Background();
+  try {
+    await writeSynced(partial, databaseIn(backup));
+    await background.run(partial, WITHOUT_RECORDS);
+    await writeCompact(background, partial, compact);
+    checkIsNew();
+    await rename(compact, target);
+    syncDirectory(dirname(target));
+  } finally {
+    await background.close();
+    for (const path of [partial, compact]) await rm(path, { force: true });
+  }
+}
+
+/** Leaves out deleted rows, which stay in free pages and in full-text indexes. Unlike VACUUM, it keeps all row ids. */
+async function writeCompact(background: Background, source: string, target: string): Promise<void> {
+  const { names } = (await background.run(source, [[FULL_TEXT_TABLES]]))!;
+  for (const table of (JSON.parse(String(names)) as string[]).map(quoted)) {
+    const optimize = `INSERT INTO ${table} (${table}) VALUES ('optimize')`;
+    // A table that this SQLite can't use must not prevent the export of the others.
+    await background.run(source, [[optimize]]).catch(error => {
+      if (isLocalError(error)) throw error;
+    });
+  }
+  const file = await open(target, 'wx', 0o600);
+  try {
+    await background.run(source, [['VACUUM INTO ?', target]]);
+    await file.datasync();
+  } finally {
+    await file.close();
+  }
+}
+
+async function* databaseIn(backup: BackupBytes | string | URL): AsyncGenerator<Uint8Array, void> {
+  const isPath = typeof backup === 'string' || backup instanceof URL;
+  if (!isPath && ![Symbol.asyncIterator, Symbol.iterator].some(method => method in Object(backup)))
+    throw wrongValue(
+      'backup',
+      backup,
+      'the result of `await node.backup()`, or the path of a backup',
+    );
+  const reader = new BackupReader(isPath ? createReadStream(backup) : backup);
+  try {
+    await reader.header();
+    const frames = readImage(reader.image());
+    const { names, frame } = await takeNames(frames);
+    if (!names.has(DURABLE_STATE))
+      throw invalid('the backup has no database: its state machine was in memory.');
+    yield* partsOf(frame, frames);
+  } finally {
+    await reader.close();
+  }
+}
+
+export function pathOf(name: string, value: string | URL): string {
+  if (value instanceof URL) return fileURLToPath(value);
+  if (typeof value === 'string' && value !== '') return value;
+  throw wrongValue(name, value, 'the path of a file');
+}

@@ -1,0 +1,370 @@
+// The transactions of sqliteDatabase() on SQLite. The holder of the write lock runs statements in a draft and records those
+// that write, and every node repeats them, the holder too. The database drops the draft whenever the node needs its connection,
+// and the next statement builds it again from the record.
+
+import { randomBytes } from 'node:crypto';
+import { invalid } from '../../../core/base/check-options.ts';
+import { KontikiError, messageOf } from '../../../core/base/errors.ts';
+import { jsonTextOf, TooLargeError } from '../../../core/base/json-codec.ts';
+import type { Stamp } from '../../node/machine/envelope.ts';
+import type { Draft, TransactionEngine, Writes } from '../../node/transactions/engine.ts';
+import { type Connection, FLUSH } from '../engine/connection.ts';
+import { foreignKeyError } from '../engine/deferred-keys.ts';
+import { isBindingError } from '../engine/failures.ts';
+import { checkOrphans, knownOrphansIn, orphansIn } from '../engine/foreign-keys.ts';
+import { NO_RESULT, type Query, queryOf, type Result, runQuery } from '../engine/query.ts';
+import { RowIdError } from '../engine/user-statement.ts';
+import { isOfVirtualTable, resultCodeOf, SQLITE_CONSTRAINT } from '../native.ts';
+import { excerptOf, trimStart } from '../sql/allowed-sql.ts';
+import {
+  type ChildRows,
+  cascadeText,
+  checkRebuilds,
+  childRowsOf,
+  refusedDropError,
+} from './dropped-parents.ts';
+import { keySwitchError, MissedActions } from './key-actions.ts';
+import type { OpenDatabase } from './open-database.ts';
+import {
+  contextAt,
+  FAILED,
+  needsSavepoint,
+  type Packed,
+  pack,
+  prepareCommit,
+  type Recording,
+  repeat,
+  repeatSteps,
+  runStep,
+  unpack,
+} from './recording.ts';
+import type { DraftMode, DraftState } from './write-connection.ts';
+
+/** The statements and parameters that one transaction writes with, as JSON. */
+const TRANSACTION_BYTES_MAX = 8 * 1024 * 1024;
+const STEP_BYTES = 24;
+const NO_VACUUM =
+  "a replicated database can't use VACUUM. New rows reuse free pages, and exportDatabase() writes a compact file (docs/guide/sqlite-data.md).";
+
+interface SqlWrites extends Writes {
+  readonly recording: Recording;
+}
+
+export class SqlEngine implements TransactionEngine<SqlDraft> {
+  readonly #database: () => OpenDatabase;
+
+  constructor(database: () => OpenDatabase) {
+    this.#database = database;
+  }
+
+  get paused(): Promise<void> | null {
+    return this.#database().draftsPaused;
+  }
+
+  get hasLongDraft(): boolean {
+    return this.#database().writes.hasExclusiveDraft;
+  }
+
+  begin(stamp: Stamp, earlier: () => readonly Writes[], isLong: boolean): SqlDraft {
+    return new SqlDraft(this.#database(), stamp, earlier as () => readonly SqlWrites[], isLong);
+  }
+
+  discard(): void {
+    this.#database().writes.abandonDraft();
+  }
+
+  pack(all: readonly Writes[]): Packed {
+    return pack((all as readonly SqlWrites[]).map(({ recording }) => recording));
+  }
+
+  repeat(packed: unknown): void {
+    const database = this.#database();
+    for (const recording of unpack(packed as Packed)) {
+      database.writes.beginApplying(recording.keysOff === true);
+      repeat(database, recording);
+    }
+  }
+}
+
+export class SqlDraft implements Draft {
+  readonly #database: OpenDatabase;
+  readonly #earlier: () => readonly SqlWrites[];
+  readonly #recording: Recording;
+  readonly #newSeed: () => string;
+  readonly #texts = new Set<string>();
+  #mode: DraftMode;
+  #bytes = STEP_BYTES;
+  #reads = 0;
+  #lastSql: string | null = null;
+  /** The draft of the database that has this transaction's statements. */
+  #builtIn: DraftState | null = null;
+  /** The user's last PRAGMA foreign_keys. The mode `keysOff` outlasts it. */
+  #wantsKeys = true;
+  #allowsOrphans = false;
+  /** The rows that DROP TABLE has deleted or changed in tables that still exist. */
+  #cascades: ChildRows[] = [];
+  #hasIgnoredEndOfDeferral = false;
+  /** A script that was cut off before its COMMIT must not be committed. */
+  #hasOpenBegin = false;
+  /** After this error the transaction can only be rolled back. */
+  #failure: Error | null = null;
+
+  constructor(
+    database: OpenDatabase,
+    { time, seed }: Stamp,
+    earlier: () => readonly SqlWrites[],
+    isLong: boolean,
+  ) {
+    this.#database = database;
+    this.#earlier = earlier;
+    this.#mode = isLong ? 'exclusive' : 'shared';
+    this.#recording = database.isFormat8 ? { time, steps: [] } : { time, format: 9, steps: [] };
+    // A test in memory must be repeatable.
+    this.#newSeed = () =>
+      database.storage.isInMemory ? `${seed}` : randomBytes(16).toString('base64');
+  }
+
+  execute(query: Query): Result {
+    if (this.#failure !== null) throw this.#failure;
+    this.#lastSql = query.sql;
+    if (query.keys === 'off' && this.#mode !== 'keysOff') {
+      [this.#wantsKeys, this.#allowsOrphans] = [false, true];
+      this.#turnKeysOff();
+    }
+    switch (query.kind) {
+      case 'ignored':
+        return NO_RESULT;
+      case 'keysOn':
+      case 'keysOff':
+        this.#wantsKeys = query.kind === 'keysOn';
+        if (!this.#wantsKeys && this.#mode !== 'keysOff') this.#turnKeysOff();
+        return NO_RESULT;
+      case 'boundary':
+        // The usual steps of a rebuild have their own transaction.
+        if (this.#mode !== 'keysOff') throw boundaryError();
+        this.#hasOpenBegin = /^BEGIN/i.test(trimStart(query.sql));
+        return NO_RESULT;
+      case 'endDeferral':
+        this.#hasIgnoredEndOfDeferral = this.#isFormat8;
+        return this.#isFormat8 ? NO_RESULT : this.#write(query);
+      case 'savepoint':
+        this.#flushInFormat8();
+        return this.#write(query);
+      case 'read':
+        this.#build();
+        return this.#run(query, -++this.#reads, runQuery);
+      default:
+        return this.#wantsKeys && this.#mode === 'keysOff' && query.kind === 'change'
+          ? this.#writeAsWithKeys(query)
+          : this.#write(query);
+    }
+  }
+
+  finish(): SqlWrites | null {
+    if (this.#hasOpenBegin) this.fail(boundaryError());
+    const recording = this.#recording;
+    if (this.#failure !== null) throw this.#failure;
+    if (recording.steps.length === 0) {
+      this.rollBack();
+      return null;
+    }
+    this.#build();
+    this.#prepareCommit();
+    if (this.#cascades.length > 0) this.#checkCascades();
+    const { writes } = this.#database;
+    if (this.#allowsOrphans) writes.dropDraft();
+    else if (recording.keysOff || writes.connection().deferredKeys!.hasForgotten)
+      this.#checkOrphans();
+    else if (writes.draft!.hasSavepoints) writes.endUnit(true);
+    else if (this.#mode === 'shared' && !needsSavepoint(recording)) writes.endUnit(false);
+    else writes.dropDraft();
+    this.#builtIn = null;
+    return { recording, bytes: this.#bytes, runsAlone: this.#mode !== 'shared' };
+  }
+
+  rollBack(): void {
+    const { writes } = this.#database;
+    if (this.#builtIn === null || this.#builtIn !== writes.draft) return;
+    this.#builtIn = null;
+    try {
+      // A read of a virtual table may write too.
+      const mayHaveWritten =
+        this.#texts.size > 0 || writes.own(writer => writer.mayHaveVirtualTables);
+      if (writes.draft.hasSavepoints) writes.rollBackUnit();
+      else if (mayHaveWritten || this.#mode !== 'shared') writes.dropDraft();
+    } catch {
+      // The node has been told of the failure.
+    }
+  }
+
+  /** Lets all further statements and the commit fail. */
+  fail(error: Error): void {
+    this.#failure ??= error;
+  }
+
+  describe(): string {
+    return this.#lastSql === null ? '' : `its last statement was ${excerptOf(this.#lastSql)}`;
+  }
+
+  get #isFormat8(): boolean {
+    return this.#recording.format === undefined;
+  }
+
+  #write(query: Query, run = runStep): Result {
+    const { sql, parameters, kind } = query;
+    const { steps } = this.#recording;
+    this.#build();
+    if (kind === 'change' || kind === 'write') {
+      // An error of the text changes nothing, and another version of SQLite may not have it.
+      const { changesStatistics, dropped } = this.#inspect(connection => connection.compile(sql));
+      if (dropped !== null && this.#mode !== 'keysOff') this.#beforeDrop(dropped, query);
+      if (changesStatistics) this.#flushInFormat8();
+    }
+    this.#count(query);
+    try {
+      const result = this.#run(query, steps.length, run);
+      steps.push([sql, parameters, result.changes]);
+      return result;
+    } catch (error) {
+      if (error instanceof RowIdError || error instanceof KontikiError) this.#failure = error;
+      // Other nodes may not get this error, so the draft is built again without the statement.
+      else if (isOfVirtualTable(error)) this.#database.writes.abandonDraft();
+      else if (!isBindingError(error)) steps.push([sql, parameters, FAILED]);
+      if (/^VACUUM\b/i.test(trimStart(sql))) (error as Error).message = NO_VACUUM;
+      throw error;
+    }
+  }
+
+  #beforeDrop(table: string, { keys }: Query): void {
+    const children = this.#inspect(connection => childRowsOf(connection, table));
+    if (keys === 'on' && children.length > 0) throw refusedDropError(children[0]!);
+    this.#cascades = [...this.#cascades.filter(({ child }) => child !== table), ...children];
+  }
+
+  /** Without a RENAME the drop may be meant, or the rest of a rebuild comes in a later transaction. */
+  #checkCascades(): void {
+    if ([...this.#texts].some(sql => /\bRENAME\s+TO\b/i.test(sql)))
+      this.#inspect(connection => checkRebuilds(connection, this.#cascades));
+    this.#database.warn(
+      `${cascadeText(this.#cascades[0]!)}. A rebuild keeps them with PRAGMA foreign_keys = OFF in the same transaction.`,
+    );
+  }
+
+  /** Release 0.7 loads statistics while a full-text table has buffered rows, which damages its index. */
+  #flushInFormat8(): void {
+    if (this.#isFormat8 && this.#database.writes.own(writer => writer.mayHaveVirtualTables))
+      for (const sql of FLUSH) this.#write(queryOf(sql, [], 'none'));
+  }
+
+  /** Not for DROP TABLE: drizzle-kit turns the keys on after the first of several rebuilds. */
+  #writeAsWithKeys(query: Query): Result {
+    const missed = new MissedActions();
+    let result: Result;
+    try {
+      result = this.#write(query, missed.run);
+    } finally {
+      this.#failure ??= this.#inspect(connection => missed.refusal(connection));
+    }
+    if (this.#failure !== null) throw this.#failure;
+    return result;
+  }
+
+  #count({ sql, parameters }: Query): void {
+    const isNew = !this.#texts.has(sql);
+    this.#texts.add(sql);
+    try {
+      const json = jsonTextOf(isNew ? [sql, parameters] : parameters, TRANSACTION_BYTES_MAX);
+      this.#bytes += Buffer.byteLength(json) + STEP_BYTES;
+      if (this.#bytes <= TRANSACTION_BYTES_MAX) return;
+    } catch (error) {
+      if (!(error instanceof TooLargeError)) throw error;
+    }
+    const text = `the statements and parameters of the transaction exceed the limit of ${TRANSACTION_BYTES_MAX} bytes, so it has changed nothing. Split it into several transactions.`;
+    this.#failure = new KontikiError('TOO_LARGE', 'not-applied', text);
+    throw this.#failure;
+  }
+
+  #run(query: Query, position: number, run: typeof runStep): Result {
+    const database = this.#database;
+    const context = contextAt(this.#recording, position, this.#newSeed);
+    return database.slow.timed(query.sql, () =>
+      database.statement(context, connection => run(connection, query)),
+    );
+  }
+
+  #inspect<T>(run: (connection: Connection) => T): T {
+    return this.#database.statement(contextAt(this.#recording, 0), run);
+  }
+
+  /** SQLite can't do that within a transaction, so the statements so far run again. */
+  #turnKeysOff(): void {
+    this.#mode = 'keysOff';
+    this.#recording.keysOff = true;
+    this.#database.writes.abandonDraft();
+    const missed = new MissedActions();
+    this.#build(missed.run, cause => keySwitchError(`then ${messageOf(cause)}`));
+    this.#failure = this.#inspect(connection => missed.refusal(connection));
+    if (this.#failure !== null) throw this.#failure;
+  }
+
+  #prepareCommit(): void {
+    try {
+      this.#inspect(prepareCommit);
+    } catch (error) {
+      if (!this.#hasIgnoredEndOfDeferral || resultCodeOf(error) !== SQLITE_CONSTRAINT) throw error;
+      throw foreignKeyError(
+        ". To rebuild a table before the cluster's upgrade is finished, use PRAGMA foreign_keys = OFF",
+      );
+    }
+  }
+
+  /** Drops the draft, which also lets it count the rows that had no parent before. */
+  #checkOrphans(): void {
+    const { writes } = this.#database;
+    const orphans = this.#inspect(orphansIn);
+    writes.dropDraft();
+    if (orphans.length === 0) return;
+    try {
+      this.#openDraft();
+      checkOrphans(orphans, this.#inspect(knownOrphansIn), this.#mode === 'keysOff');
+    } finally {
+      writes.abandonDraft();
+    }
+  }
+
+  /**
+   * A savepoint makes SQLite copy each changed page to a temporary file, and most batches have no rollback. So a batch
+   * gets savepoints only once it has had to repeat its earlier transactions.
+   */
+  #openDraft(): void {
+    const earlier = this.#earlier();
+    this.#database.writes.openDraft(this.#mode, this.#mode === 'shared' && earlier.length > 0);
+    for (const { recording } of earlier) repeat(this.#database, recording);
+  }
+
+  #build(run = runStep, errorOf = unrepeatableError): void {
+    const { writes } = this.#database;
+    if (this.#builtIn !== null && this.#builtIn === writes.draft) return;
+    try {
+      if (writes.draft === null || this.#mode !== 'shared') this.#openDraft();
+      writes.beginUnit(writes.draft!.hasSavepoints, this.#isFormat8);
+      this.#builtIn = writes.draft;
+      repeatSteps(this.#database, this.#recording, run);
+    } catch (cause) {
+      writes.abandonDraft();
+      this.#failure = cause instanceof KontikiError ? cause : errorOf(cause);
+      throw this.#failure;
+    }
+  }
+}
+
+export function boundaryError(): KontikiError {
+  return invalid(
+    'BEGIN, COMMIT and savepoints would not reach one connection. Use transaction(callback), and savepoints within it. A script for exec() may have them, if each BEGIN has its COMMIT.',
+  );
+}
+
+function unrepeatableError(cause: unknown): KontikiError {
+  const text = `the transaction has changed nothing, because it can't be repeated: ${messageOf(cause)}.`;
+  return new KontikiError('INVALID_COMMAND', 'not-applied', text, { cause });
+}

@@ -1,0 +1,66 @@
+// A durable state machine without commands of the user. Its writes are the SQL of transactions (drafts.ts).
+
+import { checkNames, invalid, wrongValue } from '../../../core/base/check-options.ts';
+import { IMPORT_SOURCE, type ImportSource } from '../../node/backups/import-source.ts';
+import type { DurableStateMachine } from '../../node/machine/durable-state-machine.ts';
+import { TRANSACTION_ENGINE } from '../../node/transactions/engine.ts';
+import type { Database } from '../database.ts';
+import { pathOf } from '../import-export/export-database.ts';
+import { importedBytes } from '../import-export/import-database.ts';
+import { sqlite } from '../native.ts';
+import { BaseMachine } from './base-machine.ts';
+import { SqlEngine } from './drafts.ts';
+
+export interface SqliteDatabaseOptions {
+  /**
+   * A SQLite file, or the output of `sqlite3 .dump`, with which a new cluster begins. Only the member with the lowest id reads
+   * it. It is ignored if any member has data or there is a backup to restore, and with `refuseEmptyCluster`.
+   */
+  readonly importFrom?: string | URL | undefined;
+}
+
+export interface SqliteDatabase extends DurableStateMachine<never, unknown> {
+  /** The database for read() and localRead(). It can't write. */
+  readonly db: Database;
+}
+
+/**
+ * Creates a replicated SQLite database, as the `machine` of one node. Use it through database(node), `kontiki/drizzle` or
+ * `kontiki/kysely`. Needs Node 24.16 or newer.
+ */
+export function sqliteDatabase(options: SqliteDatabaseOptions = {}): SqliteDatabase {
+  checkNames(options, ['importFrom']);
+  const { importFrom } = options;
+  if (importFrom === '') throw wrongValue('importFrom', importFrom, 'a path, or undefined');
+  sqlite();
+  return new Machine(importFrom === undefined ? undefined : pathOf('importFrom', importFrom));
+}
+
+class Machine extends BaseMachine<never> {
+  readonly [TRANSACTION_ENGINE] = new SqlEngine(() => this.database);
+  readonly [IMPORT_SOURCE]: ImportSource | undefined;
+  protected readonly name = 'sqliteDatabase()';
+  protected readonly rules = { hasDrafts: true, explain: () => null };
+
+  constructor(importFrom: string | undefined) {
+    super();
+    if (importFrom === undefined) return;
+    this[IMPORT_SOURCE] = {
+      name: importFrom,
+      read: context => importedBytes(importFrom, this.database.storage.temporaryFile(), context),
+    };
+  }
+
+  /** Called for each proposal. */
+  versionOf(): number {
+    throw noCommandsError();
+  }
+
+  apply(): unknown {
+    throw noCommandsError();
+  }
+}
+
+function noCommandsError(): Error {
+  return invalid('sqliteDatabase() has no commands to propose. Use database(node).transaction().');
+}

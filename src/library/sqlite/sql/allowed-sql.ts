@@ -1,0 +1,125 @@
+// The SQL that a command or a read may use. A batch of commands shares one transaction, and its boundaries differ between
+// nodes. So whatever ends a transaction, takes effect at its end or lives in a connection is refused.
+
+import { type Action, sqlite } from '../native.ts';
+
+/** The table of the node's records. */
+export const RECORDS_TABLE = '_kontiki';
+
+const OWN_TRANSACTION = 'each command is a transaction already, and a throw rolls it back';
+const ONE_TRANSACTION = 'several transactions share one of SQLite, and a throw rolls yours back';
+const DIFFERS = 'it differs between nodes';
+
+/** ALTER TABLE and full-text search use the last three themselves. */
+const PRAGMAS = new Set([
+  ...['table_info', 'table_xinfo', 'index_list', 'index_info', 'index_xinfo'],
+  ...['foreign_key_list', 'foreign_key_check', 'quick_check', 'data_version', 'page_size'],
+]);
+const LOCAL_FUNCTIONS =
+  /^(_kontiki\w+|total_changes|load_extension|fts5_source_id|sqlite_(version|source_id|offset|compileoption_\w+))$/i;
+
+const DATE_CALL =
+  /\b(date|time|datetime|julianday|unixepoch|strftime|timediff)\s*\(|\bcurrent_(date|time|timestamp)\b/i;
+const EXCERPT_LENGTH = 160;
+/** No white space or comment begins with a character from `A` to `z`. */
+const [LETTER_A, LETTER_Z] = [0x41, 0x7a];
+
+/** Strings, quoted names and comments. */
+export const NO_KEYWORDS: RegExp =
+  /'[^']*'|"[^"]*"|`[^`]*`|\[[^\]]*\]|--.*|\/\*[\s\S]*?(?:\*\/|$)/g;
+
+/** Returns why SQLite's authorizer must deny an action; null if it is allowed. */
+export function denialOf(
+  [action, first, second, schema]: Action,
+  hasDrafts: boolean,
+): string | null {
+  const { constants } = sqlite();
+  const is = (...names: string[]) => names.some(name => action === constants[`SQLITE_${name}`]);
+  if (is('TRANSACTION', 'SAVEPOINT'))
+    return hasDrafts
+      ? `this statement: ${ONE_TRANSACTION}`
+      : `transactions and savepoints: ${OWN_TRANSACTION}`;
+  if (is('ATTACH', 'DETACH')) return 'ATTACH or VACUUM: only one database is replicated';
+  if (is('PRAGMA')) {
+    const name = first!.toLowerCase();
+    // sqliteMachine() keeps its number of migrations in user_version.
+    const isUsers = name === 'user_version' || (name === 'foreign_keys' && second === null);
+    return PRAGMAS.has(name) || (hasDrafts && isUsers)
+      ? null
+      : `PRAGMA ${first}: the node sets up SQLite`;
+  }
+  if (is('FUNCTION')) return LOCAL_FUNCTIONS.test(second!) ? `${second}(): ${DIFFERS}` : null;
+  // Each temporary object is a row that is inserted into that schema.
+  if (is('INSERT') && schema === 'temp')
+    return 'temporary tables, views or triggers: a restart would lose them';
+  const names = [first, is('READ', 'UPDATE') ? null : second].map(name => name?.toLowerCase());
+  if (names.some(name => name?.startsWith(RECORDS_TABLE)))
+    return `${RECORDS_TABLE}: that table belongs to the node`;
+  return names.includes('dbstat') ? `dbstat: ${DIFFERS}` : null;
+}
+
+export function keywordsIn(sql: string): string {
+  return sql.replace(NO_KEYWORDS, ' ');
+}
+
+export function quoted(name: string): string {
+  return `"${name.replaceAll('"', '""')}"`;
+}
+
+/** Like denialOf(), for the clauses that the authorizer does not see. */
+export function deniedClauseIn(sql: string, hasDrafts: boolean): string | null {
+  const words = keywordsIn(sql);
+  if (/\b(OR\s+|CONFLICT\s+|RAISE\s*\(\s*)ROLLBACK\b/i.test(words))
+    return `ROLLBACK: use ABORT, because ${hasDrafts ? ONE_TRANSACTION : OWN_TRANSACTION}`;
+  if (!hasDrafts && /\bINITIALLY\s+DEFERRED\b/i.test(words))
+    return 'deferred foreign keys: they would be checked after the command has been answered';
+  return null;
+}
+
+/**
+ * Returns why an index or a table can't be created; null if it can. The replaced date functions know 'now', which a column
+ * may hold, so their results must not be stored by an index or a generated column.
+ */
+export function deniedDefinition(sql: string): string | null {
+  if (!/^(CREATE\s+(UNIQUE\s+)?INDEX|(CREATE|ALTER)\s+TABLE)\b/i.test(sql)) return null;
+  const words = sql.replace(NO_KEYWORDS, token =>
+    /^["`[]\w+.$/.test(token) ? ` ${token.slice(1, -1)} ` : ' _ ',
+  );
+  if (/^\w+\s+(\w+\s+)?INDEX\b/i.test(words) && !/^\w+\s+TABLE\b/i.test(words))
+    return DATE_CALL.test(words.slice(words.indexOf('(')))
+      ? 'non-deterministic functions in an index, which here include all date functions: store the value in a column'
+      : null;
+  // CREATE TABLE ... AS has a query, and no generated column.
+  if (/^CREATE[^(]*\bAS\b/i.test(words)) return null;
+  const isGenerated = [...words.matchAll(/\bAS\s*\(/gi)].some(({ index }) =>
+    DATE_CALL.test(inParentheses(words, index)),
+  );
+  return isGenerated
+    ? 'non-deterministic functions in a generated column, which here include all date functions: store the value in an ordinary column'
+    : null;
+}
+
+function inParentheses(words: string, from: number): string {
+  let depth = 0;
+  for (let at = from; at < words.length; at++) {
+    if (words[at] === '(') depth += 1;
+    else if (words[at] === ')' && --depth === 0) return words.slice(from, at);
+  }
+  return words.slice(from);
+}
+
+/** The beginning of a statement for a message. Its strings may be users' data, and are left out. */
+export function excerptOf(sql: string): string {
+  const text = trimStart(sql)
+    .slice(0, 10 * EXCERPT_LENGTH)
+    .replace(/"[^"]*"|(?:'[^']*(?:'|$))+/g, token => (token[0] === '"' ? token : "'...'"))
+    .replace(/\s+/g, ' ')
+    .trim();
+  return `\`${text.length > EXCERPT_LENGTH ? `${text.slice(0, EXCERPT_LENGTH)}...` : text}\``;
+}
+
+/** Removes the white space, comments and semicolons before the first statement. */
+export function trimStart(sql: string): string {
+  if (sql.charCodeAt(0) >= LETTER_A && sql.charCodeAt(0) <= LETTER_Z) return sql;
+  return sql.replace(/^(?:[\s;]+|--.*|\/\*[\s\S]*?(?:\*\/|$))*/, '');
+}

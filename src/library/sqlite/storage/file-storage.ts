@@ -1,0 +1,261 @@
+// A database in a directory. A commit goes to SQLite's WAL without a sync, because the Raft log has its commands. A crash
+// therefore loses only the newest transactions, and flush() syncs the WAL before the log is compacted.
+//
+// Only SQLite opens the database file: closing another descriptor of it would release SQLite's locks.
+
+import * as fs from 'node:fs';
+import { open, rm } from 'node:fs/promises';
+import { dirname, join, resolve } from 'node:path';
+import { promisify } from 'node:util';
+import { invalid } from '../../../core/base/check-options.ts';
+import { stoppedError } from '../../../core/base/errors.ts';
+import { hasPermissionModel } from '../../../core/base/system-permissions.ts';
+import { Connection } from '../engine/connection.ts';
+import { damagedError } from '../engine/failures.ts';
+import type { Query, Result } from '../engine/query.ts';
+import { releaseTemporaryDirectory, useTemporaryDirectory } from '../engine/temporary-directory.ts';
+import { sqlite } from '../native.ts';
+import { Background } from './background.ts';
+import { Checkpoints } from './checkpoints.ts';
+import { FileExport } from './file-export.ts';
+import { ReportProcesses } from './report-processes.ts';
+import { BUSY_MS, type DatabaseStorage, replaceRecords, type StorageEvents } from './storage.ts';
+
+export const DATABASE_FILE = 'state.sqlite';
+const DAMAGED_FILE = 'DAMAGED';
+/** The prefix of the files that a start deletes. */
+const TEMPORARY = 'temporary-';
+const SYNC_EVERY_BYTES = 8 * 1024 * 1024;
+
+const WRITER_SETTINGS = `
+  PRAGMA journal_mode = WAL;
+  PRAGMA synchronous = NORMAL;
+  PRAGMA wal_autocheckpoint = 0;
+  PRAGMA cache_size = -16384;`;
+
+/** The size of the WAL's file says nothing, because the file is reused. */
+const WAL_PAGES = 'PRAGMA wal_checkpoint(NOOP)';
+
+const fdatasync = promisify(fs.fdatasync);
+
+export class FileStorage implements DatabaseStorage {
+  readonly name: string;
+  readonly isInMemory = false;
+  writer!: Connection;
+  #reader!: Connection;
+  #wal = -1;
+  #pageBytes = 0;
+  #checkpoints!: Checkpoints;
+  readonly #directory: string;
+  readonly #events: StorageEvents;
+  readonly #reports: ReportProcesses;
+  readonly #background = new Background();
+  /** The copies that still read the database, and so keep its WAL from beginning again. */
+  readonly #exports = new Set<FileExport>();
+  /** The flushes and the import in progress. They never reject. */
+  readonly #work = new Set<Promise<unknown>>();
+  readonly #flushes = new Set<Promise<unknown>>();
+  #temporaryFiles = 0;
+  #isClosing = false;
+
+  constructor(directory: string, events: StorageEvents) {
+    if (hasPermissionModel())
+      throw invalid(
+        "kontiki/sqlite can't run under Node's permission model, which disables fsync.",
+      );
+    this.name = join(directory, DATABASE_FILE);
+    this.#reports = new ReportProcesses(this.name);
+    this.#directory = resolve(directory);
+    this.#events = events;
+    fs.mkdirSync(directory, { recursive: true, mode: 0o700 });
+    this.activate();
+    const names = fs.readdirSync(directory);
+    if (names.includes(DAMAGED_FILE)) this.#checkIntegrity();
+    for (const name of names.filter(name => name.startsWith(TEMPORARY)))
+      fs.rmSync(join(directory, name));
+    syncDirectory(dirname(directory));
+    this.#connect();
+  }
+
+  get paused(): Promise<void> | null {
+    return this.#checkpoints.paused;
+  }
+
+  activate(): void {
+    useTemporaryDirectory(this.#directory);
+  }
+
+  read<T>(run: (connection: Connection) => T, sql = ''): T {
+    // FTS5 would check its rows against the index that this connection saw last, and report damage.
+    if (/quick_check/i.test(sql)) this.#reader.resetSchema();
+    return run(this.#reader);
+  }
+
+  report(query: Query, ended: AbortSignal): Promise<Result> {
+    return this.#reports.run(query, ended);
+  }
+
+  temporaryFile(): string {
+    return join(this.#directory, `${TEMPORARY}${++this.#temporaryFiles}`);
+  }
+
+  committed(hasNewSchema: boolean): number {
+    // SQLite does not tell other connections of new statistics.
+    if (hasNewSchema) this.#reader.resetSchema();
+    const pages = Math.max(0, Number(this.writer.own(WAL_PAGES).get()!['log']));
+    const bytes = this.#checkpoints.committed(pages * this.#pageBytes);
+    if (this.#exports.size === 0 && !this.#isClosing) this.#checkpoints.startIfDue();
+    return bytes;
+  }
+
+  /** A transaction that has left the WAL is durable already, because a checkpoint syncs the database. */
+  flush(): Promise<void> {
+    return tracked(this.#flushes, fdatasync(this.#wal));
+  }
+
+  exportState(): AsyncIterable<Uint8Array> {
+    const copy = new FileExport(this.name, this.temporaryFile(), this.#events);
+    this.#exports.add(copy);
+    void copy.copied.then(() => this.#exports.delete(copy));
+    return copy.content();
+  }
+
+  importState(
+    bytes: AsyncIterable<Uint8Array>,
+    records: ReadonlyMap<string, Uint8Array>,
+  ): Promise<void> {
+    return tracked(this.#work, this.#import(bytes, records));
+  }
+
+  markDamaged(reason: string): void {
+    try {
+      fs.writeFileSync(join(this.#directory, DAMAGED_FILE), `${reason}\n`);
+    } catch {
+      // The node stops again when it meets the damage again.
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#isClosing = true;
+    for (const copy of this.#exports) void copy.discard();
+    await Promise.all(this.#work);
+    await this.#whenIdle(() => this.#disconnect());
+    await this.#background.close();
+    releaseTemporaryDirectory(this.#directory);
+  }
+
+  /** Reads the whole database, so it runs only after SQLite has reported damage. */
+  #checkIntegrity(): void {
+    const db = new (sqlite().DatabaseSync)(this.name, { timeout: BUSY_MS });
+    try {
+      const [found] = Object.values(db.prepare('PRAGMA integrity_check(1)').get()!);
+      if (found !== 'ok') throw damagedError(this.name, String(found).replaceAll('\n', ' '));
+    } finally {
+      db.close();
+    }
+    fs.rmSync(join(this.#directory, DAMAGED_FILE));
+  }
+
+  async #import(
+    bytes: AsyncIterable<Uint8Array>,
+    records: ReadonlyMap<string, Uint8Array>,
+  ): Promise<void> {
+    const [incoming, old] = [this.temporaryFile(), this.temporaryFile()];
+    try {
+      await writeSynced(incoming, bytes, () => this.#isClosing);
+      await this.#background.run(incoming, replaceRecords(records));
+      await this.#whenIdle(() => this.#swap(incoming, old));
+    } finally {
+      for (const file of [incoming, old]) await rm(file, { force: true });
+    }
+  }
+
+  /** The old WAL must never lie beside the new database, not even after a power loss. A crash in between leaves none. */
+  #swap(incoming: string, old: string): void {
+    this.#disconnect();
+    fs.renameSync(this.name, old);
+    syncDirectory(this.#directory);
+    for (const end of ['-wal', '-shm']) fs.rmSync(this.name + end, { force: true });
+    syncDirectory(this.#directory);
+    fs.renameSync(incoming, this.name);
+    this.#connect();
+  }
+
+  /** Calls `run` when no other thread and no report uses the files. */
+  async #whenIdle(run: () => void): Promise<void> {
+    for (;;) {
+      const copies = [...this.#exports].map(({ copied }) => copied);
+      const reports = this.#reports.stop() ?? [];
+      const busy = [this.#checkpoints.running ?? [], copies, [...this.#flushes], reports].flat();
+      if (busy.length === 0) return run();
+      await Promise.all(busy);
+    }
+  }
+
+  #connect(): void {
+    const { DatabaseSync } = sqlite();
+    const { hasDrafts } = this.#events;
+    try {
+      this.writer = new Connection(new DatabaseSync(this.name, { timeout: BUSY_MS }), hasDrafts);
+      this.writer.native.exec(WRITER_SETTINGS);
+      this.#events.connected(this.writer);
+      this.#pageBytes = Number(this.writer.own('PRAGMA page_size').get()!['page_size']);
+      const options = { readOnly: true, timeout: BUSY_MS };
+      this.#reader = new Connection(new DatabaseSync(this.name, options), hasDrafts);
+      this.#wal = fs.openSync(`${this.name}-wal`, 'r+');
+      syncDirectory(this.#directory);
+    } catch (error) {
+      this.#disconnect();
+      throw error;
+    }
+    this.#checkpoints = new Checkpoints(this.name, this.#background, this.#events);
+  }
+
+  /** The writer closes last, and so moves the WAL into the database. */
+  #disconnect(): void {
+    if (this.#wal >= 0) fs.closeSync(this.#wal);
+    this.#wal = -1;
+    this.#reader?.close();
+    this.writer?.close();
+  }
+}
+
+function tracked<T>(all: Set<Promise<unknown>>, work: Promise<T>): Promise<T> {
+  const ended: Promise<unknown> = work.catch(() => {}).then(() => all.delete(ended));
+  all.add(ended);
+  return work;
+}
+
+export async function writeSynced(
+  path: string,
+  bytes: AsyncIterable<Uint8Array>,
+  isStopped = () => false,
+): Promise<void> {
+  const file = await open(path, 'wx', 0o600);
+  try {
+    let unsynced = 0;
+    for await (const piece of bytes) {
+      if (isStopped()) throw stoppedError('not-applied');
+      await file.writeFile(piece);
+      unsynced += piece.length;
+      // In small portions, so that the log's syncs do not wait behind a large one.
+      if (unsynced < SYNC_EVERY_BYTES) continue;
+      await file.datasync();
+      unsynced = 0;
+    }
+    await file.datasync();
+  } finally {
+    await file.close();
+  }
+}
+
+/** Windows can't sync a directory, and does not need to. */
+export function syncDirectory(directory: string): void {
+  if (process.platform === 'win32') return;
+  const descriptor = fs.openSync(directory, 'r');
+  try {
+    fs.fsyncSync(descriptor);
+  } finally {
+    fs.closeSync(descriptor);
+  }
+}

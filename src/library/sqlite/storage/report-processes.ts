@@ -1,0 +1,164 @@
+// Runs slow reads in child processes. `node:sqlite` can't interrupt a statement, so a thread would go on after the timeout, keep
+// the WAL from being emptied, and delay the exit of the service. A process can be killed.
+
+import { type ChildProcess, spawn } from 'node:child_process';
+import { dirname } from 'node:path';
+import { invalid } from '../../../core/base/check-options.ts';
+import { KontikiError, messageOf, stoppedError } from '../../../core/base/errors.ts';
+import type { Row } from '../database.ts';
+import { type Column, exactRow, type Query, type Result } from '../engine/query.ts';
+import { BUSY_MS } from './storage.ts';
+
+/** Further reports wait for one of these. */
+const PROCESSES_MAX = 2;
+const IDLE_MS = 10_000;
+const ROWS_PER_MESSAGE = 500;
+
+/** Ends the process if the service has died during a statement. */
+const WATCHDOG = `setInterval(() => process.ppid === require('node:worker_threads').workerData || process.kill(process.pid, 'SIGKILL'), 500)`;
+/** A string, so that bundlers need no second entry point. */
+const PROGRAM = `
+const { DatabaseSync } = require('node:sqlite');
+const { Worker } = require('node:worker_threads');
+new Worker(${JSON.stringify(WATCHDOG)}, { eval: true, workerData: process.ppid }).unref();
+process.on('message', ({ path, query }) => {
+  let db;
+  try {
+    db = new DatabaseSync(path, { readOnly: true, timeout: ${BUSY_MS} });
+    const statement = db.prepare(query.sql);
+    statement.setReadBigInts(true);
+    statement.setReturnArrays(query.shape !== 'objects');
+    const rows = query.hasHeader ? [statement.columns().map(({ name }) => name)] : [];
+    for (const row of statement.iterate(...query.parameters)) {
+      if (rows.push(row) === ${ROWS_PER_MESSAGE}) process.send({ rows: rows.splice(0) });
+      if (query.isFirstOnly) break;
+    }
+    process.send({ rows, isLast: true, columns: statement.columns() });
+  } catch ({ message, code, errcode, errstr }) {
+    process.send({ failure: { message, code, errcode, errstr } });
+  } finally {
+    db?.close();
+  }
+});`;
+
+interface Answer {
+  readonly rows?: Row[];
+  readonly columns?: Column[];
+  readonly isLast?: true;
+  readonly failure?: { readonly message: string };
+}
+
+interface Report {
+  readonly query: Query;
+  readonly rows: NonNullable<Result['rows']>;
+  end(error: unknown, columns?: Column[]): void;
+}
+
+interface Runner {
+  readonly child: ChildProcess;
+  readonly exited: Promise<void>;
+  report: Report | null;
+  idleTimer?: NodeJS.Timeout;
+}
+
+export class ReportProcesses {
+  readonly #path: string;
+  readonly #runners = new Set<Runner>();
+  readonly #waiting = new Set<Report>();
+
+  constructor(path: string) {
+    this.#path = path;
+  }
+
+  /** @param ended Ends the report with its reason. */
+  run(query: Query, ended: AbortSignal): Promise<Result> {
+    return new Promise((resolve, reject) => {
+      if (process.getBuiltinModule('node:sea').isSea())
+        throw invalid("reports() can't start a process of Node from a single executable.");
+      const abort = () => {
+        for (const runner of this.#runners) if (runner.report === report) this.#kill(runner);
+        report.end(ended.reason);
+      };
+      const report: Report = {
+        query,
+        rows: [],
+        end: (error, columns = []) => {
+          ended.removeEventListener('abort', abort);
+          this.#waiting.delete(report);
+          if (error === null)
+            resolve({ rows: report.rows, columns, changes: 0, lastInsertRowid: 0 });
+          else reject(error);
+          this.#startNext();
+        },
+      };
+      ended.throwIfAborted();
+      ended.addEventListener('abort', abort);
+      this.#waiting.add(report);
+      this.#startNext();
+    });
+  }
+
+  /** Fails all reports, and returns a promise if processes may still have the file open. */
+  stop(): Promise<unknown> | null {
+    const runners = [...this.#runners];
+    const reports = [...this.#waiting, ...runners.flatMap(({ report }) => report ?? [])];
+    this.#waiting.clear();
+    for (const runner of runners) this.#kill(runner);
+    for (const report of reports) report.end(stoppedError('not-applied'));
+    return runners.length === 0 ? null : Promise.all(runners.map(({ exited }) => exited));
+  }
+
+  #startNext(): void {
+    const [report] = this.#waiting;
+    const idle = [...this.#runners].find(runner => runner.report === null);
+    if (report === undefined || (idle === undefined && this.#runners.size >= PROCESSES_MAX)) return;
+    const runner = idle ?? this.#spawn();
+    this.#waiting.delete(report);
+    clearTimeout(runner.idleTimer);
+    runner.report = report;
+    if (runner.child.connected) runner.child.send({ path: this.#path, query: report.query });
+  }
+
+  #spawn(): Runner {
+    // The service's preloads would run a second time.
+    const { NODE_OPTIONS: _, ...env } = process.env;
+    const child = spawn(process.execPath, ['--input-type=commonjs', '--eval', PROGRAM], {
+      env: { ...env, ELECTRON_RUN_AS_NODE: '1', SQLITE_TMPDIR: dirname(this.#path) },
+      stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
+      serialization: 'advanced',
+    });
+    const exited = new Promise<void>(resolve => {
+      const ended = (why: string) => {
+        const { report } = runner;
+        this.#kill(runner);
+        const text = `the process of the report has ended (${why}). Try again, or ask for fewer rows.`;
+        report?.end(new KontikiError('STOPPED', 'not-applied', text));
+        resolve();
+      };
+      child.on('error', error => ended(messageOf(error)));
+      child.on('exit', (code, signal) => ended(signal ?? `exit code ${code}`));
+    });
+    const runner: Runner = { child, exited, report: null };
+    child.on('message', answer => this.#receive(runner, answer as Answer));
+    this.#runners.add(runner);
+    return runner;
+  }
+
+  #receive(runner: Runner, { rows = [], columns, isLast, failure }: Answer): void {
+    const { report } = runner;
+    report?.rows.push(...(report.query.isTyped ? rows : rows.map(exactRow)));
+    if (report === null || (!isLast && failure === undefined)) return;
+    runner.report = null;
+    runner.idleTimer = setTimeout(() => this.#kill(runner), IDLE_MS);
+    report.end(
+      failure === undefined ? null : Object.assign(new Error(failure.message), failure),
+      columns,
+    );
+  }
+
+  #kill(runner: Runner): void {
+    clearTimeout(runner.idleTimer);
+    runner.report = null;
+    if (this.#runners.delete(runner)) runner.child.kill('SIGKILL');
+  }
+}

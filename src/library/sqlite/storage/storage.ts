@@ -1,0 +1,72 @@
+// The interface of the place where a database lives, a file or memory, and the SQL for the node's records in it.
+
+import type { SqlValue } from '../database.ts';
+import type { Connection } from '../engine/connection.ts';
+import type { Query, Result } from '../engine/query.ts';
+import { RECORDS_TABLE } from '../sql/allowed-sql.ts';
+
+/** Both connections are replaced by importState(). */
+export interface DatabaseStorage {
+  /** The file, for messages. */
+  readonly name: string;
+  /** Reads then use the writer too. */
+  readonly isInMemory: boolean;
+  readonly writer: Connection;
+  /** While this is a promise, the writer must not be used. */
+  readonly paused: Promise<void> | null;
+  /** Directs SQLite's temporary files here. Call it before a connection is used. */
+  activate(): void;
+  /** Calls `run` with a connection that can't write. `sql` is the user's statement, if it runs one. */
+  read<T>(run: (connection: Connection) => T, sql?: string): T;
+  /** Runs a read off the event loop, if there is a file to read. */
+  report(query: Query, ended: AbortSignal): Promise<Result>;
+  /** A path for a file that the next start deletes; null in memory. */
+  temporaryFile(): string | null;
+  /** Called after each transaction. Returns about how many bytes it has written. */
+  committed(hasNewSchema: boolean): number;
+  flush(): Promise<void>;
+  exportState(): AsyncIterable<Uint8Array>;
+  importState(
+    bytes: AsyncIterable<Uint8Array>,
+    records: ReadonlyMap<string, Uint8Array>,
+  ): Promise<void>;
+  /** Makes the next start check the whole database. */
+  markDamaged(reason: string): void;
+  close(): Promise<void>;
+}
+
+export interface StorageEvents {
+  /** Selects the rules of sqliteDatabase() for the connections. */
+  readonly hasDrafts: boolean;
+  /** Called for each new connection that writes. */
+  connected(writer: Connection): void;
+  /** Commits the writer's transaction, if it has one. */
+  commit(): void;
+  /** A promise while commit() would make a long transaction run again. */
+  exclusiveDraftEnded(): Promise<void> | null;
+  /** Background work has failed. */
+  failed(error: unknown): void;
+}
+
+/** The wait for a lock. Every connection, also that of `sqlite3`, takes one for a moment when it opens or closes. */
+export const BUSY_MS = 250;
+
+export type Script = readonly (readonly [sql: string, ...values: SqlValue[]])[];
+
+export const CREATE_RECORDS = `CREATE TABLE IF NOT EXISTS ${RECORDS_TABLE} (name TEXT PRIMARY KEY, value BLOB NOT NULL)`;
+export const PUT_RECORD = `INSERT INTO ${RECORDS_TABLE} VALUES (?, ?) ON CONFLICT DO UPDATE SET value = excluded.value`;
+export const DELETE_RECORD = `DELETE FROM ${RECORDS_TABLE} WHERE name = ?`;
+export const ALL_RECORDS = `SELECT name, value FROM ${RECORDS_TABLE}`;
+
+/** Makes a copy a single file with only the user's tables. */
+export const WITHOUT_RECORDS: Script = [
+  ['PRAGMA journal_mode = DELETE'],
+  ['PRAGMA secure_delete = ON'],
+  [`DROP TABLE IF EXISTS ${RECORDS_TABLE}`],
+];
+
+/** Replaces the records of the node that has exported a database. */
+export function replaceRecords(records: ReadonlyMap<string, Uint8Array>): Script {
+  const puts = [...records].map(([name, value]) => [PUT_RECORD, name, value] as const);
+  return [['BEGIN'], [`DELETE FROM ${RECORDS_TABLE}`], ...puts, ['COMMIT']];
+}

@@ -5,6 +5,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { build } from 'esbuild';
+import { sourceOf } from '../../scripts/package/entry-source.mjs';
 import { requirement } from './requirements.ts';
 
 const root = join(import.meta.dirname, '../..');
@@ -19,6 +20,7 @@ export const RELEASED = [
   '2d14de7',
   '949c39d',
   'be93170',
+  '30784ae',
 ] as const;
 export type Released = (typeof RELEASED)[number];
 /** CI runs the programs and rollbacks of this release, and the proof those of all. */
@@ -32,13 +34,19 @@ export function hasHistory(): boolean {
   return requirement('the git history', isThere);
 }
 
-/** The worker threads of each entry, by their place in `dist`. Older releases lack some of these sources. */
-const WORKERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+/** The worker threads of each entry: their place in `dist`, and the sources that they have had. Older releases lack some. */
+const WORKERS: Readonly<Record<string, Readonly<Record<string, readonly string[]>>>> = {
   'cli/main': {
-    'shared/password-worker.js': 'etcd/access/password-worker.ts',
-    'shared/verify-worker.js': 'etcd/backup/scheduled/verify-worker.ts',
+    'shared/password-worker.js': [
+      'etcd/access/password-worker',
+      'etcd/server/access/password-worker',
+    ],
+    'shared/verify-worker.js': [
+      'etcd/backup/scheduled/verify-worker',
+      'etcd/server/backup/scheduled/verify-worker',
+    ],
   },
-  'node/index': { 'node/thread.js': 'node/thread.ts' },
+  'node/index': { 'node/thread.js': ['node/thread', 'library/node/thread'] },
 };
 
 const builds = new Map<string, Promise<string>>();
@@ -59,13 +67,14 @@ async function buildOnce(commit: Released, entry: string, name: string): Promise
   mkdirSync(own, { recursive: true });
   try {
     unpack(commit, own);
-    const main = join(own, 'src', `${entry}.ts`);
-    // In 0.7, the package's index has moved.
-    const hasMoved = entry === 'node/index' && !existsSync(main);
-    await bundle(hasMoved ? join(own, 'src/entry/index.ts') : main, join(own, built));
-    for (const [file, source] of Object.entries(WORKERS[entry] ?? {})) {
-      const path = join(own, 'src', source);
-      if (existsSync(path)) await bundle(path, join(own, 'dist', file));
+    const find = (sources: readonly string[]) =>
+      sources.map(source => join(own, 'src', `${source}.ts`)).find(existsSync);
+    // The paths until 0.6, in 0.7, and from 0.8 on.
+    const main = find([entry, entry.replace('node/index', 'entry/index'), sourceOf(entry)]);
+    await bundle(main!, join(own, built));
+    for (const [file, sources] of Object.entries(WORKERS[entry] ?? {})) {
+      const path = find(sources);
+      if (path) await bundle(path, join(own, 'dist', file));
     }
     // What has this name is complete. Another test may have been quicker.
     if (!existsSync(kept)) renameSync(own, kept);

@@ -94,6 +94,7 @@ const PRINTS: Readonly<Record<string, RegExp>> = {
   'sqlite-2/main.ts': /^/,
   'sqlite-3/main.js': /^/,
   'sqlite-commands-2/main.ts': /^/,
+  'sqlite-commands-2/main.js': /^/,
   'sqlite-commands-3/main.js': /^/,
   'checkers-1/main.ts': /read/,
   'console-1/main.js': /^40[13]\n200\n$/,

@@ -52,6 +52,7 @@ describe.skipIf(!hasHistory())('the lock of a data directory', () => {
     ['today', '2d14de7'],
     ['today', '949c39d'],
     ['today', 'be93170'],
+    ['today', '30784ae'],
     ['today', 'today without LMDB'],
     ['today without LMDB', '18599c6'],
     ['today without LMDB', 'today without flock'],

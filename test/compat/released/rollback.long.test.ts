@@ -103,6 +103,7 @@ const FORMATS = [
   ['2d14de7', 6],
   ['949c39d', 7],
   ['be93170', 8],
+  ['30784ae', 9],
 ] as const;
 
 describe.each(sampledInCi(FORMATS, ([commit]) => commit === LAST_RELEASE))(

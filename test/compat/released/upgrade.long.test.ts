@@ -88,6 +88,7 @@ test.skipIf(!hasHistory()).each(
       ['2d14de7', 6],
       ['949c39d', 7],
       ['be93170', 8],
+      ['30784ae', 9],
     ] as const,
     ([commit]) => commit === LAST_RELEASE,
   ),

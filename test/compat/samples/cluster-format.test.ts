@@ -1,4 +1,4 @@
-// The bytes that announce and record cluster formats 5 to 9. Their commands are in json-shapes.txt.
+// The bytes that announce and record cluster formats 5 to 10. Their commands are in json-shapes.txt.
 
 import { expect, test } from 'vitest';
 import { resultOf } from '../../../src/core/replica/driver/apply/apply-batch.ts';
@@ -28,6 +28,7 @@ test.each([
   [7, '75e7919c'],
   [8, '9501eae7'],
   [9, 'b5ffeb99'],
+  [10, '3e2acade'],
 ])('the identity file after the upgrade to format %d', async (formats, checksum) => {
   const identity = { clusterId: 1, nodeId: 2, birth: 3, begun: true, formats };
   const disk = new MemoryDisk();

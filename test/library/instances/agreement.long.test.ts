@@ -5,6 +5,7 @@ import { objectMachine } from '../../../src/library/entry/index.ts';
 import { InstanceCore } from '../../../src/library/instances/core/core.ts';
 import { BackupReader, verifyBackup } from '../../../src/library/node/backups/format.ts';
 import { noMachine } from '../../../src/library/node/machine/no-machine.ts';
+import { bootstrapInFormat } from '../../support/older-format.ts';
 import { JournaledService, type Replica } from './leased-service.ts';
 import { Sum } from './virtual-service.ts';
 
@@ -356,6 +357,7 @@ describe('a changed constant after a crash', () => {
   });
 
   test('is noticed on a lone replica that has finished an upgrade', async () => {
+    bootstrapInFormat(8);
     const { s, old, node } = await pair(shop(), 'peer', { ...shop(), finishUpgrade: false });
     await s.done(old.close());
     await s.clock.advance(120_000);

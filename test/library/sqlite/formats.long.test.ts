@@ -5,6 +5,7 @@ import { dirname } from 'node:path';
 import { expect, test } from 'vitest';
 import { type SqliteContext, sqliteMachine } from '../../../src/library/sqlite/index.ts';
 import type { BaseMachine } from '../../../src/library/sqlite/machine/base-machine.ts';
+import { bootstrapInFormat } from '../../support/older-format.ts';
 import { until } from '../../support/process-wait.ts';
 import { FileCluster, HAS_SQLITE } from './bank.ts';
 
@@ -12,6 +13,7 @@ test.runIf(HAS_SQLITE)(
   'a replay in large batches applies each command by the rules of its first run',
   { timeout: 120_000 },
   async () => {
+    bootstrapInFormat(8);
     const cluster = new FileCluster({}, [1]);
     const formats = new Map<number, number>();
     cluster.machine = () => {

@@ -8,6 +8,7 @@ import type * as Release from '../../../../src/library/sqlite/index.ts';
 import { type NativeDatabase, sqlite } from '../../../../src/library/sqlite/native.ts';
 import type { Prng } from '../../../../src/verify/sim/time/prng.ts';
 import { TestCluster } from '../../../../src/verify/testing/test-cluster.ts';
+import { bootstrapInFormat } from '../../../support/older-format.ts';
 import { removeDirectory, temporaryDirectory } from '../../../support/process-ports.ts';
 import { stateOf, withImage } from './plain.ts';
 
@@ -42,6 +43,7 @@ export class Replicas {
   /** @param engines One for each node. */
   constructor(random: Prng, engines: readonly Engine[], isFormat8: boolean) {
     vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval', 'performance'] });
+    if (isFormat8) bootstrapInFormat(8);
     this.#random = random;
     this.#engines = engines;
     this.#root = random.chance(0.85) ? temporaryDirectory() : null;

@@ -227,7 +227,7 @@ export class Instance implements InstanceReplica {
       incarnation: () => this.#incarnation,
       isRunning: () => this.#switching === null && this.#end === null,
       hasState: () => !this.#lacksState,
-      isRetiring: () => this.#agreement.isRetiring,
+      isRetiring: () => this.#agreement.departure.isRetiring,
       versions: () => this.versions(),
       fail: error => this.#fail(error),
       tickWithin: ms => this.#tickWithin(ms),
@@ -349,7 +349,7 @@ export class Instance implements InstanceReplica {
       case 'left':
         // The instance stays until it has answered the calls of standbys that it has taken.
         this.#store?.standbyServer?.stopTaking();
-        if (this.#store?.standbyServer?.isBusy || !this.#agreement.drain())
+        if (this.#store?.standbyServer?.isBusy || !this.#agreement.departure.drain())
           return this.#tickWithin(BUSY_POLL_MS);
         return void this.#finish(null, !effect.isRemoved || this.#core.savesForLeader);
       default:
@@ -387,7 +387,7 @@ export class Instance implements InstanceReplica {
       journal,
       neededVoter,
     };
-    if (this.#agreement.delaysLeave) facts.followers = null;
+    if (this.#agreement.departure.delaysLeave) facts.followers = null;
     this.#step({ kind: 'tick', facts });
     this.#agreement.step();
     store?.tick();
@@ -564,7 +564,9 @@ export class Instance implements InstanceReplica {
     events.stopped(error);
     if (this.#switching !== null) await this.#switching;
     await this.#incarnation.replica.driver.stop();
-    await this.#store?.close(mayBeLast && !this.#lacksState && !this.#agreement.isSuperseded);
+    await this.#store?.close(
+      mayBeLast && !this.#lacksState && !this.#agreement.departure.isSuperseded,
+    );
     await this.#port.close();
     // A failure is harmless: the others drop the registration of a process that has exited.
     await source.register?.leave(this.#core.status.address).catch(() => {});

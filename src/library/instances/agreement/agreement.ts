@@ -5,7 +5,6 @@
 
 import type { Timer } from '../../../core/base/clock.ts';
 import type { LocalProblem } from '../../../core/base/member-status.ts';
-import { supports } from '../../../core/members/features.ts';
 import type { LogIndex, NodeId } from '../../../core/raft/types.ts';
 import { NO_NODE } from '../../../core/raft/types.ts';
 import { IGNORING_SINK } from '../../../core/replica/driver/driver-types.ts';
@@ -14,10 +13,12 @@ import { localProblem } from '../../../shared/health/problems.ts';
 import { internalCommandData } from '../../node/machine/envelope.ts';
 import { missingMachineError } from '../../node/machine/no-machine.ts';
 import { firstReply, isRefusal, tookEffect } from '../../node/machine/reply.ts';
-import type { Incarnation } from '../incarnation.ts';
+import { Arrival } from './arrival.ts';
 import type { CallRoute, RoutePolicy } from './call-router.ts';
 import { Answered } from './decision.ts';
+import { Departure } from './departure.ts';
 import type { AgreementHost, SendCommand } from './host.ts';
+import { hasRounds, peersOf } from './host.ts';
 import { Replacement } from './replacement.ts';
 import { Rounds } from './rounds.ts';
 import { StateRecord } from './state-record.ts';
@@ -25,39 +26,24 @@ import type { AgreementCommand } from './table.ts';
 import { differsText, lossText } from './texts.ts';
 
 const STEP_MS = 50;
-const DRAIN_MS = 1000;
 const REPEAT_MS = 1000;
 /**
  * A member that has differed lets another answer its commands for this long, so that it differs in no further answer.
  */
 const FORWARD_MS = 600_000;
-/** A leaving member waits this long for a leader. */
-const LEADERLESS_MS = 2000;
 /** A replacement that takes longer is a problem. */
 const SLOW_MS = 3000;
 
-interface Leave {
-  /** The first round that can have all answers of this member follows this index. Null while it still answers. */
-  after: LogIndex | null;
-  ledAt: number;
-  readonly until: number;
-  done: (() => void) | null;
-  handedOverAt?: number;
-  /** Set once the instance is about to end. */
-  drainsUntil?: number;
-}
-
 export class Agreement implements RoutePolicy {
   readonly record: StateRecord;
+  readonly departure: Departure;
+  readonly #arrival: Arrival;
   readonly #host: AgreementHost;
   readonly #rounds: Rounds;
   readonly #sent = new Map<AgreementCommand['do'], { readonly key: string; readonly at: number }>();
   #timer: Timer | null = null;
   #isStopped = false;
-  /** The replica that has been compared since it joined, or had nothing to compare. */
-  #compared: Incarnation | null = null;
   #replacement: Replacement | null = null;
-  #leave: Leave | null = null;
   /** The last commands whose result, and whose refusal, this state has given to a caller. */
   #answeredAt = { result: 0, refusal: 0 };
   #difference: {
@@ -66,9 +52,6 @@ export class Agreement implements RoutePolicy {
     readonly at: number;
     readonly isRepeated: boolean;
   } | null = null;
-  /** The first and the highest index that a step has seen since this replica became a member. */
-  #seen: { readonly incarnation: Incarnation; readonly first: LogIndex; index: LogIndex } | null =
-    null;
   #savedFor = '';
   #hasSeenDifference = false;
 
@@ -80,6 +63,13 @@ export class Agreement implements RoutePolicy {
       changed: () => this.#stepAfter(0),
     });
     this.#rounds = new Rounds(host, this.record, this.#send);
+    this.#arrival = new Arrival(host, this.record);
+    this.departure = new Departure({
+      host,
+      record: this.record,
+      replacement: () => this.#replacement,
+      forwards: () => typeof this.route(true) === 'number',
+    });
     host.machine.tables.agreement = this.record;
   }
 
@@ -88,7 +78,7 @@ export class Agreement implements RoutePolicy {
     const [replacement, difference] = [this.#replacement, this.#difference];
     const isSlow =
       replacement !== null && this.#host.clock.now() - replacement.startedAt >= SLOW_MS;
-    const hasOthers = !this.#host.isMember() || this.#hasPeers;
+    const hasOthers = !this.#host.isMember() || peersOf(this.#host).length > 0;
     const isRepeated = difference?.isRepeated && difference.round === decidedAt && hasOthers;
     const repeated =
       isRepeated &&
@@ -101,7 +91,7 @@ export class Agreement implements RoutePolicy {
 
   get holdReason(): string {
     if (this.#replacement !== null) return 'it is taking the state of the other replicas';
-    return this.#leave === null
+    return this.departure.phase === 'staying'
       ? 'its state is being compared with that of the other replicas'
       : 'it is stopping';
   }
@@ -114,16 +104,16 @@ export class Agreement implements RoutePolicy {
   }
 
   route(isCommand: boolean): CallRoute {
-    const { clock, machine, settings, incarnation } = this.#host;
+    const { clock, machine, settings } = this.#host;
     const isWrong = this.#replacement !== null || this.record.wrongAt !== 0;
-    if (!isCommand) return isWrong && !this.#isDispensable ? 'hold' : 'local';
-    if (isWrong && !this.#isDispensable) return 'hold';
-    if (this.#leave?.drainsUntil !== undefined) return 'hold';
-    if (this.#compared !== incarnation() && this.#awaitsComparison) return 'hold';
+    if (isWrong && !this.departure.isDispensable) return 'hold';
+    if (!isCommand) return 'local';
+    if (this.departure.phase === 'draining' || this.#arrival.awaitsComparison) return 'hold';
     const { answerer, holders } = this.record.table;
-    if (this.isRetiring) {
+    if (this.departure.isRetiring) {
       // The answerer may not know yet that it is outvoted.
-      const isReady = this.#hasLastRound && answerer !== null && holders.includes(answerer.node);
+      const isReady =
+        this.departure.hasLastRound && answerer !== null && holders.includes(answerer.node);
       return (isReady && this.#nextHop) || 'hold';
     }
     if (answerer === null || answerer.node === settings.id) return 'local';
@@ -142,40 +132,8 @@ export class Agreement implements RoutePolicy {
 
   /** Calls `done` when a member that stays has the state which this one has answered from, or after `withinMs`. */
   handOver(withinMs: number, done: () => void): void {
-    const now = this.#host.clock.now();
-    this.#leave = { after: null, ledAt: now, until: now + withinMs, done };
+    this.departure.begin(withinMs, done);
     this.step();
-  }
-
-  /** Whether this member is leaving, and others can answer in its place. */
-  get isRetiring(): boolean {
-    return this.#leave !== null && this.#hasPeers;
-  }
-
-  /** Whether a leader that began to leave alone must keep its place, because its successor has only just joined. */
-  get delaysLeave(): boolean {
-    const leave = this.#leave;
-    if (leave?.done !== null || this.#replacement !== null) return false;
-    return this.#host.clock.now() < leave.until && !this.#mayLeave(leave);
-  }
-
-  /** Whether this state is wrong, and a member that stays has the right one. It must not become the checkpoint. */
-  get isSuperseded(): boolean {
-    return (
-      this.record.wrongAt !== 0 &&
-      this.#leave?.handedOverAt !== undefined &&
-      this.#replacement?.isSecured === true &&
-      !this.#host.incarnation().isOnlyVoter
-    );
-  }
-
-  /** Takes no more commands. Returns false while the journal may get one that the last checkpoint would lack. */
-  drain(): boolean {
-    const { clock, incarnation } = this.#host;
-    const { router, replica } = incarnation();
-    if (this.#leave === null || router === null || !replica.driver.isLeader) return true;
-    this.#leave.drainsUntil ??= clock.now() + DRAIN_MS;
-    return router.commandsInFlight === 0 || clock.now() >= this.#leave.drainsUntil;
   }
 
   stop(): void {
@@ -187,31 +145,21 @@ export class Agreement implements RoutePolicy {
   step(): void {
     const { store, incarnation, isRunning, isMember } = this.#host;
     if (this.#isStopped) return;
-    if (isRunning() && this.#isCurrent()) {
+    if (isRunning() && this.#arrival.noteProgress()) {
       this.#noteFindings();
-      if (isMember() && this.#isSupported) this.#stepAsMember();
+      if (isMember() && hasRounds(this.#host)) this.#stepAsMember();
       else if (store?.standby?.caller && this.record.wrongAt !== 0) this.#send({ do: 'fetch' });
     }
     if (isRunning()) incarnation().router?.advance();
-    if (this.#leave?.done) this.#stepLeave(this.#leave);
+    this.departure.stepPhase();
     const isInRound = this.record.table.round !== null && isMember();
-    if (isInRound || this.#replacement !== null || this.#leave?.done) this.#stepAfter(STEP_MS);
+    if (isInRound || this.#replacement !== null || this.departure.phase === 'waiting')
+      this.#stepAfter(STEP_MS);
   }
 
   #stepAfter(ms: number): void {
     this.#timer?.cancel();
     if (!this.#isStopped) this.#timer = this.#host.clock.after(ms, () => this.step());
-  }
-
-  /** False while a member's state is rebuilt after a crash of apply(), because the table is then an earlier one too. */
-  #isCurrent(): boolean {
-    const { machine, isMember } = this.#host;
-    const [incarnation, { index }] = [this.#host.incarnation(), machine.applied];
-    if (!machine.isSettled || (this.#seen?.incarnation === incarnation && index < this.#seen.index))
-      return false;
-    if (this.#seen?.incarnation === incarnation) this.#seen.index = index;
-    else if (isMember()) this.#seen = { incarnation, first: index, index };
-    return true;
   }
 
   #noteFindings(): void {
@@ -235,29 +183,22 @@ export class Agreement implements RoutePolicy {
   #stepAsMember(): void {
     const { machine, settings, incarnation, fail } = this.#host;
     const { table, missed } = this.record;
-    const [replacement, leave, { id: node }] = [this.#replacement, this.#leave, settings];
+    const [replacement, departure, { id: node }] = [this.#replacement, this.departure, settings];
     const { router, replica, presentMembers } = incarnation();
     if (router === null) return;
     // Until its types are known, the others could accept a command that it lacks after they have handed over to it.
     if (
       replacement === null &&
-      leave === null &&
+      departure.phase === 'staying' &&
       !machine.tables.types.has(node, machine.state.description.types)
     )
       return this.#stepAfter(STEP_MS);
     // Only the leader is linked to every member. A round without the holders would keep an outvoted state.
     const hasNoSource = replacement?.sources.length === 0 && replica.driver.isLeader;
     if (missed !== null && hasNoSource && this.problems.length > 0) return fail(missed.error);
-    if (leave !== null && this.#hasPeers && router.commandsInFlight === 0)
-      leave.after ??= machine.applied.index;
-    if (!this.#hasPeers && leave !== null) leave.after = null;
-    if (this.#compared !== incarnation() && !this.#awaitsComparison) {
-      this.#compared = incarnation();
-      // The rounds now judge whatever this process has replayed as a standby.
-      if (this.#isSupported && incarnation().admittedAt > incarnation().firstIndex)
-        machine.divergenceCheck?.replay.forget();
-    }
-    replacement?.step(this.#answered !== Answered.NOTHING, !this.#isDispensable);
+    departure.stepHandOver(router.commandsInFlight);
+    this.#arrival.stepAsMember();
+    replacement?.step(this.#answered !== Answered.NOTHING, !departure.isDispensable);
     if (
       replacement === null &&
       table.decidedAt > 0 &&
@@ -266,12 +207,11 @@ export class Agreement implements RoutePolicy {
       !table.holders.includes(node)
     )
       this.#send({ do: 'holds', round: table.decidedAt, node });
-    const needsLastRound = leave !== null && leave.after !== null && !this.#hasLastRound;
     // After an upgrade, the first round starts the checksum of results that the journal needs.
-    const needsFirstRound = this.#compared !== incarnation() || !this.record.isStarted;
-    const isNeeded = hasNoSource || needsLastRound || needsFirstRound;
+    const needsFirstRound = !this.#arrival.isCompared || !this.record.isStarted;
+    const isNeeded = hasNoSource || departure.needsLastRound || needsFirstRound;
     // Another member answers in its place from that round on, so the round must have all its answers.
-    const isLeaving = (leave?.after ?? Number.POSITIVE_INFINITY) < (table.round?.index ?? 0);
+    const isLeaving = departure.hasAllAnswers(table.round?.index ?? 0);
     this.#rounds.step({ answered: this.#answered, isLeaving }, isNeeded);
     this.#hasSeenDifference ||= table.differences > 0;
     if (replica.driver.isLeader && replacement === null) this.#saveKeptState();
@@ -288,94 +228,18 @@ export class Agreement implements RoutePolicy {
     if (fetchedAt > firstIndex || this.#hasSeenDifference) void store?.checkpoints.saveSoon();
   }
 
-  #stepLeave(leave: Leave): void {
-    const { clock, store, settings, incarnation } = this.#host;
-    if (incarnation().leader !== NO_NODE) leave.ledAt = clock.now();
-    const isDone = this.#mayLeave(leave);
-    if (!isDone && clock.now() < Math.min(leave.until, leave.ledAt + LEADERLESS_MS)) return;
-    // The others report the loss, because only outvoted states are left.
-    if (!isDone && this.#replacement === null && this.record.table.differences > 0)
-      void store?.checkpoints.saveOwnAside(settings.id);
-    const { done } = leave;
-    leave.done = null;
-    done!();
-  }
-
-  #mayLeave(leave: Leave): boolean {
-    const { clock, incarnation, isMember } = this.#host;
-    if (!isMember() || !this.#hasPeers) return true;
-    if (!this.#hasLastRound || !this.#isHandedOver) return false;
-    leave.handedOverAt ??= clock.now();
-    // The removal cuts the links on which the answers to forwarded calls travel.
-    const awaitsAnswers = incarnation().router!.hasBacklog && typeof this.route(true) === 'number';
-    return !awaitsAnswers || clock.now() - leave.handedOverAt >= DRAIN_MS;
-  }
-
   /** The answerer, or the leader if both it and this member are learners; NO_NODE if it can't be reached. */
   get #nextHop(): NodeId {
     const incarnation = this.#host.incarnation();
     const { node = NO_NODE } = this.record.table.answerer ?? {};
-    if (!this.#isPresent(node)) return NO_NODE;
+    if (!incarnation.presentMembers.includes(node)) return NO_NODE;
     return [node, incarnation.leader].find(one => incarnation.isLinkedTo(one)) ?? NO_NODE;
-  }
-
-  get #isSupported(): boolean {
-    return supports(this.#host.incarnation().formats, 'agreement');
-  }
-
-  /** Whether this replica has members to compare with. */
-  get #hasPeers(): boolean {
-    const { router, presentMembers } = this.#host.incarnation();
-    return router !== null && this.#isSupported && presentMembers.length > 0;
-  }
-
-  /** A new member answers no command before it is known to start from the state of the others. */
-  get #awaitsComparison(): boolean {
-    const { incarnation, isMember } = this.#host;
-    const { admittedAt, firstIndex } = incarnation();
-    if (!this.#isSupported) return false;
-    if (!isMember()) return true;
-
-    const seen = this.#seen;
-    const isCompared =
-      seen?.incarnation === incarnation() && this.record.table.decidedAt > seen.first;
-    return admittedAt > firstIndex && !isCompared;
-  }
-
-  get #hasLastRound(): boolean {
-    const { decidedAt, leaving } = this.record.table;
-    return (
-      decidedAt > (this.#leave?.after ?? decidedAt) && leaving.includes(this.#host.settings.id)
-    );
-  }
-
-  /** Whether this member is leaving, and one that stays has the right state. */
-  get #isDispensable(): boolean {
-    const { holders, leaving } = this.record.table;
-    return (
-      this.#hasLastRound && holders.some(node => !leaving.includes(node) && this.#isPresent(node))
-    );
-  }
-
-  /** If all members are leaving, any of them may save the last checkpoint. */
-  get #isHandedOver(): boolean {
-    const { holders } = this.record.table;
-    if (this.record.wrongAt !== 0)
-      return this.#replacement?.isSecured === true && this.#isDispensable;
-    return (
-      this.#isDispensable ||
-      this.#host.incarnation().presentMembers.every(node => holders.includes(node))
-    );
   }
 
   get #answered(): number {
     const { keptAt } = this.record;
     if (this.#answeredAt.result > keptAt) return Answered.RESULT;
     return this.#answeredAt.refusal > keptAt ? Answered.REFUSAL : Answered.NOTHING;
-  }
-
-  #isPresent(node: NodeId): boolean {
-    return this.#host.incarnation().presentMembers.includes(node);
   }
 
   readonly #send: SendCommand = order => {

@@ -2,6 +2,8 @@
 
 import type { Clock } from '../../../core/base/clock.ts';
 import type { KontikiError } from '../../../core/base/errors.ts';
+import { supports } from '../../../core/members/features.ts';
+import type { NodeId } from '../../../core/raft/types.ts';
 import type { InstanceSettings } from '../core/io.ts';
 import type { Incarnation } from '../incarnation.ts';
 import type { KeptState } from '../kept-state.ts';
@@ -28,3 +30,13 @@ export interface AgreementHost {
  * Proposes a command, unless it is in flight or was just sent. The caller repeats it until the table shows its effect.
  */
 export type SendCommand = (command: AgreementCommand) => void;
+
+export function hasRounds({ incarnation }: AgreementHost): boolean {
+  return supports(incarnation().formats, 'agreement');
+}
+
+/** The running members with which this replica compares its state. */
+export function peersOf(host: AgreementHost): NodeId[] {
+  const { router, presentMembers } = host.incarnation();
+  return router !== null && hasRounds(host) ? presentMembers : [];
+}

@@ -1,0 +1,68 @@
+// The way of a replica into the rounds. A new member answers no command before it is known to start from the state of
+// the others.
+
+import { assert } from '../../../core/raft/assert.ts';
+import type { LogIndex } from '../../../core/raft/types.ts';
+import type { Incarnation } from '../incarnation.ts';
+import type { AgreementHost } from './host.ts';
+import { hasRounds } from './host.ts';
+import type { StateRecord } from './state-record.ts';
+
+/** `highest` is the highest applied index that a step has seen. */
+type State =
+  | { readonly kind: 'outside' }
+  /** The replica is a member, and needs a round that follows the index `first`. */
+  | { readonly kind: 'admitted'; readonly first: LogIndex; highest: LogIndex }
+  /** It has been compared, or had nothing to compare. */
+  | { readonly kind: 'compared'; highest: LogIndex };
+
+const OUTSIDE: State = { kind: 'outside' };
+
+export class Arrival {
+  readonly #host: AgreementHost;
+  readonly #record: StateRecord;
+  /** Each replica of the instance begins outside. */
+  readonly #states = new WeakMap<Incarnation, State>();
+
+  constructor(host: AgreementHost, record: StateRecord) {
+    this.#host = host;
+    this.#record = record;
+  }
+
+  get isCompared(): boolean {
+    return this.#state.kind === 'compared';
+  }
+
+  get awaitsComparison(): boolean {
+    const [state, { incarnation, isMember }] = [this.#state, this.#host];
+    if (state.kind === 'compared' || !hasRounds(this.#host)) return false;
+    if (!isMember()) return true;
+    const hasRound = state.kind === 'admitted' && this.#record.table.decidedAt > state.first;
+    return incarnation().admittedAt > incarnation().firstIndex && !hasRound;
+  }
+
+  /** Returns false while a member's state is rebuilt after a crash of apply(), because the table is then an earlier one too. */
+  noteProgress(): boolean {
+    const [state, { machine, incarnation, isMember }] = [this.#state, this.#host];
+    const { index } = machine.applied;
+    if (!machine.isSettled || (state.kind !== 'outside' && index < state.highest)) return false;
+    if (state.kind !== 'outside') state.highest = index;
+    else if (isMember())
+      this.#states.set(incarnation(), { kind: 'admitted', first: index, highest: index });
+    return true;
+  }
+
+  stepAsMember(): void {
+    const [state, incarnation] = [this.#state, this.#host.incarnation()];
+    assert(state.kind !== 'outside', 'only a member takes part in rounds');
+    if (state.kind === 'compared' || this.awaitsComparison) return;
+    this.#states.set(incarnation, { kind: 'compared', highest: state.highest });
+    // The rounds now judge whatever this process has replayed as a standby.
+    if (incarnation.admittedAt > incarnation.firstIndex)
+      this.#host.machine.divergenceCheck?.replay.forget();
+  }
+
+  get #state(): State {
+    return this.#states.get(this.#host.incarnation()) ?? OUTSIDE;
+  }
+}

@@ -18,6 +18,11 @@ export interface Clock {
   after(delayMs: number, fire: () => void): Timer;
   /** Calls `run` at the end of this event loop turn, after all input that has already arrived was delivered. */
   endOfTurn(run: () => void): void;
+  /**
+   * Calls `run` soon and in the order of these calls, after all promise reactions of the callback before it. Without this
+   * method, a timer does that.
+   */
+  task?(run: () => void): void;
   /** Captures the caller's asynchronous context, on a platform that has one. */
   captureContext?(): InContext;
 }

@@ -22,6 +22,9 @@ export const systemClock: WallClock = {
   endOfTurn(run) {
     setImmediate(run);
   },
+  task(run) {
+    setImmediate(run);
+  },
   captureContext,
 };
 

@@ -19,6 +19,7 @@ export function clockInContext(clock: Clock): Clock {
     ...(clock.cpu && { cpu: clock.cpu.bind(clock) }),
     after: (delayMs, fire) => clock.after(delayMs, () => inContext(fire)),
     endOfTurn: run => clock.endOfTurn(() => inContext(run)),
+    ...(clock.task && { task: run => clock.task!(() => inContext(run)) }),
     captureContext,
   };
 }

@@ -169,7 +169,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
       ? new Writer(transactions, {
           ...parts,
           commands: this.commands,
-          driver: this.driver,
+          machine: () => this.machine.user,
           keys: () => this.machine.tables.keys,
           stamp: () => this.stamp(),
           hasLeader: () => this.driver.leader !== 0,
@@ -293,6 +293,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
       ...this.forgottenKeys.problems,
       ...(this.#migrator?.problems ?? []),
       ...(this.writer?.problems ?? []),
+      ...(this.writer?.failedTransactions.problems ?? []),
     ];
     return { problems: [...problems, ...ofMachine], lastBackupAt };
   }

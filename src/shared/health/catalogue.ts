@@ -489,6 +489,15 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     advice:
       'An announced hold, as of a migration, ends by itself. If its node has died, start that node to end it sooner. Otherwise keep slow work out of transactions.',
   },
+  ROLLBACK_MISSING: {
+    only: 'library',
+    severity: 'critical',
+    impact: 'degraded',
+    meaning:
+      'A libsqlClient() refuses all writes, because the transaction of its BEGIN has failed and no ROLLBACK has followed. Reads continue.',
+    advice:
+      'Send ROLLBACK on that client, or restart its process. In the program, use transaction() in place of BEGIN.',
+  },
   SIZE_MISMATCH: {
     severity: 'warning',
     meaning: {

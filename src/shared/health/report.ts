@@ -44,6 +44,7 @@ export type ProblemName =
   | 'KEYS_FORGOTTEN'
   | 'MIGRATION_PENDING'
   | 'WRITE_LOCK_HELD'
+  | 'ROLLBACK_MISSING'
   | 'SIZE_MISMATCH'
   | 'JOB_FAILING'
   | 'JOB_HUNG'

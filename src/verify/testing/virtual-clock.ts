@@ -20,6 +20,7 @@ export class VirtualClock implements Clock {
   #order = 0;
   #timers: Waiting[] = [];
   #turns: (() => void)[] = [];
+  #pendingTasks = 0;
   readonly #afterPromises: (run: () => void) => void;
 
   /** @param afterPromises calls back once the promises of the code under test have run. */
@@ -50,6 +51,15 @@ export class VirtualClock implements Clock {
     this.#turns.push(run);
   }
 
+  /** Needs no settle(), because a test may await a result that takes no time. */
+  task(run: () => void): void {
+    this.#pendingTasks += 1;
+    this.#afterPromises(() => {
+      this.#pendingTasks -= 1;
+      run();
+    });
+  }
+
   /** Advances time without firing timers, as when the event loop is blocked. */
   skip(ms: number): void {
     this.#now += ms;
@@ -67,8 +77,8 @@ export class VirtualClock implements Clock {
       const due = this.#turns;
       this.#turns = [];
       for (const run of due) run();
-      if (due.length > 0) quiet = -1;
-      if (++turns > 10_000)
+      if (due.length > 0 || this.#pendingTasks > 0) quiet = -1;
+      if (due.length > 0 && ++turns > 10_000)
         throw new Error(
           'end-of-turn callbacks keep scheduling more work, so the clock never settles',
         );

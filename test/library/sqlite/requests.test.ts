@@ -21,9 +21,8 @@ describe.skipIf(!hasSqlite())('a request scope', () => {
   async function withTime() {
     const parts = await setUp();
     const time = { now: 0 };
-    Object.assign(parts.node.inspector, {
-      clock: { endOfTurn: setImmediate, now: () => time.now },
-    });
+    for (const { inspector } of parts.cluster.nodes)
+      Object.assign(inspector, { clock: { now: () => time.now } });
     return { ...parts, time };
   }
 
@@ -73,9 +72,31 @@ describe.skipIf(!hasSqlite())('a request scope', () => {
     expect(time.now).toBeLessThan(30);
   });
 
-  test('takes a devCluster(), and refuses a database', async () => {
-    const { cluster, db, count } = await setUp();
-    expect(await withRequest(cluster, count)).toBe(0);
+  test.each(['another wait', 'a newer request'])('has one more barrier after %s', async what => {
+    const { node, count, barriers } = await withTime();
+    await withRequest(node, async () => {
+      await count();
+      await (what === 'another wait' ? new Promise(setImmediate) : withRequest(node, () => {}));
+      await count();
+      await new Promise(process.nextTick);
+      await count();
+    });
+    expect(barriers).toHaveLength(2);
+  });
+
+  test('works on a devCluster(), also when its node dies', async () => {
+    const { cluster } = await withTime();
+    const read = () => database(cluster).all('SELECT * FROM t');
+    const barriers = vi.spyOn(cluster, 'read').mock.calls;
+    await withRequest(cluster, () => read().then(read));
+    expect(barriers).toHaveLength(1);
+    const moved = withRequest(cluster, () => read().then(read));
+    await cluster.kill(cluster.pickNode());
+    expect(await moved).toEqual([]);
+  });
+
+  test('refuses a database', async () => {
+    const { db, count } = await setUp();
     expect(() => withRequest(db as never, count)).toThrow('needs a node');
   });
 });

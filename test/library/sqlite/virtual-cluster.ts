@@ -8,7 +8,8 @@ import { seededRandom, VirtualClock } from '../../../src/verify/testing/virtual-
 
 export async function virtualCluster(messageMs: number) {
   const clock = new VirtualClock();
-  const schedule = (run: () => void) => void clock.after(messageMs, run);
+  const schedule = (run: () => void) =>
+    messageMs === 0 ? clock.endOfTurn(run) : void clock.after(messageMs, run);
   const options = {
     machine: () => sqliteDatabase(),
     electionMs: 1000,

@@ -33,8 +33,8 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
     'request-without-barrier',
     'the first read of a request is local too',
     'request-scope.ts',
-    '#hasCaughtUp = false;',
-    '#hasCaughtUp = true;',
+    'this.#followsResult && results.coversAllRequests',
+    'true',
   ),
   planted(
     'refusal-before-the-commit',

@@ -135,6 +135,10 @@ const PROBLEMS: Record<ProblemName, Entry> = {
     '一个事务等待数据库的写锁已超过 5 秒。读取不受影响。',
     '已声明的长时间持锁（例如迁移）会自行结束。如果持锁的节点已停止，启动该节点可以更早结束等待。否则请不要在事务中执行耗时的操作。',
   ],
+  ROLLBACK_MISSING: [
+    '一个 libsqlClient() 拒绝所有写入，因为它用 BEGIN 开始的事务已失败，且之后没有 ROLLBACK。读取不受影响。',
+    '请在该客户端上发送 ROLLBACK，或重启其进程。在程序中请用 transaction() 代替 BEGIN。',
+  ],
   SIZE_MISMATCH: [
     '集群的成员与声明的成员不一致。',
     '请启动缺少的成员，或修正声明的列表。在 Kubernetes 上请用 helm upgrade 而不是 kubectl scale 调整规模。',

@@ -74,10 +74,6 @@ export class Batch<D extends Draft> {
     this.#sentAt = this.#turnAt = host.clock.now();
   }
 
-  get isInCallback(): boolean {
-    return this.#open !== null;
-  }
-
   /** Resolves when all its callers are answered. Never rejects. */
   async run(): Promise<void> {
     const { clock, engine, takeShort, afterLastCommit } = this.#host;

@@ -1,65 +1,64 @@
-// The reads of one web request. The first is linearizable, which brings the node up to date. The later ones are local:
+// The reads of one web request. A linearizable read brings the node up to date, and those that directly follow it are local:
 // the node's state only moves forward, and has each of the request's writes before that is acknowledged.
 
 import type { Clock } from '../../../core/base/clock.ts';
-import { ownError } from '../../../core/base/own-error.ts';
 import type { AnyStateMachine } from '../machine/state-machine.ts';
 import type { KontikiNode } from '../node.ts';
-import { writerOf } from './writer.ts';
+import type { QueryGroup, Reader } from './result-queue.ts';
+import { currentTask, type Task } from './tasks.ts';
+import { type Writer, writerOf } from './writer.ts';
 
 /** A timer or a WebSocket inherits the scope of its request, and must not keep it. */
 const AGE_MS_MAX = 1000;
 /** Local reads resolve at once, so a loop over them would keep the node from its timers and messages. */
-const TURN_MS = 20;
+const TASK_MS_MAX = 20;
 
 export class RequestScope<M extends AnyStateMachine> {
   readonly node: KontikiNode<M>;
+  readonly #writer: Writer;
   readonly #clock: Clock;
   readonly #endsAt: number;
   readonly #epoch: number;
-  #hasCaughtUp = false;
-  /** Set while it runs. Parallel reads follow it directly, so that no write passes between them. */
-  #firstRead: Promise<unknown> | null = null;
-  #turnAt = 0;
+  readonly #parallel: QueryGroup = new Set();
+  /** The task that has delivered the last result. */
+  #task: Task | null = null;
+  #resultAt = 0;
 
   constructor(node: KontikiNode<M>) {
     this.node = node;
+    this.#writer = writerOf(node)!;
     this.#clock = node.inspector.clock;
     this.#endsAt = this.#clock.now() + AGE_MS_MAX;
-    this.#epoch = writerOf(node)!.scopeEpoch;
+    this.#epoch = this.#writer.scopeEpoch;
+    this.#writer.results.requestBegins();
   }
 
-  async read<T>(query: (machine: M) => T): Promise<T> {
-    const clock = this.#clock;
-    if (this.#firstRead !== null && this.#isValid)
-      await this.#firstRead.catch(error => {
-        if (!this.#hasCaughtUp) throw ownError(error);
-      });
-    if (this.#readsLocally && clock.now() - this.#turnAt > TURN_MS) {
-      await new Promise<void>(resolve => clock.endOfTurn(resolve));
-      this.#turnAt = clock.now();
-    }
-    if (this.#readsLocally) return this.node.localRead(query);
-    const { priority } = writerOf(this.node)!;
-    if (!this.#isValid) return priority.read(this.node, query);
-    const catchUp = (machine: M): T => {
-      this.#hasCaughtUp = true;
-      this.#turnAt = clock.now();
-      return query(machine);
-    };
-    try {
-      return await (this.#firstRead = priority.read(this.node, catchUp, true));
-    } finally {
-      this.#firstRead = null;
-    }
+  async read<T>(query: (machine: M) => T, reader: Reader<M> = this.node): Promise<T> {
+    const { results } = this.#writer;
+    if (!this.#isValid) return results.read(reader, query);
+    // A queue or a loader makes the reads of newer requests in this scope.
+    if (this.#followsResult && results.coversAllRequests) return this.node.localRead(query);
+    return this.follow(results.read(reader, query, this.#parallel));
   }
 
-  get #readsLocally(): boolean {
-    return this.#hasCaughtUp && this.#isValid;
+  /** Lets local reads follow the result of a barrier or a commit. */
+  async follow<T>(call: Promise<T>): Promise<T> {
+    const result = await call;
+    this.#task = currentTask();
+    this.#resultAt = this.#clock.now();
+    return result;
+  }
+
+  /** In any other task, the request may have learned of a newer write, as through a lock of another system. */
+  get #followsResult(): boolean {
+    const task = this.#task;
+    return (
+      task !== null && task === currentTask() && this.#clock.now() - this.#resultAt <= TASK_MS_MAX
+    );
   }
 
   get #isValid(): boolean {
     if (this.node.isClosing) return false;
-    return this.#clock.now() < this.#endsAt && writerOf(this.node)!.scopeEpoch === this.#epoch;
+    return this.#clock.now() < this.#endsAt && this.#writer.scopeEpoch === this.#epoch;
   }
 }

@@ -20,8 +20,8 @@ import { SessionClient } from '../calls/session-client.ts';
 import { encodeCommand, type TypedDriver } from '../calls/typed-driver.ts';
 import { transactionData } from '../machine/envelope.ts';
 import { Batch, type BatchHost, lockLostError } from './batch.ts';
-import { CommitPriority, type LeaderLog } from './commit-priority.ts';
 import type { Draft, TransactionEngine } from './engine.ts';
+import { FailedTransactions } from './failed-transactions.ts';
 import {
   abortedError,
   checkTransactionOptions,
@@ -33,6 +33,7 @@ import {
   SLOW_MS,
   type TransactionOptions,
 } from './request.ts';
+import { ResultQueue } from './result-queue.ts';
 import type { TransactionCommand, TransactionTable } from './transaction-table.ts';
 import { UnlockedRun } from './unlocked-run.ts';
 import { type AfterCommit, nextAction, type WriterAction, type WriterId } from './write-lock.ts';
@@ -53,7 +54,7 @@ export interface WriterHost extends Pick<BatchHost<Draft>, 'keys' | 'stamp' | 'w
   readonly electionMs: number;
   readonly requestTimeoutMs: number;
   readonly commands: TypedDriver;
-  readonly driver: LeaderLog;
+  machine(): unknown;
   hasLeader(): boolean;
   /** A linearizable read, after which the cluster's format is known. */
   catchUp(): Promise<unknown>;
@@ -76,7 +77,8 @@ interface Waiting<D extends Draft> extends Request<D> {
 type Session = SessionClient<Uint8Array, boolean>;
 
 export class Writer<D extends Draft = Draft> {
-  readonly priority: CommitPriority;
+  readonly results: ResultQueue;
+  readonly failedTransactions: FailedTransactions = new FailedTransactions();
   readonly #host: WriterHost;
   readonly #table: TransactionTable;
   readonly #self: WriterId;
@@ -107,20 +109,14 @@ export class Writer<D extends Draft = Draft> {
     this.#table = table;
     this.#self = [host.id, Math.floor(host.random() * 2 ** 48)];
     this.#session = this.#openSession(0);
-    this.priority = new CommitPriority({
-      clock: host.clock,
-      driver: host.driver,
-      epoch: () => this.#interruptions,
-      hasOwnWrites: () => (this.#batch === null ? this.#queue.size > 0 : !this.#batch.isInCallback),
-      lockGrantedAt: () => ((table.lock.holder?.[0] ?? host.id) === host.id ? null : this.#seen.at),
-    });
+    const { clock, machine } = host;
+    this.results = new ResultQueue({ clock, machine, epoch: () => this.#interruptions });
   }
 
   begin(): void {
     const table = this.#table;
     table.onChanged = () => {
       this.#noteProgress();
-      this.priority.writesAdvanced();
       if (this.#ticker !== null || table.lock.holder?.[0] === this.#host.id) this.#schedule();
     };
     table.onChanged();
@@ -157,7 +153,6 @@ export class Writer<D extends Draft = Draft> {
         forget() {},
       };
       this.#queue.add(request);
-      this.priority.writeCalled();
       request.forget = onAbort(signal, () => this.#reject(request, abortedError(signal!)));
       this.#schedule();
     });
@@ -219,7 +214,7 @@ export class Writer<D extends Draft = Draft> {
   /** Lets the accepted transactions finish, and gives up the lock, so that no other node waits for a takeover. */
   async close(): Promise<void> {
     if (this.#ended !== null) return;
-    this.priority.close();
+    this.results.close();
     const drained = new Promise<void>(resolve => {
       this.#onDrained = resolve;
     });
@@ -230,7 +225,7 @@ export class Writer<D extends Draft = Draft> {
   stop(error: KontikiError | null): void {
     this.#ended ??= endedError(error, 'not-applied');
     this.#interruptions += 1;
-    this.priority.close();
+    this.results.close();
     this.#rejectAll(this.#ended);
     this.#batch?.fail(this.#ended);
     this.#rest();
@@ -352,14 +347,12 @@ export class Writer<D extends Draft = Draft> {
     };
     const batch = new Batch(host, first);
     this.#batch = batch;
-    this.priority.batchBegins();
     await batch.run();
     this.#batch = null;
     this.#ranAt = clock.now();
     if (batch.error !== null) this.#failedBase = batch.base;
     if (session !== this.#session) session.close().catch(() => {});
     if (unlocked !== null && batch.error !== null) this.#runFirst(unlocked.refused);
-    else this.priority.writesAdvanced();
   }
 
   #afterBatch(wasUnlocked: boolean): AfterCommit {

@@ -130,6 +130,21 @@ export abstract class Client implements SqlClient {
     return this.transaction(callback, options);
   }
 
+  /** Null unless independent callers share this client, as they do that of database(node). */
+  get source(): SqlNode | null {
+    return null;
+  }
+
+  /** Whether the caller is the callback of an open transaction, and this is its outer database. */
+  get isInCallback(): boolean {
+    return this.source !== null && openScopeOf(this.source) !== null;
+  }
+
+  /** Returns the client for the reads of a caller that holds the write lock. They do not wait behind other results. */
+  unqueued(): Client {
+    return this.source === null ? this : new NodeClient(this.source, {});
+  }
+
   /** Resolves when the node has joined its cluster and has its state. Its log and health() say what it waits for. */
   async started(): Promise<void> {}
 
@@ -191,15 +206,21 @@ function executeIn(scope: Scope, query: Query): Promise<Result> {
 
 class NodeClient extends Client {
   readonly #source: SqlNode;
+  readonly #readOptions: CallOptions | undefined;
 
-  constructor(source: SqlNode) {
+  constructor(source: SqlNode, readOptions?: CallOptions) {
     super();
     this.#source = source;
+    this.#readOptions = readOptions;
+  }
+
+  override get source(): SqlNode {
+    return this.#source;
   }
 
   execute(query: Query): Promise<Result> {
     if (query.kind !== 'read') return this.#write(query);
-    return read(this.#source, query, machine => machine.database.query(query));
+    return read(this.#source, query, machine => machine.database.query(query), this.#readOptions);
   }
 
   async #write(query: Query): Promise<Result> {
@@ -210,17 +231,21 @@ class NodeClient extends Client {
       throw invalid(
         'this PRAGMA lasts for one transaction. Run it in the same transaction() or exec() as the statements that need it.',
       );
-    const outcome = await this.#writer().runStatements(scope =>
-      executeIn(scope, query).catch(error => keptError(query, error)),
+    const outcome = await this.#withWriter(writer =>
+      writer.runStatements(scope =>
+        executeIn(scope, query).catch(error => keptError(query, error)),
+      ),
     );
     if (!('changes' in outcome)) throw outcome;
     return outcome;
   }
 
   protected override executeAll(queries: readonly Query[]): Promise<void> {
-    return this.#writer().runStatements(async scope => {
-      for (const query of queries) await executeIn(scope, query);
-    });
+    return this.#withWriter(writer =>
+      writer.runStatements(async scope => {
+        for (const query of queries) await executeIn(scope, query);
+      }),
+    );
   }
 
   async transaction<T>(
@@ -232,7 +257,8 @@ class NodeClient extends Client {
       enclosing.run({ cluster: this.#cluster, scope }, () =>
         new TransactionClient(scope, new Level()).call(callback),
       );
-    return this.#writer().run(run, options, originOf());
+    const origin = originOf();
+    return this.#withWriter(writer => writer.run(run, options, origin));
   }
 
   override transactionHere(
@@ -263,12 +289,15 @@ class NodeClient extends Client {
 
   readonly #cluster = (): number => nodeOf(this.#source).cluster;
 
-  #writer(): Writer<SqlDraft> {
-    if (openScopeOf(this.#source) !== null)
+  #withWriter<T>(run: (writer: Writer<SqlDraft>) => Promise<T>): Promise<T> {
+    if (this.isInCallback)
       throw invalid(
         "this write would wait for the transaction whose callback makes it. Use the callback's argument instead of the outer database, or write after the transaction.",
       );
-    return writerOf<SqlDraft>(nodeOf(this.#source))!;
+    const node = nodeOf(this.#source);
+    const writer = writerOf<SqlDraft>(node)!;
+    const call = writer.results.write(() => run(writer));
+    return requestScopeOf(node)?.follow(call) ?? call;
   }
 }
 
@@ -403,6 +432,7 @@ function openScopeOf(source: SqlNode): Scope | null {
   return scope?.isOpen && cluster!() === nodeOf(source).cluster ? scope : null;
 }
 
+/** With `options`, the read is outside the request scope and the queue of results. */
 async function read(
   source: SqlNode,
   { sql }: Query,
@@ -425,10 +455,13 @@ async function read(
     return run(machine as unknown as BaseMachine<never>);
   };
   if (scope !== null || options !== undefined) return source.read(query, options);
-  const request = requestScopeOf(source);
-  if (request !== null) return await request.read(query);
-  if ('pickNode' in source) return source.read(query);
-  return await (writerOf(source)?.priority.read(source, query) ?? source.read(query));
+  const node = nodeOf(source);
+  const reader =
+    node === source
+      ? node
+      : { read: source.read.bind(source), localRead: node.localRead.bind(node) };
+  const request = requestScopeOf(node);
+  return await (request?.read(query, reader) ?? writerOf(node)!.results.read(reader, query));
 }
 
 const warned = new WeakSet<object>();

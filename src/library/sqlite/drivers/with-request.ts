@@ -10,9 +10,9 @@ import type { SqlNode } from './client.ts';
 const current = new AsyncLocalStorage<RequestScope<SqliteDatabase>>();
 
 /**
- * Runs the callback as one request, and returns its result. Only the first SQL read waits for the cluster. Each read sees
- * all writes that were acknowledged before this call and those of this node, and never an earlier state than the last.
- * After a second, all reads are linearizable again.
+ * Runs the callback as one request, and returns its result. SQL reads that directly follow a result usually do not wait for
+ * the cluster. Each read sees all writes that were acknowledged before this call and those of this node, and never an
+ * earlier state than the last. After a second, all reads are linearizable again.
  */
 export function withRequest<T>(node: SqlNode, callback: () => T): T {
   const isNode = typeof node?.read === 'function';
@@ -20,8 +20,15 @@ export function withRequest<T>(node: SqlNode, callback: () => T): T {
     throw invalid(
       'withRequest(node, callback) needs a node whose `machine` is sqliteDatabase(), and a function.',
     );
-  // The calls of a devCluster() may go to different nodes.
-  return 'pickNode' in node ? callback() : current.run(new RequestScope(node), callback);
+  if (!('pickNode' in node)) return current.run(new RequestScope(node), callback);
+  const writers = node.nodes.flatMap(one => writerOf(one) ?? []);
+  // The calls of a devCluster() may go to any node.
+  for (const { results } of writers) results.requestBegins();
+  return writers.length === 0 ? callback() : withRequest(node.pickNode(), callback);
+}
+
+export function currentRequest(): object | undefined {
+  return current.getStore();
 }
 
 export function requestScopeOf(node: SqlNode): RequestScope<SqliteDatabase> | null {

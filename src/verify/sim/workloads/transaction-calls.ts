@@ -144,13 +144,14 @@ export class TransactionCalls {
       return (newest = next);
     };
     if (command === null) return see(await scope.read(({ place }) => place));
-    const written = see(await this.statement(node, command));
+    const write = writerOf(node)!.results.write(() => this.statement(node, command));
+    const written = see(await scope.follow(write));
     // The write has happened, so a read that fails must not deny it.
     await scope.read(({ place }) => place).then(see, () => {});
     return written;
   }
 
-  /** A simulated turn takes no time, so a jump of the clock stands for a blocked one. Later reads then wait for writes. */
+  /** A simulated turn takes no time, so a jump of the clock stands for a blocked one. It uses up the turn's budget. */
   render({ clock }: Incarnation): void {
     if (this.#mayBlock()) clock.step(RENDER_MS);
   }

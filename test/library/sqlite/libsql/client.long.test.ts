@@ -33,16 +33,6 @@ async function virtual() {
 }
 
 describe.runIf(HAS_SQLITE)('libsqlClient()', { timeout: 60_000 }, () => {
-  test('fails every statement of an aborted transaction until ROLLBACK', async () => {
-    const { cluster, run, count } = await virtual();
-    for (const text of ['BEGIN', ADD]) await run(text);
-    await cluster.tick(6000);
-    for (const text of [ADD, 'SELECT 1', 'COMMIT', 'BEGIN', ADD])
-      await expect(run(text)).rejects.toMatchObject({ code: 'TIMEOUT', outcome: 'not-applied' });
-    for (const text of ['ROLLBACK', ADD]) await run(text);
-    expect(await count()).toBe(3);
-  });
-
   test('commits no statement that has waited for a failed BEGIN', async () => {
     const { cluster, client, run, count } = await virtual();
     cluster.partition([2, 3]);

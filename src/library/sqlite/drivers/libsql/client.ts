@@ -2,10 +2,18 @@
 
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { checkNames, wrongValue } from '../../../../core/base/check-options.ts';
+import type { Query } from '../../engine/query.ts';
 import { kindOf, statementsOf } from '../../sql/statements.ts';
 import { type Client, clientOf, type SqlClient, type SqlSource } from '../client.ts';
 import { LibsqlError } from './errors.ts';
-import { nestedBeginError, Session } from './session.ts';
+import {
+  type Answer,
+  type CounterOwner,
+  nestedBeginError,
+  Session,
+  transactionClosedError,
+} from './session.ts';
+import { SharedConnection } from './shared-connection.ts';
 import type {
   Arguments,
   BatchStatement,
@@ -37,6 +45,7 @@ export function libsqlClient(
 /** The last transaction that the calling function has begun. */
 const begunHere = new AsyncLocalStorage<Session>();
 const WRITES = ['change', 'write', 'boundary', 'savepoint'];
+const RESERVES = ['boundary', 'savepoint', 'keysOff'];
 const ignore = (): void => {};
 
 class SessionsClient implements LibsqlClient {
@@ -45,24 +54,25 @@ class SessionsClient implements LibsqlClient {
   readonly #client: Client;
   readonly #intMode: IntMode;
   readonly #others = new Set<Session>();
-  #shared: Session;
+  #shared: SharedConnection;
 
   constructor(client: Client, intMode: IntMode) {
     this.#client = client;
     this.#intMode = intMode;
-    this.#shared = new Session(client);
+    this.#shared = new SharedConnection(client);
   }
 
   execute(statement: LibsqlStatement, args?: Arguments): Promise<ResultSet> {
     return this.#call(async () => {
       const query = queryFor(statement, args);
-      // A transaction may write what it has read here, so the read must see the transactions before it.
-      const turn =
-        query.kind === 'read'
-          ? begunHere.getStore()?.isolate()
-          : WRITES.includes(query.kind) && this.#afterOwn();
-      if (turn) await turn;
-      return new Results(await this.#shared.execute(query), this.#intMode);
+      if (query.kind === 'read') return new Results(await this.#read(query), this.#intMode);
+      const shared = this.#shared;
+      const answer = await shared.run(
+        RESERVES.includes(query.kind) ? 'reserve' : 'write',
+        caller => shared.session.execute(query, caller),
+        WRITES.includes(query.kind) ? this.#afterOwn() : null,
+      );
+      return new Results(answer, this.#intMode);
     });
   }
 
@@ -77,29 +87,36 @@ class SessionsClient implements LibsqlClient {
   transaction(mode: TransactionMode = 'write'): Promise<LibsqlTransaction> {
     return this.#call(async () => {
       const begin = beginOf(mode);
-      const { session, close } = this.#openSession();
-      const turn = this.#afterOwn();
+      const [shared, turn] = [this.#shared, this.#afterOwn()];
+      const session = new Session(this.#client, { isTransaction: true });
       begunHere.enterWith(session);
-      await (turn?.then(() => session.run(begin)) ?? session.run(begin)).catch(async error => {
-        await close();
-        throw error;
-      });
-      return new Transaction(session, this.#intMode, close);
+      const open = async (caller: CounterOwner) => {
+        const close = this.#register(session, shared, caller);
+        await session.run(begin).catch(async error => {
+          await close(caller);
+          throw error;
+        });
+        return new Transaction(session, this.#intMode, shared, close);
+      };
+      return shared.run('write', open, turn);
     });
   }
 
   executeMultiple(script: string): Promise<void> {
     return this.#call(async () => {
-      const turn =
-        statementsOf(script).some(sql => WRITES.includes(kindOf(sql))) && this.#afterOwn();
-      if (turn) await turn;
-      const shared = this.#shared;
-      if (shared.isInTransaction) return shared.runScript(script);
-      const { session, close } = this.#openSession();
-      const { hasKeysOff } = session;
-      await session.runScript(script).finally(close);
-      // Not after an error: a failed rebuild would leave the whole application without foreign keys.
-      if (session.hasKeysOff !== hasKeysOff) shared.hasKeysOff = session.hasKeysOff;
+      const [shared, kinds] = [this.#shared, statementsOf(script).map(sql => kindOf(sql))];
+      const run = async (caller: CounterOwner) => {
+        if (shared.session.isInTransaction) return shared.session.runScript(script, caller);
+        const session = new Session(this.#client);
+        const close = this.#register(session, shared, caller);
+        const { hasKeysOff } = session;
+        await session.runScript(script).finally(() => close(caller));
+        // Not after an error: a failed rebuild would leave the whole application without foreign keys.
+        if (session.hasKeysOff !== hasKeysOff) shared.session.hasKeysOff = session.hasKeysOff;
+      };
+      const leavesKeysOff = kinds.lastIndexOf('keysOff') > kinds.lastIndexOf('keysOn');
+      const turn = kinds.some(kind => WRITES.includes(kind)) ? this.#afterOwn() : null;
+      return shared.run(leavesKeysOff ? 'reserve' : 'write', run, turn);
     });
   }
 
@@ -109,19 +126,26 @@ class SessionsClient implements LibsqlClient {
 
   close(): void {
     this.closed = true;
-    for (const session of [this.#shared, ...this.#others]) session.close().catch(ignore);
+    for (const session of [this.#shared.session, ...this.#others]) session.close().catch(ignore);
     this.#others.clear();
   }
 
   reconnect(): void {
     this.close();
-    this.#shared = new Session(this.#client);
+    this.#shared = new SharedConnection(this.#client);
     this.closed = false;
   }
 
   #call<T>(run: () => Promise<T>): Promise<T> {
     if (!this.closed) return this.#client.watch(run());
-    return Promise.reject(new LibsqlError('CLIENT_CLOSED', 'the client is closed.'));
+    return Promise.reject(clientClosedError());
+  }
+
+  #read(query: Query): Promise<Answer> {
+    const own = begunHere.getStore();
+    const holdsLock = (own?.holdsWriteLock && this.#others.has(own)) || this.#client.isInCallback;
+    // A transaction may write what it has read here, so the read must see the transactions before it.
+    return this.#shared.read(query, holdsLock, own?.isolate() ?? null);
   }
 
   /**
@@ -139,49 +163,55 @@ class SessionsClient implements LibsqlClient {
     hasKeysOff: boolean,
   ): Promise<ResultSet[]> {
     const [begin, queries] = [beginOf(mode), statements.map(one => queryFor(one))];
-    const { session, close } = this.#openSession();
-    session.hasKeysOff ||= hasKeysOff;
-    try {
-      const turn = this.#afterOwn();
-      if (turn) await turn;
-      await session.run(begin);
-      const answers = await session.executeAll(queries);
-      const results = answers.map(answer => new Results(answer, this.#intMode));
-      await session.run('COMMIT');
-      return results;
-    } finally {
-      await close();
-    }
+    const shared = this.#shared;
+    const run = async (caller: CounterOwner) => {
+      const session = new Session(this.#client, { isTransaction: true });
+      const close = this.#register(session, shared, caller);
+      session.hasKeysOff ||= hasKeysOff;
+      try {
+        await session.run(begin);
+        const answers = await session.executeAll(queries);
+        const results = answers.map(answer => new Results(answer, this.#intMode));
+        await session.run('COMMIT');
+        return results;
+      } finally {
+        await close(caller);
+      }
+    };
+    return shared.run('write', run, this.#afterOwn());
   }
 
-  #openSession(): { session: Session; close(): Promise<void> } {
-    const shared = this.#shared;
+  /** Gives the session the state of the shared one. The returned function closes it, and passes its counters back. */
+  #register(session: Session, connection: SharedConnection, opener: CounterOwner): Close {
+    if (this.closed || connection !== this.#shared) throw clientClosedError();
+    const shared = connection.session;
     if (shared.isInTransaction) throw nestedBeginError();
-    const { hasKeysOff, counters } = shared;
-    const session = Object.assign(new Session(this.#client), { hasKeysOff, counters });
+    const counters = opener.counters ?? shared.counters;
+    Object.assign(session, { hasKeysOff: shared.hasKeysOff, counters });
     this.#others.add(session);
-    const close = () =>
+    return closer =>
       session.close().finally(() => {
-        if (
-          this.#others.delete(session) &&
-          session.counters !== counters &&
-          !shared.isInTransaction
-        )
-          shared.counters = session.counters;
+        if (!this.#others.delete(session)) return;
+        const hasChanged = session.counters !== counters;
+        closer.counters = hasChanged ? session.counters : opener.counters;
+        if (hasChanged && !shared.isInTransaction) shared.counters = session.counters;
       });
-    return { session, close };
   }
 }
+
+type Close = (caller: CounterOwner) => Promise<void>;
 
 class Transaction implements LibsqlTransaction {
   readonly #session: Session;
   readonly #intMode: IntMode;
-  readonly #close: () => Promise<void>;
+  readonly #shared: SharedConnection;
+  readonly #close: Close;
   #hasEnded = false;
 
-  constructor(session: Session, intMode: IntMode, close: () => Promise<void>) {
+  constructor(session: Session, intMode: IntMode, shared: SharedConnection, close: Close) {
     this.#session = session;
     this.#intMode = intMode;
+    this.#shared = shared;
     this.#close = close;
   }
 
@@ -190,37 +220,45 @@ class Transaction implements LibsqlTransaction {
   }
 
   async execute(statement: LibsqlStatement, args?: Arguments): Promise<ResultSet> {
-    return new Results(await this.#open().execute(queryFor(statement, args)), this.#intMode);
+    const answer = await this.#run(() => this.#session.execute(queryFor(statement, args)));
+    return new Results(answer, this.#intMode);
   }
 
   async batch(statements: BatchStatement[]): Promise<ResultSet[]> {
-    const answers = await this.#open().executeAll(statements.map(one => queryFor(one)));
+    const answers = await this.#run(() =>
+      this.#session.executeAll(statements.map(one => queryFor(one))),
+    );
     return answers.map(answer => new Results(answer, this.#intMode));
   }
 
   async executeMultiple(script: string): Promise<void> {
-    await this.#open().runScript(script);
+    await this.#run(() => this.#session.runScript(script));
   }
 
   async commit(): Promise<void> {
-    const session = this.#open();
-    this.#hasEnded = true;
-    await session.run('COMMIT').finally(this.#close);
+    await this.#run(caller => {
+      this.#hasEnded = true;
+      return this.#session.run('COMMIT').finally(() => this.#close(caller));
+    });
   }
 
   rollback(): Promise<void> {
     this.#hasEnded = true;
-    return this.#close();
+    return this.#shared.run('beside', this.#close);
   }
 
   close(): void {
     this.rollback().catch(ignore);
   }
 
-  #open(): Session {
-    if (this.closed) throw new LibsqlError('TRANSACTION_CLOSED', 'the transaction is closed.');
-    return this.#session;
+  #run<T>(call: (caller: CounterOwner) => Promise<T>): Promise<T> {
+    if (this.closed) throw transactionClosedError();
+    return this.#shared.run('beside', call);
   }
+}
+
+function clientClosedError(): Error {
+  return new LibsqlError('CLIENT_CLOSED', 'the client is closed.');
 }
 
 function beginOf(mode: TransactionMode): string {

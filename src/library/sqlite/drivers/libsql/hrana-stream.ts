@@ -21,7 +21,7 @@ export class Stream {
   #budget = { bytes: 0 };
 
   constructor(client: Client) {
-    this.#session = new Session(client, true);
+    this.#session = new Session(client, { isPipelined: true });
   }
 
   /** Runs all requests, also after an error. */

@@ -21,6 +21,21 @@ export interface Answer {
   readonly rowId: bigint | undefined;
 }
 
+/** One of the callers of a session. */
+export interface CounterOwner {
+  /** Null before its first change. The session's counters apply until then. */
+  counters: Counters | null;
+}
+
+export interface SessionOptions {
+  /** The caller may send statements before it has seen that their BEGIN has failed. */
+  readonly isPipelined?: boolean;
+  /** The session is that of a transaction() or batch(), so no statement may run alone after a rollback. */
+  readonly isTransaction?: boolean;
+  /** Called when a BEGIN has failed, or its transaction has and is still open. */
+  readonly onFailure?: (error: unknown, hadBegun: boolean) => void;
+}
+
 interface Transaction {
   /** Null until it has the write lock. */
   client: TransactionClient | null;
@@ -46,17 +61,19 @@ export class Session {
   hasKeysOff = false;
   counters: Counters = { rowId: 0n, changes: 0 };
   readonly #client: Client;
-  readonly #isPipelined: boolean;
+  readonly #options: SessionOptions;
   #open: Transaction | null = null;
   #isClosed = false;
+  #wasRolledBack = false;
+  /** A failed COMMIT has ended its transaction, and many programs still send ROLLBACK. */
+  #allowsRollback = false;
   /** The calls that run in order, and the end of the last one. */
   #queued = 0;
   #last: Promise<unknown> = Promise.resolve();
 
-  /** @param isPipelined The caller may send statements before it has seen that their BEGIN has failed. */
-  constructor(client: Client, isPipelined = false) {
+  constructor(client: Client, options: SessionOptions = {}) {
     this.#client = client;
-    this.#isPipelined = isPipelined;
+    this.#options = options;
   }
 
   /** Also true while a BEGIN waits. */
@@ -64,14 +81,23 @@ export class Session {
     return this.#open !== null || this.#queued > 0;
   }
 
+  /** Whether statements are refused until a ROLLBACK. */
+  get hasFailed(): boolean {
+    return Boolean(this.#open?.failure);
+  }
+
+  get holdsWriteLock(): boolean {
+    return this.#open?.client?.scope.isOpen === true;
+  }
+
   /** Outside a transaction, statements run side by side and share commits. */
-  execute(query: Query): Promise<Answer> {
+  execute(query: Query, owner: CounterOwner = this): Promise<Answer> {
     const mayBegin = query.kind === 'boundary' || query.kind === 'savepoint';
-    if (!mayBegin && !this.isInTransaction) return this.#run(query);
+    if (!mayBegin && !this.isInTransaction) return this.#run(query, owner);
     return this.#inOrder(async () => {
       // Behind a COMMIT it must not hold up the queue, which would never drain under load.
       const holdsQueue = mayBegin || this.#open !== null;
-      const answer = this.#run(query);
+      const answer = this.#run(query, owner);
       await (holdsQueue ? answer : void answer.catch(ignore));
       return { answer };
     }).then(({ answer }) => answer);
@@ -82,11 +108,11 @@ export class Session {
   }
 
   /** Stops at the first error, which gets the `statementIndex`. No other call runs in between. */
-  executeAll(queries: readonly Query[]): Promise<Answer[]> {
+  executeAll(queries: readonly Query[], owner: CounterOwner = this): Promise<Answer[]> {
     return this.#inOrder(async () => {
       const answers: Answer[] = [];
       try {
-        for (const query of queries) answers.push(await this.#run(query));
+        for (const query of queries) answers.push(await this.#run(query, owner));
       } catch (error) {
         throw Object.assign(error as Error, { statementIndex: answers.length });
       }
@@ -94,8 +120,11 @@ export class Session {
     });
   }
 
-  async runScript(script: string): Promise<void> {
-    await this.executeAll(statementsOf(script).map(sql => queryOf(sql, [], 'none')));
+  async runScript(script: string, owner: CounterOwner = this): Promise<void> {
+    await this.executeAll(
+      statementsOf(script).map(sql => queryOf(sql, [], 'none')),
+      owner,
+    );
   }
 
   /** Resolves when the transactions before the open one are committed. Null if none is open. */
@@ -126,18 +155,18 @@ export class Session {
     this.#queued += 1;
     const result = this.#last.then(run).finally(() => {
       // A failed BEGIN needs no ROLLBACK, but the statements that have waited for it must not be committed alone.
-      if (--this.#queued === 0 && this.#open?.client === null && !this.#isPipelined)
+      if (--this.#queued === 0 && this.#open?.client === null && !this.#options.isPipelined)
         this.#open = null;
     });
     this.#last = result.then(ignore, ignore);
     return result;
   }
 
-  async #run(query: Query): Promise<Answer> {
+  async #run(query: Query, owner: CounterOwner): Promise<Answer> {
     try {
       if (this.#isClosed) throw new LibsqlError('CLIENT_CLOSED', 'the connection is closed.');
-      const answer = await this.#dispatch(query);
-      return answer || { columns: [], rows: [], changes: 0, rowId: this.counters.rowId };
+      const answer = await this.#dispatch(query, owner);
+      return answer || { columns: [], rows: [], changes: 0, rowId: this.#countersOf(owner).rowId };
     } catch (error) {
       const open = this.#open;
       if (open !== null && !open.client?.scope.isOpen) open.hasReportedFailure = true;
@@ -145,13 +174,18 @@ export class Session {
     }
   }
 
-  async #dispatch(query: Query): Promise<Answer | undefined> {
+  async #dispatch(query: Query, owner: CounterOwner): Promise<Answer | undefined> {
     const [{ kind }, text, open] = [query, trimStart(query.sql), this.#open];
     const boundary =
       kind === 'boundary' || kind === 'write' ? BOUNDARY.exec(keywordsIn(text)) : null;
     if (boundary?.[2]) return void (await this.#rollBack());
-    if (open?.failure) throw open.failure;
+    if (open?.failure) {
+      if (boundary ? !boundary[1] : releasesFirstSavepoint(open, query))
+        this.#commitFailed(open.failure);
+      throw open.failure;
+    }
     if (boundary?.[1]) return void (await this.#begin(boundary[3] !== undefined, false));
+    if (this.#wasRolledBack && this.#options.isTransaction) throw transactionClosedError();
     if (boundary) return void (await this.#commit());
     if (text === '' || kind === 'ignored') return;
     if (text.includes(';') && statementsOf(text).length > 1)
@@ -163,7 +197,7 @@ export class Session {
       case 'boundary':
         throw new Error('syntax error in BEGIN or COMMIT');
       case 'savepoint':
-        return this.#savepoint(query);
+        return this.#savepoint(query, owner);
       case 'keysOn':
       case 'keysOff':
         // As in SQLite, this has no effect within a transaction.
@@ -171,18 +205,22 @@ export class Session {
         return;
       case 'deferKeys':
       case 'endDeferral':
-        return open === null ? undefined : this.#send(query);
+        return open === null ? undefined : this.#send(query, owner);
       case 'read':
-        if (!ASKS_FOR_KEYS.test(text)) return this.#send(query);
-        return this.#send({ ...query, sql: `SELECT ${!this.hasKeysOff} AS foreign_keys` });
+        if (!ASKS_FOR_KEYS.test(text)) return this.#send(query, owner);
+        return this.#send({ ...query, sql: `SELECT ${!this.hasKeysOff} AS foreign_keys` }, owner);
       default:
         if (open?.isReadOnly)
           throw new LibsqlError(SQLITE_READONLY, 'attempt to write a readonly database');
-        return this.#send(query);
+        return this.#send(query, owner);
     }
   }
 
-  async #send(query: Query): Promise<Answer> {
+  #countersOf(owner: CounterOwner): Counters {
+    return owner.counters ?? this.counters;
+  }
+
+  async #send(query: Query, owner: CounterOwner): Promise<Answer> {
     const isRead = query.kind === 'read';
     if (!isRead && this.hasKeysOff && this.#client instanceof TransactionClient)
       throw invalid(
@@ -190,7 +228,7 @@ export class Session {
       );
     const keys = this.hasKeysOff ? 'off' : 'on';
     const result = await (this.#open?.client ?? this.#client).execute({
-      sql: adaptedSql(query, this.counters),
+      sql: adaptedSql(query, this.#countersOf(owner)),
       parameters: query.parameters,
       kind: query.kind,
       shape: query.shape,
@@ -200,26 +238,31 @@ export class Session {
     });
     const { columns = [], changes, lastInsertRowid } = result;
     if (query.kind === 'change')
-      this.counters = { rowId: BigInt(lastInsertRowid) || this.counters.rowId, changes };
+      for (const one of [owner, this])
+        one.counters = { rowId: BigInt(lastInsertRowid) || this.#countersOf(one).rowId, changes };
     return {
       columns: columns.map(({ name, type }) => ({ name: originalName(name), type })),
       rows: (result.rows ?? []) as SqlValue[][],
       changes,
-      rowId: isRead ? undefined : this.counters.rowId,
+      rowId: isRead ? undefined : this.#countersOf(owner).rowId,
     };
   }
 
-  async #savepoint(query: Query): Promise<Answer> {
+  async #savepoint(query: Query, owner: CounterOwner): Promise<Answer> {
     const { verb, name } = savepointOf(query.sql);
     if (this.#open === null && verb === 'SAVEPOINT') await this.#begin(false, true);
-    const { savepoints = [], beganWithSavepoint } = this.#open ?? {};
-    const folded = name.replace(/[A-Z]/g, letter => letter.toLowerCase());
+    const { savepoints = [] } = this.#open ?? {};
+    const folded = foldedName(name);
     const at = savepoints.lastIndexOf(folded);
     if (verb !== 'SAVEPOINT' && at < 0) throw new Error(`no such savepoint: ${name}`);
-    const answer = await this.#send(query);
+    const commits = releasesFirstSavepoint(this.#open!, query);
+    const answer = await this.#send(query, owner).catch(error => {
+      if (commits && !this.holdsWriteLock) this.#commitFailed(error);
+      throw error;
+    });
     if (verb === 'SAVEPOINT') savepoints.push(folded);
     else savepoints.length = verb === 'RELEASE' ? at : at + 1;
-    if (beganWithSavepoint && savepoints.length === 0) await this.#commit();
+    if (commits) await this.#commit();
     return answer;
   }
 
@@ -236,6 +279,7 @@ export class Session {
       async end() {},
     };
     this.#open = open;
+    this.#wasRolledBack = false;
     return new Promise((begun, failed) => {
       const ended: Promise<void> = this.#client.transaction(
         client =>
@@ -256,6 +300,7 @@ export class Session {
       };
       ended.then(notify, error => {
         open.failure = error;
+        if (this.#open === open) this.#options.onFailure?.(error, open.client !== null);
         failed(error);
         notify(error);
       });
@@ -266,20 +311,47 @@ export class Session {
     const open = this.#open;
     if (open === null) throw new Error('cannot commit - no transaction is active');
     open.hasReportedFailure = true;
-    await open.end(true);
+    try {
+      await open.end(true);
+    } catch (error) {
+      this.#commitFailed(error);
+      throw error;
+    }
     this.#open = null;
+  }
+
+  /** After an error of SQLite the transaction stays open, as it does there. Knex sends nothing after any failed COMMIT. */
+  #commitFailed(error: unknown): void {
+    if (!(error instanceof KontikiError)) return;
+    this.#open = null;
+    this.#wasRolledBack = this.#allowsRollback = true;
   }
 
   /** Always ends the transaction. Rejects only if the caller has yet to learn that it may have read uncommitted rows. */
   async #rollBack(): Promise<void> {
     const open = this.#open;
-    if (open === null) throw new Error('cannot rollback - no transaction is active');
+    if (open === null) {
+      if (!this.#allowsRollback) throw new Error('cannot rollback - no transaction is active');
+      this.#allowsRollback = false;
+      return;
+    }
     this.#open = null;
+    this.#wasRolledBack = true;
     await open.end(false).catch(error => {
       if (!(error instanceof KontikiError) || open.hasReportedFailure) return;
       if (!hasExceededHold(error)) throw error;
     });
   }
+}
+
+function foldedName(name: string): string {
+  return name.replace(/[A-Z]/g, letter => letter.toLowerCase());
+}
+
+function releasesFirstSavepoint(open: Transaction, { kind, sql }: Query): boolean {
+  if (kind !== 'savepoint' || !open.beganWithSavepoint) return false;
+  const { verb, name } = savepointOf(sql);
+  return verb === 'RELEASE' && open.savepoints.lastIndexOf(foldedName(name)) === 0;
 }
 
 function hasExceededHold(error: unknown): boolean {
@@ -291,6 +363,10 @@ function outerWriteError(cause: unknown): KontikiError {
   const text =
     "this call of the outer client has waited for its caller's own transaction, until that ran out of time. Neither has changed anything. Within a transaction, write through the transaction.";
   return new KontikiError('TIMEOUT', 'not-applied', text, { cause });
+}
+
+export function transactionClosedError(): Error {
+  return new LibsqlError('TRANSACTION_CLOSED', 'the transaction is closed.');
 }
 
 export function nestedBeginError(): Error {

@@ -1,0 +1,30 @@
+// The clients of a node that refuse writes, because their shared transaction has failed and still waits for its ROLLBACK.
+
+import type { LocalProblem } from '../../../core/base/member-status.ts';
+import { localProblem } from '../../../shared/health/problems.ts';
+
+interface Connection {
+  readonly hasFailed: boolean;
+}
+
+export class FailedTransactions {
+  /** Weak, because a program may drop a client without closing it. */
+  #connections: WeakRef<Connection>[] = [];
+
+  add(connection: Connection): void {
+    this.#prune(connection);
+    this.#connections.push(new WeakRef(connection));
+  }
+
+  get problems(): LocalProblem[] {
+    this.#prune();
+    const { length } = this.#connections;
+    return localProblem('ROLLBACK_MISSING', length > 0 && `Affected clients: ${length}.`);
+  }
+
+  #prune(also?: Connection): void {
+    this.#connections = this.#connections.filter(
+      one => one.deref()?.hasFailed && one.deref() !== also,
+    );
+  }
+}

@@ -1,0 +1,166 @@
+// Gives each result of a node's database to its caller in a task of its own. A caller may then block the event loop, as
+// for rendering, so each turn has a time budget, after which the node's timers and messages come first.
+//
+// Programs rely on the usual order of overlapping calls, as when a write clears a cache. So reads and writes share one
+// queue, and no read is delivered after a write of this node that it has missed.
+
+import type { Clock } from '../../../core/base/clock.ts';
+import { KontikiError } from '../../../core/base/errors.ts';
+import { inOwnTask, type Task } from './tasks.ts';
+
+const TURN_MS = 5;
+const TASKS_PER_TURN = 128;
+/** Twice the reads that can wait for a barrier. */
+const WAITING_MAX = 100_000;
+
+export interface ResultHost {
+  readonly clock: Clock;
+  machine(): unknown;
+  /** Changes when the local state may no longer be as new as an earlier read has found it. */
+  epoch(): number;
+}
+
+export interface Reader<M> {
+  read<T>(query: (machine: M) => T): Promise<T>;
+  localRead<T>(query: (machine: M) => T): T;
+}
+
+/** Queries that have passed their barrier. They run together, so that no write comes between them. */
+export type QueryGroup = Set<() => void>;
+
+interface Waiting {
+  /** Runs the query of a read, unless that has happened. */
+  readonly query: (() => void) | null;
+  readonly deliver: () => void;
+  next: Waiting | null;
+}
+
+export class ResultQueue {
+  readonly #host: ResultHost;
+  #first: Waiting | null = null;
+  #last: Waiting | null = null;
+  #size = 0;
+  #scheduledTasks = 0;
+  #turnBeganAt: number | null = null;
+  /** The time of the queries that have run at their barrier in this turn. */
+  #earlyMs = 0;
+  #writesCalled = 0;
+  #requestsBegun = 0;
+  /** The requests that had begun when the newest finished barrier began. */
+  #requestsCovered = 0;
+  #isClosed = false;
+
+  constructor(host: ResultHost) {
+    this.#host = host;
+  }
+
+  requestBegins(): void {
+    this.#requestsBegun += 1;
+  }
+
+  /** Whether the local state has every write that was acknowledged before the newest request began. */
+  get coversAllRequests(): boolean {
+    return this.#requestsCovered === this.#requestsBegun;
+  }
+
+  /** Runs the waiting queries while the database is still open. */
+  close(): void {
+    this.#isClosed = true;
+    for (let one = this.#first; one !== null; one = one.next) one.query?.();
+    this.#schedule();
+  }
+
+  write<T>(run: () => Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      this.#checkRoom();
+      this.#writesCalled += 1;
+      run().then(
+        result => this.#add(() => resolve(result)),
+        error => this.#add(() => reject(error)),
+      );
+    });
+  }
+
+  /** A linearizable read. Its query normally runs in the task that delivers it, and so within the budget. */
+  read<M, T>(reader: Reader<M>, query: (machine: M) => T, group?: QueryGroup): Promise<T> {
+    return new Promise((resolve, reject) => {
+      this.#checkRoom();
+      const host = this.#host;
+      const [writes, requests, epoch] = [this.#writesCalled, this.#requestsBegun, host.epoch()];
+      let answer: (() => void) | null = null;
+      const run = (get: () => T): void => {
+        try {
+          const result = get();
+          answer = () => resolve(result);
+        } catch (error) {
+          answer = () => reject(error);
+        }
+      };
+      const runLocally = (): void => {
+        group?.delete(runLocally);
+        if (answer === null && epoch === host.epoch()) run(() => reader.localRead(query));
+      };
+      const deliver = (): void => {
+        for (const other of group ?? []) other();
+        if (answer !== null) answer();
+        else resolve(this.read(reader, query, group));
+      };
+      const passed = (machine: M): void => {
+        // A devCluster() may have moved the read to another node.
+        const isHere = machine === host.machine();
+        if (isHere) this.#requestsCovered = Math.max(this.#requestsCovered, requests);
+        // As in Promise.all([select, delete]), a write that was called later must not overtake the query in the queue.
+        const precedesWrite = group === undefined && writes !== this.#writesCalled;
+        if (!isHere || this.#isClosed || (precedesWrite && this.#earlyMs < TURN_MS)) {
+          const from = host.clock.now();
+          run(() => query(machine));
+          this.#earlyMs += host.clock.now() - from;
+        }
+        group?.add(runLocally);
+        this.#add(deliver, runLocally);
+      };
+      reader.read(passed).catch(error => this.#add(() => reject(error)));
+    });
+  }
+
+  /** Refuses a call before it runs. A result is never dropped. */
+  #checkRoom(): void {
+    if (this.#size < WAITING_MAX) return;
+    const text = `${WAITING_MAX} results wait for their callers on this node, whose event loop is overloaded. Try again after a pause.`;
+    throw new KontikiError('OVERLOADED', 'not-applied', text);
+  }
+
+  #add(deliver: () => void, query: Waiting['query'] = null): void {
+    const waiting = { query, deliver, next: null };
+    if (this.#last === null) this.#first = waiting;
+    else this.#last.next = waiting;
+    this.#last = waiting;
+    this.#size += 1;
+    this.#schedule();
+  }
+
+  #schedule(): void {
+    const wanted = this.#isClosed ? this.#size : Math.min(this.#size, TASKS_PER_TURN);
+    for (; this.#scheduledTasks < wanted; this.#scheduledTasks++)
+      inOwnTask(this.#host.clock, this.#step);
+  }
+
+  readonly #step = ({ beganAt }: Task): void => {
+    this.#scheduledTasks -= 1;
+    if (this.#turnBeganAt === null) {
+      [this.#turnBeganAt, this.#earlyMs] = [beganAt, 0];
+      inOwnTask(this.#host.clock, () => (this.#turnBeganAt = null));
+    }
+    if (this.#isClosed || beganAt - this.#turnBeganAt < TURN_MS) this.#deliverFirst();
+    this.#schedule();
+  };
+
+  #deliverFirst(): void {
+    const first = this.#first!;
+    [this.#first, first.next] = [first.next, null];
+    if (this.#first === null) this.#last = null;
+    this.#size -= 1;
+    first.query?.();
+    first.deliver();
+  }
+}

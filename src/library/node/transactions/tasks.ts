@@ -1,0 +1,29 @@
+// A task is one callback of the event loop with all the promise reactions and nextTick() callbacks that follow from it.
+// No input arrives within a task, so a call in the task that has delivered a result directly follows that result.
+
+import type { Clock } from '../../../core/base/clock.ts';
+
+export interface Task {
+  readonly beganAt: number;
+}
+
+let current: Task | null = null;
+
+/** Null unless inOwnTask() has started the running task. */
+export function currentTask(): Task | null {
+  return current;
+}
+
+export function inOwnTask(clock: Clock, run: (task: Task) => void): void {
+  schedule(clock, () => run((current = { beganAt: clock.now() })));
+  schedule(clock, endTask);
+}
+
+function endTask(): void {
+  current = null;
+}
+
+function schedule(clock: Clock, run: () => void): void {
+  if (clock.task) clock.task(run);
+  else clock.after(0, run);
+}

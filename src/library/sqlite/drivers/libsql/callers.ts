@@ -1,0 +1,187 @@
+// Lets many callers share one client as they would share a synchronous connection, where nobody comes between a result and
+// the call that directly follows it. The calls of one task count as one caller, who continues in the task of each result.
+//
+// Each caller has its own counters, so independent calls run side by side. A caller that begins a transaction or turns
+// foreign keys off reserves the connection, until it has undone that or waits for something else.
+
+import { nextTick } from 'node:process';
+import { type Clock, contextOf } from '../../../../core/base/clock.ts';
+import { KontikiError } from '../../../../core/base/errors.ts';
+import { ownError } from '../../../../core/base/own-error.ts';
+import { HOLD_MS } from '../../../node/transactions/request.ts';
+import { currentTask, inOwnTask } from '../../../node/transactions/tasks.ts';
+import { currentRequest } from '../with-request.ts';
+import type { CounterOwner, Session } from './session.ts';
+
+const WAITING_MAX = 10_000;
+
+export interface Caller extends CounterOwner {
+  readonly task: object;
+  reservation: Reservation | null;
+}
+
+/** `reserve` may change the state of the shared connection, and `beside` does not use that connection. */
+export type Access = 'read' | 'write' | 'reserve' | 'beside';
+
+interface Reservation {
+  readonly endsAt: number;
+  readonly hadKeysOff: boolean;
+  calls: number;
+  isCheckDue: boolean;
+}
+
+interface WaitingCall {
+  readonly access: Access;
+  start(refusal?: unknown): void;
+}
+
+export class Callers {
+  readonly #session: Session;
+  readonly #clock: Clock;
+  readonly #onOverlap: () => void;
+  readonly #waiting = new Map<Caller, WaitingCall[]>();
+  #current: Caller | null = null;
+  #reservation: Reservation | null = null;
+  /** The withRequest() that has begun the open transaction. */
+  #request: object | undefined;
+  /** The callers whose calls have not been answered, with the number of those. */
+  readonly #running = new Map<Caller, number>();
+
+  /** @param onOverlap Called when a transaction that is not reserved meets several callers. */
+  constructor(session: Session, clock: Clock, onOverlap: () => void) {
+    this.#session = session;
+    this.#clock = clock;
+    this.#onOverlap = onOverlap;
+  }
+
+  get current(): Caller {
+    const task = runningTask();
+    if (this.#current?.task !== task) this.#current = { task, counters: null, reservation: null };
+    return this.#current;
+  }
+
+  hasReserved(caller: Caller): boolean {
+    return this.#reservation !== null && caller.reservation === this.#reservation;
+  }
+
+  run<T>(caller: Caller, access: Access, call: () => Promise<T>): Promise<T> {
+    if (access === 'beside' || this.#reservation === null || this.hasReserved(caller))
+      return this.#start(caller, access, call, false);
+    const calls = this.#waiting.get(caller) ?? [];
+    if (calls.length === 0 && this.#waiting.size >= WAITING_MAX)
+      return Promise.reject(overloadedError());
+    this.#waiting.set(caller, calls);
+    const inContext = contextOf(this.#clock);
+    return new Promise(resolve => {
+      const start = (refusal?: unknown): void =>
+        resolve(
+          refusal === undefined
+            ? inContext(() => this.#start(caller, access, call, true))
+            : this.#start(caller, 'beside', () => Promise.reject(ownError(refusal)), true),
+        );
+      calls.push({ access, start });
+    });
+  }
+
+  /**
+   * A waiting write may belong to a BEGIN that was not awaited, and must not be committed alone. Other transactions would
+   * each wait as long for the same failure.
+   */
+  beginFailed(error: unknown): void {
+    for (const [caller, calls] of this.#waiting) {
+      if (calls.every(({ access }) => access === 'read')) continue;
+      this.#waiting.delete(caller);
+      for (const call of calls) call.start(error);
+    }
+  }
+
+  async #start<T>(
+    caller: Caller,
+    access: Access,
+    call: () => Promise<T>,
+    hasWaited: boolean,
+  ): Promise<T> {
+    const joins = access !== 'beside' && this.#session.isInTransaction;
+    if (joins && this.#reservation === null && (hasWaited || this.#overlaps(caller)))
+      this.#onOverlap();
+    if (access === 'reserve' && !joins) this.#request = currentRequest();
+    if (access === 'reserve' && this.#reservation === null) this.#reserve(caller);
+    const reservation = this.hasReserved(caller) ? this.#reservation : null;
+    if (reservation !== null) reservation.calls += 1;
+    this.#count(caller, 1);
+    let hasSucceeded = false;
+    try {
+      const result = await call();
+      hasSucceeded = true;
+      return result;
+    } finally {
+      // These results may not have passed the node's queue, and then share their task with other callers.
+      if ((hasWaited || joins || reservation !== null) && caller.task !== currentTask())
+        await new Promise(resolve => inOwnTask(this.#clock, resolve));
+      this.#count(caller, -1);
+      const follower = this.current;
+      follower.counters = caller.counters;
+      if (reservation !== null) this.#answered(reservation, follower, hasSucceeded);
+    }
+  }
+
+  #overlaps(caller: Caller): boolean {
+    const request = currentRequest();
+    if (request && this.#request && request !== this.#request) return true;
+    return this.#running.size > Number(this.#running.has(caller));
+  }
+
+  #count(caller: Caller, change: number): void {
+    const calls = (this.#running.get(caller) ?? 0) + change;
+    if (calls === 0) this.#running.delete(caller);
+    else this.#running.set(caller, calls);
+  }
+
+  #reserve(caller: Caller): void {
+    const [endsAt, hadKeysOff] = [this.#clock.now() + HOLD_MS, this.#session.hasKeysOff];
+    this.#reservation = caller.reservation = { endsAt, hadKeysOff, calls: 0, isCheckDue: false };
+  }
+
+  #answered(reservation: Reservation, follower: Caller, hasSucceeded: boolean): void {
+    if (reservation !== this.#reservation) return;
+    reservation.calls -= 1;
+    follower.reservation = reservation;
+    const session = this.#session;
+    const isNeeded = session.isInTransaction || (session.hasKeysOff && !reservation.hadKeysOff);
+    // The ROLLBACK that may follow an error must not reach the transaction of the next caller.
+    if (hasSucceeded && !isNeeded) return this.#release();
+    if (reservation.isCheckDue) return;
+    reservation.isCheckDue = true;
+    inOwnTask(this.#clock, ({ beganAt }) => {
+      reservation.isCheckDue = false;
+      // A transaction has its own time limit.
+      const isLive = session.isInTransaction && !session.hasFailed;
+      const isOver = reservation.calls === 0 || (beganAt >= reservation.endsAt && !isLive);
+      if (isOver && reservation === this.#reservation) this.#release();
+    });
+  }
+
+  #release(): void {
+    this.#reservation = null;
+    for (const [caller, calls] of this.#waiting) {
+      if (this.#reservation !== null) return;
+      this.#waiting.delete(caller);
+      for (const call of calls) call.start();
+    }
+  }
+}
+
+let otherTask: object | null = null;
+
+/** A task that Kontiki has not started counts until its promise reactions have run. */
+function runningTask(): object {
+  const known = currentTask() ?? otherTask;
+  if (known !== null) return known;
+  void Promise.resolve().then(() => nextTick(() => (otherTask = null)));
+  return (otherTask = {});
+}
+
+function overloadedError(): KontikiError {
+  const text = `${WAITING_MAX} callers wait for a transaction of this client. Try again after a pause, and use transaction() in place of BEGIN.`;
+  return new KontikiError('OVERLOADED', 'not-applied', text);
+}

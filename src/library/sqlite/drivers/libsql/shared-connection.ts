@@ -1,0 +1,75 @@
+// The session that the single statements of a libsqlClient() share, with its callers and its reports to the node.
+
+import type { KontikiNode } from '../../../node/node.ts';
+import { writerOf } from '../../../node/transactions/writer.ts';
+import type { Query } from '../../engine/query.ts';
+import type { SqliteDatabase } from '../../machine/sqlite-database.ts';
+import { type Client, nodeOf } from '../client.ts';
+import { type Access, Callers } from './callers.ts';
+import { type Answer, type CounterOwner, Session } from './session.ts';
+
+const warned = new WeakSet<object>();
+
+export class SharedConnection {
+  readonly session: Session;
+  readonly #client: Client;
+  /** Null for the client of a transaction or a migrator, which has one caller, and for that of reports(). */
+  readonly #callers: Callers | null;
+
+  constructor(client: Client) {
+    const { source } = client;
+    this.#client = client;
+    this.session = new Session(client, { onFailure: this.#failed.bind(this) });
+    this.#callers =
+      source && new Callers(this.session, nodeOf(source).inspector.clock, () => this.#warn());
+  }
+
+  /** Runs the call after `turn`, once no other caller has reserved the connection. */
+  run<T>(
+    access: Access,
+    call: (caller: CounterOwner) => Promise<T>,
+    turn: Promise<void> | null = null,
+  ): Promise<T> {
+    const callers = this.#callers;
+    if (callers === null) return turn?.then(() => call(this.session)) ?? call(this.session);
+    const caller = callers.current;
+    const run = () => callers.run(caller, access, () => call(caller));
+    return turn?.then(run) ?? run();
+  }
+
+  /** @param holdsLock The caller has another transaction open, for which a BEGIN on this connection may be waiting. */
+  read(query: Query, holdsLock: boolean, turn: Promise<void> | null): Promise<Answer> {
+    const [callers, { session }] = [this.#callers, this];
+    if (callers === null) return this.run('read', () => session.execute(query), turn);
+    const hasReserved = callers.hasReserved(callers.current);
+    const run = (caller: CounterOwner): Promise<Answer> => {
+      // A forgotten ROLLBACK must not end the reads of all callers.
+      const isBeside = holdsLock || (session.hasFailed && !hasReserved);
+      if (!isBeside) return session.execute(query, caller);
+      const { hasKeysOff, counters } = session;
+      const own = new Session(holdsLock ? this.#client.unqueued() : this.#client);
+      return Object.assign(own, { hasKeysOff, counters }).execute(query, caller);
+    };
+    return this.run(holdsLock ? 'beside' : 'read', run, turn);
+  }
+
+  /** Undefined for a devCluster() whose nodes have all stopped. */
+  get #node(): KontikiNode<SqliteDatabase> | null | undefined {
+    const { source } = this.#client;
+    return source !== null && 'pickNode' in source ? source.nodes[0] : source;
+  }
+
+  #failed(error: unknown, hadBegun: boolean): void {
+    if (!hadBegun) this.#callers?.beginFailed(error);
+    else if (this.#node) writerOf(this.#node)!.failedTransactions.add(this.session);
+  }
+
+  #warn(): void {
+    const node = this.#node;
+    if (!node || warned.has(node)) return;
+    warned.add(node);
+    node.inspector.warn(
+      'several callers use a libsqlClient() while the transaction of a BEGIN or SAVEPOINT is open and waits for something else. Their statements join that transaction, and its rollback undoes them. Use transaction(). This is logged once.',
+    );
+  }
+}

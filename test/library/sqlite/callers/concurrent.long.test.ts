@@ -1,0 +1,32 @@
+// Many requests at once on shared clients. KONTIKI_SEED=501-1000 runs other seeds.
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import { describe, test } from 'vitest';
+import { pause } from '../../../../src/core/base/clock.ts';
+import { seedsIn } from '../../../support/storm-seeds.ts';
+import { HAS_SQLITE } from '../bank.ts';
+import { fileCluster } from '../database.ts';
+import { virtualCluster } from '../virtual-cluster.ts';
+import { Shop } from './shop.ts';
+
+const SEEDS = seedsIn(process.env['KONTIKI_SEED'] ?? '1-12');
+
+describe.runIf(HAS_SQLITE)('concurrent requests get their own data', { timeout: 120_000 }, () => {
+  describe.each(SEEDS)('with seed %i', seed => {
+    test('in virtual time', async () => {
+      const { clock, cluster, run } = await virtualCluster([0.25, 1, 2][seed % 3]!);
+      await run(cluster.leader());
+      const time = { pause: (ms: number) => pause(clock, ms), render() {} };
+      await run(new Shop(cluster.nodes, time).serve(seed));
+    });
+
+    if (seed % 4 === 0)
+      test("on files and Node's event loop", async () => {
+        const cluster = await fileCluster({ electionMs: 3000 });
+        const cell = new Int32Array(new SharedArrayBuffer(4));
+        const nodes = [1, 2, 3].map(id => cluster.sql(id));
+        const render = (ms: number) => Atomics.wait(cell, 0, 0, ms);
+        await new Shop(nodes, { pause: sleep, render }).serve(seed);
+      });
+  });
+});

@@ -1,0 +1,163 @@
+// The callers of one libsqlClient(), and the ends of failed transactions. In virtual time.
+
+import { describe, expect, test, vi } from 'vitest';
+import { pause } from '../../../../src/core/base/clock.ts';
+import { database, libsqlClient, withRequest } from '../../../../src/library/sqlite/index.ts';
+import { hasSqlite } from '../../../support/requirements.ts';
+import { virtualCluster } from '../virtual-cluster.ts';
+
+const ADD = 'INSERT INTO t DEFAULT VALUES';
+const KEYS_OFF = 'PRAGMA foreign_keys = OFF';
+const ABORT = { code: 'TIMEOUT', outcome: 'not-applied' };
+
+async function setUp(messageMs = 1) {
+  const { clock, cluster, run } = await virtualCluster(messageMs);
+  const node = await run(cluster.leader());
+  const [db, client] = [database(node), libsqlClient(node)];
+  await run(db.run('CREATE TABLE t (id INTEGER PRIMARY KEY, parent REFERENCES t)'));
+  /** One caller, who begins in a task of its own. */
+  const caller = async (...texts: string[]) => {
+    await pause(clock, 0);
+    for (const text of texts) await client.execute(text);
+  };
+  const send = (...texts: string[]) => run(caller(...texts));
+  const count = async () => (await run(db.all('SELECT * FROM t'))).length;
+  return { clock, cluster, run, node, db, client, caller, send, count };
+}
+
+describe.skipIf(!hasSqlite())('a shared client', () => {
+  test('keeps the transaction and the counters of a script across other waits', async () => {
+    const { clock, node, run, db, caller, send } = await setUp();
+    const warn = vi.spyOn(node.inspector, 'warn');
+    const child = 'INSERT INTO t (parent) VALUES (last_insert_rowid())';
+    for (const text of [ADD, 'BEGIN', child, child, 'COMMIT']) await send(text);
+    expect(warn).not.toHaveBeenCalled();
+    // The node gives up its idle lock, so the next calls overlap.
+    await clock.advance(1000);
+    await run(Promise.all(['BEGIN', ADD, 'ROLLBACK'].map(text => caller(text))));
+    expect(await run(db.values('SELECT parent FROM t'))).toEqual([[null], [1], [2]]);
+    expect(warn.mock.calls).toEqual([[expect.stringContaining('Use transaction()')]]);
+  });
+
+  test('warns if another request joins an open transaction', async () => {
+    const { node, send } = await setUp();
+    const warn = vi.spyOn(node.inspector, 'warn');
+    await withRequest(node, () => send('BEGIN').then(() => send(ADD)));
+    expect(warn).not.toHaveBeenCalled();
+    await withRequest(node, () => send(ADD, 'ROLLBACK'));
+    expect(warn).toHaveBeenCalledOnce();
+  });
+
+  test('shares commits between independent callers', async () => {
+    const { node, run, caller } = await setUp();
+    const before = node.inspector.appliedIndex();
+    await run(Promise.all(Array.from({ length: 30 }, () => caller(ADD, ADD))));
+    expect(node.inspector.appliedIndex() - before).toBeLessThan(10);
+  });
+
+  test('lets others in after five seconds with the keys off', async () => {
+    const { clock, run, client, caller } = await setUp(50);
+    let isServed = false;
+    const endless = async () => {
+      await client.execute(KEYS_OFF);
+      while (!isServed) await client.execute(ADD);
+    };
+    const from = clock.now();
+    await run(Promise.all([endless(), caller('SELECT 1').then(() => (isServed = true))]));
+    expect(Math.floor((clock.now() - from) / 1000)).toBe(5);
+  });
+
+  test('lets nobody into a transaction that has waited long for the write lock', async () => {
+    const { clock, run, db, caller, count } = await setUp();
+    const slow = db.transaction(() => pause(clock, 7000), { holdMs: 10_000 });
+    const undone = caller('BEGIN', ADD, 'ROLLBACK');
+    await run(Promise.all([slow, undone, caller(ADD)]));
+    expect(await count()).toBe(1);
+  });
+
+  test('refuses the writes that have waited for a failed BEGIN, but not the reads', async () => {
+    const { clock, run, db, caller, count } = await setUp();
+    const slow = db.transaction(() => pause(clock, 11_000), { holdMs: 20_000 });
+    const calls = ['BEGIN', ADD, 'SELECT 1'].map(text => caller(text).catch(error => error.code));
+    expect(await run(Promise.all(calls))).toEqual(['LOCK_HELD', 'LOCK_HELD', undefined]);
+    await run(slow);
+    expect(await count()).toBe(0);
+  });
+
+  test('answers the read of a transaction() for which a BEGIN waits', async () => {
+    const { clock, run, client, caller, count } = await setUp();
+    const other = caller('BEGIN', ADD, 'COMMIT');
+    const reader = async () => {
+      const tx = await client.transaction();
+      await pause(clock, 10);
+      await client.execute('SELECT 1');
+      await tx.commit();
+    };
+    await run(Promise.all([other, reader()]));
+    expect(await count()).toBe(1);
+  });
+
+  test('refuses the waiting calls when it is closed', async () => {
+    const { clock, run, client, caller, count } = await setUp();
+    const later = (call: () => unknown) => pause(clock, 0).then(call);
+    const calls = [caller('BEGIN', ADD), caller(ADD), later(() => client.batch([ADD]))];
+    void later(() => client.close());
+    expect(await run(Promise.allSettled(calls))).toMatchObject(
+      Array(3).fill({ reason: { code: 'CLIENT_CLOSED' } }),
+    );
+    expect(await count()).toBe(0);
+  });
+});
+
+describe.skipIf(!hasSqlite())('a failed transaction', () => {
+  test.each([
+    ['BEGIN', 'COMMIT'],
+    ['BEGIN', 'COMMIT', 'ROLLBACK'],
+    ['SAVEPOINT a', 'RELEASE a'],
+  ])('of %s ends with the %s that reports its abort (%#)', async (begin, commit, ...after) => {
+    const { clock, send, count } = await setUp();
+    await send(begin, ADD);
+    await clock.advance(6000);
+    await expect(send(commit)).rejects.toMatchObject(ABORT);
+    await send(...after, ADD, 'BEGIN', ADD, 'COMMIT');
+    expect(await count()).toBe(2);
+  });
+
+  test('ends with a COMMIT whose outcome is unknown, and its ROLLBACK spares the next one', async () => {
+    const { cluster, node, run, client, caller, send, db } = await setUp();
+    await send('BEGIN', ADD);
+    cluster.network.isolate(node.id);
+    const failing = caller('COMMIT').catch(async error => {
+      cluster.network.healAll();
+      await client.execute('ROLLBACK');
+      return error.outcome;
+    });
+    const next = caller('BEGIN', 'INSERT INTO t (id) VALUES (7)');
+    expect(await run(Promise.all([failing, next]))).toContain('unknown');
+    await send('COMMIT');
+    expect(await run(db.values('SELECT max(id) FROM t'))).toEqual([[7]]);
+  });
+
+  test('stays open after a COMMIT that SQLite refuses', async () => {
+    const { send, count } = await setUp();
+    await send('BEGIN', 'PRAGMA defer_foreign_keys = ON', 'INSERT INTO t VALUES (1, 9)');
+    for (const text of ['COMMIT', ADD]) await expect(send(text)).rejects.toThrow('FOREIGN KEY');
+    await send('ROLLBACK', ADD);
+    expect(await count()).toBe(1);
+  });
+
+  test('without ROLLBACK lets reads go on, and shows in the verdict', async () => {
+    const { clock, node, send, count } = await setUp();
+    const verdict = async () => {
+      await clock.advance(6000);
+      return JSON.stringify(node.inspector.clusterReport());
+    };
+    await send('BEGIN', ADD);
+    expect(await verdict()).toContain('ROLLBACK_MISSING');
+    await send('SELECT 1');
+    for (const text of [ADD, 'BEGIN', ADD]) await expect(send(text)).rejects.toMatchObject(ABORT);
+    await send('ROLLBACK', ADD);
+    expect(await verdict()).not.toContain('ROLLBACK_MISSING');
+    expect(await count()).toBe(1);
+  });
+});

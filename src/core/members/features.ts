@@ -79,6 +79,8 @@ const FIRST_FORMAT = {
   agreement: 9,
   /** A commit of statements that takes the free write lock, and one that keeps no idle lock. */
   unlockedCommits: 9,
+  /** Instances: reads count in the choice of the state that continues. */
+  readsInRounds: 10,
 } as const;
 
 export type Feature = keyof typeof FIRST_FORMAT;

@@ -44,6 +44,11 @@ export interface JournalSize {
   readonly bytes: number;
 }
 
+export interface CapturedState {
+  readonly header: Header;
+  readonly image: readonly Uint8Array[];
+}
+
 export type AsideOutcome = 'saved' | 'failed' | 'unsupported';
 
 type Header = Omit<Required<BackupHeader>, 'time' | 'service' | 'lineage'> &
@@ -230,15 +235,39 @@ export class Checkpoints {
   async saveOwnAside(id: NodeId): Promise<AsideOutcome> {
     const { machine } = this.#host;
     if (!machine.isSettled) return 'failed';
+    return this.#saveOwnAside(id, this.#header, () => machine.snapshot().content());
+  }
+
+  /** Copies the present state to memory. Returns null if it could not be set aside. */
+  async captureOwn(): Promise<CapturedState | null> {
+    const { machine } = this.#host;
+    if (!machine.isSettled || this.#settings.store.saveAside === undefined) return null;
+    const captured = { header: this.#header, image: [] as Uint8Array[] };
+    try {
+      for await (const piece of paced(machine.snapshot().content(), this.#host.clock))
+        captured.image.push(piece);
+      return captured;
+    } catch {
+      return null;
+    }
+  }
+
+  /** It is tried again for a few seconds. Never rejects. */
+  saveCapturedAside(id: NodeId, { header, image }: CapturedState): Promise<AsideOutcome> {
+    return this.#withRetries(() => this.#saveOwnAside(id, header, () => streamOf(image)));
+  }
+
+  #saveOwnAside(
+    id: NodeId,
+    own: Header,
+    image: () => AsyncIterable<Uint8Array>,
+  ): Promise<AsideOutcome> {
     // Stores name a state by its generation and index, and several members may differ at one index.
-    const header = {
-      ...this.#header,
-      generation: this.#header.generation - 1 - (id % ASIDE_NAMES),
-    };
+    const header = { ...own, generation: own.generation - 1 - (id % ASIDE_NAMES) };
     const saving = this.#saveAside(
       header,
-      () => machine.snapshot().content(),
-      `the state of this replica at index ${header.index}`,
+      image,
+      `the state of this replica at index ${own.index}`,
     );
     this.#savingAside = saving;
     return saving;

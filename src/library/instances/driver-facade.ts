@@ -8,7 +8,7 @@ import {
   type ReadSink,
 } from '../../core/replica/driver/driver-types.ts';
 import type { NodeDriver } from '../../core/replica/replica.ts';
-import { isVersionedCommand } from '../node/machine/envelope.ts';
+import { isInternal, isVersionedCommand } from '../node/machine/envelope.ts';
 import type { Caller } from './guests/requests.ts';
 import type { Incarnation } from './incarnation.ts';
 import type { LeaseGate } from './lease/gate.ts';
@@ -21,6 +21,8 @@ interface FacadeHost extends Pick<NodeDriver, 'id' | 'closed' | 'report' | 'stop
   /** Null unless the instance is a standby whose calls go through the store. */
   standby(): Caller | null;
   lacksState(): boolean;
+  /** A command for the application's state machine has been answered. */
+  acknowledged(): void;
   /** Calls `run` once the next replica runs or the instance has ended. Returns false if no replica is being started. */
   afterSwitch(run: () => void): boolean;
   /** Null until the instance has ended. */
@@ -41,6 +43,7 @@ export function driverFacade(host: FacadeHost): DriverFacade {
   const {
     incarnation,
     lacksState,
+    acknowledged,
     end,
     clock,
     requestTimeoutMs,
@@ -78,8 +81,11 @@ export function driverFacade(host: FacadeHost): DriverFacade {
     };
     send(failed, timeoutMs);
   };
-  const write = (sink: ProposalSink): ProposalSink => ({
-    applied: (result, index, term) => sink.applied(result, index, term),
+  const write = (sink: ProposalSink, data?: Uint8Array): ProposalSink => ({
+    applied(result, index, term) {
+      if (data !== undefined && !isInternal(data)) acknowledged();
+      sink.applied(result, index, term);
+    },
     failed: error => sink.failed(translated(error)),
   });
   const read = (sink: ReadSink): ReadSink => ({
@@ -115,13 +121,13 @@ export function driverFacade(host: FacadeHost): DriverFacade {
       // Nobody learns of these results. They include the steps of the lock clock, which must not be delayed.
       const target = sink === IGNORING_SINK ? direct : caller;
       // The version was checked for this cluster. Older instances of the next one would stop at the command.
-      if (isVersionedCommand(data)) return caller().propose(data, write(sink), timeoutMs);
+      if (isVersionedCommand(data)) return caller().propose(data, write(sink, data), timeoutMs);
       sendAcrossSwitch(sink, timeoutMs, (failed, ms) =>
-        target().propose(data, { ...write(sink), failed }, ms),
+        target().propose(data, { ...write(sink, data), failed }, ms),
       );
     },
     proposeInSession: (id, sequence, data, sink) =>
-      caller().proposeInSession(id, sequence, data, write(sink)),
+      caller().proposeInSession(id, sequence, data, write(sink, data)),
     openSession: sink => caller().openSession(write(sink)),
     closeSession: (id, sink) => caller().closeSession(id, write(sink)),
     read: (sink, timeoutMs) =>

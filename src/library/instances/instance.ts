@@ -263,6 +263,7 @@ export class Instance implements InstanceReplica {
         if (this.#switching !== null) this.#deferredCalls.push(run);
         return this.#switching !== null;
       },
+      acknowledged: () => this.#agreement.acknowledged(),
       end: () => this.#end,
       report: () => this.report(),
       stop: () => this.kill(),
@@ -349,7 +350,7 @@ export class Instance implements InstanceReplica {
       case 'left':
         // The instance stays until it has answered the calls of standbys that it has taken.
         this.#store?.standbyServer?.stopTaking();
-        if (this.#store?.standbyServer?.isBusy || !this.#agreement.departure.drain())
+        if (this.#store?.standbyServer?.isBusy || !this.#agreement.mayStop())
           return this.#tickWithin(BUSY_POLL_MS);
         return void this.#finish(null, !effect.isRemoved || this.#core.savesForLeader);
       default:

@@ -71,8 +71,12 @@ export function viewOf(
       const released = restoring();
       if (released !== null) await released;
       const isPresent = isLoaded && view.founded === 0 && state.applied.index === last.index;
+      const checking =
+        !isPresent && state.tables.agreement?.beforeRestore(last.index, view.founded === 0);
+      const isOtherIndex = state.applied.index !== last.index;
+      if (checking) await checking;
       restoringTo = isPresent ? state.applied : last;
-      if (state.applied.index !== last.index) state.divergenceCheck?.replay.forget();
+      if (isOtherIndex) state.divergenceCheck?.replay.forget();
       if (isPresent) state.restoreInPlace();
       else await state.restore(last, content);
       const [kept] = state.bookkeeping(FOUNDED);

@@ -6,7 +6,7 @@ import type { LockDelay } from '../../core/base/lock-delay.ts';
 import type { Log } from '../../core/base/log.ts';
 import type { LocalProblem } from '../../core/base/member-status.ts';
 import { supports } from '../../core/members/features.ts';
-import type { NodeId } from '../../core/raft/types.ts';
+import type { LogIndex, NodeId } from '../../core/raft/types.ts';
 import type { ReplicaEvents } from '../../core/replica/replica.ts';
 import { localProblem } from '../../shared/health/problems.ts';
 import { type CheckpointSettings, hasJournal } from '../stores/checkpoint-options.ts';
@@ -17,6 +17,8 @@ import { FirstState } from './first-state.ts';
 import type { LockTerms } from './guests/messages.ts';
 import type { Incarnation } from './incarnation.ts';
 import { JournalHost } from './journal/host.ts';
+import { entriesOf, replay } from './journal/replay.ts';
+import { continuationOf } from './journal/rules.ts';
 import { JournalStore } from './journal/store.ts';
 import { JOURNAL_MISSING, JOURNAL_UNAVAILABLE, STORE_LOST_DATA } from './journal/texts.ts';
 import { clusterOf, type KeptState } from './kept-state.ts';
@@ -229,6 +231,20 @@ export class StoreHost {
     const duty = isLeader ? 'leader' : 'substitute';
     const mayTake = maySaveState && (isLeader || isSubstitute);
     this.checkpoints.tick(mayTake ? duty : null, status.isLeaving, this.journal?.size ?? null);
+  }
+
+  /** Applies the journal to a state that is about to be replaced, as far as that works. Never rejects. */
+  async replayUpTo(last: LogIndex): Promise<void> {
+    const { machine, clock } = this.#host;
+    const from = { cluster: clusterOf(machine), index: machine.applied.index };
+    if (this.#journalStore === null || from.index >= last) return;
+    try {
+      const { records } = continuationOf(from, await this.#journalStore.all());
+      const entries = entriesOf(records).filter(({ index }) => index <= last);
+      await replay(entries, [], { machine, clock, isStopped: () => this.#isStopped });
+    } catch {
+      // The restore must go on, although the two states can't be compared.
+    }
   }
 
   /** Called when the replica stops, or the instance ends. */

@@ -138,6 +138,8 @@ async function restoreCheckpoint(
   { header, image }: Checkpoint,
   { machine, clock, discarding }: RestoreHost,
 ): Promise<void> {
+  const checking = machine.tables.agreement?.beforeRestore(header.index, true);
+  if (checking) await checking;
   discarding();
   if (header.index >= machine.lastCommandIndex) machine.divergenceCheck?.replay.forget();
   try {

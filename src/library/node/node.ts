@@ -216,7 +216,7 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
    */
   read<T>(query: (machine: M) => T, options: CallOptions = {}): Promise<T> {
     warnOfUnknown(options, READ_OPTIONS, 'read()', this.#runtime.warn);
-    return this.#runtime.access.read(query, options);
+    return this.#runtime.access.read(() => this.#runtime.machine.query(query), options);
   }
 
   /**
@@ -228,7 +228,7 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
     if (this.#runtime.access.fetchState())
       throw guestError(this.#runtime.replica.membership.waitsFor);
     this.#runtime.consistency.checkServes();
-    return query(this.#runtime.machine.user);
+    return this.#runtime.machine.query(query);
   }
 
   /**

@@ -102,7 +102,9 @@ export class NodeRuntime<M extends AnyStateMachine> {
     this.#advancesClock = parts.advancesClock;
     this.command = (codecs.command as Codec<unknown> | undefined) ?? jsonCodec;
     const result = (codecs.result as Codec<unknown> | undefined) ?? jsonCodec;
-    this.changes = new ChangeFeed(this.command, result);
+    this.changes = new ChangeFeed(this.command, result, () =>
+      this.machine.tables.agreement?.recordRead(),
+    );
     const { log, skipCommands, devChecks } = parts;
     this.leaderListeners = new LeaderListeners(clock, log);
     const now = () => clock.now();

@@ -606,6 +606,8 @@ async function journalResults(): Promise<Uint8Array[]> {
     machine,
     scans: () => false,
     changed() {},
+    beforeRestore: () => null,
+    restored() {},
   });
   state.recordReplayLoss(10, true);
   return [encodeRecord(record).data, Buffer.concat(aside), jsonCodec.encode(state.table.losses)];
@@ -649,6 +651,8 @@ function changingPrograms(): Uint8Array[] {
     machine,
     scans: () => true,
     changed() {},
+    beforeRestore: () => null,
+    restored() {},
   });
   const reply = resultReply({ b: 1, a: new Set([2]) }, jsonCodec);
   const print = { ...fingerprintOf(machine, { results: 1, refusals: 2 }, true), migration: 2 };

@@ -158,7 +158,7 @@ test('the old release answers for one with another source text', async () => {
   const node = await s.add({ machine });
   expect(await s.done(Promise.all([2, 3, 4].map(n => node.propose(n))))).toEqual([3, 6, 10]);
   await s.done(old.close());
-  expect([await s.done(node.propose(1)), s.store.aside]).toEqual([20, []]);
+  expect([await s.done(node.propose(1)), s.store.aside.length]).toEqual([20, 1]);
 });
 
 test('a standby that joins while the old replica stops gets an answer to every call', async () => {

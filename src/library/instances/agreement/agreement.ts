@@ -19,6 +19,7 @@ import { Answered } from './decision.ts';
 import { Departure } from './departure.ts';
 import type { AgreementHost, SendCommand } from './host.ts';
 import { hasRounds, peersOf } from './host.ts';
+import { LastCheck } from './last-check.ts';
 import { Replacement } from './replacement.ts';
 import { Rounds } from './rounds.ts';
 import { StateRecord } from './state-record.ts';
@@ -39,6 +40,7 @@ export class Agreement implements RoutePolicy {
   readonly departure: Departure;
   readonly #arrival: Arrival;
   readonly #host: AgreementHost;
+  readonly #lastCheck: LastCheck;
   readonly #rounds: Rounds;
   readonly #sent = new Map<AgreementCommand['do'], { readonly key: string; readonly at: number }>();
   #timer: Timer | null = null;
@@ -61,7 +63,10 @@ export class Agreement implements RoutePolicy {
       ...host,
       scans: host.isRunning,
       changed: () => this.#stepAfter(0),
+      beforeRestore: (index, mayReplay) => this.#lastCheck.beforeRestore(index, mayReplay),
+      restored: (index, wasRead) => this.#lastCheck.restored(index, wasRead),
     });
+    this.#lastCheck = new LastCheck(host, this.record, this.#send);
     this.#rounds = new Rounds(host, this.record, this.#send);
     this.#arrival = new Arrival(host, this.record);
     this.departure = new Departure({
@@ -130,6 +135,19 @@ export class Agreement implements RoutePolicy {
     else if (isRefusal(first)) this.#answeredAt.refusal = index;
   }
 
+  /**
+   * Called when a command of the application is answered. Even if another instance gave the result, the caller expects
+   * the effect that this program gives the command. A member that is leaving has handed its callers over.
+   */
+  acknowledged(): void {
+    if (!this.departure.hasLastRound) this.record.recordRead();
+  }
+
+  /** Called when the core has left, until it returns true. */
+  mayStop(): boolean {
+    return this.departure.drain() && this.#lastCheck.mayStop();
+  }
+
   /** Calls `done` when a member that stays has the state which this one has answered from, or after `withinMs`. */
   handOver(withinMs: number, done: () => void): void {
     this.departure.begin(withinMs, done);
@@ -147,6 +165,7 @@ export class Agreement implements RoutePolicy {
     if (this.#isStopped) return;
     if (isRunning() && this.#arrival.noteProgress()) {
       this.#noteFindings();
+      this.#lastCheck.step();
       if (isMember() && hasRounds(this.#host)) this.#stepAsMember();
       else if (store?.standby?.caller && this.record.wrongAt !== 0) this.#send({ do: 'fetch' });
     }
@@ -198,7 +217,10 @@ export class Agreement implements RoutePolicy {
     if (missed !== null && hasNoSource && this.problems.length > 0) return fail(missed.error);
     departure.stepHandOver(router.commandsInFlight);
     this.#arrival.stepAsMember();
-    replacement?.step(this.#answered !== Answered.NOTHING, !departure.isDispensable);
+    replacement?.step(
+      this.#answered !== Answered.NOTHING || this.record.wasRead,
+      !departure.isDispensable,
+    );
     if (
       replacement === null &&
       table.decidedAt > 0 &&

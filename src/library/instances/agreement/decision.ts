@@ -1,5 +1,6 @@
 // The one decision on whose state continues when instances differ (docs/adr/0039). Pure.
 
+import { assert } from '../../../core/raft/assert.ts';
 import type { NodeId } from '../../../core/raft/types.ts';
 import type { Fingerprint } from './fingerprint.ts';
 import { differenceOf } from './fingerprint.ts';
@@ -12,6 +13,8 @@ export interface Report {
   readonly node: NodeId;
   readonly print: Fingerprint;
   readonly answered: number;
+  /** Callers have read this state, or have sent commands through its instance. From cluster format 10 on. */
+  readonly wasRead?: boolean;
   /** An earlier decision went against this state. */
   readonly isOutvoted: boolean;
   readonly isLeader: boolean;
@@ -38,29 +41,51 @@ export interface Decision {
  * @param previous The answerer so far. It stays one if it can, because commands are on their way to it.
  */
 export function decide(reports: readonly Report[], keep: NodeId, previous?: NodeId): Decision {
+  assert(reports.length > 0, 'a decision needs a report');
+  const resultsAgree = reports.every(
+    ({ print, wasRead }) => wasRead !== undefined && print.results === reports[0]!.print.results,
+  );
   const byAge = reports.toSorted((a, b) => a.since - b.since || a.node - b.node);
   const staying = byAge.filter(({ isLeaving }) => !isLeaving);
-  const ranked = sidesOf(byAge).map(side => ({ side, rank: rankOf(side, staying, keep) }));
+  const ranked = sidesOf(byAge).map(side => ({
+    side,
+    rank: rankOf(side, staying, keep, resultsAgree),
+  }));
   ranked.sort((a, b) => b.rank.map((value, i) => value - a.rank[i]!).find(lead => lead !== 0) ?? 0);
   const kept = ranked[0]!.side;
   const able = staying.filter(one => kept.includes(one));
   return { kept, answerer: able.find(({ node }) => node === previous) ?? able[0] ?? staying[0] };
 }
 
-/** The first number in which two sides differ decides. The oldest instance breaks a tie. */
-function rankOf(side: readonly Report[], staying: readonly Report[], keep: NodeId): number[] {
-  const answered = Math.max(...side.map(one => one.answered));
+export function wasSeen({ answered, wasRead }: Pick<Report, 'answered' | 'wasRead'>): boolean {
+  return answered !== Answered.NOTHING || wasRead === true;
+}
+
+/**
+ * The first number in which two sides differ decides. The oldest instance breaks a tie.
+ * @param resultsAgree No side contradicts a result, so it does not matter which has given them.
+ */
+function rankOf(
+  side: readonly Report[],
+  staying: readonly Report[],
+  keep: NodeId,
+  resultsAgree: boolean,
+): number[] {
+  const answered = resultsAgree ? Answered.NOTHING : Math.max(...side.map(one => one.answered));
   const isReadable = ({ readableFrom }: Report) =>
     staying.every(({ version }) => version >= readableFrom);
   return [
     side.some(({ node }) => node === keep),
     side.some(isReadable),
     side.some(({ isOutvoted }) => !isOutvoted),
+    side.some(wasSeen),
     answered,
     // A side that has refused more commands lacks some that the other may have acknowledged.
     -side[0]!.print.refusals,
     answered === Answered.NOTHING && side.some(one => staying.includes(one)),
     side.length,
+    // In a rolling update, the newest instance is the one that will stay.
+    resultsAgree && side.some(wasSeen) && side.some(one => one === staying.at(-1)),
     side.some(({ isLeader }) => isLeader),
   ].map(Number);
 }

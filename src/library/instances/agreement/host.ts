@@ -15,7 +15,10 @@ export interface AgreementHost {
   readonly settings: Pick<InstanceSettings, 'id' | 'since'>;
   readonly compareMs: number;
   readonly machine: KeptState;
-  readonly store: Pick<StoreHost, 'checkpoints' | 'standby' | 'standbyServer'> | null;
+  readonly store: Pick<
+    StoreHost,
+    'checkpoints' | 'standby' | 'standbyServer' | 'replayUpTo'
+  > | null;
   incarnation(): Incarnation;
   /** Whether the replica runs, as opposed to being replaced or having ended. */
   isRunning(): boolean;

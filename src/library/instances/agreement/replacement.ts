@@ -1,11 +1,12 @@
 // Replaces a member's wrong state by the leader's. A state that has answered callers is first set aside in the store,
 // and its loss is recorded in the log.
 
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { LogIndex, NodeId } from '../../../core/raft/types.ts';
 import { NO_NODE } from '../../../core/raft/types.ts';
 import type { AsideOutcome } from '../checkpoints.ts';
 import type { AgreementHost, SendCommand } from './host.ts';
 import type { StateRecord } from './state-record.ts';
+import { hasLoss } from './table.ts';
 import { ASIDE_FAILING, FETCHING, ownLossText } from './texts.ts';
 
 /** The copy skips the entries of the calls in flight, so they get this long to finish. */
@@ -21,6 +22,7 @@ export class Replacement {
   readonly #record: StateRecord;
   readonly #send: SendCommand;
   #aside: 'due' | 'saving' | AsideOutcome = 'due';
+  #asideIndex: LogIndex = 0;
   #failedAt: number | null = null;
 
   constructor(host: AgreementHost, record: StateRecord, send: SendCommand) {
@@ -67,15 +69,16 @@ export class Replacement {
     const { round, what } = outvoted;
     const isSaved = this.#aside === 'saved';
     const loss = { round, what, isSaved };
-    if (round <= table.acceptedAt) return true;
-    const isRecorded = table.losses.some(one => one.round === round && (one.isSaved || !isSaved));
-    if (isRecorded) alarm(ownLossText(loss));
+    const isRecorded = hasLoss(table, loss);
+    if (isRecorded) this.#record.recordReported(this.#asideIndex);
     else this.#send({ do: 'lost', loss });
+    if (isRecorded && round > table.acceptedAt) alarm(ownLossText(loss));
     return isRecorded;
   }
 
   async #setAside(): Promise<void> {
-    const { clock, store, settings } = this.#host;
+    const { clock, machine, store, settings } = this.#host;
+    this.#asideIndex = machine.applied.index;
     this.#aside = 'saving';
     this.#aside = (await store?.checkpoints.saveOwnAside(settings.id)) ?? 'unsupported';
     if (this.#aside === 'failed') this.#failedAt = clock.now();

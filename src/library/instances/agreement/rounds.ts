@@ -75,12 +75,13 @@ export class Rounds {
 
   #report(own: Pick<Report, 'answered' | 'isLeaving'>): Report | null {
     const { settings, machine, incarnation } = this.#host;
-    const { print, outvoted, missed } = this.#record;
+    const { print, outvoted, missed, wasRead } = this.#record;
     if (missed !== null) return null;
     return {
       node: settings.id,
       print: print!,
       ...own,
+      ...(machine.tables.supports('readsInRounds') && { wasRead }),
       isOutvoted: outvoted !== null,
       isLeader: incarnation().replica.driver.isLeader,
       since: settings.since,

@@ -37,13 +37,15 @@ interface Stored {
   outvoted: Outvoted | null;
 }
 
-interface RecordHost {
+interface RecordHost extends Pick<AgreementRecord, 'beforeRestore'> {
   readonly clock: Pick<Clock, 'now'>;
   readonly machine: KeptState;
   /** False during the replay of a whole journal, which would otherwise scan the state for each of its rounds. */
   scans(): boolean;
   /** Called while entries are being applied. */
   changed(): void;
+  /** @param wasRead Describes the state that was replaced. */
+  restored(index: LogIndex, wasRead: boolean): void;
 }
 
 const NO_TABLE = emptyTable();
@@ -62,6 +64,8 @@ export class StateRecord implements AgreementRecord {
     indexes: [],
     results: [],
   };
+  /** The last command whose effect callers may have read, and the last index whose loss is reported. Not stored. */
+  #reads = { upTo: 0, reportedUpTo: 0 };
 
   constructor(host: RecordHost) {
     this.#host = host;
@@ -90,6 +94,34 @@ export class StateRecord implements AgreementRecord {
 
   get wrongAt(): LogIndex {
     return this.missed?.indexes.at(-1) ?? this.outvoted?.round ?? 0;
+  }
+
+  /** Whether callers may have seen effects that no round has kept. A state that lacks a command is merely behind. */
+  get wasRead(): boolean {
+    const { upTo, reportedUpTo } = this.#reads;
+    return this.missed === null && upTo > Math.max(this.keptAt, reportedUpTo);
+  }
+
+  recordRead(): void {
+    const { lastCommandIndex, tables } = this.#host.machine;
+    this.#reads.upTo = Math.max(lastCommandIndex, tables.lastChangeIndex ?? 0);
+  }
+
+  recordReported(index: LogIndex): void {
+    this.#reads.reportedUpTo = index;
+  }
+
+  forgetReads(): void {
+    this.#reads = { upTo: 0, reportedUpTo: 0 };
+  }
+
+  presentPrint(scans: boolean): Fingerprint {
+    const tally = this.#stored ? sum(this.#stored.older, this.#stored.recent, 1) : noTally();
+    return fingerprintOf(this.#host.machine, tally, scans);
+  }
+
+  beforeRestore(index: LogIndex, mayReplay: boolean): Promise<void> | null {
+    return this.#host.beforeRestore(index, mayReplay);
   }
 
   beginCluster(): void {
@@ -137,9 +169,11 @@ export class StateRecord implements AgreementRecord {
   }
 
   load(saved: Uint8Array | undefined, index: LogIndex): void {
+    const { wasRead } = this;
     this.#stored = saved ? (jsonCodec.decode(saved) as Stored) : null;
     this.missed = null;
     this.#history = { indexes: [], results: [] };
+    this.#host.restored(index, wasRead);
     if (!saved) return;
     this.#noteResults(index);
     this.#host.changed();

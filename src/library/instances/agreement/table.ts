@@ -5,7 +5,7 @@ import { unreachable } from '../../../core/raft/assert.ts';
 import type { LogIndex, NodeId } from '../../../core/raft/types.ts';
 import { NO_NODE } from '../../../core/raft/types.ts';
 import type { Decision, Report } from './decision.ts';
-import { Answered, decide, differenceFrom } from './decision.ts';
+import { decide, differenceFrom, wasSeen } from './decision.ts';
 
 const LOSSES_MAX = 10;
 
@@ -116,9 +116,9 @@ function endRound(table: AgreementTable): Decision | null {
   const { kept, answerer } = decision;
   const others = reports.filter(one => !kept.includes(one));
   if (table.keep !== NO_NODE) table.acceptedAt = Math.max(table.acceptedAt, round);
-  for (const { answered, print, isOutvoted } of others)
-    if (answered !== Answered.NOTHING && !isOutvoted)
-      addLoss(table, { round, what: differenceFrom(kept, print) ?? 'state', isSaved: false });
+  for (const one of others)
+    if (wasSeen(one) && !one.isOutvoted)
+      addLoss(table, { round, what: differenceFrom(kept, one.print) ?? 'state', isSaved: false });
   // Being the last to run does not make a state right.
   if (kept.every(({ isOutvoted }) => isOutvoted))
     addLoss(table, { round, what: 'state', isSaved: false });
@@ -138,4 +138,11 @@ export function addLoss(table: AgreementTable, loss: Loss): void {
   const known = table.losses.find(({ round }) => round === loss.round);
   const merged = { ...loss, isSaved: loss.isSaved || known?.isSaved === true };
   table.losses = [...table.losses.filter(one => one !== known), merged].slice(-LOSSES_MAX);
+}
+
+/** Whether the loss is recorded or accepted. */
+export function hasLoss({ acceptedAt, losses }: AgreementTable, { round, isSaved }: Loss): boolean {
+  return (
+    round <= acceptedAt || losses.some(one => one.round === round && (one.isSaved || !isSaved))
+  );
 }

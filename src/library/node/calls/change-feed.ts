@@ -21,6 +21,7 @@ export interface ChangesOptions {
 export class ChangeFeed<Command, Result> {
   readonly #command: Codec<unknown>;
   readonly #result: Codec<unknown>;
+  readonly #onRead: () => void;
   /** The open streams. One that was opened with `after` has the index up to which it needs no more changes. */
   readonly #streams = new Map<ChangeStream<Change<Command, Result>>, LogIndex | null>();
   readonly #history = new ChangeHistory();
@@ -32,7 +33,9 @@ export class ChangeFeed<Command, Result> {
   /** Null until the node has ended. */
   #end: { readonly error: KontikiError | null } | null = null;
 
-  constructor(command: Codec<unknown>, result: Codec<unknown>) {
+  /** @param onRead Called when a stream gets a result. */
+  constructor(command: Codec<unknown>, result: Codec<unknown>, onRead: () => void = () => {}) {
+    this.#onRead = onRead;
     this.#command = command;
     this.#result = result;
   }
@@ -142,6 +145,7 @@ export class ChangeFeed<Command, Result> {
       const command = this.#command.decode(written) as Command;
       const result = resultOf(reply, this.#result) as Result;
       const change = { index, term, command, result };
+      this.#onRead();
       stream.push(trace === undefined ? change : { ...change, trace });
     } catch (error) {
       const text = `the result at index ${index} can't be decoded: ${messageOf(error)}.`;

@@ -65,6 +65,13 @@ export interface AgreementRecord {
   beginCluster(): void;
   apply(index: LogIndex, command: { readonly do: string }): void;
   recordResult(index: LogIndex, reply: Uint8Array): void;
+  /** The application has looked at the state. */
+  recordRead(): void;
+  /**
+   * The state of `index` may replace this one once the promise resolves, or at once after null.
+   * @param mayReplay No replica has the state machine, so it may apply the journal meanwhile.
+   */
+  beforeRestore(index: LogIndex, mayReplay: boolean): Promise<void> | null;
   /** The checksum of the results up to a recently applied index. Undefined if unknown, as before cluster format 9. */
   resultsAt(index: LogIndex): number | undefined;
   /** The cluster that begins at this index has other results than the journal. */
@@ -180,11 +187,11 @@ export class NodeTables {
       this.names = new Bookkeeping(names);
       this.keys = keys;
       this.types = CommandTypes.decode(all.get(COMMAND_TYPES));
-      this.agreement?.load(all.get(AGREEMENT), index);
       this.comparison = comparison
         ? (jsonCodec.decode(comparison) as Comparison)
         : emptyComparison(0);
       this.lastChangeIndex = lastChange === undefined ? null : Number(decoder.decode(lastChange));
+      this.agreement?.load(all.get(AGREEMENT), index);
       this.locks.load(names);
       this.maps.load(maps, index);
       this.schedules.load(names);

@@ -195,6 +195,12 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     return this.user.snapshotReadableFrom ?? this.version;
   }
 
+  /** Runs a query of the application. */
+  query<T>(query: (machine: M) => T): T {
+    this.tables.agreement?.recordRead();
+    return query(this.user);
+  }
+
   /** Formats an encoded command for a message. */
   describe(data: Uint8Array): string {
     return show(this.#command.decode(data));

@@ -1,6 +1,6 @@
-// Careless releases on instances and standbys, under writes. Every acknowledged order keeps its amount, or the cluster
-// reports the difference until an operator has accepted it, and the store has a state with that amount. A deploy in
-// which only one program answers callers, or whose change is harmless, loses and reports nothing. After a crash of
+// Careless releases on instances and standbys, under writes and reads. Every order stays as callers have seen it, or the
+// cluster reports the difference until an operator has accepted it, and the store has a state with that order. A deploy
+// in which only one program has callers, or whose change is harmless, loses and reports nothing. After a crash of
 // all instances, the state in the store is a checkpoint with its journal, which the previous release replays.
 
 import type { Clock } from '../../../core/base/clock.ts';
@@ -8,6 +8,7 @@ import { pause } from '../../../core/base/clock.ts';
 import { messageOf } from '../../../core/base/errors.ts';
 import { optionsWithStore } from '../../../library/instances/with-store.ts';
 import { noMachine } from '../../../library/node/machine/no-machine.ts';
+import type { AnyStateMachine } from '../../../library/node/machine/state-machine.ts';
 import type { KontikiNode } from '../../../library/node/node.ts';
 import { createPlatform, episodeStats } from '../instances/instances-run.ts';
 import { MemoryJournal } from '../instances/memory-journal.ts';
@@ -32,7 +33,18 @@ const REFUSING = ['rename', 'throws', 'refuses'];
 /** Shorter than the deadline of a hand-over, which an orderly stop must not need. */
 const STOP_MS = 9500;
 const WAYS = ['rolling', 'rolling', 'all at once', 'recreate'] as const;
+const READS = ['read', 'localRead'] as const;
+const CALLS = ['order', 'order', 'order', ...READS] as const;
 const ALARMS = /DIFFER|STALLED|NEWER/;
+
+/** An order as a caller has seen it. Only a read shows the note. */
+interface Answer {
+  readonly id: number;
+  readonly amount: number;
+  readonly note?: number;
+  readonly atMs: number;
+  readonly pod: Pod;
+}
 
 export class ShopRun {
   readonly #platform: Platform;
@@ -44,7 +56,10 @@ export class ShopRun {
   readonly #areIsolated: boolean;
   /** Null for a process without the state machine. */
   readonly #releases = new Map<Pod, ShopRelease | null>();
-  readonly #told = new Map<number, { readonly amount: number; readonly atMs: number }>();
+  /** The audit looks at them directly, because a read would count as a caller's. */
+  readonly #machines = new Map<Pod, AnyStateMachine>();
+  readonly #stopping = new Set<Pod>();
+  readonly #told = new Set<Answer>();
   readonly #faults: FaultRecord[] = [];
   readonly #counts = { operations: 0, acknowledged: 0 };
   #release = FIRST_RELEASE;
@@ -52,6 +67,7 @@ export class ShopRun {
   #hadStandby = false;
 
   #takesCalls: (pod: Pod) => boolean = () => true;
+  #onlyReads: (pod: Pod) => boolean = () => false;
 
   constructor(options: SimulateOptions, plan: Plan) {
     const [world, chance] = [new World(), Prng.stream(options.seed, 'episodes')];
@@ -103,9 +119,11 @@ export class ShopRun {
       }),
       machine: pod => {
         const release = this.#releases.get(pod);
-        return release
+        const machine = release
           ? shopOf(release, Prng.stream(this.#options.seed, 'shop', pod.id))
           : noMachine();
+        this.#machines.set(pod, machine);
+        return machine;
       },
       mayFail: pod => this.#releases.get(pod) === null,
       run: (pod, node, clock) => this.#keepOrdering(pod, node, clock),
@@ -133,12 +151,16 @@ export class ShopRun {
     this.#hadStandby = false;
     const called = callers === 'old' ? before : release;
     this.#takesCalls = pod => callers === 'all' || this.#releases.get(pod) === called;
+    const readers = callers === 'all' && chance.pick([before, release, false]);
+    this.#onlyReads = pod => this.#releases.get(pod) === readers;
     await this.#deploy(release, way, isRough || allCrash);
     await this.#platform.pass(chance.below(3000));
-    if (release.bug !== undefined || chance.chance(0.3)) await this.#deploy(before, way, false);
+    const rollsBack = release.bug !== undefined || chance.chance(0.3);
+    if (rollsBack) await this.#deploy(before, way, false);
+    // The calls of a standby, and of a release that returns, can be answered by the other program.
+    const mayForward = rollsBack || this.#hadStandby || this.#areIsolated;
     const hasOneAnswerer =
-      this.#areIsolated ||
-      (mistake !== 'random' && !this.#hadStandby && (callers === 'old' || way === 'recreate'));
+      mistake !== 'random' && (way === 'recreate' || (callers === 'old' && !mayForward));
     await this.#audit(mistake in HARMLESS || (hasOneAnswerer && !isRough && !allCrash), before);
   }
 
@@ -190,7 +212,10 @@ export class ShopRun {
   }
 
   async #stop(pods: readonly Pod[]): Promise<void> {
-    for (const pod of pods) pod.stop();
+    for (const pod of pods) {
+      this.#stopping.add(pod);
+      pod.stop();
+    }
     await this.#platform.until(
       'a stop',
       () => pods.every(({ process }) => process.isDead),
@@ -205,8 +230,11 @@ export class ShopRun {
     const [crashMs, lastId] = [world.nowMs, this.#counts.operations];
     // A replica that has forwarded a call passes the answer on only when it has applied the command too.
     await this.#platform.pass(8100);
-    for (const [id, { atMs }] of this.#told)
-      if (id <= lastId && crashMs - atMs < UNCOMPARED_MS) this.#told.delete(id);
+    this.#forget(({ id, atMs }) => id <= lastId && crashMs - atMs < UNCOMPARED_MS);
+  }
+
+  #forget(isExempt: (answer: Answer) => boolean): void {
+    for (const answer of this.#told) if (isExempt(answer)) this.#told.delete(answer);
   }
 
   async #crashAll(pods: readonly Pod[]): Promise<void> {
@@ -216,7 +244,8 @@ export class ShopRun {
     const recordedUntilMs = world.nowMs - UNRECORDED_MS;
     // Answers for standbys may still be in the store.
     await this.#platform.pass(1000);
-    for (const [id, { atMs }] of this.#told) if (atMs > recordedUntilMs) this.#told.delete(id);
+    // The journal records results, so a replay can change a note unnoticed.
+    this.#forget(({ atMs, note }) => atMs > recordedUntilMs || note !== undefined);
     await this.#platform.until(
       'a takeover',
       () =>
@@ -230,19 +259,27 @@ export class ShopRun {
     // Callers of all instances would otherwise get answers from states that the last deploy has left different.
     await platform.pass(COMPARE_MS);
     this.#takesCalls = () => true;
+    this.#onlyReads = () => false;
     await platform.until('writes', () => this.#counts.acknowledged > acknowledged + 3);
     this.#takesCalls = () => false;
     await platform.pass(COMPARE_MS);
+    const ordersOn = (pod: Pod) =>
+      (this.#machines.get(pod) as unknown as { state: ShopState }).state.orders;
     await platform.until(
       'equal states',
-      () => new Set(platform.pods.map(ordersOn)).size === 1 && ordersOn(platform.pods[0]!) !== null,
+      () => new Set(platform.pods.map(pod => JSON.stringify(ordersOn(pod)))).size === 1,
     );
+    // A standby reports a loss after it has replaced its state.
+    await platform.pass(COMPARE_MS);
     if (world.halted) return;
-    const orders: ShopState['orders'] = JSON.parse(ordersOn(platform.pods[0]!)!);
-    const changed = [...this.#told].filter(([id, { amount }]) => orders[id] !== amount);
+    const orders = ordersOn(platform.pods[0]!);
+    const changed = [...this.#told].filter(answer => !has(orders, answer));
     const describe = (some: typeof changed) =>
       some
-        .map(([id, { amount, atMs }]) => `order ${id}: ${amount} at ${atMs} ms, now ${orders[id]}`)
+        .map(
+          ({ id, pod, atMs, ...seen }) =>
+            `order ${id}: ${JSON.stringify(seen)} on node ${pod.id} at ${atMs} ms, now ${JSON.stringify(orders[id])}`,
+        )
         .join('\n');
     const isReported = platform.pods.every(pod => alarmsOn(pod).includes('ANSWERS_DIFFERED'));
     judge.check(
@@ -260,14 +297,14 @@ export class ShopRun {
     const aside = await Promise.all(
       (this.#store?.aside?.splice(0) ?? []).map(file => ordersIn(file, before)),
     );
-    const gone = changed.filter(([id, { amount }]) => !aside.some(state => state[id] === amount));
+    const gone = changed.filter(answer => !aside.some(state => has(state, answer)));
     judge.check(
       'effects',
       0,
       gone.length === 0 || this.#store === null,
       () => `the store has no copy of:\n${describe(gone)}`,
     );
-    for (const [id] of changed) this.#told.delete(id);
+    for (const answer of changed) this.#told.delete(answer);
     if (isReported) this.#accept(this.#chance.pick(platform.pods));
     await platform.until(
       'the end of all alarms',
@@ -293,29 +330,36 @@ export class ShopRun {
     while (release) {
       await pause(clock, chance.below(2 * WRITE_EVERY_MS));
       if (!this.#takesCalls(pod)) continue;
-      const id = ++this.#counts.operations;
-      const told = (result: unknown) => {
-        this.#counts.acknowledged += 1;
-        this.#told.set(id, {
-          amount: (result as { amount: number }).amount,
-          atMs: pod.process.world.nowMs,
-        });
-      };
-
-      node.propose({ type: chance.pick(release.types), id } as never).then(told, () => {});
+      const kind = chance.pick(this.#onlyReads(pod) ? READS : CALLS);
+      if (kind === 'order') void this.#order(pod, node, chance.pick(release.types)).catch(() => {});
+      else void this.#readLatest(pod, node, kind).catch(() => {});
     }
+  }
+
+  async #order(pod: Pod, node: KontikiNode<Writes>, type: string): Promise<void> {
+    const id = ++this.#counts.operations;
+    const { amount } = (await node.propose({ type, id } as never)) as unknown as Answer;
+    this.#counts.acknowledged += 1;
+    this.#told.add({ id, amount, pod, atMs: pod.process.world.nowMs });
+  }
+
+  async #readLatest(
+    pod: Pod,
+    node: KontikiNode<Writes>,
+    kind: 'read' | 'localRead',
+  ): Promise<void> {
+    await node[kind](machine => {
+      // A replica serves reads until it ends, and so beyond its last round.
+      if (this.#stopping.has(pod)) return;
+      const { orders } = machine.snapshot() as unknown as ShopState;
+      for (const [id, order] of Object.entries(orders).slice(-3))
+        this.#told.add({ id: Number(id), ...order, pod, atMs: pod.process.world.nowMs });
+    });
   }
 }
 
-/** As JSON; null while the instance has no state. */
-function ordersOn({ node }: Pod): string | null {
-  try {
-    return node!.localRead(machine =>
-      JSON.stringify((machine.snapshot() as unknown as ShopState).orders),
-    );
-  } catch {
-    return null;
-  }
+function has(orders: ShopState['orders'], { id, amount, note }: Answer): boolean {
+  return orders[id]?.amount === amount && (note === undefined || orders[id].note === note);
 }
 
 function alarmsOn({ node }: Pod): string[] {

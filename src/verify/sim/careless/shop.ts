@@ -13,6 +13,8 @@ import { Prng } from '../time/prng.ts';
 
 export interface ShopRelease {
   readonly fee: number;
+  /** It is stored with each order, and is part of no result. */
+  readonly note: number;
   readonly version: number;
   /** The types under which it takes an order. */
   readonly types: readonly string[];
@@ -27,11 +29,12 @@ export interface ShopRelease {
 }
 
 export interface ShopState {
-  readonly orders: Record<number, number>;
+  readonly orders: Record<number, { readonly amount: number; readonly note: number }>;
 }
 
 export const FIRST_RELEASE: ShopRelease = {
   fee: 0,
+  note: 0,
   version: 1,
   types: ['order'],
   fields: 0,
@@ -52,6 +55,8 @@ export const HARMLESS: Readonly<Record<string, Change>> = {
 export const HARMFUL: Readonly<Record<string, Change>> = {
   fee: ({ fee }) => ({ fee: fee + 1 }),
   feeAndVersion: ({ fee, version }) => ({ fee: fee + 1, version: version + 1 }),
+  note: ({ note }) => ({ note: note + 1 }),
+  noteAndVersion: ({ note, version }) => ({ note: note + 1, version: version + 1 }),
   random: () => ({ bug: 'random' }),
   throws: () => ({ bug: 'throws' }),
   refuses: () => ({ bug: 'refuses' }),
@@ -63,7 +68,7 @@ export function shopOf(release: ShopRelease, chance: Prng): AnyStateMachine {
     if (bug === 'throws') throw new TypeError('a typo');
     if (bug === 'refuses') throw new Error('sold out');
     const amount = release.fee + (bug === 'random' ? chance.below(1000) : 0);
-    orders[id] = amount;
+    orders[id] = { amount, note: release.note };
     return release.isReversed ? { amount, id } : { id, amount };
   };
   const rewritten: typeof take = (...args) => take(...args);

@@ -13,7 +13,6 @@ import {
   isNewer,
   type StoredLease,
 } from '../../../library/stores/checkpoint-options.ts';
-import { ASIDE_KEPT } from '../../../library/stores/common.ts';
 import { notPerformed } from '../../../library/stores/not-performed.ts';
 import type { Prng } from '../time/prng.ts';
 import type { Process } from '../time/process.ts';
@@ -55,7 +54,7 @@ export class SimCheckpoints {
   /** Null for a store without the methods of the journal. */
   journal: MemoryJournal | null = null;
   newest: Stored | null = null;
-  /** The newest states that were set aside. Null for a store that keeps none. */
+  /** All states that were set aside; a real store keeps the last ten. Null for a store that keeps none. */
   aside: (readonly Uint8Array[])[] | null = null;
   /** The calls of these instances fail or hang. */
   readonly unreachableBy = new Set<NodeId>();
@@ -131,7 +130,7 @@ export class SimCheckpoints {
   async #saveAside(process: Process, state: AsyncIterable<Uint8Array>): Promise<void> {
     const chunks = await readAll(process, state);
     await this.#later(process, () => {
-      this.aside = [...this.aside!, chunks].slice(-ASIDE_KEPT);
+      this.aside = [...this.aside!, chunks];
     });
   }
 

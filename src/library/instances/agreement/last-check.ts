@@ -1,0 +1,139 @@
+// The last look at a state that callers have read, before a snapshot replaces it or its standby stops. A standby takes
+// no part in the rounds, and localRead() works even on an outvoted state, so the rounds alone would miss these reads.
+
+import { assert } from '../../../core/raft/assert.ts';
+import type { LogIndex } from '../../../core/raft/types.ts';
+import type { CapturedState } from '../checkpoints.ts';
+import type { Fingerprint } from './fingerprint.ts';
+import { differenceOf } from './fingerprint.ts';
+import type { AgreementHost, SendCommand } from './host.ts';
+import type { Outvoted, StateRecord } from './state-record.ts';
+import type { Loss } from './table.ts';
+import { hasLoss } from './table.ts';
+import { ownLossText } from './texts.ts';
+
+/** A stop waits this long for a round, and as long again for the record of a loss. */
+const STOP_WAIT_MS = 2000;
+
+type Finding = Pick<Loss, 'round' | 'what'>;
+
+/** The state that a restore is replacing. */
+interface Outgoing {
+  readonly index: LogIndex;
+  readonly lastChange: LogIndex | null;
+  readonly print: Fingerprint;
+  readonly outvoted: Outvoted | null;
+  /** Null if it can't be saved. */
+  readonly copy: CapturedState | null;
+}
+
+type Stop =
+  | { readonly kind: 'running' }
+  /** A standby waits for a round that follows the index `after`. */
+  | { readonly kind: 'comparing'; readonly after: LogIndex; readonly until: number }
+  | { readonly kind: 'reporting'; readonly until: number };
+
+export class LastCheck {
+  readonly #host: AgreementHost;
+  readonly #record: StateRecord;
+  readonly #send: SendCommand;
+  #outgoing: Outgoing | null = null;
+  #stop: Stop = { kind: 'running' };
+  #savesInFlight = 0;
+  /** The latest loss, until the table has it. */
+  #unrecorded: Loss | null = null;
+
+  constructor(host: AgreementHost, record: StateRecord, send: SendCommand) {
+    this.#host = host;
+    this.#record = record;
+    this.#send = send;
+  }
+
+  /** @param mayReplay No replica has the state machine. */
+  beforeRestore(index: LogIndex, mayReplay: boolean): Promise<void> | null {
+    const { isStarted, outvoted, wasRead, missed } = this.#record;
+    this.#outgoing = null;
+    if (!isStarted || missed !== null || !this.#host.machine.isSettled) return null;
+    // An outvoted state may get its first read during the restore.
+    return outvoted !== null || (wasRead && mayReplay) ? this.#capture(index) : null;
+  }
+
+  /** Called when the state of `index` has replaced the previous one. */
+  restored(index: LogIndex, wasRead: boolean): void {
+    const outgoing = this.#outgoing;
+    this.#outgoing = null;
+    const finding = outgoing && (outgoing.outvoted ?? this.#compare(outgoing, index));
+    if (finding === null) return;
+    this.#record.forgetReads();
+    if (wasRead) void this.#giveUp(finding, outgoing!.copy);
+  }
+
+  step(): void {
+    const loss = this.#unrecorded;
+    if (loss === null || hasLoss(this.#record.table, loss)) this.#unrecorded = null;
+    else this.#send({ do: 'lost', loss });
+  }
+
+  /** Called at the end of an orderly stop, until it returns true. */
+  mayStop(): boolean {
+    const [record, { clock, machine, store, incarnation }] = [this.#record, this.#host];
+    const [leader, until] = [store?.standby?.leader, clock.now() + STOP_WAIT_MS];
+    if (this.#stop.kind === 'running')
+      this.#stop = { kind: 'comparing', after: machine.applied.index, until };
+    if (this.#stop.kind === 'comparing') {
+      const { table, outvoted, wasRead, isStarted } = record;
+      const needsRound = isStarted && wasRead && !outvoted && table.decidedAt <= this.#stop.after;
+      if (leader && needsRound && clock.now() < this.#stop.until) {
+        if (table.round === null)
+          this.#send({ do: 'begin', expected: [...new Set([leader, ...table.holders])] });
+        return false;
+      }
+      this.#stop = { kind: 'reporting', until };
+      if (outvoted !== null && wasRead) {
+        record.recordReported(machine.applied.index);
+        void this.#giveUp(outvoted, store?.checkpoints.captureOwn() ?? null);
+      }
+    }
+    assert(this.#stop.kind === 'reporting', 'a stop ends with the report');
+    // A member that has been removed can only log its loss.
+    const canRecord = Boolean(leader) || incarnation().replica.driver.isLeader;
+    const isBusy = this.#savesInFlight > 0 || (this.#unrecorded !== null && canRecord);
+    return !isBusy || clock.now() >= this.#stop.until;
+  }
+
+  async #capture(index: LogIndex): Promise<void> {
+    const [record, { machine, store }] = [this.#record, this.#host];
+    if (record.outvoted === null) await store?.replayUpTo(index);
+    if (!machine.isSettled || record.missed !== null) return;
+    this.#outgoing = {
+      index: machine.applied.index,
+      lastChange: machine.tables.lastChangeIndex,
+      print: record.presentPrint(record.outvoted === null),
+      outvoted: record.outvoted,
+      copy: (await store?.checkpoints.captureOwn()) ?? null,
+    };
+  }
+
+  /** Returns null if the states are equal, or have not applied the same commands. */
+  #compare({ index, lastChange, print }: Outgoing, round: LogIndex): Finding | null {
+    if (index !== round && lastChange !== this.#host.machine.tables.lastChangeIndex) return null;
+    const restored = this.#record.presentPrint(true);
+    // A round between the two indexes has reset the checksum of results.
+    const { results } = index === round ? restored : print;
+    const what = differenceOf(print, { ...restored, results });
+    return what === null ? null : { round, what };
+  }
+
+  async #giveUp(
+    { round, what }: Finding,
+    captured: CapturedState | null | Promise<CapturedState | null>,
+  ): Promise<void> {
+    const { store, settings, alarm } = this.#host;
+    this.#savesInFlight += 1;
+    const copy = await captured;
+    const outcome = copy && (await store!.checkpoints.saveCapturedAside(settings.id, copy));
+    this.#savesInFlight -= 1;
+    this.#unrecorded = { round, what, isSaved: outcome === 'saved' };
+    alarm(ownLossText(this.#unrecorded));
+  }
+}

@@ -79,7 +79,7 @@ export { DevCluster, type DevClusterOptions, devCluster } from '../node/dev-clus
 export type { CommandContext } from '../node/machine/command-context.ts';
 export { DurableStateMachine } from '../node/machine/durable-state-machine.ts';
 export type { TraceContext } from '../node/machine/envelope.ts';
-export type { NoMachine } from '../node/machine/no-machine.ts';
+export { droppedMachine, type NoMachine } from '../node/machine/no-machine.ts';
 export {
   type ObjectMachine,
   type ObjectMachineOptions,

@@ -1,7 +1,7 @@
 // Instances whose programs differ, in virtual time. The plan `careless-instances` of the simulator adds load and overlap.
 
 import { describe, expect, test, vi } from 'vitest';
-import { objectMachine } from '../../../src/library/entry/index.ts';
+import { droppedMachine, objectMachine } from '../../../src/library/entry/index.ts';
 import { InstanceCore } from '../../../src/library/instances/core/core.ts';
 import { BackupReader, verifyBackup } from '../../../src/library/node/backups/format.ts';
 import { noMachine } from '../../../src/library/node/machine/no-machine.ts';
@@ -24,6 +24,12 @@ function shop({ fee = 1, type = 'pay', more, ...options }: Release = {}) {
   return {
     machine: objectMachine({ ...options, state: { total: 0, ...more }, commands }) as never,
   };
+}
+
+/** Its result does not show the fee. */
+function quietShop(fee: number) {
+  const commands = { pay: (state: { total: number }) => void (state.total += fee) };
+  return { machine: objectMachine({ state: { total: 0 }, commands }) as never, compareMs: 60_000 };
 }
 
 function inParts(restored: () => Promise<void>) {
@@ -128,6 +134,122 @@ describe.each(['peer', 'standby'])('a new %s', kind => {
   });
 });
 
+describe.each(['peer', 'standby'])('a state of a %s that callers have seen', kind => {
+  const looks: Record<string, (node: Replica) => unknown> = {
+    read: node => node.read(() => null),
+    localRead: node => node.localRead(() => null),
+    changes: node => node.changes({ after: 0 }).next(),
+  };
+
+  test.each(Object.keys(looks))('through %s() is set aside and reported', async name => {
+    const { s, old, node } = await pair(shop({ fee: 10 }), kind);
+    await s.done(old.repair({ keep: old.id }));
+    await s.pay(old);
+    await s.clock.advance(600);
+    await s.done(Promise.resolve(looks[name]!(node)));
+    expect([await s.seenOn(old, 20_000), (await s.seenAside())[0]]).toEqual([
+      [1, 'ANSWERS_DIFFERED'],
+      10,
+    ]);
+  });
+
+  test.each(['old', 'new'])('is not lost when the %s replica stops before a round', async who => {
+    const { s, old, node } = await pair(quietShop(10), kind, quietShop(1));
+    await s.done(old.repair({ keep: old.id }));
+    await s.pay(node);
+    await s.pay(old);
+    const [leaving, staying] = who === 'old' ? [old, node] : [node, old];
+    await s.done(leaving.close());
+    const [kept, aside] = who === 'old' && kind === 'peer' ? [20, 2] : [2, 20];
+    expect([await s.seenOn(staying), (await s.seenAside())[0]]).toEqual([
+      [kept, 'ANSWERS_DIFFERED'],
+      aside,
+    ]);
+  });
+
+  test('is not reported for a read of a map', async () => {
+    const { s, old, node } = await pair(shop({ fee: 10 }), kind);
+    await s.pay(old);
+    await s.done(node.map('settings').get('theme'));
+    expect([await s.seenOn(old, 20_000), s.store.aside]).toEqual([[1], []]);
+  });
+});
+
+test('a state that gets its first read after it was outvoted is set aside', async () => {
+  const { s, old, node } = await pair(shop({ fee: 10 }));
+  await s.pay(old);
+  s.delayMs = 20;
+  await s.clock.until(() => s.warnings.join().includes('differs from the others'));
+  expect(node.localRead(machine => machine.snapshot())).toEqual({ total: 10 });
+  expect([await s.seenOn(old), (await s.seenAside())[0]]).toEqual([[1, 'ANSWERS_DIFFERED'], 10]);
+});
+
+describe.each([
+  ['peer', 1],
+  ['peer', 3],
+  ['standby', 1],
+  ['standby', 2],
+])('a rolling update with a new %s, on %d replicas,', (kind, size) => {
+  const without = () => ({ machine: noMachine() });
+
+  async function service(first: () => object) {
+    const [s, nodes] = [new Shops(), [] as Replica[]];
+    for (let i = 0; i < size; i++) nodes.push(await s.add(first(), kind));
+    await s.done(nodes[0]!.map('settings').set('theme', 'dark'));
+    await s.clock.advance(3000);
+    const roll = async (release: () => object, meanwhile = async (_: Replica) => {}) => {
+      for (let i = 0; i < size; i++) {
+        nodes.push(await s.add(release(), kind));
+        await meanwhile(nodes.at(-1)!);
+        const old = nodes.shift()!;
+        await s.done(old.close().then(() => old.closed));
+        await s.clock.advance(12_000);
+      }
+      expect(await s.done(nodes[0]!.map('settings').get('theme'))).toBe('dark');
+      expect(JSON.stringify([nodes[0]!.health().problems, s.errors])).not.toMatch(/DIFFER|NEWER/);
+    };
+    return { s, nodes, roll };
+  }
+
+  test('adds the first state machine, whose commands wait for the last old replica', async () => {
+    const { s, nodes, roll } = await service(without);
+    await roll(shop, node => expect(s.pay(node)).rejects.toMatchObject({ code: 'VERSION_AHEAD' }));
+    expect([await s.pay(nodes[0]!), await s.seenOn(nodes.at(-1)!)]).toEqual([1, [1]]);
+  });
+
+  test('drops a state machine, and keeps maps and jobs', async () => {
+    const { s, nodes, roll } = await service(() =>
+      shop({ commandVersion: 3, migrate: saved => saved }),
+    );
+    await s.done(nodes[0]!.schedules.upsert('yearly', { handler: 'report', cron: '0 0 1 1 *' }));
+    await s.pay(nodes[0]!);
+    await roll(() => ({ machine: droppedMachine() }));
+    await roll(without);
+    await s.done(Promise.all(nodes.map(node => node.kill())));
+    const last = await s.add(without());
+    expect(await s.done(last.schedules.list())).toMatchObject([{ name: 'yearly' }]);
+  });
+});
+
+test.each([
+  ['reads a field', (saved: { total: number }) => ({ total: saved.total }), 1],
+  ['copies the fields', (saved: { total: number }) => ({ ...saved }), 1],
+  ['expects null', (saved: { total: number }) => saved ?? { total: 5 }, 6],
+])('a first state machine starts with a migrate() that %s', async (_, migrate, total) => {
+  const s = new Shops();
+  await s.done((await s.add({ machine: noMachine() })).close());
+  expect(await s.pay(await s.add(shop({ migrate })))).toBe(total);
+});
+
+test('a state that was dropped after a crash is not taken for an initial state', async () => {
+  const s = new Shops();
+  const old = await s.add();
+  await s.pay(old);
+  await s.crash(old);
+  await s.done((await s.add({ machine: droppedMachine() })).close());
+  await expect(s.add()).rejects.toThrow('had a state machine before');
+});
+
 test.each([undefined, (saved: { total: number }) => saved])(
   'a third version starts from the state of the second (migrate: %s)',
   async migrate => {
@@ -211,7 +333,7 @@ describe('if both sides have answered callers', () => {
     expect(await s.pay(node)).toBe(3);
     await s.done(Promise.all([old.close(), node.close()]));
     const next = await s.add();
-    expect([await s.seenOn(next), s.store.aside.length]).toEqual([[3, 'ANSWERS_DIFFERED'], 1]);
+    expect([await s.seenOn(next), s.store.aside.length]).toEqual([[3, 'ANSWERS_DIFFERED'], 2]);
     await expect(s.done(next.repair({ keep: 5 }))).rejects.toThrow('keep must be');
     await s.done(next.repair({ keep: next.id }));
     expect(await s.seenOn(next)).toEqual([3]);

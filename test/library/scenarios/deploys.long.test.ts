@@ -1,7 +1,7 @@
 // An application that changes or has a bug, on nodes with disks in virtual time.
 
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { noMachine } from '../../../src/library/node/machine/no-machine.ts';
+import { droppedMachine, noMachine } from '../../../src/library/node/machine/no-machine.ts';
 import { objectMachine } from '../../../src/library/node/machine/object-machine.ts';
 import type { KontikiNode } from '../../../src/library/node/node.ts';
 import { NodeCluster } from '../../support/node-cluster.ts';
@@ -18,6 +18,8 @@ interface Release {
   readonly commandVersion?: number;
   readonly migrates?: boolean;
   readonly hasGifts?: boolean;
+  /** Takes the place of the shop. */
+  readonly machine?: () => object;
 }
 
 const shop = ({
@@ -75,7 +77,7 @@ class Shop extends NodeCluster {
   async deploy(release: Release, ...ids: number[]): Promise<this> {
     for (const id of ids) {
       if (this.nodes.has(id)) await this.stop(id);
-      const options = { ...this.options, machine: shop(release) as never };
+      const options = { ...this.options, machine: (release.machine?.() ?? shop(release)) as never };
       await this.start(id, { with: this.ids, rejoin: true, options });
       await this.clock.advance(700);
     }
@@ -444,4 +446,47 @@ describe('a deploy', () => {
     await c.deploy({ isFixed: true }, 1);
     expect([await c.problems(), await c.totals()]).toEqual([[], [2]]);
   });
+});
+
+describe.each([5, 10_000])('with a snapshot every %d entries, a rolling update', snapshotCount => {
+  const WITHOUT = { machine: noMachine };
+
+  async function fillMap(c: Shop): Promise<void> {
+    await c.clock.advance(3000);
+    for (let i = 1; i <= 12; i++) await c.run(c.at(1).map('settings').set('size', i));
+  }
+
+  test('adds the first state machine, and can return until the last node has it', async () => {
+    const c = await start({ snapshotCount }, WITHOUT);
+    await fillMap(c);
+    await c.deploy({}, 1);
+    await expect(c.send(1, 'loud')).rejects.toMatchObject({ code: 'VERSION_AHEAD' });
+    await fillMap(c);
+    await c.deploy(WITHOUT, 1);
+    expect(await c.problems()).toEqual([]);
+    await c.deploy({}, 2, 3);
+    await expect(c.send(2, 'loud')).rejects.toThrow('node 1 has no command');
+    await (await c.deploy({}, 1)).send(1, 'loud');
+    expect([await c.problems(), await c.totals()]).toEqual([[], [1, 1, 1]]);
+  });
+
+  test.each(['close', 'kill'] as const)('drops a state machine after %s()', async end => {
+    const c = await start({ snapshotCount }, { commandVersion: 2, migrates: true });
+    await fillMap(c);
+    for (const type of ['loud', 'newer']) await c.send(1, type);
+    await c.run(c.at(1)[end]());
+    await c.deploy({ machine: droppedMachine }, 1);
+    await expect(c.send(2, 'loud')).rejects.toMatchObject({ code: 'VERSION_AHEAD' });
+    expect((await c.problems()).join()).not.toMatch(/DIFFER|STALLED/);
+    await (await c.deploy({ machine: droppedMachine }, 2, 3)).deploy(WITHOUT, ...ALL);
+    const size = await c.run(c.at(3).map('settings').get('size'));
+    expect([await c.problems(), size]).toEqual([[], 12]);
+  });
+});
+
+test('a node that was not given the state machine holds up no command', async () => {
+  const c = await (await start()).deploy({ machine: noMachine }, 3);
+  await c.clock.advance(3000);
+  expect(await c.send(1, 'loud')).toBe(1);
+  await expect(c.run(c.at(3).closed)).rejects.toThrow('droppedMachine()');
 });

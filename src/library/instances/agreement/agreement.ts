@@ -75,7 +75,8 @@ export class Agreement implements RoutePolicy {
       replacement: () => this.#replacement,
       forwards: () => typeof this.route(true) === 'number',
     });
-    host.machine.tables.agreement = this.record;
+    // The findings about a state are dropped with it.
+    if (!host.machine.state.description.isDropped) host.machine.tables.agreement = this.record;
   }
 
   get problems(): LocalProblem[] {

@@ -41,5 +41,7 @@ export function hasRounds({ incarnation }: AgreementHost): boolean {
 /** The running members with which this replica compares its state. */
 export function peersOf(host: AgreementHost): NodeId[] {
   const { router, presentMembers } = host.incarnation();
-  return router !== null && hasRounds(host) ? presentMembers : [];
+  if (router === null || !hasRounds(host)) return [];
+  const { withoutMachine } = host.machine.tables.types;
+  return presentMembers.filter(node => !withoutMachine.includes(node));
 }

@@ -4,6 +4,7 @@
 import { NO_NODE } from '../../../core/raft/types.ts';
 import type { Report } from './decision.ts';
 import type { AgreementHost, SendCommand } from './host.ts';
+import { peersOf } from './host.ts';
 import type { StateRecord } from './state-record.ts';
 
 /** The wait for a member that is connected, but does not report. The answerer's state usually has to continue. */
@@ -37,8 +38,9 @@ export class Rounds {
     if (membership.index !== this.#members.index) this.#members = { index: membership.index, at };
     if (round === null) {
       // A link may be about to come up, as after a join. A holder must not lose by missing the round.
+      const peers = peersOf(this.#host);
       const others = [...membership.members.keys()].filter(
-        one => presentMembers.includes(one) || holders.includes(one),
+        one => peers.includes(one) || holders.includes(one),
       );
       if (isNeeded || keep !== NO_NODE || this.#isDue)
         this.#send({ do: 'begin', expected: [...new Set([node, ...others])] });

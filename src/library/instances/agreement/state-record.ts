@@ -103,7 +103,8 @@ export class StateRecord implements AgreementRecord {
   }
 
   recordRead(): void {
-    const { lastCommandIndex, tables } = this.#host.machine;
+    const { lastCommandIndex, tables, state } = this.#host.machine;
+    if (state.description.isAbsent) return;
     this.#reads.upTo = Math.max(lastCommandIndex, tables.lastChangeIndex ?? 0);
   }
 

@@ -126,7 +126,7 @@ export class Consistency {
     if (this.faults === null || lastCommandIndex === 0 || !tables.supports('closingSnapshots'))
       return null;
     // The commands may be those of a state machine that this process was not given.
-    if (state.description.isAbsent) return null;
+    if (state.description.isAbsent && !state.description.isDropped) return null;
     // The next start may be a rollback, or send the snapshot to a node that is not updated.
     const others =
       version === 1 ? [] : this.verdict.roster().members.filter(id => id !== this.#parts.id);
@@ -200,7 +200,7 @@ export class Consistency {
     this.#timer = clock.after(Math.min(compareMs, TICK_MS), () => {
       this.#scheduleTick();
       this.versions.announce();
-      this.types.check();
+      this.types.tick();
       this.results.tick();
       this.#tick();
     });

@@ -13,13 +13,15 @@ import type { TypeList } from '../versions/command-types.ts';
 import { NEEDS_STAMPS } from './command-context.ts';
 import type { WarningMachine } from './durable-state-machine.ts';
 import { FORMAT_FROM, WARN_WITH } from './durable-state-machine.ts';
-import { isNoMachine } from './no-machine.ts';
+import { isDropped, isNoMachine } from './no-machine.ts';
 import type { AnyStateMachine, Versioned } from './state-machine.ts';
 import { COMMANDS, INITIAL_STATE, MIGRATES, TYPES } from './state-shape.ts';
 
 export interface MachineDescription {
-  /** The node was created without `machine`. */
+  /** The node was created without `machine`, or with droppedMachine(). */
   readonly isAbsent: boolean;
+  /** It discards the state and the commands of an earlier state machine. */
+  readonly isDropped: boolean;
   /** Its commands are proposed with a time and a random seed. */
   readonly needsStamps: boolean;
   readonly scanner: StateScanner | null;
@@ -73,6 +75,7 @@ export function describeMachine(machine: object): MachineDescription {
     // An objectMachine() without migrate() takes the previous version's state as it is, so they have one shape.
     readableFrom: declared.snapshotReadableFrom ?? Math.max(1, commandVersion - (migrates ? 0 : 1)),
     isAbsent: isNoMachine(machine),
+    isDropped: isDropped(machine),
     needsStamps: NEEDS_STAMPS in machine,
     scanner: declared[SCANNER] ?? null,
     object: initialState && commands ? { initialState, commands, migrates } : null,

@@ -29,6 +29,7 @@ import type { MachineSettings } from './machine-settings.ts';
 import { ANNOUNCEMENT_REPLY, coordinationReply } from './reply.ts';
 import { jsonCodec } from './state-machine.ts';
 import { STATE_VERSION } from './state-version.ts';
+import type { History } from './user-state.ts';
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
@@ -196,6 +197,17 @@ export class NodeTables {
       this.maps.load(maps, index);
       this.schedules.load(names);
     };
+  }
+
+  /** Describes a snapshot before it is loaded. */
+  historyOf(names: Names): History {
+    if (Number(decoder.decode(names.get(LAST_CHANGE))) > 0) return 'used';
+    const tables = [this.types, CommandTypes.decode(names.get(COMMAND_TYPES))];
+    const isGaining =
+      names.has(LAST_CHANGE) &&
+      names.has(INITIAL_FIELDS) &&
+      tables.some(types => types.withoutMachine.length > 0);
+    return isGaining ? 'gaining' : 'unused';
   }
 
   sharedImage(): Uint8Array {

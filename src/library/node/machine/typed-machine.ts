@@ -33,7 +33,7 @@ import {
   writeImage,
 } from './machine-image.ts';
 import type { MachineSettings } from './machine-settings.ts';
-import { missingMachineError } from './no-machine.ts';
+import { missingMachineError, NO_MACHINE } from './no-machine.ts';
 import {
   type CaptureNames,
   INITIAL_FIELDS,
@@ -229,6 +229,9 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
         const content = this.#read(entry);
         const { note } = content;
         if (note === null || traitsOf(note).checkpoint !== 'none') this.changedIndex = entry.index;
+        // As after a command, the next release then gets a new snapshot, which lacks the dropped state.
+        if (note?.kind === 'types' && this.state.description.isDropped)
+          this.lastCommandIndex = entry.index;
         if (note === null) {
           this.lastCommandIndex = entry.index;
           replies.push(this.#applyUserCommand(entry, content));
@@ -346,12 +349,13 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     isOptional: boolean,
   ): Promise<void> {
     const { names, frame } = await takeNames(frames);
+    if (this.state.description.isDropped) names.delete(STATE_VERSION);
     const newer = checkStateVersion(names.get(STATE_VERSION), this.user, isOptional);
     const loadTables = await this.tables.decode(names);
     this.#isChanging = true;
     if (this.backend !== null) await this.backend.restore(frame, frames, { last, names, newer });
     else if (names.has(DURABLE_STATE)) throw otherKindError('on disk', 'in memory');
-    else await this.state.restore(frame, frames);
+    else await this.state.restore(frame, frames, this.tables.historyOf(names));
     this.state.addNewFields(names.get(INITIAL_FIELDS));
     loadTables(last.index);
     this.hasNewShape = isNewShape(names.get(STATE_VERSION), this.readableFrom);
@@ -398,6 +402,7 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
   }
 
   #applyUserCommand(entry: Entry, userCommand: UserCommand): Uint8Array {
+    if (this.state.description.isDropped) return this.#discard(entry.index, userCommand);
     const { version, fence, key } = userCommand;
     const repeated = key === undefined ? null : this.#replyToRepeat(entry.index, key, userCommand);
     if (repeated !== null) return repeated;
@@ -422,6 +427,15 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
       this.#devChecks.afterCommand(this.state, { index, wasRefused: !tookEffect(reply), describe });
     }
     return reply;
+  }
+
+  /** The result is not comparable with that of a node which has the state. */
+  #discard(index: LogIndex, { isTransaction }: UserCommand): Uint8Array {
+    if (isTransaction) throw otherFormError(true);
+    // The command may have taken effect elsewhere, so no later state machine may take this state for unused.
+    this.tables.lastChangeIndex = index;
+    this.#settings.divergenceCheck?.restored(index);
+    return refusalReply(new Error(NO_MACHINE));
   }
 
   #applyOne({ index, term }: Entry, userCommand: UserCommand): Uint8Array {

@@ -30,6 +30,12 @@ const SMALL_BYTES = 64 * 1024;
 /** As a test, a new state is encoded after the 1st, 2nd, 4th, ... command, up to this count. */
 const TRIALS_MAX = 1024;
 
+/**
+ * `used`: a command has taken effect in the snapshot's state. `gaining`: none has, and some nodes still run without a state
+ * machine, so the state is at most the initial one of the service's first machine.
+ */
+export type History = 'unused' | 'gaining' | 'used';
+
 interface Settings {
   now(): number;
   readonly log: Log;
@@ -155,11 +161,13 @@ export class UserState {
     );
   }
 
-  restore(first: Frame, rest: AsyncGenerator<Frame>): Promise<void> {
-    if (this.description.isAbsent && !this.#isEmpty(first)) throw missingMachineError();
+  restore(first: Frame, rest: AsyncGenerator<Frame>, history: History): Promise<void> {
+    const { isAbsent, isDropped } = this.description;
+    if (isDropped || (isAbsent && history === 'gaining')) return skipState(first, rest);
+    if (isAbsent && !this.#isEmpty(first)) throw missingMachineError();
     this.#commands = TRIALS_MAX;
     return first.kind === FrameKind.STATE
-      ? this.#restoreWhole(first, rest)
+      ? this.#restoreWhole(first, rest, history)
       : this.#restoreParts(first, rest);
   }
 
@@ -228,11 +236,27 @@ export class UserState {
     return framesOf(following(), following, () => parts.return?.());
   }
 
-  async #restoreWhole({ bytes }: Frame, frames: AsyncGenerator<Frame>): Promise<void> {
+  async #restoreWhole(
+    { bytes }: Frame,
+    frames: AsyncGenerator<Frame>,
+    history: History,
+  ): Promise<void> {
     await nextFrame(frames, FrameKind.END);
     const { user } = this;
     if (!('restore' in user)) throw wrongSnapshotKindError('as a whole', 'restore()');
+    if (this.#initialState && history !== 'used' && isNull(bytes))
+      return this.#begin(user, this.#initialState());
     this.#timed('restore()', () => user.restore(this.#state.decode(bytes) as never), bytes);
+  }
+
+  /** Gives the first objectMachine() of a service its state. A migrate() may choose that, but need not expect null. */
+  #begin(user: StateMachine<never, unknown, unknown>, initial: unknown): void {
+    try {
+      user.restore(null);
+      addNewFields(user.snapshot(), initial, []);
+    } catch {
+      user.restore(initial);
+    }
   }
 
   async #restoreParts(first: Frame, frames: AsyncGenerator<Frame>): Promise<void> {
@@ -296,6 +320,16 @@ export class UserState {
       `${what} and its codec blocked the event loop for ${Math.round(tookMs)} ms. ${next}`,
     );
   }
+}
+
+/** A node without a state machine has saved these bytes, so the user's codec may not read them. */
+function isNull(bytes: Uint8Array): boolean {
+  const empty = stateCodec.encode(null);
+  return bytes.length === empty.length && empty.every((byte, i) => bytes[i] === byte);
+}
+
+async function skipState(first: Frame, rest: AsyncGenerator<Frame>): Promise<void> {
+  for (let frame = first; frame.kind !== FrameKind.END; ) frame = await nextFrame(rest);
 }
 
 function* framesOf(

@@ -4,7 +4,7 @@
 import { jsonCodec } from '../../../core/base/json-codec.ts';
 import type { NodeId } from '../../../core/raft/types.ts';
 
-/** In ascending order. Null for a state machine that does not list its types. */
+/** In ascending order. Null for a state machine that does not list its types, and empty for a node without one. */
 export type TypeList = readonly string[] | null;
 
 export type TypesCommand =
@@ -44,6 +44,10 @@ export class CommandTypes {
 
   get nodes(): NodeId[] {
     return [...this.#byNode.keys()];
+  }
+
+  get withoutMachine(): NodeId[] {
+    return this.#listing.filter(node => this.#byNode.get(node)!.length === 0);
   }
 
   /** Whether the table describes this node correctly. */

@@ -18,6 +18,11 @@ export class TypeAnnouncer {
   readonly #parts: TypeAnnouncerParts;
   readonly #inFlight = new Set<TypesCommand['do']>();
   #checked: CommandTypes | null = null;
+  /**
+   * A node without a state machine announces that, so that the commands of the service's first machine wait until all
+   * nodes have it. One that merely was not given the cluster's machine must not hold up commands, so it catches up first.
+   */
+  #absence: 'unknown' | 'reading' | 'announces' | 'silent' = 'unknown';
 
   constructor(parts: TypeAnnouncerParts) {
     this.#parts = parts;
@@ -34,12 +39,21 @@ export class TypeAnnouncer {
     this.check();
   }
 
+  tick(): void {
+    const { machine, replica } = this.#parts;
+    const isDue = machine.state.description.isAbsent && this.#absence === 'unknown';
+    if (isDue && replica.kind !== 'client' && machine.applied.index > 0) this.#checkAbsence();
+    this.check();
+  }
+
   check(): void {
     const { machine, replica, versions } = this.#parts;
-    const { types, isAbsent } = machine.state.description;
+    const { types, isAbsent, isDropped } = machine.state.description;
     const { types: table } = machine.tables;
     const { id: node } = replica.driver;
-    if (isAbsent || (types === null && table.size === 0)) return;
+    if (isAbsent && (replica.kind === 'client' || !(isDropped || this.#absence === 'announces')))
+      return;
+    if (types === null && table.size === 0) return;
     // Guests and clients apply no commands.
     if (replica.kind !== 'disk' && machine.applied.index === 0) return;
     if (!supports(replica.membership.formats, 'commandTypes')) return;
@@ -50,6 +64,22 @@ export class TypeAnnouncer {
     const present = replica.driver.isLeader && !isHarmless ? versions.all() : null;
     const nodes = table.nodes.filter(one => present?.has(one) === false);
     if (nodes.length > 0) this.#propose({ do: 'forget', nodes });
+  }
+
+  #checkAbsence(): void {
+    const { machine, replica } = this.#parts;
+    this.#absence = 'reading';
+    replica.driver.read({
+      ready: () => {
+        const { types } = machine.tables;
+        const hasNoMachine = types.size === 0 && machine.lastCommandIndex === 0;
+        this.#absence = hasNoMachine || types.withoutMachine.length > 0 ? 'announces' : 'silent';
+        this.check();
+      },
+      failed: () => {
+        this.#absence = 'unknown';
+      },
+    });
   }
 
   #propose(order: TypesCommand): void {

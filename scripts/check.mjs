@@ -40,6 +40,8 @@ const SEEDS = [
   ['seeds with careless releases', ...seeds('1-6', '--plan', 'careless', '--stack', 'node')],
   ['seeds with careless releases on instances', ...seeds('1-4', '--plan', 'careless-instances')],
   ['seeds with transactions', ...seeds('1-4', '--plan', 'transactions', '--stack', 'node')],
+  ['seeds with hints of crashes', ...seeds('1-20', '--plan', 'crashes')],
+  ['seeds with one crash', ...seeds('1-6', '--plan', 'single-crash')],
   ['seeds with old disks', ...seeds('1-20', '--plan', 'yesterday')],
   ['seeds with automatic repair', ...seeds('1-10', '--plan', 'repair', '--stack', 'kv')],
   ['seeds with resizing', ...seeds('1-1', '--plan', 'resize')],

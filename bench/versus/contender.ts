@@ -89,23 +89,28 @@ export class Contender {
     return residentMegabytes(this.#cluster.member(await this.#cluster.leader()).pid);
   }
 
-  /** Kills the leader. Resolves to the milliseconds until a follower has taken a write. */
-  async failOver(): Promise<number> {
-    const cluster = this.#cluster;
-    await cluster.converged();
-    const endpoints = [cluster.member(await cluster.follower()).endpoint];
-    await using client = new EtcdClient({ endpoints });
-    await client.put('failover', '');
-    await cluster.kill(await cluster.leader());
-    for (const from = performance.now(); performance.now() - from < FAILOVER_MS_MAX; ) {
-      const put = client.put('failover', '', { deadlineMs: 50 });
-      if (await put.catch(() => false)) return performance.now() - from;
-    }
-    throw new Error('no write succeeds after the death of the leader');
+  failOver(): Promise<number> {
+    return failOver(this.#cluster);
   }
 
   #cpuSeconds(): number {
     const running = this.#cluster.members.filter(member => member.isRunning);
     return running.reduce((sum, { pid }) => sum + cpuSeconds(pid), 0);
   }
+}
+
+/** Kills the leader. Resolves to the milliseconds until a follower has taken a write. */
+export async function failOver(cluster: ProcessCluster): Promise<number> {
+  await cluster.converged();
+  const endpoints = [cluster.member(await cluster.follower()).endpoint];
+  await using client = new EtcdClient({ endpoints });
+  await client.put('failover', '');
+  const leader = await cluster.leader();
+  const from = performance.now();
+  await cluster.kill(leader);
+  while (performance.now() - from < FAILOVER_MS_MAX) {
+    const put = client.put('failover', '', { deadlineMs: 50 });
+    if (await put.catch(() => false)) return performance.now() - from;
+  }
+  throw new Error('no write succeeds after the death of the leader');
 }

@@ -4,11 +4,8 @@
 import { call } from '../../core/base/call.ts';
 import type { KontikiError } from '../../core/base/errors.ts';
 import type { LogId } from '../../core/raft/types.ts';
-import { emptyPutRequest, encodePutRequest } from '../../etcd/api/kv-codec.ts';
-import { toBytes } from '../../etcd/api/proto-writer.ts';
-import { encodeCommand } from '../../etcd/kv/commands/command.ts';
-import { CommandTag } from '../../etcd/kv/commands/command-tag.ts';
 import type { DemoCluster, DemoNode } from './demo-cluster.ts';
+import { putCommand } from './demo-writes.ts';
 
 const KEY = 'demo/side';
 const MINORITY_TIMEOUT_MS = 1000;
@@ -74,7 +71,7 @@ export class DemoPartition {
     await new Promise(setImmediate);
     for (let index = before.index + 1; index <= driver.report().raft.last.index; index++) {
       const entry = driver.entryAt(index)!;
-      if (Buffer.compare(entry.data, putCommand('minority')) !== 0) continue;
+      if (Buffer.compare(entry.data, putCommand(KEY, 'minority')) !== 0) continue;
       this.#uncommitted = { node: leader, entry };
       this.#print(`${leader.name} appended "put ${KEY} minority" as ${entryName(entry)}`);
     }
@@ -82,7 +79,9 @@ export class DemoPartition {
 
   #put({ name, driver }: DemoNode, value: string, timeoutMs?: number): Promise<void> {
     const put = `"put ${KEY} ${value}"`;
-    return call({}, 'unknown', sink => driver!.propose(putCommand(value), sink, timeoutMs)).then(
+    return call({}, 'unknown', sink =>
+      driver!.propose(putCommand(KEY, value), sink, timeoutMs),
+    ).then(
       () => this.#print(`${name} committed ${put}`),
       ({ code }: KontikiError) => this.#print(`${name} could not commit ${put}: ${code}`),
     );
@@ -119,9 +118,4 @@ function namesOf(nodes: readonly DemoNode[]): string {
 
 function entryName({ index, term }: LogId): string {
   return `entry ${index} of term ${term}`;
-}
-
-function putCommand(value: string): Uint8Array {
-  const request = { ...emptyPutRequest(), key: Buffer.from(KEY), value: Buffer.from(value) };
-  return encodeCommand(CommandTag.PUT, toBytes(encodePutRequest, request));
 }

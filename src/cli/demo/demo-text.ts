@@ -82,7 +82,7 @@ export function eventLine(time: Date, key: string, text: string): string {
 }
 
 export const HELP_LINES = [
-  'k  kills the leader as a crash would: nothing is flushed or handed over',
+  'k  kills the leader as a crash would, and times a put of demo/killed',
   'r  restarts the node that was killed first; it reads its files and catches up',
   'p  cuts the leader off with a minority and puts demo/side on both sides; p again heals the network',
   'o  opens the playground: Raft step by step, in your browser',

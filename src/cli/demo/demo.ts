@@ -17,6 +17,7 @@ import { DemoCluster, type DemoNode } from './demo-cluster.ts';
 import { DemoPartition } from './demo-partition.ts';
 import { type DemoPorts, demoPorts } from './demo-ports.ts';
 import { banner, eventLine, HELP_LINES } from './demo-text.ts';
+import { putThrough } from './demo-writes.ts';
 import { openBrowser, servePage } from './page-server.ts';
 
 export interface DemoFlags {
@@ -209,7 +210,18 @@ class Demo {
     this.#killed.push(leader);
     this.#markLeaderless();
     this.#printEvent(`killed ${leader.name} (leader, term ${term})`, 'k');
-    await leader.kill();
+    const killing = leader.kill();
+    void this.#reportPause(leader);
+    await killing;
+  }
+
+  async #reportPause(killed: DemoNode): Promise<void> {
+    const from = this.#leaderlessAt;
+    const { running, network } = this.#cluster;
+    const driver = running.find(node => !network.cutOff.has(node.driver!.id))?.driver;
+    if (!driver || !(await putThrough(driver, 'demo/killed', killed.name))) return;
+    this.#reportLeaderChange();
+    this.#printEvent(`writes paused for ${ms(performance.now() - from)}`);
   }
 
   #reportLostMajority(): void {

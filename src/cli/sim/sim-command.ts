@@ -47,7 +47,7 @@ export const simCommand = buildCommand<SimFlags, [], CliContext>({
       plan: option(
         parsePlan,
         'JSON',
-        "Settings instead of the seed's own, or a name: usual, yesterday, instances, clients, repair, resize, declared, stored, durable, migrations, careless, careless-instances, transactions, production, single-node, single-service, single-server, all",
+        "Settings instead of the seed's own, or a name: usual, yesterday, instances, clients, repair, resize, declared, stored, durable, migrations, careless, careless-instances, transactions, production, crashes, single-crash, single-node, single-service, single-server, all",
       ),
       faults: option(parseNumbers, 'N,N', 'With --seed: only these of its faults, or none'),
       operations: option(parseNumbers, 'N,N', 'With --seed: only these of its operations'),

@@ -3,7 +3,7 @@ import { drawPlan, NAMED_PLANS } from '../../verify/sim/index.ts';
 import { ALL_PLANS, DEFAULT_MIX, variantOf } from './sim-mix.ts';
 import { checkedPlan } from './sim-plan.ts';
 
-const SEEDS = Array.from({ length: 200 }, (_, i) => 16 * i);
+const SEEDS = Array.from({ length: 400 }, (_, i) => 16 * i);
 
 test('each worker of a sweep gets every plan of the mix', () => {
   const plans = SEEDS.map(seed => variantOf(ALL_PLANS, seed).plan);

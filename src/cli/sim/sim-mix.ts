@@ -11,6 +11,8 @@ export type Mix = readonly Variant[];
 /** The other named plans run only on the stack `core`, or ignore the stack. */
 const STACKS_OF_PLAN: Readonly<Record<string, readonly Stack[]>> = {
   usual: STACKS,
+  crashes: STACKS,
+  'single-crash': ['node'],
   repair: ['kv', 'node'],
   stored: ['node'],
   durable: ['node'],
@@ -35,9 +37,22 @@ export const DEFAULT_MIX: Mix = [
   ...Array<Variant>(15).fill({ stack: 'core' }),
 ];
 
+const ALSO_WITH_HINTS = [
+  'instances',
+  'transactions',
+  'production',
+  'single-node',
+  'single-service',
+  'single-server',
+];
+
 export const ALL_PLANS: Mix = [
   ...STACKS.map(stack => ({ stack })),
   ...Object.keys(NAMED_PLANS).flatMap(variantsOf),
+  ...ALSO_WITH_HINTS.flatMap(variantsOf).map(({ plan, ...rest }) => ({
+    ...rest,
+    plan: { ...plan, crashHints: true },
+  })),
 ];
 
 /** Depends only on the seed, and not on the range or the number of workers. */

@@ -32,6 +32,7 @@ const OPTIONAL = {
   transactions: true,
   servers: true,
   singleFault: true,
+  crashHints: true,
 };
 const LESS_THAN_ONE: Readonly<Record<string, number>> = { operationsPerSecond: 0.01 };
 

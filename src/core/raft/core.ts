@@ -73,9 +73,16 @@ export interface LeaderRole {
   timeoutNowSent: boolean;
 }
 
+export interface PreCandidateRole {
+  readonly kind: 'preCandidate';
+  readonly votes: Map<NodeId, boolean>;
+  /** Set if the pre-vote began before the election timeout, because this leader seemed gone. */
+  readonly early?: { readonly gone: NodeId; ticks: number };
+}
+
 export type Role =
   | { readonly kind: 'follower'; leader: NodeId }
-  | { readonly kind: 'preCandidate'; readonly votes: Map<NodeId, boolean> }
+  | PreCandidateRole
   | {
       readonly kind: 'candidate';
       readonly votes: Map<NodeId, boolean>;
@@ -174,6 +181,8 @@ export class Core {
   knownLeader = { term: 0, id: NO_NODE };
   /** The tick at which a leader was last heard. Starts at 0, because one may have been heard just before a restart. */
   heardAtTick = 0;
+  /** The latest term whose leader is known to serve no lease reads. */
+  termWithoutLease: Term = 0;
   /** The value that this replica writes as its leadership mark (marks.ts); 0 if it writes none. */
   mark = 0;
   /** False while the voter with this id in the log may be an earlier replica, whose disk is lost. */

@@ -1,7 +1,7 @@
 // Elections: both sides of RequestVote, PreVote (§9.6), and the campaign after a leadership transfer (§3.10).
 
 import { assert } from './assert.ts';
-import type { Core, LeaderRole } from './core.ts';
+import type { Core, LeaderRole, PreCandidateRole } from './core.ts';
 import { markData } from './marks.ts';
 import type { VoteReply, VoteRequest } from './messages.ts';
 import { Progress } from './progress.ts';
@@ -11,6 +11,8 @@ import type { LogIndex, NodeId } from './types.ts';
 import { NO_DATA, NO_NODE } from './types.ts';
 
 type CandidateKind = 'preCandidate' | 'candidate';
+
+const PRE_VOTE = { preVote: true, transfer: false };
 
 // ---------------------------------------------------------------------------- candidate
 
@@ -36,6 +38,46 @@ export function shortenElectionTimeout(core: Core): void {
   core.electionTimeoutTicks = soon + ((core.electionTimeoutTicks - soon) % heartbeatTicks);
 }
 
+/**
+ * A follower whose leader seems gone forgets it, and asks for pre-votes. Voters that still hear the leader ignore them
+ * (§4.2.3), so a false hint deposes nobody unless a quorum has it. The election timer runs on.
+ */
+export function campaignEarly(core: Core, gone: NodeId): void {
+  if (core.role.kind !== 'follower' || core.role.leader !== gone || !core.config.preVote) return;
+  // The leader's setting counts too: its lease may rest on a voter that has since restarted without lease reads.
+  if (core.config.leaseReads || core.termWithoutLease !== core.currentTerm) return;
+  core.cite('§9.6', `leader ${gone} seems gone`);
+  core.role.leader = NO_NODE;
+  if (!mayCampaign(core) || core.avoidsLeading) return;
+  const votes = new Map([[core.id, true]]);
+  core.role = { kind: 'preCandidate', votes, early: { gone, ticks: 0 } };
+  requestVotes(core, PRE_VOTE);
+  maybeWin(core);
+}
+
+/** Repeats an early pre-vote with each heartbeat interval, because a voter may have ignored it before its own hint. */
+export function tickEarlyPreVote(core: Core): void {
+  const { role } = core;
+  if (role.kind !== 'preCandidate' || role.early === undefined) return;
+  role.early.ticks += 1;
+  maybeWin(core);
+  if (core.role === role && role.early.ticks % core.config.heartbeatTicks === 0)
+    requestVotes(core, PRE_VOTE, missingGrants(core, role));
+}
+
+function missingGrants(core: Core, { votes, early }: PreCandidateRole): NodeId[] {
+  return electorate(core).filter(id => id !== early?.gone && votes.get(id) !== true);
+}
+
+/**
+ * All followers get the hint together, and two of four could each win a pre-vote and then split the votes. Only the one
+ * that goes first (maybeWithdraw()) gets every grant, so a quorum suffices only after a heartbeat interval.
+ */
+function awaitsAllGrants(core: Core, role: PreCandidateRole): boolean {
+  if (role.early === undefined || role.early.ticks > core.config.heartbeatTicks) return false;
+  return missingGrants(core, role).length > 0;
+}
+
 /** §3.10: campaigns without a pre-vote, because the leader asked for it. A node without a usable state declines. */
 export function campaignForTransfer(core: Core): void {
   if (mayCampaign(core) && !core.avoidsLeading) startElection(core, true);
@@ -55,7 +97,7 @@ function startPreVote(core: Core): void {
   core.cite('§9.6', `would they vote in term ${core.currentTerm + 1}?`);
   core.role = { kind: 'preCandidate', votes: new Map([[core.id, true]]) };
   core.resetElectionTimer();
-  requestVotes(core, { preVote: true, transfer: false });
+  requestVotes(core, PRE_VOTE);
   maybeWin(core);
 }
 
@@ -74,10 +116,14 @@ function startElection(core: Core, transfer: boolean): void {
  * Vote requests wait for persistence, as does the node's own vote (recordOwnVote()). They report a term and log entries
  * that a crash must not undo, or an old grant could elect this node with a shorter log than the voters saw.
  */
-function requestVotes(core: Core, how: { preVote: boolean; transfer: boolean }): void {
+function requestVotes(
+  core: Core,
+  how: { preVote: boolean; transfer: boolean },
+  voters: readonly NodeId[] = electorate(core),
+): void {
   const { last } = core.log;
   const term = how.preVote ? core.currentTerm + 1 : core.currentTerm;
-  for (const to of electorate(core)) {
+  for (const to of voters) {
     const request: VoteRequest = { kind: 'voteRequest', from: core.id, to, term, last, ...how };
     if (how.preVote) core.send(request);
     else core.sendAfterPersist(request);
@@ -118,7 +164,7 @@ function maybeWin(core: Core): void {
     // A majority has rejected this node, so the election is lost.
     core.becomeFollower(core.currentTerm, NO_NODE);
   } else if (role.kind === 'preCandidate') {
-    startElection(core, false);
+    if (!awaitsAllGrants(core, role)) startElection(core, false);
   } else {
     becomeLeader(core);
   }
@@ -197,6 +243,7 @@ export function handleVoteRequest(core: Core, m: VoteRequest): void {
   const free = canVoteFor(core, m);
   const upToDate = core.log.isUpToDate(m.last);
   if (m.preVote && upToDate) maybeWithdraw(core, m);
+  if (m.preVote && refusesRival(core, m)) return;
   // RV2: if votedFor is null or candidateId, and the candidate's log is at least as up to date as
   // the receiver's, grant the vote (§5.2, §5.4).
   core.cite('RV2', free && upToDate ? 'granted' : whyNot(core, m, upToDate));
@@ -219,6 +266,18 @@ function maybeWithdraw(core: Core, m: VoteRequest): void {
   if (isEqual && m.from < core.id) return;
   core.cite('§9.6', `${m.from} asks as well, and goes first`);
   core.becomeFollower(core.currentTerm, NO_NODE);
+}
+
+/**
+ * An early pre-candidate that goes first gives its rival no grant. It asks the rival again, which may have ignored the
+ * first request while it still heard the leader, and will now withdraw. This lasts only until the election timeout.
+ */
+function refusesRival(core: Core, m: VoteRequest): boolean {
+  if (core.role.kind !== 'preCandidate' || core.role.early === undefined) return false;
+  core.cite('§9.6', `${m.from} asks as well, but this node goes first`);
+  replyVote(core, m, false);
+  if (isVoter(core.membership, m.from)) requestVotes(core, PRE_VOTE, [m.from]);
+  return true;
 }
 
 /** §9.6: a node that granted a pre-vote delays its own campaign, or the two would split the votes. */

@@ -109,7 +109,12 @@ export type Input =
   /** A large message from or to this peer is making progress; heartbeats and replies are queued behind it. */
   | { readonly kind: 'moving'; readonly peer: NodeId }
   /** The driver could not send to or has lost the link to this peer. */
-  | { readonly kind: 'unreachable'; readonly peer: NodeId };
+  | { readonly kind: 'unreachable'; readonly peer: NodeId }
+  /**
+   * A hint that this peer's process has ended. If it was the leader, this replica asks for pre-votes at once. A false hint
+   * is safe, but `leadsNow()` can then be true on two replicas. Ignored without preVote, and with lease reads.
+   */
+  | { readonly kind: 'gone'; readonly peer: NodeId };
 
 /** The result of a proposal batch: its position in the log, or why it was refused. */
 export interface Receipt {

@@ -50,6 +50,8 @@ export interface AppendRequest extends Envelope {
   readonly round: number;
   /** The marks of the sender's log from `acknowledged` on, mostly just its own; all after a link failure (divergence.ts). */
   readonly marks?: readonly Mark[];
+  /** Set if the sender may serve lease reads. Its followers then ignore the input `gone`. */
+  readonly mayHoldLease?: true;
 }
 
 export interface AppendAccepted extends Envelope {

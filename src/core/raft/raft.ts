@@ -7,6 +7,7 @@ import type { RaftConfig } from './config.ts';
 import { Core, type InflightReady, type LeaderRole, Outbox } from './core.ts';
 import {
   campaign,
+  campaignEarly,
   campaignForTransfer,
   handleVoteReply,
   handleVoteRequest,
@@ -309,6 +310,8 @@ export class Raft {
         return this.#moving(input.peer);
       case 'unreachable':
         return this.#unreachable(input.peer);
+      case 'gone':
+        return campaignEarly(core, input.peer);
       default:
         return unreachable(input);
     }
@@ -438,6 +441,7 @@ export class Raft {
     const core = this.#core;
     assert(core.role.kind !== 'leader', 'at most one leader is elected in a term (§5.2)');
     core.heardAtTick = core.tick;
+    if (m.kind === 'append' && !m.mayHoldLease) core.termWithoutLease = m.term;
     if (core.knownLeader.term !== m.term) core.knownLeader = { term: m.term, id: m.from };
     if (core.role.kind === 'follower') {
       core.role.leader = m.from;

@@ -188,6 +188,7 @@ function sendAppend(
     acknowledged: progress.matchIndex,
     round: role.round,
   };
+  if (core.config.leaseReads) Object.assign(append, { mayHoldLease: true });
   core.send(withMarks(append, core.log.marks.from(progress.verifiedIndex)));
   progress.sentRound = role.round;
   progress.sentCommit = core.log.commitIndex;

@@ -1,7 +1,7 @@
 // Tick handling: election timeouts, heartbeats, and the step-down of a leader that has lost its quorum.
 
 import type { Core, LeaderRole } from './core.ts';
-import { campaign } from './election.ts';
+import { campaign, tickEarlyPreVote } from './election.ts';
 import { quorumHolds } from './quorum.ts';
 import { beginRound } from './replication.ts';
 import { tickTransfer } from './snapshot.ts';
@@ -11,6 +11,7 @@ import { NO_NODE } from './types.ts';
 export function tick(core: Core): void {
   core.tick += 1;
   if (core.role.kind === 'leader') return tickLeader(core, core.role);
+  tickEarlyPreVote(core);
   core.ticksSinceContact += 1;
   if (core.ticksSinceContact < core.electionTimeoutTicks) return;
   // Fol2: election timeout elapses without AppendEntries from the current leader or a granted

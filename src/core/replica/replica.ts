@@ -14,6 +14,7 @@ import type { Configuration, Entry, LogIndex, NodeId, SnapshotMeta, Term } from 
 import { CatchUp } from './catch-up.ts';
 import { Driver } from './driver/driver.ts';
 import type {
+  AbsentPeers,
   DriverEvents,
   DriverOptions,
   DriverReport,
@@ -80,7 +81,10 @@ export type NodeDriver = Pick<
   | 'report'
   | 'stop'
   | 'kill'
->;
+> & {
+  /** @internal Missing where `isLeader` covers it. */
+  readonly isCutOff?: boolean;
+};
 
 /** One of the interchangeable instances of a service. */
 export interface InstanceInfo {
@@ -195,6 +199,10 @@ interface ReplicaBase {
 /** The events that a node needs of its replica; all are called synchronously. */
 export interface ReplicaEvents {
   leaderChanged(leader: NodeId, term: Term): void;
+  /** @internal */
+  leaderReached?(): void;
+  /** @internal */
+  presenceChanged?(absent: AbsentPeers): void;
   joined(index: LogIndex): void;
   /** Commands that were applied, with their replies, in order. */
   applied(commands: readonly Entry[], replies: readonly unknown[]): void;

@@ -20,7 +20,12 @@ export interface TransportEvents {
   moving?(peer: NodeId): void;
   /** The link came up, after a successful handshake. */
   connected?(peer: NodeId): void;
+  /** @internal A transport that calls this must report each link that comes up or goes down. `gone` may be repeated. */
+  presence?(peer: NodeId, presence: Presence): void;
 }
+
+/** @internal `gone` is a hint that the peer's process has ended: its host refuses connections, and none is left. */
+export type Presence = 'connected' | 'disconnected' | 'gone';
 
 export type PeerState = 'connecting' | 'connected' | 'refused';
 

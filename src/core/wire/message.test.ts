@@ -68,6 +68,7 @@ test('a member of the release before gets all that it understands, and the rest 
       Reflect.deleteProperty(message, 'marks');
       const received: Message[] = [];
       new FrameSplitter().push(writer.copy(), body => received.push(...decodeMessages(body)));
+      if (message.kind === 'append') Object.assign(message, { mayHoldLease: true });
       const silent = { patienceMs: 0, lacksState: false };
       expect(received).toEqual([
         message.kind === 'appendAccepted' ? { ...message, ...silent } : message,

@@ -26,7 +26,8 @@ import { beginFrame, endFrame } from './frame.ts';
  * - 4: the cluster records its format version, and leaderships have marks.
  * - 5: reverse connections and status requests between peers; the log may have more schedule commands.
  * - 6: instances hold a lease in the checkpoint store; handshakes carry the commit index and the marks.
- * - 7 to 10: the features that src/core/members/features.ts lists for them. Messages are those of 6.
+ * - 7 to 10: the features that src/core/members/features.ts lists for them. From 10 on, an append's code says whether its
+ *   sender serves lease reads.
  */
 export const WIRE_VERSION = 10;
 /** The newest format version of the previous release, 0.8. */
@@ -47,6 +48,9 @@ const CHANGES_PER_MESSAGE_MAX = 4096;
 const FRAME_BYTES_TARGET = 1024 * 1024;
 
 const MESSAGE_BYTES_MIN = 4;
+/** The code of an append with `mayHoldLease`. An older sender does not say, so all its appends count as such. */
+const LEASE_APPEND_CODE = 32;
+const LEASE_CODE_VERSION_MIN = 10;
 const CODE = {
   voteRequest: 1,
   voteReply: 2,
@@ -113,7 +117,8 @@ export function decodeMessages(body: Uint8Array): Message[] {
 }
 
 function encodeMessage(w: ByteWriter, m: Message, version: number): void {
-  w.u8(CODE[m.kind]);
+  const hasLeaseCode = m.kind === 'append' && m.mayHoldLease && version >= LEASE_CODE_VERSION_MIN;
+  w.u8(hasLeaseCode ? LEASE_APPEND_CODE : CODE[m.kind]);
   w.varint(m.from);
   w.varint(m.to);
   w.varint(m.term);
@@ -194,7 +199,11 @@ function decodeMessage(r: ByteReader, version: number): Message {
   const term = r.varint();
   switch (code) {
     case CODE.append:
-      return decodeAppend(r, version, from, to, term);
+    case LEASE_APPEND_CODE: {
+      const append = decodeAppend(r, version, from, to, term);
+      const hasNoLease = code === CODE.append && version >= LEASE_CODE_VERSION_MIN;
+      return hasNoLease ? append : Object.assign(append, { mayHoldLease: true as const });
+    }
     case CODE.appendAccepted:
       return {
         kind: 'appendAccepted',

@@ -107,6 +107,9 @@ export function driverFacade(host: FacadeHost): DriverFacade {
     get leader() {
       return incarnation().leader;
     },
+    get isCutOff() {
+      return current().isCutOff === true;
+    },
     get isLeader() {
       return current().isLeader;
     },

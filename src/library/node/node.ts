@@ -129,8 +129,9 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
     return this.driver.leader;
   }
 
+  /** False after a pause until a quorum answers, and without connections to a quorum. For exclusive work, use elect(). */
   get isLeader(): boolean {
-    return this.driver.isLeader;
+    return this.driver.isLeader && !this.driver.isCutOff;
   }
 
   /**

@@ -428,6 +428,11 @@ export class NodeRuntime<M extends AnyStateMachine> {
         this.#monitor.leaderChanged(leader);
         this.leaderListeners.notify(leader, term);
       },
+      leaderReached: () => {
+        this.commands.leaderReached();
+        this.writer?.leaderReached();
+      },
+      presenceChanged: absent => this.writer?.presenceChanged(absent),
       applied: (commands, results) => {
         this.consistency.results.applied();
         this.changes.publish(commands, results, this.#pastIndex ?? 0);

@@ -230,6 +230,8 @@ class Simulation {
       holdsOverRestart: plan.classes.includes('held'),
       takesChanges: true,
       encode: plan.encode,
+      crashHints: plan.crashHints === true,
+      singleFault: plan.singleFault === true,
     };
     return new SimNetwork(this.#world, Prng.stream(seed, 'network'), mood, {
       sent: message => {

@@ -219,6 +219,8 @@ export interface Plan {
   readonly transactions?: boolean;
   /** Nodes follow a declared list of members through resizes, while retired machines return. No seed draws this. */
   readonly declared?: boolean;
+  /** Links tell a crashed process from a silent machine, as TCP does, and are sometimes wrong about it. No seed draws this. */
+  readonly crashHints?: boolean;
   /** Runs whole servers on a simulated platform, whatever the stack. */
   readonly servers?: boolean;
   /**

@@ -95,7 +95,8 @@ const append = fc
       marks,
       round: number,
     }),
-  );
+  )
+  .chain(plain => fc.constantFrom(plain, { ...plain, mayHoldLease: true as const }));
 
 type KindsOf<M> = M extends Message ? { [K in M['kind']]: fc.Arbitrary<M> } : never;
 type Intersection<U> = (U extends unknown ? (u: U) => void : never) extends (i: infer I) => void

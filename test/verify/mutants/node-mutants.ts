@@ -25,6 +25,32 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     ],
   },
   {
+    name: 'hurries-past-a-lease',
+    trap: 'followers that find the leader gone elect another while its lease for reads still holds',
+    stack: 'core',
+    plan: 'crashes',
+    edits: [
+      {
+        file: 'src/core/raft/election.ts',
+        find: 'if (core.config.leaseReads || core.termWithoutLease !== core.currentTerm) return;',
+        replace: 'core.heardAtTick = -Infinity;',
+      },
+    ],
+  },
+  {
+    name: 'crash-waits-for-a-timeout',
+    trap: 'followers ignore that the process of their leader is gone',
+    stack: 'node',
+    plan: 'single-crash',
+    edits: [
+      {
+        file: 'src/core/raft/raft.ts',
+        find: 'return campaignEarly(core, input.peer);',
+        replace: 'return;',
+      },
+    ],
+  },
+  {
     name: 'keys-not-restored',
     trap: 'a node that restores a snapshot forgets the idempotency keys',
     stack: 'node',

@@ -61,6 +61,8 @@ export interface RaftCore {
   readonly history?: History;
   /** @internal The number of ticks for which the driver may sleep; 1 if it is missing. */
   readonly quietTicks?: number;
+  /** @internal Cheaper than report(). */
+  readonly membership?: Configuration;
 }
 
 export type CreateCore = (
@@ -113,10 +115,20 @@ export const LIMITS: DriverLimits = {
   sessionsMax: 1024,
 };
 
+/**
+ * @internal The peers that a leader misses; empty on other nodes. One that is gone has Infinity. One that has never answered
+ * this leader has the milliseconds since the previous leader was last heard.
+ */
+export type AbsentPeers = ReadonlyMap<NodeId, number>;
+
 /** The driver's events. All handlers are optional and called synchronously, so keep them short. */
 export interface DriverEvents {
   /** `leader` is NO_NODE if none is known. */
   leaderChanged?(leader: NodeId, term: Term, role: RoleName): void;
+  /** @internal A leader has become known or reachable, so calls that wait for a retry can be sent now. */
+  leaderReached?(): void;
+  /** @internal Also repeated on a leader, at least with each heartbeat, while a peer is absent. */
+  presenceChanged?(absent: AbsentPeers): void;
   /** The first append since startup has arrived; its sender's log reached at least this index. */
   joined?(index: LogIndex): void;
   /** A configuration entry entered this node's log. It is in force, but a new leader may overwrite it. */

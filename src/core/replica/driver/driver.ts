@@ -115,7 +115,12 @@ export class Driver {
     return this.#running?.isLeading ?? false;
   }
 
-  /** Whether this node leads, and no other node can become leader within `ms`. */
+  /** @internal Whether this node has lost its connections to a quorum, which may then replace a leader at once. */
+  get isCutOff(): boolean {
+    return this.#running?.isCutOff ?? false;
+  }
+
+  /** Whether this node leads, and no election timeout can end that within `ms`. */
   leadsFor(ms: number): boolean {
     return this.#running?.leadsFor(ms) ?? false;
   }
@@ -348,6 +353,7 @@ export class Driver {
       unreachable: peer => this.#running?.unreachable(peer),
       moving: peer => this.#running?.moving(peer),
       connected: peer => this.#running?.connected(peer),
+      presence: (peer, presence) => this.#running?.presence(peer, presence),
     };
   }
 

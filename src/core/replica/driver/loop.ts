@@ -22,7 +22,7 @@ import type {
   SnapshotMeta,
 } from '../../raft/types.ts';
 import { NO_NODE } from '../../raft/types.ts';
-import type { TransportEvents } from '../../transport/transport.ts';
+import type { Presence, TransportEvents } from '../../transport/transport.ts';
 import { Applier } from './apply/applier.ts';
 import { Backpressure } from './backpressure.ts';
 import { CommitNotifier } from './commit-notifier.ts';
@@ -41,6 +41,7 @@ import { leaderUnreachableError } from './leader-link.ts';
 import type { ClosingSnapshot } from './machine.ts';
 import { Outgoing } from './outgoing.ts';
 import { OverloadRejections } from './overload-rejections.ts';
+import { PeerPresence } from './peer-presence.ts';
 import { Persister } from './persister.ts';
 import { ProposalTracker } from './proposals.ts';
 import { ReadRounds } from './reads.ts';
@@ -68,6 +69,7 @@ export class Loop implements TransportEvents {
   readonly #snapshots: Snapshots;
   readonly #transfer: Transfer;
   readonly #ticks: Ticks;
+  readonly #presence: PeerPresence;
   readonly #commitNotifier: CommitNotifier;
   readonly #runTurn = () => this.#turn();
   readonly #leaderError = () =>
@@ -85,6 +87,8 @@ export class Loop implements TransportEvents {
   #again = false;
   #seenLeader: NodeId = NO_NODE;
   #seenLeading = false;
+  /** Proposals may still wait for entries of a previous leader. */
+  #hasOlderProposals = false;
   #sweptAt = 0;
   /** The state machine is so far behind that results would come after their callers have timed out. */
   #isLate = false;
@@ -171,6 +175,7 @@ export class Loop implements TransportEvents {
       isIdle: () => tracker.count === 0 && this.#reads.count === 0 && !this.#intake.hasWork,
       batchesTicks: () => options.batchesTicks?.() ?? false,
     });
+    this.#presence = new PeerPresence(core, options, () => this.#ticks.stepped);
     this.#commitNotifier = new CommitNotifier(core, clock, () => {
       if (this.#hasWork()) this.#schedule();
     });
@@ -232,6 +237,10 @@ export class Loop implements TransportEvents {
   /** Whether this node leads, by the clock (ticks.ts). */
   get isLeading(): boolean {
     return this.#ticks.isLeading;
+  }
+
+  get isCutOff(): boolean {
+    return this.#presence.isCutOff;
   }
 
   leadsFor(ms: number): boolean {
@@ -332,6 +341,22 @@ export class Loop implements TransportEvents {
     if (!this.#outgoing.isEmpty || this.#intake.hasWork) this.#schedule();
   }
 
+  presence(peer: NodeId, presence: Presence): void {
+    if (this.#halted) return;
+    this.#presence.set(peer, presence);
+    if (peer !== this.core.leader) return;
+    if (presence === 'gone') this.step({ kind: 'gone', peer });
+    if (presence === 'connected') this.#resend();
+  }
+
+  /** Sends the waiting calls to a leader that has just become known or reachable. */
+  #resend(): void {
+    this.#reads.askAgain();
+    this.#intake.tick();
+    this.#options.events?.leaderReached?.();
+    this.#schedule();
+  }
+
   receive(messages: readonly Message[]): void {
     if (this.#halted) return;
     try {
@@ -344,6 +369,7 @@ export class Loop implements TransportEvents {
         if (!this.#hasJoined) this.#join(message);
         this.#diverged.onMessage(message);
         this.#intake.heardFrom(message.from);
+        this.#presence.heardFrom(message.from);
         const refusal = this.#backpressure.refusal(message, this.core.currentTerm);
         if (refusal === null) this.core.step({ kind: 'receive', message });
         else this.#outgoing.add([refusal]);
@@ -421,6 +447,7 @@ export class Loop implements TransportEvents {
     this.#transfer.check(now);
     this.#snapshots.sweep(now);
     this.#diverged.forgetReturned(now);
+    this.#presence.sweep();
   }
 
   // -------------------------------------------------------------------------- the turn
@@ -470,6 +497,7 @@ export class Loop implements TransportEvents {
       // The disk writes while the state machine applies.
       if (!this.#halted) this.#options.store.flush();
       const more = this.#applier.run(this.#persister.persistedReady);
+      if (this.#hasOlderProposals) this.#failOlderProposals();
       this.#measureLag(now);
       if (!this.#applier.isRebuilding && !this.#applier.isStalled)
         this.#reads.appliedTo(this.#appliedIndex);
@@ -477,6 +505,13 @@ export class Loop implements TransportEvents {
       if (!worked || this.#halted) return false;
     }
     return true;
+  }
+
+  #failOlderProposals(): void {
+    const { currentTerm } = this.core;
+    if (this.core.entryAt(this.#appliedIndex)?.term !== currentTerm) return;
+    this.#hasOlderProposals = false;
+    this.#tracker.failOlderTerms(this.#appliedIndex, currentTerm);
   }
 
   get isLate(): boolean {
@@ -504,6 +539,11 @@ export class Loop implements TransportEvents {
     this.#seenLeader = leader;
     this.#seenLeading = isLeader;
     if (leader !== NO_NODE) this.#tracker.leaderChanged(leader);
+    this.#presence.leaderChanged();
+    if (leader !== NO_NODE && this.#presence.isReported) {
+      this.#hasOlderProposals = true;
+      this.#resend();
+    }
     this.#transfer.check(this.#options.clock.now());
     const { events } = this.#options;
     if (events?.leaderChanged === undefined) return;

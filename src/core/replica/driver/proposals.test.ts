@@ -68,6 +68,15 @@ describe('a proposal', () => {
     expect(verdict(outcome)).toBe('LEADER_CHANGED not-applied');
   });
 
+  test('is certainly not applied when a newer term is committed before its place', () => {
+    const { tracker, outcome } = setup();
+    place(tracker, 1, 9, 3);
+    tracker.failOlderTerms(4, 3);
+    expect(verdict(outcome)).toBe('waits');
+    tracker.failOlderTerms(5, 4);
+    expect(verdict(outcome)).toBe('LEADER_CHANGED not-applied');
+  });
+
   test('is not given up when a newer leader merely wrote in its place', () => {
     const { tracker, outcome } = setup();
     place(tracker, 1, 5, 3);

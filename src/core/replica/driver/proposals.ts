@@ -142,6 +142,16 @@ export class ProposalTracker {
     this.#dropDone();
   }
 
+  /**
+   * The entry (index, term) is applied, so no later entry of an earlier term can be committed. Their callers need not wait
+   * until other commands fill those indexes.
+   */
+  failOlderTerms(index: LogIndex, term: Term): void {
+    for (const batch of this.#placed.slice(this.#head)) {
+      if (batch.term < term && lastOf(batch) > index) this.failRest(batch, overwritten());
+    }
+  }
+
   /** A snapshot replaced the entries up to this index, so their results are not known on this node. */
   skippedTo(index: LogIndex): void {
     for (const batch of this.#placed.slice(this.#head)) {

@@ -90,6 +90,12 @@ export class ReadRounds {
     return this.#number;
   }
 
+  /** Lets the next request go out now, because the one in flight is probably lost. */
+  askAgain(): void {
+    this.#number = 0;
+    this.#notBefore = 0;
+  }
+
   /** Returns true when the next ReadIndex request may be made. */
   answer(state: ReadState, now: number): boolean {
     if (!this.#open.delete(state.read)) return false;

@@ -14,11 +14,11 @@ import { FrameSplitter } from '../../wire/frame.ts';
 import { decodeHello, encodeHello, type Hello, type LinkPurpose } from '../../wire/handshake.ts';
 import { type HostPort, isClientAddress, parseAddress } from '../address.ts';
 import { Backoff } from '../backoff.ts';
-import type { Answer, PeerState } from '../transport.ts';
+import type { Answer, PeerState, Presence } from '../transport.ts';
 import type { Socket } from './connections.ts';
 import { HelloReader, hasCluster, hello, problemOf, versionOfLink } from './handshake.ts';
 import type { LinkHost } from './host.ts';
-import { probe, probeRoute } from './probe.ts';
+import { isRefusal, probe, probeRoute } from './probe.ts';
 import {
   FIRST_RELEASE,
   formatProblem,
@@ -34,6 +34,7 @@ export interface OutboundEvents {
   up(link: OutboundLink): void;
   /** The link went down, or messages that waited for it were lost. */
   down(link: OutboundLink): void;
+  presence(link: OutboundLink, presence: Presence): void;
 }
 
 export class OutboundLink {
@@ -69,6 +70,10 @@ export class OutboundLink {
   #theirs: Hello | null = null;
   /** Set while the open connection is a reverse one. It is kept even if dialing works again: a switch loses messages. */
   #reverse: { probe: 'due' | 'sent' | 'passed'; problem: string | null } | null = null;
+  /** The dials in a row that the peer's host has refused. */
+  #refusals = 0;
+  /** False while the peer has last been seen running although no dial reached it. A refusal then says nothing. */
+  #isDialable = true;
   roundTripMs: number | null = null;
   receivedBytes = 0;
   droppedMessages = 0;
@@ -263,6 +268,7 @@ export class OutboundLink {
       if (answer.problem !== null) reverse.problem = answer.problem;
       else reverse.problem = answer.node === this.peer ? null : `that is node ${answer.node}`;
       reverse.probe = reverse.problem === null ? 'passed' : 'due';
+      this.#isDialable = reverse.problem === null;
       if (isFirst && reverse.problem !== null) this.#report('PEER_UNREACHABLE', reverse.problem);
     });
   }
@@ -309,7 +315,9 @@ export class OutboundLink {
       }
     });
     socket.on('error', error => {
-      if (socket === this.#socket) this.#fail(socketProblem(error));
+      if (socket !== this.#socket) return;
+      if (isRefusal(error)) this.#refused(error);
+      else this.#fail(socketProblem(error));
     });
     socket.on('close', () => {
       if (socket !== this.#socket) return;
@@ -348,7 +356,19 @@ export class OutboundLink {
     this.#idleIntervals = 0;
     this.#setState('connected');
     this.droppedMessages += this.#buffer.attach(socket, versionOfLink(theirs));
+    this.#refusals = 0;
+    this.#isDialable = this.#reverse === null;
     this.#events.up(this);
+    this.#events.presence(this, 'connected');
+  }
+
+  /** Only refusals at all its addresses make a peer `gone`. A reset may come from a proxy, and silence from a busy peer. */
+  #refused(error: Error): void {
+    const refusals = this.#refusals + 1;
+    this.#fail(socketProblem(error));
+    this.#refusals = refusals;
+    if (this.#isDialable && refusals >= this.#host.routesTo(this.address).length)
+      this.#events.presence(this, 'gone');
   }
 
   #pong(): void {
@@ -394,6 +414,7 @@ export class OutboundLink {
     const lost = this.#buffer.detach();
     this.droppedMessages += lost;
     this.#problem = problem;
+    this.#refusals = 0;
     this.#setState(state);
     this.#phase = 'waiting';
     this.#dialAfter(this.#backoff.next());
@@ -402,6 +423,7 @@ export class OutboundLink {
       this.#report(state === 'refused' ? 'PEER_REFUSED' : 'PEER_UNREACHABLE', problem);
     if (!wasOpen && shouldLog) this.#takeNextRoute();
     if (wasOpen || lost > 0) this.#events.down(this);
+    if (wasOpen) this.#events.presence(this, 'disconnected');
   }
 
   #takeNextRoute(): void {

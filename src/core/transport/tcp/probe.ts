@@ -95,7 +95,7 @@ export function probeRoute(
 }
 
 /** A name with several IP addresses fails with one error for each, and all must be refusals. */
-function isRefusal(error: Error): boolean {
+export function isRefusal(error: Error): boolean {
   const errors: unknown[] = error instanceof AggregateError ? error.errors : [error];
   return errors.every(one => (one as SocketError).code === 'ECONNREFUSED');
 }

@@ -16,6 +16,7 @@ import {
   type LinkClock,
   type LinkEvent,
   type PeerLink,
+  type Presence,
   TransportError,
   type TransportEvents,
 } from '../transport.ts';
@@ -79,6 +80,7 @@ export class SocketTransport implements GuardedTransport {
   readonly #outboundEvents = {
     up: (link: OutboundLink) => this.#linkUp(link),
     down: (link: OutboundLink) => this.#eventQueue.add('unreachable', link.peer),
+    presence: (link: OutboundLink, presence: Presence) => this.#reportPresence(link, presence),
   };
   readonly #inboundEvents = {
     accepted: (link: InboundLink) => this.#accepted(link),
@@ -424,6 +426,12 @@ export class SocketTransport implements GuardedTransport {
     this.#log.emit('PEER_CONNECTED', link.peer, link.description);
     this.#eventQueue.add('connected', link.peer);
     this.#peers.get(link.peer)?.offers.checkSoon();
+  }
+
+  #reportPresence({ peer, purpose }: OutboundLink, presence: Presence): void {
+    if (purpose === 'snapshot') return;
+    if (presence === 'gone' && this.#inboundFrom(peer, 'messages') !== undefined) return;
+    this.#events?.presence?.(peer, presence);
   }
 
   #schedulePings(): void {

@@ -49,6 +49,8 @@ export class ClientLinks implements GuardedTransport {
       receive: messages => this.#receive(messages, events),
       connected: peer => (this.clients.has(peer) ? this.#owner : events).connected?.(peer),
       unreachable: peer => void (this.clients.has(peer) || events.unreachable(peer)),
+      presence: (peer, presence) =>
+        void (this.clients.has(peer) || events.presence?.(peer, presence)),
       moving: peer => void (this.clients.has(peer) || events.moving?.(peer)),
     });
   }

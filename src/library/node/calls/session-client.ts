@@ -39,6 +39,8 @@ export interface SessionTarget {
   closeSession(session: SessionId, sink: ProposalSink): void;
   /** The error that keeps every command from being answered, if one is known. */
   readonly problem?: KontikiError | null;
+  /** @internal Calls `retry` after `ms`, or as soon as a leader is reached. */
+  retryWithin?(ms: number, retry: () => void): void;
 }
 
 const SESSION_CALL_OPTIONS = ['trace'];
@@ -156,7 +158,7 @@ export class SessionClient<Command, Result> {
     { numbers, sequence }: { numbers: SessionNumbers; sequence: number },
   ): void {
     if (TRANSIENT_CODES.has(error.code) && this.#calls.has(call)) {
-      this.#clock.after(RETRY_MS, () => {
+      this.#retrySoon(() => {
         if (this.#calls.has(call)) this.#attempt(call, numbers, sequence);
         else this.#release(numbers, sequence);
       });
@@ -169,6 +171,11 @@ export class SessionClient<Command, Result> {
       return this.#reject(call, call.withOverallOutcome(error));
     if (this.#calls.has(call)) this.#waiting.unshift(call);
     this.#sendWaiting();
+  }
+
+  #retrySoon(retry: () => void): void {
+    if (this.#target.retryWithin === undefined) this.#clock.after(RETRY_MS, retry);
+    else this.#target.retryWithin(RETRY_MS, retry);
   }
 
   #release(numbers: SessionNumbers, sequence: number): void {
@@ -200,7 +207,7 @@ export class SessionClient<Command, Result> {
       return;
     }
     for (const call of this.#waiting) call.attemptFailed(definite);
-    this.#clock.after(RETRY_MS, () => {
+    this.#retrySoon(() => {
       this.#isOpening = false;
       this.#sendWaiting();
     });

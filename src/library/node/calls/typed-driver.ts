@@ -38,6 +38,7 @@ export class TypedDriver implements SessionTarget {
   readonly #result: Codec<unknown>;
   readonly #clock: Clock;
   readonly #gate: Gate | undefined;
+  readonly #retries = new Set<() => void>();
 
   constructor(driver: ProposingDriver, result: Codec<unknown>, clock: Clock, gate?: Gate) {
     this.#gate = gate;
@@ -78,6 +79,20 @@ export class TypedDriver implements SessionTarget {
 
   closeSession(id: SessionId, sink: ProposalSink): void {
     this.#driver.closeSession(id, sink);
+  }
+
+  /** @internal */
+  retryWithin(ms: number, retry: () => void): void {
+    const once = (): void => {
+      if (this.#retries.delete(once)) retry();
+    };
+    this.#retries.add(once);
+    this.#clock.after(ms, once);
+  }
+
+  /** @internal */
+  leaderReached(): void {
+    for (const retry of [...this.#retries]) retry();
   }
 }
 

@@ -51,6 +51,7 @@ export interface RestoreCalls {
 /** All calls from the replica's thread to the service's thread. */
 export interface NodeCalls extends MachineCalls, RestoreCalls {
   leaderChanged(leader: NodeId, term: Term): void;
+  leaderReached(): void;
   joined(index: LogIndex): void;
   restored(meta: SnapshotMeta): void;
   stalled(error: KontikiError, index: LogIndex): void;

@@ -218,6 +218,10 @@ export class ReplicaProxy implements DiskReplica, NodeMembership, ReplicaNotific
     this.#events.leaderChanged(leader, term);
   }
 
+  leaderReached(): void {
+    this.#events.leaderReached?.();
+  }
+
   joined(index: LogIndex): void {
     this.#events.joined(index);
   }

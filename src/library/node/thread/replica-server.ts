@@ -51,6 +51,8 @@ export class ReplicaServer extends SnapshotStreams implements LifecycleCalls {
         this.#publishStatus();
         rpc.notify('leaderChanged', leader, term);
       },
+      leaderReached: () => rpc.notify('leaderReached'),
+      presenceChanged: () => this.#publishStatus(),
       joined: index => rpc.notify('joined', index),
       restored: meta => rpc.notify('restored', meta),
       stalled: (error, index) => rpc.notify('stalled', error, index),
@@ -119,7 +121,7 @@ export class ReplicaServer extends SnapshotStreams implements LifecycleCalls {
     const { driver, membership } = this.#replica;
     const aheadMs = raft.electionTicks * tickMs * STATUS_VALID_FRACTION;
     const { leader, term } = driver;
-    const leadsForMs = driver.leadsFor(aheadMs) ? aheadMs : 0;
+    const leadsForMs = driver.leadsFor(aheadMs) && !driver.isCutOff ? aheadMs : 0;
     this.#status.publish({
       leader,
       term,

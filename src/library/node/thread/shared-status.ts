@@ -17,7 +17,7 @@ export interface ReplicaStatus {
   readonly term: Term;
   readonly hasJoined: boolean;
   readonly formats?: number;
-  /** No other node can lead within this time; 0 for a node that does not lead. */
+  /** No election timeout can end its leadership within this time; 0 for a node that does not lead. */
   readonly leadsForMs: number;
 }
 

@@ -4,6 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, test, vi } from 'vitest';
+import { giveCrashHints } from '../../../../test/support/crash-hints.ts';
 import { Counter, NodeCluster } from '../../../../test/support/node-cluster.ts';
 import { removeDirectory, temporaryDirectory } from '../../../../test/support/process-ports.ts';
 import { fileStorage, memoryStorage } from '../../../core/replica/system-storage.ts';
@@ -156,6 +157,20 @@ test('its driver has what tools call', async () => {
     driver.changeMembership([learner], new Uint8Array(0), configIndex, { applied, failed });
   });
   expect(await cluster.run(change)).toMatchObject({ voters: [1, 2, 3], learners: [9] });
+});
+
+test('a leader without connections to a quorum reports it at once, also to a blocked service', async () => {
+  giveCrashHints();
+  const { cluster, leader, others } = await founded(1, 2, 3);
+  cluster.standStill();
+  const leadsAfter = async (change: () => void) => {
+    change();
+    await cluster.clock.advance(1);
+    return leader.isLeader;
+  };
+  expect(await leadsAfter(() => cluster.network.cut(leader.id, others[0]!.id))).toBe(true);
+  expect(await leadsAfter(() => cluster.network.cut(leader.id, others[1]!.id))).toBe(false);
+  expect(await leadsAfter(() => cluster.network.healAll())).toBe(true);
 });
 
 test('a new member gets the state in a snapshot', async () => {

@@ -33,7 +33,7 @@ export interface TransactionOptions {
   readonly request?: unknown;
   /**
    * Announces a long transaction, such as a migration. It may hold the write lock for this long in place of 5 seconds, also
-   * within one statement. If its node dies, the others wait that long. At most 600,000.
+   * within one statement. If its node freezes or is cut off, the others wait that long. At most 600,000.
    */
   readonly holdMs?: number;
   /** The longest wait for the write lock. Default: the node's requestTimeoutMs, plus 5 seconds or twice `holdMs`. */

@@ -4,6 +4,7 @@ import {
   type LockCommand,
   mayCommit,
   nextAction,
+  releasesOfAbsent,
   stepLock,
   type WriteLock,
   type WriterFacts,
@@ -93,4 +94,16 @@ test('a commit takes a free lock on its version, and otherwise asks for the lock
   expect(after(taking(0), taking(0, B)).holder).toEqual(B);
   expect(mayCommit(after(acquire()), taking(1, B))).toBe(false);
   expect(after(acquire(), taking(1, B))).toMatchObject({ version: 1, holder: A, waiting: [B] });
+});
+
+test('the release of an absent holder keeps the other waiters, and fails after a renewal', () => {
+  const queued = [acquire(), acquire(B), acquire(C)];
+  const gone = new Map([A, B].map(([node]) => [node, Infinity]));
+  const releases = releasesOfAbsent(after(...queued), gone, 1500);
+  expect(after(...queued, ...releases)).toMatchObject({ holder: C, waiting: [] });
+  expect(after(...queued, commit(1, 'keep'), ...releases)).toMatchObject({
+    holder: A,
+    waiting: [C],
+  });
+  expect(releasesOfAbsent(after(acquire()), new Map([[A[0], 9000]]), 1500)).toEqual([]);
 });

@@ -104,6 +104,24 @@ function isSame(one: WriterId | null, other: WriterId): boolean {
   return one !== null && one[0] === other[0] && one[1] === other[1];
 }
 
+/**
+ * The releases that the leader proposes for writers that it misses. The waiters come first, or one would get the lock. If the
+ * holder runs after all, either its commit or the release finds another version, and is refused.
+ * @param absentMs For each absent node the time of its absence, or Infinity if its process is gone.
+ */
+export function releasesOfAbsent(
+  { holder, waiting, version, holdMs }: WriteLock,
+  absentMs: ReadonlyMap<NodeId, number>,
+  takeoverMs: number,
+): LockCommand[] {
+  const msOf = ([node]: WriterId): number => absentMs.get(node) ?? 0;
+  const writers = waiting.filter(writer => msOf(writer) > takeoverMs);
+  const mayExpire = holdMs === 0 && waiting.length > writers.length;
+  if (holder !== null && (mayExpire ? msOf(holder) > takeoverMs : msOf(holder) === Infinity))
+    writers.push(holder);
+  return writers.map(writer => ({ do: 'release', writer, base: version }));
+}
+
 /** A holder without transactions keeps the lock this long, unless another node waits. */
 const IDLE_MS = 100;
 

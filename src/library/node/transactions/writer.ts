@@ -15,10 +15,12 @@ import { jsonCodec } from '../../../core/base/json-codec.ts';
 import type { LocalProblem } from '../../../core/base/member-status.ts';
 import { ownError } from '../../../core/base/own-error.ts';
 import type { NodeId } from '../../../core/raft/types.ts';
+import type { AbsentPeers } from '../../../core/replica/driver/driver-types.ts';
 import { localProblem } from '../../../shared/health/problems.ts';
 import { SessionClient } from '../calls/session-client.ts';
 import { encodeCommand, type TypedDriver } from '../calls/typed-driver.ts';
 import { transactionData } from '../machine/envelope.ts';
+import { AbsentWriters } from './absent-writers.ts';
 import { Batch, type BatchHost, lockLostError } from './batch.ts';
 import type { Draft, TransactionEngine } from './engine.ts';
 import { FailedTransactions } from './failed-transactions.ts';
@@ -46,6 +48,8 @@ const STREAK_MIN = 3;
 const WAITING_MAX = 10_000;
 /** close() lets the accepted transactions run for this long. */
 const DRAIN_MS = 2000;
+/** Then it aborts them, and waits this long for the release of the lock. */
+const RELEASE_MS = 500;
 
 export interface WriterHost extends Pick<BatchHost<Draft>, 'keys' | 'stamp' | 'warn'> {
   readonly id: NodeId;
@@ -84,6 +88,8 @@ export class Writer<D extends Draft = Draft> {
   readonly #self: WriterId;
   /** A session makes the retry of a commit safe, and tells its outcome. */
   readonly #session: Session;
+  readonly #takeoverMs: number;
+  readonly #absentWriters: AbsentWriters;
   #queue = new Set<Waiting<D>>();
   #batch: Batch<D> | null = null;
   /** A batch or a command for the lock is in progress. */
@@ -109,6 +115,13 @@ export class Writer<D extends Draft = Draft> {
     this.#table = table;
     this.#self = [host.id, Math.floor(host.random() * 2 ** 48)];
     this.#session = this.#openSession(0);
+    this.#takeoverMs = Math.max(TAKEOVER_MS, host.electionMs);
+    this.#absentWriters = new AbsentWriters({
+      clock: host.clock,
+      takeoverMs: this.#takeoverMs,
+      lock: () => table.lock,
+      propose: command => this.#propose(command),
+    });
     const { clock, machine } = host;
     this.results = new ResultQueue({ clock, machine, epoch: () => this.#interruptions });
   }
@@ -117,6 +130,7 @@ export class Writer<D extends Draft = Draft> {
     const table = this.#table;
     table.onChanged = () => {
       this.#noteProgress();
+      this.#absentWriters.check();
       if (this.#ticker !== null || table.lock.holder?.[0] === this.#host.id) this.#schedule();
     };
     table.onChanged();
@@ -200,9 +214,21 @@ export class Writer<D extends Draft = Draft> {
     return localProblem('WRITE_LOCK_HELD', isHeld && `It is held by ${this.#describeHolder()}.`);
   }
 
-  /** The holder can't renew during an election, so the wait for a takeover begins again. */
+  /** The holder can't renew during an election, so a waiter's time begins again. Only the leader counts the election. */
   leaderChanged(): void {
     this.#seen.at = this.#host.clock.now();
+  }
+
+  /** The end of the turn comes after the failure of a command that went to the previous leader. */
+  leaderReached(): void {
+    this.#host.clock.endOfTurn(() => {
+      this.#retryAt = 0;
+      if (this.#ticker !== null) this.#advance();
+    });
+  }
+
+  presenceChanged(absent: AbsentPeers): void {
+    this.#absentWriters.set(absent);
   }
 
   /** Called when another node's snapshot has replaced the state. After a repair, the same version has other rows. */
@@ -211,7 +237,7 @@ export class Writer<D extends Draft = Draft> {
     this.#batch?.fail(lockLostError());
   }
 
-  /** Lets the accepted transactions finish, and gives up the lock, so that no other node waits for a takeover. */
+  /** Lets the accepted transactions finish or aborts them, and gives up the lock, so that no other node waits for a takeover. */
   async close(): Promise<void> {
     if (this.#ended !== null) return;
     this.results.close();
@@ -220,15 +246,23 @@ export class Writer<D extends Draft = Draft> {
     });
     this.#advance();
     await waitAtMost(this.#host.clock, DRAIN_MS, drained);
+    if (this.#ticker === null || !this.#host.hasLeader()) return;
+    this.#abortAll(endedError(null, 'not-applied'));
+    this.#advance();
+    await waitAtMost(this.#host.clock, RELEASE_MS, drained);
   }
 
   stop(error: KontikiError | null): void {
     this.#ended ??= endedError(error, 'not-applied');
     this.#interruptions += 1;
     this.results.close();
-    this.#rejectAll(this.#ended);
-    this.#batch?.fail(this.#ended);
+    this.#abortAll(this.#ended);
     this.#rest();
+  }
+
+  #abortAll(error: KontikiError): void {
+    this.#rejectAll(error);
+    this.#batch?.fail(error);
   }
 
   /** Waits for the end of the turn, so that the callers that were just answered can join the next batch. */
@@ -277,7 +311,7 @@ export class Writer<D extends Draft = Draft> {
   }
 
   #nextAction(): WriterAction {
-    const { clock, electionMs, hasLeader, hasUnlockedCommits } = this.#host;
+    const { clock, hasLeader, hasUnlockedCommits } = this.#host;
     const [first] = this.#queue;
     this.#noteProgress();
     const [{ lock }, self, now] = [this.#table, this.#self, clock.now()];
@@ -291,12 +325,12 @@ export class Writer<D extends Draft = Draft> {
       isClosing: this.#onDrained !== null,
       idleMs: now - this.#ranAt,
       silentMs: now - this.#seen.at,
-      takeoverMs: Math.max(TAKEOVER_MS, electionMs),
+      takeoverMs: this.#takeoverMs,
     });
   }
 
   async #ask(action: 'acquire' | 'takeOver' | 'release'): Promise<void> {
-    const { clock, commands, catchUp, isSupported } = this.#host;
+    const { clock, catchUp, isSupported } = this.#host;
     const [writer, { version }] = [this.#self, this.#table.lock];
     const command: TransactionCommand =
       action === 'release'
@@ -304,8 +338,7 @@ export class Writer<D extends Draft = Draft> {
         : { do: 'acquire', writer, ...(action === 'takeOver' && { expired: version }) };
     try {
       // This node may have joined a cluster of another kind of state machine, which must not get the command.
-      if (this.#hasCaughtUp)
-        await call({}, 'unknown', sink => commands.propose(dataOf(command), sink));
+      if (this.#hasCaughtUp) await this.#propose(command);
       else await catchUp();
       if (!isSupported()) throw formatError();
       this.#hasCaughtUp = true;
@@ -316,6 +349,10 @@ export class Writer<D extends Draft = Draft> {
       this.#retryAt = clock.now() + TICK_MS;
       if (!TRANSIENT_CODES.has(error.code)) this.#rejectAll(error.withOutcome('not-applied'));
     }
+  }
+
+  #propose(command: TransactionCommand): Promise<unknown> {
+    return call({}, 'unknown', sink => this.#host.commands.propose(dataOf(command), sink));
   }
 
   async #runBatch(): Promise<void> {

@@ -175,6 +175,7 @@ export class Cluster {
     if (incarnation === null) return;
     member.incarnation = null;
     member.state = 'down';
+    incarnation.process.hasLostPower = loss !== null;
     incarnation.driver?.kill();
     void incarnation.transport?.close();
     incarnation.process.die();

@@ -115,7 +115,8 @@ export class NodeConfigs {
       requestTimeoutMs: Math.round(requestTimeoutMs * Math.max(0.5, factor())),
       snapshotCount: Math.max(1, Math.round(snapshotCount * factor())),
       trailingEntries: Math.round(trailingEntries * factor()),
-      leaseReads,
+      // As in the middle of a rollout that changes the option.
+      leaseReads: leaseReads && !(this.#plan.crashHints && chance.chance(0.3)),
     };
   }
 }

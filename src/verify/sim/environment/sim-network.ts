@@ -12,10 +12,12 @@ import { decodeMessages, encodeMessages, WIRE_VERSION } from '../../../core/wire
 import { mix32, type Prng } from '../time/prng.ts';
 import type { Process } from '../time/process.ts';
 import type { World } from '../time/world.ts';
+import type { Plan } from '../types.ts';
+import { CrashHints } from './crash-hints.ts';
 import { SimTransport } from './sim-transport.ts';
 
 /** How all links behave now. */
-export interface NetworkBehaviour {
+export interface NetworkBehaviour extends Pick<Plan, 'crashHints' | 'singleFault'> {
   /** Mean of the one-way delay, with a heavy tail. */
   delayUs: number;
   /** Bandwidth of each lane of a link, in bytes per millisecond; 0 for unlimited. */
@@ -80,6 +82,7 @@ export class SimNetwork {
   readonly #watch: NetworkObserver;
   readonly #transports = new Map<NodeId, SimTransport>();
   readonly #links = new Map<number, Link>();
+  readonly #hints: CrashHints | null = null;
   readonly #writer = new ByteWriter();
   /** Buffers for encoded frames. Taking a view of a small array would make V8 move that array off its heap first. */
   readonly #slab = new Slab();
@@ -89,6 +92,14 @@ export class SimNetwork {
     this.#chance = chance;
     this.behaviour = behaviour;
     this.#watch = watch;
+    if (!behaviour.crashHints) return;
+    this.#hints = new CrashHints({
+      world,
+      chance: chance.substream('hints'),
+      areReliable: behaviour.singleFault === true,
+      transports: this.#transports,
+      isCut: (from, to) => this.isCut(from, to),
+    });
   }
 
   transport(process: Process): Transport {
@@ -97,6 +108,7 @@ export class SimNetwork {
 
   cut(from: NodeId, to: NodeId): void {
     this.#link(from, to).cut = true;
+    this.#hints?.interrupted(from, to);
   }
 
   heal(from: NodeId, to: NodeId): void {
@@ -137,6 +149,7 @@ export class SimNetwork {
     ] as const) {
       const link = this.#link(from, to);
       link.connection += 1;
+      this.#hints?.interrupted(from, to);
       // A new connection waits for nothing that the old one carried.
       Object.assign(link.lastArrival, { messages: 0, snapshot: 0 });
       Object.assign(link.busyUntil, { messages: 0, snapshot: 0 });
@@ -158,12 +171,15 @@ export class SimNetwork {
   /** For SimTransport only. */
   register(transport: SimTransport): void {
     this.#transports.set(transport.process.node, transport);
+    this.#hints?.started(transport.process);
   }
 
   /** For SimTransport only. */
   unregister(transport: SimTransport): void {
     const { node } = transport.process;
-    if (this.#transports.get(node) === transport) this.#transports.delete(node);
+    if (this.#transports.get(node) !== transport) return;
+    this.#transports.delete(node);
+    this.#hints?.ended(transport.process);
   }
 
   /** For SimTransport only: messages of one turn to one peer. */

@@ -2,7 +2,12 @@
 
 import type { Message } from '../../../core/raft/messages.ts';
 import type { NodeId } from '../../../core/raft/types.ts';
-import type { PeerLink, Transport, TransportEvents } from '../../../core/transport/transport.ts';
+import type {
+  PeerLink,
+  Presence,
+  Transport,
+  TransportEvents,
+} from '../../../core/transport/transport.ts';
 import { WIRE_VERSION, WIRE_VERSION_MIN } from '../../../core/wire/message.ts';
 import { mix32 } from '../time/prng.ts';
 import type { Process } from '../time/process.ts';
@@ -69,6 +74,10 @@ export class SimTransport implements Transport {
 
   noticeMoving(peer: NodeId): void {
     if (!this.process.isDead) this.process.enter(() => this.#events?.moving?.(peer), 'notice');
+  }
+
+  noticePresence(peer: NodeId, presence: Presence): void {
+    this.#events?.presence?.(peer, presence);
   }
 
   noticeLoss(peer: NodeId, delayUs: number): void {

@@ -107,8 +107,10 @@ export const NAMED_PLANS: Readonly<Record<string, (stack: Stack) => Partial<Plan
     clients: 8,
   }),
   declared: () => ({ declared: true }),
+  crashes: () => ({ crashHints: true }),
   production: () => ({ servers: true }),
   'single-node': () => ({ singleFault: true }),
+  'single-crash': () => ({ singleFault: true, crashHints: true, classes: ['crash'] }),
   'single-service': () => ({ singleFault: true, classes: SINGLE_FAULTS.service }),
   'single-server': () => ({ singleFault: true, servers: true }),
 };

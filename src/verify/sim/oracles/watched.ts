@@ -94,6 +94,10 @@ export class WatchedCore implements RaftCore {
     return this.#raft.leader;
   }
 
+  get membership(): Configuration {
+    return this.#raft.membership;
+  }
+
   get history(): History {
     return this.#raft.history;
   }

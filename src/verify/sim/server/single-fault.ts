@@ -66,7 +66,8 @@ export async function runSingleFault(target: FaultTarget, episodes: Episodes): P
   await settle(target, episode);
   isOver = true;
   if (judge.violation !== null) return;
-  const fault = { class: name, victim: victim.node, isLeader, isDeaf: episode.isDeaf === true };
+  const { isDeaf = false, isGone = false } = episode;
+  const fault = { class: name, victim: victim.node, isLeader, isDeaf, isGone };
   writes.check(fault, main.leader!.member!.driver.term - term);
   judge.check('noLoss', 0, !target.lineage.hasFormerClusters, () => {
     return `one ${name} has replaced the cluster`;

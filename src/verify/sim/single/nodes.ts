@@ -74,7 +74,7 @@ export class SingleNodeFault {
   }
 
   #inject(fault: SingleFault, lastsMs: number): SingleFault {
-    const { cluster, network, world, faults } = this.#parts;
+    const { cluster, network, world, faults, plan } = this.#parts;
     const victim = cluster.member(fault.victim)!;
     const { mood } = victim.disk;
     const other = this.#otherThan(victim);
@@ -90,7 +90,8 @@ export class SingleNodeFault {
         const loss = this.#random.pick([null, 'lost', 'torn'] as const);
         cluster.kill(victim, loss);
         victim.restartAt = untilUs;
-        return record(loss === null ? 'is killed' : 'loses power');
+        const isGone = loss === null && plan.crashHints === true && !plan.leaseReads;
+        return { ...record(loss === null ? 'is killed' : 'loses power'), isGone };
       }
       case 'lostDisk':
         faults.replaceDisk(victim);

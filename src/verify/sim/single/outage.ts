@@ -10,7 +10,8 @@ import type { FaultClass, Plan } from '../types.ts';
 export const OUTAGES = {
   none: ['A follower fails', 0],
   handOver: ['The leader is stopped gracefully', 0],
-  failover: ['The leader crashes', 2],
+  crash: ["The leader's process crashes", 0],
+  failover: ['The leader loses power', 2],
   stepDown: ['The leader runs, but', 4],
 } as const;
 export type Outage = keyof typeof OUTAGES;
@@ -49,10 +50,13 @@ export interface SingleFault {
   readonly isLeader: boolean;
   /** The victim receives nothing, but the others still hear it. */
   readonly isDeaf?: boolean;
+  /** Its process has ended, and its peers can act on that. */
+  readonly isGone?: boolean;
 }
 
-export function outageOf({ class: name, isLeader, isDeaf }: SingleFault): Outage {
+export function outageOf({ class: name, isLeader, isDeaf, isGone }: SingleFault): Outage {
   if (!isLeader) return 'none';
+  if (isGone) return 'crash';
   return isDeaf ? 'stepDown' : (OF_THE_LEADER[name] ?? 'none');
 }
 

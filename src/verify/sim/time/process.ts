@@ -17,6 +17,8 @@ export class Process {
   readonly world: World;
   /** The process is paused until this time; its events are queued and then all run at once. */
   pausedUntil = 0;
+  /** Its machine is down, and so neither closes nor refuses connections. Only plans with `crashHints` tell the difference. */
+  hasLostPower = false;
   waiting: SimEvent[] = [];
   /** Appends that the log has not completed. */
   appends = 0;

@@ -15,7 +15,7 @@ import type { Prng } from '../../time/prng.ts';
 import type { Process } from '../../time/process.ts';
 import { SimClock } from '../../time/sim-clock.ts';
 import type { World } from '../../time/world.ts';
-import { type NetworkPlan, Routes, Stream } from './routes.ts';
+import { type NetworkPlan, Routes, routeOf, Stream } from './routes.ts';
 import { SimServer } from './server.ts';
 import { SimSocket } from './socket.ts';
 
@@ -35,8 +35,16 @@ export class PeerNetwork {
   readonly #routes: Routes;
   readonly #servers = new Map<string, SimServer>();
   readonly #sockets = new Set<SimSocket>();
+  readonly #world: World;
+  readonly #plan: NetworkPlan;
+  /** The last process of each pod whose machine is down. */
+  readonly #unpowered = new Map<number, Process>();
+  /** The cut routes on which a firewall refuses connections. */
+  readonly #rejecting = new Set<string>();
 
   constructor(world: World, random: Prng, plan: NetworkPlan) {
+    this.#world = world;
+    this.#plan = plan;
     this.#random = random;
     this.#routes = new Routes(world, random, plan);
   }
@@ -58,7 +66,24 @@ export class PeerNetwork {
       listen: address,
       scope: scope ?? undefined,
     };
-    return new SocketTransport(options, this.environment(process, secret ?? null));
+    this.#powerOn(process.node);
+    const transport = new SocketTransport(options, this.environment(process, secret ?? null));
+    return this.#plan.crashHints ? transport : withoutHints(transport);
+  }
+
+  /** The kernel closes the sockets of a killed process. A machine without power is silent until its pod runs again. */
+  killed(process: Process, losesPower: boolean): void {
+    if (!this.#plan.crashHints) return;
+    this.#powerOn(process.node);
+    process.hasLostPower = losesPower;
+    if (losesPower) this.#unpowered.set(process.node, process);
+    else for (const socket of this.#sockets) if (socket.process === process) socket.destroy();
+  }
+
+  #powerOn(pod: number): void {
+    const process = this.#unpowered.get(pod);
+    if (process !== undefined) process.hasLostPower = false;
+    this.#unpowered.delete(pod);
   }
 
   environment(process: Process, secret: string | null): LinkEnvironment {
@@ -78,14 +103,20 @@ export class PeerNetwork {
   /** Stops the packets in one direction. Neither pod can then connect to the other. */
   cut(fromPod: number, toPod: number): void {
     this.#routes.cut(fromPod, toPod);
+    const { crashHints, singleFault } = this.#plan;
+    if (!crashHints || singleFault || this.#random.substream(this.#world.now).chance(0.5)) return;
+    this.#rejecting.add(routeOf(fromPod, toPod));
+    this.reset(fromPod, toPod);
   }
 
   heal(fromPod: number, toPod: number): void {
     this.#routes.heal(fromPod, toPod);
+    this.#rejecting.delete(routeOf(fromPod, toPod));
   }
 
   healAll(): void {
     this.#routes.healAll();
+    this.#rejecting.clear();
   }
 
   /** Resets the connections between two pods. The bytes in flight are lost. */
@@ -105,10 +136,13 @@ export class PeerNetwork {
   #dial(process: Process, address: string, secret: string | null, ready: () => void): SimSocket {
     const socket = new SimSocket(process, this.#routes, this.#sockets);
     // An address at which nothing has ever listened belongs to no pod, so no partition hides its refusal.
-    const pod = this.#servers.get(address)?.acceptor.process.node ?? process.node;
+    const target = this.#servers.get(address)?.acceptor.process.node ?? process.node;
+    const isRejected = this.#rejecting.has(routeOf(process.node, target));
+    const pod = isRejected ? process.node : target;
     this.#routes.send(new Stream(process.node, pod), 0, () => {
       if (socket.isClosed || process.isDead) return socket.destroy();
-      const server = this.#servers.get(address);
+      const server = isRejected ? undefined : this.#servers.get(address);
+      if (server?.acceptor.process.hasLostPower) return;
       if (server?.isListening) return this.#connect(socket, server, secret, ready);
       this.#routes.send(new Stream(pod, process.node), 0, () =>
         socket.receive(() => socket.fail('ECONNREFUSED')),
@@ -137,6 +171,12 @@ export class PeerNetwork {
       socket.destroy();
     });
   }
+}
+
+function withoutHints(transport: SocketTransport): SocketTransport {
+  const start = transport.start.bind(transport);
+  transport.start = events => start(Object.assign(events, { presence() {} }));
+  return transport;
 }
 
 /** Fails with the error of Node's TLS client. */

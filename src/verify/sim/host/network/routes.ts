@@ -8,7 +8,13 @@ import type { Plan } from '../../types.ts';
 
 export type NetworkPlan = Pick<
   Plan,
-  'delayMs' | 'bytesPerMs' | 'lossRate' | 'reorderRate' | 'corruptRate'
+  | 'delayMs'
+  | 'bytesPerMs'
+  | 'lossRate'
+  | 'reorderRate'
+  | 'corruptRate'
+  | 'crashHints'
+  | 'singleFault'
 >;
 
 /** Linux's minimum retransmission timeout, and the share of losses that a fast retransmit does not repair before it. */
@@ -121,6 +127,6 @@ function happens(random: Prng, rate: number): boolean {
   return rate > 0 && random.chance(rate);
 }
 
-function routeOf(from: number, to: number): string {
+export function routeOf(from: number, to: number): string {
   return `${from}>${to}`;
 }

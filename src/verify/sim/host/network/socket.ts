@@ -94,7 +94,7 @@ export class SimSocket extends Emitter implements Socket {
 
   /** Queues an event for the process. The first packet that finds a process dead closes all its sockets. */
   receive(event: () => void): void {
-    if (this.isClosed) return;
+    if (this.isClosed || this.process.hasLostPower) return;
     if (this.process.isDead) {
       for (const socket of this.#open) if (socket.process === this.process) socket.destroy();
       return;

@@ -34,6 +34,8 @@ export interface Episode {
   readonly victim?: Pod;
   /** A partition has cut only the packets to its pods. */
   isDeaf?: boolean;
+  /** The victim's process has ended, and its peers can act on that. */
+  isGone?: boolean;
   /** Work that waits for a working cluster, such as the chart's hook, by its description. */
   readonly pending: Set<string>;
   /** A fault has changed one member's flags, and will change them back. */

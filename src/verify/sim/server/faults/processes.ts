@@ -16,8 +16,12 @@ export const PROCESS_FAULTS: Faults = {
     const pods = strike.random.chance(0.6) ? [onePod(strike)] : somePods(strike, 0.5);
     const losesPower = strike.random.chance(0.5);
     strike.record(`${namesOf(pods)}: ${losesPower ? 'power loss' : 'killed'}`);
+    const { network, plan } = strike.platform.context;
+    strike.episode.isGone = !losesPower && plan.crashHints === true;
     for (const pod of pods) {
+      const process = pod.container?.process;
       pod.kill(losesPower);
+      if (process !== undefined) network.killed(process, losesPower);
       pod.holds += 1;
     }
     await lasting(strike, 0, strike.random.pick([1, 15_000]));

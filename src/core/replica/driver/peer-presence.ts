@@ -1,0 +1,91 @@
+// The peers' presence as the transport reports it, and the peers that a leader finds absent. These are hints: they may be
+// false or late, and decide only who has to wait (docs/adr/0041).
+
+import { isMember, membersOf, quorumHolds } from '../../raft/quorum.ts';
+import { type Configuration, NO_NODE, type NodeId } from '../../raft/types.ts';
+import type { Presence } from '../../transport/transport.ts';
+import type { AbsentPeers, LoopOptions, RaftCore } from './driver-types.ts';
+
+/** The time that each peer gets to answer a new leader. */
+const GRACE_HEARTBEATS = 2;
+
+export class PeerPresence {
+  /** False until the first hint. With a transport that gives none, only timers act. */
+  isReported = false;
+  readonly #core: RaftCore;
+  readonly #options: LoopOptions;
+  readonly #tick: () => number;
+  readonly #lost = new Map<NodeId, Exclude<Presence, 'connected'>>();
+  /** The members that have sent nothing since this node became the leader. */
+  #unheard = new Set<NodeId>();
+  #electedTick = 0;
+  /** The last tick at which this node led, or heard its leader. */
+  #ledTick = 0;
+  #wasLeader = false;
+
+  /** @param tick A count of ticks that leaves out the pauses of this process. */
+  constructor(core: RaftCore, options: LoopOptions, tick: () => number) {
+    this.#core = core;
+    this.#options = options;
+    this.#tick = tick;
+  }
+
+  /** Whether this node has lost its connections to a quorum, which may then elect a leader without a timeout. */
+  get isCutOff(): boolean {
+    return this.#lost.size > 0 && !quorumHolds(this.#membership, id => !this.#lost.has(id));
+  }
+
+  get #membership(): Configuration {
+    return this.#core.membership ?? this.#core.report().config;
+  }
+
+  set(peer: NodeId, presence: Presence): void {
+    this.isReported = true;
+    for (const id of this.#lost.keys()) if (!isMember(this.#membership, id)) this.#lost.delete(id);
+    if (presence === 'connected') this.#lost.delete(peer);
+    else this.#lost.set(peer, presence);
+    this.#announce();
+  }
+
+  heardFrom(peer: NodeId): void {
+    if (peer === this.#core.leader) this.#ledTick = this.#tick();
+    if (this.#isComplete) return;
+    const wasGone = this.#lost.get(peer) === 'gone';
+    if (wasGone) this.#lost.set(peer, 'disconnected');
+    if (this.#unheard.delete(peer) || wasGone) this.#announce();
+  }
+
+  leaderChanged(): void {
+    if (!this.isReported) return;
+    const { isLeader, leader } = this.#core;
+    if (this.#wasLeader || (!isLeader && leader !== NO_NODE)) this.#ledTick = this.#tick();
+    this.#wasLeader = isLeader;
+    this.#electedTick = this.#tick();
+    this.#unheard = new Set(isLeader ? membersOf(this.#membership) : []);
+    this.#unheard.delete(leader);
+    this.#announce();
+  }
+
+  /** Call this periodically. */
+  sweep(): void {
+    if (!this.#isComplete && this.#core.isLeader) this.#announce();
+  }
+
+  get #isComplete(): boolean {
+    return this.#lost.size === 0 && this.#unheard.size === 0;
+  }
+
+  #announce(): void {
+    this.#options.events?.presenceChanged?.(this.#absent());
+  }
+
+  #absent(): AbsentPeers {
+    const absent = new Map<NodeId, number>();
+    if (!this.#core.isLeader || this.isCutOff) return absent;
+    const [{ raft, tickMs }, tick] = [this.#options, this.#tick()];
+    if (tick - this.#electedTick >= GRACE_HEARTBEATS * raft.heartbeatTicks)
+      for (const id of this.#unheard) absent.set(id, (tick - this.#ledTick) * tickMs);
+    for (const [id, presence] of this.#lost) if (presence === 'gone') absent.set(id, Infinity);
+    return absent;
+  }
+}

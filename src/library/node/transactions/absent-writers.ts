@@ -1,0 +1,45 @@
+// On the leader, carries out releasesOfAbsent() of write-lock.ts. It works beside the node's own transactions.
+
+import type { Clock } from '../../../core/base/clock.ts';
+import type { AbsentPeers } from '../../../core/replica/driver/driver-types.ts';
+import { type LockCommand, releasesOfAbsent, type WriteLock } from './write-lock.ts';
+
+interface AbsentWritersHost {
+  readonly clock: Clock;
+  readonly takeoverMs: number;
+  lock(): WriteLock;
+  propose(command: LockCommand): Promise<unknown>;
+}
+
+export class AbsentWriters {
+  readonly #host: AbsentWritersHost;
+  #absent: AbsentPeers = new Map();
+  #isBusy = false;
+
+  constructor(host: AbsentWritersHost) {
+    this.#host = host;
+  }
+
+  set(absent: AbsentPeers): void {
+    this.#absent = absent;
+    this.check();
+  }
+
+  /** Call this after each change of the lock. */
+  check(): void {
+    if (this.#isBusy || this.#absent.size === 0 || this.#releases().length === 0) return;
+    this.#isBusy = true;
+    this.#host.clock.endOfTurn(() => void this.#release());
+  }
+
+  #releases(): LockCommand[] {
+    return releasesOfAbsent(this.#host.lock(), this.#absent, this.#host.takeoverMs);
+  }
+
+  /** After a failure, the next attempt comes with the driver's periodic report. */
+  async #release(): Promise<void> {
+    const results = await Promise.allSettled(this.#releases().map(this.#host.propose));
+    this.#isBusy = false;
+    if (results.every(({ status }) => status === 'fulfilled')) this.check();
+  }
+}

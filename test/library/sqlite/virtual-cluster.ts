@@ -1,4 +1,4 @@
-// Three nodes in virtual time, whose messages take a fixed time.
+// Three nodes in virtual time, whose messages take a given time.
 
 import { onTestFinished } from 'vitest';
 import { DevCluster } from '../../../src/library/node/dev-cluster.ts';
@@ -6,10 +6,12 @@ import { systemSurroundings } from '../../../src/library/node/system-surrounding
 import { sqliteDatabase } from '../../../src/library/sqlite/index.ts';
 import { seededRandom, VirtualClock } from '../../../src/verify/testing/virtual-clock.ts';
 
-export async function virtualCluster(messageMs: number) {
+export async function virtualCluster(messageMs: number | (() => number)) {
   const clock = new VirtualClock();
   const schedule = (run: () => void) =>
-    messageMs === 0 ? clock.endOfTurn(run) : void clock.after(messageMs, run);
+    messageMs === 0
+      ? clock.endOfTurn(run)
+      : void clock.after(typeof messageMs === 'number' ? messageMs : messageMs(), run);
   const options = {
     machine: () => sqliteDatabase(),
     electionMs: 1000,

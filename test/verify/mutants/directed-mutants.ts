@@ -1,6 +1,7 @@
 // Bugs that need a scene of their own: random runs meet their moment too seldom. Each is planted for the
 // test that plays the scene, which has to fail then: directed-mutants.proof.test.ts.
 
+import { CALLER_MUTANTS } from './caller-mutants.ts';
 import { CLIENT_ROLE_MUTANTS } from './client-role-mutants.ts';
 import { INSTANCE_MUTANTS } from './instance-mutants.ts';
 import { JOURNAL_MUTANTS } from './journal-mutants.ts';
@@ -63,6 +64,7 @@ export const DIRECTED_MUTANTS: readonly DirectedMutant[] = [
   ...JOURNAL_MUTANTS,
   ...CLIENT_ROLE_MUTANTS,
   ...SQLITE_MUTANTS,
+  ...CALLER_MUTANTS,
   {
     name: 'stateless-members-refuse-each-other',
     trap: 'members that have lost their states refuse each other as unknown',

@@ -3,18 +3,21 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, test } from 'vitest';
 import { pause } from '../../../../src/core/base/clock.ts';
+import { Prng } from '../../../../src/verify/sim/time/prng.ts';
 import { seedsIn } from '../../../support/storm-seeds.ts';
 import { HAS_SQLITE } from '../bank.ts';
 import { fileCluster } from '../database.ts';
 import { virtualCluster } from '../virtual-cluster.ts';
 import { Shop } from './shop.ts';
 
+const MESSAGE_MS = [0.1, 0.1, 0.1, 0.5, 1, 8];
 const SEEDS = seedsIn(process.env['KONTIKI_SEED'] ?? '1-12');
 
 describe.runIf(HAS_SQLITE)('concurrent requests get their own data', { timeout: 120_000 }, () => {
   describe.each(SEEDS)('with seed %i', seed => {
     test('in virtual time', async () => {
-      const { clock, cluster, run } = await virtualCluster([0.25, 1, 2][seed % 3]!);
+      const delays = Prng.stream(seed, 'delays');
+      const { clock, cluster, run } = await virtualCluster(() => delays.pick(MESSAGE_MS));
       await run(cluster.leader());
       const time = { pause: (ms: number) => pause(clock, ms), render() {} };
       await run(new Shop(cluster.nodes, time).serve(seed));

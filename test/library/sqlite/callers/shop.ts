@@ -56,7 +56,8 @@ export class Shop {
       const stock = async () =>
         Number((await client.execute('SELECT version FROM counters')).rows[0]![0]);
       const loaded = loader(() => time.pause(1), stock);
-      return { node, db, client, readers: [plain, stock, loaded, () => queued(plain)] };
+      const readers = [plain, stock, loaded, () => queued(plain), () => queued(stock)];
+      return { node, db, client, readers };
     });
   }
 
@@ -64,7 +65,9 @@ export class Shop {
   async serve(seed: number): Promise<void> {
     await this.#replicas[0]!.db.exec(SCHEMA);
     const r = new Prng(seed);
-    const routes = r.shuffle(Object.entries(this.#routes)).slice(0, r.pick([2, 4, 9]));
+    const all = Object.entries(this.#routes);
+    // A stale page needs a write within one message's delay, so some seeds have only pages and their writes.
+    const routes = seed % 3 === 2 ? all.slice(0, 2) : r.shuffle(all).slice(0, r.pick([2, 4, 9]));
     const [users, hasScopes] = [r.pick([8, 24, 48]), r.chance(0.75)];
     const failures: string[] = [];
     const user = async (_: unknown, id: number) => {

@@ -24,6 +24,7 @@ import { encodeOutvoted } from '../../../src/etcd/server/corruption/outvoted-fil
 import type { CheckCommand } from '../../../src/etcd/server/corruption/store-check.ts';
 import { encodeHistory } from '../../../src/etcd/server/member/compaction-history.ts';
 import { encodeMember } from '../../../src/etcd/server/member/members.ts';
+import type { Report } from '../../../src/library/instances/agreement/decision.ts';
 import { fingerprintOf } from '../../../src/library/instances/agreement/fingerprint.ts';
 import { StateRecord } from '../../../src/library/instances/agreement/state-record.ts';
 import type { AgreementCommand } from '../../../src/library/instances/agreement/table.ts';
@@ -581,6 +582,10 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
   ],
   'closing snapshot': [jsonCodec.encode(fieldNamesOf({ b: [], a: { c: 1 } })), recentChanges()],
   'changing programs': changingPrograms(),
+  'reads in rounds': [
+    jsonCodec.encode({ wasRead: true } satisfies Partial<Report>),
+    internalCommandData({ kind: 'types', order: { do: 'announce', node: 1, types: [] } }),
+  ],
   'journal results': await journalResults(),
 };
 

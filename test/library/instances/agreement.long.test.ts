@@ -175,6 +175,29 @@ describe.each(['peer', 'standby'])('a state of a %s that callers have seen', kin
   });
 });
 
+test('a standby whose state was read reports it although another standby takes over', async () => {
+  const { s, old, node } = await pair(quietShop(10), 'standby', quietShop(1));
+  const next = await s.add(quietShop(1), 'standby');
+  await s.done(old.repair({ keep: old.id }));
+  await s.pay(node);
+  node.store.fault = 'down';
+  await s.done(old.close());
+  await s.pay(next);
+  await s.clock.advance(1000);
+  node.store.fault = null;
+  expect([await s.seenOn(next), (await s.seenAside())[0]]).toEqual([[2, 'ANSWERS_DIFFERED'], 10]);
+});
+
+test('a standby whose state was read reports it when it joins', async () => {
+  const { s, old, node } = await pair(quietShop(10), 'standby', quietShop(1));
+  await s.clock.advance(40_000);
+  await s.done(old.repair({ keep: old.id }));
+  await s.pay(node);
+  node.list.push(old.address);
+  s.list.push(node.address);
+  expect([await s.seenOn(old), (await s.seenAside())[0]]).toEqual([[1, 'ANSWERS_DIFFERED'], 10]);
+});
+
 test('a state that gets its first read after it was outvoted is set aside', async () => {
   const { s, old, node } = await pair(shop({ fee: 10 }));
   await s.pay(old);

@@ -90,8 +90,8 @@ export const CARELESS_MUTANTS: readonly Mutant[] = [
     'silent-side-continues',
     'a state that has answered nobody replaces one that has',
     'instances/agreement/decision.ts',
-    'Math.max(...side.map(one => one.answered))',
-    '0',
+    'side.some(wasSeen),\n    answered,',
+    '',
   ),
   onInstances(
     'answers-not-set-aside',
@@ -99,6 +99,20 @@ export const CARELESS_MUTANTS: readonly Mutant[] = [
     'instances/agreement/replacement.ts',
     '!(hasAnswered || outvoted.mayBeRight)',
     'true',
+  ),
+  onInstances(
+    'reads-not-counted',
+    'a state that callers have only read is replaced in silence',
+    'node/machine/typed-machine.ts',
+    'this.tables.agreement?.recordRead();',
+    '',
+  ),
+  onInstances(
+    'standby-drops-reads',
+    'a standby replaces a state that callers have read, without a copy',
+    'instances/agreement/last-check.ts',
+    'if (wasRead) void',
+    'if (false) void',
   ),
   onInstances(
     'replay-not-compared',
@@ -125,7 +139,7 @@ export const CARELESS_MUTANTS: readonly Mutant[] = [
     'worker-takes-the-state',
     'a process without the state machine saves an empty checkpoint',
     'node/machine/user-state.ts',
-    'this.description.isAbsent && !this.#isEmpty(first)',
+    'isAbsent && !this.#isEmpty(first)',
     'false',
   ),
 ];

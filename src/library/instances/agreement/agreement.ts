@@ -61,7 +61,7 @@ export class Agreement implements RoutePolicy {
     this.#host = host;
     this.record = new StateRecord({
       ...host,
-      scans: host.isRunning,
+      scans: () => host.isRunning() || this.#lastCheck.isReplaying,
       changed: () => this.#stepAfter(0),
       beforeRestore: (index, mayReplay) => this.#lastCheck.beforeRestore(index, mayReplay),
       restored: (index, wasRead) => this.#lastCheck.restored(index, wasRead),

@@ -1,8 +1,9 @@
-// The last look at a state that callers have read, before a snapshot replaces it or its standby stops. A standby takes
+// The last look at a state that callers have read, before a snapshot replaces it or an instance stops. A standby takes
 // no part in the rounds, and localRead() works even on an outvoted state, so the rounds alone would miss these reads.
 
 import { assert } from '../../../core/raft/assert.ts';
-import type { LogIndex } from '../../../core/raft/types.ts';
+import type { LogIndex, NodeId } from '../../../core/raft/types.ts';
+import { NO_NODE } from '../../../core/raft/types.ts';
 import type { CapturedState } from '../checkpoints.ts';
 import type { Fingerprint } from './fingerprint.ts';
 import { differenceOf } from './fingerprint.ts';
@@ -29,11 +30,13 @@ interface Outgoing {
 
 type Stop =
   | { readonly kind: 'running' }
-  /** A standby waits for a round that follows the index `after`. */
+  /** The instance waits for a round that follows the index `after`. */
   | { readonly kind: 'comparing'; readonly after: LogIndex; readonly until: number }
   | { readonly kind: 'reporting'; readonly until: number };
 
 export class LastCheck {
+  /** The journal is being applied for a comparison, so its rounds must scan the state. */
+  isReplaying = false;
   readonly #host: AgreementHost;
   readonly #record: StateRecord;
   readonly #send: SendCommand;
@@ -82,10 +85,11 @@ export class LastCheck {
       this.#stop = { kind: 'comparing', after: machine.applied.index, until };
     if (this.#stop.kind === 'comparing') {
       const { table, outvoted, wasRead, isStarted } = record;
-      const needsRound = isStarted && wasRead && !outvoted && table.decidedAt <= this.#stop.after;
-      if (leader && needsRound && clock.now() < this.#stop.until) {
+      const reporter = this.#neededReporter;
+      const lacksRound = isStarted && !outvoted && table.decidedAt <= this.#stop.after;
+      if (reporter !== NO_NODE && lacksRound && clock.now() < this.#stop.until) {
         if (table.round === null)
-          this.#send({ do: 'begin', expected: [...new Set([leader, ...table.holders])] });
+          this.#send({ do: 'begin', expected: [...new Set([reporter, ...table.holders])] });
         return false;
       }
       this.#stop = { kind: 'reporting', until };
@@ -101,10 +105,26 @@ export class LastCheck {
     return !isBusy || clock.now() >= this.#stop.until;
   }
 
+  /**
+   * The leader, if this stop needs a round; otherwise NO_NODE. A standby needs one for its reads. The last member holds one
+   * for its standbys, because they can't compare their states with that of the next cluster.
+   */
+  get #neededReporter(): NodeId {
+    const { machine, store, settings, incarnation } = this.#host;
+    if (store?.standby?.leader) return this.#record.wasRead ? store.standby.leader : NO_NODE;
+    const { router, isOnlyVoter } = incarnation();
+    const hasStandbys = isOnlyVoter && Boolean(store?.standbyServer?.versions.length);
+    const hasChanged = machine.lastCommandIndex > this.#record.table.decidedAt;
+    return router !== null && hasStandbys && hasChanged ? settings.id : NO_NODE;
+  }
+
   async #capture(index: LogIndex): Promise<void> {
     const [record, { machine, store }] = [this.#record, this.#host];
+    this.isReplaying = true;
     if (record.outvoted === null) await store?.replayUpTo(index);
+    this.isReplaying = false;
     if (!machine.isSettled || record.missed !== null) return;
+    if (record.outvoted === null && !record.wasRead) return;
     this.#outgoing = {
       index: machine.applied.index,
       lastChange: machine.tables.lastChangeIndex,

@@ -267,7 +267,8 @@ export class Writer<D extends Draft = Draft> {
 
   /** Waits for the end of the turn, so that the callers that were just answered can join the next batch. */
   #schedule(): void {
-    if (this.#isScheduled) return;
+    // A batch schedules this when it ends, and so after the delivery of its results.
+    if (this.#isScheduled || this.#isBusy) return;
     this.#isScheduled = true;
     this.#host.clock.endOfTurn(() => {
       this.#isScheduled = false;

@@ -98,6 +98,7 @@ const PRINTS: Readonly<Record<string, RegExp>> = {
   'sqlite-commands-3/main.js': /^/,
   'checkers-1/main.ts': /read/,
   'console-1/main.js': /^40[13]\n200\n$/,
+  'console-route/main.js': /^$/,
   'simulator-1/main.ts': /^$/,
   'fenced.ts': /number\n\[ 'A-17' \]/,
   'members.ts': /\[ 1, 3, 4, 5 \]/,
@@ -129,7 +130,9 @@ describe.each(sampledInCi(RELEASED, commit => commit === LAST_RELEASE))('of %s',
   test.each(ending.filter(isNew))(
     '%s runs to its end',
     async (name, { prints }) => {
-      const output = await sandbox.start(name).ended();
+      // The README's command sets this variable.
+      const env = name.startsWith('readme') ? { KONTIKI_ONE_MACHINE: 'true' } : {};
+      const output = await sandbox.start(name, [], env).ended();
       const pattern = PRINTS[name];
       if (pattern) expect(output).toMatch(pattern);
       else expect(output).toBe(prints);

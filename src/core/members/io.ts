@@ -62,6 +62,16 @@ export interface Facts {
   readonly links: readonly Link[];
   /** Undefined until the log is read. */
   readonly history?: History | undefined;
+  /** Set for an instance whose store can serve standbys. */
+  readonly standbys?: StandbyReleases | undefined;
+}
+
+/** The standbys for which an upgrade waits. They are no members, so only the leader hears of them. */
+export interface StandbyReleases {
+  /** False until the leader has listened long enough to have heard every standby. */
+  readonly isComplete: boolean;
+  readonly behind: readonly NodeId[];
+  readonly holding: readonly NodeId[];
 }
 
 export interface Link extends PeerAddress {

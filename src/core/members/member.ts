@@ -18,6 +18,7 @@ import { memberCard } from './application.ts';
 import { AutoMembers } from './auto-members.ts';
 import { type Context, idsOf } from './context.ts';
 import { ExclusionCheck } from './exclusion-check.ts';
+import { supports } from './features.ts';
 import { upgradeState } from './formats.ts';
 import { LastAddresses } from './last-addresses.ts';
 import { Newcomers } from './newcomers.ts';
@@ -325,9 +326,15 @@ export class Member {
 
   #formatsToUse(): number {
     const node = this.#node;
-    const { formats, newest, behind, holding } = upgradeState(node, node.facts.links);
+    const { formats, newest, ...members } = upgradeState(node, node.facts.links);
     if (!node.settings.finishesUpgrades || formats >= newest) return formats;
-    const isDue = behind.length === 0 && node.facts.now - this.#removalAt >= REMOVAL_GRACE_MS;
+    const standbys = supports(formats, 'storeJournal') ? node.facts.standbys : undefined;
+    const behind = [...members.behind, ...(standbys?.behind ?? [])];
+    const holding = [...members.holding, ...(standbys?.holding ?? [])];
+    const isDue =
+      behind.length === 0 &&
+      standbys?.isComplete !== false &&
+      node.facts.now - this.#removalAt >= REMOVAL_GRACE_MS;
     if (isDue && holding.length === 0) {
       this.#notifyOfUpgrade({ code: 'finishingUpgrade', formats: newest });
       return newest;

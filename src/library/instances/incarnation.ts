@@ -8,6 +8,7 @@ import {
   type MembershipVersion,
   membersAndGuests,
 } from '../../core/members/address-book.ts';
+import type { StandbyReleases } from '../../core/members/io.ts';
 import { isVoter } from '../../core/raft/quorum.ts';
 import { type LogIndex, NO_NODE, type NodeId, type Term } from '../../core/raft/types.ts';
 import type { CommitGate, DriverEvents } from '../../core/replica/driver/driver-types.ts';
@@ -58,6 +59,7 @@ interface IncarnationHost extends StatusExchange {
   report(): NodeReport | null;
   leaseMessage(from: NodeId, message: LeaseMessage): void;
   removed(): void;
+  standbys(): StandbyReleases | undefined;
 }
 
 export class Incarnation {
@@ -95,6 +97,7 @@ export class Incarnation {
     const owner = {
       wrapValidator: (keeper: Doorkeeper) => withStatus(keeper, host),
       removed: host.removed,
+      standbys: host.standbys,
     };
     return new Incarnation({ ...parts, owner }, machine, host, plan);
   }

@@ -449,6 +449,7 @@ export class Instance implements InstanceReplica {
         leaseMessage: (from, message) =>
           this.#store?.lease?.step({ kind: 'received', from, message }),
         removed: () => this.#step({ kind: 'removed' }),
+        standbys: () => this.#store?.standbyReleases,
       },
       plan,
     );

@@ -6,6 +6,7 @@ import type { LockDelay } from '../../core/base/lock-delay.ts';
 import type { Log } from '../../core/base/log.ts';
 import type { LocalProblem } from '../../core/base/member-status.ts';
 import { supports } from '../../core/members/features.ts';
+import type { StandbyReleases } from '../../core/members/io.ts';
 import type { LogIndex, NodeId } from '../../core/raft/types.ts';
 import type { ReplicaEvents } from '../../core/replica/replica.ts';
 import { localProblem } from '../../shared/health/problems.ts';
@@ -35,7 +36,7 @@ import { Standby } from './standby/standby.ts';
 export interface StoreHostParts {
   readonly clock: Clock;
   readonly requestTimeoutMs: number;
-  readonly settings: Pick<InstanceSettings, 'name' | 'id' | 'lease' | 'version'>;
+  readonly settings: Pick<InstanceSettings, 'name' | 'id' | 'lease' | 'version' | 'holdsUpgrade'>;
   readonly checkpoint: CheckpointSettings;
   readonly machine: KeptState;
   readonly events: ReplicaEvents;
@@ -134,6 +135,7 @@ export class StoreHost {
         ...host,
         id: settings.id,
         version: settings.version,
+        holdsUpgrade: settings.holdsUpgrade === true,
         journal,
         mailboxes: this.#mailboxes,
       },
@@ -159,6 +161,10 @@ export class StoreHost {
     if (!this.isStandby) return null;
     if (this.standby?.leader) return 'served';
     return this.#canFollow && !this.lease!.view.isHeldWithoutJournal ? 'loading' : 'unserved';
+  }
+
+  get standbyReleases(): StandbyReleases | undefined {
+    return this.#journalStore?.isAvailable ? this.standbyServer?.releases : undefined;
   }
 
   /** Whether the instance waits for the lease of a holder that has stopped renewing it. */

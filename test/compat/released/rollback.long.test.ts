@@ -4,6 +4,7 @@
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { supports } from '../../../src/core/members/features.ts';
 import { WIRE_VERSION } from '../../../src/core/wire/message.ts';
 import * as present from '../../../src/library/entry/index.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
@@ -58,7 +59,11 @@ class Service {
     await Promise.all(this.nodes.map(node => node.kill()));
   }
 
-  async updateRollBackAndFinish(release: Release, format: number): Promise<void> {
+  async updateRollBackAndFinish(
+    release: Release,
+    format: number,
+    hasStandbys = false,
+  ): Promise<void> {
     const all = [...this.nodes.keys()];
     const formats = () => [...new Set(this.nodes.map(node => node.clusterFormat))];
     await this.#deploy(present, all.slice(0, 2), { finishUpgrade: false });
@@ -67,8 +72,12 @@ class Service {
     await pause(WOULD_FINISH_MS);
     expect(formats()).toEqual([format]);
     await this.#deploy(release, all);
-    await this.#deploy(present, all);
-    await expect.poll(formats, { timeout: 30_000 }).toEqual([WIRE_VERSION]);
+    await this.#deploy(present, all.slice(0, -1));
+    // The old replica leaves the lease to a new one, and becomes its standby.
+    if (hasStandbys) await this.#deploy(release, all.slice(-1));
+    expect(formats()).toEqual([format]);
+    await this.#deploy(present, all.slice(-1));
+    await expect.poll(formats, { timeout: 120_000 }).toEqual([WIRE_VERSION]);
     await this.useEveryFeature();
   }
 
@@ -125,6 +134,14 @@ describe.each(sampledInCi(FORMATS, ([commit]) => commit === LAST_RELEASE))(
       await using service = await Service.of(7, await instanceStarter(7), release);
       await service.updateRollBackAndFinish(release, format);
     });
+
+    test.runIf(supports(format, 'storeJournal'))(
+      'replicas that share only a store keep serving',
+      async () => {
+        await using service = await Service.of(2, await standbyStarter(2), release);
+        await service.updateRollBackAndFinish(release, format, true);
+      },
+    );
 
     test(`a mix of releases bootstraps in format ${format}`, async () => {
       const start = await instanceStarter(3);
@@ -192,6 +209,24 @@ async function instanceStarter(size: number): Promise<Start> {
       ...extra,
       instances: addresses,
       address: addresses[i]!,
+      machine: new Counter(),
+      transport: release.tcpTransport(),
+    });
+}
+
+/** Each replica lists only itself, so all but the holder of the lease are standbys. */
+async function standbyStarter(size: number): Promise<Start> {
+  const store = temporaryDirectory();
+  onTestFinished(() => removeDirectory(store));
+  const addresses = (await freePorts(size)).map(port => `127.0.0.1:${port}`);
+  return (release, i, extra) =>
+    release.createNode({
+      ...TIMING,
+      ...extra,
+      instances: [addresses[i]!],
+      address: addresses[i]!,
+      anyReplicaCount: true,
+      checkpoint: { store: release.backupDirectory(store), requireLease: true },
       machine: new Counter(),
       transport: release.tcpTransport(),
     });

@@ -547,6 +547,10 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
       data: [Uint8Array.of(54)],
     }),
     encodeStandbyMessage({
+      header: { from: 1, version: 2, reads: 10, holdsUpgrade: true, sentAt: 3, items: [] },
+      data: [],
+    }),
+    encodeStandbyMessage({
       header: {
         from: 1,
         lockWaitMs: 2,

@@ -276,10 +276,10 @@ describe.runIf(hasPrograms)('with a store', OPTIONS, () => {
   });
 
   test.runIf(hasHistory())(
-    'a rolling update from 0.7 with standbys, its rollback, and the final update',
+    'a rolling update from 0.8 with standbys, its rollback, and the final update',
     async () => {
       await using service = await Service.on('PgBouncer');
-      const older = await buildReleased('be93170', 'node/index');
+      const older = await buildReleased('30784ae', 'node/index');
       const start = async (options: object, library?: string) =>
         working(await service.start(options, library));
       const replicas = [await start({}, older), await start({}, older)];

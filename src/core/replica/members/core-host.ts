@@ -15,6 +15,7 @@ import type {
   Proposal,
   RecordWrite,
   RecoveryRecord,
+  StandbyReleases,
   TimerName,
 } from '../../members/io.ts';
 import { type Lineage, lineageOf } from '../../members/lineage.ts';
@@ -54,7 +55,11 @@ export interface MembershipParts
   /** Derives a node's birth (replica id) from its id, for transports that can't probe a node. */
   readonly birthOf?: (node: NodeId) => number;
   /** Set by an instance, which extends its replica's handshakes, stops it after a removal, and does its own logging. */
-  readonly owner?: { wrapValidator(validator: Doorkeeper): Doorkeeper; removed(): void };
+  readonly owner?: {
+    wrapValidator(validator: Doorkeeper): Doorkeeper;
+    removed(): void;
+    standbys(): StandbyReleases | undefined;
+  };
 }
 
 const FOREIGN_STATE = `the data of the state machine belongs to another cluster than the log. ${adviceText(MIXED_HISTORIES_ADVICE)}.`;
@@ -81,7 +86,8 @@ export class CoreHost implements Doorkeeper {
     const { clock, driver, transport } = this.#parts;
     const { leader, isLeader, history } = driver;
     const links = transport.links();
-    this.core.step(input, { now: clock.now(), leader, isLeader, links, history });
+    const standbys = this.#parts.owner?.standbys();
+    this.core.step(input, { now: clock.now(), leader, isLeader, links, history, standbys });
     for (const effect of this.core.ready()) {
       // An effect may end the node; a timer set after that would keep its process alive.
       if (this.core.state !== 'stopped') this.#perform(effect);

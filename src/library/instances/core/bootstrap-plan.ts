@@ -73,11 +73,15 @@ export function draftOf(
   const participants = [own, ...others.sort((a, b) => b.copy.index - a.copy.index)];
   const releases = participants.map(status => ({ ...status, reads: formatsReadBy(status) }));
   const hasState = own.copy.index > 0 || Boolean(checkpoint);
+  const stored = Math.max(self.stateFormats, checkpoint?.formats ?? 0);
+  // Standbys take no part in a bootstrap. The leader finishes the upgrade once it knows their releases.
+  const mayHaveStandbys = hasJournal && supports(stored, 'storeJournal');
   // An unfinished upgrade may have skipped a release, so an existing state keeps its own format.
-  const keepsFormat = hasState && participants.some(status => status.holdsUpgrade);
+  const keepsFormat =
+    hasState && (mayHaveStandbys || participants.some(status => status.holdsUpgrade));
   const agreed = keepsFormat ? 0 : bootstrapFormats(releases);
   // An instance that can't read the first state promises like the others, and is never admitted.
-  const formats = Math.max(self.stateFormats, checkpoint?.formats ?? 0, agreed);
+  const formats = Math.max(stored, agreed);
   const able = others.filter(status => formatsReadBy(status) >= formats);
   const voters = spreadOverZones([own], able, voterCount(able.length + 1, self.settings.votersMax));
   return {

@@ -5,6 +5,7 @@ import { type Clock, wallOf } from '../../../core/base/clock.ts';
 import { KontikiError, messageOf, type Outcome, stoppedError } from '../../../core/base/errors.ts';
 import { type LogIndex, NO_DATA, NO_NODE, type NodeId } from '../../../core/raft/types.ts';
 import type { ProposalSink } from '../../../core/replica/driver/driver-types.ts';
+import { WIRE_VERSION } from '../../../core/wire/message.ts';
 import { internalCommandOf } from '../../node/machine/envelope.ts';
 import { wasNotPerformed } from '../../stores/not-performed.ts';
 import { type Caller, callerOf, type PendingCall } from '../guests/requests.ts';
@@ -15,6 +16,7 @@ import { type AnswersHeader, answersMailbox, CALLS_MAILBOX, type Message } from 
 export interface StandbyCallsHost {
   readonly id: NodeId;
   readonly version: number;
+  readonly holdsUpgrade?: boolean;
   readonly clock: Clock;
   readonly requestTimeoutMs: number;
   readonly mailboxes: Mailboxes;
@@ -105,13 +107,14 @@ export class StandbyCalls {
   }
 
   async #sendBatch(batch: readonly Call[]): Promise<boolean> {
-    const { id: from, version, clock, mailboxes } = this.#host;
+    const { id: from, version, holdsUpgrade, clock, mailboxes } = this.#host;
     const items = batch.map(call => ({
       id: call.id,
       request: call.request,
       timeoutMs: Math.ceil(this.#pending.leftMs(call)),
     }));
-    const header = { from, version, sentAt: Math.floor(wallOf(clock)), items };
+    const release = { reads: WIRE_VERSION, ...(holdsUpgrade && { holdsUpgrade }) };
+    const header = { from, version, ...release, sentAt: Math.floor(wallOf(clock)), items };
     for (const call of batch) call.isSent = true;
     try {
       await mailboxes.send(CALLS_MAILBOX, { header, data: batch.map(({ data }) => data) });

@@ -6,6 +6,7 @@ import { type LogIndex, NO_DATA, type NodeId } from '../../../core/raft/types.ts
 import type { ProposalSink } from '../../../core/replica/driver/driver-types.ts';
 import { contentOf, isVersionedCommand, type UserCommand } from '../../node/machine/envelope.ts';
 import { type Caller, perform } from '../guests/requests.ts';
+import { HeardReleases } from './heard-releases.ts';
 import { type Mailboxes, Poller, takeBatch } from './mailboxes.ts';
 import {
   answersMailbox,
@@ -53,6 +54,7 @@ interface Outgoing {
 }
 
 export class StandbyServer {
+  releases: HeardReleases = new HeardReleases();
   readonly #host: StandbyServerHost;
   readonly #taking: Poller;
   readonly #sending: Poller;
@@ -62,6 +64,7 @@ export class StandbyServer {
   #since: number | null = null;
   #busyAt = Number.NEGATIVE_INFINITY;
   #activeAt = Number.NEGATIVE_INFINITY;
+  #takenAt = 0;
   #inFlight = 0;
   #isSendFailing = false;
 
@@ -87,9 +90,9 @@ export class StandbyServer {
     const { clock, isServing } = this.#host;
     for (const [id, { heardAt }] of this.#standbys)
       if (clock.now() - heardAt > FORGET_MS) this.#standbys.delete(id);
-    if (!isServing()) this.#since = null;
+    if (!isServing()) this.#endServing();
     else if (this.#since === null) {
-      this.#since = clock.now();
+      this.#since = this.#takenAt = clock.now();
       this.#taking.within(0);
     }
   }
@@ -109,10 +112,16 @@ export class StandbyServer {
     this.#sending.stop();
   }
 
+  /** Another leader may take the calls from now on. */
+  #endServing(): void {
+    if (this.#since !== null) this.releases = new HeardReleases();
+    this.#since = null;
+  }
+
   async #take(): Promise<number | null> {
     const { clock, mailboxes, isServing } = this.#host;
     if (!isServing()) {
-      this.#since = null;
+      this.#endServing();
       return null;
     }
     this.#inFlight += 1;
@@ -120,8 +129,13 @@ export class StandbyServer {
     const messages = await mailboxes.take<CallsHeader>(CALLS_MAILBOX).catch(() => null);
     this.#inFlight -= 1;
     if (messages === null) return POLL_MS.none / 4;
-    for (const message of messages) this.#execute(message);
     const now = clock.now();
+    this.releases.listened(Math.min(now - this.#takenAt, POLL_MS.none));
+    this.#takenAt = now;
+    for (const message of messages) {
+      this.releases.heard(message.header);
+      this.#execute(message);
+    }
     if (now - this.#busyAt < BUSY_MS) return POLL_MS.busy;
     const isNew = now - (this.#since ?? now) < FORGET_MS / 2;
     if (isNew || now - Math.max(this.#activeAt, this.#busyAt) < ACTIVE_MS) return POLL_MS.active;

@@ -6,6 +6,7 @@ import type { LockDelay } from '../../../core/base/lock-delay.ts';
 import { EMPTY_CONFIG } from '../../../core/members/address-book.ts';
 import { type LogIndex, NO_NODE, type NodeId } from '../../../core/raft/types.ts';
 import type { ReplicaEvents } from '../../../core/replica/replica.ts';
+import { WIRE_VERSION } from '../../../core/wire/message.ts';
 import type { StateEvent } from '../core/local-state.ts';
 import type { Caller } from '../guests/requests.ts';
 import { lockWaitError } from '../lease/texts.ts';
@@ -93,6 +94,9 @@ export class Standby {
   tick(isDue: boolean): void {
     const { clock, changed } = this.#host;
     if (isDue && this.canFollow) this.#follower ??= this.#follow();
+    // The journal has the entry that finishes an upgrade.
+    if (this.formats < WIRE_VERSION)
+      this.formats = Math.max(this.formats, this.header?.formats ?? 0);
     this.#calls.advance();
     if (this.caller === null || clock.now() - this.#heartbeatAt < HEARTBEAT_MS) return;
     this.#heartbeatAt = clock.now();

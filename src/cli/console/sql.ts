@@ -1,11 +1,12 @@
 // `kontiki sql`: reads the SQLite database of a service, through its console, or changes it.
 
 import { buildCommand } from '@stricli/core';
+import { parametersIn } from '../../library/sqlite/sql/tokens.ts';
 import type { SqlCell, SqlRows } from '../../shared/console/api.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { argument, flag } from '../terminal/flags.ts';
-import { reporting } from '../terminal/report.ts';
+import { reporting, usageError } from '../terminal/report.ts';
 import { clientAliases } from '../terminal/session.ts';
 import { formatTable, printable } from '../terminal/table.ts';
 import { runAdminCommand } from './admin.ts';
@@ -15,6 +16,16 @@ import { writeSql } from './sql-write.ts';
 type SqlFlags = ConsoleFlags & { readonly write: boolean };
 
 function sql(this: CliContext, flags: SqlFlags, statement: string): Promise<void> {
+  const [parameter] = parametersIn(statement);
+  if (parameter !== undefined)
+    return reporting(this, () =>
+      Promise.reject(
+        usageError(
+          `The parameter ${printable(parameter)} has no value, so the statement has not run.`,
+          ['write the value into the statement; a shell expands no variable within single quotes'],
+        ),
+      ),
+    );
   if (!flags.write) return runAdminCommand(this, flags, 'sql', { sql: statement }, printRows);
   return reporting(this, async () => {
     const token = this.process.env['KONTIKI_SQL_TOKEN'];

@@ -81,6 +81,8 @@ const FIRST_FORMAT = {
   unlockedCommits: 9,
   /** Instances: reads count in the choice of the state that continues. */
   readsInRounds: 10,
+  /** SQLite: writes in which a column named `rollback` follows OR. */
+  rollbackAsName: 10,
 } as const;
 
 export type Feature = keyof typeof FIRST_FORMAT;

@@ -36,8 +36,8 @@ import {
   TransactionClient,
 } from './drivers/client.ts';
 import { queryOf } from './engine/query.ts';
-import { quoted } from './sql/allowed-sql.ts';
 import { isRebuild, statementsOf, withoutBoundaries } from './sql/statements.ts';
+import { quoted } from './sql/tokens.ts';
 
 // Named imports of what Drizzle 1.0 has removed would fail before this check.
 if (!('extractTablesRelationalConfig' in orm && 'BaseSQLiteDatabase' in core))

@@ -27,7 +27,8 @@ import {
 } from './drivers/client.ts';
 import { nameOfCode } from './drivers/error-names.ts';
 import { queryOf } from './engine/query.ts';
-import { quoted, RECORDS_TABLE } from './sql/allowed-sql.ts';
+import { RECORDS_TABLE } from './sql/allowed-sql.ts';
+import { quoted } from './sql/tokens.ts';
 
 export interface DialectOptions {
   /** The time for which each migration may hold the write lock. Default 60,000. */

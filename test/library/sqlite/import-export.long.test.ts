@@ -88,6 +88,39 @@ function importing(importFrom: string, options = {}, ids = [1, 2, 3]): DatabaseC
 }
 
 describe.runIf(HAS_SQLITE)('the file to import', { timeout: 180_000 }, () => {
+  const NOTES = "CREATE TABLE notes (body);\nINSERT INTO notes VALUES ('one\ntwo');\n";
+  test.each([
+    [
+      'statistics of another build',
+      `${NOTES}ANALYZE sqlite_schema; INSERT INTO sqlite_stat4 VALUES (1, 2, 3, 4, 5, 6);`,
+    ],
+    ['the sequences of a dropped table', `${NOTES}DELETE FROM sqlite_sequence;`],
+    ['CRLF', NOTES.replaceAll('\n', '\r\n')],
+    ['the first line of .recover', `.dbconfig defensive off\n${NOTES}`],
+    [
+      'a savepoint and VACUUM',
+      `${NOTES}SAVEPOINT s; DELETE FROM notes; ROLLBACK TO s; RELEASE s; VACUUM;`,
+    ],
+  ])('has the rows that sqlite3 reads from a dump with %s', async (_, dump) => {
+    expect(rowsOf(await imported(fileOf(dump)), 'SELECT * FROM notes')).toEqual(['one\ntwo']);
+  });
+
+  test('keeps a CR in a value, if the lines of the dump have none', async () => {
+    const dump = fileOf(NOTES.replace('one', 'one\r'));
+    expect(rowsOf(await imported(dump), 'SELECT * FROM notes')).toEqual(['one\r\ntwo']);
+  });
+
+  test.each(["ATTACH 'FILE' AS other; CREATE TABLE other.t (x);", "VACUUM INTO 'FILE';"])(
+    'writes no other file for %s',
+    async sql => {
+      const other = folder();
+      await expect(
+        imported(fileOf(NOTES + sql.replace('FILE', join(other, 'db')))),
+      ).rejects.toThrow('uses no other file');
+      expect(readdirSync(other)).toEqual([]);
+    },
+  );
+
   test.each([
     ['as it is', DUMP],
     ['with a byte order mark and CRLF', `\ufeff${DUMP.replaceAll('\n', '\r\n')}`],

@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from 'vitest';
 import { HAS_SQLITE } from './bank.ts';
-import { memoryCluster } from './database.ts';
+import { fileCluster, memoryCluster } from './database.ts';
 
 const ROLES = `CREATE TABLE roles (id INTEGER PRIMARY KEY, name); CREATE TABLE notes (n UNIQUE);
   CREATE TABLE grants (role REFERENCES roles ON DELETE CASCADE ON UPDATE CASCADE);
@@ -17,6 +17,30 @@ async function open() {
 }
 
 describe.runIf(HAS_SQLITE)('a script', () => {
+  test('may have comments and quoted names anywhere', async () => {
+    const { db, notes } = await open();
+    await db.exec(`PRAGMA "foreign_keys" /* rebuild */ = OFF; BEGIN TRANSACTION first;
+      CREATE /* audit */ TRIGGER t AFTER DELETE ON grants BEGIN INSERT INTO notes VALUES (1); END;
+      SAVEPOINT /* step */ s; DELETE FROM grants; RELEASE s; COMMIT TRANSACTION first`);
+    expect(await notes()).toEqual([1]);
+  });
+
+  test.each([true, false])(
+    'may write by a column named rollback once the upgrade is finished (%s)',
+    async finishUpgrade => {
+      const db = (await fileCluster({ finishUpgrade }, [1])).db(1);
+      await db.exec('CREATE TABLE deploys AS SELECT 0 AS failed, 1 AS rollback');
+      expect(await db.all('SELECT * FROM deploys WHERE failed OR rollback')).toHaveLength(1);
+      const outcome = await db
+        .run('DELETE FROM deploys WHERE failed OR rollback')
+        .then(() => 'deleted', String);
+      expect(outcome).toContain(finishUpgrade ? 'deleted' : 'use ABORT');
+      await expect(db.run('UPDATE OR/**/ROLLBACK deploys SET failed = 1')).rejects.toThrow(
+        'use ABORT',
+      );
+    },
+  );
+
   test('may have its own transactions, and stays atomic', async () => {
     const { db, notes } = await open();
     await db.exec(`BEGIN IMMEDIATE TRANSACTION; INSERT INTO notes VALUES (1); END; PRAGMA optimize = 0x10002;

@@ -13,9 +13,10 @@ import {
   denialOf,
   deniedClauseIn,
   deniedDefinition,
+  deniedError,
   RECORDS_TABLE,
-  trimStart,
 } from '../sql/allowed-sql.ts';
+import { trimStart, verbOf, withoutComments } from '../sql/tokens.ts';
 import type { DeferredKeys } from './deferred-keys.ts';
 import { isBindingError, isLocalError } from './failures.ts';
 import { fullTextIndexTables } from './full-text.ts';
@@ -32,7 +33,7 @@ import {
 export const FLUSH = ['SAVEPOINT buffers', 'RELEASE buffers'] as const;
 const HAS_STATISTICS = `SELECT 1 FROM sqlite_schema WHERE name = 'sqlite_stat1'`;
 const HAS_VIRTUAL_TABLE = `SELECT 1 FROM sqlite_schema WHERE type = 'table' AND rootpage = 0`;
-const DEFINITION = /^(CREATE|ALTER|DROP|ANALYZE)\b/i;
+const DEFINITIONS = ['CREATE', 'ALTER', 'DROP', 'ANALYZE'];
 const STATISTICS = /^sqlite_stat\d$/i;
 /** The command of FTS5 that sets a table's options. The authorizer sees only an insert. */
 const SETS_RANK = /\bINTO\W+(?:main\W+)?(\w+)\W*\(\W*(?:\1\W+rank|rank\W+\1)\W*\)/i;
@@ -143,7 +144,7 @@ export class Connection {
 
   /** Runs the user's SAVEPOINT, RELEASE or ROLLBACK TO. */
   runSavepoint(sql: string): void {
-    const isRollback = /^ROLLBACK/i.test(trimStart(sql));
+    const isRollback = verbOf(sql) === 'ROLLBACK';
     if (isRollback) this.#flushBeforeRollback();
     this.native.exec(sql);
     if (isRollback) this.schema.rolledBack();
@@ -313,7 +314,8 @@ export class Connection {
 
   #prepareFirst(sql: string): UserStatement {
     const statement = new UserStatement();
-    if (/^ANALYZE\b/i.test(sql)) {
+    const verb = verbOf(sql);
+    if (verb === 'ANALYZE') {
       const indexes = this.schema.isFormat8 ? [] : fullTextIndexTables(this.native);
       statement.unanalyzed = [RECORDS_TABLE, ...indexes];
       // It also deletes the old statistics of a table that it skips.
@@ -322,10 +324,10 @@ export class Connection {
     const native = this.#asUser(statement, () => this.native.prepare(sql));
     const text = native.sourceSQL;
     statement.prepared(native, text.length);
-    const denial = deniedDefinition(text);
+    const denial = deniedDefinition(text) ?? deniedClauseIn(text, this.#hasDrafts);
     if (denial !== null) throw deniedError(denial);
-    statement.setsRank = SETS_RANK.test(text);
-    statement.isDefinition = DEFINITION.test(text);
+    statement.setsRank = /rank/i.test(text) && SETS_RANK.test(withoutComments(text));
+    statement.isDefinition = DEFINITIONS.includes(verb);
     if (statement.dropped !== null) this.#checkDrop(statement.dropped);
     return statement;
   }
@@ -358,8 +360,4 @@ export class Connection {
       this.#current = null;
     }
   }
-}
-
-function deniedError(denial: string): Error {
-  return new Error(`a replicated database can't use ${denial}.`);
 }

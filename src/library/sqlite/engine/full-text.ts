@@ -10,6 +10,7 @@ export function fullTextIndexTables(db: NativeDatabase): string[] {
     .prepare(VIRTUAL_TABLES)
     .all()
     .flatMap(({ name, sql }) => {
+      // This decides the result of a logged ANALYZE, so it must match what earlier releases match.
       const version = /\bUSING\W+fts([345])\b/i.exec(String(sql))?.[1];
       if (version === undefined) return [];
       const ends = version === '5' ? ['data', 'idx'] : ['segments', 'segdir', 'stat'];

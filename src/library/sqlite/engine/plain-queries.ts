@@ -2,13 +2,13 @@
 // and gives there what a read-only connection would give after the commit.
 
 import { type Action, sqlite } from '../native.ts';
-import { trimStart } from '../sql/allowed-sql.ts';
+import { verbOf } from '../sql/tokens.ts';
 import type { Connection } from './connection.ts';
 
 const TEXTS_MAX = 500;
 const CHARACTERS_MAX = 1024 * 1024;
 /** Preparing a PRAGMA can already carry it out. */
-const QUERY = /^(SELECT|VALUES|WITH)\b/i;
+const QUERIES = ['SELECT', 'VALUES', 'WITH'];
 /** These use the state of a connection, or the writer has replaced them with slower ones (functions.ts). */
 const SPECIAL_FUNCTIONS =
   /^(changes|last_insert_rowid|rtreecheck|fts3_tokenizer|random(blob)?|date|time|datetime|julianday|unixepoch|strftime|timediff|current_\w+)$/i;
@@ -44,7 +44,7 @@ export class PlainQueries {
   }
 
   #examine(sql: string): boolean {
-    if (!QUERY.test(trimStart(sql))) return false;
+    if (!QUERIES.includes(verbOf(sql))) return false;
     return this.writer.actionsOf(sql)?.every(action => this.#isPlain(action)) ?? false;
   }
 

@@ -3,7 +3,7 @@
 import { KontikiError } from '../../../core/base/errors.ts';
 import type { Row, SqlParameters, SqlValue } from '../database.ts';
 import { allRows, type NativeStatement } from '../native.ts';
-import { kindOf, type StatementKind } from '../sql/statements.ts';
+import { kindOf, loggedTextOf, type StatementKind } from '../sql/statements.ts';
 import { tuningOf } from '../sql/tuning.ts';
 import type { Connection } from './connection.ts';
 import { bindable } from './guarded-database.ts';
@@ -56,8 +56,9 @@ export function queryOf(
   isFirstOnly = false,
 ): Query {
   const parameters = bindable([...given] as SqlParameters, copyOf);
-  const query = { sql, parameters, kind: kindOf(sql), shape, isFirstOnly };
-  const tuning = query.kind === 'change' ? null : tuningOf(sql);
+  const kind = kindOf(sql);
+  const query = { sql: loggedTextOf(sql, kind), parameters, kind, shape, isFirstOnly };
+  const tuning = kind === 'change' ? null : tuningOf(sql);
   return tuning === null ? query : { ...query, ...tuning };
 }
 

@@ -5,7 +5,8 @@
 import { costOf, mixValue, type Slice } from '../../node/consistency/scans/state-scanner.ts';
 import type { SqlValue } from '../database.ts';
 import type { NativeDatabase, NativeStatement } from '../native.ts';
-import { quoted, RECORDS_TABLE } from '../sql/allowed-sql.ts';
+import { RECORDS_TABLE } from '../sql/allowed-sql.ts';
+import { quoted } from '../sql/tokens.ts';
 
 /** The size of a slice, and the cost of a row and a table besides their values, in units of the work for one number. */
 const SLICE_COST = 12_000;

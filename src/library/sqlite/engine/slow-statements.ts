@@ -1,6 +1,6 @@
 // Names statements that have blocked the event loop for long enough to risk an election.
 
-import { excerptOf } from '../sql/allowed-sql.ts';
+import { excerptOf } from '../sql/excerpt.ts';
 
 const SLOW_MS = 500;
 const WARNING_EVERY_MS = 10_000;

@@ -3,7 +3,7 @@
 
 import type { SqlParameters } from '../database.ts';
 import { closeStatement, type NativeDatabase, type NativeStatement } from '../native.ts';
-import { keywordsIn, quoted } from '../sql/allowed-sql.ts';
+import { keywordsIn, quoted } from '../sql/tokens.ts';
 
 /** Leaves room for the rows that one statement can add after it. */
 const ROW_ID_LIMIT = '9223000000000000000';

@@ -11,7 +11,7 @@ import { partsOf } from '../../node/durable/durable-machine.ts';
 import { DURABLE_STATE, readImage, takeNames } from '../../node/machine/machine-image.ts';
 import { isLocalError } from '../engine/failures.ts';
 import { sqlite } from '../native.ts';
-import { quoted } from '../sql/allowed-sql.ts';
+import { quoted } from '../sql/tokens.ts';
 import { Background } from '../storage/background.ts';
 import { syncDirectory, writeSynced } from '../storage/file-storage.ts';
 import { WITHOUT_RECORDS } from '../storage/storage.ts';

@@ -8,10 +8,12 @@ import { pathToFileURL } from 'node:url';
 import { messageOf } from '../../../core/base/errors.ts';
 import type { ImportContext } from '../../node/backups/import-source.ts';
 import { resultCodeOf, sqlite } from '../native.ts';
-import { excerptOf, trimStart } from '../sql/allowed-sql.ts';
-import { kindOf, splitStatements } from '../sql/statements.ts';
+import { excerptOf } from '../sql/excerpt.ts';
+import { kindOf } from '../sql/statements.ts';
+import { trimStart } from '../sql/tokens.ts';
 import { Background } from '../storage/background.ts';
 import { CREATE_RECORDS, WITHOUT_RECORDS } from '../storage/storage.ts';
+import { DumpStatements } from './dump-statements.ts';
 import { checkSchema } from './imported-schema.ts';
 
 const MAGIC = 'SQLite format 3\0';
@@ -102,6 +104,9 @@ async function copyDatabase(work: Work, isWal: boolean): Promise<void> {
   // SQLite keeps its side files beside the target of a link.
   const path = await realpath(work.source);
   const sideFiles = SIDE_FILES.filter(end => existsSync(path + end));
+  // A reader would create the missing file, and leave it there.
+  if (sideFiles.includes('-wal') && !existsSync(`${path}-shm`))
+    return copyFiles(path, ['', ...sideFiles], work);
   const url = pathToFileURL(path);
   // Even a reader would create the files of the WAL. Without them, no program has the database open.
   if (isWal && sideFiles.length === 0) url.search = 'immutable=1';
@@ -148,21 +153,9 @@ function encodingOf([first, second]: Uint8Array): string {
 async function loadDump(work: Work, encoding: string, size: number): Promise<void> {
   const { source, copy, background, progress } = work;
   const decoder = new TextDecoder(encoding, { fatal: true });
-  /** Each batch has a connection of its own, which needs the dump's settings again. */
-  const settings = new Set<string>();
-  let [isOpen, hasStatements] = [false, false];
+  const dump = new DumpStatements();
   const run = async (statements: readonly string[]) => {
-    const batch = [...settings];
-    for (const sql of statements) {
-      if (/^ROLLBACK\s*;/i.test(sql))
-        throw new Error(
-          'the dump ends with ROLLBACK, because sqlite3 could not read all of the database',
-        );
-      if (kindOf(sql) === 'boundary') isOpen = /^BEGIN/i.test(sql);
-      else if (!/^PRAGMA/i.test(sql) || /user_version|writable_schema/i.test(sql)) batch.push(sql);
-      if (/^PRAGMA\s+writable_schema/i.test(sql)) settings.add(sql);
-      hasStatements = true;
-    }
+    const batch = dump.batchOf(statements);
     await background.load(copy, batch).catch(error => {
       const sql = batch[error.position];
       throw sql === undefined ? error : new Error(`${messageOf(error)}, in ${excerptOf(sql)}`);
@@ -184,17 +177,17 @@ async function loadDump(work: Work, encoding: string, size: number): Promise<voi
     rest += decode(piece);
     // A very long statement is not scanned again for each piece.
     if (rest.length < splitAt) continue;
-    const split = splitStatements(rest);
+    const split = dump.split(rest);
     [rest, splitAt] = [split.rest, 2 * split.rest.length];
     await run(split.statements);
   }
-  const last = splitStatements(`${rest}${decode()}\n;`);
+  const last = dump.split(`${rest}${decode()}\n;`);
   const isCut = trimStart(last.rest) !== '';
   const endsDump = last.statements.some(sql => kindOf(sql) === 'boundary');
-  if (isCut || (isOpen && !endsDump)) throw cutShortError();
+  if (isCut || (dump.isOpen && !endsDump)) throw cutShortError();
   await run(last.statements);
-  if (isOpen) throw cutShortError();
-  if (!hasStatements) throw new Error('the file has no SQL statement');
+  if (dump.isOpen) throw cutShortError();
+  if (!dump.hasStatements) throw new Error('the file has no SQL statement');
 }
 
 function cutShortError(): Error {

@@ -3,7 +3,8 @@
 import { messageOf } from '../../../core/base/errors.ts';
 import { Connection } from '../engine/connection.ts';
 import { sqlite } from '../native.ts';
-import { deniedClauseIn, deniedDefinition, quoted, RECORDS_TABLE } from '../sql/allowed-sql.ts';
+import { deniedClauseIn, deniedDefinition, RECORDS_TABLE } from '../sql/allowed-sql.ts';
+import { quoted, withoutComments } from '../sql/tokens.ts';
 
 /** In a default or a trigger, it would fail the table's writes. */
 const ZONE_MODIFIER =
@@ -34,7 +35,7 @@ export function checkSchema(copy: string): string[] {
 
 /** A statement could use these without naming them. */
 function checkAllowed({ type, name, sql }: Definition): void {
-  const zone = type !== 'view' && ZONE_MODIFIER.test(sql) ? ZONES_DIFFER : null;
+  const zone = type !== 'view' && ZONE_MODIFIER.test(withoutComments(sql)) ? ZONES_DIFFER : null;
   const denial = deniedClauseIn(sql, true) ?? deniedDefinition(sql) ?? zone;
   if (denial !== null)
     throw new Error(

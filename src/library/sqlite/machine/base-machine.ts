@@ -54,8 +54,12 @@ export abstract class BaseMachine<Command> extends DurableStateMachine<Command, 
   ): Promise<ReadonlyMap<string, Uint8Array>> {
     if (this.#isInUse) throw invalid(`each node needs its own ${this.name}.`);
     const warn = (text: string) => this.#warn(text);
-    const isFormat8 = () => !supports(this.#format(), 'schemaReloads');
-    const database = new OpenDatabase(directory, { ...this.rules, isFormat8, failed, warn });
+    const database = new OpenDatabase(directory, {
+      ...this.rules,
+      supports: feature => supports(this.#format(), feature),
+      failed,
+      warn,
+    });
     this.#open = database;
     this.#isInUse = true;
     try {

@@ -15,7 +15,8 @@ import { checkOrphans, knownOrphansIn, orphansIn } from '../engine/foreign-keys.
 import { NO_RESULT, type Query, queryOf, type Result, runQuery } from '../engine/query.ts';
 import { RowIdError } from '../engine/user-statement.ts';
 import { isOfVirtualTable, resultCodeOf, SQLITE_CONSTRAINT } from '../native.ts';
-import { excerptOf, trimStart } from '../sql/allowed-sql.ts';
+import { excerptOf } from '../sql/excerpt.ts';
+import { verbOf } from '../sql/tokens.ts';
 import {
   type ChildRows,
   cascadeText,
@@ -142,7 +143,7 @@ export class SqlDraft implements Draft {
       case 'boundary':
         // The usual steps of a rebuild have their own transaction.
         if (this.#mode !== 'keysOff') throw boundaryError();
-        this.#hasOpenBegin = /^BEGIN/i.test(trimStart(query.sql));
+        this.#hasOpenBegin = verbOf(query.sql) === 'BEGIN';
         return NO_RESULT;
       case 'endDeferral':
         this.#hasIgnoredEndOfDeferral = this.#isFormat8;
@@ -215,6 +216,7 @@ export class SqlDraft implements Draft {
     const { steps } = this.#recording;
     this.#build();
     if (kind === 'change' || kind === 'write') {
+      this.#database.checkForFormat(sql);
       // An error of the text changes nothing, and another version of SQLite may not have it.
       const { changesStatistics, dropped } = this.#inspect(connection => connection.compile(sql));
       if (dropped !== null && this.#mode !== 'keysOff') this.#beforeDrop(dropped, query);
@@ -230,7 +232,7 @@ export class SqlDraft implements Draft {
       // Other nodes may not get this error, so the draft is built again without the statement.
       else if (isOfVirtualTable(error)) this.#database.writes.abandonDraft();
       else if (!isBindingError(error)) steps.push([sql, parameters, FAILED]);
-      if (/^VACUUM\b/i.test(trimStart(sql))) (error as Error).message = NO_VACUUM;
+      if (verbOf(sql) === 'VACUUM') (error as Error).message = NO_VACUUM;
       throw error;
     }
   }

@@ -2,7 +2,7 @@
 
 import { invalid } from '../../../core/base/check-options.ts';
 import type { Connection } from '../engine/connection.ts';
-import { quoted } from '../sql/allowed-sql.ts';
+import { quoted } from '../sql/tokens.ts';
 import { count, KEYS_TO, type Key } from './key-actions.ts';
 
 export interface ChildRows extends Key {

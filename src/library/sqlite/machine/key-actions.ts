@@ -7,7 +7,8 @@ import type { Connection } from '../engine/connection.ts';
 import { isLocalError } from '../engine/failures.ts';
 import type { Query, Result } from '../engine/query.ts';
 import { sqlite } from '../native.ts';
-import { excerptOf, keywordsIn, quoted } from '../sql/allowed-sql.ts';
+import { excerptOf } from '../sql/excerpt.ts';
+import { keywordsIn, quoted } from '../sql/tokens.ts';
 import { runStep } from './recording.ts';
 
 export const KEYS_TO = `SELECT t.name AS child, k."from" AS childColumn, ?1 AS parent,

@@ -3,6 +3,7 @@
 
 import { invalid } from '../../../core/base/check-options.ts';
 import type { KontikiError } from '../../../core/base/errors.ts';
+import type { Feature } from '../../../core/members/features.ts';
 import type { RecordChanges } from '../../node/machine/durable-state-machine.ts';
 import type { Database } from '../database.ts';
 import type { Connection } from '../engine/connection.ts';
@@ -13,6 +14,7 @@ import { guardedDatabase } from '../engine/guarded-database.ts';
 import { type Query, type Result, runQuery } from '../engine/query.ts';
 import { SlowStatements } from '../engine/slow-statements.ts';
 import { RowIdError } from '../engine/user-statement.ts';
+import { checkForFormat9 } from '../sql/allowed-sql.ts';
 import { DATABASE_FILE, FileStorage } from '../storage/file-storage.ts';
 import { MemoryStorage } from '../storage/memory-storage.ts';
 import { ALL_RECORDS, type DatabaseStorage, type StorageEvents } from '../storage/storage.ts';
@@ -25,15 +27,18 @@ export interface DatabaseHost {
   explain(sql: string, error: unknown, context: FunctionContext | null): KontikiError | null;
   /** True for sqliteDatabase(). */
   readonly hasDrafts: boolean;
-  /** Whether the cluster may still have nodes of release 0.7. */
-  isFormat8?(): boolean;
+  /** Whether the cluster's format has the feature. Default: true. */
+  supports?(feature: Feature): boolean;
   failed(error: unknown): void;
   warn(text: string): void;
 }
 
 export class OpenDatabase {
   /** For commands, while they run. */
-  readonly writable: Database = guardedDatabase((sql, run) => this.#write(sql, run));
+  readonly writable: Database = guardedDatabase((sql, run) => {
+    this.checkForFormat(sql);
+    return this.#write(sql, run);
+  });
   readonly readOnly: Database = guardedDatabase((sql, run) => this.#read(sql, run));
   /** The number of migrations that the database has. */
   schemaVersion = 0;
@@ -69,12 +74,19 @@ export class OpenDatabase {
     this.reads = new Reads(this.storage, this.writes, host.hasDrafts);
   }
 
+  /** Whether the cluster may still have nodes of release 0.7. */
   get isFormat8(): boolean {
-    return this.#host.isFormat8?.() ?? false;
+    return this.#host.supports?.('schemaReloads') === false;
   }
 
   get draftsPaused(): Promise<void> | null {
     return this.storage.paused ?? this.#importing;
+  }
+
+  /** Throws for a write that an older node of the cluster would refuse. */
+  checkForFormat(sql: string): void {
+    if (this.#host.supports?.('rollbackAsName') === false)
+      checkForFormat9(sql, this.#host.hasDrafts);
   }
 
   warn(text: string): void {

@@ -7,8 +7,8 @@ import type { Connection } from '../engine/connection.ts';
 import { isBindingError } from '../engine/failures.ts';
 import type { FunctionContext } from '../engine/functions.ts';
 import { NO_RESULT, type Query, type Result, runQuery } from '../engine/query.ts';
-import { excerptOf } from '../sql/allowed-sql.ts';
-import { kindOf } from '../sql/statements.ts';
+import { excerptOf } from '../sql/excerpt.ts';
+import { loggedKindOf } from '../sql/statements.ts';
 import type { OpenDatabase } from './open-database.ts';
 
 export const FAILED = -1;
@@ -82,7 +82,7 @@ export function prepareCommit(connection: Connection): void {
 
 export function repeatSteps(database: OpenDatabase, recording: Recording, run = runStep): void {
   for (const [position, [sql, parameters, expected]] of recording.steps.entries()) {
-    const query: Query = { sql, parameters, kind: kindOf(sql), shape: 'none', expected };
+    const query: Query = { sql, parameters, kind: loggedKindOf(sql), shape: 'none', expected };
     const attempt = (): { count: number; error?: unknown } => {
       try {
         const context = contextAt(recording, position);

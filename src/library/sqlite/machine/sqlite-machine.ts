@@ -28,7 +28,7 @@ import type { Database } from '../database.ts';
 import { checkOrphans, orphansIn } from '../engine/foreign-keys.ts';
 import type { FunctionContext } from '../engine/functions.ts';
 import { resultCodeOf, SQLITE_ERROR, sqlite } from '../native.ts';
-import { excerptOf } from '../sql/allowed-sql.ts';
+import { excerptOf } from '../sql/excerpt.ts';
 import { isRebuild, kindOf, statementsOf } from '../sql/statements.ts';
 import { BaseMachine } from './base-machine.ts';
 import { OpenDatabase } from './open-database.ts';

@@ -2,6 +2,7 @@
 // nodes. So whatever ends a transaction, takes effect at its end or lives in a connection is refused.
 
 import { type Action, sqlite } from '../native.ts';
+import { keywordsIn, outlineOf, tokensOf, trimStart } from './tokens.ts';
 
 /** The table of the node's records. */
 export const RECORDS_TABLE = '_kontiki';
@@ -20,13 +21,7 @@ const LOCAL_FUNCTIONS =
 
 const DATE_CALL =
   /\b(date|time|datetime|julianday|unixepoch|strftime|timediff)\s*\(|\bcurrent_(date|time|timestamp)\b/i;
-const EXCERPT_LENGTH = 160;
-/** No white space or comment begins with a character from `A` to `z`. */
-const [LETTER_A, LETTER_Z] = [0x41, 0x7a];
-
-/** Strings, quoted names and comments. */
-export const NO_KEYWORDS: RegExp =
-  /'[^']*'|"[^"]*"|`[^`]*`|\[[^\]]*\]|--.*|\/\*[\s\S]*?(?:\*\/|$)/g;
+const ROLLBACK_CLAUSE = /(^| )(INSERT OR|UPDATE OR|ON CONFLICT|RAISE \() ROLLBACK( |$)/;
 
 /** Returns why SQLite's authorizer must deny an action; null if it is allowed. */
 export function denialOf(
@@ -58,22 +53,30 @@ export function denialOf(
   return names.includes('dbstat') ? `dbstat: ${DIFFERS}` : null;
 }
 
-export function keywordsIn(sql: string): string {
-  return sql.replace(NO_KEYWORDS, ' ');
-}
-
-export function quoted(name: string): string {
-  return `"${name.replaceAll('"', '""')}"`;
-}
-
 /** Like denialOf(), for the clauses that the authorizer does not see. */
 export function deniedClauseIn(sql: string, hasDrafts: boolean): string | null {
-  const words = keywordsIn(sql);
-  if (/\b(OR\s+|CONFLICT\s+|RAISE\s*\(\s*)ROLLBACK\b/i.test(words))
-    return `ROLLBACK: use ABORT, because ${hasDrafts ? ONE_TRANSACTION : OWN_TRANSACTION}`;
-  if (!hasDrafts && /\bINITIALLY\s+DEFERRED\b/i.test(words))
+  if (/ROLLBACK/i.test(sql) && ROLLBACK_CLAUSE.test(outlineOf(tokensOf(trimStart(sql)))))
+    return rollbackDenial(hasDrafts);
+  if (!hasDrafts && /DEFERRED/i.test(sql) && /\bINITIALLY\s+DEFERRED\b/i.test(keywordsIn(sql)))
     return 'deferred foreign keys: they would be checked after the command has been answered';
   return null;
+}
+
+/** Releases before 0.9 take a column named `rollback` for the clause, and all nodes must refuse the same statements. */
+export function checkForFormat9(sql: string, hasDrafts: boolean): void {
+  if (
+    /ROLLBACK/i.test(sql) &&
+    /\b(OR\s+|CONFLICT\s+|RAISE\s*\(\s*)ROLLBACK\b/i.test(keywordsIn(sql))
+  )
+    throw deniedError(rollbackDenial(hasDrafts));
+}
+
+export function deniedError(denial: string): Error {
+  return new Error(`a replicated database can't use ${denial}.`);
+}
+
+function rollbackDenial(hasDrafts: boolean): string {
+  return `ROLLBACK: use ABORT, because ${hasDrafts ? ONE_TRANSACTION : OWN_TRANSACTION}`;
 }
 
 /**
@@ -82,8 +85,8 @@ export function deniedClauseIn(sql: string, hasDrafts: boolean): string | null {
  */
 export function deniedDefinition(sql: string): string | null {
   if (!/^(CREATE\s+(UNIQUE\s+)?INDEX|(CREATE|ALTER)\s+TABLE)\b/i.test(sql)) return null;
-  const words = sql.replace(NO_KEYWORDS, token =>
-    /^["`[]\w+.$/.test(token) ? ` ${token.slice(1, -1)} ` : ' _ ',
+  const words = keywordsIn(sql, ({ text }) =>
+    /^["`[]\w+.$/.test(text) ? ` ${text.slice(1, -1)} ` : ' _ ',
   );
   if (/^\w+\s+(\w+\s+)?INDEX\b/i.test(words) && !/^\w+\s+TABLE\b/i.test(words))
     return DATE_CALL.test(words.slice(words.indexOf('(')))
@@ -106,20 +109,4 @@ function inParentheses(words: string, from: number): string {
     else if (words[at] === ')' && --depth === 0) return words.slice(from, at);
   }
   return words.slice(from);
-}
-
-/** The beginning of a statement for a message. Its strings may be users' data, and are left out. */
-export function excerptOf(sql: string): string {
-  const text = trimStart(sql)
-    .slice(0, 10 * EXCERPT_LENGTH)
-    .replace(/"[^"]*"|(?:'[^']*(?:'|$))+/g, token => (token[0] === '"' ? token : "'...'"))
-    .replace(/\s+/g, ' ')
-    .trim();
-  return `\`${text.length > EXCERPT_LENGTH ? `${text.slice(0, EXCERPT_LENGTH)}...` : text}\``;
-}
-
-/** Removes the white space, comments and semicolons before the first statement. */
-export function trimStart(sql: string): string {
-  if (sql.charCodeAt(0) >= LETTER_A && sql.charCodeAt(0) <= LETTER_Z) return sql;
-  return sql.replace(/^(?:[\s;]+|--.*|\/\*[\s\S]*?(?:\*\/|$))*/, '');
 }

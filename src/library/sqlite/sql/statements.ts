@@ -1,6 +1,8 @@
 // Splits SQL scripts into statements, and tells the kinds of statements apart by their text.
 
-import { keywordsIn, trimStart } from './allowed-sql.ts';
+import { RECORDS_TABLE } from './allowed-sql.ts';
+import { boundaryOf, pragmaOf, savepointOf } from './control-statements.ts';
+import { outlineOf, Scanner, tokensOf, trimStart, verbOf } from './tokens.ts';
 
 /**
  * `change` has a count of changed rows, and `write` is any other statement that may write. `boundary` begins or ends a
@@ -18,30 +20,19 @@ export type StatementKind =
   | 'endDeferral'
   | 'ignored';
 
-const NAME = String.raw`(?:[\w\x80-\uffff$]+|"[^"]+"|'[^']+'|\`[^\`]+\`|\[[^\]]+\])`;
-const SAVEPOINT = new RegExp(
-  String.raw`^(?:SAVEPOINT|(?:RELEASE|ROLLBACK(?:\s+TRANSACTION)?\s+TO)(?:\s+SAVEPOINT)?)\s*(${NAME})`,
-  'i',
-);
 /** Every node tells the kind of each statement that it repeats, so the usual ones take a short way. */
 const CHANGE = /^(?:INSERT|UPDATE|DELETE) /i;
 const SELECT = /^SELECT /i;
-const OPTIMIZE = /^PRAGMA\s+(?:main\.)?optimize(?:\s*[=(]\s*-?\w+\s*\)?)?/i;
-const BOUNDARY =
-  /^(BEGIN|COMMIT|END|ROLLBACK)(?:\s+(?:DEFERRED|IMMEDIATE|EXCLUSIVE))?(?:\s+TRANSACTION)?[\s;]*$/i;
-const KEYS_PRAGMA = /^PRAGMA\s+(?:main\.)?(defer_)?foreign_keys\s*[=(]\s*['"]?(\w+)['"]?\s*\)?/i;
+const WRITING_WITH = / (INSERT|UPDATE|DELETE|REPLACE INTO) /;
+const TRIGGER = /^(EXPLAIN (QUERY PLAN )?)?CREATE (TEMP |TEMPORARY )?TRIGGER( |$)/;
+const QUOTES = ['""', '``', '[]', "''"];
 
 /** A text that is misjudged as a read can't write, because a read gets a read-only connection, or a draft that is discarded. */
 export function kindOf(sql: string): StatementKind {
   if (typeof sql !== 'string') throw new TypeError('SQL must be a string.');
   if (CHANGE.test(sql)) return 'change';
   if (SELECT.test(sql)) return 'read';
-  const text = trimStart(sql);
-  const matchAll = (pattern: RegExp) => {
-    const match = pattern.exec(text);
-    return match && trimStart(text.slice(match[0].length)) === '' ? match : null;
-  };
-  switch (/^[a-z]*/i.exec(text)![0].toUpperCase()) {
+  switch (verbOf(sql)) {
     case 'SELECT':
     case 'VALUES':
     case 'EXPLAIN':
@@ -52,68 +43,77 @@ export function kindOf(sql: string): StatementKind {
     case 'REPLACE':
       return 'change';
     case 'WITH':
-      return /\b(INSERT|UPDATE|DELETE|REPLACE\s+INTO)\b/i.test(keywordsIn(text))
+      return /INSERT|UPDATE|DELETE|REPLACE/i.test(sql) &&
+        WRITING_WITH.test(outlineOf(tokensOf(trimStart(sql))))
         ? 'change'
         : 'read';
     case 'SAVEPOINT':
     case 'RELEASE':
     case 'ROLLBACK':
-      return matchAll(SAVEPOINT) && !/_kontiki/i.test(text) ? 'savepoint' : 'write';
+      return plainSavepoint(sql) === null ? 'write' : 'savepoint';
     case 'BEGIN':
     case 'COMMIT':
     case 'END':
       return 'boundary';
     case 'PRAGMA':
-      return matchAll(OPTIMIZE) ? 'ignored' : kindOfPragma(text, matchAll(KEYS_PRAGMA));
+      return kindOfPragma(sql);
     default:
       return 'write';
   }
 }
 
-/** For a statement of the kind `savepoint`. The name is without its quotes. */
-export function savepointOf(sql: string): { verb: string; name: string } {
-  const [text, name] = SAVEPOINT.exec(trimStart(sql))!;
-  const verb = /^[a-z]+/i.exec(text)![0].toUpperCase();
-  return { verb, name: /^['"`[]/.test(name!) ? name!.slice(1, -1) : name! };
+/** The log has no reads. Before 0.9, a query with WITH and a parameter such as `:update` was logged as a change. */
+export function loggedKindOf(sql: string): StatementKind {
+  const kind = kindOf(sql);
+  return kind === 'read' && verbOf(sql) === 'WITH' ? 'change' : kind;
 }
 
-function kindOfPragma(text: string, keys: RegExpExecArray | null): StatementKind {
-  if (keys === null) return /user_version\W*[=(]/i.test(text) ? 'write' : 'read';
-  const isOn = /^(on|yes|true|[1-9]\d*)$/i.test(keys[2]!);
-  if (keys[1] !== undefined) return isOn ? 'deferKeys' : 'endDeferral';
-  return isOn ? 'keysOn' : 'keysOff';
+/** The text to log. Releases before 0.9 recognize the statements that a node carries out itself only in their usual spelling. */
+export function loggedTextOf(sql: string, kind: StatementKind): string {
+  if (kind === 'savepoint') return plainSavepoint(sql)!;
+  if (kind === 'deferKeys') return 'PRAGMA defer_foreign_keys = ON';
+  return kind === 'endDeferral' ? 'PRAGMA defer_foreign_keys = OFF' : sql;
 }
 
-/** The end of each token that may contain a semicolon, by its beginning. */
-const CLOSERS: Readonly<Record<string, string>> = {
-  "'": "'",
-  '"': '"',
-  '`': '`',
-  '[': ']',
-  '--': '\n',
-  '/*': '*/',
-};
-const TRIGGER = /^CREATE\s+(?:TEMP(?:ORARY)?\s+)?TRIGGER\b/i;
+/** Without comments or doubled quotes. Null unless this is a savepoint that the user may have. */
+function plainSavepoint(sql: string): string | null {
+  const { verb, name = '' } = savepointOf(sql) ?? {};
+  const quotes = QUOTES.find(pair => !name.includes(pair[1]!));
+  if (name === '' || !quotes || name.toLowerCase().includes(RECORDS_TABLE)) return null;
+  return `${verb === 'ROLLBACK' ? 'ROLLBACK TO' : verb} ${quotes[0]}${name}${quotes[1]}`;
+}
+
+function kindOfPragma(sql: string): StatementKind {
+  const { name, value = null } = pragmaOf(sql) ?? {};
+  if (name === 'optimize') return 'ignored';
+  // A draft runs a read on the connection that writes, so any other spelling of this PRAGMA must not count as one.
+  if (name === undefined) return /user_version/i.test(sql) ? 'write' : 'read';
+  if (value === null) return 'read';
+  const isOn = /^(on|yes|true|[1-9]\d*)$/i.test(value);
+  if (name === 'defer_foreign_keys') return isOn ? 'deferKeys' : 'endDeferral';
+  if (name === 'foreign_keys') return isOn ? 'keysOn' : 'keysOff';
+  return name === 'user_version' ? 'write' : 'read';
+}
 
 /** Returns the complete statements of a text, each with its semicolon, and the text after them. */
 export function splitStatements(text: string): { statements: string[]; rest: string } {
   const statements: string[] = [];
-  const tokens = /['"`[;]|--|\/\*/g;
-  let from = 0;
-  for (let token = tokens.exec(text); token !== null; token = tokens.exec(text)) {
-    if (token[0] !== ';') {
-      const closer = CLOSERS[token[0]]!;
-      const end = text.indexOf(closer, tokens.lastIndex);
-      if (end < 0) break;
-      tokens.lastIndex = end + closer.length;
-      continue;
-    }
-    const statement = trimStart(text.slice(from, tokens.lastIndex));
-    if (TRIGGER.test(statement) && !/;\s*END\s*;$/i.test(keywordsIn(statement))) continue;
+  let [from, afterSemicolon] = [0, 0];
+  for (const scanner = new Scanner(text); scanner.next(); ) {
+    if (text[scanner.start] !== ';') continue;
+    const statement = trimStart(text.slice(from, scanner.end));
+    const isComplete =
+      !isTrigger(statement) || outlineOf(tokensOf(text.slice(afterSemicolon), 2)) === 'END ;';
+    afterSemicolon = scanner.end;
+    if (!isComplete) continue;
     if (statement !== '') statements.push(statement);
-    from = tokens.lastIndex;
+    from = scanner.end;
   }
   return { statements, rest: text.slice(from) };
+}
+
+function isTrigger(statement: string): boolean {
+  return !CHANGE.test(statement) && TRIGGER.test(outlineOf(tokensOf(statement, 6)));
 }
 
 /** The statements of a whole script, whose last one needs no semicolon. */
@@ -132,7 +132,7 @@ export function withoutBoundaries(statements: readonly string[]): string[] {
   const parts = statements.map(sql => [sql]);
   let begunAt: number | null = null;
   for (const [at, sql] of statements.entries()) {
-    const verb = BOUNDARY.exec(keywordsIn(sql))?.[1]?.toUpperCase();
+    const verb = boundaryOf(sql)?.verb;
     if (verb === 'BEGIN') begunAt = at;
     else if (verb !== undefined && begunAt !== null) {
       const isKept = verb !== 'ROLLBACK';

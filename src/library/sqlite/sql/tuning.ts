@@ -1,8 +1,6 @@
 // The PRAGMAs with which applications tune SQLite at their start. The node sets up SQLite itself, so none of them runs.
 
-import { trimStart } from './allowed-sql.ts';
-
-const PRAGMA = /^PRAGMA\s+(?:main\.)?(\w+)(\s*[=(]\s*['"]?[-+]?\w+['"]?\s*\)?)?/i;
+import { pragmaOf } from './control-statements.ts';
 
 /** The fixed row of each, and whether SQLite also returns it when the PRAGMA is set. */
 const ANSWERS = new Map<string, readonly [row: string, isAlways: boolean]>([
@@ -23,10 +21,11 @@ const ANSWERS = new Map<string, readonly [row: string, isAlways: boolean]>([
 
 /** Returns what runs in place of a tuning PRAGMA, and null for any other statement. */
 export function tuningOf(sql: string): { sql: string; kind: 'read' | 'ignored' } | null {
-  const text = trimStart(sql);
-  const match = PRAGMA.exec(text);
-  const answer = match && ANSWERS.get(match[1]!.toLowerCase());
-  if (!answer || trimStart(text.slice(match[0].length)) !== '') return null;
+  const pragma = pragmaOf(sql);
+  const answer = pragma && ANSWERS.get(pragma.name);
+  if (!answer) return null;
   const [row, isAlways] = answer;
-  return isAlways || !match[2] ? { sql: `SELECT ${row}`, kind: 'read' } : { sql, kind: 'ignored' };
+  return isAlways || pragma.value === null
+    ? { sql: `SELECT ${row}`, kind: 'read' }
+    : { sql, kind: 'ignored' };
 }

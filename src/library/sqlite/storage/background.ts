@@ -9,6 +9,15 @@ const WORKER = `
 const { parentPort } = process.getBuiltinModule('node:worker_threads');
 const { DatabaseSync } = process.getBuiltinModule('node:sqlite');
 const FOR_DUMPS = { defensive: false, enableForeignKeyConstraints: false };
+// A dump may name tables that SQLite creates only when it needs them, or only in other builds.
+const OPTIONAL_TABLE = /^no such table: (main[.])?sqlite_(sequence|stat[1-4])$/;
+function load(db, sql) {
+  try {
+    db.exec(sql);
+  } catch (error) {
+    if (!OPTIONAL_TABLE.test(error.message)) throw error;
+  }
+}
 parentPort.on('message', ({ path, script, dump }) => {
   let position;
   try {
@@ -16,8 +25,8 @@ parentPort.on('message', ({ path, script, dump }) => {
     let rows = [];
     try {
       if (dump) {
-        db.exec('PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF; BEGIN');
-        for (position = 0; position < dump.length; position++) db.exec(dump[position]);
+        db.exec('PRAGMA journal_mode = MEMORY; PRAGMA synchronous = OFF; BEGIN');
+        for (position = 0; position < dump.length; position++) load(db, dump[position]);
         db.exec('COMMIT');
       } else rows = script.map(([sql, ...values]) => db.prepare(sql).get(...values));
     } finally {

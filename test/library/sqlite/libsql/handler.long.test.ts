@@ -58,6 +58,29 @@ describe.runIf(HAS_SQLITE)('libsqlHandler()', { timeout: 60_000 }, () => {
     expect((await runHere([...command, '--write'], { env })).stdout).toBe('7\n');
   });
 
+  test('refuses a misspelt argument, and the command any parameter', async () => {
+    const { client, url } = await open();
+    const select = (args: Record<string, number>) =>
+      client.execute({ sql: 'SELECT :a AS a, :b AS b', args });
+    await expect(select({ a: 1, c: 2 })).rejects.toMatchObject({ code: 'ARGS_INVALID' });
+    expect((await select({ a: 1 })).rows).toEqual([{ a: 1, b: null }]);
+    expect((await select({ a: 1, b: 2, c: 3 })).rows).toEqual([{ a: 1, b: 2 }]);
+    const command = ['sql', '--write', 'UPDATE posts SET score = $SCORE', '--url', url];
+    expect((await runHere(command, { env: { KONTIKI_SQL_TOKEN: TOKEN } })).stderr).toContain(
+      '$SCORE has no value',
+    );
+  });
+
+  test('sends a BLOB without padding', async () => {
+    const { client, post } = await open();
+    expect(JSON.stringify(await post({ requests: [execute("SELECT x'ff'")] }))).toContain(
+      '"base64":"/w"',
+    );
+    expect((await client.execute("SELECT x'ff' AS b")).rows).toEqual([
+      { b: Uint8Array.of(255).buffer },
+    ]);
+  });
+
   test('changes nothing for a large body, a large result, or a drop that cascades', async () => {
     const { client, countPosts } = await open();
     for (const sql of [

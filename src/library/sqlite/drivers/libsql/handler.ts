@@ -4,7 +4,7 @@ import { createHash, randomUUID, timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { checkNames, invalid } from '../../../../core/base/check-options.ts';
 import { messageOf } from '../../../../core/base/errors.ts';
-import { excerptOf } from '../../sql/allowed-sql.ts';
+import { excerptOf } from '../../sql/excerpt.ts';
 import { type Client, clientOf, database, nodeOf, type SqlNode } from '../client.ts';
 import { HttpError, pipelineOf, requestsOf, type StreamRequest } from './hrana-requests.ts';
 import { Stream } from './hrana-stream.ts';

@@ -67,7 +67,11 @@ export class Stream {
 
   async #execute({ text, values, named, wantsRows }: Statement): Promise<object> {
     const sql = this.#sqlOf(text);
-    const query = queryOf(sql, parametersFor(sql, values, named), wantsRows ? 'arrays' : 'none');
+    const query = queryOf(
+      sql,
+      parametersFor(sql, values, named, true),
+      wantsRows ? 'arrays' : 'none',
+    );
     const answer = await this.#session.execute({ ...query, budget: this.#budget });
     return {
       cols: answer.columns.map(({ name, type }) => ({ name, decltype: type })),
@@ -125,8 +129,9 @@ function valueJson(value: SqlValue): object {
   if (value === null) return { type: 'null' };
   if (typeof value === 'string') return { type: 'text', value };
   if (typeof value === 'bigint') return { type: 'integer', value: String(value) };
+  // libSQL's Go client reads a padded value as NULL.
   if (typeof value !== 'number')
-    return { type: 'blob', base64: Buffer.from(value).toString('base64') };
+    return { type: 'blob', base64: Buffer.from(value).toString('base64').replaceAll('=', '') };
   if (Number.isFinite(value)) return { type: 'float', value };
   // JSON has no infinity, but parsers round to it.
   const { rawJSON } = JSON as unknown as { rawJSON(text: string): object };

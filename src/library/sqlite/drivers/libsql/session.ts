@@ -6,8 +6,9 @@ import { KontikiError } from '../../../../core/base/errors.ts';
 import type { SqlValue } from '../../database.ts';
 import { SQLITE_READONLY } from '../../engine/failures.ts';
 import { type Column, type Query, queryOf } from '../../engine/query.ts';
-import { keywordsIn, trimStart } from '../../sql/allowed-sql.ts';
-import { savepointOf, statementsOf } from '../../sql/statements.ts';
+import { boundaryOf, pragmaOf, savepointOf } from '../../sql/control-statements.ts';
+import { statementsOf } from '../../sql/statements.ts';
+import { trimStart } from '../../sql/tokens.ts';
 import { type Client, TransactionClient } from '../client.ts';
 import { LibsqlError, libsqlErrorOf } from './errors.ts';
 import { adaptedSql, type Counters, originalName } from './sql-text.ts';
@@ -51,9 +52,6 @@ interface Transaction {
   end(commits: boolean): Promise<void>;
 }
 
-const BOUNDARY =
-  /^(?:(BEGIN)(?:\s+(?:DEFERRED|IMMEDIATE|EXCLUSIVE))?|COMMIT|END|(ROLLBACK))(?:\s+TRANSACTION)?(\s+READONLY)?[\s;]*$/i;
-const ASKS_FOR_KEYS = /^PRAGMA\s+(?:main\.)?foreign_keys[\s;]*$/i;
 const ROLLED_BACK = Symbol('rolled back');
 const ignore = (): void => {};
 
@@ -176,15 +174,14 @@ export class Session {
 
   async #dispatch(query: Query, owner: CounterOwner): Promise<Answer | undefined> {
     const [{ kind }, text, open] = [query, trimStart(query.sql), this.#open];
-    const boundary =
-      kind === 'boundary' || kind === 'write' ? BOUNDARY.exec(keywordsIn(text)) : null;
-    if (boundary?.[2]) return void (await this.#rollBack());
+    const boundary = kind === 'boundary' || kind === 'write' ? boundaryOf(text) : null;
+    if (boundary?.verb === 'ROLLBACK') return void (await this.#rollBack());
     if (open?.failure) {
-      if (boundary ? !boundary[1] : releasesFirstSavepoint(open, query))
+      if (boundary ? boundary.verb === 'COMMIT' : releasesFirstSavepoint(open, query))
         this.#commitFailed(open.failure);
       throw open.failure;
     }
-    if (boundary?.[1]) return void (await this.#begin(boundary[3] !== undefined, false));
+    if (boundary?.verb === 'BEGIN') return void (await this.#begin(boundary.isReadOnly, false));
     if (this.#wasRolledBack && this.#options.isTransaction) throw transactionClosedError();
     if (boundary) return void (await this.#commit());
     if (text === '' || kind === 'ignored') return;
@@ -207,7 +204,7 @@ export class Session {
       case 'endDeferral':
         return open === null ? undefined : this.#send(query, owner);
       case 'read':
-        if (!ASKS_FOR_KEYS.test(text)) return this.#send(query, owner);
+        if (pragmaOf(text)?.name !== 'foreign_keys') return this.#send(query, owner);
         return this.#send({ ...query, sql: `SELECT ${!this.hasKeysOff} AS foreign_keys` }, owner);
       default:
         if (open?.isReadOnly)
@@ -249,7 +246,7 @@ export class Session {
   }
 
   async #savepoint(query: Query, owner: CounterOwner): Promise<Answer> {
-    const { verb, name } = savepointOf(query.sql);
+    const { verb, name } = savepointOf(query.sql)!;
     if (this.#open === null && verb === 'SAVEPOINT') await this.#begin(false, true);
     const { savepoints = [] } = this.#open ?? {};
     const folded = foldedName(name);
@@ -350,7 +347,7 @@ function foldedName(name: string): string {
 
 function releasesFirstSavepoint(open: Transaction, { kind, sql }: Query): boolean {
   if (kind !== 'savepoint' || !open.beganWithSavepoint) return false;
-  const { verb, name } = savepointOf(sql);
+  const { verb, name } = savepointOf(sql)!;
   return verb === 'RELEASE' && open.savepoints.lastIndexOf(foldedName(name)) === 0;
 }
 

@@ -3,7 +3,17 @@
 
 import type { SqlParameters, SqlValue } from '../../database.ts';
 import type { Query } from '../../engine/query.ts';
-import { keywordsIn, NO_KEYWORDS, RECORDS_TABLE, trimStart } from '../../sql/allowed-sql.ts';
+import { RECORDS_TABLE } from '../../sql/allowed-sql.ts';
+import { pragmaOf } from '../../sql/control-statements.ts';
+import {
+  parametersIn,
+  type Token,
+  tokensOf,
+  trimStart,
+  unquoted,
+  withoutComments,
+} from '../../sql/tokens.ts';
+import { LibsqlError } from './errors.ts';
 
 export interface Counters {
   readonly rowId: bigint;
@@ -11,19 +21,9 @@ export interface Counters {
 }
 
 const MAY_CHANGE = /last_insert_rowid|changes|sqlite_|table_list/i;
-const CALL = new RegExp(
-  String.raw`${NO_KEYWORDS.source}|\b(last_insert_rowid|changes|sqlite_version)\s*\(\s*\)`,
-  'gi',
-);
 const REPLACED_CALL = /\(\/\*=([^*]+)\*\/.*?\/\*=\*\/\)/g;
 const SCHEMA_TABLE = /\bsqlite_(master|schema)\b|table_list/i;
-const LISTS_TABLES = /^PRAGMA\s+table_list[\s;]*$/i;
 const TABLE_LIST = `, pragma_table_list AS (SELECT * FROM main.pragma_table_list WHERE name NOT GLOB '${RECORDS_TABLE}*')`;
-const SCHEMA_PREFIX = new RegExp(
-  String.raw`(["\x60[]?\bmain["\x60\]]?\.)(?=\W?sqlite_(?:master|schema)\b)|${NO_KEYWORDS.source}`,
-  'gi',
-);
-const PARAMETER = /\?\d*|(?:[:@]|(?<![\w$\x80-\uffff])\$)[\w$\x80-\uffff]+/g;
 
 /** A definition keeps its text, because a trigger or a view calls its functions later. */
 export function adaptedSql({ sql, kind }: Query, { rowId, changes }: Counters): string {
@@ -31,13 +31,15 @@ export function adaptedSql({ sql, kind }: Query, { rowId, changes }: Counters): 
   const isRead = kind === 'read';
   const values: Record<string, string | false> = {
     // Each transaction begins with 0, and a statement may insert several rows.
-    last_insert_rowid: isRead ? `${rowId}` : `coalesce(nullif(last_insert_rowid(), 0), ${rowId})`,
-    changes: `${changes}`,
-    sqlite_version: isRead && `'${process.versions['sqlite']}'`,
+    LAST_INSERT_ROWID: isRead ? `${rowId}` : `coalesce(nullif(last_insert_rowid(), 0), ${rowId})`,
+    CHANGES: `${changes}`,
+    SQLITE_VERSION: isRead && `'${process.versions['sqlite']}'`,
   };
-  const text = sql.replace(CALL, (call, name?: string) => {
-    const value = name && values[name.toLowerCase()];
-    return value ? `(/*=${call}*/${value}/*=*/)` : call;
+  const text = replaceTriples(sql, (name, open, close) => {
+    const value = open.key === '(' && close.key === ')' && values[name.key];
+    return value
+      ? `(/*=${withoutComments(sql.slice(name.start, close.end))}*/${value}/*=*/)`
+      : null;
   });
   return isRead && SCHEMA_TABLE.test(text) ? withoutRecordsTable(trimStart(text)) : text;
 }
@@ -49,36 +51,73 @@ export function originalName(column: string): string {
 
 /** A common table expression hides the table of the same name. */
 function withoutRecordsTable(sql: string): string {
-  if (LISTS_TABLES.test(sql)) return withoutRecordsTable('SELECT * FROM pragma_table_list');
-  const start = /^(?:WITH\b(?:\s+RECURSIVE\b)?|(?=SELECT|VALUES))/i.exec(sql)?.[0];
-  if (start === undefined) return sql;
-  const columns = /\browid\b/i.test(keywordsIn(sql)) ? '*, rowid' : '*';
+  const pragma = pragmaOf(sql);
+  if (pragma?.name === 'table_list' && pragma.value === null)
+    return withoutRecordsTable('SELECT * FROM pragma_table_list');
+  const tokens = tokensOf(sql);
+  const verb = tokens[0]!.key;
+  if (!['WITH', 'SELECT', 'VALUES'].includes(verb)) return sql;
+  const start = verb === 'WITH' ? tokens[tokens[1]?.key === 'RECURSIVE' ? 1 : 0]!.end : 0;
+  const columns = tokens.some(({ key }) => key === 'ROWID') ? '*, rowid' : '*';
   const rows = `(SELECT ${columns} FROM main.sqlite_schema WHERE tbl_name <> '${RECORDS_TABLE}')`;
-  const rest = sql
-    .slice(start.length)
-    .replace(SCHEMA_PREFIX, (token, prefix) => (prefix ? '' : token));
-  const list = /pragma_table_list\s*\(/i.test(sql) ? '' : TABLE_LIST;
-  return `WITH sqlite_master AS ${rows}, sqlite_schema AS ${rows}${list}${start && ','} ${rest}`;
+  const rest = replaceTriples(sql.slice(start), (schema, dot, table) =>
+    /^main\.sqlite_(master|schema)$/i.test(unquoted(schema) + dot.key + unquoted(table))
+      ? ` ${table.text}`
+      : null,
+  );
+  const isCalled = tokens.some(
+    ({ key }, at) => key === 'PRAGMA_TABLE_LIST' && tokens[at + 1]?.key === '(',
+  );
+  return `WITH sqlite_master AS ${rows}, sqlite_schema AS ${rows}${isCalled ? '' : TABLE_LIST}${start > 0 ? ',' : ''} ${rest}`;
 }
 
-/** Unlike `node:sqlite`, libSQL also binds a named parameter by its position, and ignores unused names. */
+/** Replaces each run of three tokens for which `replacementOf` returns a text. */
+function replaceTriples(
+  sql: string,
+  replacementOf: (first: Token, second: Token, third: Token) => string | null,
+): string {
+  const tokens = tokensOf(sql);
+  let [text, from] = ['', 0];
+  for (let at = 0; at + 2 < tokens.length; at++) {
+    const replacement = replacementOf(tokens[at]!, tokens[at + 1]!, tokens[at + 2]!);
+    if (replacement === null) continue;
+    text += sql.slice(from, tokens[at]!.start) + replacement;
+    from = tokens[at + 2]!.end;
+  }
+  return text + sql.slice(from);
+}
+
+/**
+ * Unlike `node:sqlite`, libSQL also binds a named parameter by its position, and ignores unused names.
+ * @param refusesMisspelt A parameter without a value is NULL. With this, it is an error if a name is unused too.
+ */
 export function parametersFor(
   sql: string,
   values: SqlValue[],
   named: ReadonlyMap<string, SqlValue>,
+  refusesMisspelt = false,
 ): SqlParameters {
   if (named.size === 0 && !/[:@$]/.test(sql)) return values;
   const byName: Record<string, SqlValue> = {};
   const taken = new Set<number>();
+  const unused = new Set(refusesMisspelt ? named.keys() : []);
+  let missing: string | undefined;
   let count = 0;
-  for (const [name] of keywordsIn(sql).matchAll(PARAMETER)) {
+  for (const name of parametersIn(sql)) {
     if (name in byName) continue;
     const position = /^\?\d/.test(name) ? Number(name.slice(1)) - 1 : count;
     count = Math.max(count, position + 1);
     const key = named.has(name) ? name : name.slice(1);
+    unused.delete(key);
+    if (!named.has(key) && position >= values.length && !taken.has(position)) missing ??= name;
     if (name[0] !== '?') taken.add(position);
     else if (name === '?' || !named.has(key)) continue;
     byName[name] = (named.has(key) ? named.get(key) : values[position]) ?? null;
   }
+  if (missing !== undefined && unused.size > 0)
+    throw new LibsqlError(
+      'ARGS_INVALID',
+      `the parameter ${missing} has no value, and the argument ${[...unused][0]} is unused. Correct the name, or pass null.`,
+    );
   return [byName, ...values.filter((_, position) => !taken.has(position))];
 }

@@ -1,0 +1,28 @@
+// Quotes the beginning of a statement in a message. Its values and comments may be users' data, and are left out.
+
+import { type Token, tokensOf, trimStart } from './tokens.ts';
+
+const EXCERPT_LENGTH = 160;
+const BEFORE_VALUE = ['=', '<', '>', '|', 'LIKE', 'GLOB', 'IS', 'THEN', 'ELSE'];
+const BEFORE_LIST = ['VALUES', 'IN'];
+const AFTER_LIST = ['SELECT', 'ON', 'RETURNING', 'AND', 'OR', 'BY'];
+
+export function excerptOf(sql: string): string {
+  const tokens = tokensOf(trimStart(sql), EXCERPT_LENGTH + 1);
+  let [text, isInList] = ['', false];
+  for (const [at, token] of tokens.entries()) {
+    const before = tokens[at - 1];
+    isInList = isInList ? !AFTER_LIST.includes(token.key) : BEFORE_LIST.includes(token.key);
+    const expectsValue = isInList || BEFORE_VALUE.includes(before?.key ?? '');
+    if (before !== undefined && before.end < token.start) text += ' ';
+    text += textOf(token, expectsValue && tokens[at + 1]?.key !== '.');
+  }
+  return `\`${text.length > EXCERPT_LENGTH ? `${text.slice(0, EXCERPT_LENGTH)}...` : text}\``;
+}
+
+/** @param mayBeValue People put strings in double quotes, which other builds of SQLite accept. */
+function textOf({ kind, text }: Token, mayBeValue: boolean): string {
+  if (kind === 'string') return "'...'";
+  if (kind === 'number') return '?';
+  return kind === 'name' && mayBeValue ? '"..."' : text.replace(/\s+/g, ' ');
+}

@@ -1,5 +1,7 @@
 // Migration scripts, and transactions that can't be committed as their callback saw them.
 
+import { readdirSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { HAS_SQLITE } from './bank.ts';
 import { fileCluster, memoryCluster } from './database.ts';
@@ -60,6 +62,7 @@ describe.runIf(HAS_SQLITE)('a script', () => {
     'DELETE FROM roles WHERE id = 2; INSERT INTO roles (id) VALUES (2)',
     'REPLACE INTO roles (id) VALUES (2)',
     'UPDATE roles SET id = id - 1',
+    'UPDATE OR REPLACE roles SET id = 2 WHERE id = 3',
   ])("can't turn foreign keys off beside %s", async sql => {
     const { db, notes } = await open();
     for (const script of [`${sql}; ${SWITCH}`, `${SWITCH}; ${sql}`])
@@ -85,6 +88,34 @@ describe.runIf(HAS_SQLITE)('a script', () => {
     await db.exec(`${harmless}; ${SWITCH}; ${harmless}`);
     await db.exec(`DROP TABLE roles; DROP TABLE grants; ${SWITCH}`);
     expect(await notes()).toHaveLength(2);
+  });
+
+  test('can clean up the child rows itself, before or after a switch, and leaves no copy on the disk', async () => {
+    const cluster = await fileCluster({}, [1]);
+    const db = cluster.db(1);
+    const remove = (id: number) =>
+      `DELETE FROM roles WHERE id = ${id}; DELETE FROM grants WHERE role = ${id}`;
+    await db.exec(`${ROLES}, (1), (3); CREATE VIRTUAL TABLE words USING fts5(body)`);
+    await db.exec(
+      `${remove(1)}; ${SWITCH}; ${remove(2)}; INSERT INTO words VALUES (random() || datetime())`,
+    );
+    expect(await db.values('SELECT * FROM grants')).toEqual([[3]]);
+    const counted =
+      'DELETE FROM roles; INSERT INTO notes SELECT count(*) FROM grants; DELETE FROM grants';
+    await expect(db.exec(`${SWITCH}; ${counted}`)).rejects.toThrow('rows of notes');
+    expect(readdirSync(dirname(cluster.file(1))).join()).not.toContain('temporary');
+  });
+
+  test('may swap in other parents with a warning, but not lose the children of one that stays', async () => {
+    const { db, log } = await memoryCluster(1);
+    const swap = (id: number) =>
+      db.exec(
+        `CREATE TABLE next (id TEXT PRIMARY KEY); INSERT INTO next VALUES (${id}); DROP TABLE roles; ALTER TABLE next RENAME TO "Roles"`,
+      );
+    await db.exec(ROLES);
+    await expect(swap(2)).rejects.toThrow('To rebuild a table');
+    await swap(1);
+    expect(log.join()).toContain('DROP TABLE roles deletes or changes the rows of grants');
   });
 
   test('keeps the child rows in a second rebuild, for which drizzle-kit has turned the keys on', async () => {

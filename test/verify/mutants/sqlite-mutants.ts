@@ -66,6 +66,12 @@ export const SQLITE_MUTANTS: readonly DirectedMutant[] = [
     'sqlite/machine/key-actions',
     ' || hasNewOrphan()',
   ]),
+  planted(
+    'right-migration-refused',
+    'a migration that may have missed an action is refused, whatever its result',
+    ['sqlite/machine/reference-run', 'checksumOf(connection, table) !== checksum', 'true'],
+    ['test/compat/released/migrations.long.test.ts', 'still has it'],
+  ),
   planted('forgotten-violation-accepted', 'the end of a deferral hides a row without a parent', [
     'sqlite/engine/deferred-keys',
     'this.hasForgotten = true',

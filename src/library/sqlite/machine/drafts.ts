@@ -17,13 +17,7 @@ import { RowIdError } from '../engine/user-statement.ts';
 import { isOfVirtualTable, resultCodeOf, SQLITE_CONSTRAINT } from '../native.ts';
 import { excerptOf } from '../sql/excerpt.ts';
 import { verbOf } from '../sql/tokens.ts';
-import {
-  type ChildRows,
-  cascadeText,
-  checkRebuilds,
-  childRowsOf,
-  refusedDropError,
-} from './dropped-parents.ts';
+import { DroppedParents } from './dropped-parents.ts';
 import { keySwitchError, MissedActions } from './key-actions.ts';
 import type { OpenDatabase } from './open-database.ts';
 import {
@@ -35,10 +29,12 @@ import {
   prepareCommit,
   type Recording,
   repeat,
+  repeatStep,
   repeatSteps,
   runStep,
   unpack,
 } from './recording.ts';
+import { checkSameRows, referenceRun } from './reference-run.ts';
 import type { DraftMode, DraftState } from './write-connection.ts';
 
 /** The statements and parameters that one transaction writes with, as JSON. */
@@ -102,8 +98,10 @@ export class SqlDraft implements Draft {
   /** The user's last PRAGMA foreign_keys. The mode `keysOff` outlasts it. */
   #wantsKeys = true;
   #allowsOrphans = false;
-  /** The rows that DROP TABLE has deleted or changed in tables that still exist. */
-  #cascades: ChildRows[] = [];
+  /** Null until a table is dropped with keys on. */
+  #drops: DroppedParents | null = null;
+  /** Set in the mode `keysOff`. */
+  #missed: MissedActions | null = null;
   #hasIgnoredEndOfDeferral = false;
   /** A script that was cut off before its COMMIT must not be committed. */
   #hasOpenBegin = false;
@@ -155,9 +153,7 @@ export class SqlDraft implements Draft {
         this.#build();
         return this.#run(query, -++this.#reads, runQuery);
       default:
-        return this.#wantsKeys && this.#mode === 'keysOff' && query.kind === 'change'
-          ? this.#writeAsWithKeys(query)
-          : this.#write(query);
+        return this.#write(query);
     }
   }
 
@@ -169,9 +165,13 @@ export class SqlDraft implements Draft {
       this.rollBack();
       return null;
     }
+    const missed = this.#missed;
+    const expected =
+      missed?.mayHaveMissed && referenceRun(this.#database, recording, missed.withKeys);
     this.#build();
+    if (expected) this.#inspect(connection => checkSameRows(connection, expected));
     this.#prepareCommit();
-    if (this.#cascades.length > 0) this.#checkCascades();
+    if (this.#drops !== null) this.#checkDrops(this.#drops);
     const { writes } = this.#database;
     if (this.#allowsOrphans) writes.dropDraft();
     else if (recording.keysOff || writes.connection().deferredKeys!.hasForgotten)
@@ -211,20 +211,18 @@ export class SqlDraft implements Draft {
     return this.#recording.format === undefined;
   }
 
-  #write(query: Query, run = runStep): Result {
+  #write(query: Query): Result {
     const { sql, parameters, kind } = query;
     const { steps } = this.#recording;
     this.#build();
-    if (kind === 'change' || kind === 'write') {
-      this.#database.checkForFormat(sql);
-      // An error of the text changes nothing, and another version of SQLite may not have it.
-      const { changesStatistics, dropped } = this.#inspect(connection => connection.compile(sql));
-      if (dropped !== null && this.#mode !== 'keysOff') this.#beforeDrop(dropped, query);
-      if (changesStatistics) this.#flushInFormat8();
-    }
+    const dropsTable = (kind === 'change' || kind === 'write') && this.#prepareWrite(query);
+    // Not for DROP TABLE: drizzle-kit turns the keys on after the first of several rebuilds.
+    const missed = this.#wantsKeys && !dropsTable ? this.#missed : null;
+    if (missed !== null) missed.withKeys.add(steps.length);
+    else this.#missed?.withKeys.delete(steps.length);
     this.#count(query);
     try {
-      const result = this.#run(query, steps.length, run);
+      const result = this.#run(query, steps.length, missed?.run ?? runStep);
       steps.push([sql, parameters, result.changes]);
       return result;
     } catch (error) {
@@ -237,38 +235,28 @@ export class SqlDraft implements Draft {
     }
   }
 
-  #beforeDrop(table: string, { keys }: Query): void {
-    const children = this.#inspect(connection => childRowsOf(connection, table));
-    if (keys === 'on' && children.length > 0) throw refusedDropError(children[0]!);
-    this.#cascades = [...this.#cascades.filter(({ child }) => child !== table), ...children];
+  /** Returns whether the statement drops a table. */
+  #prepareWrite({ sql, keys }: Query): boolean {
+    this.#database.checkForFormat(sql);
+    // An error of the text changes nothing, and another version of SQLite may not have it.
+    const { changesStatistics, dropped } = this.#inspect(connection => connection.compile(sql));
+    if (dropped !== null && this.#mode !== 'keysOff') {
+      this.#drops ??= new DroppedParents();
+      this.#inspect(connection => this.#drops!.beforeDrop(connection, dropped, keys === 'on'));
+    }
+    if (changesStatistics) this.#flushInFormat8();
+    return dropped !== null;
   }
 
-  /** Without a RENAME the drop may be meant, or the rest of a rebuild comes in a later transaction. */
-  #checkCascades(): void {
-    if ([...this.#texts].some(sql => /\bRENAME\s+TO\b/i.test(sql)))
-      this.#inspect(connection => checkRebuilds(connection, this.#cascades));
-    this.#database.warn(
-      `${cascadeText(this.#cascades[0]!)}. A rebuild keeps them with PRAGMA foreign_keys = OFF in the same transaction.`,
-    );
+  #checkDrops(drops: DroppedParents): void {
+    const warning = this.#inspect(connection => drops.check(connection, this.#texts));
+    if (warning !== null) this.#database.warn(warning);
   }
 
   /** Release 0.7 loads statistics while a full-text table has buffered rows, which damages its index. */
   #flushInFormat8(): void {
     if (this.#isFormat8 && this.#database.writes.own(writer => writer.mayHaveVirtualTables))
       for (const sql of FLUSH) this.#write(queryOf(sql, [], 'none'));
-  }
-
-  /** Not for DROP TABLE: drizzle-kit turns the keys on after the first of several rebuilds. */
-  #writeAsWithKeys(query: Query): Result {
-    const missed = new MissedActions();
-    let result: Result;
-    try {
-      result = this.#write(query, missed.run);
-    } finally {
-      this.#failure ??= this.#inspect(connection => missed.refusal(connection));
-    }
-    if (this.#failure !== null) throw this.#failure;
-    return result;
   }
 
   #count({ sql, parameters }: Query): void {
@@ -304,9 +292,32 @@ export class SqlDraft implements Draft {
     this.#recording.keysOff = true;
     this.#database.writes.abandonDraft();
     const missed = new MissedActions();
-    this.#build(missed.run, cause => keySwitchError(`then ${messageOf(cause)}`));
-    this.#failure = this.#inspect(connection => missed.refusal(connection));
-    if (this.#failure !== null) throw this.#failure;
+    [this.#missed, this.#drops] = [missed, null];
+    const { steps } = this.#recording;
+    const earlier = steps.splice(0);
+    try {
+      this.#build();
+      for (const [position, step] of earlier.entries()) {
+        const [sql, parameters, before] = step;
+        missed.withKeys.add(position);
+        const { count } = repeatStep(
+          this.#database,
+          contextAt(this.#recording, position, this.#newSeed),
+          step,
+          missed.run,
+        );
+        // The caller has seen the first outcome, but a count may differ if the rows are the same in the end.
+        if ((count === FAILED) !== (before === FAILED))
+          throw keySwitchError(
+            `without them ${excerptOf(sql)} ${count === FAILED ? 'fails' : 'succeeds'}`,
+          );
+        missed.mayHaveMissed ||= count !== before;
+        steps.push([sql, parameters, count]);
+      }
+    } catch (error) {
+      this.#failure = error as Error;
+      throw error;
+    }
   }
 
   #prepareCommit(): void {
@@ -344,17 +355,17 @@ export class SqlDraft implements Draft {
     for (const { recording } of earlier) repeat(this.#database, recording);
   }
 
-  #build(run = runStep, errorOf = unrepeatableError): void {
+  #build(): void {
     const { writes } = this.#database;
     if (this.#builtIn !== null && this.#builtIn === writes.draft) return;
     try {
       if (writes.draft === null || this.#mode !== 'shared') this.#openDraft();
       writes.beginUnit(writes.draft!.hasSavepoints, this.#isFormat8);
       this.#builtIn = writes.draft;
-      repeatSteps(this.#database, this.#recording, run);
+      repeatSteps(this.#database, this.#recording);
     } catch (cause) {
       writes.abandonDraft();
-      this.#failure = cause instanceof KontikiError ? cause : errorOf(cause);
+      this.#failure = cause instanceof KontikiError ? cause : unrepeatableError(cause);
       throw this.#failure;
     }
   }

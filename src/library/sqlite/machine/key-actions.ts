@@ -1,5 +1,6 @@
 // SQLite switches foreign keys only between transactions, so a transaction that turns them off runs wholly without
-// them. This file finds the statements that the user has meant to run with keys, and that would have run an action.
+// them. This file finds the statements that the user has meant to run with keys, and that may have run an action.
+// Only a transaction with such a statement needs the exact and costly check of reference-run.ts.
 
 import { invalid } from '../../../core/base/check-options.ts';
 import type { KontikiError } from '../../../core/base/errors.ts';
@@ -7,11 +8,10 @@ import type { Connection } from '../engine/connection.ts';
 import { isLocalError } from '../engine/failures.ts';
 import type { Query, Result } from '../engine/query.ts';
 import { sqlite } from '../native.ts';
-import { excerptOf } from '../sql/excerpt.ts';
 import { keywordsIn, quoted } from '../sql/tokens.ts';
 import { runStep } from './recording.ts';
 
-export const KEYS_TO = `SELECT t.name AS child, k."from" AS childColumn, ?1 AS parent,
+export const KEYS_TO = `SELECT t.name AS child, k.id, k."from" AS childColumn, ?1 AS parent,
     coalesce(k."to", (SELECT name FROM pragma_table_info(?1) WHERE pk = k.seq + 1), '') AS parentColumn,
     k.on_delete NOT IN ('NO ACTION', 'RESTRICT') AS onDelete, k.on_update NOT IN ('NO ACTION', 'RESTRICT') AS onUpdate
   FROM sqlite_schema t, pragma_foreign_key_list(t.name) k WHERE t.type = 'table' AND k."table" = ?1 COLLATE NOCASE`;
@@ -24,34 +24,26 @@ const HAS_NEW_ORPHAN = `SELECT 1 AS n FROM (${ORPHANS})
 const REPLACES = /\b((OR|CONFLICT)\s+REPLACE|REPLACE\s+INTO)\b/i;
 
 export type Key = Record<'child' | 'childColumn' | 'parent' | 'parentColumn', string> &
-  Record<'onDelete' | 'onUpdate', number>;
+  Record<'id' | 'onDelete' | 'onUpdate', number>;
 
 export class MissedActions {
-  /** The first statement that has missed an action, by the table that the action would have changed. */
-  readonly #missed = new Map<string, string>();
+  /** The positions of the steps that are meant to run with keys. */
+  readonly withKeys: Set<number> = new Set();
+  mayHaveMissed = false;
 
   /** As runStep(), while foreign keys are off. */
   readonly run = (connection: Connection, query: Query): Result => {
     const isSql = query.kind === 'change' || query.kind === 'write';
-    const watches = isSql ? watchesFor(connection, query.sql) : [];
+    const watches = isSql && !this.mayHaveMissed ? watchesFor(connection, query.sql) : [];
     let changes = 0;
     try {
       const result = runStep(connection, query);
       ({ changes } = result);
       return result;
     } finally {
-      for (const { child, hasMissed } of watches)
-        if (!this.#missed.has(child) && hasMissed(changes)) this.#missed.set(child, query.sql);
+      this.mayHaveMissed ||= watches.some(hasMissed => hasMissed(changes));
     }
   };
-
-  /** Null if no action was missed, or only on tables that have been dropped since. */
-  refusal(connection: Connection): KontikiError | null {
-    for (const [child, sql] of this.#missed)
-      if (connection.own('SELECT 1 FROM pragma_table_info(?)').get(child))
-        return keySwitchError(`${excerptOf(sql)} needs them to delete or update rows of ${child}`);
-    return null;
-  }
 }
 
 export function keySwitchError(reason: string): KontikiError {
@@ -60,11 +52,8 @@ export function keySwitchError(reason: string): KontikiError {
   );
 }
 
-interface Watch {
-  readonly child: string;
-  /** Called after the statement, with the number of rows that it has changed itself. */
-  hasMissed(changes: number): boolean;
-}
+/** Called after the statement, with the number of rows that it has changed itself. */
+type Watch = (changes: number) => boolean;
 
 function watchesFor(connection: Connection, sql: string): Watch[] {
   const { SQLITE_DELETE, SQLITE_UPDATE, SQLITE_INSERT } = sqlite().constants;
@@ -84,7 +73,7 @@ function watchesFor(connection: Connection, sql: string): Watch[] {
     if (!updates && !(onDelete && (mayReplace || has(SQLITE_DELETE)))) return [];
     const inUse = `SELECT 1 AS n FROM ${quoted(child)} WHERE ${quoted(childColumn)} NOT NULL`;
     if (count(connection, inUse) === 0) return [];
-    const replaces = onDelete > 0 && mayReplace && has(SQLITE_INSERT);
+    const replaces = onDelete > 0 && mayReplace;
     const rows = () => count(connection, `SELECT count(*) AS n FROM ${quoted(parent)}`);
     const rowsBefore = replaces ? rows() : 0;
     // A count would miss a statement that also gives another row its parent back.
@@ -92,8 +81,9 @@ function watchesFor(connection: Connection, sql: string): Watch[] {
     const hasNewOrphan = () => count(connection, HAS_NEW_ORPHAN, child, parent, orphans) > 0;
     // If another row takes the old key, the missed action leaves no row without a parent.
     const mayReuseKey = (changes: number) =>
-      (updates && changes > 1) || (replaces && rows() - rowsBefore < changes);
-    return { child, hasMissed: changes => mayReuseKey(changes) || hasNewOrphan() };
+      (updates && changes > 1) ||
+      (replaces && rows() - rowsBefore < (has(SQLITE_INSERT) ? changes : 0));
+    return (changes: number) => mayReuseKey(changes) || hasNewOrphan();
   });
 }
 
@@ -102,7 +92,11 @@ export function count(connection: Connection, sql: string, ...values: string[]):
   return Number(firstValue(connection, sql, values) ?? 0);
 }
 
-function firstValue({ native }: Connection, sql: string, values: readonly string[]): unknown {
+export function firstValue(
+  { native }: Connection,
+  sql: string,
+  values: readonly string[],
+): unknown {
   try {
     return native.prepare(sql).get(...values)?.['n'];
   } catch (error) {

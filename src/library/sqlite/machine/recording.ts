@@ -80,18 +80,26 @@ export function prepareCommit(connection: Connection): void {
   connection.deferredKeys!.check();
 }
 
-export function repeatSteps(database: OpenDatabase, recording: Recording, run = runStep): void {
-  for (const [position, [sql, parameters, expected]] of recording.steps.entries()) {
-    const query: Query = { sql, parameters, kind: loggedKindOf(sql), shape: 'none', expected };
-    const attempt = (): { count: number; error?: unknown } => {
-      try {
-        const context = contextAt(recording, position);
-        return { count: database.statement(context, writer => run(writer, query)).changes };
-      } catch (error) {
-        if (error instanceof KontikiError) throw error;
-        return { count: FAILED, error };
-      }
-    };
+/** Returns the count that the step has now. */
+export function repeatStep(
+  database: OpenDatabase,
+  context: FunctionContext,
+  [sql, parameters, expected]: Step<string>,
+  run: typeof runStep = runStep,
+): { count: number; error?: unknown } {
+  const query: Query = { sql, parameters, kind: loggedKindOf(sql), shape: 'none', expected };
+  try {
+    return { count: database.statement(context, writer => run(writer, query)).changes };
+  } catch (error) {
+    if (error instanceof KontikiError) throw error;
+    return { count: FAILED, error };
+  }
+}
+
+export function repeatSteps(database: OpenDatabase, recording: Recording): void {
+  for (const [position, step] of recording.steps.entries()) {
+    const [sql, , expected] = step;
+    const attempt = () => repeatStep(database, contextAt(recording, position), step);
     let { count, error } = attempt();
     // Release 0.7 has recorded statements that `node:sqlite` refuses only at their first run.
     if (count !== expected && isBindingError(error)) ({ count, error } = attempt());

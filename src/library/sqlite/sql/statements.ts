@@ -138,6 +138,9 @@ export function withoutBoundaries(statements: readonly string[]): string[] {
       const isKept = verb !== 'ROLLBACK';
       parts[begunAt] = isKept ? [] : ['SAVEPOINT "whole script"'];
       parts[at] = isKept ? [] : ['ROLLBACK TO "whole script"', 'RELEASE "whole script"'];
+      // SQLite ignores a switch of keys within a transaction. OFF is obeyed all the same, because it keeps child rows.
+      for (let i = begunAt; i < at && kindOf(statements[i]!) !== 'keysOff'; i++)
+        if (kindOf(statements[i]!) === 'keysOn') parts[i] = [];
       begunAt = null;
     }
   }

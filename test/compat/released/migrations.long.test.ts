@@ -1,0 +1,71 @@
+// Random migration scripts on a plain SQLite, on the engines of 0.7 and 0.8, and on today's.
+// KONTIKI_SEED=5-200 npx vitest run test/compat/released/migrations.long.test.ts runs other seeds.
+
+import { expect, onTestFinished, test } from 'vitest';
+import * as library from '../../../src/library/entry/index.ts';
+import * as present from '../../../src/library/sqlite/index.ts';
+import { Prng } from '../../../src/verify/sim/time/prng.ts';
+import { buildReleased, hasHistory, type Released } from '../../support/released.ts';
+import { hasSqlite } from '../../support/requirements.ts';
+import { seedsIn } from '../../support/storm-seeds.ts';
+import {
+  type Migration,
+  migrationOf,
+  OFF,
+  runOnSqlite,
+  STATE,
+  TABLES,
+} from './migration-scripts.ts';
+
+const SCRIPTS_PER_SEED = 50;
+const ROUTES = ['exec', 'exec', 'nested', 'libsql'] as const;
+type Route = (typeof ROUTES)[number];
+
+async function open(commit?: Released) {
+  const load = async (entry: string) => import(await buildReleased(commit!, entry));
+  const { devCluster }: typeof library = commit ? await load('node/index') : library;
+  const engine: typeof present = commit ? await load('sqlite/index') : present;
+  const cluster = await devCluster(1, {
+    machine: () => engine.sqliteDatabase(),
+    logger: { warn() {} },
+  });
+  onTestFinished(() => cluster.close());
+  const db = engine.database(cluster);
+  const routes = {
+    exec: (script: string) => db.exec(script),
+    nested: (script: string) => db.transaction(tx => tx.exec(script)),
+    // 0.7 lacks this client, which counts as a refusal.
+    libsql: async (script: string) => engine.libsqlClient(cluster).executeMultiple(script),
+  };
+  return async ({ setUp, statements }: Migration, route: Route) => {
+    await db.exec([OFF, ...TABLES.map(table => `DROP TABLE IF EXISTS ${table}`)].join(';'));
+    await db.exec(setUp);
+    const error = await routes[route](statements.join(';\n')).then(() => null, String);
+    return { error, state: error === null ? (await db.get(STATE))!['state'] : null };
+  };
+}
+
+test.runIf(hasSqlite() && hasHistory()).each(seedsIn(process.env['KONTIKI_SEED'] ?? '1-4'))(
+  "a migration that had SQLite's result in a release still has it, with seed %i",
+  { timeout: 120_000 },
+  async seed => {
+    const random = Prng.stream(seed, 'migrations');
+    const runners = await Promise.all([open(), open('be93170'), open('30784ae')]);
+    let rightBefore = 0;
+    for (let i = 0; i < SCRIPTS_PER_SEED; i++) {
+      const [migration, route] = [migrationOf(random), random.pick(ROUTES)];
+      const plain = runOnSqlite(migration);
+      if (plain.state === null) continue;
+      const [now, ...released] = await Promise.all(runners.map(run => run(migration, route)));
+      const story = [route, migration.setUp, ...migration.statements, now!.error].join('\n');
+      const isGuarded = route === 'libsql' ? plain.hasCascadingDrop : plain.losesChildren;
+      // A guard refuses nothing that 0.8 has accepted.
+      if (released.slice(isGuarded ? 1 : 0).some(({ state }) => state === plain.state)) {
+        expect(now!.state, story).toBe(plain.state);
+        rightBefore += 1;
+      }
+      expect([null, plain.state, runOnSqlite(migration, true).state], story).toContain(now!.state);
+    }
+    expect(rightBefore).toBeGreaterThan(SCRIPTS_PER_SEED / 5);
+  },
+);

@@ -78,7 +78,7 @@ describe.runIf(HAS_SQLITE)('a script', () => {
         INSERT INTO owners VALUES (1), (3)`);
       const script = `PRAGMA foreign_keys = OFF; DELETE FROM roles WHERE id = 1; PRAGMA foreign_keys = ON;
         UPDATE roles SET id = 1 WHERE id = 3; INSERT INTO roles (id) VALUES (3)`;
-      await expect(db.exec(script)).rejects.toThrow('to delete or update rows of owners');
+      await expect(db.exec(script)).rejects.toThrow('UNIQUE constraint failed: owners.role');
     },
   );
 

@@ -374,7 +374,7 @@ describe.runIf(HAS_SQLITE)('transactions together', { timeout: 180_000 }, () => 
     expect(await cluster.run(cluster.db(2).transaction(transfer))).toBe(99);
     await expect(stuck).rejects.toMatchObject({ code: 'TIMEOUT', outcome: 'not-applied' });
     expect(cluster.log.join()).toMatch(
-      /transactions\.test\.ts.*SET balance = 0 WHERE id = '\.\.\.'.*5000 ms/,
+      /transactions\.test\.ts.*SET balance = \? WHERE id = '\.\.\.'.*5000 ms/,
     );
   });
 

@@ -1,9 +1,10 @@
 // Replaces SQLite's functions for random numbers and for the present time with ones that use the command's context, so
-// that all nodes compute the same. The date functions still do their arithmetic in SQLite, on a second connection.
+// that all nodes compute the same. Except for the usual calls (plain-dates.ts), the date functions run in SQLite, on a second connection.
 
 import type { CommandContext } from '../../node/machine/command-context.ts';
 import type { SqlValue } from '../database.ts';
 import { type NativeDatabase, type NativeStatement, sqlite } from '../native.ts';
+import { plainDate } from './plain-dates.ts';
 
 export interface FunctionContext extends Pick<CommandContext, 'now' | 'random'> {
   /** True for a read within a transaction, which no other node repeats. */
@@ -45,7 +46,10 @@ export function replaceFunctions(
   define('random', (_, { random }) => BigInt.asIntN(64, (word(random) << 32n) | word(random)));
   define('randomblob', ([length], { random }) => randomBlob(Number(length) || 1, random));
   for (const name of Object.keys(DATE_FUNCTIONS))
-    define(name, (values, context) => callDateFunction(name, values, context));
+    define(
+      name,
+      (values, context) => plainDate(name, values) ?? callDateFunction(name, values, context),
+    );
   for (const [name, same] of Object.entries(CURRENT))
     define(name, (_, context) => callDateFunction(same, [], context));
 }

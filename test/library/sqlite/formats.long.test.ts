@@ -2,12 +2,14 @@
 
 import { rmSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { TransactionTable } from '../../../src/library/node/transactions/transaction-table.ts';
 import { type SqliteContext, sqliteMachine } from '../../../src/library/sqlite/index.ts';
 import type { BaseMachine } from '../../../src/library/sqlite/machine/base-machine.ts';
 import { bootstrapInFormat } from '../../support/older-format.ts';
 import { until } from '../../support/process-wait.ts';
 import { FileCluster, HAS_SQLITE } from './bank.ts';
+import { fileCluster } from './database.ts';
 
 test.runIf(HAS_SQLITE)(
   'a replay in large batches applies each command by the rules of its first run',
@@ -36,5 +38,26 @@ test.runIf(HAS_SQLITE)(
     rmSync(dirname(cluster.file(1)), { recursive: true });
     await (await cluster.start(1)).read(() => {});
     expect(formats).toEqual(first);
+  },
+);
+
+// A node of 0.7 would give such a commit another meaning.
+test.runIf(HAS_SQLITE).each([8, 9])(
+  'a commit takes the lock only after format 8 (%i)',
+  { timeout: 60_000 },
+  async format => {
+    bootstrapInFormat(format);
+    const apply = vi.spyOn(TransactionTable.prototype, 'apply');
+    onTestFinished(() => apply.mockRestore());
+    const db = (await fileCluster({ finishUpgrade: false }, [1])).db(1);
+    for (const table of ['a', 'b']) {
+      await db.run(`CREATE TABLE ${table} (x)`);
+      await until(
+        'the lock is free',
+        () => (apply.mock.contexts.at(-1) as TransactionTable).lock.holder === null,
+      );
+    }
+    const logged = apply.mock.calls.map(([{ command }]) => Buffer.from(command)).join();
+    expect(/"takes"|"free"/.test(logged)).toBe(format > 8);
   },
 );

@@ -23,13 +23,6 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
     '? true :',
   ),
   planted(
-    'unlocked-commit-before-the-upgrade',
-    'a statement takes the lock with its commit while nodes of the previous release may run',
-    'writer.ts',
-    ' && hasUnlockedCommits(),',
-    ',',
-  ),
-  planted(
     'request-without-barrier',
     'the first read of a request is local too',
     'request-scope.ts',

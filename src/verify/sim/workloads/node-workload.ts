@@ -162,7 +162,6 @@ export class NodeWorkload implements Workload {
         recordLimits: RECORD_LIMITS,
         observeMachine: machine => {
           if (!process.isDead) this.#rollouts?.opened(member, machine);
-          this.transactions?.checkFormats(id, machine as TypedMachine<AnyJournal>, this.#nodes);
           if (plan.careless) this.#expectNoFinding(id, machine as TypedMachine<AnyJournal>);
           slowDownSnapshots(machine, {
             ...{ node: id, clock, judge: this.#parts.judge, mayDelay: () => this.#mayBlock },

@@ -3,10 +3,7 @@
 // must be a position of the one journal, and no earlier than any that was known when the call began.
 
 import { jsonCodec } from '../../../core/base/json-codec.ts';
-import { supports } from '../../../core/members/features.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
 import { transactionData } from '../../../library/node/machine/envelope.ts';
-import type { TypedMachine } from '../../../library/node/machine/typed-machine.ts';
 import type { TransactionScope } from '../../../library/node/transactions/open-transaction.ts';
 import { HOLD_MS, type TransactionOptions } from '../../../library/node/transactions/request.ts';
 import { RequestScope } from '../../../library/node/transactions/request-scope.ts';
@@ -16,7 +13,7 @@ import type { Incarnation, Member } from '../cluster/member.ts';
 import type { Judge } from '../oracles/judge.ts';
 import { Prng } from '../time/prng.ts';
 import type { JournalCommand, Position } from './journal.ts';
-import { type AnyJournal, type Node, Task } from './task.ts';
+import { type Node, Task } from './task.ts';
 import type { JournalDraft } from './transactional-journal.ts';
 
 const STRAY: TransactionCommand = { do: 'release', writer: [0, 0], base: -1 };
@@ -42,7 +39,6 @@ export class TransactionCalls {
   /** The processes that have been asked for a transaction since the faults ended, and whether it has committed. */
   readonly #probes = new Map<Incarnation, boolean>();
   /** Whether any process has seen the end of the upgrade. */
-  #isUpgraded = false;
 
   constructor(judge: Judge, mayBlock: () => boolean) {
     this.#judge = judge;
@@ -52,31 +48,6 @@ export class TransactionCalls {
   /** In a third of the runs, the cluster has the format of the previous release until node 1 has restarted. */
   holdsUpgrade(seed: number, { id, starts }: Member): boolean {
     return id === 1 && starts <= 1 && Prng.stream(seed, 'upgrade').chance(1 / 3);
-  }
-
-  /** A node of the previous release would give a commit without the lock another meaning. */
-  checkFormats(
-    id: NodeId,
-    { backend }: TypedMachine<AnyJournal>,
-    nodes: ReadonlyMap<Incarnation, Node>,
-  ): void {
-    const table = backend!.transactions!;
-    const apply = table.apply.bind(table);
-    table.apply = (content, index) => {
-      this.#isUpgraded ||= [...nodes.values()].some(node =>
-        supports(node.clusterFormat, 'unlockedCommits'),
-      );
-      if (!content.isTransaction || this.#isUpgraded) return apply(content, index);
-      const command = jsonCodec.decode(content.command) as TransactionCommand;
-      const isNew = command.do === 'commit' && (command.takes || command.next === 'free');
-      this.#judge.check(
-        'format',
-        id,
-        !isNew,
-        () => `entry ${index} is too new for the cluster's format`,
-      );
-      return apply(content, index);
-    };
   }
 
   /** The wait for the lock, the callback, and the commits before and after it. */

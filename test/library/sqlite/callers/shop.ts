@@ -44,6 +44,7 @@ export class Shop {
   readonly #time: Time;
   readonly #replicas: readonly Replica[];
   readonly #locked: ReturnType<typeof outsideLock>;
+  #hasScopes = false;
   /** The acknowledged writes. */
   readonly #told = { notes: [] as string[], orders: [] as string[], version: 0, balance: 0 };
 
@@ -68,7 +69,8 @@ export class Shop {
     const all = Object.entries(this.#routes);
     // A stale page needs a write within one message's delay, so some seeds have only pages and their writes.
     const routes = seed % 3 === 2 ? all.slice(0, 2) : r.shuffle(all).slice(0, r.pick([2, 4, 9]));
-    const [users, hasScopes] = [r.pick([8, 24, 48]), r.chance(0.75)];
+    const users = r.pick([8, 24, 48]);
+    this.#hasScopes = r.chance(0.75);
     const failures: string[] = [];
     const user = async (_: unknown, id: number) => {
       const own = Prng.stream(seed, 'user', id);
@@ -76,7 +78,7 @@ export class Shop {
         await this.#time.pause(own.below(30) / 10);
         const [[name, route], replica] = [own.pick(routes), own.pick(this.#replicas)];
         const run = () => route(replica, `${name} ${id}.${i}`, own);
-        await (hasScopes ? withRequest(replica.node, run) : run()).catch(error =>
+        await this.#request(replica, run).catch(error =>
           failures.push(`${name}: ${error.message}`),
         );
         if (own.chance(0.05)) this.#time.render(6);
@@ -85,6 +87,11 @@ export class Shop {
     await Promise.all(Array.from({ length: users }, user));
     expect(failures).toEqual([]);
     for (const { db } of this.#replicas) await this.#checkStored(db);
+  }
+
+  /** As the guide demands, all users of a queue have a scope, or none has. */
+  #request<T>({ node }: Replica, run: () => T): T {
+    return this.#hasScopes ? withRequest(node, run) : run();
   }
 
   async #checkStored(db: SqlClient): Promise<void> {
@@ -118,7 +125,7 @@ export class Shop {
       if (r.chance(0.2)) expect(await r.pick(readers)()).toBeGreaterThanOrEqual(version);
       await this.#time.pause(0);
       const next = r.pick(this.#replicas);
-      await withRequest(next.node, () => this.#page(next, r));
+      await this.#request(next, () => this.#page(next, r));
     },
 
     deposit: async ({ db, node }, _, r) => {

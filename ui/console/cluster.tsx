@@ -51,11 +51,43 @@ export function ClusterPage({
           />
         </div>
       </section>
+      <Statements report={report} kind="run" />
+      <Statements report={report} kind="hold" />
       <div class="pair">
         {members.length > 1 && <LinkMatrix members={members} />}
         <Charts samples={report.samples} now={report.now} />
       </div>
     </>
+  );
+}
+
+function Statements({
+  report,
+  kind,
+}: {
+  report: ClusterReport;
+  kind: 'run' | 'hold';
+}): JSX.Element | null {
+  const w = words.value.statements;
+  const statements = report.statements?.filter(one => one.kind === kind) ?? [];
+  if (statements.length === 0) return null;
+  return (
+    <section aria-labelledby={`statements-${kind}`}>
+      <h2 id={`statements-${kind}`}>{w[kind]}</h2>
+      <div class="card">
+        <Table
+          label={w[kind]}
+          columns={['SQL', w.totalMs, w.maxMs, w.calls]}
+          rows={statements.map(one => [
+            one.sql,
+            <code key="sql">{visible(one.sql)}</code>,
+            count(one.totalMs),
+            count(one.maxMs),
+            count(one.count),
+          ])}
+        />
+      </div>
+    </section>
   );
 }
 

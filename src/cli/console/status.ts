@@ -90,7 +90,26 @@ function formatStatus(report: Report, health: ClusterHealth, style: Style): stri
   const summary = `${healthLabel(health, style)}  ${printable(sentence)}     ${where}`;
   const titles = ['MEMBER', 'ROLE', 'STATE', 'LAG', 'UP', 'MEMORY', 'DISK', 'VERSION', 'ADDRESS'];
   const table = formatTable(titles, members.map(cellsOf));
-  return `${summary}\n\n${table}${formatProblems(problems, style)}`;
+  return `${summary}\n\n${table}${formatStatements(report)}${formatProblems(problems, style)}`;
+}
+
+function formatStatements({ statements = [] }: Report): string {
+  const titles = {
+    run: 'STATEMENTS THAT TOOK THE MOST TIME',
+    hold: 'LONGEST HOLDERS OF THE WRITE LOCK, BY FIRST STATEMENT',
+  };
+  const tables = Object.entries(titles).map(([kind, title]) => {
+    const rows = statements
+      .filter(one => one.kind === kind)
+      .map(({ totalMs, maxMs, count, sql }) => [
+        ...[totalMs, maxMs, count].map(n => formatCount(n)),
+        printable(sql),
+      ]);
+    return rows.length === 0
+      ? ''
+      : `\n${formatTable(['TOTAL MS', 'MAX MS', 'CALLS', title], rows)}`;
+  });
+  return tables.join('');
 }
 
 function cellsOf(member: MemberRow): string[] {

@@ -34,6 +34,17 @@ export interface LocalProblem {
   readonly impact?: Impact;
 }
 
+/** The cost of an SQL statement in the last five to ten minutes. */
+export interface StatementCost {
+  /** `run`: the time in SQLite. `hold`: the time for which transactions that began with it had the write lock. */
+  readonly kind: 'run' | 'hold';
+  /** Shortened, and without values. */
+  readonly sql: string;
+  readonly count: number;
+  readonly totalMs: number;
+  readonly maxMs: number;
+}
+
 /** The part that the server or the library supplies. */
 export interface ProcessStatus {
   readonly name: string;
@@ -50,6 +61,8 @@ export interface ProcessStatus {
   /** The newest backup or checkpoint that this member knows of, in milliseconds since 1970. */
   readonly lastBackupAt: number | null;
   readonly problems: readonly LocalProblem[];
+  /** Only a node with SQLite has these. */
+  readonly statements?: readonly StatementCost[];
 }
 
 export interface MemberStatus extends ProcessStatus {
@@ -70,7 +83,7 @@ export interface MemberStatus extends ProcessStatus {
 export type StatusScope = 'cluster' | 'periodic' | 'none';
 
 /** The part of a status that arises outside the replica, and perhaps in another thread. */
-export type ServiceStatus = Pick<ProcessStatus, 'problems' | 'lastBackupAt'>;
+export type ServiceStatus = Pick<ProcessStatus, 'problems' | 'lastBackupAt' | 'statements'>;
 
 /** A status as another member has received it. */
 export interface ReceivedStatus {

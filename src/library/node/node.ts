@@ -287,11 +287,17 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
 
   /** Returns the metrics as plain numbers; openMetrics(node) formats the same metrics as text. */
   metrics(): Metrics {
+    const { writer, machine } = this.#runtime;
+    const { sqlUsage } = machine.state.description;
     return metricsOf(
       this.report(),
       this.#runtime.meter,
       {
         ...this.#runtime.locks.counts,
+        statementSeconds: sqlUsage?.statementSeconds() ?? 0,
+        databaseBytes: sqlUsage?.databaseBytes() ?? 0,
+        transactions: writer?.waits.count ?? 0,
+        writeLockWaitSeconds: (writer?.waits.ms ?? 0) / 1000,
         keysForgotten: this.#runtime.forgottenKeys.count,
         statePassSeconds:
           (this.#runtime.machine.tables.agreement?.scanMs ?? 0) / 1000 ||

@@ -297,7 +297,12 @@ export class NodeRuntime<M extends AnyStateMachine> {
       ...(this.writer?.problems ?? []),
       ...(this.writer?.failedTransactions.problems ?? []),
     ];
-    return { problems: [...problems, ...ofMachine], lastBackupAt };
+    const statements = this.machine.state.description.sqlUsage?.statements();
+    return {
+      problems: [...problems, ...ofMachine],
+      lastBackupAt,
+      ...(statements && { statements }),
+    };
   }
 
   get isClosing(): boolean {

@@ -5,6 +5,7 @@ import {
   type MemberRole,
   type ReceivedStatus,
 } from '../../core/base/member-status.ts';
+import { costlyStatements } from './costly-statements.ts';
 import { makeProblem, type ProblemContext, reportedProblem } from './problems.ts';
 import { linkTo, Reachability } from './reachability.ts';
 import type { ClusterReport, MemberRow, Problem, Sample } from './report.ts';
@@ -81,6 +82,7 @@ export function clusterReport(facts: ClusterFacts, history: History): ClusterRep
         voters.map(one => ({ name: one.name, isUp: up.includes(one) })),
         outage ? [{ ...outage, impact: 'unavailable' }, ...others] : others,
       );
+  const statements = costlyStatements(members.flatMap(one => (one.isReachable && one.last) || []));
   const backups = statuses.flatMap(({ status }) => status.lastBackupAt ?? []);
   return {
     ...verdict,
@@ -89,6 +91,7 @@ export function clusterReport(facts: ClusterFacts, history: History): ClusterRep
     term: local.term,
     members: members.map(member => rowOf(member, leader, members, formatId)),
     lastBackupAt: backups.length === 0 ? null : Math.max(...backups),
+    ...(statements.length > 0 && { statements }),
     samples: history.samples,
     now: history.now,
   };

@@ -1,6 +1,11 @@
 // A cluster's problems, verdict and report. The console's API and `kontiki status -o json` publish these shapes.
 
-import type { Impact, LinkStatus, MemberRole } from '../../core/base/member-status.ts';
+import type {
+  Impact,
+  LinkStatus,
+  MemberRole,
+  StatementCost,
+} from '../../core/base/member-status.ts';
 
 export type ProblemName =
   | 'NO_QUORUM'
@@ -101,6 +106,8 @@ export interface ClusterReport extends Verdict {
   readonly term: number;
   readonly members: readonly MemberRow[];
   readonly lastBackupAt: number | null;
+  /** The most costly SQL statements of the members that are reached. Missing if there are none. */
+  readonly statements?: readonly StatementCost[];
   /** The last ten minutes, oldest first. */
   readonly samples: readonly Sample[];
   readonly now: number;

@@ -72,6 +72,13 @@ export const en = {
   memory: 'Memory',
   ofLimit: (limit: string) => `of ${limit}`,
   notDrawn: (n: number) => `and ${plural(n, 'more member')} without a vote`,
+  statements: {
+    run: 'Statements that took the most time',
+    hold: 'Longest holders of the write lock, by first statement',
+    totalMs: 'Total ms',
+    maxMs: 'Longest ms',
+    calls: 'Calls',
+  },
   links: 'Who reaches whom',
   fromTo: 'from ↓ to →',
   link: {

@@ -96,6 +96,13 @@ export const zh: Words = {
   memory: '内存',
   ofLimit: limit => `上限 ${limit}`,
   notDrawn: n => `另有 ${n} 个不参与投票的成员`,
+  statements: {
+    run: '总耗时最多的语句',
+    hold: '持有写锁最久的事务（按首条语句）',
+    totalMs: '总计（毫秒）',
+    maxMs: '最长（毫秒）',
+    calls: '次数',
+  },
   links: '成员间的连通性',
   fromTo: '从 ↓ 到 →',
   link: { up: '已连接', reversed: '仅单向可连', down: '断开', unknown: '未知', none: '无需连接' },

@@ -117,6 +117,7 @@ export class PeerStatuses {
       diskBytes: null,
       diskLimitBytes: null,
       ...process,
+      ...this.#service,
       lastBackupAt: this.#service.lastBackupAt ?? lastBackupAt,
       problems: [...problems, ...this.#service.problems],
       id,

@@ -2,7 +2,12 @@
 // which no replica sends, so every transport carries it unchanged.
 
 import { jsonCodec } from '../../base/json-codec.ts';
-import type { LinkStatus, MemberStatus, ReceivedStatus } from '../../base/member-status.ts';
+import type {
+  LinkStatus,
+  MemberStatus,
+  ReceivedStatus,
+  StatementCost,
+} from '../../base/member-status.ts';
 import type { ForwardProposals, Message } from '../../raft/messages.ts';
 import type { NodeId } from '../../raft/types.ts';
 
@@ -63,6 +68,14 @@ const isLink = shape<LinkStatus>({
   ageMs: isNumber,
 });
 
+const isCost = shape<StatementCost>({
+  kind: isText,
+  sql: isText,
+  count: isNumber,
+  totalMs: isNumber,
+  maxMs: isNumber,
+});
+
 const isStatus = shape<MemberStatus>({
   id: isNumber,
   role: oneOf('leader', 'follower', 'candidate', 'learner', 'guest'),
@@ -80,6 +93,7 @@ const isStatus = shape<MemberStatus>({
   diskLimitBytes: orNull(isNumber),
   lastBackupAt: orNull(isNumber),
   problems: listOf(shape({ name: isText, detail: isText })),
+  statements: value => listOf(isCost)(value ?? []),
 });
 
 const isReceivedStatus = shape<Omit<ReceivedStatus, 'olderPeers'>>({

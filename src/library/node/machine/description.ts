@@ -12,7 +12,7 @@ import { TRANSACTION_ENGINE } from '../transactions/engine.ts';
 import type { TypeList } from '../versions/command-types.ts';
 import { NEEDS_STAMPS } from './command-context.ts';
 import type { WarningMachine } from './durable-state-machine.ts';
-import { FORMAT_FROM, WARN_WITH } from './durable-state-machine.ts';
+import { FORMAT_FROM, SQL_USAGE, type SqlUsage, WARN_WITH } from './durable-state-machine.ts';
 import { isDropped, isNoMachine } from './no-machine.ts';
 import type { AnyStateMachine, Versioned } from './state-machine.ts';
 import { COMMANDS, INITIAL_STATE, MIGRATES, TYPES } from './state-shape.ts';
@@ -22,6 +22,7 @@ export interface MachineDescription {
   readonly isAbsent: boolean;
   /** It discards the state and the commands of an earlier state machine. */
   readonly isDropped: boolean;
+  readonly sqlUsage: SqlUsage | null;
   /** Its commands are proposed with a time and a random seed. */
   readonly needsStamps: boolean;
   readonly scanner: StateScanner | null;
@@ -57,6 +58,7 @@ interface Declarations extends WarningMachine, Versioned<never> {
   readonly [HAS_SCHEMA]?: MachineSchema;
   readonly [TRANSACTION_ENGINE]?: TransactionEngine;
   readonly [IMPORT_SOURCE]?: ImportSource;
+  readonly [SQL_USAGE]?: SqlUsage;
   [FORMAT_FROM]?(format: () => number): void;
 }
 
@@ -77,6 +79,7 @@ export function describeMachine(machine: object): MachineDescription {
     isAbsent: isNoMachine(machine),
     isDropped: isDropped(machine),
     needsStamps: NEEDS_STAMPS in machine,
+    sqlUsage: declared[SQL_USAGE] ?? null,
     scanner: declared[SCANNER] ?? null,
     object: initialState && commands ? { initialState, commands, migrates } : null,
     schema: declared[HAS_SCHEMA],

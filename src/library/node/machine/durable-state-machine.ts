@@ -2,6 +2,7 @@
 
 import { invalid } from '../../../core/base/check-options.ts';
 import type { KontikiError } from '../../../core/base/errors.ts';
+import type { StatementCost } from '../../../core/base/member-status.ts';
 import type { ApplyContext, StateMachineInParts } from './state-machine.ts';
 
 /** Shared by all copies of the package, unlike the class. */
@@ -17,6 +18,14 @@ export interface WarningMachine {
 
 /** @internal The method by which a machine gets a function for the cluster format of its applied state. */
 export const FORMAT_FROM: unique symbol = Symbol.for('kontiki.formatFrom');
+/** The property with a machine's SqlUsage. */
+export const SQL_USAGE: unique symbol = Symbol.for('kontiki.sqlUsage');
+
+export interface SqlUsage {
+  statements(): readonly StatementCost[];
+  statementSeconds(): number;
+  databaseBytes(): number;
+}
 
 /** Values that a node stores in a durable state machine, by name. Null deletes one. */
 export type RecordChanges = ReadonlyMap<string, Uint8Array | null>;

@@ -76,6 +76,18 @@ const METRICS = {
     'state_pass_seconds',
     'The duration of the last comparison of the whole state; 0 if there was none.',
   ],
+  statementSeconds: [
+    'counter',
+    'statement_seconds',
+    'The time for which SQL statements have blocked the event loop.',
+  ],
+  transactions: [
+    'counter',
+    'transactions',
+    'Transactions and single writes whose wait for the write lock has ended.',
+  ],
+  writeLockWaitSeconds: ['counter', 'write_lock_wait_seconds', 'The total of those waits.'],
+  databaseBytes: ['gauge', 'database_bytes', 'Bytes of the SQLite database and its WAL on disk.'],
 } as const satisfies Record<string, Definition>;
 
 const SCHEDULE_METRICS = {
@@ -113,7 +125,16 @@ const NO_BACKUPS: BackupCounts = {
 export function metricsOf(
   report: NodeReport,
   meter: Meter,
-  counts: LockCounts & Pick<Metrics, 'keysForgotten' | 'statePassSeconds'>,
+  counts: LockCounts &
+    Pick<
+      Metrics,
+      | 'keysForgotten'
+      | 'statePassSeconds'
+      | 'statementSeconds'
+      | 'transactions'
+      | 'writeLockWaitSeconds'
+      | 'databaseBytes'
+    >,
   backups = NO_BACKUPS,
 ): Metrics {
   const { raft, links, logBytes, sessions, pendingProposals, pendingReads, ticksSkipped } = report;

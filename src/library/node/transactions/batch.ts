@@ -142,7 +142,8 @@ export class Batch<D extends Draft> {
   }
 
   #close(abortedBy?: KontikiError): void {
-    const { transaction, ended } = this.#open!;
+    const { transaction, ended, startedAt } = this.#open!;
+    this.#host.engine.held?.(transaction.draft, this.#host.clock.now() - startedAt);
     this.#open = null;
     transaction.end(abortedBy);
     ended();

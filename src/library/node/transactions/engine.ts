@@ -32,6 +32,8 @@ export interface TransactionEngine<D extends Draft = Draft> {
    * @param isLong The transaction has announced a hold, and is the only one of its batch.
    */
   begin(stamp: Stamp, earlier: () => readonly Writes[], isLong: boolean): D;
+  /** Records the time for which a transaction has had the write lock. One without a statement may have no draft. */
+  held?(draft: D | null, ms: number): void;
   /** Discards the effects of all drafts. */
   discard(): void;
   /** Returns the value for the log, which jsonCodec can encode. */

@@ -82,6 +82,8 @@ type Session = SessionClient<Uint8Array, boolean>;
 
 export class Writer<D extends Draft = Draft> {
   readonly results: ResultQueue;
+  /** The waits for the lock that have ended. */
+  readonly waits = { count: 0, ms: 0 };
   readonly failedTransactions: FailedTransactions = new FailedTransactions();
   readonly #host: WriterHost;
   readonly #table: TransactionTable;
@@ -415,14 +417,19 @@ export class Writer<D extends Draft = Draft> {
   #take(fits: (request: Waiting<D>) => boolean): Waiting<D> | undefined {
     const [first] = this.#queue;
     if (first === undefined || !fits(first)) return undefined;
-    this.#queue.delete(first);
-    first.forget();
+    this.#endWait(first);
     return first;
   }
 
-  #reject(request: Waiting<D>, error: KontikiError): void {
+  #endWait(request: Waiting<D>): void {
     this.#queue.delete(request);
     request.forget();
+    this.waits.count += 1;
+    this.waits.ms += this.#host.clock.now() - request.since;
+  }
+
+  #reject(request: Waiting<D>, error: KontikiError): void {
+    this.#endWait(request);
     request.reject(ownError(error));
   }
 

@@ -7,6 +7,8 @@ import {
   DurableStateMachine,
   FORMAT_FROM,
   type RecordChanges,
+  SQL_USAGE,
+  type SqlUsage,
   WARN_WITH,
 } from '../../node/machine/durable-state-machine.ts';
 import type { Database } from '../database.ts';
@@ -16,6 +18,11 @@ export abstract class BaseMachine<Command> extends DurableStateMachine<Command, 
   readonly [SCANNER]: StateScanner = {
     engine: `SQLite ${process.versions['sqlite']}`,
     scan: (cursor, share) => this.database.reads.scan(cursor, share),
+  };
+  readonly [SQL_USAGE]: SqlUsage = {
+    statements: () => this.#open?.costs.highest ?? [],
+    statementSeconds: () => (this.#open?.costs.totalMs ?? 0) / 1000,
+    databaseBytes: () => this.#open?.storage.diskBytes ?? 0,
   };
   /** The function that creates it, for messages. */
   protected abstract readonly name: string;

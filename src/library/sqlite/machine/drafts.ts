@@ -66,6 +66,10 @@ export class SqlEngine implements TransactionEngine<SqlDraft> {
     return new SqlDraft(this.#database(), stamp, earlier as () => readonly SqlWrites[], isLong);
   }
 
+  held(draft: SqlDraft | null, ms: number): void {
+    this.#database().costs.held(draft?.firstSql ?? null, ms);
+  }
+
   discard(): void {
     this.#database().writes.abandonDraft();
   }
@@ -76,14 +80,17 @@ export class SqlEngine implements TransactionEngine<SqlDraft> {
 
   repeat(packed: unknown): void {
     const database = this.#database();
+    const from = performance.now();
     for (const recording of unpack(packed as Packed)) {
       database.writes.beginApplying(recording.keysOff === true);
       repeat(database, recording);
     }
+    database.costs.totalMs += performance.now() - from;
   }
 }
 
 export class SqlDraft implements Draft {
+  firstSql: string | null = null;
   readonly #database: OpenDatabase;
   readonly #earlier: () => readonly SqlWrites[];
   readonly #recording: Recording;
@@ -126,6 +133,7 @@ export class SqlDraft implements Draft {
   execute(query: Query): Result {
     if (this.#failure !== null) throw this.#failure;
     this.#lastSql = query.sql;
+    if (query.kind !== 'savepoint') this.firstSql ??= query.sql;
     if (query.keys === 'off' && this.#mode !== 'keysOff') {
       [this.#wantsKeys, this.#allowsOrphans] = [false, true];
       this.#turnKeysOff();
@@ -277,7 +285,7 @@ export class SqlDraft implements Draft {
   #run(query: Query, position: number, run: typeof runStep): Result {
     const database = this.#database;
     const context = contextAt(this.#recording, position, this.#newSeed);
-    return database.slow.timed(query.sql, () =>
+    return database.costs.timed(query.sql, () =>
       database.statement(context, connection => run(connection, query)),
     );
   }

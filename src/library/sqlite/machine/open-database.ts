@@ -12,7 +12,7 @@ import { failureOf, isLocalError, lacksRoom, noRoomError } from '../engine/failu
 import type { FunctionContext } from '../engine/functions.ts';
 import { guardedDatabase } from '../engine/guarded-database.ts';
 import { type Query, type Result, runQuery } from '../engine/query.ts';
-import { SlowStatements } from '../engine/slow-statements.ts';
+import { StatementCosts } from '../engine/statement-costs.ts';
 import { RowIdError } from '../engine/user-statement.ts';
 import { checkForFormat9 } from '../sql/allowed-sql.ts';
 import { DATABASE_FILE, FileStorage } from '../storage/file-storage.ts';
@@ -37,7 +37,7 @@ export class OpenDatabase {
   /** For commands, while they run. */
   readonly writable: Database = guardedDatabase((sql, run) => {
     this.checkForFormat(sql);
-    return this.#write(sql, run);
+    return this.costs.timed(sql, () => this.#write(sql, run));
   });
   readonly readOnly: Database = guardedDatabase((sql, run) => this.#read(sql, run));
   /** The number of migrations that the database has. */
@@ -45,7 +45,7 @@ export class OpenDatabase {
   readonly storage: DatabaseStorage;
   readonly writes: WriteConnection;
   readonly reads: Reads;
-  readonly slow: SlowStatements;
+  readonly costs: StatementCosts;
   readonly #host: DatabaseHost;
   #context: FunctionContext | null = null;
   /** Never rejects. */
@@ -55,7 +55,7 @@ export class OpenDatabase {
 
   constructor(directory: string | null, host: DatabaseHost) {
     this.#host = host;
-    this.slow = new SlowStatements(host.warn);
+    this.costs = new StatementCosts(host.warn);
     const file = `${directory}/${DATABASE_FILE}`;
     const events: StorageEvents = {
       hasDrafts: host.hasDrafts,
@@ -233,7 +233,7 @@ export class OpenDatabase {
     if (this.#context !== null)
       throw new Error('a command must use the database that it is given.');
     try {
-      return this.reads.run(sql, connection => this.slow.timed(sql, () => run(connection)));
+      return this.reads.run(sql, connection => this.costs.timed(sql, () => run(connection)));
     } catch (error) {
       throw this.#host.explain(sql, error, null) ?? error;
     }

@@ -3,12 +3,13 @@
 import { type Token, tokensOf, trimStart } from './tokens.ts';
 
 const EXCERPT_LENGTH = 160;
+const TOKENS_MAX = 1000;
 const BEFORE_VALUE = ['=', '<', '>', '|', 'LIKE', 'GLOB', 'IS', 'THEN', 'ELSE'];
 const BEFORE_LIST = ['VALUES', 'IN'];
 const AFTER_LIST = ['SELECT', 'ON', 'RETURNING', 'AND', 'OR', 'BY'];
 
 export function excerptOf(sql: string): string {
-  const tokens = tokensOf(trimStart(sql), EXCERPT_LENGTH + 1);
+  const tokens = withoutColumns(tokensOf(trimStart(sql), TOKENS_MAX)).slice(0, EXCERPT_LENGTH + 1);
   let [text, isInList] = ['', false];
   for (const [at, token] of tokens.entries()) {
     const before = tokens[at - 1];
@@ -18,6 +19,14 @@ export function excerptOf(sql: string): string {
     text += textOf(token, expectsValue && tokens[at + 1]?.key !== '.');
   }
   return `\`${text.length > EXCERPT_LENGTH ? `${text.slice(0, EXCERPT_LENGTH)}...` : text}\``;
+}
+
+/** An ORM names every column, which would leave no room for the table and the condition. */
+function withoutColumns(tokens: Token[]): Token[] {
+  const from = tokens.findIndex(({ key }) => key === 'FROM');
+  if (tokens[0]?.key !== 'SELECT' || from < 2 || tokens[from]!.start < EXCERPT_LENGTH / 3)
+    return tokens;
+  return tokens.toSpliced(1, from - 1, { ...tokens[1]!, kind: 'symbol', text: '...' });
 }
 
 /** @param mayBeValue People put strings in double quotes, which other builds of SQLite accept. */

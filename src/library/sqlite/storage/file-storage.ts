@@ -81,6 +81,11 @@ export class FileStorage implements DatabaseStorage {
     return this.#checkpoints.paused;
   }
 
+  get diskBytes(): number {
+    const sizeOf = (file: string) => (fs.existsSync(file) ? fs.statSync(file).size : 0);
+    return sizeOf(this.name) + sizeOf(`${this.name}-wal`);
+  }
+
   activate(): void {
     useTemporaryDirectory(this.#directory);
   }

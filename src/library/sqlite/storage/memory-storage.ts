@@ -9,6 +9,7 @@ import { type DatabaseStorage, replaceRecords, type StorageEvents } from './stor
 export class MemoryStorage implements DatabaseStorage {
   readonly name = 'the database in memory';
   readonly isInMemory = true;
+  readonly diskBytes = 0;
   readonly paused = null;
   writer: Connection;
   readonly #events: StorageEvents;

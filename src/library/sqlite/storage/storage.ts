@@ -11,6 +11,7 @@ export interface DatabaseStorage {
   readonly name: string;
   /** Reads then use the writer too. */
   readonly isInMemory: boolean;
+  readonly diskBytes: number;
   readonly writer: Connection;
   /** While this is a promise, the writer must not be used. */
   readonly paused: Promise<void> | null;

@@ -93,13 +93,16 @@ export const CARELESS_MUTANTS: readonly Mutant[] = [
     'side.some(wasSeen),\n    answered,',
     '',
   ),
-  onInstances(
-    'answers-not-set-aside',
-    'a state that has answered callers is replaced without a copy',
-    'instances/agreement/replacement.ts',
-    '!(hasAnswered || outvoted.mayBeRight)',
-    'true',
-  ),
+  {
+    ...onInstances(
+      'answers-not-set-aside',
+      'a state that has answered callers is replaced before the store has a copy',
+      'instances/agreement/replacement.ts',
+      '!(hasAnswered || outvoted.mayBeRight)',
+      'true',
+    ),
+    scene: ['test/library/instances/agreement.long.test.ts', 'no state is replaced before'],
+  },
   onInstances(
     'reads-not-counted',
     'a state that callers have only read is replaced in silence',

@@ -263,6 +263,7 @@ export class ShopRun {
     await platform.until('writes', () => this.#counts.acknowledged > acknowledged + 3);
     this.#takesCalls = () => false;
     await platform.pass(COMPARE_MS);
+    if (world.halted) return;
     const ordersOn = (pod: Pod) =>
       (this.#machines.get(pod) as unknown as { state: ShopState }).state.orders;
     await platform.until(

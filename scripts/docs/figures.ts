@@ -24,7 +24,6 @@ const COPIES: Readonly<Record<string, readonly string[]>> = {
   ],
   'puts a second, 1 client': ['puts a second, 1 client'],
   'gets a second, 256 clients': ['gets a second, 256 clients'],
-  'SIGKILL of the leader to the next write, ms': ['from killing the leader'],
   'resident memory of the leader after that, MB': ['memory of the leader'],
   'objects a second, 64 in flight': ['commands a second, 64', 'commands, 64', '命令，64'],
   'objects a second, 1 in flight': ['commands a second, 1 ', 'commands, 1 ', '命令，1 '],

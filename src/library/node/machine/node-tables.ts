@@ -29,7 +29,7 @@ import type { MachineSettings } from './machine-settings.ts';
 import { ANNOUNCEMENT_REPLY, coordinationReply } from './reply.ts';
 import { jsonCodec } from './state-machine.ts';
 import { STATE_VERSION } from './state-version.ts';
-import type { History } from './user-state.ts';
+import type { StateHistory } from './user-state.ts';
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
@@ -200,7 +200,7 @@ export class NodeTables {
   }
 
   /** Describes a snapshot before it is loaded. */
-  historyOf(names: Names): History {
+  historyOf(names: Names): StateHistory {
     if (Number(decoder.decode(names.get(LAST_CHANGE))) > 0) return 'used';
     const tables = [this.types, CommandTypes.decode(names.get(COMMAND_TYPES))];
     const isGaining =

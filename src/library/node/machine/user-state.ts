@@ -34,7 +34,7 @@ const TRIALS_MAX = 1024;
  * `used`: a command has taken effect in the snapshot's state. `gaining`: none has, and some nodes still run without a state
  * machine, so the state is at most the initial one of the service's first machine.
  */
-export type History = 'unused' | 'gaining' | 'used';
+export type StateHistory = 'unused' | 'gaining' | 'used';
 
 interface Settings {
   now(): number;
@@ -161,7 +161,7 @@ export class UserState {
     );
   }
 
-  restore(first: Frame, rest: AsyncGenerator<Frame>, history: History): Promise<void> {
+  restore(first: Frame, rest: AsyncGenerator<Frame>, history: StateHistory): Promise<void> {
     const { isAbsent, isDropped } = this.description;
     if (isDropped || (isAbsent && history === 'gaining')) return skipState(first, rest);
     if (isAbsent && !this.#isEmpty(first)) throw missingMachineError();
@@ -239,7 +239,7 @@ export class UserState {
   async #restoreWhole(
     { bytes }: Frame,
     frames: AsyncGenerator<Frame>,
-    history: History,
+    history: StateHistory,
   ): Promise<void> {
     await nextFrame(frames, FrameKind.END);
     const { user } = this;

@@ -38,7 +38,6 @@ export class TransactionCalls {
   readonly #mayBlock: () => boolean;
   /** The processes that have been asked for a transaction since the faults ended, and whether it has committed. */
   readonly #probes = new Map<Incarnation, boolean>();
-  /** Whether any process has seen the end of the upgrade. */
 
   constructor(judge: Judge, mayBlock: () => boolean) {
     this.#judge = judge;

@@ -60,6 +60,8 @@ export class ShopRun {
   readonly #machines = new Map<Pod, AnyStateMachine>();
   readonly #stopping = new Set<Pod>();
   readonly #told = new Set<Answer>();
+  /** A stopping replica serves reads beyond its last round. Their loss may be reported, but need not be. */
+  readonly #toldLate = new Set<Answer>();
   readonly #faults: FaultRecord[] = [];
   readonly #counts = { operations: 0, acknowledged: 0 };
   #release = FIRST_RELEASE;
@@ -292,9 +294,10 @@ export class ShopRun {
     judge.check(
       'verdict',
       0,
-      !(isReported && mustBeQuiet),
+      !(isReported && mustBeQuiet) || [...this.#toldLate].some(answer => !has(orders, answer)),
       () => 'a deploy that has lost nothing is accused',
     );
+    this.#toldLate.clear();
     const aside = await Promise.all(
       (this.#store?.aside?.splice(0) ?? []).map(file => ordersIn(file, before)),
     );
@@ -350,11 +353,10 @@ export class ShopRun {
     kind: 'read' | 'localRead',
   ): Promise<void> {
     await node[kind](machine => {
-      // A replica serves reads until it ends, and so beyond its last round.
-      if (this.#stopping.has(pod)) return;
+      const told = this.#stopping.has(pod) ? this.#toldLate : this.#told;
       const { orders } = machine.snapshot() as unknown as ShopState;
       for (const [id, order] of Object.entries(orders).slice(-3))
-        this.#told.add({ id: Number(id), ...order, pod, atMs: pod.process.world.nowMs });
+        told.add({ id: Number(id), ...order, pod, atMs: pod.process.world.nowMs });
     });
   }
 }

@@ -48,6 +48,21 @@ describe.skipIf(!hasSqlite())('a shared client', () => {
     expect(warn).toHaveBeenCalledOnce();
   });
 
+  test.each([0, 1])('keeps apart the requests of one task, behind %i others', async others => {
+    const { clock, node, run, client, caller, count } = await setUp();
+    const undone = ['BEGIN', ADD, 'ROLLBACK'];
+    const earlier = Array.from({ length: others }, () => caller(...undone));
+    const loaded = pause(clock, 0);
+    const requests = [undone, [ADD], ['BEGIN', ADD, 'COMMIT'], undone, [ADD]].map(texts =>
+      withRequest(node, async () => {
+        await loaded;
+        for (const text of texts) await client.execute(text);
+      }),
+    );
+    await run(Promise.all([...earlier, ...requests]));
+    expect(await count()).toBe(3);
+  });
+
   test('shares commits between independent callers', async () => {
     const { node, run, caller } = await setUp();
     const before = node.inspector.appliedIndex();

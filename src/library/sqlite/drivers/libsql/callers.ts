@@ -18,6 +18,8 @@ const WAITING_MAX = 10_000;
 export interface Caller extends CounterOwner {
   readonly task: object;
   reservation: Reservation | null;
+  /** Set once a withRequest() asks to reserve. Each other request of the task is then a caller of its own. */
+  byRequest?: Map<object, Caller>;
 }
 
 /** `reserve` may change the state of the shared connection, and `beside` does not use that connection. */
@@ -57,7 +59,11 @@ export class Callers {
   get current(): Caller {
     const task = runningTask();
     if (this.#current?.task !== task) this.#current = { task, counters: null, reservation: null };
-    return this.#current;
+    const { byRequest, counters } = this.#current;
+    const request = byRequest && currentRequest();
+    if (!byRequest || !request) return this.#current;
+    if (!byRequest.has(request)) byRequest.set(request, { task, counters, reservation: null });
+    return byRequest.get(request)!;
   }
 
   hasReserved(caller: Caller): boolean {
@@ -65,6 +71,8 @@ export class Callers {
   }
 
   run<T>(caller: Caller, access: Access, call: () => Promise<T>): Promise<T> {
+    const request = access === 'reserve' && !this.hasReserved(caller) && currentRequest();
+    if (request) caller.byRequest ??= new Map([[request, caller]]);
     if (access === 'beside' || this.#reservation === null || this.hasReserved(caller))
       return this.#start(caller, access, call, false);
     const calls = this.#waiting.get(caller) ?? [];

@@ -17,8 +17,18 @@ export function excerptOf(sql: string): string {
     const expectsValue = isInList || BEFORE_VALUE.includes(before?.key ?? '');
     if (before !== undefined && before.end < token.start) text += ' ';
     text += textOf(token, expectsValue && tokens[at + 1]?.key !== '.');
+    if (endsTooEarly(token, tokens[at + 1])) {
+      text += '...';
+      break;
+    }
   }
   return `\`${text.length > EXCERPT_LENGTH ? `${text.slice(0, EXCERPT_LENGTH)}...` : text}\``;
+}
+
+/** After an apostrophe that is not doubled, as in a dump of MySQL, the values are outside the quotes. */
+function endsTooEarly({ kind, text, end }: Token, next: Token | undefined): boolean {
+  if (kind !== 'string' || next === undefined) return false;
+  return text.endsWith("\\'") || (next.start === end && next.kind !== 'symbol');
 }
 
 /** An ORM names every column, which would leave no room for the table and the condition. */

@@ -33,6 +33,8 @@ test.each([
   ["UPDATE [it's] /* secret */ SET k = x'53', n = ?1", "UPDATE [it's] SET k = '...', n = ?1"],
   ['UPDATE "t" SET "k" = "secret", "n" = "t"."m"', 'UPDATE "t" SET "k" = "...", "n" = "t"."m"'],
   [`INSERT INTO t VALUES (0x1f, "secret", 'open`, `INSERT INTO t VALUES (?, "...", '...'`],
+  ["VALUES ('O'Brien', 'secret')", "VALUES ('...'..."],
+  ["VALUES ('James\\' secret', 'secret')", "VALUES ('...'..."],
 ])('the excerpt of %j has no value', (sql, excerpt) => {
   expect(excerptOf(sql)).toBe(`\`${excerpt}\``);
 });

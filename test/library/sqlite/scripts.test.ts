@@ -62,6 +62,7 @@ describe.runIf(HAS_SQLITE)('a script', () => {
     'DELETE FROM roles WHERE id = 2; INSERT INTO roles (id) VALUES (2)',
     'REPLACE INTO roles (id) VALUES (2)',
     'UPDATE roles SET id = id - 1',
+    'CREATE TRIGGER t AFTER DELETE ON roles BEGIN INSERT INTO roles (id) VALUES (old.id); END; DELETE FROM roles',
     'UPDATE OR REPLACE roles SET id = 2 WHERE id = 3',
   ])("can't turn foreign keys off beside %s", async sql => {
     const { db, notes } = await open();

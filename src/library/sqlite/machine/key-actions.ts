@@ -82,6 +82,7 @@ function watchesFor(connection: Connection, sql: string): Watch[] {
     // If another row takes the old key, the missed action leaves no row without a parent.
     const mayReuseKey = (changes: number) =>
       (updates && changes > 1) ||
+      (has(SQLITE_INSERT) && has(SQLITE_DELETE)) ||
       (replaces && rows() - rowsBefore < (has(SQLITE_INSERT) ? changes : 0));
     return (changes: number) => mayReuseKey(changes) || hasNewOrphan();
   });

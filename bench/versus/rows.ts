@@ -102,7 +102,7 @@ export const ROWS: Record<string, Row> = {
   }),
   failover: async c => ({
     'SIGKILL of the leader to the next write, ms': less(await c.failOver()),
-    ...(await rate(c, 'puts a second, 1 client, right after that', ONE)),
+    ...(await rate(c, 'puts a second, 1 client, right after a failover', ONE)),
   }),
   // This is last, because it turns authentication on.
   accounts: async c => ({

@@ -115,6 +115,8 @@ export interface NodeMembership {
   readonly lineage?: Lineage | undefined;
   /** @internal Set if the members follow a declared list. */
   readonly declared?: DeclaredMembership | undefined;
+  /** @internal Undefined on an instance, and with the option `thread`. */
+  formatReadBy?(peer: NodeId): number;
   change(changes: readonly MemberChange[]): Promise<Configuration>;
 }
 
@@ -163,6 +165,8 @@ export interface DiskReplica extends ReplicaBase, ChecksumFile {
 /** An interchangeable instance, which may be a guest without the state. */
 export interface InstanceReplica extends DisklessReplica {
   readonly kind: 'instance';
+  /** @internal Whether a node that versions() lacks may be a standby that has not called this new leader yet. */
+  mayBeStandby(node: NodeId): boolean;
   /** node.repair(), with valid options. */
   keepState(keep: NodeId, options: CallOptions & { readonly timeoutMs: number }): Promise<void>;
   /** Saves a checkpoint before a scheduled run starts. Null if the run need not wait. */

@@ -45,6 +45,7 @@ export interface IncarnationParts {
 }
 
 interface IncarnationHost extends StatusExchange {
+  mayBeStandby(node: NodeId): boolean;
   readonly events: DriverEvents;
   readonly lease: ClientLease | null;
   readonly routes: RoutePolicy;
@@ -92,7 +93,8 @@ export class Incarnation {
     plan: BootstrapPlan | null,
   ): Promise<Incarnation> {
     const { id, birth, address } = host.status();
-    const member = { id, peers: { [id]: address }, join: true, storage: storageFor(machine, plan) };
+    const storage = storageFor(machine, plan, host.mayBeStandby);
+    const member = { id, peers: { [id]: address }, join: true, storage };
     const parts = await openReplica({ ...options, ...member }, surroundings, log, birth);
     const owner = {
       wrapValidator: (keeper: Doorkeeper) => withStatus(keeper, host),

@@ -180,6 +180,10 @@ export class Instance implements InstanceReplica {
     return new Map([...(this.#store?.standbyServer?.versions ?? []), ...members]);
   }
 
+  mayBeStandby(node: NodeId): boolean {
+    return this.#store?.takeover.mayBeStandby(node) ?? false;
+  }
+
   lockDelay(ttlMs: number): LockDelay | null {
     return this.#store?.lockDelay(ttlMs) ?? null;
   }
@@ -449,6 +453,7 @@ export class Instance implements InstanceReplica {
         leaseMessage: (from, message) =>
           this.#store?.lease?.step({ kind: 'received', from, message }),
         removed: () => this.#step({ kind: 'removed' }),
+        mayBeStandby: node => this.mayBeStandby(node),
         standbys: () => this.#store?.standbyReleases,
       },
       plan,

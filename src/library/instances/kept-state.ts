@@ -116,7 +116,11 @@ function isSnapshotStale(
 }
 
 /** A log in memory. It is empty, or begins the cluster of `plan`. */
-export function storageFor(state: KeptState, plan: BootstrapPlan | null): StorageKind {
+export function storageFor(
+  state: KeptState,
+  plan: BootstrapPlan | null,
+  mayBeStandby: (node: NodeId) => boolean,
+): StorageKind {
   return {
     async open(identity, { trailingEntries }) {
       const parts = {
@@ -126,7 +130,7 @@ export function storageFor(state: KeptState, plan: BootstrapPlan | null): Storag
       };
       const store = await openLogStore(parts);
       if (plan === null) return store;
-      await writeBootstrapSnapshot(store, state, plan).finally(() => store.close());
+      await writeBootstrapSnapshot(store, state, plan, mayBeStandby).finally(() => store.close());
       return openLogStore(parts);
     },
   };
@@ -137,6 +141,7 @@ async function writeBootstrapSnapshot(
   store: LogStore,
   state: KeptState,
   plan: BootstrapPlan,
+  mayBeStandby: (node: NodeId) => boolean,
 ): Promise<void> {
   const { index, voters } = plan;
   const config = { ...EMPTY_CONFIG, voters: [...voters.keys()].sort((a, b) => a - b) };
@@ -144,7 +149,10 @@ async function writeBootstrapSnapshot(
   if (plan.hasJournal) state.locks.inherit(index);
   else state.locks.lift({ index, above: index });
   state.commit(snapshot.last, initialBookkeeping(plan));
-  if (supports(plan.formats, 'commandTypes')) inheritTypes(state, store.identity.nodeId, plan);
+  if (supports(plan.formats, 'commandTypes')) {
+    const standbys = state.tables.types.withoutMachine.filter(mayBeStandby);
+    inheritTypes(state, store.identity.nodeId, [...voters.keys(), ...standbys]);
+  }
   if (supports(plan.formats, 'agreement') && !state.state.description.isAbsent)
     state.tables.agreement?.beginCluster();
   const writer = await store.createSnapshot(snapshot);
@@ -154,10 +162,10 @@ async function writeBootstrapSnapshot(
   await store.bootstrap({ hardState, snapshot, entries: [] });
 }
 
-/** The instances of the last cluster must not hold back the first commands of this one. */
-function inheritTypes({ tables, state }: KeptState, node: NodeId, { voters }: BootstrapPlan): void {
+/** The instances of the last cluster must not hold back the first commands of this one, unless they would stop at them. */
+function inheritTypes({ tables, state }: KeptState, node: NodeId, kept: readonly NodeId[]): void {
   const { types, isAbsent } = state.description;
-  const nodes = tables.types.nodes.filter(one => !voters.has(one));
+  const nodes = tables.types.nodes.filter(one => !kept.includes(one));
   if (!isAbsent)
     tables.types = tables.types
       .after({ do: 'forget', nodes })

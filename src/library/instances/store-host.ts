@@ -32,6 +32,7 @@ import { hasSuccessor } from './standby/hand-over.ts';
 import { Mailboxes } from './standby/mailboxes.ts';
 import { StandbyServer } from './standby/server.ts';
 import { Standby } from './standby/standby.ts';
+import { Takeover } from './standby/takeover.ts';
 
 export interface StoreHostParts {
   readonly clock: Clock;
@@ -72,6 +73,7 @@ export class StoreHost {
   /** Null, like the server, unless the store has mailboxes too. */
   readonly standby: Standby | null = null;
   readonly standbyServer: StandbyServer | null = null;
+  readonly takeover: Takeover = new Takeover();
   readonly #host: StoreHostParts;
   readonly #journalStore: JournalStore | null;
   readonly #mailboxes: Mailboxes | null = null;
@@ -231,6 +233,8 @@ export class StoreHost {
     this.gate?.advance();
     this.journal?.tick();
     this.standbyServer?.tick();
+    if (status.founded !== 0) this.takeover.tick(this.#host.clock.now(), incarnation().leader);
+    else if (this.standby !== null) this.takeover.followed(this.standby.leader);
     const isLeader = status.founded !== 0 && incarnation().replica.driver.isLeader;
     // While the journal works, a survivor has nothing that the store lacks.
     const isSubstitute = savesForLeader && !core().isStored;

@@ -152,6 +152,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
       ...parts,
       reader: this.tableReader,
       admitting: () => this.consistency.types.checkIfChanged(),
+      withoutMachine: () => this.consistency.types.olderWithoutMachine(),
       hasStamps: () => supports(this.replica.membership.formats, 'commandStamps'),
     });
     this.#migrator = this.#createMigrator(parts, gate);

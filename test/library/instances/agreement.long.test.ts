@@ -255,6 +255,25 @@ describe.each([
 });
 
 test.each([
+  ['has it', shop, () => ({ machine: noMachine() })],
+  ['lacks it', () => ({ machine: noMachine() }), shop],
+])('a first state machine still waits when a standby that %s takes over', async (_, one, other) => {
+  const { s, old, node } = await pair(one(), 'standby', { machine: noMachine() });
+  const slow = await s.add(other(), 'standby');
+  await s.clock.advance(3000);
+  slow.store.fault = 'down';
+  await s.done(old.close());
+  await s.clock.until(() => node.isLeader);
+  await s.clock.advance(1500);
+  const paid = (one === shop ? node : slow).propose({ type: 'pay' } as never);
+  slow.store.fault = null;
+  await expect(s.done(paid)).rejects.toMatchObject({ code: 'VERSION_AHEAD' });
+  await s.done((one === shop ? slow : node).close());
+  await s.clock.advance(12_000);
+  expect(await s.pay(one === shop ? node : slow)).toBe(1);
+});
+
+test.each([
   ['reads a field', (saved: { total: number }) => ({ total: saved.total }), 1],
   ['copies the fields', (saved: { total: number }) => ({ ...saved }), 1],
   ['expects null', (saved: { total: number }) => saved ?? { total: 5 }, 6],

@@ -40,7 +40,7 @@ const ACTIVE_MS = 5000;
 /** Two reads of one standby within this time are more than its heartbeats. */
 const HEARTBEAT_GAP_MS = 1000;
 /** A standby makes a call every two seconds. */
-const FORGET_MS = 6000;
+export const FORGET_MS = 6000;
 /** A call is dropped this long after its timeout. The margin covers clocks that differ. */
 const EXPIRY_MARGIN_MS = 60_000;
 

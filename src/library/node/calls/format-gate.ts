@@ -3,6 +3,7 @@
 
 import type { Clock } from '../../../core/base/clock.ts';
 import { KontikiError } from '../../../core/base/errors.ts';
+import type { NodeId } from '../../../core/raft/types.ts';
 import type { Driver } from '../../../core/replica/driver/driver.ts';
 import type { ProposalSink } from '../../../core/replica/driver/driver-types.ts';
 import { isStamped } from '../machine/envelope.ts';
@@ -13,6 +14,8 @@ export interface FormatGateParts {
   readonly reader: Pick<Driver, 'read'>;
   /** Whether the cluster's format, as this node knows it, has stamps. */
   hasStamps(): boolean;
+  /** The members of an older release that have no state machine. */
+  withoutMachine(): readonly NodeId[];
   /** Called before a command with a stamp is proposed. */
   admitting?(): void;
 }
@@ -39,7 +42,7 @@ export class FormatGate implements Gate {
   admits(data: Uint8Array): boolean {
     if (!isStamped(data)) return true;
     this.#parts.admitting?.();
-    return this.#parts.hasStamps();
+    return this.#obstacle() === null;
   }
 
   /** A node that has just started learns the format when it catches up. */
@@ -49,14 +52,21 @@ export class FormatGate implements Gate {
     timeoutMs: number | undefined,
     send: (ms: number) => void,
   ): void {
-    const { clock, reader, hasStamps, requestTimeoutMs } = this.#parts;
+    const { clock, reader, requestTimeoutMs } = this.#parts;
     const deadline = clock.now() + (timeoutMs ?? requestTimeoutMs);
     const ready = () => {
-      if (hasStamps()) return send(Math.max(1, deadline - clock.now()));
-      const text =
-        'idempotency keys, objectMachine() and sqliteMachine() need cluster format 7. Update all nodes to Kontiki 0.6 or later, and finish the upgrade (docs/operate/upgrade.md).';
+      const text = this.#obstacle();
+      if (text === null) return send(Math.max(1, deadline - clock.now()));
       sink.failed(new KontikiError('VERSION_AHEAD', 'not-applied', text));
     };
     reader.read({ ready, failed: error => sink.failed(error) }, timeoutMs);
+  }
+
+  #obstacle(): string | null {
+    if (!this.#parts.hasStamps())
+      return 'idempotency keys, objectMachine() and sqliteMachine() need cluster format 7. Update all nodes to Kontiki 0.6 or later, and finish the upgrade (docs/operate/upgrade.md).';
+    const nodes = this.#parts.withoutMachine();
+    if (nodes.length === 0) return null;
+    return `the program on node ${nodes.join(', ')} has no state machine. Try again when all nodes have it.`;
   }
 }

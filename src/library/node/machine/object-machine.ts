@@ -98,7 +98,7 @@ export function objectMachine<State extends object, Handlers extends CommandHand
       const migrated: State | undefined = migrate(saved);
       if (saved === null && migrated === null)
         throw invalid(
-          'a process without `machine` has saved this state, although the cluster had a state machine before. Give all replicas the machine, or restore a backup. To begin with its initial state, return that from migrate() for null.',
+          'a process without `machine` has saved this state, although the cluster had a state machine before. Give all replicas the machine. If a majority still has the state, start this node with an empty data directory. Otherwise restore a backup. To begin with its initial state, return that from migrate() for null.',
         );
       if (typeof migrated !== 'object' || migrated === null)
         throw invalid('migrate() must return the state.');

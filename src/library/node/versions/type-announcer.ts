@@ -1,6 +1,7 @@
 // Keeps this node's entry in the table of command types up to date. The leader also removes the nodes that are gone.
 
 import { supports } from '../../../core/members/features.ts';
+import type { NodeId } from '../../../core/raft/types.ts';
 import type { NodeReplica } from '../../../core/replica/replica.ts';
 import { internalCommandData } from '../machine/envelope.ts';
 import type { AnyStateMachine } from '../machine/state-machine.ts';
@@ -14,6 +15,9 @@ interface TypeAnnouncerParts {
   readonly versions: VersionAnnouncer;
 }
 
+/** The newest format of 0.8, whose nodes announce their types only if they have a state machine. */
+const FORMAT_OF_0_8 = 9;
+
 export class TypeAnnouncer {
   readonly #parts: TypeAnnouncerParts;
   readonly #inFlight = new Set<TypesCommand['do']>();
@@ -26,6 +30,18 @@ export class TypeAnnouncer {
 
   constructor(parts: TypeAnnouncerParts) {
     this.#parts = parts;
+  }
+
+  /** The members of 0.8 that would stop at the first command of the service's first objectMachine(). */
+  olderWithoutMachine(): NodeId[] {
+    const { machine, replica, versions } = this.#parts;
+    const { types, lastChangeIndex } = machine.tables;
+    if (lastChangeIndex !== 0 || machine.state.description.object === null) return [];
+    const { membership, driver } = replica;
+    if (membership.formats !== FORMAT_OF_0_8 || membership.formatReadBy === undefined) return [];
+    return [...(versions.all()?.keys() ?? [])]
+      .filter(node => node !== driver.id && !types.nodes.includes(node))
+      .filter(node => membership.formatReadBy?.(node) === FORMAT_OF_0_8);
   }
 
   /** Called before each command is proposed, so that the announcement precedes it in the log. */
@@ -62,8 +78,15 @@ export class TypeAnnouncer {
     // With the option `thread`, listing the members blocks the event loop.
     const isHarmless = replica.kind === 'disk' && table.nodes.every(one => table.has(one, types));
     const present = replica.driver.isLeader && !isHarmless ? versions.all() : null;
-    const nodes = table.nodes.filter(one => present?.has(one) === false);
+    const nodes = table.nodes.filter(one => present?.has(one) === false && !this.#isAwaited(one));
     if (nodes.length > 0) this.#propose({ do: 'forget', nodes });
+  }
+
+  /** While a service gains its first state machine, the standbys of the previous leader still count. */
+  #isAwaited(node: NodeId): boolean {
+    const { machine, replica } = this.#parts;
+    if (replica.kind !== 'instance' || !replica.mayBeStandby(node)) return false;
+    return machine.tables.types.withoutMachine.length > 0;
   }
 
   #checkAbsence(): void {

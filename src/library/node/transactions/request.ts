@@ -67,6 +67,15 @@ export function checkTransactionOptions(options: TransactionOptions): void {
   checkSignal(signal);
 }
 
+/** The options for a second attempt of statements that have failed after running for `tookMs`; null if they get none. */
+export function retryOptionsOf(error: unknown, tookMs: number): TransactionOptions | null {
+  if (!(error instanceof KontikiError) || error.outcome !== 'not-applied') return null;
+  const isSlow = tookMs >= SLOW_MS;
+  if (error.code !== 'LOCK_LOST' && !(error.code === 'TIMEOUT' && isSlow)) return null;
+  const holdMs = Math.min(HOLD_MS_MAX, Math.max(LONG_HOLD_MS, Math.ceil(4 * tookMs)));
+  return isSlow ? { holdMs } : {};
+}
+
 export function keyOf({ key, request }: TransactionOptions): Request<Draft>['key'] {
   if (key === undefined || key === null) return null;
   checkKey(key);

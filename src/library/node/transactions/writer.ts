@@ -28,11 +28,9 @@ import {
   abortedError,
   checkTransactionOptions,
   HOLD_MS,
-  HOLD_MS_MAX,
   keyOf,
-  LONG_HOLD_MS,
   type Request,
-  SLOW_MS,
+  retryOptionsOf,
   type TransactionOptions,
 } from './request.ts';
 import { ResultQueue } from './result-queue.ts';
@@ -194,12 +192,9 @@ export class Writer<D extends Draft = Draft> {
     try {
       return await this.run(timed, {}, undefined, true);
     } catch (error) {
-      if (!(error instanceof KontikiError) || error.outcome !== 'not-applied') throw error;
-      const tookMs = from === undefined ? 0 : (to ?? clock.now()) - from;
-      const isSlow = tookMs >= SLOW_MS;
-      if (error.code !== 'LOCK_LOST' && !(error.code === 'TIMEOUT' && isSlow)) throw error;
-      const holdMs = Math.min(HOLD_MS_MAX, Math.max(LONG_HOLD_MS, Math.ceil(4 * tookMs)));
-      return this.run(statements, isSlow ? { holdMs } : {});
+      const retry = retryOptionsOf(error, from === undefined ? 0 : (to ?? clock.now()) - from);
+      if (retry === null) throw error;
+      return this.run(statements, retry);
     }
   }
 

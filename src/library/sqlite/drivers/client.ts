@@ -4,12 +4,16 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { onAbort } from '../../../core/base/abort.ts';
 import { type CallOptions, checkSignal } from '../../../core/base/call.ts';
 import { checkNames, checkNumber, invalid } from '../../../core/base/check-options.ts';
+import type { Clock } from '../../../core/base/clock.ts';
 import { KontikiError, TRANSIENT_CODES } from '../../../core/base/errors.ts';
 import type { DevCluster } from '../../node/dev-cluster.ts';
 import type { AnyStateMachine } from '../../node/machine/state-machine.ts';
 import type { KontikiNode } from '../../node/node.ts';
 import type { TransactionScope } from '../../node/transactions/open-transaction.ts';
-import type { TransactionOptions } from '../../node/transactions/request.ts';
+import {
+  checkTransactionOptions,
+  type TransactionOptions,
+} from '../../node/transactions/request.ts';
 import { type Writer, writerOf } from '../../node/transactions/writer.ts';
 import type { Database, Row, SqlParameters, SqlValue } from '../database.ts';
 import { NO_RESULT, type Query, queryOf, type Result } from '../engine/query.ts';
@@ -115,7 +119,20 @@ interface Enclosing {
 
 const enclosing = new AsyncLocalStorage<Enclosing>();
 
+export interface ClientSettings {
+  /** With these, reads are outside the request scope and the queue of results. */
+  readonly readOptions?: CallOptions;
+  /** The hold of each transaction. */
+  readonly holdMs?: number;
+}
+
 export abstract class Client implements SqlClient {
+  readonly settings: ClientSettings;
+
+  constructor(settings: ClientSettings = {}) {
+    this.settings = settings;
+  }
+
   abstract execute(query: Query): Promise<Result>;
 
   abstract transaction<T>(
@@ -143,7 +160,30 @@ export abstract class Client implements SqlClient {
 
   /** Returns the client for the reads of a caller that holds the write lock. They do not wait behind other results. */
   unqueued(): Client {
-    return this.source === null ? this : new NodeClient(this.source, {});
+    return this.with({ readOptions: {} });
+  }
+
+  /** Has no effect without a `source`. */
+  with(settings: ClientSettings): Client {
+    return this.source === null
+      ? this
+      : new NodeClient(this.source, { ...this.settings, ...settings });
+  }
+
+  /** Checks the user's option. */
+  withHold(holdMs: number | undefined): Client {
+    if (holdMs === undefined) return this;
+    checkTransactionOptions({ holdMs });
+    if (this.source === null)
+      throw invalid(
+        'holdMs needs a node or a cluster as the source. Pass it to the outermost transaction().',
+      );
+    return this.with({ holdMs });
+  }
+
+  /** Null without a `source`. */
+  get clock(): Clock | null {
+    return this.source && nodeOf(this.source).inspector.clock;
   }
 
   /** Resolves when the node has joined its cluster and has its state. Its log and health() say what it waits for. */
@@ -207,12 +247,10 @@ function executeIn(scope: Scope, query: Query): Promise<Result> {
 
 class NodeClient extends Client {
   readonly #source: SqlNode;
-  readonly #readOptions: CallOptions | undefined;
 
-  constructor(source: SqlNode, readOptions?: CallOptions) {
-    super();
+  constructor(source: SqlNode, settings?: ClientSettings) {
+    super(settings);
     this.#source = source;
-    this.#readOptions = readOptions;
   }
 
   override get source(): SqlNode {
@@ -221,7 +259,12 @@ class NodeClient extends Client {
 
   execute(query: Query): Promise<Result> {
     if (query.kind !== 'read') return this.#write(query);
-    return read(this.#source, query, machine => machine.database.query(query), this.#readOptions);
+    return read(
+      this.#source,
+      query,
+      machine => machine.database.query(query),
+      this.settings.readOptions,
+    );
   }
 
   async #write(query: Query): Promise<Result> {

@@ -30,16 +30,17 @@ import { queryFor, Results } from './values.ts';
  * Returns a client with the interface of @libsql/client, for the stock drivers of ORMs. It runs in this process.
  *
  * @param source A node or a cluster, a transaction of database(node), or reports(node).
+ * @param options `holdMs` is the time for each transaction, in place of 5 seconds.
  */
 export function libsqlClient(
   source: SqlSource | SqlClient,
-  options: { readonly intMode?: IntMode } = {},
+  options: { readonly intMode?: IntMode; readonly holdMs?: number } = {},
 ): LibsqlClient {
-  checkNames(options, ['intMode']);
+  checkNames(options, ['intMode', 'holdMs']);
   const { intMode = 'number' } = options;
   if (!['number', 'bigint', 'string'].includes(intMode))
     throw wrongValue('intMode', intMode, "'number', 'bigint' or 'string'");
-  return new SessionsClient(clientOf(source), intMode);
+  return new SessionsClient(clientOf(source).withHold(options.holdMs), intMode);
 }
 
 /** The last transaction that the calling function has begun. */
@@ -168,12 +169,15 @@ class SessionsClient implements LibsqlClient {
       const session = new Session(this.#client, { isTransaction: true });
       const close = this.#register(session, shared, caller);
       session.hasKeysOff ||= hasKeysOff;
-      try {
+      const attempt = async () => {
         await session.run(begin);
         const answers = await session.executeAll(queries);
         const results = answers.map(answer => new Results(answer, this.#intMode));
         await session.run('COMMIT');
         return results;
+      };
+      try {
+        return await session.withRetry(() => attempt().finally(() => session.rollBackIfOpen()));
       } finally {
         await close(caller);
       }

@@ -23,14 +23,20 @@ export interface LibsqlHandler {
   readonly fetch: (request: Request | URL | string, init?: RequestInit) => Promise<Response>;
 }
 
-/** Serves the database to @libsql/client and `kontiki sql --write`. The token gives access to all data. */
-export function libsqlHandler(node: SqlNode, options: { readonly token: string }): LibsqlHandler {
+/**
+ * Serves the database to @libsql/client and `kontiki sql --write`. The token gives access to all data. `holdMs` is the time
+ * for each transaction, in place of 5 seconds.
+ */
+export function libsqlHandler(
+  node: SqlNode,
+  options: { readonly token: string; readonly holdMs?: number },
+): LibsqlHandler {
   if (typeof options?.token !== 'string' || !TOKEN.test(options.token))
     throw invalid(
       'libsqlHandler() needs a `token` of at least 16 ASCII characters without spaces, such as the output of `openssl rand -hex 32`.',
     );
-  checkNames(options, ['token']);
-  const server = new HranaServer(node, options.token);
+  checkNames(options, ['token', 'holdMs']);
+  const server = new HranaServer(node, options.token, options.holdMs);
   const listener = (request: IncomingMessage, response: ServerResponse): void => {
     const { method = '', url = '', headers } = request;
     server
@@ -75,9 +81,9 @@ class HranaServer {
   readonly #idle = new Map<string, { stream: Stream; timer: NodeJS.Timeout }>();
   #running = 0;
 
-  constructor(node: SqlNode, token: string) {
+  constructor(node: SqlNode, token: string, holdMs: number | undefined) {
     this.#node = node;
-    this.#client = clientOf(database(node));
+    this.#client = clientOf(database(node)).withHold(holdMs);
     this.#tokenHash = hashOf(token);
   }
 

@@ -81,7 +81,15 @@ export class Stream {
     };
   }
 
-  async #batch(steps: readonly Step[]): Promise<object> {
+  #batch(steps: readonly Step[]): Promise<object> {
+    const { bytes } = this.#budget;
+    return this.#session.withRetry(() => {
+      this.#budget = { bytes };
+      return this.#runSteps(steps);
+    });
+  }
+
+  async #runSteps(steps: readonly Step[]): Promise<object> {
     const outcomes = steps.map((): StepOutcome => 'skipped');
     const results = steps.map((): object | null => null);
     const errors = [...results];

@@ -10,6 +10,7 @@ import { boundaryOf, pragmaOf, savepointOf } from '../../sql/control-statements.
 import { statementsOf } from '../../sql/statements.ts';
 import { trimStart } from '../../sql/tokens.ts';
 import { type Client, TransactionClient } from '../client.ts';
+import { BatchAttempt } from './batch-attempt.ts';
 import { LibsqlError, libsqlErrorOf } from './errors.ts';
 import { adaptedSql, type Counters, originalName } from './sql-text.ts';
 
@@ -61,6 +62,7 @@ export class Session {
   readonly #client: Client;
   readonly #options: SessionOptions;
   #open: Transaction | null = null;
+  #attempt: BatchAttempt | null = null;
   #isClosed = false;
   #wasRolledBack = false;
   /** A failed COMMIT has ended its transaction, and many programs still send ROLLBACK. */
@@ -125,6 +127,25 @@ export class Session {
     );
   }
 
+  /** Gives a batch that is one whole transaction the second attempt of a single statement. No other call may run meanwhile. */
+  async withRetry<T>(batch: () => Promise<T>): Promise<T> {
+    const { clock } = this.#client;
+    if (clock === null || this.isInTransaction) return batch();
+    const { hasKeysOff, counters } = this;
+    this.#attempt = new BatchAttempt(clock);
+    try {
+      const first = batch();
+      await first.catch(ignore);
+      const { retry } = this.#attempt;
+      if (retry === null || this.isInTransaction) return await first;
+      Object.assign(this, { hasKeysOff, counters });
+      this.#attempt = new BatchAttempt(clock, retry.holdMs);
+      return await batch();
+    } finally {
+      this.#attempt = null;
+    }
+  }
+
   /** Resolves when the transactions before the open one are committed. Null if none is open. */
   isolate(): Promise<void> | null {
     return this.#open?.client?.scope.useAlone(ignore).catch(ignore) ?? null;
@@ -139,6 +160,13 @@ export class Session {
         hasExceededHold(error) ? reject(outerWriteError(error)) : resolve(),
       ),
     );
+  }
+
+  /** As ROLLBACK, but does nothing outside a transaction. */
+  rollBackIfOpen(): Promise<void> {
+    return this.#inOrder(async () => {
+      if (this.#open !== null) await this.#rollBack();
+    });
   }
 
   /** Rolls back after the earlier calls, and refuses later ones. Rejects as ROLLBACK does. */
@@ -223,6 +251,7 @@ export class Session {
       throw invalid(
         "the client of a transaction can't turn foreign keys off. Use withMigrationLock().",
       );
+    if (!isRead && this.#open === null && this.#attempt !== null) this.#attempt.transactions += 1;
     const keys = this.hasKeysOff ? 'off' : 'on';
     const result = await (this.#open?.client ?? this.#client).execute({
       sql: adaptedSql(query, this.#countersOf(owner)),
@@ -277,26 +306,34 @@ export class Session {
     };
     this.#open = open;
     this.#wasRolledBack = false;
+    const attempt = this.#attempt;
+    if (attempt !== null) attempt.transactions += 1;
+    const holdMs = Math.max(this.#client.settings.holdMs ?? 0, attempt?.holdMs ?? 0);
+    const options = { ...(holdMs > 0 && { holdMs }) };
     return new Promise((begun, failed) => {
       const ended: Promise<void> = this.#client.transaction(
         client =>
           new Promise<void>((commit, rollBack) => {
             // Not assigned directly: V8 would create it in the old generation, where it keeps the whole transaction alive.
             const end = (commits: boolean) => {
+              attempt?.ended();
               if (commits) commit();
               else rollBack(ROLLED_BACK);
               return ended;
             };
             open.client = client;
             open.end = end;
+            attempt?.began();
             begun();
           }),
+        options,
       );
       const notify = (error?: unknown) => {
         for (const waiter of open.waiters) waiter(error);
       };
       ended.then(notify, error => {
         open.failure = error;
+        attempt?.ended(error);
         if (this.#open === open) this.#options.onFailure?.(error, open.client !== null);
         failed(error);
         notify(error);

@@ -1,0 +1,73 @@
+// Slow and careless callers of libSQL's interface, and the write lock.
+
+import { createClient } from '@libsql/client';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { pause } from '../../../../src/core/base/clock.ts';
+import { database, libsqlClient, libsqlHandler } from '../../../../src/library/sqlite/index.ts';
+import { SqlDraft } from '../../../../src/library/sqlite/machine/drafts.ts';
+import { HAS_SQLITE } from '../bank.ts';
+import { virtualCluster } from '../virtual-cluster.ts';
+import { TOKEN } from './serve.ts';
+
+const ADD = 'INSERT INTO t VALUES (1)';
+const SLOW = 'INSERT INTO t VALUES (2)';
+
+async function setUp(way = 'client', options = {}) {
+  const { clock, cluster, run } = await virtualCluster(1);
+  const node = await run(cluster.leader());
+  await run(database(node).run('CREATE TABLE t (n)'));
+  const { fetch } = libsqlHandler(node, { token: TOKEN, ...options });
+  const client =
+    way === 'client'
+      ? libsqlClient(node, options)
+      : createClient({ url: 'http://127.0.0.1', authToken: TOKEN, fetch });
+  const rows = async () => (await run(database(node).values('SELECT n FROM t'))).flat();
+  /** Lets each run of SLOW in a draft take six seconds. */
+  const slowDown = (meanwhile = () => {}) => {
+    const [{ execute }, now] = [SqlDraft.prototype, clock.now.bind(clock)];
+    let blockedMs = 0;
+    vi.spyOn(clock, 'now').mockImplementation(() => now() + blockedMs);
+    const spy = vi.spyOn(SqlDraft.prototype, 'execute');
+    spy.mockImplementation(function (this: SqlDraft, query) {
+      if (query.sql === SLOW) {
+        blockedMs += 6000;
+        clock.after(0, meanwhile);
+      }
+      return execute.call(this, query);
+    });
+    onTestFinished(() => spy.mockRestore());
+  };
+  return { clock, run, client, fetch, rows, slowDown };
+}
+
+describe.runIf(HAS_SQLITE).each(['client', 'handler'])('the %s', { timeout: 60_000 }, way => {
+  test.each(['batch', 'migrate'] as const)('commits a slow %s() once', async method => {
+    const { run, client, rows, slowDown } = await setUp(way);
+    slowDown();
+    await run<unknown>(client[method]([ADD, SLOW]));
+    expect(await rows()).toEqual([1, 2]);
+  });
+
+  test('does not repeat a batch of which a part is committed', async () => {
+    const { run, client, rows, slowDown } = await setUp(way);
+    slowDown();
+    await expect(run<unknown>(client.batch([ADD, 'COMMIT', 'BEGIN', SLOW]))).rejects.toThrow(
+      '5000 ms',
+    );
+    expect(await rows()).toEqual([1]);
+  });
+
+  test('gives a transaction its holdMs', async () => {
+    const { clock, run, client, rows } = await setUp(way, { holdMs: 30_000 });
+    const slow = async (ms: number) => {
+      const tx = await client.transaction('write');
+      await tx.execute(ADD);
+      await pause(clock, ms);
+      await tx.commit();
+    };
+    await run(slow(6000));
+    await expect(run(slow(31_000))).rejects.toThrow('30000 ms');
+    expect(await rows()).toEqual([1]);
+    await expect(setUp(way, { holdMs: 0 })).rejects.toThrow('holdMs');
+  });
+});

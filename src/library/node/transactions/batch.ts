@@ -2,7 +2,7 @@
 // ones, so no caller is answered before the commit, not even with a refusal or the result of a read.
 
 import { onAbort } from '../../../core/base/abort.ts';
-import { type Clock, every } from '../../../core/base/clock.ts';
+import { type Clock, every, pause } from '../../../core/base/clock.ts';
 import { KontikiError } from '../../../core/base/errors.ts';
 import { jsonCodec } from '../../../core/base/json-codec.ts';
 import { ownError } from '../../../core/base/own-error.ts';
@@ -12,7 +12,7 @@ import type { KeyTable } from '../machine/key-table.ts';
 import { keyReusedError } from '../machine/reply.ts';
 import type { Draft, TransactionEngine, Writes } from './engine.ts';
 import { type OpenHost, OpenTransaction } from './open-transaction.ts';
-import { abortedError, encodeResult, HOLD_MS, type Request } from './request.ts';
+import { abortedError, encodeResult, HOLD_MS, type Request, SLOW_MS } from './request.ts';
 import type { StoredKey, TransactionCommand } from './transaction-table.ts';
 import type { AfterCommit, WriterId } from './write-lock.ts';
 
@@ -201,6 +201,8 @@ export class Batch<D extends Draft> {
 
   async #turn(): Promise<void> {
     const { clock } = this.#host;
+    // The caller may have left during a slow statement. Input is read between a timer and the end of its turn.
+    if (this.#open?.request.signal && clock.now() - this.#turnAt >= SLOW_MS) await pause(clock, 0);
     await new Promise<void>(resolve => clock.endOfTurn(resolve));
     this.#turnAt = clock.now();
   }

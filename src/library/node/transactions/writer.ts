@@ -1,6 +1,6 @@
 // A node's queue of transactions. It carries out nextAction() of write-lock.ts, and runs a batch whenever it has the lock.
 
-import { onAbort } from '../../../core/base/abort.ts';
+import { onAbort, type Signal } from '../../../core/base/abort.ts';
 import { call } from '../../../core/base/call.ts';
 import {
   type Clock,
@@ -178,7 +178,9 @@ export class Writer<D extends Draft = Draft> {
    */
   async runStatements<T>(
     statements: (...scope: Parameters<Request<D>['callback']>) => Promise<T>,
+    signal?: Signal,
   ): Promise<T> {
+    const options = signal === undefined ? {} : { signal };
     const { clock } = this.#host;
     let [from, to]: (number | undefined)[] = [];
     const timed: typeof statements = async scope => {
@@ -190,11 +192,11 @@ export class Writer<D extends Draft = Draft> {
       }
     };
     try {
-      return await this.run(timed, {}, undefined, true);
+      return await this.run(timed, options, undefined, true);
     } catch (error) {
       const retry = retryOptionsOf(error, from === undefined ? 0 : (to ?? clock.now()) - from);
       if (retry === null) throw error;
-      return this.run(statements, retry);
+      return this.run(statements, { ...options, ...retry });
     }
   }
 

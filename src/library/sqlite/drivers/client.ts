@@ -122,8 +122,10 @@ const enclosing = new AsyncLocalStorage<Enclosing>();
 export interface ClientSettings {
   /** With these, reads are outside the request scope and the queue of results. */
   readonly readOptions?: CallOptions;
-  /** The hold of each transaction. */
+  /** The hold of each transaction of a session. */
   readonly holdMs?: number;
+  /** Ends the writes and transactions of a session that are not yet proposed. */
+  readonly signal?: AbortSignal;
 }
 
 export abstract class Client implements SqlClient {
@@ -276,8 +278,9 @@ class NodeClient extends Client {
         'this PRAGMA lasts for one transaction. Run it in the same transaction() or exec() as the statements that need it.',
       );
     const outcome = await this.#withWriter(writer =>
-      writer.runStatements(scope =>
-        executeIn(scope, query).catch(error => keptError(query, error)),
+      writer.runStatements(
+        scope => executeIn(scope, query).catch(error => keptError(query, error)),
+        this.settings.signal,
       ),
     );
     if (!('changes' in outcome)) throw outcome;

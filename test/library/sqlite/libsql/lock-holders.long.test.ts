@@ -3,11 +3,14 @@
 import { createClient } from '@libsql/client';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { pause } from '../../../../src/core/base/clock.ts';
+import { writerOf } from '../../../../src/library/node/transactions/writer.ts';
 import { database, libsqlClient, libsqlHandler } from '../../../../src/library/sqlite/index.ts';
 import { SqlDraft } from '../../../../src/library/sqlite/machine/drafts.ts';
+import { until } from '../../../support/process-wait.ts';
 import { HAS_SQLITE } from '../bank.ts';
+import { memoryCluster } from '../database.ts';
 import { virtualCluster } from '../virtual-cluster.ts';
-import { TOKEN } from './serve.ts';
+import { serve, TOKEN } from './serve.ts';
 
 const ADD = 'INSERT INTO t VALUES (1)';
 const SLOW = 'INSERT INTO t VALUES (2)';
@@ -69,5 +72,41 @@ describe.runIf(HAS_SQLITE).each(['client', 'handler'])('the %s', { timeout: 60_0
     await expect(run(slow(31_000))).rejects.toThrow('30000 ms');
     expect(await rows()).toEqual([1]);
     await expect(setUp(way, { holdMs: 0 })).rejects.toThrow('holdMs');
+  });
+});
+
+describe.runIf(HAS_SQLITE)('a client that leaves', { timeout: 60_000 }, () => {
+  const post = (sql: string, { signal }: AbortController) => ({
+    method: 'POST',
+    headers: { authorization: `Bearer ${TOKEN}` },
+    body: JSON.stringify({ requests: [{ type: 'sequence', sql }] }),
+    signal,
+  });
+
+  test('gets no second attempt of its slow statement', async () => {
+    const [{ run, fetch, rows, slowDown }, left] = [await setUp(), new AbortController()];
+    slowDown(() => left.abort());
+    const response = await run(fetch('http://127.0.0.1/v2/pipeline', post(SLOW, left)));
+    expect(await response.json()).toMatchObject({
+      baton: null,
+      results: [{ error: { code: 'ABORTED' } }],
+    });
+    expect(await rows()).toEqual([]);
+  });
+
+  test('no longer waits for the lock', async () => {
+    const [{ cluster, db }, left] = [await memoryCluster(1), new AbortController()];
+    await db.run('CREATE TABLE t (n)');
+    const url = await serve(libsqlHandler(cluster, { token: TOKEN }));
+    const holder = await libsqlClient(cluster, { holdMs: 60_000 }).transaction();
+    const { mock } = vi.spyOn(writerOf(cluster.nodes[0]!)!, 'run');
+    for (const sql of [ADD, `BEGIN; ${ADD}; COMMIT`])
+      fetch(`${url}/v2/pipeline`, post(sql, left)).catch(() => {});
+    await until('both wait', () => mock.calls.length === 2);
+    left.abort();
+    for (const { value } of mock.results)
+      await expect(value).rejects.toMatchObject({ code: 'ABORTED' });
+    await holder.commit();
+    expect(await db.all('DELETE FROM t RETURNING n')).toEqual([]);
   });
 });

@@ -2,6 +2,8 @@
 
 import { createHash, randomUUID, timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { Socket } from 'node:net';
+import { onAbort } from '../../../../core/base/abort.ts';
 import { checkNames, invalid } from '../../../../core/base/check-options.ts';
 import { messageOf } from '../../../../core/base/errors.ts';
 import { excerptOf } from '../../sql/excerpt.ts';
@@ -39,8 +41,9 @@ export function libsqlHandler(
   const server = new HranaServer(node, options.token, options.holdMs);
   const listener = (request: IncomingMessage, response: ServerResponse): void => {
     const { method = '', url = '', headers } = request;
+    const onLeft: Call['onLeft'] = left => onDisconnect(request, response, left);
     server
-      .answer({ method, url, header: name => headers[name], body: () => chunksOf(request) })
+      .answer({ method, url, header: name => headers[name], body: () => chunksOf(request), onLeft })
       .then(([status, body]) => {
         request.resume();
         response.writeHead(status, HEADERS).end(body);
@@ -58,6 +61,7 @@ export function libsqlHandler(
       url,
       header: name => headers.get(name),
       body: chunks,
+      onLeft: left => onAbort(request.signal ?? undefined, left),
     });
     return new Response(text, { status, headers: HEADERS });
   };
@@ -71,6 +75,8 @@ interface Call {
   readonly url: string;
   header(name: string): unknown;
   body(): Chunks;
+  /** Calls `left` once the client no longer waits for the response. Returns a function that stops listening. */
+  onLeft(left: () => void): () => void;
 }
 
 class HranaServer {
@@ -111,6 +117,7 @@ class HranaServer {
   async #pipeline(call: Call): Promise<object> {
     const pipeline = pipelineOf(await textOf(call.body()));
     const stream = pipeline.baton === null ? this.#open() : this.#take(pipeline.baton);
+    const forget = call.onLeft(() => stream.abort());
     this.#running += 1;
     try {
       const requests = requestsOf(pipeline.requests);
@@ -122,6 +129,7 @@ class HranaServer {
       throw error;
     } finally {
       this.#running -= 1;
+      forget();
     }
   }
 
@@ -160,6 +168,27 @@ class HranaServer {
           `an operator runs sql --write ${JSON.stringify(excerptOf(String(request.statement.text)))}`,
         );
   }
+}
+
+/** The socket's `end` comes some turns before the response's `close`, in which a write would be proposed. */
+function onDisconnect(
+  request: IncomingMessage,
+  response: ServerResponse,
+  left: () => void,
+): () => void {
+  const { socket } = request;
+  // Adapters and test tools pass imitations.
+  if (!(socket instanceof Socket)) return () => {};
+  const check = (): void => {
+    if (socket.writableEnded || response.destroyed) left();
+  };
+  socket.on('end', check);
+  response.on('close', left);
+  check();
+  return () => {
+    socket.off('end', check);
+    response.off('close', left);
+  };
 }
 
 /** A middleware such as express.json() may have read the body already. */

@@ -18,10 +18,13 @@ export class Stream {
   isClosed = false;
   readonly #session: Session;
   readonly #texts = new Map<number, string>();
+  readonly #aborted = new AbortController();
   #budget = { bytes: 0 };
 
   constructor(client: Client) {
-    this.#session = new Session(client, { isPipelined: true });
+    this.#session = new Session(client.with({ signal: this.#aborted.signal }), {
+      isPipelined: true,
+    });
   }
 
   /** Runs all requests, also after an error. */
@@ -37,6 +40,12 @@ export class Stream {
       }
     }
     return results;
+  }
+
+  /** Closes the stream, and ends its work that is not yet proposed. */
+  abort(): void {
+    this.#aborted.abort();
+    void this.close();
   }
 
   /** Never rejects. */

@@ -309,7 +309,8 @@ export class Session {
     const attempt = this.#attempt;
     if (attempt !== null) attempt.transactions += 1;
     const holdMs = Math.max(this.#client.settings.holdMs ?? 0, attempt?.holdMs ?? 0);
-    const options = { ...(holdMs > 0 && { holdMs }) };
+    const { signal } = this.#client.settings;
+    const options = { ...(holdMs > 0 && { holdMs }), ...(signal && { signal }) };
     return new Promise((begun, failed) => {
       const ended: Promise<void> = this.#client.transaction(
         client =>

@@ -29,7 +29,7 @@ async function setUp(way = 'client', options = {}) {
   const slowDown = (meanwhile = () => {}) => {
     const [{ execute }, now] = [SqlDraft.prototype, clock.now.bind(clock)];
     let blockedMs = 0;
-    vi.spyOn(clock, 'now').mockImplementation(() => now() + blockedMs);
+    vi.spyOn(node.inspector.clock, 'now').mockImplementation(() => now() + blockedMs);
     const spy = vi.spyOn(SqlDraft.prototype, 'execute');
     spy.mockImplementation(function (this: SqlDraft, query) {
       if (query.sql === SLOW) {
@@ -108,5 +108,38 @@ describe.runIf(HAS_SQLITE)('a client that leaves', { timeout: 60_000 }, () => {
       await expect(value).rejects.toMatchObject({ code: 'ABORTED' });
     await holder.commit();
     expect(await db.all('DELETE FROM t RETURNING n')).toEqual([]);
+  });
+});
+
+describe.runIf(HAS_SQLITE)('a write of the outer client', { timeout: 60_000 }, () => {
+  async function routes() {
+    const { clock, run, client, rows } = await setUp();
+    /** Without `workMs`, the transaction awaits the write. */
+    const route = async (first: string, workMs?: number) => {
+      await pause(clock, 0);
+      const tx = await client.transaction('write');
+      await tx.execute(first);
+      const write = client.execute(ADD).then(() => 'ok', String);
+      await (workMs === undefined ? write : pause(clock, workMs));
+      await tx.rollback();
+      return write;
+    };
+    return { clock, rows, call: (first: string, workMs?: number) => run(route(first, workMs)) };
+  }
+
+  test('is refused early where it has deadlocked, and works where it is not awaited', async () => {
+    const { clock, call, rows } = await routes();
+    expect(await call('SELECT 0')).toContain('ran out of time');
+    const from = clock.now();
+    for (const n of [1, 2, 3]) expect(await call(`SELECT ${n}`)).toContain('deadlocked');
+    expect(clock.now() - from).toBeLessThan(1000);
+    expect([await call('SELECT 0', 50), await call('SELECT n FROM t', 3000)]).toEqual(['ok', 'ok']);
+    expect(await rows()).toEqual([1, 1]);
+  });
+
+  test('works again if its transaction was only slow', async () => {
+    const { call } = await routes();
+    for (const ms of [6000, 500]) await call('SELECT 0', ms);
+    expect(await call('SELECT 0', 500)).toBe('ok');
   });
 });

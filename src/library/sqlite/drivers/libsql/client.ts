@@ -6,6 +6,7 @@ import type { Query } from '../../engine/query.ts';
 import { kindOf, statementsOf } from '../../sql/statements.ts';
 import { type Client, clientOf, type SqlClient, type SqlSource } from '../client.ts';
 import { LibsqlError } from './errors.ts';
+import { afterTransaction } from './outer-writes.ts';
 import {
   type Answer,
   type CounterOwner,
@@ -71,7 +72,7 @@ class SessionsClient implements LibsqlClient {
       const answer = await shared.run(
         RESERVES.includes(query.kind) ? 'reserve' : 'write',
         caller => shared.session.execute(query, caller),
-        WRITES.includes(query.kind) ? this.#afterOwn() : null,
+        WRITES.includes(query.kind) ? this.#afterOwn(query.sql) : null,
       );
       return new Results(answer, this.#intMode);
     });
@@ -88,7 +89,7 @@ class SessionsClient implements LibsqlClient {
   transaction(mode: TransactionMode = 'write'): Promise<LibsqlTransaction> {
     return this.#call(async () => {
       const begin = beginOf(mode);
-      const [shared, turn] = [this.#shared, this.#afterOwn()];
+      const [shared, turn] = [this.#shared, this.#afterOwn(begin)];
       const session = new Session(this.#client, { isTransaction: true });
       begunHere.enterWith(session);
       const open = async (caller: CounterOwner) => {
@@ -116,7 +117,7 @@ class SessionsClient implements LibsqlClient {
         if (session.hasKeysOff !== hasKeysOff) shared.session.hasKeysOff = session.hasKeysOff;
       };
       const leavesKeysOff = kinds.lastIndexOf('keysOff') > kinds.lastIndexOf('keysOn');
-      const turn = kinds.some(kind => WRITES.includes(kind)) ? this.#afterOwn() : null;
+      const turn = kinds.some(kind => WRITES.includes(kind)) ? this.#afterOwn(script) : null;
       return shared.run(leavesKeysOff ? 'reserve' : 'write', run, turn);
     });
   }
@@ -153,9 +154,11 @@ class SessionsClient implements LibsqlClient {
    * A write waits here for its caller's open transaction, so that it is not committed alone if the two wait for each
    * other. It can't be refused at once: without a callback, a caller may have begun it beside the transaction.
    */
-  #afterOwn(): Promise<void> | null {
+  #afterOwn(sql: string): Promise<void> | null {
     const session = begunHere.getStore();
-    return session !== undefined && this.#others.has(session) ? session.whenEnded() : null;
+    return session !== undefined && this.#others.has(session)
+      ? afterTransaction(this.#client, session, sql)
+      : null;
   }
 
   async #batch(
@@ -182,7 +185,7 @@ class SessionsClient implements LibsqlClient {
         await close(caller);
       }
     };
-    return shared.run('write', run, this.#afterOwn());
+    return shared.run('write', run, this.#afterOwn(queries[0]?.sql ?? begin));
   }
 
   /** Gives the session the state of the shared one. The returned function closes it, and passes its counters back. */

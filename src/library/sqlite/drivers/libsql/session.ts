@@ -45,6 +45,8 @@ interface Transaction {
   /** The release of the first savepoint commits it. */
   readonly beganWithSavepoint: boolean;
   readonly savepoints: string[];
+  /** A new object for each statement. */
+  last: Pick<Query, 'sql'>;
   /** Set when it was aborted, or its BEGIN or COMMIT has failed. Every statement but ROLLBACK then gets this error. */
   failure: unknown;
   hasReportedFailure: boolean;
@@ -84,6 +86,11 @@ export class Session {
   /** Whether statements are refused until a ROLLBACK. */
   get hasFailed(): boolean {
     return Boolean(this.#open?.failure);
+  }
+
+  /** The last statement of the open transaction; null without one, and while a statement runs. */
+  get idleAfter(): Pick<Query, 'sql'> | null {
+    return this.#queued === 0 ? (this.#open?.last ?? null) : null;
   }
 
   get holdsWriteLock(): boolean {
@@ -191,6 +198,7 @@ export class Session {
   async #run(query: Query, owner: CounterOwner): Promise<Answer> {
     try {
       if (this.#isClosed) throw new LibsqlError('CLIENT_CLOSED', 'the connection is closed.');
+      if (this.#open !== null) this.#open.last = query;
       const answer = await this.#dispatch(query, owner);
       return answer || { columns: [], rows: [], changes: 0, rowId: this.#countersOf(owner).rowId };
     } catch (error) {
@@ -299,6 +307,7 @@ export class Session {
       isReadOnly,
       beganWithSavepoint,
       savepoints: [],
+      last: { sql: 'BEGIN' },
       failure: null,
       hasReportedFailure: false,
       waiters: [],

@@ -1,0 +1,59 @@
+// A write of the outer client waits for its caller's transaction. If that transaction awaits the write, all writers of the
+// cluster wait until its time limit. No caller shows what it awaits, so a deadlock is recognized only when it comes again.
+
+import { every } from '../../../../core/base/clock.ts';
+import { KontikiError } from '../../../../core/base/errors.ts';
+import { excerptOf } from '../../sql/excerpt.ts';
+import type { Client } from '../client.ts';
+import type { Session } from './session.ts';
+
+const IDLE_MS = 100;
+/** A transaction that has awaited a refused write goes on within this time. */
+const REACTION_MS = 10;
+const REMEMBERED_MAX = 200;
+
+/** For each node, the writes that have deadlocked, each with the last statement of its transaction. */
+const deadlocks = new WeakMap<object, Set<string>>();
+
+/** Resolves when the write `sql` may run. Null if the session does not hold the write lock. */
+export function afterTransaction(
+  client: Client,
+  session: Session,
+  sql: string,
+): Promise<void> | null {
+  const [ended, { source }] = [session.whenEnded(), client];
+  if (ended === null || source === null) return ended;
+  const clock = client.clock!;
+  const known = deadlocks.get(source) ?? new Set<string>();
+  deadlocks.set(source, known);
+  return new Promise((resolve, reject) => {
+    let last = session.idleAfter;
+    /** Null unless the transaction was idle for the last interval. */
+    let key: string | null = null;
+    const timer = every(clock, IDLE_MS, () => {
+      const before = last;
+      last = session.idleAfter;
+      key = last !== null && last === before ? excerptOf(last.sql) + excerptOf(sql) : null;
+      if (key === null || !known.has(key)) return;
+      const refused = key;
+      key = null;
+      timer.cancel();
+      reject(deadlockError(sql));
+      clock.after(REACTION_MS, () => {
+        // The transaction waits for something else, and probably did so the first time too.
+        if (session.idleAfter === last) known.delete(refused);
+      });
+    });
+    const timedOut = (error: unknown): void => {
+      if (key !== null) known.add(key);
+      if (known.size > REMEMBERED_MAX) known.delete(known.values().next().value!);
+      reject(error);
+    };
+    void ended.then(resolve, timedOut).then(() => timer.cancel());
+  });
+}
+
+function deadlockError(sql: string): KontikiError {
+  const text = `${excerptOf(sql)} of the outer client has not run, because it waits for its caller's own transaction, and has deadlocked there before. Within a transaction, write through the transaction.`;
+  return new KontikiError('TIMEOUT', 'not-applied', text);
+}

@@ -68,7 +68,7 @@ export class FileCluster {
   readonly root = temporaryDirectory();
   readonly nodes = new Map<number, BankNode>();
   readonly log: string[] = [];
-  readonly #network = new MemoryNetwork({ schedule: setImmediate, encode: true });
+  readonly network = new MemoryNetwork({ schedule: setImmediate, encode: true });
   readonly #options: Partial<NodeOptions<Bank>>;
   readonly #peers: Record<number, string>;
   machine: () => object = bank;
@@ -89,7 +89,7 @@ export class FileCluster {
       peers: { ...this.#peers, [id]: memoryAddress(id) },
       machine: this.machine() as Bank,
       storage: fileStorage(this.directory(id)),
-      transport: memoryTransport(this.#network),
+      transport: memoryTransport(this.network),
       logger: { info: write, warn: write, error: write },
       ...more,
     };

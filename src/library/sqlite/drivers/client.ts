@@ -26,6 +26,7 @@ import { statementsOf, withoutBoundaries } from '../sql/statements.ts';
 import { keywordsIn } from '../sql/tokens.ts';
 import { originOf } from './call-origin.ts';
 import { Level } from './nesting.ts';
+import { ReadTransaction } from './read-transaction.ts';
 import { reactionsTo } from './unawaited.ts';
 import { requestScopeOf } from './with-request.ts';
 
@@ -148,6 +149,20 @@ export abstract class Client implements SqlClient {
     options?: TransactionOptions,
   ): Promise<void> {
     return this.transaction(callback, options);
+  }
+
+  /** For a callback that only reads. It takes the write lock only if it gets no snapshot. */
+  async readTransaction(
+    callback: (transaction: TransactionClient | ReadTransaction) => Promise<void>,
+    options: TransactionOptions,
+  ): Promise<void> {
+    const { source, clock } = this;
+    if (source === null || this.isInCallback) return this.transaction(callback, options);
+    const transaction = await read(source, { sql: 'BEGIN' }, ({ database }) => {
+      const snapshot = database.reads.openSnapshot();
+      return snapshot && new ReadTransaction(database, snapshot, clock!);
+    });
+    return transaction?.run(callback, options.holdMs) ?? this.transaction(callback, options);
   }
 
   /** Null unless independent callers share this client, as they do that of database(node). */
@@ -480,12 +495,12 @@ function openScopeOf(source: SqlNode): Scope | null {
 }
 
 /** With `options`, the read is outside the request scope and the queue of results. */
-async function read(
+async function read<T>(
   source: SqlNode,
-  { sql }: Query,
-  run: (machine: BaseMachine<never>) => Result | Promise<Result>,
+  { sql }: Pick<Query, 'sql'>,
+  run: (machine: BaseMachine<never>) => T | Promise<T>,
   options?: CallOptions,
-): Promise<Result> {
+): Promise<T> {
   if (OF_CONNECTION.test(sql) && OF_CONNECTION.test(keywordsIn(sql)))
     throw invalid(
       'last_insert_rowid() and changes() work only within a transaction. run() resolves to both.',

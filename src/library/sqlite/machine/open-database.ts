@@ -17,6 +17,7 @@ import { RowIdError } from '../engine/user-statement.ts';
 import { checkForFormat9 } from '../sql/allowed-sql.ts';
 import { DATABASE_FILE, FileStorage } from '../storage/file-storage.ts';
 import { MemoryStorage } from '../storage/memory-storage.ts';
+import type { ReadSnapshot } from '../storage/read-snapshots.ts';
 import { ALL_RECORDS, type DatabaseStorage, type StorageEvents } from '../storage/storage.ts';
 import { Reads } from './reads.ts';
 import { WriteConnection } from './write-connection.ts';
@@ -126,8 +127,8 @@ export class OpenDatabase {
     }
   }
 
-  query(query: Query): Result {
-    return this.#read(query.sql, connection => runQuery(connection, query));
+  query(query: Query, snapshot?: ReadSnapshot): Result {
+    return this.#read(query.sql, connection => runQuery(connection, query), snapshot);
   }
 
   report(query: Query, ended: AbortSignal): Promise<Result> {
@@ -229,11 +230,15 @@ export class OpenDatabase {
     return noRoomError(error, storage.name);
   }
 
-  #read<T>(sql: string, run: (connection: Connection) => T): T {
+  #read<T>(sql: string, run: (connection: Connection) => T, snapshot?: ReadSnapshot): T {
     if (this.#context !== null)
       throw new Error('a command must use the database that it is given.');
     try {
-      return this.reads.run(sql, connection => this.costs.timed(sql, () => run(connection)));
+      return this.reads.run(
+        sql,
+        connection => this.costs.timed(sql, () => run(connection)),
+        snapshot,
+      );
     } catch (error) {
       throw this.#host.explain(sql, error, null) ?? error;
     }

@@ -1,6 +1,7 @@
 // Chooses the connection for a read, so that it sees all applied batches and no draft.
 
 import { invalid } from '../../../core/base/check-options.ts';
+import { KontikiError } from '../../../core/base/errors.ts';
 import type { Slice } from '../../node/consistency/scans/state-scanner.ts';
 import type { Connection } from '../engine/connection.ts';
 import { isLocalError, lacksRoom, noRoomError, SQLITE_READONLY } from '../engine/failures.ts';
@@ -8,6 +9,7 @@ import { PlainQueries } from '../engine/plain-queries.ts';
 import type { Query, Result } from '../engine/query.ts';
 import { scanRows } from '../engine/scan.ts';
 import { resultCodeOf } from '../native.ts';
+import type { ReadSnapshot } from '../storage/read-snapshots.ts';
 import type { DatabaseStorage } from '../storage/storage.ts';
 import type { WriteConnection } from './write-connection.ts';
 
@@ -23,14 +25,16 @@ export class Reads {
     this.#hasDrafts = hasDrafts;
   }
 
-  run<T>(sql: string, run: (connection: Connection) => T): T {
+  run<T>(sql: string, run: (connection: Connection) => T, snapshot?: ReadSnapshot): T {
     const writes = this.#writes;
     const writer = writes.connection();
+    if (snapshot?.connection.native.isOpen === false) throw replacedError();
     // Only the writer sees the rows of its open transaction, which Raft has committed.
-    const isOnWriter = writes.state === 'applied' && writes.own(() => this.#isPlain(writer, sql));
-    if (!isOnWriter) writes.commitForReader();
+    const isOnWriter =
+      !snapshot && writes.state === 'applied' && writes.own(() => this.#isPlain(writer, sql));
+    if (!isOnWriter && !snapshot) writes.commitForReader();
     try {
-      return isOnWriter ? run(writer) : this.#storage.read(run, sql);
+      return isOnWriter ? run(writer) : this.#storage.read(run, sql, snapshot);
     } catch (error) {
       if (resultCodeOf(error) === SQLITE_READONLY)
         throw invalid(
@@ -40,6 +44,12 @@ export class Reads {
       if (lacksRoom(error)) throw noRoomError(error, this.#storage.name);
       throw isLocalError(error) ? writes.fail(error) : error;
     }
+  }
+
+  openSnapshot(): ReadSnapshot | null {
+    if (this.#storage.isInMemory) return null;
+    this.#writes.commitForReader();
+    return this.#storage.openSnapshot();
   }
 
   /** The report's own connection knows no rules, so check the statement first. */
@@ -64,4 +74,11 @@ export class Reads {
     if (this.#plainQueries?.writer !== writer) this.#plainQueries = new PlainQueries(writer);
     return this.#plainQueries.includes(sql);
   }
+}
+
+/** The code is the one that a transaction with the write lock gets for the same event. */
+function replacedError(): KontikiError {
+  const text =
+    "the read transaction has ended, because another node's copy has replaced this node's database. Try again.";
+  return new KontikiError('LOCK_LOST', 'not-applied', text);
 }

@@ -5,6 +5,7 @@ import type { Background } from './background.ts';
 import type { Script, StorageEvents } from './storage.ts';
 
 const WAL_BYTES_TARGET = 16 * 1024 * 1024;
+const OVERDUE_BYTES = 3 * WAL_BYTES_TARGET;
 /** The pause begins when less than this is left to copy, or after the last round. */
 const REST_BYTES = 1024 * 1024;
 const ROUNDS = 3;
@@ -35,6 +36,18 @@ export class Checkpoints {
     this.#path = path;
     this.#background = background;
     this.#events = events;
+  }
+
+  get isOverdue(): boolean {
+    return this.#walBytes >= OVERDUE_BYTES;
+  }
+
+  /** Lets the next commit start an overdue checkpoint. */
+  readersEnded(): void {
+    if (!this.isOverdue) return;
+    void Promise.resolve(this.running).then(() => {
+      this.#dueAtBytes = WAL_BYTES_TARGET;
+    });
   }
 
   /** Returns the bytes that the commit has added. */

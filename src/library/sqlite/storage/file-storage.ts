@@ -18,6 +18,7 @@ import { sqlite } from '../native.ts';
 import { Background } from './background.ts';
 import { Checkpoints } from './checkpoints.ts';
 import { FileExport } from './file-export.ts';
+import { type ReadSnapshot, ReadSnapshots } from './read-snapshots.ts';
 import { ReportProcesses } from './report-processes.ts';
 import { BUSY_MS, type DatabaseStorage, replaceRecords, type StorageEvents } from './storage.ts';
 
@@ -49,6 +50,10 @@ export class FileStorage implements DatabaseStorage {
   readonly #directory: string;
   readonly #events: StorageEvents;
   readonly #reports: ReportProcesses;
+  readonly #snapshots = new ReadSnapshots(
+    () => this.#openReader(),
+    () => this.#checkpoints.readersEnded(),
+  );
   readonly #background = new Background();
   /** The copies that still read the database, and so keep its WAL from beginning again. */
   readonly #exports = new Set<FileExport>();
@@ -90,10 +95,16 @@ export class FileStorage implements DatabaseStorage {
     useTemporaryDirectory(this.#directory);
   }
 
-  read<T>(run: (connection: Connection) => T, sql = ''): T {
+  read<T>(run: (connection: Connection) => T, sql = '', snapshot?: ReadSnapshot): T {
+    const reader = snapshot?.connection ?? this.#reader;
     // FTS5 would check its rows against the index that this connection saw last, and report damage.
-    if (/quick_check/i.test(sql)) this.#reader.resetSchema();
-    return run(this.#reader);
+    if (/quick_check/i.test(sql)) reader.resetSchema();
+    return run(reader);
+  }
+
+  /** Snapshots that always overlap would never let the WAL begin again. */
+  openSnapshot(): ReadSnapshot | null {
+    return this.#checkpoints.isOverdue ? null : this.#snapshots.open();
   }
 
   report(query: Query, ended: AbortSignal): Promise<Result> {
@@ -107,6 +118,7 @@ export class FileStorage implements DatabaseStorage {
   committed(hasNewSchema: boolean): number {
     // SQLite does not tell other connections of new statistics.
     if (hasNewSchema) this.#reader.resetSchema();
+    if (hasNewSchema) this.#snapshots.schemaChanged();
     const pages = Math.max(0, Number(this.writer.own(WAL_PAGES).get()!['log']));
     const bytes = this.#checkpoints.committed(pages * this.#pageBytes);
     if (this.#exports.size === 0 && !this.#isClosing) this.#checkpoints.startIfDue();
@@ -205,8 +217,7 @@ export class FileStorage implements DatabaseStorage {
       this.writer.native.exec(WRITER_SETTINGS);
       this.#events.connected(this.writer);
       this.#pageBytes = Number(this.writer.own('PRAGMA page_size').get()!['page_size']);
-      const options = { readOnly: true, timeout: BUSY_MS };
-      this.#reader = new Connection(new DatabaseSync(this.name, options), hasDrafts);
+      this.#reader = this.#openReader();
       this.#wal = fs.openSync(`${this.name}-wal`, 'r+');
       syncDirectory(this.#directory);
     } catch (error) {
@@ -216,10 +227,16 @@ export class FileStorage implements DatabaseStorage {
     this.#checkpoints = new Checkpoints(this.name, this.#background, this.#events);
   }
 
+  #openReader(): Connection {
+    const native = new (sqlite().DatabaseSync)(this.name, { readOnly: true, timeout: BUSY_MS });
+    return new Connection(native, this.#events.hasDrafts);
+  }
+
   /** The writer closes last, and so moves the WAL into the database. */
   #disconnect(): void {
     if (this.#wal >= 0) fs.closeSync(this.#wal);
     this.#wal = -1;
+    this.#snapshots.close();
     this.#reader?.close();
     this.writer?.close();
   }

@@ -34,6 +34,10 @@ export class MemoryStorage implements DatabaseStorage {
     return this.read(connection => runQuery(connection, query));
   }
 
+  openSnapshot(): null {
+    return null;
+  }
+
   temporaryFile(): null {
     return null;
   }

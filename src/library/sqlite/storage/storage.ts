@@ -4,6 +4,7 @@ import type { SqlValue } from '../database.ts';
 import type { Connection } from '../engine/connection.ts';
 import type { Query, Result } from '../engine/query.ts';
 import { RECORDS_TABLE } from '../sql/allowed-sql.ts';
+import type { ReadSnapshot } from './read-snapshots.ts';
 
 /** Both connections are replaced by importState(). */
 export interface DatabaseStorage {
@@ -18,7 +19,9 @@ export interface DatabaseStorage {
   /** Directs SQLite's temporary files here. Call it before a connection is used. */
   activate(): void;
   /** Calls `run` with a connection that can't write. `sql` is the user's statement, if it runs one. */
-  read<T>(run: (connection: Connection) => T, sql?: string): T;
+  read<T>(run: (connection: Connection) => T, sql?: string, snapshot?: ReadSnapshot): T;
+  /** The committed state, for several reads. Null if there is no file, or no room for another snapshot. */
+  openSnapshot(): ReadSnapshot | null;
   /** Runs a read off the event loop, if there is a file to read. */
   report(query: Query, ended: AbortSignal): Promise<Result>;
   /** A path for a file that the next start deletes; null in memory. */

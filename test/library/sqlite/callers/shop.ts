@@ -18,6 +18,8 @@ const SCHEMA = `
   CREATE TABLE items (id INTEGER PRIMARY KEY, parent REFERENCES orders, tag);
   CREATE TABLE notes (id INTEGER PRIMARY KEY, tag UNIQUE);
   CREATE TABLE counters (version, balance);
+  CREATE TABLE widths (n);
+  INSERT INTO widths VALUES (1);
   INSERT INTO counters VALUES (0, 0)`;
 const REQUESTS = 240;
 
@@ -68,7 +70,9 @@ export class Shop {
     const r = new Prng(seed);
     const all = Object.entries(this.#routes);
     // A stale page needs a write within one message's delay, so some seeds have only pages and their writes.
-    const routes = seed % 3 === 2 ? all.slice(0, 2) : r.shuffle(all).slice(0, r.pick([2, 4, 9]));
+    const routes =
+      seed % 3 === 2 ? all.slice(0, 2) : r.shuffle(all).slice(0, r.pick([2, 4, all.length]));
+    if (seed % 4 === 0) routes.push(...all.slice(-2));
     const users = r.pick([8, 24, 48]);
     this.#hasScopes = r.chance(0.75);
     const failures: string[] = [];
@@ -205,6 +209,22 @@ export class Shop {
       const ended = tx ? Promise.all(texts.map(sql => tx.execute(sql))) : client.batch(texts);
       await expect(ended).rejects.toThrow();
       tx?.close();
+    },
+
+    widen: ({ client }, tag) =>
+      client.batch([`ALTER TABLE widths ADD "${tag}"`, 'UPDATE widths SET n = n + 1']),
+
+    report: async ({ client }, _, r) => {
+      const texts = ['SELECT version FROM counters', 'SELECT * FROM widths'];
+      const newest = this.#told.version;
+      const tx = r.chance(0.7) ? await client.transaction('read') : null;
+      const [counters, widths] = await (tx?.batch(texts) ?? client.batch(texts, 'read'));
+      expect(counters!.rows[0]![0], 'the version in a report').toBeGreaterThanOrEqual(newest);
+      expect(widths!.rows[0]![0], 'the columns in a report').toBe(widths!.columns.length);
+      if (tx === null) return;
+      await this.#time.pause(r.below(20));
+      expect(await tx.batch(texts), 'a repeated read').toEqual([counters, widths]);
+      await tx.commit();
     },
   };
 }

@@ -10,6 +10,7 @@ import { boundaryOf, pragmaOf, savepointOf } from '../../sql/control-statements.
 import { statementsOf } from '../../sql/statements.ts';
 import { trimStart } from '../../sql/tokens.ts';
 import { type Client, TransactionClient } from '../client.ts';
+import type { ReadTransaction } from '../read-transaction.ts';
 import { BatchAttempt } from './batch-attempt.ts';
 import { LibsqlError, libsqlErrorOf } from './errors.ts';
 import { adaptedSql, type Counters, originalName } from './sql-text.ts';
@@ -39,8 +40,8 @@ export interface SessionOptions {
 }
 
 interface Transaction {
-  /** Null until it has the write lock. */
-  client: TransactionClient | null;
+  /** Null until it has the write lock or a snapshot. */
+  client: TransactionClient | ReadTransaction | null;
   readonly isReadOnly: boolean;
   /** The release of the first savepoint commits it. */
   readonly beganWithSavepoint: boolean;
@@ -94,7 +95,7 @@ export class Session {
   }
 
   get holdsWriteLock(): boolean {
-    return this.#open?.client?.scope.isOpen === true;
+    return this.#open?.client?.scope?.isOpen === true;
   }
 
   /** Outside a transaction, statements run side by side and share commits. */
@@ -155,13 +156,13 @@ export class Session {
 
   /** Resolves when the transactions before the open one are committed. Null if none is open. */
   isolate(): Promise<void> | null {
-    return this.#open?.client?.scope.useAlone(ignore).catch(ignore) ?? null;
+    return this.#open?.client?.scope?.useAlone(ignore).catch(ignore) ?? null;
   }
 
   /** Null unless a transaction holds the write lock. Rejects if that transaction runs out of time. */
   whenEnded(): Promise<void> | null {
     const open = this.#open;
-    if (!open?.client?.scope.isOpen || open.failure) return null;
+    if (!open?.client?.scope?.isOpen || open.failure) return null;
     return new Promise((resolve, reject) =>
       open.waiters.push(error =>
         hasExceededHold(error) ? reject(outerWriteError(error)) : resolve(),
@@ -203,7 +204,7 @@ export class Session {
       return answer || { columns: [], rows: [], changes: 0, rowId: this.#countersOf(owner).rowId };
     } catch (error) {
       const open = this.#open;
-      if (open !== null && !open.client?.scope.isOpen) open.hasReportedFailure = true;
+      if (open !== null && !open.client?.scope?.isOpen) open.hasReportedFailure = true;
       throw libsqlErrorOf(error);
     }
   }
@@ -321,8 +322,8 @@ export class Session {
     const { signal } = this.#client.settings;
     const options = { ...(holdMs > 0 && { holdMs }), ...(signal && { signal }) };
     return new Promise((begun, failed) => {
-      const ended: Promise<void> = this.#client.transaction(
-        client =>
+      const ended: Promise<void> = this.#client[isReadOnly ? 'readTransaction' : 'transaction'](
+        (client: Transaction['client']) =>
           new Promise<void>((commit, rollBack) => {
             // Not assigned directly: V8 would create it in the old generation, where it keeps the whole transaction alive.
             const end = (commits: boolean) => {

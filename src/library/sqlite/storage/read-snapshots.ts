@@ -1,0 +1,70 @@
+// The connections of read transactions. Each sees the database as it was at its BEGIN, while commits go on in the WAL.
+
+import type { Connection } from '../engine/connection.ts';
+
+const OPEN_MAX = 16;
+/** A new connection has to parse the schema. */
+const IDLE_MAX = 2;
+
+export interface ReadSnapshot {
+  /** It is closed when the database is replaced or closed. */
+  readonly connection: Connection;
+  /** Call it once. */
+  release(): void;
+}
+
+export class ReadSnapshots {
+  readonly #connect: () => Connection;
+  readonly #onAllReleased: () => void;
+  readonly #open = new Set<Connection>();
+  #idle: Connection[] = [];
+
+  constructor(connect: () => Connection, onAllReleased: () => void) {
+    this.#connect = connect;
+    this.#onAllReleased = onAllReleased;
+  }
+
+  /** Null if too many are open, or the process can't open another connection. */
+  open(): ReadSnapshot | null {
+    if (this.#open.size >= OPEN_MAX) return null;
+    const idle = this.#idle;
+    const connection = this.#begin();
+    if (connection === null) return null;
+    this.#open.add(connection);
+    const release = (): void => {
+      if (!this.#open.delete(connection)) return;
+      if (idle === this.#idle && idle.length < IDLE_MAX && connection.native.isTransaction) {
+        connection.runOwn('ROLLBACK');
+        idle.push(connection);
+      } else connection.close();
+      if (this.#open.size === 0) this.#onAllReleased();
+    };
+    return { connection, release };
+  }
+
+  /** No present connection is used for a later transaction, because it would keep its statistics. */
+  schemaChanged(): void {
+    for (const connection of this.#idle) connection.close();
+    this.#idle = [];
+  }
+
+  close(): void {
+    for (const connection of [...this.#open, ...this.#idle.splice(0)]) connection.close();
+    this.#open.clear();
+  }
+
+  #begin(): Connection | null {
+    let connection = this.#idle.pop();
+    try {
+      connection ??= this.#connect();
+      connection.runOwn('BEGIN');
+      // SQLite takes the snapshot at the first read.
+      connection.runOwn('SELECT 1 FROM sqlite_schema');
+      return connection;
+    } catch {
+      // The transaction then runs on the writer, which reports any damage.
+      connection?.close();
+      return null;
+    }
+  }
+}

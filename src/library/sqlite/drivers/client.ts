@@ -1,7 +1,6 @@
 // The application's calls on a sqliteDatabase(): statements, transactions and reports.
 
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { onAbort } from '../../../core/base/abort.ts';
 import { type CallOptions, checkSignal } from '../../../core/base/call.ts';
 import { checkNames, checkNumber, invalid } from '../../../core/base/check-options.ts';
 import type { Clock } from '../../../core/base/clock.ts';
@@ -27,6 +26,7 @@ import { keywordsIn } from '../sql/tokens.ts';
 import { originOf } from './call-origin.ts';
 import { Level } from './nesting.ts';
 import { ReadTransaction } from './read-transaction.ts';
+import { REPORT_TIMEOUT_MS, withinLimits } from './report-limits.ts';
 import { reactionsTo } from './unawaited.ts';
 import { requestScopeOf } from './with-request.ts';
 
@@ -63,7 +63,6 @@ export interface SqlClient {
   ): Promise<T>;
 }
 
-const REPORT_TIMEOUT_MS = 60_000;
 const RETRY_MS = 50;
 
 /** Returns the database of a node whose `machine` is sqliteDatabase(). Reads are linearizable, and a single write is a transaction. */
@@ -127,6 +126,8 @@ export interface ClientSettings {
   readonly holdMs?: number;
   /** Ends the writes and transactions of a session that are not yet proposed. */
   readonly signal?: AbortSignal;
+  /** The caller is on a socket, so a read that may take long runs as a report. */
+  readonly isRemote?: boolean;
 }
 
 export abstract class Client implements SqlClient {
@@ -276,6 +277,29 @@ class NodeClient extends Client {
 
   execute(query: Query): Promise<Result> {
     if (query.kind !== 'read') return this.#write(query);
+    return this.settings.isRemote ? this.#remoteRead(query) : this.#read(query);
+  }
+
+  async #remoteRead(query: Query): Promise<Result> {
+    const { holdMs = 0, signal } = this.settings;
+    const limits = { clock: this.clock!, timeoutMs: Math.max(REPORT_TIMEOUT_MS, holdMs), signal };
+    const result = await withinLimits(query.sql, limits, ended => {
+      const attempt = () =>
+        read(this.#source, query, ({ database }) => {
+          const running = database.remoteRead(query, ended);
+          // It may fail while it waits in the queue of results.
+          running.catch(() => {});
+          return running;
+        });
+      // The processes also stop when another node's copy replaces the database.
+      return attempt().catch(error =>
+        error.code === 'STOPPED' ? attempt() : Promise.reject(error),
+      );
+    });
+    return result ?? this.#read(query);
+  }
+
+  #read(query: Query): Promise<Result> {
     return read(
       this.#source,
       query,
@@ -455,26 +479,11 @@ class ReportClient extends Client {
 
   async execute(query: Query): Promise<Result> {
     if (query.kind !== 'read') throw readOnlyError();
-    const ended = new AbortController();
-    const timer = nodeOf(this.#source).inspector.clock.after(this.#timeoutMs, () => {
-      const text = `the report ${excerptOf(query.sql)} has not finished within ${this.#timeoutMs} ms.`;
-      ended.abort(new KontikiError('TIMEOUT', 'not-applied', text));
-    });
-    const forget = onAbort(this.#signal, () => {
-      const options = { cause: this.#signal!.reason };
-      ended.abort(new KontikiError('ABORTED', 'not-applied', 'the report was aborted.', options));
-    });
-    const { signal } = ended;
-    try {
-      return await read(this.#source, query, ({ database }) => database.report(query, signal), {
-        signal,
-      });
-    } catch (error) {
-      throw signal.aborted ? signal.reason : error;
-    } finally {
-      timer.cancel();
-      forget();
-    }
+    const { clock } = nodeOf(this.#source).inspector;
+    const limits = { clock, timeoutMs: this.#timeoutMs, signal: this.#signal };
+    return withinLimits(query.sql, limits, signal =>
+      read(this.#source, query, ({ database }) => database.report(query, signal), { signal }),
+    );
   }
 
   transaction<T>(): Promise<T> {

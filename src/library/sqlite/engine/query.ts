@@ -42,7 +42,7 @@ export interface Result {
 }
 
 /** The size of a value in JSON, without its text or bytes. */
-const CELL_BYTES = 32;
+export const CELL_BYTES = 32;
 /** Up to this many, an array of the rows is cheaper than an iterator. */
 const FEW_ROWS = 8;
 
@@ -123,14 +123,16 @@ function rowsWithin(budget: { bytes: number }, source: Iterable<Row>): Row[] {
   for (const row of source) {
     for (const cell of Object.values(row))
       left -= CELL_BYTES + ((cell as string | null)?.length ?? 0);
-    if (left < 0) {
-      const text = `the rows exceed the ${budget.bytes} bytes that are left for this response. Select fewer rows at a time.`;
-      throw new KontikiError('TOO_LARGE', 'not-applied', text);
-    }
+    if (left < 0) throw overBudgetError(budget.bytes);
     rows.push(row);
   }
   budget.bytes = left;
   return rows;
+}
+
+export function overBudgetError(bytes: number): KontikiError {
+  const text = `the rows exceed the ${bytes} bytes that are left for this response. Select fewer rows at a time.`;
+  return new KontikiError('TOO_LARGE', 'not-applied', text);
 }
 
 /** Faster than the objects of `node:sqlite`, which would need a copy with the usual prototype. */

@@ -11,6 +11,7 @@ import { DeferredKeys } from '../engine/deferred-keys.ts';
 import { failureOf, isLocalError, lacksRoom, noRoomError } from '../engine/failures.ts';
 import type { FunctionContext } from '../engine/functions.ts';
 import { guardedDatabase } from '../engine/guarded-database.ts';
+import { mayTakeLong } from '../engine/long-reads.ts';
 import { type Query, type Result, runQuery } from '../engine/query.ts';
 import { StatementCosts } from '../engine/statement-costs.ts';
 import { RowIdError } from '../engine/user-statement.ts';
@@ -134,6 +135,15 @@ export class OpenDatabase {
   report(query: Query, ended: AbortSignal): Promise<Result> {
     this.#read(query.sql, connection => connection.compile(query.sql));
     return this.reads.report(query, ended);
+  }
+
+  /** For a client on a socket. Resolves to null if the read needs a process, and none can start. */
+  async remoteRead(query: Query, ended: AbortSignal): Promise<Result | null> {
+    const [{ storage }, { sql }] = [this, query];
+    if (!storage.remoteRead || !this.reads.run(sql, connection => mayTakeLong(connection, query)))
+      return this.query(query);
+    this.writes.commitForReader();
+    return storage.remoteRead(query, ended, ms => this.costs.add(sql, ms));
   }
 
   /** Call it last in a command. */

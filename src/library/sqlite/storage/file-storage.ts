@@ -19,7 +19,7 @@ import { Background } from './background.ts';
 import { Checkpoints } from './checkpoints.ts';
 import { FileExport } from './file-export.ts';
 import { type ReadSnapshot, ReadSnapshots } from './read-snapshots.ts';
-import { ReportProcesses } from './report-processes.ts';
+import { NoProcessError, ReportProcesses } from './report-processes.ts';
 import { BUSY_MS, type DatabaseStorage, replaceRecords, type StorageEvents } from './storage.ts';
 
 export const DATABASE_FILE = 'state.sqlite';
@@ -27,6 +27,7 @@ const DAMAGED_FILE = 'DAMAGED';
 /** The prefix of the files that a start deletes. */
 const TEMPORARY = 'temporary-';
 const SYNC_EVERY_BYTES = 8 * 1024 * 1024;
+const SPAWN_PAUSE_MS = 60_000;
 
 const WRITER_SETTINGS = `
   PRAGMA journal_mode = WAL;
@@ -50,6 +51,9 @@ export class FileStorage implements DatabaseStorage {
   readonly #directory: string;
   readonly #events: StorageEvents;
   readonly #reports: ReportProcesses;
+  /** Apart, so that tools and the service's own reports do not wait for each other. */
+  readonly #remoteReads: ReportProcesses;
+  #spawnAgainAt = 0;
   readonly #snapshots = new ReadSnapshots(
     () => this.#openReader(),
     () => this.#checkpoints.readersEnded(),
@@ -70,6 +74,7 @@ export class FileStorage implements DatabaseStorage {
       );
     this.name = join(directory, DATABASE_FILE);
     this.#reports = new ReportProcesses(this.name);
+    this.#remoteReads = new ReportProcesses(this.name);
     this.#directory = resolve(directory);
     this.#events = events;
     fs.mkdirSync(directory, { recursive: true, mode: 0o700 });
@@ -109,6 +114,19 @@ export class FileStorage implements DatabaseStorage {
 
   report(query: Query, ended: AbortSignal): Promise<Result> {
     return this.#reports.run(query, ended);
+  }
+
+  async remoteRead(
+    query: Query,
+    ended: AbortSignal,
+    onRan: (ms: number) => void,
+  ): Promise<Result | null> {
+    if (performance.now() < this.#spawnAgainAt) return null;
+    return this.#remoteReads.run(query, ended, onRan).catch(error => {
+      if (!(error instanceof NoProcessError)) throw error;
+      this.#spawnAgainAt = performance.now() + SPAWN_PAUSE_MS;
+      return null;
+    });
   }
 
   temporaryFile(): string {
@@ -202,7 +220,7 @@ export class FileStorage implements DatabaseStorage {
   async #whenIdle(run: () => void): Promise<void> {
     for (;;) {
       const copies = [...this.#exports].map(({ copied }) => copied);
-      const reports = this.#reports.stop() ?? [];
+      const reports = [this.#reports, this.#remoteReads].flatMap(one => one.stop() ?? []);
       const busy = [this.#checkpoints.running ?? [], copies, [...this.#flushes], reports].flat();
       if (busy.length === 0) return run();
       await Promise.all(busy);

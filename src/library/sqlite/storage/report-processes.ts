@@ -3,10 +3,16 @@
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { dirname } from 'node:path';
-import { invalid } from '../../../core/base/check-options.ts';
 import { KontikiError, messageOf, stoppedError } from '../../../core/base/errors.ts';
 import type { Row } from '../database.ts';
-import { type Column, exactRow, type Query, type Result } from '../engine/query.ts';
+import {
+  CELL_BYTES,
+  type Column,
+  exactRow,
+  overBudgetError,
+  type Query,
+  type Result,
+} from '../engine/query.ts';
 import { BUSY_MS } from './storage.ts';
 
 /** Further reports wait for one of these. */
@@ -21,8 +27,10 @@ const PROGRAM = `
 const { DatabaseSync } = require('node:sqlite');
 const { Worker } = require('node:worker_threads');
 new Worker(${JSON.stringify(WATCHDOG)}, { eval: true, workerData: process.ppid }).unref();
+process.send({ isReady: true });
 process.on('message', ({ path, query }) => {
   let db;
+  let bytesLeft = query.budget?.bytes ?? Infinity;
   try {
     db = new DatabaseSync(path, { readOnly: true, timeout: ${BUSY_MS} });
     const statement = db.prepare(query.sql);
@@ -30,10 +38,13 @@ process.on('message', ({ path, query }) => {
     statement.setReturnArrays(query.shape !== 'objects');
     const rows = query.hasHeader ? [statement.columns().map(({ name }) => name)] : [];
     for (const row of statement.iterate(...query.parameters)) {
+      if (query.shape === 'none') continue;
+      if (query.budget) for (const cell of row) bytesLeft -= ${CELL_BYTES} + (cell?.length ?? 0);
+      if (bytesLeft < 0) break;
       if (rows.push(row) === ${ROWS_PER_MESSAGE}) process.send({ rows: rows.splice(0) });
       if (query.isFirstOnly) break;
     }
-    process.send({ rows, isLast: true, columns: statement.columns() });
+    process.send({ rows, bytesLeft, isLast: true, columns: statement.columns() });
   } catch ({ message, code, errcode, errstr }) {
     process.send({ failure: { message, code, errcode, errstr } });
   } finally {
@@ -41,7 +52,12 @@ process.on('message', ({ path, query }) => {
   }
 });`;
 
+/** No process of Node has started, so the statement has not run. */
+export class NoProcessError extends KontikiError {}
+
 interface Answer {
+  readonly isReady?: true;
+  readonly bytesLeft?: number;
   readonly rows?: Row[];
   readonly columns?: Column[];
   readonly isLast?: true;
@@ -51,12 +67,14 @@ interface Answer {
 interface Report {
   readonly query: Query;
   readonly rows: NonNullable<Result['rows']>;
+  startedAt?: number;
   end(error: unknown, columns?: Column[]): void;
 }
 
 interface Runner {
   readonly child: ChildProcess;
   readonly exited: Promise<void>;
+  isReady: boolean;
   report: Report | null;
   idleTimer?: NodeJS.Timeout;
 }
@@ -70,11 +88,18 @@ export class ReportProcesses {
     this.#path = path;
   }
 
-  /** @param ended Ends the report with its reason. */
-  run(query: Query, ended: AbortSignal): Promise<Result> {
+  /**
+   * @param ended Ends the report with its reason.
+   * @param onRan Gets the time for which a process has run the statement.
+   */
+  run(query: Query, ended: AbortSignal, onRan?: (ms: number) => void): Promise<Result> {
     return new Promise((resolve, reject) => {
       if (process.getBuiltinModule('node:sea').isSea())
-        throw invalid("reports() can't start a process of Node from a single executable.");
+        throw new NoProcessError(
+          'INVALID_OPTION',
+          'not-applied',
+          "reports() can't start a process of Node from a single executable.",
+        );
       const abort = () => {
         for (const runner of this.#runners) if (runner.report === report) this.#kill(runner);
         report.end(ended.reason);
@@ -85,6 +110,7 @@ export class ReportProcesses {
         end: (error, columns = []) => {
           ended.removeEventListener('abort', abort);
           this.#waiting.delete(report);
+          if (report.startedAt !== undefined) onRan?.(performance.now() - report.startedAt);
           if (error === null)
             resolve({ rows: report.rows, columns, changes: 0, lastInsertRowid: 0 });
           else reject(error);
@@ -112,7 +138,13 @@ export class ReportProcesses {
     const [report] = this.#waiting;
     const idle = [...this.#runners].find(runner => runner.report === null);
     if (report === undefined || (idle === undefined && this.#runners.size >= PROCESSES_MAX)) return;
-    const runner = idle ?? this.#spawn();
+    let runner: Runner;
+    try {
+      runner = idle ?? this.#spawn();
+    } catch (error) {
+      return report.end(endedError(messageOf(error), false));
+    }
+    if (runner.isReady) report.startedAt = performance.now();
     this.#waiting.delete(report);
     clearTimeout(runner.idleTimer);
     runner.report = report;
@@ -131,25 +163,32 @@ export class ReportProcesses {
       const ended = (why: string) => {
         const { report } = runner;
         this.#kill(runner);
-        const text = `the process of the report has ended (${why}). Try again, or ask for fewer rows.`;
-        report?.end(new KontikiError('STOPPED', 'not-applied', text));
+        report?.end(endedError(why, runner.isReady));
         resolve();
       };
       child.on('error', error => ended(messageOf(error)));
       child.on('exit', (code, signal) => ended(signal ?? `exit code ${code}`));
     });
-    const runner: Runner = { child, exited, report: null };
+    const runner: Runner = { child, exited, isReady: false, report: null };
     child.on('message', answer => this.#receive(runner, answer as Answer));
     this.#runners.add(runner);
     return runner;
   }
 
-  #receive(runner: Runner, { rows = [], columns, isLast, failure }: Answer): void {
+  #receive(runner: Runner, answer: Answer): void {
+    const { rows = [], columns, isLast, failure, bytesLeft } = answer;
     const { report } = runner;
+    runner.isReady = true;
+    if (answer.isReady && report !== null) report.startedAt = performance.now();
     report?.rows.push(...(report.query.isTyped ? rows : rows.map(exactRow)));
     if (report === null || (!isLast && failure === undefined)) return;
     runner.report = null;
     runner.idleTimer = setTimeout(() => this.#kill(runner), IDLE_MS);
+    const { budget } = report.query;
+    if (budget !== undefined && bytesLeft !== undefined) {
+      if (bytesLeft < 0) return report.end(overBudgetError(budget.bytes));
+      budget.bytes = bytesLeft;
+    }
     report.end(
       failure === undefined ? null : Object.assign(new Error(failure.message), failure),
       columns,
@@ -161,4 +200,9 @@ export class ReportProcesses {
     runner.report = null;
     if (this.#runners.delete(runner)) runner.child.kill('SIGKILL');
   }
+}
+
+function endedError(why: string, hadStarted: boolean): KontikiError {
+  const text = `the process of the report has ended (${why}). Try again, or ask for fewer rows.`;
+  return new (hadStarted ? KontikiError : NoProcessError)('STOPPED', 'not-applied', text);
 }

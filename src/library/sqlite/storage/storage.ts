@@ -24,6 +24,12 @@ export interface DatabaseStorage {
   openSnapshot(): ReadSnapshot | null;
   /** Runs a read off the event loop, if there is a file to read. */
   report(query: Query, ended: AbortSignal): Promise<Result>;
+  /** As report(), for a client on a socket. Resolves to null if no process can start. */
+  remoteRead?(
+    query: Query,
+    ended: AbortSignal,
+    onRan: (ms: number) => void,
+  ): Promise<Result | null>;
   /** A path for a file that the next start deletes; null in memory. */
   temporaryFile(): string | null;
   /** Called after each transaction. Returns about how many bytes it has written. */

@@ -43,7 +43,14 @@ export function libsqlHandler(
     const { method = '', url = '', headers } = request;
     const onLeft: Call['onLeft'] = left => onDisconnect(request, response, left);
     server
-      .answer({ method, url, header: name => headers[name], body: () => chunksOf(request), onLeft })
+      .answer({
+        method,
+        url,
+        header: name => headers[name],
+        body: () => chunksOf(request),
+        onLeft,
+        isRemote: true,
+      })
       .then(([status, body]) => {
         request.resume();
         response.writeHead(status, HEADERS).end(body);
@@ -61,6 +68,7 @@ export function libsqlHandler(
       url,
       header: name => headers.get(name),
       body: chunks,
+      isRemote: false,
       onLeft: left => onAbort(request.signal ?? undefined, left),
     });
     return new Response(text, { status, headers: HEADERS });
@@ -73,6 +81,8 @@ type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 interface Call {
   readonly method: string;
   readonly url: string;
+  /** False for fetch(), which the service's own libraries call. */
+  readonly isRemote: boolean;
   header(name: string): unknown;
   body(): Chunks;
   /** Calls `left` once the client no longer waits for the response. Returns a function that stops listening. */
@@ -116,7 +126,7 @@ class HranaServer {
 
   async #pipeline(call: Call): Promise<object> {
     const pipeline = pipelineOf(await textOf(call.body()));
-    const stream = pipeline.baton === null ? this.#open() : this.#take(pipeline.baton);
+    const stream = pipeline.baton === null ? this.#open(call) : this.#take(pipeline.baton);
     const forget = call.onLeft(() => stream.abort());
     this.#running += 1;
     try {
@@ -133,8 +143,9 @@ class HranaServer {
     }
   }
 
-  #open(): Stream {
-    if (this.#running + this.#idle.size < STREAMS_MAX) return new Stream(this.#client);
+  #open({ isRemote }: Call): Stream {
+    if (this.#running + this.#idle.size < STREAMS_MAX)
+      return new Stream(this.#client.with({ isRemote }));
     throw new HttpError(
       503,
       'OVERLOADED',

@@ -1,0 +1,25 @@
+// Tells from SQLite's program whether a read may take long. One without a loop, such as a lookup by a unique key, can't.
+
+import type { SqlValue } from '../database.ts';
+import { trimStart, verbOf } from '../sql/tokens.ts';
+import type { Connection } from './connection.ts';
+import { type Query, runQuery } from './query.ts';
+
+const QUERIES = ['SELECT', 'VALUES', 'WITH'];
+/** A recursive query has only `Rewind`, and `Count` visits a whole table. */
+const LOOPS = new Set<unknown>(['Next', 'Prev', 'Rewind', 'SorterNext', 'VFilter', 'Count']);
+
+/** Throws if the statement is not allowed. False for PRAGMAs, which only the node's connections check when they run. */
+export function mayTakeLong(connection: Connection, query: Query): boolean {
+  const { sql } = query;
+  if (!QUERIES.includes(verbOf(sql)) || /\bpragma_/i.test(sql)) return false;
+  const explain: Query = {
+    ...query,
+    sql: `EXPLAIN ${trimStart(sql)}`,
+    shape: 'arrays',
+    budget: undefined,
+  };
+  return (runQuery(connection, explain).rows as SqlValue[][]).some(([, opcode]) =>
+    LOOPS.has(opcode),
+  );
+}

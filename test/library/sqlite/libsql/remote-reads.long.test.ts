@@ -1,0 +1,73 @@
+// Reads that reach the handler of a node with files over a socket.
+
+import { createClient } from '@libsql/client';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { libsqlHandler } from '../../../../src/library/sqlite/index.ts';
+import { ReportProcesses } from '../../../../src/library/sqlite/storage/report-processes.ts';
+import { until } from '../../../support/process-wait.ts';
+import { HAS_SQLITE } from '../bank.ts';
+import { fileCluster } from '../database.ts';
+import { SCHEMA, serve, TOKEN } from './serve.ts';
+
+const ENDLESS = 'WITH n AS (SELECT 1 UNION ALL SELECT 1 FROM n)';
+
+async function setUp() {
+  const cluster = await fileCluster({}, [1]);
+  await cluster.db(1).exec(SCHEMA);
+  const handler = libsqlHandler(cluster.sql(1), { token: TOKEN });
+  const config = { url: await serve(handler), authToken: TOKEN };
+  const reports = vi.spyOn(ReportProcesses.prototype, 'run');
+  onTestFinished(() => reports.mockRestore());
+  return { config, handler, reports, client: createClient(config) };
+}
+
+describe.runIf(HAS_SQLITE)('a read over a socket', { timeout: 60_000 }, () => {
+  test('has the results and errors of a read in the process', async () => {
+    const { config, handler, client } = await setUp();
+    const local = createClient({ ...config, fetch: handler.fetch });
+    await client.execute("UPDATE users SET data = x'00ff'");
+    for (const statement of [
+      '/* all */ SELECT *, 1.5, last_insert_rowid() FROM users, posts;',
+      { sql: 'SELECT id FROM users WHERE data = :data', args: { data: Uint8Array.of(0, 255) } },
+      { sql: 'SELECT typeof(?), ? FROM posts', args: [1n, null] },
+      { sql: 'SELECT ? FROM posts', args: [1, 2] },
+      'SELECT * FROM posts WHERE score > 1',
+      'SELECT name FROM sqlite_master',
+      'SELECT * FROM pragma_database_list',
+      'SELECT * FROM _kontiki',
+      'SELECT * FROM missing',
+      'SELECT json(email) FROM users',
+      `${ENDLESS} SELECT zeroblob(1000000) FROM n`,
+    ])
+      expect(await client.execute(statement).catch(String)).toEqual(
+        await local.execute(statement).catch(String),
+      );
+  });
+
+  test('needs no process for a lookup, and works if none can start', async () => {
+    const { client, reports } = await setUp();
+    for (const key of ['id = 1', "email = 'a'"])
+      await client.execute(`SELECT * FROM users WHERE ${key}`);
+    expect(reports).not.toHaveBeenCalled();
+    const { execPath } = process;
+    onTestFinished(() => void (process.execPath = execPath));
+    process.execPath += '-missing';
+    for (const _ of [1, 2])
+      expect((await client.execute('SELECT * FROM users')).rows).toHaveLength(2);
+    expect(reports).toHaveBeenCalledOnce();
+  });
+
+  test('leaves its node free, and ends with its client', async () => {
+    const [{ config, client, reports }, left] = [await setUp(), new AbortController()];
+    const tool = createClient({
+      ...config,
+      fetch: (request: Request) => fetch(request, { signal: left.signal }),
+    });
+    tool.execute(`${ENDLESS} SELECT count(*) FROM n`).catch(() => {});
+    await until('the read runs', () => reports.mock.calls.length === 1);
+    await client.execute('DELETE FROM posts');
+    expect((await client.execute('SELECT * FROM posts')).rows).toEqual([]);
+    left.abort();
+    await expect(reports.mock.results[0]!.value).rejects.toMatchObject({ code: 'ABORTED' });
+  });
+});

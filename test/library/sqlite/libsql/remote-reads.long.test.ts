@@ -33,7 +33,6 @@ describe.runIf(HAS_SQLITE)('a read over a socket', { timeout: 60_000 }, () => {
       { sql: 'SELECT ? FROM posts', args: [1, 2] },
       'SELECT * FROM posts WHERE score > 1',
       'SELECT name FROM sqlite_master',
-      'SELECT * FROM pragma_database_list',
       'SELECT * FROM _kontiki',
       'SELECT * FROM missing',
       'SELECT json(email) FROM users',
@@ -42,6 +41,7 @@ describe.runIf(HAS_SQLITE)('a read over a socket', { timeout: 60_000 }, () => {
       expect(await client.execute(statement).catch(String)).toEqual(
         await local.execute(statement).catch(String),
       );
+    await expect(client.execute('SELECT * FROM pragma_database_list')).rejects.toThrow("can't use");
   });
 
   test('needs no process for a lookup, and works if none can start', async () => {

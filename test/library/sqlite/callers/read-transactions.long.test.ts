@@ -92,8 +92,8 @@ describe.runIf(HAS_SQLITE)('a read transaction', { timeout: 120_000 }, () => {
       readers.push(reader(await client.transaction('read')));
     cluster.network.isolate(node.id);
     const leader = await cluster.leader();
-    const missed = leader.report().raft.appliedIndex + 60;
-    while (leader.report().raft.snapshotIndex < missed) await widen().then(() => sleep(30));
+    const missed = leader.report().raft.last.index + 1;
+    while (leader.report().raft.compacted.index < missed) await widen().then(() => sleep(30));
     cluster.network.healAll();
     await Promise.all(readers);
   });

@@ -44,12 +44,13 @@ export class StatementCosts {
     this.#holds.add(sql === null ? '(no statement)' : this.#excerptOf(sql), ms, performance.now());
   }
 
+  /** Also for a run in a child process, which does not block the event loop. */
   add(sql: string, ms: number, now: number = performance.now()): void {
-    this.totalMs += ms;
     this.#runs.add(this.#excerptOf(sql), ms, now);
   }
 
   #ran(sql: string, from: number, now: number): void {
+    this.totalMs += now - from;
     this.add(sql, now - from, now);
     if (now - from <= SLOW_MS || now - this.#warnedAt <= WARNING_EVERY_MS) return;
     this.#warnedAt = now;

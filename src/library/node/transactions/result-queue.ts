@@ -4,7 +4,7 @@
 // Programs rely on the usual order of overlapping calls, as when a write clears a cache. So reads and writes share one
 // queue, and no read is delivered after a write of this node that it has missed.
 
-import type { Clock } from '../../../core/base/clock.ts';
+import { type Clock, pause } from '../../../core/base/clock.ts';
 import { KontikiError } from '../../../core/base/errors.ts';
 import { inOwnTask, type Task } from './tasks.ts';
 
@@ -48,6 +48,7 @@ export class ResultQueue {
   #requestsBegun = 0;
   /** The requests that had begun when the newest finished barrier began. */
   #requestsCovered = 0;
+  #pauses = 0;
   #isClosed = false;
 
   constructor(host: ResultHost) {
@@ -67,6 +68,14 @@ export class ResultQueue {
   close(): void {
     this.#isClosed = true;
     for (let one = this.#first; one !== null; one = one.next) one.query?.();
+    this.#schedule();
+  }
+
+  /** Lets the node's timers and messages run, but no other result overtake that of the caller. */
+  async pause(): Promise<void> {
+    this.#pauses += 1;
+    await pause(this.#host.clock, 0);
+    this.#pauses -= 1;
     this.#schedule();
   }
 
@@ -147,6 +156,7 @@ export class ResultQueue {
 
   readonly #step = ({ beganAt }: Task): void => {
     this.#scheduledTasks -= 1;
+    if (this.#pauses > 0 && !this.#isClosed) return;
     if (this.#turnBeganAt === null) {
       [this.#turnBeganAt, this.#earlyMs] = [beganAt, 0];
       inOwnTask(this.#host.clock, () => (this.#turnBeganAt = null));

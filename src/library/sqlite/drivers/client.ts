@@ -27,6 +27,7 @@ import { originOf } from './call-origin.ts';
 import { Level } from './nesting.ts';
 import { ReadTransaction } from './read-transaction.ts';
 import { REPORT_TIMEOUT_MS, withinLimits } from './report-limits.ts';
+import { runningTask } from './running-task.ts';
 import { reactionsTo } from './unawaited.ts';
 import { requestScopeOf } from './with-request.ts';
 
@@ -119,6 +120,8 @@ interface Enclosing {
 
 const enclosing = new AsyncLocalStorage<Enclosing>();
 
+let taskOfLastWrite: object | null = null;
+
 export interface ClientSettings {
   /** With these, reads are outside the request scope and the queue of results. */
   readonly readOptions?: CallOptions;
@@ -152,16 +155,20 @@ export abstract class Client implements SqlClient {
     return this.transaction(callback, options);
   }
 
-  /** For a callback that only reads. It takes the write lock only if it gets no snapshot. */
+  /** For a callback that only reads. It takes the write lock if it gets no snapshot, or must follow a write, as in Promise.all(). */
   async readTransaction(
     callback: (transaction: TransactionClient | ReadTransaction) => Promise<void>,
     options: TransactionOptions,
   ): Promise<void> {
     const { source, clock } = this;
-    if (source === null || this.isInCallback) return this.transaction(callback, options);
+    if (source === null || this.isInCallback || taskOfLastWrite === runningTask())
+      return this.transaction(callback, options);
     const transaction = await read(source, { sql: 'BEGIN' }, ({ database }) => {
       const snapshot = database.reads.openSnapshot();
-      return snapshot && new ReadTransaction(database, snapshot, clock!);
+      return (
+        snapshot &&
+        new ReadTransaction(database, snapshot, clock!, writerOf(nodeOf(source))!.results)
+      );
     });
     return transaction?.run(callback, options.holdMs) ?? this.transaction(callback, options);
   }
@@ -382,6 +389,7 @@ class NodeClient extends Client {
       );
     const node = nodeOf(this.#source);
     const writer = writerOf<SqlDraft>(node)!;
+    taskOfLastWrite = runningTask();
     const call = writer.results.write(() => run(writer));
     return requestScopeOf(node)?.follow(call) ?? call;
   }

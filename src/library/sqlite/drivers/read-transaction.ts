@@ -1,8 +1,9 @@
 // A transaction that only reads. It runs on a snapshot, without the write lock.
 
-import { type Clock, pause } from '../../../core/base/clock.ts';
+import type { Clock } from '../../../core/base/clock.ts';
 import { KontikiError } from '../../../core/base/errors.ts';
 import { HOLD_MS } from '../../node/transactions/request.ts';
+import type { ResultQueue } from '../../node/transactions/result-queue.ts';
 import { NO_RESULT, type Query, type Result } from '../engine/query.ts';
 import type { OpenDatabase } from '../machine/open-database.ts';
 import type { ReadSnapshot } from '../storage/read-snapshots.ts';
@@ -16,11 +17,13 @@ export class ReadTransaction {
   readonly #database: OpenDatabase;
   readonly #snapshot: ReadSnapshot;
   readonly #clock: Clock;
+  readonly #results: ResultQueue;
   #turnAt: number;
   #failure: unknown = null;
   #reject: (error: unknown) => void = () => {};
 
-  constructor(database: OpenDatabase, snapshot: ReadSnapshot, clock: Clock) {
+  constructor(database: OpenDatabase, snapshot: ReadSnapshot, clock: Clock, results: ResultQueue) {
+    this.#results = results;
     this.#database = database;
     this.#snapshot = snapshot;
     this.#clock = clock;
@@ -50,7 +53,7 @@ export class ReadTransaction {
   /** The session refuses writes, so savepoints and deferred keys have no effect. */
   async execute(query: Query): Promise<Result> {
     if (this.#clock.now() - this.#turnAt > TURN_MS) {
-      await pause(this.#clock, 0);
+      await this.#results.pause();
       this.#turnAt = this.#clock.now();
     }
     if (this.#failure !== null) throw this.#failure;

@@ -32,6 +32,24 @@ describe.runIf(HAS_SQLITE)('a read transaction', { timeout: 120_000 }, () => {
     await expect(client.batch([ALL], 'read')).rejects.toThrow('no such table');
   });
 
+  test('has a write that was called with it and before it, and no later one', async () => {
+    const { client } = await setUp();
+    const add = () => client.batch(['UPDATE t SET n = n + 1']);
+    const [, [seen]] = await Promise.all([add(), client.batch([ALL], 'read'), add()]);
+    expect(seen!.rows).toEqual([{ n: 2 }]);
+  });
+
+  // Its rows would otherwise stay in a cache that the write has just cleared.
+  test('that is slow arrives before a write that it has missed', async () => {
+    const { client } = await setUp();
+    const slow =
+      'WITH n AS (SELECT 1 UNION ALL SELECT 1 FROM n LIMIT 100000) SELECT count(*) FROM n';
+    const read = client.batch([ALL, ...Array(40).fill(slow)], 'read');
+    const write = client.batch(['UPDATE t SET n = 2']);
+    expect(await Promise.race([read, write])).toBe(await read);
+    await write;
+  });
+
   test('takes the lock if 16 are open, and ends with its time or its node', async () => {
     const { cluster, db, node, client } = await setUp();
     const brief = await libsqlClient(node, { holdMs: 20 }).transaction('read');

@@ -4,12 +4,12 @@
 // Each caller has its own counters, so independent calls run side by side. A caller that begins a transaction or turns
 // foreign keys off reserves the connection, until it has undone that or waits for something else.
 
-import { nextTick } from 'node:process';
 import { type Clock, contextOf } from '../../../../core/base/clock.ts';
 import { KontikiError } from '../../../../core/base/errors.ts';
 import { ownError } from '../../../../core/base/own-error.ts';
 import { HOLD_MS } from '../../../node/transactions/request.ts';
 import { currentTask, inOwnTask } from '../../../node/transactions/tasks.ts';
+import { runningTask } from '../running-task.ts';
 import { currentRequest } from '../with-request.ts';
 import type { CounterOwner, Session } from './session.ts';
 
@@ -177,16 +177,6 @@ export class Callers {
       for (const call of calls) call.start();
     }
   }
-}
-
-let otherTask: object | null = null;
-
-/** A task that Kontiki has not started counts until its promise reactions have run. */
-function runningTask(): object {
-  const known = currentTask() ?? otherTask;
-  if (known !== null) return known;
-  void Promise.resolve().then(() => nextTick(() => (otherTask = null)));
-  return (otherTask = {});
 }
 
 function overloadedError(): KontikiError {

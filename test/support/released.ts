@@ -5,7 +5,6 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { build } from 'esbuild';
-import { sourceOf } from '../../scripts/package/entry-source.mjs';
 import { requirement } from './requirements.ts';
 
 const root = join(import.meta.dirname, '../..');
@@ -69,8 +68,11 @@ async function buildOnce(commit: Released, entry: string, name: string): Promise
     unpack(commit, own);
     const find = (sources: readonly string[]) =>
       sources.map(source => join(own, 'src', `${source}.ts`)).find(existsSync);
-    // The paths until 0.6, in 0.7, and from 0.8 on.
-    const main = find([entry, entry.replace('node/index', 'entry/index'), sourceOf(entry)]);
+    // The package's index has moved in 0.7, and the modules into these folders in 0.8.
+    const names = [entry, entry.replace('node/index', 'entry/index')];
+    const main = find(
+      ['', 'core/', 'library/', 'etcd/'].flatMap(folder => names.map(name => folder + name)),
+    );
     await bundle(main!, join(own, built));
     for (const [file, sources] of Object.entries(WORKERS[entry] ?? {})) {
       const path = find(sources);

@@ -15,7 +15,12 @@ import { createConsole } from '../../../src/library/frameworks/console.ts';
 import type { BackupSettings } from '../../../src/library/node/backups/options.ts';
 import { SharedStates } from '../../../src/library/node/machine/dev-checks.ts';
 import { objectMachine } from '../../../src/library/node/machine/object-machine.ts';
-import { database, sqliteDatabase, sqliteMachine } from '../../../src/library/sqlite/index.ts';
+import {
+  database,
+  libsqlClient,
+  sqliteDatabase,
+  sqliteMachine,
+} from '../../../src/library/sqlite/index.ts';
 import { certificateProblems, volumeProblems } from '../../../src/shared/health/resources.ts';
 import { samplesOf } from '../../compat/docs/pages.ts';
 import { JournaledService, LeasedService } from '../../library/instances/leased-service.ts';
@@ -306,25 +311,32 @@ test.skipIf(!hasSqlite())('a migration that waits for a node with the old progra
   await observer.finds(await nodes(), 'healthy MIGRATION_PENDING');
 });
 
-test.skipIf(!hasSqlite())('a transaction that waits for a long one', async () => {
-  const machine = () => sqliteDatabase() as never as Counter;
-  const options = {
-    get machine() {
-      return machine();
-    },
-  };
-  const { cluster, observer, start, nodes } = fixedNodes(options);
-  cluster.surroundings = { devChecks: { create: machine, states: new SharedStates() } };
-  await start(...ALL);
-  const all = await nodes();
-  await observer.finds(all, 'healthy');
-  const long = { holdMs: 600_000, timeoutMs: 600_000 };
-  for (const node of all.slice(0, 2))
-    database(node as never)
-      .transaction(() => new Promise(() => {}), long)
-      .catch(() => {});
-  await observer.finds(all, 'healthy WRITE_LOCK_HELD');
-});
+test.skipIf(!hasSqlite())(
+  'a transaction without its ROLLBACK, and one that waits for a long one',
+  async () => {
+    const machine = () => sqliteDatabase() as never as Counter;
+    const options = {
+      get machine() {
+        return machine();
+      },
+    };
+    const { cluster, observer, start, nodes } = fixedNodes(options);
+    cluster.surroundings = { devChecks: { create: machine, states: new SharedStates() } };
+    await start(...ALL);
+    const all = await nodes();
+    await observer.finds(all, 'healthy');
+    const client = libsqlClient(all[0] as never);
+    await cluster.run(client.execute('BEGIN'));
+    await observer.finds(all, 'degraded ROLLBACK_MISSING');
+    await cluster.run(client.execute('ROLLBACK'));
+    const long = { holdMs: 600_000, timeoutMs: 600_000 };
+    for (const node of all.slice(0, 2))
+      database(node as never)
+        .transaction(() => new Promise(() => {}), long)
+        .catch(() => {});
+    await observer.finds(all, 'healthy WRITE_LOCK_HELD');
+  },
+);
 
 test('a volume that fills up, and a certificate that runs out', async () => {
   const { cluster, observer, start, nodes } = fixedNodes();

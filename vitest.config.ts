@@ -36,8 +36,8 @@ export default defineConfig({
       // These tests replace a module, so they share no modules with other files.
       { name: 'mock', include: named('mock'), isolate: true },
       { name: 'long', include: named('long'), testTimeout: 60_000 },
-      // Their load would starve the processes of other tests.
-      { name: 'alone', include: named('alone'), maxWorkers: 1 },
+      // Their load would starve the processes of other tests, or they measure the heap of a new process.
+      { name: 'alone', include: named('alone'), maxWorkers: 1, isolate: true },
       { name: 'proof', include: named('proof') },
     ].map(test => ({ extends: true, test })),
   },

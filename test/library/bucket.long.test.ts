@@ -38,6 +38,10 @@ function backupOf(
   };
 }
 
+function refuse(name: string): never {
+  throw Object.assign(new Error('refused'), { name });
+}
+
 function open(config: S3ClientConfig, bucket: string) {
   const client = new S3Client(config);
   onTestFinished(() => client.destroy());
@@ -126,6 +130,71 @@ describe.skipIf(!hasProgram('minio'))('on MinIO', { timeout: 120_000 }, () => {
     before('PutObject', ({ Body }) => (Body as Uint8Array).fill(0, 30, 31));
     await expect(store.save(backupOf(2), { keep: 1 })).rejects.toThrow('damaged');
     expect(await files.list()).toEqual([nameOn(1)]);
+  });
+
+  test('an extra backup deletes no other', async () => {
+    const { store, files } = await fresh();
+    for (let index = 1; index <= 8; index++) await store.save(backupOf(index));
+    expect(await files.list()).toHaveLength(8);
+  });
+
+  test('a backup counts although an older one may not be deleted', async () => {
+    const { store, before, newest } = await fresh();
+    before('DeleteObject', () => refuse('AccessDenied'));
+    const onPruneError = vi.fn();
+    for (const index of [1, 2]) await store.save(backupOf(index), { keep: 1, onPruneError });
+    expect(onPruneError.mock.calls.join()).toMatch(/can't delete .*AccessDenied/);
+    expect(await newest()).toBe(2);
+  });
+
+  test('backups are pruned although the client rejects each range', async () => {
+    const { store, before, files } = await fresh();
+    before('GetObject', ({ Range }) => Range && refuse('Error'));
+    for (const index of [1, 2]) await store.save(backupOf(index), { keep: 1 });
+    expect(await files.list()).toEqual([nameOn(2)]);
+  });
+
+  test.each([
+    ['GetObject', 'Range', 'bytes=1-99', /does not begin like a backup/],
+    ['ListObjectsV2', 'Prefix', 'elsewhere/', /would not find/],
+  ])(
+    'a backup fails if a wrong %s would prevent its restore',
+    async (command, key, value, text) => {
+      const { store, before } = await fresh();
+      before(command, input => (input[key] &&= value));
+      await expect(store.save(backupOf(1))).rejects.toThrow(text);
+    },
+  );
+
+  test('a part may take minutes', async () => {
+    const { store, client, newest } = await fresh();
+    const clock = new VirtualClock();
+    vi.spyOn(systemClock, 'after').mockImplementation((ms, run) => clock.after(ms, run));
+    client.middlewareStack.add(next => async args => {
+      if ('PartNumber' in args.input && args.input.PartNumber === 1) await clock.advance(300_000);
+      return next(args);
+    });
+    await store.save(backupOf(1, { megabytes: 9 }));
+    expect(await newest()).toBe(1);
+  });
+
+  test.each([
+    ['InvalidObjectState', 'newest'],
+    ['InternalError', 'chosen'],
+  ])('%s for an old backup does not block the %s one', async (code, which) => {
+    const { store, files, before } = await fresh();
+    const first = await nodeOn(scratch(), { store });
+    await first.map('m').set('k', 'good');
+    await store.save(backupOf(1));
+    before('GetObject', ({ Key }) => String(Key).endsWith(nameOn(1)) && refuse(code));
+    const onPruneError = vi.fn();
+    await store.save(await first.backup(), { keep: 1, onPruneError });
+    expect(onPruneError.mock.calls.join()).toContain(code);
+    await first.close();
+    const restoreFrom = which === 'chosen' ? (await files.list()).at(-1) : undefined;
+    const restored = await nodeOn(scratch(), { store, restoreFrom });
+    await restored.ready;
+    expect(await restored.map('m').get('k')).toBe('good');
   });
 
   test.each(['NoSuchBucket', 'SignatureDoesNotMatch', 'cut short'])(

@@ -22,8 +22,10 @@ import type { StartPlan } from './start/plan.ts';
 
 /** The pause between two lookups while the backup location keeps the cluster from starting. */
 const LOOK_AGAIN_MS = 2000;
-/** The pause after a failed load, which may have written gigabytes. */
-const LOAD_AGAIN_MS = 10_000;
+/** A long wait slows down, because a bucket bills each request. */
+const LONG_WAIT = { lookups: 30, lookAgainMs: 10_000 };
+/** The pause after a failed load, which may have written gigabytes. It doubles with each failure. */
+const LOAD_AGAIN_MS = { first: 10_000, max: 300_000 };
 
 /** The location is read again while it blocks the start, so that the operator's fix needs no restart. */
 const BLOCKED_BY_LOCATION: readonly WaitReason['code'][] = [
@@ -48,6 +50,8 @@ export class Restore {
   /** Null until the backup location has been read. */
   lookup: BackupLookup | null;
   #lookAgainAt = Number.NEGATIVE_INFINITY;
+  #lookups = 0;
+  #failedLoads = 0;
 
   constructor(node: Context) {
     this.#node = node;
@@ -91,7 +95,8 @@ export class Restore {
   recordLookup(lookup: BackupLookup): void {
     this.#phase = IDLE;
     this.lookup = lookup;
-    this.#lookAgainAt = this.#node.facts.now + LOOK_AGAIN_MS;
+    const pauseMs = ++this.#lookups > LONG_WAIT.lookups ? LONG_WAIT.lookAgainMs : LOOK_AGAIN_MS;
+    this.#lookAgainAt = this.#node.facts.now + pauseMs;
   }
 
   recordLoad(problem: string | null): void {
@@ -100,7 +105,8 @@ export class Restore {
         kind: this.lookup?.kind === 'none' ? 'importFailed' : 'unreadable',
         problem,
       });
-      this.#lookAgainAt = this.#node.facts.now + LOAD_AGAIN_MS;
+      const { first, max } = LOAD_AGAIN_MS;
+      this.#lookAgainAt = this.#node.facts.now + Math.min(first * 2 ** this.#failedLoads++, max);
     } else if (this.#phase.kind === 'loading') this.#phase = { ...this.#phase, kind: 'loaded' };
   }
 

@@ -49,8 +49,11 @@ export interface LineageRecords {
 
 /** Its errors say what is wrong, for the operator. */
 export interface BackupLocation extends LineageRecords {
-  /** The backups, each cluster's in the order in which they were made. Empty only if there is certainly none. */
-  list(signal: AbortSignal): Promise<StoredBackup[]>;
+  /**
+   * The backups, each cluster's in the order in which they were made. Empty only if there is certainly none.
+   * @param chosen The operator's choice. Older backups that can't be read may be left out.
+   */
+  list(signal: AbortSignal, chosen?: string): Promise<StoredBackup[]>;
   verify(id: string, signal: AbortSignal): Promise<VerifiedBackup>;
   open(request: OpenBackupRequest, signal: AbortSignal): Promise<FirstSnapshot>;
 }

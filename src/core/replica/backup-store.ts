@@ -40,8 +40,8 @@ export interface Retention {
   readonly isBackup: NameFilter;
   /** Only the backups of this cluster are removed. Those of a lost cluster may be its last copy. */
   isOwn(name: string): boolean | Promise<boolean>;
-  /** Without it, the save rejects although the backup is stored. */
-  readonly onPruneError?: (error: unknown) => void;
+  /** The new backup is stored and counts, so the save does not reject. */
+  readonly onPruneError: (error: unknown) => void;
 }
 
 export interface NewBackup extends NewFile, Retention {
@@ -180,25 +180,30 @@ export function readBackupDirectory(host: Host, dir: string): Promise<string[]> 
   });
 }
 
-/** Describes the listed backups. If one was pruned meanwhile, it lists again, because a newer one has taken its place. */
+/**
+ * Describes the listed backups. If one was pruned meanwhile, it lists again, because a newer one has taken its place.
+ * @param chosen Unreadable backups before this one are left out.
+ */
 export async function describeBackups(
   host: Host,
   list: () => Promise<string[]>,
   describe: (name: string) => Promise<StoredBackup>,
+  chosen = '',
 ): Promise<StoredBackup[]> {
-  const found = new Map<string, StoredBackup>();
+  const found = new Map<string, StoredBackup | null>();
   for (let names = await list(); ; ) {
     const name = names.find(one => !found.has(one));
     if (name === undefined)
       return misdatedFirst(
-        names.map(one => found.get(one)!),
+        names.flatMap(one => found.get(one) ?? []),
         host.clock.wall(),
       );
     try {
       found.set(name, await describe(name));
     } catch (error) {
       names = await list();
-      if (names.includes(name))
+      if (names.indexOf(name) < names.indexOf(chosen)) found.set(name, null);
+      else if (names.includes(name))
         throw withAdvice(new Error(`can't read the backup ${name} (${messageOf(error)})`), {
           action: 'moveUnreadableBackup',
           file: name,

@@ -7,7 +7,7 @@ import { checkNames, invalid, wrongValue } from '../../core/base/check-options.t
 import { KontikiError } from '../../core/base/errors.ts';
 import { storeAsNewest } from '../../core/replica/backup-store.ts';
 import { readRecordFiles, recordFile } from '../../core/replica/lineage-records.ts';
-import { CATALOGS, type Catalog } from '../node/backups/catalog.ts';
+import { CATALOGS, type Catalog, describeBackup } from '../node/backups/catalog.ts';
 import { verifyBackup } from '../node/backups/format.ts';
 import type {
   Backup,
@@ -15,7 +15,13 @@ import type {
   BackupSaveOptions,
   BackupStore,
 } from '../node/backups/options.ts';
-import { checkKeep, listBackups, loadNewest, retentionOf } from './system-backup-files.ts';
+import {
+  checkKeep,
+  listBackups,
+  loadNewest,
+  restorable,
+  retentionOf,
+} from './system-backup-files.ts';
 import { Bucket, type BucketPlace } from './system-bucket.ts';
 
 export interface BackupBucketOptions {
@@ -44,7 +50,7 @@ export function backupBucket(options: BackupBucketOptions): BackupBucket {
         throw invalid(
           'backupBucket() keeps backups, not checkpoints. Use PostgreSQL or a directory for those.',
         );
-      await save(new Bucket(place, given.signal), backup, given.keep ?? Number.POSITIVE_INFINITY);
+      await save(new Bucket(place, given.signal), backup, given);
     },
     load: given => loadNewest(new Bucket(place, given?.signal)),
   };
@@ -69,9 +75,13 @@ function placeOf(options: BackupBucketOptions): BucketPlace {
   return { client, bucket, prefix: folders.map(name => `${name}/`).join('') };
 }
 
-async function save(bucket: Bucket, backup: Backup, keep: number): Promise<void> {
+async function save(
+  bucket: Bucket,
+  backup: Backup,
+  { keep = Number.POSITIVE_INFINITY, onPruneError }: Partial<BackupSaveOptions>,
+): Promise<void> {
   checkKeep(keep);
-  const retention = await retentionOf(bucket, backup, keep);
+  const retention = await retentionOf(bucket, backup, keep, onPruneError);
   const { name } = retention;
   await storeAsNewest(bucket, retention, async marker => {
     if (marker !== null) await bucket.put(marker, new Uint8Array(0));
@@ -81,12 +91,18 @@ async function save(bucket: Bucket, backup: Backup, keep: number): Promise<void>
       if (error instanceof KontikiError) await bucket.remove(name);
       throw error;
     });
+    // A restore finds the backup through other requests, which a service may answer wrongly.
+    await describeBackup(bucket.readHeader(name));
+    if (!(await restorable(bucket)).includes(name))
+      throw new Error(
+        `${bucket.locate(name)} is stored, but a restore would not find it in the bucket's list`,
+      );
   });
 }
 
 function catalogOf(place: BucketPlace): Catalog {
   return {
-    list: signal => listBackups(new Bucket(place, signal)),
+    list: (signal, chosen) => listBackups(new Bucket(place, signal), chosen),
     only: id => ({ load: async ({ signal }) => new Bucket(place, signal).read(id) }),
     async readRecords(signal) {
       const bucket = new Bucket(place, signal);

@@ -8,6 +8,7 @@ import { readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { wrongValue } from '../../core/base/check-options.ts';
 import { KontikiError } from '../../core/base/errors.ts';
+import { hasCode } from '../../core/base/files.ts';
 import { systemHost } from '../../core/base/system-host.ts';
 import {
   prepareDirectory,
@@ -102,7 +103,7 @@ export function backupDirectory(path: string): DirectoryStore {
   const only = (id: string) => ({ load: async () => files.read(id) });
   CATALOGS.set(store.load, {
     ...lineageRecordsIn(systemHost, dir, String),
-    list: () => listBackups(files),
+    list: (_, chosen) => listBackups(files, chosen),
     only,
   });
   return withIdentity(store, () => (existsSync(dir) ? realpathSync(dir) : dir));
@@ -124,14 +125,19 @@ export async function probeHardLinks(store: CheckpointStore): Promise<void> {
 async function save(
   dir: string,
   backup: Backup,
-  { keep = Number.POSITIVE_INFINITY, signal, replacesUpTo }: Partial<CheckpointSaveOptions>,
+  {
+    keep = Number.POSITIVE_INFINITY,
+    signal,
+    replacesUpTo,
+    onPruneError,
+  }: Partial<CheckpointSaveOptions>,
 ): Promise<boolean> {
   checkKeep(keep);
   await prepare(dir);
   const file = { temporary: temporaryName(), content: backup, signal };
   const verify = (path: string) => verifyBackup(contentOf(path));
   if (replacesUpTo === undefined) {
-    const retention = await retentionOf(filesOf(dir), backup, keep);
+    const retention = await retentionOf(filesOf(dir), backup, keep, onPruneError);
     await saveBackup(systemHost, dir, { ...file, ...retention, verify });
     return true;
   }
@@ -224,7 +230,13 @@ async function newestHeader(dir: string, names: readonly string[]): Promise<Part
 function filesOf(dir: string): BackupFiles {
   const locate = (name: string) => join(dir, name);
   const read = (name: string) => contentOf(locate(name));
-  return { list: () => readBackupDirectory(systemHost, dir), read, readHeader: read, locate };
+  return {
+    list: () => readBackupDirectory(systemHost, dir),
+    read,
+    readHeader: read,
+    locate,
+    isRefusal: error => hasCode(error, 'EACCES', 'EPERM'),
+  };
 }
 
 async function* contentOf(path: string): AsyncGenerator<Uint8Array, void> {

@@ -11,6 +11,7 @@ import { sequenceOf } from '../../core/replica/backup-order.ts';
 import { describeBackups, type Retention } from '../../core/replica/backup-store.ts';
 import { describeBackup } from '../node/backups/catalog.ts';
 import type { Backup } from '../node/backups/options.ts';
+import { pruneWarning } from '../node/backups/store-calls.ts';
 
 export interface BackupFiles {
   /** The names of all files. Rejects if the location is missing or can't be read. */
@@ -18,6 +19,8 @@ export interface BackupFiles {
   read(name: string): AsyncIterable<Uint8Array>;
   /** Like read(), but may end after the backup's header. */
   readHeader(name: string): AsyncIterable<Uint8Array>;
+  /** Whether a read failed because the file is archived or forbidden, so that a retry would not help. */
+  isRefusal(error: unknown): boolean;
   /** The path or URL of a file, for messages. */
   locate(name: string): string;
 }
@@ -35,15 +38,24 @@ export async function retentionOf(
   files: BackupFiles,
   backup: Backup,
   keep: number,
+  onPruneError = (error: unknown) => process.emitWarning(pruneWarning(error)),
 ): Promise<Retention> {
   const name = freeName(await files.list(), backup.createdAt.getTime());
+  let hasWarned = false;
   const isOwn = async (id: string) => {
-    const found = await describeBackup(files.readHeader(id)).catch(() => null);
+    const found = await describeBackup(files.readHeader(id)).catch(error => {
+      // In a shared directory, the files of other users are forbidden or vanish.
+      if (hasWarned || error instanceof KontikiError || hasCode(error, 'EACCES', 'EPERM', 'ENOENT'))
+        return null;
+      hasWarned = true;
+      onPruneError(error);
+      return null;
+    });
     return (
       found?.cluster === backup.cluster && !isFromElsewhere(found.lineage, backup.lineage ?? null)
     );
   };
-  return { name, keep, isBackup, isOwn };
+  return { name, keep, isBackup, isOwn, onPruneError };
 }
 
 export async function loadNewest(files: BackupFiles): Promise<AsyncIterable<Uint8Array> | null> {
@@ -53,16 +65,16 @@ export async function loadNewest(files: BackupFiles): Promise<AsyncIterable<Uint
   return newest === undefined ? null : files.read(newest);
 }
 
-/** A file with a damaged header, or of another user, is listed too, so that it is not passed over in silence. */
-export function listBackups(files: BackupFiles): Promise<StoredBackup[]> {
+/** A file with a damaged header, or that may not be read, is listed too, so that it is not passed over in silence. */
+export function listBackups(files: BackupFiles, chosen?: string): Promise<StoredBackup[]> {
   const describe = async (id: string): Promise<StoredBackup> => {
     const found = await describeBackup(files.readHeader(id)).catch(error => {
-      if (!(error instanceof KontikiError || hasCode(error, 'EACCES', 'EPERM'))) throw error;
+      if (!(error instanceof KontikiError || files.isRefusal(error))) throw error;
       return { cluster: UNKNOWN_CLUSTER, position: 0, lineage: null };
     });
     return { ...found, id, time: timeOf(id) || 0 };
   };
-  return describeBackups(systemHost, () => restorable(files), describe);
+  return describeBackups(systemHost, () => restorable(files), describe, chosen);
 }
 
 /** The name of the newest checkpoint or, if there is none, the names of the backups, oldest first. */

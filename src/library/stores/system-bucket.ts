@@ -32,10 +32,14 @@ const PART_BYTES = 8 * 1024 * 1024;
 const PARTS_MAX = 10_000;
 /** The limit for one request, including the client's own retries, and for each chunk of a download. */
 const STALL_MS = 60_000;
+/** The client does not report the progress of an upload, so a large one gets the time that it needs at this rate. */
+const UPLOAD_BYTES_PER_SECOND_MIN = 16 * 1024;
 /** S3 may take several minutes to assemble the parts. */
 const COMPLETE_MS = 600_000;
 const ABORT_MS = 5000;
 const RANGE_NOT_SATISFIABLE = 416;
+/** The service's codes for an object that is archived, or that this client may not read. */
+const REFUSALS = ['InvalidObjectState', 'AccessDenied'];
 
 type Send<T> = (options: { readonly abortSignal: AbortSignal }) => Promise<T>;
 
@@ -100,7 +104,15 @@ export class Bucket implements BackupFiles {
 
   /** Reads its range to the end, so that the connection can be used again. */
   async *readHeader(name: string): AsyncGenerator<Uint8Array, void> {
-    yield await buffer(this.read(name, `bytes=0-${HEADER_BYTES_MAX - 1}`));
+    const range = await buffer(this.read(name, `bytes=0-${HEADER_BYTES_MAX - 1}`)).catch(error =>
+      this.isRefusal(error) ? Promise.reject(error) : null,
+    );
+    // Some services send a range with the checksum of the whole object, which the client rejects.
+    yield* range === null ? this.read(name) : [range];
+  }
+
+  isRefusal(error: unknown): boolean {
+    return REFUSALS.includes(Object(error).cause?.name);
   }
 
   async remove(name: string): Promise<void> {
@@ -110,7 +122,12 @@ export class Bucket implements BackupFiles {
 
   async put(name: string, content: Uint8Array): Promise<void> {
     const command = new PutObjectCommand({ ...this.#object(name), Body: content });
-    await this.#request('write', name, options => this.#client.send(command, options));
+    await this.#request(
+      'write',
+      name,
+      options => this.#client.send(command, options),
+      uploadMs(content),
+    );
   }
 
   /** Holds one part in memory. The object appears only if `content` ends without an error. */
@@ -128,7 +145,10 @@ export class Bucket implements BackupFiles {
           await send(options => client.send(new CreateMultipartUploadCommand(object), options))
         ).UploadId;
         const input = { ...object, UploadId: uploadId, PartNumber: parts.length + 1, Body: part };
-        const { ETag } = await send(options => client.send(new UploadPartCommand(input), options));
+        const { ETag } = await send(
+          options => client.send(new UploadPartCommand(input), options),
+          uploadMs(part),
+        );
         parts.push({ PartNumber: input.PartNumber, ETag });
       }
       const input = { ...object, UploadId: uploadId, MultipartUpload: { Parts: parts } };
@@ -178,6 +198,10 @@ export class Bucket implements BackupFiles {
       forget();
     }
   }
+}
+
+function uploadMs({ length }: Uint8Array): number {
+  return Math.max(STALL_MS, 1000 * Math.ceil(length / UPLOAD_BYTES_PER_SECOND_MIN));
 }
 
 /** The client puts the service's code, such as NoSuchBucket, into the error's name. */

@@ -165,6 +165,21 @@ describe('a restore at an empty start', () => {
     expect(await cluster.values()).toEqual([42, 42, 42]);
   });
 
+  test('downloads a damaged backup less and less often, and finds its good copy', async () => {
+    const cluster = withSample();
+    let [bytes, downloads] = [SAMPLE.subarray(0, -1), 0];
+    async function* download() {
+      yield bytes;
+      downloads += 1;
+    }
+    const store = { save: async () => {}, load: async () => download() };
+    await cluster.up([1], { backups: { store } }, [1]);
+    await cluster.clock.advance(240_000);
+    expect(downloads).toBe(6);
+    bytes = SAMPLE;
+    expect(await cluster.values()).toEqual([42]);
+  });
+
   test.each([
     ['throws', () => Promise.reject(new Error('no route to the bucket')), /no route to the bucket/],
     ['returns nothing', async () => undefined as never, /must return bytes, or null/],

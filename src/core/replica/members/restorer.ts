@@ -6,9 +6,14 @@ import { messageOf } from '../../base/errors.ts';
 import { Pace } from '../../base/pace.ts';
 import { IMPORT } from '../../members/empty-node-status.ts';
 import type { BackupLookup, Effect, Input } from '../../members/io.ts';
-import { chooseBackup, type DeclaredCluster } from '../../members/start/choose-backup.ts';
+import {
+  chooseBackup,
+  type DeclaredCluster,
+  type StoredBackup,
+} from '../../members/start/choose-backup.ts';
 import type { SnapshotMeta } from '../../raft/types.ts';
 import type { LogStore, SnapshotWriter } from '../../storage/log-store.ts';
+import type { VerifiedBackup } from '../backup-location.ts';
 import { startError } from '../driver/errors.ts';
 import type { MembershipParts } from './core-host.ts';
 import { explainRestoredBefore } from './restore-texts.ts';
@@ -18,12 +23,22 @@ type LoadEffect = Extract<Effect, { kind: 'loadBackup' }>;
 /** No leader has this term: the first election of a cluster is in term 2. */
 const FIRST_TERM = 1;
 const PROGRESS_MS = 5000;
+const VERIFY_AGAIN_MS = { first: 4000, max: 300_000 };
+
+interface Verification {
+  /** The backup as the location lists it, in JSON. */
+  readonly listed: string;
+  readonly result: Promise<VerifiedBackup>;
+  readonly pauseMs: number;
+  readonly endedAt: number;
+}
 
 export class Restorer {
   readonly #parts: MembershipParts;
   readonly #step: (input: Input) => void;
   #hasWarnedOfChoice = false;
   #hasWarnedOfImport = false;
+  #verification: Verification | null = null;
   #work = new AbortController();
   /** The snapshot file, written but still under its temporary name. */
   #loaded: { readonly meta: SnapshotMeta; readonly writer: SnapshotWriter } | null = null;
@@ -47,6 +62,7 @@ export class Restorer {
 
   async load(effect: LoadEffect): Promise<void> {
     const { signal } = this.#work;
+    this.#verification = null;
     const problem = await this.#write(effect, signal).then(() => null, messageOf);
     if (signal.aborted) return;
     const what =
@@ -77,7 +93,7 @@ export class Restorer {
   async #lookUp(signal: AbortSignal): Promise<BackupLookup> {
     const { backupLocation, choices, words, restores, imports } = this.#parts;
     if (restores !== true) return { kind: 'none' };
-    const backups = await backupLocation!.list(signal);
+    const backups = await backupLocation!.list(signal, choices?.restoreFrom);
     const records = backups.length === 0 ? [] : await backupLocation!.readRecords(signal);
     const choice = chooseBackup({ backups, records }, declaredCluster(this.#parts));
     // A cluster that is restored instead reports the setting itself (restore-from-check.ts).
@@ -96,7 +112,22 @@ export class Restorer {
         `${imports} will not be imported, because the backup ${choice.id} comes first. If that backup is from a trial, stop all nodes, and start them with new data directories and an empty backup location.`,
       );
     }
-    return { ...choice, ...(await backupLocation!.verify(choice.id, signal)), kind: 'found' };
+    const backup = backups.find(({ id }) => id === choice.id)!;
+    return { ...choice, ...(await this.#verify(backup, signal)), kind: 'found' };
+  }
+
+  /** Verifying downloads the whole backup, so a waiting member repeats that less and less often for the same one. */
+  async #verify(backup: StoredBackup, signal: AbortSignal): Promise<VerifiedBackup> {
+    const { backupLocation, clock } = this.#parts;
+    const listed = JSON.stringify(backup);
+    const last = this.#verification?.listed === listed ? this.#verification : null;
+    if (last !== null && clock.now() < last.endedAt + last.pauseMs) return last.result;
+    const { first, max } = VERIFY_AGAIN_MS;
+    const pauseMs = last === null ? first : Math.min(2 * last.pauseMs, max);
+    const result = backupLocation!.verify(backup.id, signal);
+    return result.finally(() => {
+      if (!signal.aborted) this.#verification = { listed, result, pauseMs, endedAt: clock.now() };
+    });
   }
 
   async #write({ id, checksum, config, data }: LoadEffect, signal: AbortSignal): Promise<void> {

@@ -54,7 +54,8 @@ export function backupDirLocation(host: ServerHost, parts: LocationParts): Backu
   };
   return {
     ...lineageRecordsIn(host, parts.backupDir, clusterName),
-    list: signal => storedBackups(host, parts.backupDir, signal).catch(ignoreIfOptional),
+    list: (signal, chosen) =>
+      storedBackups(host, parts.backupDir, signal, chosen).catch(ignoreIfOptional),
     async verify(id, signal) {
       const path = join(parts.backupDir, id);
       const pause = pauseFor(host, parts.logger, signal);
@@ -116,6 +117,7 @@ export function storedBackups(
   host: ServerHost,
   dir: string,
   signal: AbortSignal,
+  chosen?: string,
 ): Promise<StoredBackup[]> {
   const results = new Map<string, LineageResult>();
   const list = async (): Promise<string[]> => {
@@ -134,7 +136,7 @@ export function storedBackups(
     if (ioError !== undefined) throw new Error(ioError);
     return { id, cluster, position, time, lineage: found?.cluster === cluster ? found : null };
   };
-  return describeBackups(host, list, describe);
+  return describeBackups(host, list, describe, chosen);
 }
 
 /** Empty only if the directory exists and holds nothing that looks like a backup. */

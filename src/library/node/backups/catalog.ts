@@ -7,7 +7,7 @@ import { type BackupBytes, type BackupHeader, BackupReader } from './format.ts';
 import type { BackupStore } from './options.ts';
 
 export interface Catalog extends LineageRecords {
-  list(signal: AbortSignal): Promise<StoredBackup[]>;
+  list(signal: AbortSignal, chosen?: string): Promise<StoredBackup[]>;
   /** A store whose load() returns this backup. */
   only(id: string): Pick<BackupStore, 'load'>;
 }

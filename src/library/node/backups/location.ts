@@ -59,9 +59,9 @@ function locationOf(
     if (bytes === null) throw changedError();
     return bytes;
   };
-  const list: BackupLocation['list'] = signal =>
+  const list: BackupLocation['list'] = (signal, chosen) =>
     limited(signal, async limit => {
-      if (catalog !== undefined) return limit.race(catalog.list(limit.signal));
+      if (catalog !== undefined) return limit.race(catalog.list(limit.signal, chosen));
       const bytes = await loadFrom(store, limit, clock);
       return bytes === null ? [] : [{ ...(await describeBackup(bytes)), hidesOlder: true }];
     });

@@ -35,6 +35,8 @@ export interface BackupLoadOptions {
 export interface BackupSaveOptions extends BackupLoadOptions {
   /** The number of backups to keep, this one included. Delete older ones only after this one is stored. */
   readonly keep: number;
+  /** Reports that an older backup could not be deleted. The new one still counts, so save() should resolve. */
+  readonly onPruneError?: ((error: unknown) => void) | undefined;
 }
 
 /** A place for backups that all nodes can reach, such as a database table or a bucket. */

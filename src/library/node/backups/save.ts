@@ -14,10 +14,11 @@ export async function saveToStore(
   { store, keep = BACKUPS_KEPT, timeoutMs = BACKUP_TIMEOUT_MS }: BackupSettings,
   clock: Clock,
   signal: AbortSignal,
+  onPruneError?: (error: unknown) => void,
 ): Promise<void> {
   const limit = new TimeLimit(clock, timeoutMs, signal);
   try {
-    const options = { keep, signal: limit.signal };
+    const options = { keep, signal: limit.signal, onPruneError };
     await saveWhole(backup, limit, async watched => void (await store.save(watched, options)));
   } finally {
     limit.end();

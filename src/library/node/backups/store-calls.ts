@@ -1,7 +1,7 @@
 // Calls to a user's store of backups or checkpoints, with checks for the mistakes that would lose data in silence.
 
 import type { Clock } from '../../../core/base/clock.ts';
-import { KontikiError } from '../../../core/base/errors.ts';
+import { KontikiError, messageOf } from '../../../core/base/errors.ts';
 import { paced } from '../../../core/base/pace.ts';
 import type { Backup, BackupStore } from './options.ts';
 import type { TimeLimit } from './time-limit.ts';
@@ -51,6 +51,10 @@ export function withAdvice(error: unknown, what: 'backup' | 'checkpoint'): unkno
   return new Error(
     `${error.text} Replace the newest ${what} with a good copy, or remove it to restore the one before`,
   );
+}
+
+export function pruneWarning(error: unknown): string {
+  return `the backup is stored, but an older one could not be removed: ${messageOf(error)}`;
 }
 
 function* slicesOf(bytes: Uint8Array): Iterable<Uint8Array> {

@@ -16,6 +16,7 @@ import type { MapTable } from '../../../shared/coordination/maps/map-table.ts';
 import { localProblem } from '../../../shared/health/problems.ts';
 import { BACKUP_TIMEOUT_MS, type Backup, type BackupSettings } from './options.ts';
 import { saveToStore } from './save.ts';
+import { pruneWarning } from './store-calls.ts';
 
 /** The map entry with the time of the last good backup, in milliseconds since 1970. */
 export const LAST_BACKUP = { map: 'kontiki/backups', key: 'last' } as const;
@@ -157,7 +158,9 @@ export class TimedBackups {
     await host.catchUp();
     if (!this.#isDue) return;
     const backup = await host.backup();
-    await saveToStore(backup, this.#settings, host.clock, this.#stopped.signal);
+    await saveToStore(backup, this.#settings, host.clock, this.#stopped.signal, error =>
+      host.failed(pruneWarning(error)),
+    );
     this.#saved += 1;
     this.#retries = 0;
     this.#ownLast = backup.createdAt.getTime();

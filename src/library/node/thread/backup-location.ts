@@ -12,7 +12,7 @@ export function serveBackupLocation(
   stopped: AbortSignal,
 ): RestoreCalls {
   return {
-    listBackups: () => source.list(stopped),
+    listBackups: chosen => source.list(stopped, chosen),
     verifyBackup: id => source.verify(id, stopped),
     readRecords: () => source.readRecords(stopped),
     writeRecord: lineage => source.writeRecord(lineage),
@@ -25,7 +25,7 @@ export function serveBackupLocation(
 
 export function backupLocationProxy(rpc: RpcChannel<RestoreCalls & StreamCalls>): BackupLocation {
   return {
-    list: () => rpc.call('listBackups'),
+    list: (_, chosen) => rpc.call('listBackups', chosen),
     verify: id => rpc.call('verifyBackup', id),
     readRecords: () => rpc.call('readRecords'),
     writeRecord: lineage => rpc.call('writeRecord', lineage),

@@ -40,7 +40,7 @@ export interface MachineCalls extends StreamCalls {
 
 /** The calls that the backup store answers, in the service's thread. */
 export interface RestoreCalls {
-  listBackups(): Promise<StoredBackup[]>;
+  listBackups(chosen: string | undefined): Promise<StoredBackup[]>;
   verifyBackup(id: string): Promise<VerifiedBackup>;
   readRecords(): Promise<Lineage[]>;
   writeRecord(lineage: Lineage): Promise<void>;

@@ -6,12 +6,18 @@
 
 import { type Clock, pause } from '../../../core/base/clock.ts';
 import { KontikiError } from '../../../core/base/errors.ts';
-import { inOwnTask, type Task } from './tasks.ts';
+import { currentTask, inOwnTask, type Task } from './tasks.ts';
 
 const TURN_MS = 5;
 const TASKS_PER_TURN = 128;
 /** Twice the reads that can wait for a barrier. */
 const WAITING_MAX = 100_000;
+/**
+ * While results wait longer than this, the queue may grow only a little. A fixed limit would either refuse a large
+ * Promise.all(), or let lasting overload fill the heap with open requests.
+ */
+const LATE_MS = 1000;
+const GROWTH_MAX = 1000;
 
 export interface ResultHost {
   readonly clock: Clock;
@@ -32,6 +38,7 @@ interface Waiting {
   /** Runs the query of a read, unless that has happened. */
   readonly query: (() => void) | null;
   readonly deliver: () => void;
+  readonly since: number;
   next: Waiting | null;
 }
 
@@ -40,6 +47,8 @@ export class ResultQueue {
   #first: Waiting | null = null;
   #last: Waiting | null = null;
   #size = 0;
+  /** The largest size while no result was late, since the queue was last empty. */
+  #timelySize = 0;
   #scheduledTasks = 0;
   #turnBeganAt: number | null = null;
   /** The time of the queries that have run at their barrier in this turn. */
@@ -134,13 +143,19 @@ export class ResultQueue {
 
   /** Refuses a call before it runs. A result is never dropped. */
   #checkRoom(): void {
-    if (this.#size < WAITING_MAX) return;
-    const text = `${WAITING_MAX} results wait for their callers on this node, whose event loop is overloaded. Try again after a pause.`;
+    // A call that directly follows a result belongs to a request that has begun, and should finish.
+    const isGrowing = this.#size >= this.#timelySize + GROWTH_MAX && currentTask() === null;
+    if (this.#size < WAITING_MAX && !(isGrowing && this.#isLate(this.#host.clock.now()))) return;
+    const text = `${this.#size} results wait for their callers on this node, whose event loop is overloaded. Try again after a pause.`;
     throw new KontikiError('OVERLOADED', 'not-applied', text);
   }
 
+  #isLate(now: number): boolean {
+    return now - this.#first!.since > LATE_MS;
+  }
+
   #add(deliver: () => void, query: Waiting['query'] = null): void {
-    const waiting = { query, deliver, next: null };
+    const waiting = { query, deliver, since: this.#host.clock.now(), next: null };
     if (this.#last === null) this.#first = waiting;
     else this.#last.next = waiting;
     this.#last = waiting;
@@ -161,14 +176,15 @@ export class ResultQueue {
       [this.#turnBeganAt, this.#earlyMs] = [beganAt, 0];
       inOwnTask(this.#host.clock, () => (this.#turnBeganAt = null));
     }
-    if (this.#isClosed || beganAt - this.#turnBeganAt < TURN_MS) this.#deliverFirst();
+    if (this.#isClosed || beganAt - this.#turnBeganAt < TURN_MS) this.#deliverFirst(beganAt);
     this.#schedule();
   };
 
-  #deliverFirst(): void {
+  #deliverFirst(now: number): void {
+    if (!this.#isLate(now)) this.#timelySize = Math.max(this.#timelySize, this.#size);
     const first = this.#first!;
     [this.#first, first.next] = [first.next, null];
-    if (this.#first === null) this.#last = null;
+    if (this.#first === null) [this.#last, this.#timelySize] = [null, 0];
     this.#size -= 1;
     first.query?.();
     first.deliver();

@@ -44,6 +44,8 @@ const TAKEOVER_MS = 1500;
 /** An idle lock delays the next write of another node. It pays only after this many batches without one. */
 const STREAK_MIN = 3;
 const WAITING_MAX = 10_000;
+/** A transaction that has waited for this many batches of its own node is late from overload, not from a slow holder. */
+const OVERLOAD_BATCHES = 3;
 /** close() lets the accepted transactions run for this long. */
 const DRAIN_MS = 2000;
 /** Then it aborts them, and waits this long for the release of the lock. */
@@ -71,6 +73,8 @@ export interface WriterHost extends Pick<BatchHost<Draft>, 'keys' | 'stamp' | 'w
 interface Waiting<D extends Draft> extends Request<D> {
   readonly since: number;
   readonly timeoutMs: number;
+  /** The batches that had run at its call. */
+  readonly batches: number;
   mayRunUnlocked: boolean;
   /** Removes the listener of its signal. */
   forget(): void;
@@ -102,6 +106,7 @@ export class Writer<D extends Draft = Draft> {
   #retryAt = 0;
   #failedBase: number | null = null;
   #ranAt = 0;
+  #batches = 0;
   /** The batches since the last commit of another node. */
   #streak = STREAK_MIN;
   #interruptions = 0;
@@ -160,6 +165,7 @@ export class Writer<D extends Draft = Draft> {
         reject,
         key: keyOf(options),
         since: clock.now(),
+        batches: this.#batches,
         isRetried,
         mayRunUnlocked: isRetried,
         callback: scope => inContext(() => callback(scope)),
@@ -210,7 +216,7 @@ export class Writer<D extends Draft = Draft> {
     const { holder } = this.#table.lock;
     const isLong = first !== undefined && this.#host.clock.now() - first.since > HOLD_MS;
     const isHeld = isLong && holder !== null && this.#host.hasLeader();
-    return localProblem('WRITE_LOCK_HELD', isHeld && `It is held by ${this.#describeHolder()}.`);
+    return localProblem('WRITE_LOCK_HELD', isHeld && this.#describeWait(first));
   }
 
   /** The holder can't renew during an election, so a waiter's time begins again. Only the leader counts the election. */
@@ -387,6 +393,7 @@ export class Writer<D extends Draft = Draft> {
     await batch.run();
     this.#batch = null;
     this.#ranAt = clock.now();
+    this.#batches += 1;
     if (batch.error !== null) this.#failedBase = batch.base;
     if (session !== this.#session) session.close().catch(() => {});
     if (unlocked !== null && batch.error !== null) this.#runFirst(unlocked.refused);
@@ -434,8 +441,8 @@ export class Writer<D extends Draft = Draft> {
     for (const request of this.#queue) this.#reject(request, error);
   }
 
-  #timeoutError({ timeoutMs }: Waiting<D>): KontikiError {
-    const waited = `the transaction has not run, because it did not get the write lock within ${timeoutMs} ms`;
+  #timeoutError(request: Waiting<D>): KontikiError {
+    const waited = `the transaction has not run, because it did not get the write lock within ${request.timeoutMs} ms`;
     const cause = this.#lastError;
     if (cause !== null || !this.#host.hasLeader()) {
       const why = cause?.text ?? 'no leader is known. Check that a majority runs.';
@@ -445,14 +452,17 @@ export class Writer<D extends Draft = Draft> {
     }
     if (this.#table.lock.holder === null)
       return new KontikiError('TIMEOUT', 'not-applied', `${waited}. Try again.`);
-    const text = `${waited}. The lock is held by ${this.#describeHolder()}. Try again.`;
+    // Released programs retry on this code, so overload has it too.
+    const text = `${waited}. ${this.#describeWait(request)} Try again.`;
     return new KontikiError('LOCK_HELD', 'not-applied', text);
   }
 
-  #describeHolder(): string {
+  #describeWait({ batches }: Waiting<D>): string {
     const { holder, holdMs } = this.#table.lock;
+    if (holdMs === 0 && this.#batches - batches >= OVERLOAD_BATCHES)
+      return `The database is overloaded: transactions arrive faster than they run, and ${this.#queue.size} wait on this node.`;
     const hold = holdMs > 0 ? `, which has announced a hold of up to ${holdMs} ms` : '';
-    return `node ${holder![0]}${hold}`;
+    return `The lock is held by node ${holder![0]}${hold}.`;
   }
 }
 

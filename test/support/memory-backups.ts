@@ -1,6 +1,6 @@
 // A backup store in memory, as a user would write one over a database.
 
-import type { Lineage } from '../../src/core/members/lineage.ts';
+import type { LineageRecord } from '../../src/core/members/lineage.ts';
 import type { Backup, BackupSaveOptions, BackupStore } from '../../src/library/entry/index.ts';
 import { CATALOGS, describeBackup } from '../../src/library/node/backups/catalog.ts';
 
@@ -28,7 +28,7 @@ export class MemoryBackups implements BackupStore {
 
 /** Like backupDirectory(), it shows all backups and keeps lineage records. */
 export class MemoryDirectory extends MemoryBackups {
-  readonly records: Lineage[] = [];
+  records: LineageRecord[] = [];
   fault: 'missing' | 'hanging' | 'read-only' | null = null;
   override load = () => super.load();
 
@@ -48,7 +48,7 @@ export class MemoryDirectory extends MemoryBackups {
       readRecords: () => reach().then(() => [...this.records]),
       writeRecord: async lineage => {
         if (this.fault !== null) throw new Error(this.fault);
-        this.records.push(lineage);
+        this.records = [...this.records.filter(one => one.cluster !== lineage.cluster), lineage];
       },
     });
   }

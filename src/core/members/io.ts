@@ -38,6 +38,8 @@ export interface MembersSettings {
   readonly confirmsRemoval: boolean;
   /** The node has a backup location, which records replaced clusters (successor-check.ts). Default false. */
   readonly hasBackupLocation?: boolean;
+  /** The location stores no records, and loads its newest backup in their place. So it is not watched. Default false. */
+  readonly storesNoRecords?: boolean | undefined;
   readonly choices?: LineageChoices | undefined;
   /** The log holds a restored backup and nothing else. Default false. */
   readonly holdsOnlyBackup?: boolean;
@@ -123,7 +125,11 @@ export interface RecordsResult {
 }
 
 /** `overSuccessors`: the record replaces the clusters that have replaced this cluster's id. */
-export type RecordWrite = 'nothing' | 'ifMissing' | 'overSuccessors';
+export type RecordWrite =
+  | 'nothing'
+  | 'ifMissing'
+  | 'overSuccessors'
+  | { readonly contests: readonly number[] };
 
 export type TimerName = 'tick' | 'removal';
 

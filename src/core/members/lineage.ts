@@ -44,7 +44,7 @@ export interface Lineage {
   readonly isRehearsal: boolean;
 }
 
-/** The lineage of a restored or recovered cluster in the backup location, written at its first start. */
+/** A lineage in the backup location. A restored or recovered cluster writes it at its first start, and any cluster to contest. */
 export interface LineageRecord extends Lineage {
   /** Milliseconds since 1970, for messages only. Absent before 0.6. */
   readonly time?: number;
@@ -53,6 +53,10 @@ export interface LineageRecord extends Lineage {
    * list each other, the one with the higher number counts.
    */
   readonly sequence?: number;
+  /** The members were empty, and restored a backup that no operator had chosen. Absent before 0.9. */
+  readonly isAutomatic?: boolean;
+  /** The clusters that claim to replace this one, but began while it was running (contest.ts). */
+  readonly contests?: readonly number[];
 }
 
 /** The operator's choices among the clusters in a backup location. */
@@ -203,14 +207,19 @@ export function mayRunAtAnyOf(lineage: Lineage, members: readonly PeerAddress[])
   return runsAtAnyOf(lineage, members) || lineage.voters.some(hasMoved);
 }
 
-/** The records of the clusters that have replaced this one. One that runs at other addresses is taken for a rehearsal. */
+/**
+ * The records of the clusters that have replaced this one, unless it has contested them. One that runs at other addresses
+ * is taken for a rehearsal.
+ */
 export function successorsOf(
   { cluster, members }: Pick<MembershipVersion, 'cluster' | 'members'>,
   records: readonly LineageRecord[],
   { ignoredClusters = [], isRehearsal }: LineageChoices,
 ): LineageRecord[] {
   if (isRehearsal === true) return [];
+  const contested = records.find(own => own.cluster === cluster)?.contests ?? [];
   return records
+    .filter(record => !contested.includes(record.cluster))
     .filter(record => !record.isRehearsal && !ignoredClusters.includes(record.cluster))
     .filter(record => runsAtAnyOf(record, [...members.values()]))
     .filter(record => replaces(record, cluster, records));
@@ -234,6 +243,8 @@ export function parseLineage(value: unknown): LineageRecord | null {
     isRehearsal: isRehearsal === true,
     ...(isCount(rest.time) && rest.time <= TIME_MAX && { time: rest.time }),
     ...(isCount(rest.sequence) && { sequence: rest.sequence }),
+    ...(rest.isAutomatic === true && { isAutomatic: true }),
+    ...(Array.isArray(rest.contests) && { contests: rest.contests.filter(isCount) }),
   };
 }
 

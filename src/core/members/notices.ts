@@ -88,6 +88,7 @@ interface MembersElsewhere {
 export type Alarm =
   | MembersElsewhere
   | { readonly code: 'runsSuperseded'; readonly successors: readonly LineageRecord[] }
+  | { readonly code: 'hasCopies' | 'isCopy'; readonly others: readonly LineageRecord[] }
   | { readonly code: 'lineageUnrecorded'; readonly problem: string };
 
 /** The reason why a node without an address book probes its peers. */

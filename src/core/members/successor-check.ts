@@ -1,10 +1,12 @@
 // Keeps replaced data from serving (docs/adr/0035). Before a member's first election, it reads in the backup location
 // whether a restored or recovered cluster has replaced its own. If its own cluster replaces one, it records that there.
+// It keeps reading while it runs, to raise the alarm and to contest the record of a copy (contest.ts).
 //
 // A restore by hand derives the cluster id, so a repeated one finds the successors of its earlier attempt. It replaces
 // them once it has a leader: a single directory that was restored long ago, and starts only now, must change nothing.
 
 import { NO_NODE } from '../raft/types.ts';
+import { clustersToContest, contestsOf } from './contest.ts';
 import type { Context } from './context.ts';
 import type { RecordsResult } from './io.ts';
 import { type LineageRecord, lists, needsRecord, successorsOf } from './lineage.ts';
@@ -13,6 +15,8 @@ import { LOCATION_WAIT_MS, planStart } from './start/plan.ts';
 
 /** The location is read again while it shows a problem, at intervals that double between these. */
 const AGAIN_MS = { min: 2000, max: 60_000 };
+/** The intervals without a problem. A bucket bills each request, so only the leader reads often. */
+const WATCH_MS = { leader: 10_000, other: 60_000 };
 
 export class SuccessorCheck {
   /** The reason why this member neither votes nor campaigns; null if it may. */
@@ -21,11 +25,17 @@ export class SuccessorCheck {
   #startedAt: number | null = null;
   #hasSeenLeader = false;
   #successors: readonly LineageRecord[] | null = null;
+  /** Null until the location has been read. */
+  #foundAtStart: readonly number[] | null = null;
+  #contestAlarms: readonly Alarm[] = [];
+  #isContesting = false;
   #ownRecord: LineageRecord | undefined;
   /** Restored by hand, and the location may still show the successors of an earlier attempt. */
   #isJustRestored = false;
   #isReplacingSuccessors = false;
   #unrecorded: string | null = null;
+  /** Infinity while an exchange is in flight. */
+  #answeredAt = Number.POSITIVE_INFINITY;
   #askAt = Number.NEGATIVE_INFINITY;
   #againMs = AGAIN_MS.min;
 
@@ -44,6 +54,7 @@ export class SuccessorCheck {
     const successors = this.#isJustRestored ? [] : (this.#successors ?? []);
     return [
       ...(successors.length > 0 ? [{ code: 'runsSuperseded', successors } as const] : []),
+      ...this.#contestAlarms,
       ...(this.#unrecorded === null
         ? []
         : [{ code: 'lineageUnrecorded', problem: this.#unrecorded } as const]),
@@ -61,7 +72,8 @@ export class SuccessorCheck {
     const { book, settings, facts } = node;
     if (settings.hasBackupLocation !== true) return;
     const writes = this.#writesRecord;
-    if (!writes && !node.hasStartedWithData) return;
+    const mayWait = writes || node.hasStartedWithData;
+    if (!mayWait && !this.#watches) return;
     if (this.#startedAt === null) {
       this.#startedAt = facts.now;
       if (writes && needsRecord(book.newest, []))
@@ -71,6 +83,7 @@ export class SuccessorCheck {
     }
     this.#hasSeenLeader ||= facts.leader !== NO_NODE;
     this.#exchangeIfDue(writes);
+    if (!mayWait) return;
     const plan = planStart({
       directory: 'intact',
       hasLeader: this.#hasSeenLeader,
@@ -87,16 +100,33 @@ export class SuccessorCheck {
     const node = this.#node;
     const replaces = this.#isJustRestored && this.#hasSeenLeader && !!this.#successors?.length;
     const isUrgent = replaces && !this.#isReplacingSuccessors && Number.isFinite(this.#askAt);
-    if (node.facts.now < this.#askAt && !isUrgent) return;
+    const contests = clustersToContest({
+      successors: this.#watches && !replaces ? (this.#successors ?? []) : [],
+      foundAtStart: this.#foundAtStart ?? [],
+      hasLeader: node.facts.leader !== NO_NODE,
+    });
+    if (!isUrgent && !this.#isDue(contests.length > 0)) return;
     if (isUrgent) node.notify({ code: 'restoredAgain', replaced: this.#successors! });
     this.#askAt = Number.POSITIVE_INFINITY;
     this.#isReplacingSuccessors = replaces;
-    const usual = writes ? 'ifMissing' : 'nothing';
+    this.#answeredAt = Number.POSITIVE_INFINITY;
+    this.#isContesting = contests.length > 0;
+    const first = writes && this.#ownRecord === undefined ? 'ifMissing' : 'nothing';
+    const usual = this.#isContesting ? { contests } : first;
     node.emit({ kind: 'exchangeRecords', writes: replaces ? 'overSuccessors' : usual });
+  }
+
+  #isDue(contests: boolean): boolean {
+    const { now, isLeader } = this.#node.facts;
+    const usualMs = isLeader ? WATCH_MS.leader : WATCH_MS.other;
+    const pauseMs = contests && !this.#isContesting ? 0 : usualMs;
+    return now >= this.#askAt || (this.#watches && now >= this.#answeredAt + pauseMs);
   }
 
   recordResult({ records, problem }: RecordsResult): void {
     const { book, settings, facts } = this.#node;
+    this.#answeredAt = facts.now;
+    if (records !== null) this.#recordContests(records);
     // A location that has become unreadable takes back nothing that it has shown.
     this.#successors =
       records === null
@@ -116,6 +146,22 @@ export class SuccessorCheck {
     }
     this.#askAt = facts.now + this.#againMs;
     this.#againMs = Math.min(2 * this.#againMs, AGAIN_MS.max);
+  }
+
+  #recordContests(records: readonly LineageRecord[]): void {
+    const { book, settings } = this.#node;
+    this.#foundAtStart ??= records.map(({ cluster }) => cluster);
+    const { copies, originals } = contestsOf(book.newest.cluster, records, settings.choices ?? {});
+    const alarms = [
+      { code: 'hasCopies', others: copies },
+      { code: 'isCopy', others: originals },
+    ] as const;
+    this.#contestAlarms = alarms.filter(({ others }) => others.length > 0);
+  }
+
+  get #watches(): boolean {
+    const { storesNoRecords, choices } = this.#node.settings;
+    return storesNoRecords !== true && choices?.isRehearsal !== true;
   }
 
   get #writesRecord(): boolean {

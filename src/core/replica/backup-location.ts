@@ -3,6 +3,7 @@
 import type { Clock } from '../base/clock.ts';
 import { messageOf } from '../base/errors.ts';
 import type { MembershipVersion } from '../members/address-book.ts';
+import { withContests } from '../members/contest.ts';
 import type { MembersSettings, RecordsResult, RecordWrite } from '../members/io.ts';
 import {
   type Lineage,
@@ -58,7 +59,8 @@ export interface BackupLocation extends LineageRecords {
   open(request: OpenBackupRequest, signal: AbortSignal): Promise<FirstSnapshot>;
 }
 
-export interface BackupParts extends Pick<MembersSettings, 'restores' | 'choices' | 'imports'> {
+export interface BackupParts
+  extends Pick<MembersSettings, 'restores' | 'choices' | 'imports' | 'storesNoRecords'> {
   /** Set together with `imports`. `book` is as in OpenBackupRequest. */
   readonly openImport?: ((book: Uint8Array, signal: AbortSignal) => FirstSnapshot) | undefined;
   readonly backupLocation?: BackupLocation | undefined;
@@ -66,7 +68,7 @@ export interface BackupParts extends Pick<MembersSettings, 'restores' | 'choices
   readonly onlyReadsBackups?: boolean;
 }
 
-/** Only a repeated restore changes a record: a cluster may move after it has replaced one. */
+/** Only a repeated restore changes the lineage in a record: a cluster may move after it has replaced one. */
 export async function exchangeRecords(
   location: LineageRecords,
   { own, writes }: { readonly own: LineageRecord; readonly writes: RecordWrite },
@@ -76,9 +78,7 @@ export async function exchangeRecords(
   try {
     records = await location.readRecords(signal);
     const others = records.filter(({ cluster }) => cluster !== own.cluster);
-    const isMissing = writes === 'ifMissing' && others.length === records.length;
-    const repeated = writes === 'overSuccessors' ? repeatedRecordOf(own, records) : null;
-    const record = isMissing ? recordOf(own, records) : repeated;
+    const record = recordToWrite(own, writes, records);
     if (record !== null) {
       await location.writeRecord(record);
       records = [...others, record];
@@ -87,6 +87,18 @@ export async function exchangeRecords(
   } catch (error) {
     return { records, problem: messageOf(error) };
   }
+}
+
+function recordToWrite(
+  own: LineageRecord,
+  writes: RecordWrite,
+  records: readonly LineageRecord[],
+): LineageRecord | null {
+  if (writes === 'nothing') return null;
+  if (writes === 'overSuccessors') return repeatedRecordOf(own, records);
+  const stored = records.find(({ cluster }) => cluster === own.cluster);
+  if (writes === 'ifMissing') return stored === undefined ? recordOf(own, records) : null;
+  return withContests(stored ?? recordOf(own, records), writes.contests);
 }
 
 /** Resolves to null if the location fails or hangs, which must not stop a member that has data. */

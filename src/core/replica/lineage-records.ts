@@ -1,4 +1,4 @@
-// The lineage records in a backup directory: one file `.lineage-CLUSTER.json` for each restored or recovered cluster.
+// The lineage records in a backup directory: one file `.lineage-CLUSTER.json` for each restored, recovered or contesting cluster.
 // The names are hidden, so that scripts that pick the newest file of the directory still get a backup.
 
 import { hexOf } from '../base/bytes.ts';
@@ -31,11 +31,16 @@ export async function readRecordFiles(
   // One at a time: each read that hangs takes a thread of the pool that also writes the log.
   for (const name of names.filter(name => NAME.test(name))) {
     const record = decodeLineage(await read(name));
-    // 0.5 has named its files by another form of the id, so a repeated restore can leave two.
-    if (record !== null && (record.sequence ?? 0) >= (records.get(record.cluster)?.sequence ?? 0))
+    // 0.5 has named its files by another form of the id, so a repeated restore or a contest can leave two.
+    if (record !== null && !isOutdated(record, records.get(record.cluster)))
       records.set(record.cluster, record);
   }
   return [...records.values()];
+}
+
+function isOutdated(record: LineageRecord, other: LineageRecord | undefined): boolean {
+  const bySequence = (record.sequence ?? 0) - (other?.sequence ?? 0);
+  return (bySequence || (record.contests?.length ?? 0) - (other?.contests?.length ?? 0)) < 0;
 }
 
 export function recordFile(id: string, record: LineageRecord): { name: string; text: string } {

@@ -303,6 +303,7 @@ export async function openReplica(
     const {
       backupLocation,
       restores = false,
+      storesNoRecords,
       choices,
       imports,
       openImport,
@@ -311,6 +312,7 @@ export async function openReplica(
     const backups = {
       backupLocation,
       restores,
+      storesNoRecords,
       choices,
       imports,
       openImport,

@@ -485,6 +485,7 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
       { id: 1, name: 'a', address: 'a:1', isUndeclared: true },
     ] satisfies Lineage['voters']),
     JSON.stringify(parseLineage({ ...LINEAGE, time: 7, sequence: 8 })),
+    JSON.stringify(parseLineage({ ...LINEAGE, isAutomatic: true, contests: [9] })),
   ],
   clients: [
     JSON.stringify({

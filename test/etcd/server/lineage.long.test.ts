@@ -67,6 +67,28 @@ test(
   },
 );
 
+test('a server contests the record of a copy, and restarts', LIMIT, async () => {
+  await using server = await single();
+  const { dataDir } = server.member;
+  await server.start();
+  await server.putAndBackUp('original');
+  // Both have one address, so the copy runs first, and its files arrive later.
+  const later = `${server.dir}.later`;
+  cpSync(server.dir, later, { recursive: true });
+  renameSync(dataDir, `${dataDir}.old`);
+  await server.start(`--backup-dir=${later}`);
+  await until('the record', () => readdirSync(later).some(name => name.endsWith('.json')), 30_000);
+  await server.member.terminate();
+  removeDirectory(dataDir);
+  renameSync(`${dataDir}.old`, dataDir);
+  await server.start();
+  await server.owner();
+  cpSync(later, server.dir, { recursive: true, force: false });
+  await server.logged(/a copy of this cluster.*--backup-ignore-clusters/);
+  await server.start();
+  expect(await server.owner()).toBe('original');
+});
+
 test(
   'in a shared directory each cluster restores its own backup, or the one that the operator names',
   LIMIT,

@@ -2,68 +2,11 @@
 
 import { expect, test } from 'vitest';
 import type { MemoryDisk } from '../../../src/core/storage/memory/disk.ts';
-import { type BackupSettings, recoverCluster } from '../../../src/library/entry/index.ts';
-import type { OpenOptions } from '../../../src/library/node/open-node.ts';
+import { recoverCluster } from '../../../src/library/entry/index.ts';
 import { MemoryBackups, MemoryDirectory } from '../../support/memory-backups.ts';
-import { type Counter, NodeCluster } from '../../support/node-cluster.ts';
 import { seedsIn } from '../../support/storm-seeds.ts';
-import { seededRandom, VirtualClock } from '../../support/virtual-clock.ts';
-
-const IDS = [1, 2, 3];
-
-class Site<Store extends MemoryBackups = MemoryDirectory> extends NodeCluster {
-  readonly store: Store;
-  options: Partial<OpenOptions<Counter>> = { heartbeatMs: 500, electionMs: 1000, rejoin: true };
-
-  constructor(store: Store, seed = 7) {
-    super({ clock: new VirtualClock(1_800_000_000_000) }, seed);
-    this.store = store;
-  }
-
-  async up(ids = IDS, backups: Partial<BackupSettings> = {}, all = IDS): Promise<void> {
-    for (const id of ids)
-      await this.start(id, {
-        with: all,
-        options: { backups: { store: this.store, ...backups }, ...this.options },
-      });
-  }
-
-  /** Waits until all running nodes are healthy, and resolves to the counter after this step. */
-  async add(step = 0): Promise<number> {
-    const isHealthy = () => [...this.nodes.values()].every(node => node.health().isReady);
-    await this.clock.until(isHealthy, 60_000);
-    return this.run((await this.leader()).propose(step));
-  }
-
-  async save(): Promise<void> {
-    await this.run((await this.leader()).backup().then(backup => this.store.save(backup)));
-  }
-
-  /** Stops all nodes, gives them these disks or empty ones, and returns those that they had. */
-  async swapDisks(next: readonly MemoryDisk[] = []): Promise<MemoryDisk[]> {
-    await this.close();
-    const old = IDS.map(id => this.backup(id));
-    this.wipe(...IDS);
-    for (const [i, disk] of next.entries()) this.putBack(i + 1, disk);
-    return old;
-  }
-
-  async waitsFor(): Promise<string | null> {
-    await this.clock.advance(8000);
-    expect([...this.nodes.values()].filter(node => node.isLeader)).toEqual([]);
-    return this.node(1).report().waitsFor;
-  }
-}
-
-/** A running cluster whose backup has the value 1, and whose data has 11. */
-async function backedUp<Store extends MemoryBackups>(site: Site<Store>): Promise<Site<Store>> {
-  await site.up();
-  await site.add(1);
-  await site.save();
-  await site.add(10);
-  return site;
-}
-const production = () => backedUp(new Site(new MemoryDirectory()));
+import { seededRandom } from '../../support/virtual-clock.ts';
+import { backedUp, IDS, production, Site } from './lineage-site.ts';
 
 test.each([MemoryDirectory, MemoryBackups])(
   'replaced data waits until the operator keeps either side: %o',
@@ -102,7 +45,7 @@ test.each(['missing', 'hanging'] as const)(
 test('a record stops no member of a running quorum, but raises an alarm', async () => {
   const site = await production();
   const test = new Site(site.store, 8);
-  await test.up();
+  await test.up(IDS, { restoreFrom: '0' });
   await test.add();
   for (const id of IDS) {
     await site.stop(id);
@@ -488,7 +431,7 @@ test('a node that never joined takes a corrected clusterId', async () => {
 });
 
 test.each(seedsIn(process.env['KONTIKI_SEED'] ?? '1-3'))(
-  'seed %i: only the last cluster of a lineage serves, and needs no operator',
+  'seed %i: only the last cluster of a lineage serves, and only a copy needs an operator',
   { timeout: 60_000 },
   async seed => {
     const random = seededRandom(seed);
@@ -523,6 +466,25 @@ test.each(seedsIn(process.env['KONTIKI_SEED'] ?? '1-3'))(
         site.putBack(id, replaced.at(-1)![id - 1]!);
         await site.run(recoverCluster(site.settings(id, IDS), () => true));
         await site.up();
+      },
+      async copy() {
+        const copy = new Site(site.store, Math.floor(random() * 1e9));
+        await copy.up();
+        await copy.add(5000);
+        if (random() < 0.7) await copy.save();
+        await site.clock.advance(12_000);
+        const current = await site.swapDisks();
+        await site.up();
+        expect(await site.waitsFor()).toContain('while the original was running');
+        await site.swapDisks(current);
+        await site.up();
+        expect(await site.add()).toBe(value);
+        expect(site.node(pick(IDS)).health().alarms!.join()).toContain('a copy of this cluster');
+        await events.backup();
+        replaced.push(await copy.swapDisks(), await site.swapDisks());
+        await site.up(IDS, { restoreFrom: `${site.store.saved.length - 2}` });
+        await site.add();
+        await events.backup();
       },
       async oldDisks() {
         if (replaced.length === 0) return;

@@ -42,7 +42,7 @@ export type WordedAction =
       readonly node: number;
     }
   | {
-      readonly action: 'ignoreSuccessors' | 'ignoreForeign';
+      readonly action: 'ignoreSuccessors' | 'ignoreOriginals' | 'ignoreForeign';
       readonly clusters: readonly number[];
     }
   /** `clusters`: all that have to be ignored; empty if that setting needs no change. */
@@ -68,7 +68,8 @@ export function wordedPhrase(one: WordedAction, words: Wording): string {
     case 'removeFromOther':
       return `keep the data, and remove ${words.nameOf(one.node)} from that one`;
     case 'ignoreSuccessors':
-      return `stop the newer cluster, move its data directories away, and start all members with ${words.ignoreClusters(one.clusters)} in addition to any clusters that they ignore already`;
+    case 'ignoreOriginals':
+      return `stop the ${one.action === 'ignoreSuccessors' ? 'newer' : 'older'} cluster, move its data directories away, and start all members with ${words.ignoreClusters(one.clusters)} in addition to any clusters that they ignore already`;
     case 'ignoreForeign':
       if (one.clusters.length === 0) return 'give it a backup location of its own';
       // A choice acts again once the cluster that was restored from it is ignored.

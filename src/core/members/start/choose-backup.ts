@@ -2,6 +2,7 @@
 // Lineages order the clusters. Time orders only the backups without a lineage; otherwise it can only cause a wait.
 
 import { majority } from '../../raft/quorum.ts';
+import { hasOpenContest } from '../contest.ts';
 import {
   addressesOf,
   boundedPredecessors,
@@ -65,7 +66,7 @@ export interface Candidate extends StoredBackup {
 
 /** `missing`: the backup that the operator has chosen is not there. `candidates` has each cluster's newest backup. */
 export interface NoChoice {
-  readonly why: 'foreign' | 'ambiguous' | 'missing';
+  readonly why: 'foreign' | 'ambiguous' | 'contested' | 'missing';
   readonly candidates: readonly Candidate[];
   /** The clusters to ignore for an empty start. None if that needs another location. */
   readonly toIgnore: readonly number[];
@@ -104,6 +105,16 @@ export function chooseBackup(content: LocationContent, declared: DeclaredCluster
     return { ...choice, silentMax: choice.undeclared.length };
   }
   if (backups.length === 0) return { kind: 'none' };
+  const records = content.records.filter(
+    one => isOwn(one, declared) && !ignoredClusters.includes(one.cluster),
+  );
+  if (
+    hasOpenContest(
+      records,
+      own.map(one => one.lineage),
+    )
+  )
+    return undecided('contested', own);
   const last = withBackupWithoutLineage(lastClusters(own, declared), newest);
   if (last.length === 0)
     return own.length === 0

@@ -7,6 +7,7 @@ import type { Wording } from '../../base/advice/wording.ts';
 import { type Clock, type Timer, wallOf } from '../../base/clock.ts';
 import { KontikiError } from '../../base/errors.ts';
 import type { Log } from '../../base/log.ts';
+import { isAutomaticRestore } from '../../members/contest.ts';
 import { MembersCore } from '../../members/core.ts';
 import type {
   Effect,
@@ -231,8 +232,9 @@ export class CoreHost implements Doorkeeper {
   }
 
   async #exchangeRecords(writes: RecordWrite): Promise<void> {
-    const { backupLocation, clock } = this.#parts;
-    const own = { ...this.lineage, time: Math.floor(wallOf(clock)) };
+    const { backupLocation, clock, choices = {} } = this.#parts;
+    const automatic = isAutomaticRestore(this.lineage, choices) && { isAutomatic: true };
+    const own = { ...this.lineage, time: Math.floor(wallOf(clock)), ...automatic };
     const result = await exchangeRecords(backupLocation!, { own, writes }, this.#stopped.signal);
     this.step({ kind: 'recordsExchanged', result });
   }

@@ -37,6 +37,31 @@ export function explainAlarm(alarm: Alarm, words: Wording): Explanation {
   switch (alarm.code) {
     case 'runsSuperseded':
       return explainSuperseded('this cluster serves although ', alarm.successors, words);
+    case 'hasCopies':
+      return explain(
+        `a copy of this cluster (${describeClusters(alarm.others, words)}) was restored from the backup location while this one was running. Both can restart, but no backup is restored until you choose one of them`,
+        [
+          {
+            when: 'keepThisData',
+            action: 'ignoreSuccessors',
+            clusters: alarm.others.map(one => one.cluster),
+          },
+        ],
+        words,
+      );
+    case 'isCopy':
+      return explain(
+        `this cluster was restored from the backups of a cluster that was still running (${alarm.others.map(one => words.clusterName(one.cluster)).join(', ')}), and each may have writes that the other lacks`,
+        [
+          { when: 'rehearsal', action: 'markRehearsal' },
+          {
+            when: 'keepThisData',
+            action: 'ignoreOriginals',
+            clusters: alarm.others.map(one => one.cluster),
+          },
+        ],
+        words,
+      );
     case 'lineageUnrecorded':
       return explain(
         `the backup location has no record that this cluster replaces an older one, so the old data would serve again if it came back: ${alarm.problem.replace(/\.$/, '')}`,

@@ -68,6 +68,8 @@ const UNDECIDED = {
   foreign: 'the backup location holds only backups of other clusters',
   ambiguous:
     'the backup location holds backups of several clusters that could be this one, or of a copy of it',
+  contested:
+    'the backup location records that a copy of this cluster was restored while the original was running',
   missing: 'the chosen backup is not in the backup location',
 };
 
@@ -78,12 +80,14 @@ function explainUndecided({ why, candidates, toIgnore }: NoChoice, words: Wordin
   const listed = candidates.map(one =>
     describeBackup(one, [
       ...(one.hasOtherToken ? [`with another ${words.token}`] : []),
+      ...(why === 'contested' ? [originOf(one, words)] : []),
       ...(one.toIgnore.length > 0
         ? [`restored before, so it also needs ${words.ignoreClusters(one.toIgnore)}`]
         : []),
     ]),
   );
   const advice: Advice[] = [{ when: 'restoreOne', action: 'chooseBackup' }];
+  if (why === 'contested') advice.unshift({ when: 'rehearsal', action: 'markRehearsal' });
   if (why === 'missing') advice.push({ when: 'restoreNewest', action: 'unsetRestoreFrom' });
   else advice.push({ when: 'newCluster', action: 'ignoreForeign', clusters: toIgnore });
   const isHidden = why === 'missing' && candidates.some(one => one.hidesOlder);
@@ -93,6 +97,12 @@ function explainUndecided({ why, candidates, toIgnore }: NoChoice, words: Wordin
     advice,
     words,
   );
+}
+
+/** A copy has the members and addresses of its original, so only this tells them apart. */
+function originOf({ cluster, lineage }: StoredBackup, { clusterName }: Wording): string {
+  const source = lineage?.predecessors[0];
+  return `cluster ${clusterName(cluster)}${source ? `, which began with the data of ${clusterName(source.cluster)}` : ''}`;
 }
 
 export function describeBackup({ id, lineage, time }: StoredBackup, more: string[] = []): string {

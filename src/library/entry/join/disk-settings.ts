@@ -36,6 +36,7 @@ export function namedMembersOf(
     recovery: '`kontiki recover` or KONTIKI_RECOVER_FROM',
     restoreFrom: id => `KONTIKI_RESTORE_FROM=${id}`,
     ignoreClusters: clusters => `KONTIKI_BACKUP_IGNORE_CLUSTERS=${clusters.join(',')}`,
+    rehearsal: 'KONTIKI_REHEARSAL=true',
     token: '`name`',
   };
   return { declares: declared?.map(({ address }) => address), words };

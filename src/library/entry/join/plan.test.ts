@@ -113,6 +113,14 @@ test('a rehearsal runs jobs only with the option, whatever the variable says', (
   expect(plan(variables, { backups, runJobs: true }).options.runJobs).toBe(true);
 });
 
+test('KONTIKI_REHEARSAL makes a rehearsal, and never ends one', () => {
+  const optionsOf = (KONTIKI_REHEARSAL: string, rehearsal: boolean) =>
+    plan({ KONTIKI_REHEARSAL }, { dataDir: 'data', backups: { rehearsal } }).options;
+  for (const options of [optionsOf('true', false), optionsOf('false', true)])
+    expect(options).toMatchObject({ backups: { rehearsal: true }, runJobs: false });
+  expect(() => optionsOf('maybe', false)).toThrow('KONTIKI_REHEARSAL');
+});
+
 test("a store of the application's own does not choose the peers", () => {
   const options = { store: { saveLease() {} } };
   expect(plan({}, options).peers).toBe('project');

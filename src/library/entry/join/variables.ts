@@ -39,8 +39,15 @@ export function withVariables(
   const role = given.role ?? text('KONTIKI_ROLE')?.toLowerCase() ?? 'member';
   if (role !== 'member' && role !== 'client')
     throw wrongValue('role (KONTIKI_ROLE)', role, 'member or client');
+  const isRehearsal = flag('KONTIKI_REHEARSAL') === true;
+  if (isRehearsal && given.backups === undefined)
+    warnings.push('KONTIKI_REHEARSAL has no effect, because the program has no option `backups`.');
+  const base =
+    isRehearsal && given.backups
+      ? { ...given, backups: { ...given.backups, rehearsal: true } }
+      : given;
   const options: AnyJoinOptions = {
-    ...given,
+    ...base,
     role,
     peers: given.peers ?? text('KONTIKI_PEERS', value => /^([./]|[a-z]:[\\/])/i.test(value)),
     store: given.store ?? text('KONTIKI_STORE', exists),
@@ -48,7 +55,7 @@ export function withVariables(
     secret: given.secret ?? (given.tls ? undefined : secret()),
     oneMachine: given.oneMachine ?? flag('KONTIKI_ONE_MACHINE'),
     // A rehearsal often has a copy of production's variables, so only the option lets it run jobs.
-    runJobs: given.runJobs ?? (runsJobs(given) && flag('KONTIKI_RUN_JOBS')),
+    runJobs: given.runJobs ?? (runsJobs(base) && flag('KONTIKI_RUN_JOBS')),
     isolated: given.isolated ?? flag('KONTIKI_ISOLATED'),
     ...(given.dataDir !== undefined && {
       refuseEmptyCluster: given.refuseEmptyCluster ?? flag('KONTIKI_REFUSE_EMPTY_CLUSTER'),
@@ -56,7 +63,7 @@ export function withVariables(
   };
   if (given.dataDir === undefined || options.isolated === true) return { options, warnings };
   const address = given.address ?? text('KONTIKI_ADDRESS');
-  const backups = backupsOf(given, text);
+  const backups = backupsOf(base, text);
   const disk = { ...(address !== undefined && { address }), ...(backups && { backups }) };
   return { options: { ...options, ...disk }, warnings, recoverFrom: text('KONTIKI_RECOVER_FROM') };
 }

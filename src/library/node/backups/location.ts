@@ -36,7 +36,12 @@ export function backupPartsOf(settings: BackupSettings | undefined, clock: Clock
     rehearsal: isRehearsal,
   } = settings;
   const choices = { restoreFrom: restoreFrom || undefined, ignoredClusters, isRehearsal };
-  return { backupLocation: locationOf(settings, clock), restores: restore, choices };
+  return {
+    backupLocation: locationOf(settings, clock),
+    restores: restore,
+    choices,
+    storesNoRecords: !CATALOGS.has(settings.store.load),
+  };
 }
 
 function locationOf(

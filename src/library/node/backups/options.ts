@@ -66,7 +66,7 @@ export interface BackupSettings {
   readonly restoreFrom?: string | undefined;
   /** The ids of clusters whose backups do not count, and which have replaced nothing. */
   readonly ignoreClusters?: readonly number[];
-  /** This cluster is a test of a restore or recovery, so it replaces nothing, makes no timed backups, and contacts only `peers`. It runs no jobs, unless `runJobs: true` is given. Default false. */
+  /** This cluster is a test of a restore or recovery, so it replaces nothing, makes no timed backups, and contacts only `peers`. It runs no jobs, unless `runJobs: true` is given. With joinCluster(), `KONTIKI_REHEARSAL=true` sets it too. Default false. */
   readonly rehearsal?: boolean;
 }
 

@@ -66,6 +66,7 @@ const CHOICES: Procedures = {
   recoverFromThis: task => recoverByCommand(task, [task.pod]),
   recoverOldCluster: task => recoverByCommand(task, task.pods),
   stopNewCluster: task => keepThisCluster(task, () => {}),
+  ignoreOriginals: (task, { clusters }) => keepThisCluster(task, () => ignore(task, clusters)),
   ignoreSuccessors: (task, { clusters }) => keepThisCluster(task, () => ignore(task, clusters)),
   stopIgnoring(task) {
     const ignoredClusters = ignoredBy(task.deployment).filter(one => one !== clusterOf(task.pod));

@@ -27,14 +27,9 @@ import {
 import { invalid } from '../../core/base/check-options.ts';
 import { isPromise } from '../node/machine/reply.ts';
 import { LONG_HOLD_MS, type TransactionOptions } from '../node/transactions/request.ts';
-import {
-  type Client,
-  clientOf,
-  type RunResult,
-  type SqlClient,
-  type SqlSource,
-  TransactionClient,
-} from './drivers/client.ts';
+import { type Client, TransactionClient } from './drivers/client.ts';
+import { clientOf } from './drivers/node-client.ts';
+import type { RunResult, SqlClient, SqlSource } from './drivers/sql-client.ts';
 import { queryOf } from './engine/query.ts';
 import { isRebuild, statementsOf, withoutBoundaries } from './sql/statements.ts';
 import { quoted } from './sql/tokens.ts';
@@ -65,7 +60,10 @@ export interface KontikiDrizzle<UserTables extends Tables = Record<string, never
   ): Promise<T>;
 }
 
-/** @param source A node or a devCluster(), or a client such as reports(node). */
+/**
+ * @param source A node or a devCluster(), or a client such as reports(node).
+ * @deprecated Use `drizzle({ client: libsqlClient(node) })` of drizzle-orm/libsql. This driver keeps working.
+ */
 export function drizzle<UserTables extends Tables = Record<string, never>>(
   source: SqlSource | SqlClient,
   config: DrizzleConfig<UserTables> = {},
@@ -93,6 +91,8 @@ export function drizzle<UserTables extends Tables = Record<string, never>>(
 /**
  * Runs the new migrations of drizzle-kit's folder. All nodes may call it at once. It first waits until the node has joined
  * its cluster. `holdMs` limits the time of the migrations, and defaults to a minute.
+ *
+ * @deprecated Use `migrate()` of drizzle-orm/libsql/migrator within withMigrationLock(). This one keeps working.
  */
 export async function migrate(
   db: { readonly $client: SqlClient },

@@ -13,17 +13,13 @@ export type {
   SqlValue,
   Statement,
 } from './database.ts';
-export {
-  database,
-  type RunResult,
-  reports,
-  type SqlClient,
-  type SqlNode,
-} from './drivers/client.ts';
 export { libsqlClient } from './drivers/libsql/client.ts';
 export { type LibsqlHandler, libsqlHandler } from './drivers/libsql/handler.ts';
 export { withMigrationLock } from './drivers/libsql/migration-lock.ts';
 export type { LibsqlClient } from './drivers/libsql/types.ts';
+export { database } from './drivers/node-client.ts';
+export { reports } from './drivers/report-client.ts';
+export type { RunResult, SqlClient, SqlNode } from './drivers/sql-client.ts';
 export { withRequest } from './drivers/with-request.ts';
 export { exportDatabase } from './import-export/export-database.ts';
 export {

@@ -18,16 +18,12 @@ import {
 import { checkNames, wrongValue } from '../../core/base/check-options.ts';
 import { LONG_HOLD_MS, type TransactionOptions } from '../node/transactions/request.ts';
 import type { Row } from './database.ts';
-import {
-  type Client,
-  clientOf,
-  type SqlClient,
-  type SqlSource,
-  type TransactionClient,
-} from './drivers/client.ts';
+import type { Client, TransactionClient } from './drivers/client.ts';
 import { nameOfCode } from './drivers/error-names.ts';
+import { hidingRecordsTable } from './drivers/libsql/sql-text.ts';
+import { clientOf } from './drivers/node-client.ts';
+import type { SqlClient, SqlSource } from './drivers/sql-client.ts';
 import { queryOf } from './engine/query.ts';
-import { RECORDS_TABLE } from './sql/allowed-sql.ts';
 import { quoted } from './sql/tokens.ts';
 
 export interface DialectOptions {
@@ -135,8 +131,9 @@ class Connection implements DatabaseConnection {
   }
 
   async executeQuery<R>({ sql, parameters }: CompiledQuery): Promise<QueryResult<R>> {
+    const query = queryOf(sql, parameters, 'objects');
     const { rows, changes, lastInsertRowid } = await this.client.execute(
-      queryOf(sql, parameters, 'objects'),
+      query.kind === 'read' ? { ...query, sql: hidingRecordsTable(query.sql) } : query,
     );
     if (this.migration !== null) await this.migration.ran(sql);
     if (rows !== null) return { rows: rows as R[] };
@@ -276,6 +273,6 @@ class Introspector extends SqliteIntrospector {
     ...given: Parameters<SqliteIntrospector['getTables']>
   ): ReturnType<SqliteIntrospector['getTables']> {
     if (given[0]?.withInternalKyselyTables) await this.#client.started();
-    return (await super.getTables(...given)).filter(({ name }) => name !== RECORDS_TABLE);
+    return super.getTables(...given);
   }
 }

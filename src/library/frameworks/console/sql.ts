@@ -6,7 +6,9 @@ import { ApiError } from '../../../shared/console/source.ts';
 import type { AnyStateMachine } from '../../node/machine/state-machine.ts';
 import type { KontikiNode } from '../../node/node.ts';
 import type { SqlValue } from '../../sqlite/database.ts';
-import { clientOf, reports, type SqlNode } from '../../sqlite/drivers/client.ts';
+import { clientOf } from '../../sqlite/drivers/node-client.ts';
+import { reports } from '../../sqlite/drivers/report-client.ts';
+import type { SqlNode } from '../../sqlite/drivers/sql-client.ts';
 import { queryOf } from '../../sqlite/engine/query.ts';
 import { kindOf, statementsOf } from '../../sqlite/sql/statements.ts';
 

@@ -5,14 +5,15 @@ import { invalid } from '../../../core/base/check-options.ts';
 import { RequestScope } from '../../node/transactions/request-scope.ts';
 import { writerOf } from '../../node/transactions/writer.ts';
 import type { SqliteDatabase } from '../machine/sqlite-database.ts';
-import type { SqlNode } from './client.ts';
+import { outsideMigration } from './migrator.ts';
+import type { SqlNode } from './sql-client.ts';
 
 const current = new AsyncLocalStorage<RequestScope<SqliteDatabase>>();
 
 /**
  * Runs the callback as one request, and returns its result. SQL reads that directly follow a result usually do not wait for
  * the cluster. Each read sees all writes that were acknowledged before this call and those of this node, and never an
- * earlier state than the last. After a second, all reads are linearizable again.
+ * earlier state than the last. After a second, all reads are linearizable again. A request takes no part in withMigrationLock().
  */
 export function withRequest<T>(node: SqlNode, callback: () => T): T {
   const isNode = typeof node?.read === 'function';
@@ -20,7 +21,8 @@ export function withRequest<T>(node: SqlNode, callback: () => T): T {
     throw invalid(
       'withRequest(node, callback) needs a node whose `machine` is sqliteDatabase(), and a function.',
     );
-  if (!('pickNode' in node)) return current.run(new RequestScope(node), callback);
+  if (!('pickNode' in node))
+    return current.run(new RequestScope(node), outsideMigration<T>, callback);
   const writers = node.nodes.flatMap(one => writerOf(one) ?? []);
   // The calls of a devCluster() may go to any node.
   for (const { results } of writers) results.requestBegins();

@@ -14,6 +14,7 @@ import {
   deniedClauseIn,
   deniedDefinition,
   deniedError,
+  isReadingPragma,
   RECORDS_TABLE,
 } from '../sql/allowed-sql.ts';
 import { trimStart, verbOf, withoutComments } from '../sql/tokens.ts';
@@ -61,7 +62,7 @@ export class Connection {
   readonly #users = new StatementCache();
   /** SQLite prepares a statement again after a change of the schema, so this is set while one runs too. */
   #current: UserStatement | null = null;
-  #mayListTables = false;
+  #isReading = false;
   #denial: string | null = null;
   #mayHaveVirtualTables: boolean | undefined;
   #actions: Action[] | null = null;
@@ -91,9 +92,8 @@ export class Connection {
       if (code === constants['SQLITE_CREATE_TABLE']) statement.createsTable = true;
       if (code === constants['SQLITE_INSERT'] || code === constants['SQLITE_UPDATE'])
         statement.writes(table!, column);
-      const listsTables =
-        this.#mayListTables && code === constants['SQLITE_PRAGMA'] && table === 'table_list';
-      const denial = listsTables ? null : denialOf(action, hasDrafts);
+      const denial =
+        this.#isReading && isReadingPragma(action) ? null : denialOf(action, hasDrafts);
       this.#denial ??= denial;
       return constants[denial === null ? 'SQLITE_OK' : 'SQLITE_DENY']!;
     });
@@ -182,13 +182,13 @@ export class Connection {
     return this.#run(statement, run);
   }
 
-  /** Allows pragma_table_list for a read. Its order depends on the connection, so no write may use it. */
-  withTableList<T>(read: () => T): T {
-    this.#mayListTables = true;
+  /** Allows the PRAGMAs that only read. Not for sqliteMachine(), whose commands could reuse the prepared statement. */
+  asRead<T>(read: () => T): T {
+    this.#isReading = this.#hasDrafts;
     try {
       return read();
     } finally {
-      this.#mayListTables = false;
+      this.#isReading = false;
     }
   }
 
@@ -208,6 +208,12 @@ export class Connection {
   /** Throws if the user's statement is invalid or not allowed. */
   compile(sql: string): Pick<UserStatement, 'changesStatistics' | 'dropped'> {
     return this.#statementOf(sql, false);
+  }
+
+  /** Prepares the statement again, because a cached one learns of a new schema only when it runs. */
+  columnsOf(sql: string): UserStatement['columns'] {
+    this.own(HAS_STATISTICS).get();
+    return this.#prepare(sql).columns;
   }
 
   schemaVersion(): unknown {

@@ -19,6 +19,8 @@ export interface Query {
   readonly hasHeader?: boolean;
   /** The result has `columns`, and all its integers are BigInts. */
   readonly isTyped?: boolean;
+  /** For the kind `read`: the statement does not run, and the result has only its `columns`. */
+  readonly isDescription?: boolean | undefined;
   /** The size that rows of arrays may still have. The statement lowers it, or fails. */
   readonly budget?: { bytes: number } | undefined;
   /** A session's foreign_keys. `off` allows rows without a parent, and `on` refuses a DROP TABLE that cascades. */
@@ -68,13 +70,14 @@ function copyOf({ buffer, byteOffset, byteLength }: ArrayBufferView): Uint8Array
 
 /** A statement that writes takes the same steps whatever its shape, so that it has the same effect on every node. */
 export function runQuery(connection: Connection, query: Query): Result {
-  return query.isTyped && query.kind === 'read'
-    ? connection.withTableList(() => resultOf(connection, query))
+  return query.kind === 'read'
+    ? connection.asRead(() => resultOf(connection, query))
     : resultOf(connection, query);
 }
 
 function resultOf(connection: Connection, query: Query): Result {
   const { sql, parameters, kind, shape, expected } = query;
+  if (query.isDescription) return { ...NO_RESULT, columns: connection.columnsOf(sql) };
   return connection.runAsUser(sql, parameters, prepared => {
     const statement = prepared.withOptions(true, true);
     if (!prepared.hasColumns) {

@@ -133,7 +133,7 @@ export class OpenDatabase {
   }
 
   report(query: Query, ended: AbortSignal): Promise<Result> {
-    this.#read(query.sql, connection => connection.compile(query.sql));
+    this.#read(query.sql, connection => connection.asRead(() => connection.compile(query.sql)));
     return this.reads.report(query, ended);
   }
 

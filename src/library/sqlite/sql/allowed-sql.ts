@@ -16,6 +16,19 @@ const PRAGMAS = new Set([
   ...['table_info', 'table_xinfo', 'index_list', 'index_info', 'index_xinfo'],
   ...['foreign_key_list', 'foreign_key_check', 'quick_check', 'data_version', 'page_size'],
 ]);
+/** Their answers may differ between nodes. With a value, some of them would change the database. */
+const READING_PRAGMAS = new Set([
+  ...[
+    'application_id',
+    'database_list',
+    'encoding',
+    'freelist_count',
+    'max_page_count',
+    'page_count',
+    'schema_version',
+  ],
+  ...['collation_list', 'compile_options', 'function_list', 'module_list', 'pragma_list'],
+]);
 const LOCAL_FUNCTIONS =
   /^(_kontiki\w+|total_changes|load_extension|fts5_source_id|sqlite_(version|source_id|offset|compileoption_\w+))$/i;
 
@@ -51,6 +64,17 @@ export function denialOf(
   if (names.some(name => name?.startsWith(RECORDS_TABLE)))
     return `${RECORDS_TABLE}: that table belongs to the node`;
   return names.includes('dbstat') ? `dbstat: ${DIFFERS}` : null;
+}
+
+/** Whether the action is a PRAGMA that only a read may use, because reads never enter the log. */
+export function isReadingPragma([action, first, value]: Action): boolean {
+  if (action !== sqlite().constants['SQLITE_PRAGMA']) return false;
+  const name = first!.toLowerCase();
+  return (
+    name === 'table_list' ||
+    name === 'integrity_check' ||
+    (value === null && READING_PRAGMAS.has(name))
+  );
 }
 
 /** Like denialOf(), for the clauses that the authorizer does not see. */

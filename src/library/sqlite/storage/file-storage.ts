@@ -103,7 +103,7 @@ export class FileStorage implements DatabaseStorage {
   read<T>(run: (connection: Connection) => T, sql = '', snapshot?: ReadSnapshot): T {
     const reader = snapshot?.connection ?? this.#reader;
     // FTS5 would check its rows against the index that this connection saw last, and report damage.
-    if (/quick_check/i.test(sql)) reader.resetSchema();
+    if (/(quick|integrity)_check/i.test(sql)) reader.resetSchema();
     return run(reader);
   }
 

@@ -174,6 +174,34 @@ describe.runIf(HAS_SQLITE)('libsqlClient()', { timeout: 60_000 }, () => {
 });
 
 describe.runIf(HAS_SQLITE)('the other drivers', { timeout: 60_000 }, () => {
+  test('answer PRAGMAs that only read, and let no write use them', async () => {
+    const cluster = await fileCluster({}, [1]);
+    const db = cluster.db(1);
+    await db.exec('CREATE TABLE t (n); CREATE VIRTUAL TABLE words USING fts5(word)');
+    const check = async (client: SqlClient) => {
+      expect(await client.values('PRAGMA integrity_check(5)')).toEqual([['ok']]);
+      for (const name of ['page_count', 'schema_version', 'database_list', 'encoding'])
+        expect(await client.get(`PRAGMA ${name}`)).toBeDefined();
+      expect(await client.all('SELECT * FROM pragma_page_count')).toHaveLength(1);
+      for (const name of ['schema_version', 'max_page_count', 'application_id'])
+        await expect(client.run(`PRAGMA ${name} = 1`)).rejects.toThrow("can't use");
+    };
+    for (const client of [db, reports(cluster.sql(1)), db]) {
+      await db.run("INSERT INTO words VALUES ('a')");
+      await check(client);
+    }
+    await db.transaction(check);
+    await expect(db.run('INSERT INTO t SELECT * FROM pragma_page_count')).rejects.toThrow(
+      "can't use",
+    );
+  });
+
+  test("hide the node's table from schema tools on Kysely", async () => {
+    const db = new Kysely({ dialect: kontikiDialect((await memoryCluster(1)).cluster) });
+    for (const list of [sql`SELECT name FROM sqlite_master`, sql`PRAGMA table_list`])
+      expect(JSON.stringify((await list.execute(db)).rows)).not.toContain('_kontiki');
+  });
+
   test('answer tuning PRAGMAs without running them', async () => {
     const { db } = await memoryCluster(1);
     await db.exec('PRAGMA synchronous = OFF; PRAGMA cache_size = -64000; PRAGMA busy_timeout(1)');

@@ -1,5 +1,8 @@
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
 import { createClient } from '@libsql/client';
 import express from 'express';
+import fastify, { type FastifyReply, type FastifyRequest } from 'fastify';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { libsqlHandler } from '../../../../src/library/sqlite/index.ts';
 import { Prng } from '../../../../src/verify/sim/time/prng.ts';
@@ -9,6 +12,7 @@ import { memoryCluster } from '../database.ts';
 import { SCHEMA, serve, TOKEN } from './serve.ts';
 
 const execute = (sql: string) => ({ type: 'execute', stmt: { sql } });
+const STORE = { type: 'store_sql', sql_id: 1, sql: 'SELECT 1' };
 const UNFINISHED = { requests: [execute('BEGIN'), execute('DELETE FROM posts')] };
 
 async function open() {
@@ -111,12 +115,106 @@ describe.runIf(HAS_SQLITE)('libsqlHandler()', { timeout: 60_000 }, () => {
     expect(await countPosts()).toBe(2);
   });
 
+  test('continues a stream without a transaction or texts on a handler that does not have it', async () => {
+    const { cluster, post } = await open();
+    const other = libsqlHandler(cluster, { token: TOKEN });
+    const { baton } = await post({
+      requests: ['INSERT INTO users (id) VALUES (7)', 'PRAGMA foreign_keys = OFF'].map(execute),
+    });
+    const requests = ['SELECT last_insert_rowid()', 'PRAGMA foreign_keys'].map(execute);
+    expect(await post({ baton, requests }, other)).toMatchObject({
+      results: ['7', '0'].map(value => ({ response: { result: { rows: [[{ value }]] } } })),
+    });
+    const stored = await post({ baton, requests: [STORE] });
+    expect((await post({ baton: stored.baton, requests }, other)).code).toBe('STREAM_EXPIRED');
+  });
+
+  test("serves libSQL's native client", async () => {
+    const { url, countPosts } = await open();
+    const script = `
+      const db = new (require('libsql'))('${url}', { authToken: '${TOKEN}' });
+      const add = (...values) => db.prepare('INSERT INTO users (email, data) VALUES (?, ?)').run(...values);
+      const seen = [add('c', Buffer.from([255])).changes];
+      try { db.transaction(() => { db.exec('DELETE FROM posts'); add('c', null); })(); } catch (error) { seen.push(error.message); }
+      db.transaction(() => add('d', null))();
+      seen.push(db.prepare('SELECT email, hex(data) AS data FROM users WHERE id > :id').all({ id: 2 }));
+      console.log(JSON.stringify(seen));`;
+    const { stdout } = await promisify(execFile)(process.execPath, ['-e', script], {
+      timeout: 50_000,
+    });
+    expect(JSON.parse(stdout)).toEqual([
+      1,
+      expect.stringContaining('UNIQUE'),
+      [
+        { email: 'c', data: 'FF' },
+        { email: 'd', data: '' },
+      ],
+    ]);
+    expect(await countPosts()).toBe(2);
+  });
+
+  test('describes a statement without running it, and knows whether a transaction is open', async () => {
+    const { post, countPosts } = await open();
+    const described = {
+      type: 'describe',
+      sql: 'DELETE FROM posts RETURNING author, :a + ? + :a + ?4 AS n',
+    };
+    const steps = [{ condition: { type: 'is_autocommit' }, stmt: { sql: 'wrong' } }];
+    const result = {
+      params: [':a', null, null, '?4'].map(name => ({ name })),
+      cols: [{ name: 'author' }, { name: 'n' }],
+      is_readonly: false,
+    };
+    const requests = [
+      described,
+      execute('BEGIN'),
+      described,
+      { type: 'get_autocommit' },
+      { type: 'batch', batch: { steps } },
+      execute('COMMIT'),
+    ];
+    const responses = [
+      { result },
+      {},
+      { result },
+      { is_autocommit: false },
+      { result: { step_errors: [null] } },
+      {},
+    ];
+    expect(await post({ requests })).toMatchObject({
+      results: responses.map(response => ({ response })),
+    });
+    expect(await countPosts()).toBe(2);
+  });
+
+  test('is a route of Next.js, and names a body that a framework has read', async () => {
+    const { handler, url } = await open();
+    const ask = (config: object) =>
+      createClient({ url, authToken: TOKEN, ...config }).execute('SELECT 1');
+    const asNext = (request: Request) =>
+      handler.fetch(new Proxy(request, { get: (target, name) => Reflect.get(target, name) }), {
+        params: Promise.resolve({}),
+      });
+    expect((await ask({ fetch: asNext })).rows).toHaveLength(1);
+    const reading = (request: Request) => request.text().then(() => asNext(request));
+    await expect(ask({ fetch: reading })).rejects.toThrow('already read');
+    const route = (request: FastifyRequest, reply: FastifyReply) =>
+      handler(request.raw, reply.hijack().raw);
+    const app = fastify()
+      .all('/late/*', route)
+      .all('/early/*', { onRequest: route }, () => {});
+    await app.ready();
+    const base = await serve(app.routing);
+    await expect(ask({ url: `${base}/late/` })).rejects.toThrow('already read');
+    expect((await ask({ url: `${base}/early/` })).rows).toHaveLength(1);
+  });
+
   test('bounds the open streams, and closes idle ones', async () => {
     const { cluster, post } = await open();
     await cluster.close();
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
     onTestFinished(() => void vi.useRealTimers());
-    for (let i = 0; i < 256; i++) await post({ requests: [] });
+    for (let i = 0; i < 256; i++) await post({ requests: [STORE] });
     expect((await post({ requests: [] })).code).toBe('OVERLOADED');
     vi.advanceTimersByTime(30_000);
     expect((await post({ requests: [] })).status).toBe(200);

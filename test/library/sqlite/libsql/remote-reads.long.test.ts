@@ -41,7 +41,7 @@ describe.runIf(HAS_SQLITE)('a read over a socket', { timeout: 60_000 }, () => {
       expect(await client.execute(statement).catch(String)).toEqual(
         await local.execute(statement).catch(String),
       );
-    await expect(client.execute('SELECT * FROM pragma_database_list')).rejects.toThrow("can't use");
+    await expect(client.execute('SELECT * FROM pragma_secure_delete')).rejects.toThrow("can't use");
   });
 
   test('needs no process for a lookup, and works if none can start', async () => {

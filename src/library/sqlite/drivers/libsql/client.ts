@@ -4,16 +4,12 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { checkNames, wrongValue } from '../../../../core/base/check-options.ts';
 import type { Query } from '../../engine/query.ts';
 import { kindOf, statementsOf } from '../../sql/statements.ts';
-import { type Client, clientOf, type SqlClient, type SqlSource } from '../client.ts';
-import { LibsqlError } from './errors.ts';
+import type { Client } from '../client.ts';
+import { clientOf } from '../node-client.ts';
+import type { SqlClient, SqlSource } from '../sql-client.ts';
+import { LibsqlError, nestedBeginError, transactionClosedError } from './errors.ts';
 import { afterTransaction } from './outer-writes.ts';
-import {
-  type Answer,
-  type CounterOwner,
-  nestedBeginError,
-  Session,
-  transactionClosedError,
-} from './session.ts';
+import { type Answer, type CounterOwner, Session } from './session.ts';
 import { SharedConnection } from './shared-connection.ts';
 import type {
   Arguments,
@@ -47,7 +43,6 @@ export function libsqlClient(
 /** The last transaction that the calling function has begun. */
 const begunHere = new AsyncLocalStorage<Session>();
 const WRITES = ['change', 'write', 'boundary', 'savepoint'];
-const RESERVES = ['boundary', 'savepoint', 'keysOff'];
 const ignore = (): void => {};
 
 class SessionsClient implements LibsqlClient {
@@ -68,10 +63,8 @@ class SessionsClient implements LibsqlClient {
     return this.#call(async () => {
       const query = queryFor(statement, args);
       if (query.kind === 'read') return new Results(await this.#read(query), this.#intMode);
-      const shared = this.#shared;
-      const answer = await shared.run(
-        RESERVES.includes(query.kind) ? 'reserve' : 'write',
-        caller => shared.session.execute(query, caller),
+      const answer = await this.#shared.write(
+        query,
         WRITES.includes(query.kind) ? this.#afterOwn(query.sql) : null,
       );
       return new Results(answer, this.#intMode);

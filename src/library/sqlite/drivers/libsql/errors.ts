@@ -29,3 +29,22 @@ export function libsqlErrorOf(error: unknown): LibsqlError | KontikiError {
   const { errcode = SQLITE_ERROR } = error as { errcode?: number };
   return new LibsqlError(errcode, messageOf(error));
 }
+
+export function hasExceededHold(error: unknown): boolean {
+  if (!(error instanceof KontikiError)) return false;
+  return error.code === 'TIMEOUT' && error.outcome === 'not-applied' && error.cause === undefined;
+}
+
+export function outerWriteError(cause: unknown): KontikiError {
+  const text =
+    "this call of the outer client has waited for its caller's own transaction, until that ran out of time. Neither has changed anything. Within a transaction, write through the transaction.";
+  return new KontikiError('TIMEOUT', 'not-applied', text, { cause });
+}
+
+export function transactionClosedError(): Error {
+  return new LibsqlError('TRANSACTION_CLOSED', 'the transaction is closed.');
+}
+
+export function nestedBeginError(): Error {
+  return libsqlErrorOf(new Error('cannot start a transaction within a transaction'));
+}

@@ -7,7 +7,9 @@ import { onAbort } from '../../../../core/base/abort.ts';
 import { checkNames, invalid } from '../../../../core/base/check-options.ts';
 import { messageOf } from '../../../../core/base/errors.ts';
 import { excerptOf } from '../../sql/excerpt.ts';
-import { type Client, clientOf, database, nodeOf, type SqlNode } from '../client.ts';
+import type { Client } from '../client.ts';
+import { clientOf, database } from '../node-client.ts';
+import { nodeOf, type SqlNode } from '../sql-client.ts';
 import { HttpError, pipelineOf, requestsOf, type StreamRequest } from './hrana-requests.ts';
 import { Stream } from './hrana-stream.ts';
 
@@ -22,7 +24,10 @@ const HEADERS = { 'content-type': 'application/json', 'cache-control': 'no-store
 export interface LibsqlHandler {
   (request: IncomingMessage, response: ServerResponse): void;
   /** The same for the `fetch` option of @libsql/client, or a route of Next.js. It needs the token too. */
-  readonly fetch: (request: Request | URL | string, init?: RequestInit) => Promise<Response>;
+  readonly fetch: {
+    (request: Request | URL | string, init?: RequestInit): Promise<Response>;
+    (request: Request, context: { params: Promise<unknown> }): Promise<Response>;
+  };
 }
 
 /**
@@ -57,12 +62,18 @@ export function libsqlHandler(
       })
       .catch(() => response.destroy());
   };
-  const fetch: LibsqlHandler['fetch'] = async (given, init) => {
-    const isRequest = typeof given === 'object' && 'headers' in given && init === undefined;
+  const fetch = async (given: Request | URL | string, init?: object): Promise<Response> => {
+    // Next.js passes its context, and a proxy that `new Request()` can't copy.
+    const hasInit = ['method', 'headers', 'body', 'signal'].some(name => name in (init ?? {}));
+    const isRequest = typeof given === 'object' && 'headers' in given && !hasInit;
     const request = isRequest ? given : new Request(given, init);
     const { method, url, headers, body } = request;
-    // Older clients use node-fetch, whose body is a Buffer.
-    const chunks = () => (ArrayBuffer.isView(body) ? [body] : (body ?? [])) as Chunks;
+    const chunks = (): Chunks => {
+      // Older clients use node-fetch, whose body is a Buffer.
+      if (ArrayBuffer.isView(body)) return [body] as Chunks;
+      if (request.bodyUsed) throw bodyReadError();
+      return (body ?? []) as Chunks;
+    };
     const [status, text] = await server.answer({
       method,
       url,
@@ -93,7 +104,7 @@ class HranaServer {
   readonly #node: SqlNode;
   readonly #client: Client;
   readonly #tokenHash: Buffer;
-  /** The streams between two requests, by their batons. A baton is used once. */
+  /** The streams with a transaction or stored texts, by batons that are used once. The baton of any other stream is its state. */
   readonly #idle = new Map<string, { stream: Stream; timer: NodeJS.Timeout }>();
   #running = 0;
 
@@ -105,7 +116,7 @@ class HranaServer {
 
   async answer(call: Call): Promise<[status: number, body: string]> {
     try {
-      return [200, JSON.stringify(await this.#route(call))];
+      return [200, await this.#route(call)];
     } catch (error) {
       const { status, code } =
         error instanceof HttpError ? error : { status: 500, code: 'INTERNAL' };
@@ -114,26 +125,39 @@ class HranaServer {
     }
   }
 
-  async #route(call: Call): Promise<object> {
+  async #route(call: Call): Promise<string> {
     const token = /^Bearer (.+)$/i.exec(String(call.header('authorization')))?.[1] ?? '';
     if (!timingSafeEqual(hashOf(token), this.#tokenHash))
       throw new HttpError(401, 'UNAUTHORIZED', 'the token of libsqlHandler() is missing or wrong.');
     const path = call.url.split('?', 1)[0]!;
-    if (call.method === 'GET' && path.endsWith('/v2')) return {};
-    if (call.method === 'POST' && path.endsWith('/v2/pipeline')) return this.#pipeline(call);
-    throw new HttpError(404, 'NOT_FOUND', 'this handler serves Hrana 2, at POST v2/pipeline.');
+    if (call.method === 'GET' && /\/v[23]$/.test(path)) return '{}';
+    if (call.method === 'POST' && /\/(v[23]\/pipeline|v3\/cursor)$/.test(path))
+      return this.#pipeline(call, path.endsWith('cursor'));
+    throw new HttpError(
+      404,
+      'NOT_FOUND',
+      'this handler serves Hrana 2 and 3 in JSON, at POST v2/pipeline, v3/pipeline and v3/cursor.',
+    );
   }
 
-  async #pipeline(call: Call): Promise<object> {
-    const pipeline = pipelineOf(await textOf(call.body()));
-    const stream = pipeline.baton === null ? this.#open(call) : this.#take(pipeline.baton);
+  async #pipeline(call: Call, isCursor: boolean): Promise<string> {
+    const pipeline = pipelineOf(await textOf(call.body()), isCursor);
+    const stream = this.#take(pipeline.baton) ?? this.#open(call, pipeline.baton);
     const forget = call.onLeft(() => stream.abort());
     this.#running += 1;
     try {
       const requests = requestsOf(pipeline.requests);
       if (call.header('x-kontiki-console')) this.#log(requests);
-      const results = await stream.run(requests);
-      return { baton: stream.isClosed ? null : this.#keep(stream), base_url: null, results };
+      const [first] = requests;
+      const results = await (isCursor && first?.type === 'batch'
+        ? stream.cursor(first.steps)
+        : stream.run(requests));
+      const head = {
+        baton: stream.isClosed ? null : (stream.state ?? this.#keep(stream)),
+        base_url: null,
+      };
+      if (!isCursor) return JSON.stringify({ ...head, results });
+      return [head, ...results].map(line => `${JSON.stringify(line)}\n`).join('');
     } catch (error) {
       await stream.close();
       throw error;
@@ -143,9 +167,13 @@ class HranaServer {
     }
   }
 
-  #open({ isRemote }: Call): Stream {
-    if (this.#running + this.#idle.size < STREAMS_MAX)
-      return new Stream(this.#client.with({ isRemote }));
+  #open({ isRemote }: Call, baton: string | null): Stream {
+    const stream = new Stream(this.#client.with({ isRemote }));
+    if (baton !== null && !stream.restore(baton)) {
+      const text = `the request has not run, because this node does not have its stream. The stream was idle for ${IDLE_MS} ms, or began in another process, and its open transaction is rolled back. Connect to one node, not through a load balancer.`;
+      throw new HttpError(400, 'STREAM_EXPIRED', text);
+    }
+    if (this.#running + this.#idle.size < STREAMS_MAX) return stream;
     throw new HttpError(
       503,
       'OVERLOADED',
@@ -153,20 +181,17 @@ class HranaServer {
     );
   }
 
-  #take(baton: string): Stream {
-    const idle = this.#idle.get(baton);
-    if (idle === undefined) {
-      const text = `the request has not run, because this node does not have its stream. The stream was idle for ${IDLE_MS} ms, or began in another process, and its open transaction is rolled back. Connect to one node, not through a load balancer.`;
-      throw new HttpError(400, 'STREAM_EXPIRED', text);
-    }
-    this.#idle.delete(baton);
+  #take(baton: string | null): Stream | null {
+    const idle = baton === null ? undefined : this.#idle.get(baton);
+    if (idle === undefined) return null;
+    this.#idle.delete(baton!);
     clearTimeout(idle.timer);
     return idle.stream;
   }
 
   #keep(stream: Stream): string {
     const baton = randomUUID();
-    const timer = setTimeout(() => void this.#take(baton).close(), IDLE_MS).unref();
+    const timer = setTimeout(() => void this.#take(baton)?.close(), IDLE_MS).unref();
     this.#idle.set(baton, { stream, timer });
     return baton;
   }
@@ -205,9 +230,16 @@ function onDisconnect(
 /** A middleware such as express.json() may have read the body already. */
 function chunksOf(request: IncomingMessage & { body?: unknown }): Chunks {
   if (!request.readableEnded) return request.iterator({ destroyOnReturn: false });
-  const { body = '' } = request;
+  const { body } = request;
+  if (body === undefined) throw bodyReadError();
   if (body instanceof Uint8Array) return [body];
   return [Buffer.from(typeof body === 'string' ? body : JSON.stringify(body))];
+}
+
+function bodyReadError(): HttpError {
+  const text =
+    "the server's framework has already read the body of this request, so nothing has run. Call libsqlHandler() before the body parser, in Fastify from an onRequest hook.";
+  return new HttpError(400, 'BAD_REQUEST', text);
 }
 
 async function textOf(body: Chunks): Promise<string> {

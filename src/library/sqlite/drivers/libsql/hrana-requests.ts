@@ -1,4 +1,4 @@
-// Parses a pipeline of Hrana 2, libSQL's protocol, from JSON. A malformed one is refused before any part of it runs.
+// Parses a pipeline of Hrana 2 or 3, libSQL's protocol, from JSON. A malformed one is refused before any part of it runs.
 
 import type { SqlValue } from '../../database.ts';
 
@@ -31,26 +31,33 @@ export type StepOutcome = 'ok' | 'error' | 'skipped';
 
 export interface Step {
   readonly statement: Statement;
-  readonly condition: (earlier: readonly StepOutcome[]) => boolean;
+  readonly condition: (earlier: readonly StepOutcome[], isAutocommit: boolean) => boolean;
 }
 
 export type StreamRequest =
-  | { readonly type: 'close' | 'describe' }
+  | { readonly type: 'close' | 'get_autocommit' }
   | { readonly type: 'execute'; readonly statement: Statement }
   | { readonly type: 'batch'; readonly steps: readonly Step[] }
-  | { readonly type: 'sequence'; readonly text: Text }
+  | { readonly type: 'sequence' | 'describe'; readonly text: Text }
   | { readonly type: 'store_sql'; readonly id: number; readonly sql: string }
   | { readonly type: 'close_sql'; readonly id: number };
 
-export function pipelineOf(body: string): { baton: string | null; requests: unknown } {
+/** A cursor is a pipeline of one batch. */
+export function pipelineOf(
+  body: string,
+  isCursor: boolean,
+): { baton: string | null; requests: unknown } {
   let json: unknown;
   try {
     json = JSON.parse(body);
   } catch {
     throw malformed('the body', 'JSON');
   }
-  const { baton = null, requests } = object(json, 'the body');
-  return { baton: baton === null ? null : string(baton, 'baton'), requests };
+  const { baton = null, requests, batch } = object(json, 'the body');
+  return {
+    baton: baton === null ? null : string(baton, 'baton'),
+    requests: isCursor ? [{ type: 'batch', batch }] : requests,
+  };
 }
 
 export function requestsOf(json: unknown): StreamRequest[] {
@@ -68,12 +75,13 @@ function requestOf(json: unknown): StreamRequest {
   const { type, stmt, batch, sql, sql_id } = object(json, 'a request');
   switch (type) {
     case 'close':
-    case 'describe':
+    case 'get_autocommit':
       return { type };
     case 'execute':
       return { type, statement: statementOf(stmt) };
     case 'batch':
       return { type, steps: array(object(batch, 'batch')['steps'], 'steps').map(stepOf) };
+    case 'describe':
     case 'sequence':
       return { type, text: textOf(sql, sql_id) };
     case 'store_sql':
@@ -81,7 +89,7 @@ function requestOf(json: unknown): StreamRequest {
     case 'close_sql':
       return { type, id: integer(sql_id, 'sql_id') };
     default:
-      throw malformed('the type of a request', 'one of Hrana 2');
+      throw malformed('the type of a request', 'one of Hrana 3');
   }
 }
 
@@ -97,18 +105,19 @@ function conditionOf(json: unknown, position: number, depth: number): Step['cond
   if (depth > CONDITION_DEPTH_MAX)
     throw malformed('a condition', `at most ${CONDITION_DEPTH_MAX} levels deep`);
   const { type, step, cond, conds } = object(json, 'a condition');
+  if (type === 'is_autocommit') return (_, isAutocommit) => isAutocommit;
   if (type === 'ok' || type === 'error') {
     const at = integer(step, 'step');
     if (at < 0 || at >= position) throw malformed('the step of a condition', 'an earlier one');
     return earlier => earlier[at] === type;
   }
   if (type !== 'not' && type !== 'and' && type !== 'or')
-    throw malformed('the type of a condition', 'one of Hrana 2');
+    throw malformed('the type of a condition', 'one of Hrana 3');
   const parts = (type === 'not' ? [cond] : array(conds, 'conds')).map(part =>
     conditionOf(part, position, depth + 1),
   );
-  if (type === 'not') return earlier => !parts[0]!(earlier);
-  return earlier => parts[type === 'and' ? 'every' : 'some'](holds => holds(earlier));
+  if (type === 'not') return (...state) => !parts[0]!(...state);
+  return (...state) => parts[type === 'and' ? 'every' : 'some'](holds => holds(...state));
 }
 
 function statementOf(json: unknown): Statement {

@@ -2,17 +2,32 @@
 
 import { KontikiError } from '../../../../core/base/errors.ts';
 import type { SqlValue } from '../../database.ts';
-import { queryOf } from '../../engine/query.ts';
+import { type Column, queryOf } from '../../engine/query.ts';
+import { verbOf } from '../../sql/tokens.ts';
 import type { Client } from '../client.ts';
 import { LibsqlError, libsqlErrorOf } from './errors.ts';
 import type { Statement, Step, StepOutcome, StreamRequest, Text } from './hrana-requests.ts';
 import { Session } from './session.ts';
-import { parametersFor } from './sql-text.ts';
+import { parameterNamesOf, parametersFor } from './sql-text.ts';
 
 const RESULT_BYTES_MAX = 32 * 1024 * 1024;
 const STORED_TEXTS_MAX = 200;
 const STORED_CHARS_MAX = 4 * 1024 * 1024;
 const MESSAGE_CHARS_MAX = 1000;
+
+const STATE = /^(-?\d{1,19}):(\d{1,15}):([01])([01])$/;
+
+interface StatementJson {
+  readonly cols: object[];
+  readonly rows: object[][];
+  readonly affected_row_count: number;
+  readonly last_insert_rowid: string | null;
+}
+
+interface BatchJson {
+  readonly step_results: (StatementJson | null)[];
+  readonly step_errors: (object | null)[];
+}
 
 export class Stream {
   isClosed = false;
@@ -27,6 +42,39 @@ export class Stream {
     });
   }
 
+  /** All that restore() needs to continue this stream. Null while it has a transaction or stored texts. */
+  get state(): string | null {
+    const { isInTransaction, counters, hasKeysOff, allowsRollback } = this.#session;
+    if (isInTransaction || this.#texts.size > 0) return null;
+    return `${counters.rowId}:${counters.changes}:${Number(hasKeysOff)}${Number(allowsRollback)}`;
+  }
+
+  /** Returns false if the text is no `state`. */
+  restore(state: string): boolean {
+    const [, rowId, changes, hasKeysOff, allowsRollback] = STATE.exec(state) ?? [];
+    if (rowId === undefined) return false;
+    this.#session.counters = { rowId: BigInt(rowId), changes: Number(changes) };
+    this.#session.hasKeysOff = hasKeysOff === '1';
+    this.#session.allowsRollback = allowsRollback === '1';
+    return true;
+  }
+
+  /** Returns the entries of a cursor. The batch runs to its end first, so a slow reader holds no lock. */
+  async cursor(steps: readonly Step[]): Promise<object[]> {
+    this.#budget = { bytes: RESULT_BYTES_MAX };
+    const { step_results: results, step_errors: errors } = await this.#batch(steps);
+    return results.flatMap((result, step): object[] => {
+      if (result === null)
+        return errors[step] ? [{ type: 'step_error', step, error: errors[step] }] : [];
+      const { cols, rows, ...counts } = result;
+      return [
+        { type: 'step_begin', step, cols },
+        ...rows.map(row => ({ type: 'row', row })),
+        { type: 'step_end', ...counts },
+      ];
+    });
+  }
+
   /** Runs all requests, also after an error. */
   async run(requests: readonly StreamRequest[]): Promise<object[]> {
     this.#budget = { bytes: RESULT_BYTES_MAX };
@@ -34,7 +82,8 @@ export class Stream {
     for (const request of requests) {
       try {
         const result = await this.#respond(request);
-        results.push({ type: 'ok', response: { type: request.type, result } });
+        const field = request.type === 'get_autocommit' ? 'is_autocommit' : 'result';
+        results.push({ type: 'ok', response: { type: request.type, [field]: result } });
       } catch (error) {
         results.push({ type: 'error', error: errorJson(error) });
       }
@@ -70,11 +119,28 @@ export class Stream {
       case 'close':
         return this.close();
       case 'describe':
-        throw new LibsqlError('BAD_REQUEST', 'describe is not supported. Execute the statement.');
+        return this.#describe(this.#sqlOf(request.text));
+      case 'get_autocommit':
+        return !this.#session.isInTransaction;
     }
   }
 
-  async #execute({ text, values, named, wantsRows }: Statement): Promise<object> {
+  /** Other statements than queries and changes have no columns, and are checked when they run. */
+  async #describe(sql: string): Promise<object> {
+    const query = queryOf(sql, [], 'none');
+    const answer =
+      query.kind === 'read' || query.kind === 'change'
+        ? await this.#session.execute({ ...query, kind: 'read', isDescription: true })
+        : null;
+    return {
+      params: answer === null ? [] : parameterNamesOf(query.sql).map(name => ({ name })),
+      cols: answer?.columns.map(columnJson) ?? [],
+      is_explain: verbOf(sql) === 'EXPLAIN',
+      is_readonly: query.kind !== 'change' && query.kind !== 'write',
+    };
+  }
+
+  async #execute({ text, values, named, wantsRows }: Statement): Promise<StatementJson> {
     const sql = this.#sqlOf(text);
     const query = queryOf(
       sql,
@@ -83,14 +149,14 @@ export class Stream {
     );
     const answer = await this.#session.execute({ ...query, budget: this.#budget });
     return {
-      cols: answer.columns.map(({ name, type }) => ({ name, decltype: type })),
+      cols: answer.columns.map(columnJson),
       rows: answer.rows.map(row => row.map(valueJson)),
       affected_row_count: answer.changes,
       last_insert_rowid: answer.rowId?.toString() ?? null,
     };
   }
 
-  #batch(steps: readonly Step[]): Promise<object> {
+  #batch(steps: readonly Step[]): Promise<BatchJson> {
     const { bytes } = this.#budget;
     return this.#session.withRetry(() => {
       this.#budget = { bytes };
@@ -98,12 +164,12 @@ export class Stream {
     });
   }
 
-  async #runSteps(steps: readonly Step[]): Promise<object> {
+  async #runSteps(steps: readonly Step[]): Promise<BatchJson> {
     const outcomes = steps.map((): StepOutcome => 'skipped');
-    const results = steps.map((): object | null => null);
-    const errors = [...results];
+    const results = steps.map((): StatementJson | null => null);
+    const errors: (object | null)[] = [...results];
     for (const [at, { condition, statement }] of steps.entries()) {
-      if (!condition(outcomes)) continue;
+      if (!condition(outcomes, !this.#session.isInTransaction)) continue;
       try {
         results[at] = await this.#execute(statement);
         outcomes[at] = 'ok';
@@ -140,6 +206,10 @@ function errorJson(caught: unknown): object {
   const [{ code }, message] = [error, error.text.slice(0, MESSAGE_CHARS_MAX)];
   if (!(error instanceof KontikiError)) return { code, message };
   return { code, message: `${message} (outcome: ${error.outcome})`, outcome: error.outcome };
+}
+
+function columnJson({ name, type }: Column): object {
+  return { name, decltype: type };
 }
 
 function valueJson(value: SqlValue): object {

@@ -10,9 +10,16 @@ import { boundaryOf, pragmaOf, savepointOf } from '../../sql/control-statements.
 import { statementsOf } from '../../sql/statements.ts';
 import { trimStart } from '../../sql/tokens.ts';
 import { type Client, TransactionClient } from '../client.ts';
-import type { ReadTransaction } from '../read-transaction.ts';
 import { BatchAttempt } from './batch-attempt.ts';
-import { LibsqlError, libsqlErrorOf } from './errors.ts';
+import {
+  hasExceededHold,
+  LibsqlError,
+  libsqlErrorOf,
+  nestedBeginError,
+  outerWriteError,
+  transactionClosedError,
+} from './errors.ts';
+import { foldedName, releasesFirstSavepoint, type Transaction } from './session-transaction.ts';
 import { adaptedSql, type Counters, originalName } from './sql-text.ts';
 
 export interface Answer {
@@ -35,25 +42,10 @@ export interface SessionOptions {
   readonly isPipelined?: boolean;
   /** The session is that of a transaction() or batch(), so no statement may run alone after a rollback. */
   readonly isTransaction?: boolean;
+  /** A pool reuses the connection after any failed COMMIT, and sends no ROLLBACK. */
+  readonly isPooled?: boolean;
   /** Called when a BEGIN has failed, or its transaction has and is still open. */
   readonly onFailure?: (error: unknown, hadBegun: boolean) => void;
-}
-
-interface Transaction {
-  /** Null until it has the write lock or a snapshot. */
-  client: TransactionClient | ReadTransaction | null;
-  readonly isReadOnly: boolean;
-  /** The release of the first savepoint commits it. */
-  readonly beganWithSavepoint: boolean;
-  readonly savepoints: string[];
-  /** A new object for each statement. */
-  last: Pick<Query, 'sql'>;
-  /** Set when it was aborted, or its BEGIN or COMMIT has failed. Every statement but ROLLBACK then gets this error. */
-  failure: unknown;
-  hasReportedFailure: boolean;
-  /** The calls of whenEnded(). Each gets the error that has aborted the transaction, if any. */
-  readonly waiters: ((error?: unknown) => void)[];
-  end(commits: boolean): Promise<void>;
 }
 
 const ROLLED_BACK = Symbol('rolled back');
@@ -62,14 +54,14 @@ const ignore = (): void => {};
 export class Session {
   hasKeysOff = false;
   counters: Counters = { rowId: 0n, changes: 0 };
+  /** A failed COMMIT has ended its transaction, and many programs still send ROLLBACK. */
+  allowsRollback = false;
   readonly #client: Client;
   readonly #options: SessionOptions;
   #open: Transaction | null = null;
   #attempt: BatchAttempt | null = null;
   #isClosed = false;
   #wasRolledBack = false;
-  /** A failed COMMIT has ended its transaction, and many programs still send ROLLBACK. */
-  #allowsRollback = false;
   /** The calls that run in order, and the end of the last one. */
   #queued = 0;
   #last: Promise<unknown> = Promise.resolve();
@@ -129,10 +121,13 @@ export class Session {
   }
 
   async runScript(script: string, owner: CounterOwner = this): Promise<void> {
-    await this.executeAll(
-      statementsOf(script).map(sql => queryOf(sql, [], 'none')),
-      owner,
-    );
+    const { migrator } = this.#client;
+    const hadKeysOff = migrator?.hasKeysOff ?? false;
+    const queries = statementsOf(script).map(sql => queryOf(sql, [], 'none'));
+    await this.executeAll(queries, owner).catch(error => {
+      if (migrator !== null) migrator.hasKeysOff = hadKeysOff;
+      throw error;
+    });
   }
 
   /** Gives a batch that is one whole transaction the second attempt of a single statement. No other call may run meanwhile. */
@@ -235,19 +230,29 @@ export class Session {
       case 'keysOn':
       case 'keysOff':
         // As in SQLite, this has no effect within a transaction.
-        if (open === null) this.hasKeysOff = kind === 'keysOff';
+        if (open === null) this.#setKeysOff(kind === 'keysOff');
         return;
       case 'deferKeys':
       case 'endDeferral':
         return open === null ? undefined : this.#send(query, owner);
       case 'read':
         if (pragmaOf(text)?.name !== 'foreign_keys') return this.#send(query, owner);
-        return this.#send({ ...query, sql: `SELECT ${!this.hasKeysOff} AS foreign_keys` }, owner);
+        return this.#send({ ...query, sql: `SELECT ${this.#hasKeysOn} AS foreign_keys` }, owner);
       default:
         if (open?.isReadOnly)
           throw new LibsqlError(SQLITE_READONLY, 'attempt to write a readonly database');
         return this.#send(query, owner);
     }
+  }
+
+  get #hasKeysOn(): boolean {
+    return !this.hasKeysOff && !this.#client.migrator?.hasKeysOff;
+  }
+
+  #setKeysOff(areOff: boolean): void {
+    const { migrator } = this.#client;
+    if (migrator !== null) migrator.hasKeysOff = areOff;
+    if (migrator === null || !areOff) this.hasKeysOff = areOff;
   }
 
   #countersOf(owner: CounterOwner): Counters {
@@ -268,6 +273,7 @@ export class Session {
       kind: query.kind,
       shape: query.shape,
       budget: query.budget,
+      isDescription: query.isDescription,
       isTyped: true,
       keys: isRead ? undefined : keys,
     });
@@ -367,17 +373,17 @@ export class Session {
 
   /** After an error of SQLite the transaction stays open, as it does there. Knex sends nothing after any failed COMMIT. */
   #commitFailed(error: unknown): void {
-    if (!(error instanceof KontikiError)) return;
+    if (!(error instanceof KontikiError) && !this.#options.isPooled) return;
     this.#open = null;
-    this.#wasRolledBack = this.#allowsRollback = true;
+    this.#wasRolledBack = this.allowsRollback = true;
   }
 
   /** Always ends the transaction. Rejects only if the caller has yet to learn that it may have read uncommitted rows. */
   async #rollBack(): Promise<void> {
     const open = this.#open;
     if (open === null) {
-      if (!this.#allowsRollback) throw new Error('cannot rollback - no transaction is active');
-      this.#allowsRollback = false;
+      if (!this.allowsRollback) throw new Error('cannot rollback - no transaction is active');
+      this.allowsRollback = false;
       return;
     }
     this.#open = null;
@@ -387,33 +393,4 @@ export class Session {
       if (!hasExceededHold(error)) throw error;
     });
   }
-}
-
-function foldedName(name: string): string {
-  return name.replace(/[A-Z]/g, letter => letter.toLowerCase());
-}
-
-function releasesFirstSavepoint(open: Transaction, { kind, sql }: Query): boolean {
-  if (kind !== 'savepoint' || !open.beganWithSavepoint) return false;
-  const { verb, name } = savepointOf(sql)!;
-  return verb === 'RELEASE' && open.savepoints.lastIndexOf(foldedName(name)) === 0;
-}
-
-function hasExceededHold(error: unknown): boolean {
-  if (!(error instanceof KontikiError)) return false;
-  return error.code === 'TIMEOUT' && error.outcome === 'not-applied' && error.cause === undefined;
-}
-
-function outerWriteError(cause: unknown): KontikiError {
-  const text =
-    "this call of the outer client has waited for its caller's own transaction, until that ran out of time. Neither has changed anything. Within a transaction, write through the transaction.";
-  return new KontikiError('TIMEOUT', 'not-applied', text, { cause });
-}
-
-export function transactionClosedError(): Error {
-  return new LibsqlError('TRANSACTION_CLOSED', 'the transaction is closed.');
-}
-
-export function nestedBeginError(): Error {
-  return libsqlErrorOf(new Error('cannot start a transaction within a transaction'));
 }

@@ -4,10 +4,12 @@ import type { KontikiNode } from '../../../node/node.ts';
 import { writerOf } from '../../../node/transactions/writer.ts';
 import type { Query } from '../../engine/query.ts';
 import type { SqliteDatabase } from '../../machine/sqlite-database.ts';
-import { type Client, nodeOf } from '../client.ts';
+import type { Client } from '../client.ts';
+import { nodeOf } from '../sql-client.ts';
 import { type Access, Callers } from './callers.ts';
-import { type Answer, type CounterOwner, Session } from './session.ts';
+import { type Answer, type CounterOwner, Session, type SessionOptions } from './session.ts';
 
+const RESERVES = ['boundary', 'savepoint', 'keysOff'];
 const warned = new WeakSet<object>();
 
 export class SharedConnection {
@@ -16,10 +18,10 @@ export class SharedConnection {
   /** Null for the client of a transaction or a migrator, which has one caller, and for that of reports(). */
   readonly #callers: Callers | null;
 
-  constructor(client: Client) {
+  constructor(client: Client, options: Pick<SessionOptions, 'isPooled'> = {}) {
     const { source } = client;
     this.#client = client;
-    this.session = new Session(client, { onFailure: this.#failed.bind(this) });
+    this.session = new Session(client, { ...options, onFailure: this.#failed.bind(this) });
     this.#callers =
       source && new Callers(this.session, nodeOf(source).inspector.clock, () => this.#warn());
   }
@@ -35,6 +37,12 @@ export class SharedConnection {
     const caller = callers.current;
     const run = () => callers.run(caller, access, () => call(caller));
     return turn?.then(run) ?? run();
+  }
+
+  /** Runs any statement but a read. */
+  write(query: Query, turn: Promise<void> | null): Promise<Answer> {
+    const access = RESERVES.includes(query.kind) ? 'reserve' : 'write';
+    return this.run(access, caller => this.session.execute(query, caller), turn);
   }
 
   /** @param holdsLock The caller has another transaction open, for which a BEGIN on this connection may be waiting. */

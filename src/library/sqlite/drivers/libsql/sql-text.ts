@@ -41,7 +41,25 @@ export function adaptedSql({ sql, kind }: Query, { rowId, changes }: Counters): 
       ? `(/*=${withoutComments(sql.slice(name.start, close.end))}*/${value}/*=*/)`
       : null;
   });
-  return isRead && SCHEMA_TABLE.test(text) ? withoutRecordsTable(trimStart(text)) : text;
+  return isRead ? hidingRecordsTable(text) : text;
+}
+
+/** For a read. Schema tools would try to drop the node's table. */
+export function hidingRecordsTable(sql: string): string {
+  return SCHEMA_TABLE.test(sql) ? withoutRecordsTable(trimStart(sql)) : sql;
+}
+
+/** The names of the parameters by their positions, as SQLite numbers them; null for `?`. */
+export function parameterNamesOf(sql: string): (string | null)[] {
+  const names: (string | undefined)[] = [];
+  const seen = new Set<string>();
+  for (const name of parametersIn(sql)) {
+    if (name === '?') names.push(undefined);
+    else if (name[0] === '?') names[Number(name.slice(1)) - 1] ??= name;
+    else if (!seen.has(name)) names.push(name);
+    seen.add(name);
+  }
+  return Array.from(names, name => name ?? null);
 }
 
 /** SQLite names the column of an expression by its text. */

@@ -1,0 +1,33 @@
+// The state of a session's open transaction.
+
+import type { Query } from '../../engine/query.ts';
+import { savepointOf } from '../../sql/control-statements.ts';
+import type { TransactionClient } from '../client.ts';
+import type { ReadTransaction } from '../read-transaction.ts';
+
+export interface Transaction {
+  /** Null until it has the write lock or a snapshot. */
+  client: TransactionClient | ReadTransaction | null;
+  readonly isReadOnly: boolean;
+  /** The release of the first savepoint commits it. */
+  readonly beganWithSavepoint: boolean;
+  readonly savepoints: string[];
+  /** A new object for each statement. */
+  last: Pick<Query, 'sql'>;
+  /** Set when it was aborted, or its BEGIN or COMMIT has failed. Every statement but ROLLBACK then gets this error. */
+  failure: unknown;
+  hasReportedFailure: boolean;
+  /** The calls of whenEnded(). Each gets the error that has aborted the transaction, if any. */
+  readonly waiters: ((error?: unknown) => void)[];
+  end(commits: boolean): Promise<void>;
+}
+
+export function foldedName(name: string): string {
+  return name.replace(/[A-Z]/g, letter => letter.toLowerCase());
+}
+
+export function releasesFirstSavepoint(open: Transaction, { kind, sql }: Query): boolean {
+  if (kind !== 'savepoint' || !open.beganWithSavepoint) return false;
+  const { verb, name } = savepointOf(sql)!;
+  return verb === 'RELEASE' && open.savepoints.lastIndexOf(foldedName(name)) === 0;
+}

@@ -1,0 +1,206 @@
+// database(): the client of a node, which independent callers share.
+
+import { invalid } from '../../../core/base/check-options.ts';
+import { KontikiError, TRANSIENT_CODES } from '../../../core/base/errors.ts';
+import type { TransactionOptions } from '../../node/transactions/request.ts';
+import { type Writer, writerOf } from '../../node/transactions/writer.ts';
+import { NO_RESULT, type Query, type Result } from '../engine/query.ts';
+import { boundaryError, type SqlDraft } from '../machine/drafts.ts';
+import { resultCodeOf, SQLITE_CONSTRAINT } from '../native.ts';
+import { keywordsIn } from '../sql/tokens.ts';
+import { originOf } from './call-origin.ts';
+import { Client, type ClientSettings, executeIn, TransactionClient } from './client.ts';
+import { type Enclosing, enclosing } from './enclosing.ts';
+import { type Migrator, migratorOf } from './migrator.ts';
+import { Level } from './nesting.ts';
+import { read } from './read.ts';
+import { ReadTransaction } from './read-transaction.ts';
+import { REPORT_TIMEOUT_MS, withinLimits } from './report-limits.ts';
+import { runningTask } from './running-task.ts';
+import { nodeOf, type Scope, type SqlClient, type SqlNode, type SqlSource } from './sql-client.ts';
+import { requestScopeOf } from './with-request.ts';
+
+const RETRY_MS = 50;
+
+/** Returns the database of a node whose `machine` is sqliteDatabase(). Reads are linearizable, and a single write is a transaction. */
+export function database(source: SqlSource): SqlClient {
+  const node = (source as { devCluster?: SqlNode })?.devCluster ?? (source as SqlNode);
+  if (writerOf(nodeOf(node)) === null)
+    throw invalid(
+      'this node has no database for transactions. Create it with machine: sqliteDatabase().',
+    );
+  return new NodeClient(node);
+}
+
+/** For the drivers, which also take a transaction or reports(). */
+export function clientOf(source: SqlSource | SqlClient): Client {
+  return (
+    typeof (source as Client)?.execute === 'function' ? source : database(source as SqlNode)
+  ) as Client;
+}
+
+let taskOfLastWrite: object | null = null;
+
+class NodeClient extends Client {
+  readonly #source: SqlNode;
+
+  constructor(source: SqlNode, settings?: ClientSettings) {
+    super(settings);
+    this.#source = source;
+  }
+
+  override get source(): SqlNode {
+    return this.#source;
+  }
+
+  override get migrator(): Migrator | null {
+    return this.settings.isRemote || this.isInCallback ? null : migratorOf(this.#source);
+  }
+
+  override with(settings: ClientSettings): Client {
+    return new NodeClient(this.#source, { ...this.settings, ...settings });
+  }
+
+  execute(query: Query): Promise<Result> {
+    if (query.kind !== 'read') return this.#write(query);
+    return this.settings.isRemote ? this.#remoteRead(query) : this.#read(query);
+  }
+
+  async #remoteRead(query: Query): Promise<Result> {
+    const { holdMs = 0, signal } = this.settings;
+    const limits = { clock: this.clock!, timeoutMs: Math.max(REPORT_TIMEOUT_MS, holdMs), signal };
+    const result = await withinLimits(query.sql, limits, ended => {
+      const attempt = () =>
+        read(this.#source, query, ({ database }) => {
+          const running = database.remoteRead(query, ended);
+          // It may fail while it waits in the queue of results.
+          running.catch(() => {});
+          return running;
+        });
+      // The processes also stop when another node's copy replaces the database.
+      return attempt().catch(error =>
+        error.code === 'STOPPED' ? attempt() : Promise.reject(error),
+      );
+    });
+    return result ?? this.#read(query);
+  }
+
+  #read(query: Query): Promise<Result> {
+    return read(
+      this.#source,
+      query,
+      machine => machine.database.query(query),
+      this.settings.readOptions,
+    );
+  }
+
+  async #write(query: Query): Promise<Result> {
+    const { kind } = query;
+    if ((kind === 'keysOn' || kind === 'keysOff') && this.migrator !== null) {
+      this.migrator.hasKeysOff = kind === 'keysOff';
+      return NO_RESULT;
+    }
+    if (kind === 'ignored' || kind === 'keysOn' || kind === 'endDeferral') return NO_RESULT;
+    if (kind === 'boundary' || kind === 'savepoint') throw boundaryError();
+    if (kind === 'keysOff' || kind === 'deferKeys')
+      throw invalid(
+        'this PRAGMA lasts for one transaction. Run it in the same transaction() or exec() as the statements that need it.',
+      );
+    const outcome = await this.#withWriter(writer =>
+      writer.runStatements(
+        scope => executeIn(scope, query).catch(error => keptError(query, error)),
+        this.settings.signal,
+      ),
+    );
+    if (!('changes' in outcome)) throw outcome;
+    return outcome;
+  }
+
+  protected override executeAll(queries: readonly Query[]): Promise<void> {
+    return this.#withWriter(writer =>
+      writer.runStatements(async scope => {
+        for (const query of queries) await executeIn(scope, query);
+      }),
+    );
+  }
+
+  async transaction<T>(
+    callback: (transaction: TransactionClient) => T | PromiseLike<T>,
+    options?: TransactionOptions,
+  ): Promise<T> {
+    if (typeof callback !== 'function') throw invalid('transaction() needs a callback.');
+    const run = (scope: Scope) =>
+      enclosing.run({ cluster: this.#cluster, scope }, () =>
+        new TransactionClient(scope, new Level()).call(callback),
+      );
+    const origin = originOf();
+    return this.#withWriter(writer => writer.run(run, options, origin));
+  }
+
+  override transactionHere(
+    callback: (transaction: TransactionClient) => Promise<void>,
+    options?: TransactionOptions,
+  ): Promise<void> {
+    const here: Enclosing = { cluster: this.#cluster, scope: null };
+    const ended = this.transaction(transaction => {
+      here.scope = transaction.scope;
+      return callback(transaction);
+    }, options);
+    if (!enclosing.getStore()?.scope?.isOpen) enclosing.enterWith(here);
+    return ended;
+  }
+
+  override async readTransaction(
+    callback: (transaction: TransactionClient | ReadTransaction) => Promise<void>,
+    options: TransactionOptions,
+  ): Promise<void> {
+    const { source, clock } = this;
+    if (this.isInCallback || taskOfLastWrite === runningTask())
+      return this.transaction(callback, options);
+    const transaction = await read(source, { sql: 'BEGIN' }, ({ database }) => {
+      const snapshot = database.reads.openSnapshot();
+      return (
+        snapshot &&
+        new ReadTransaction(database, snapshot, clock!, writerOf(nodeOf(source))!.results)
+      );
+    });
+    return transaction?.run(callback, options.holdMs) ?? this.transaction(callback, options);
+  }
+
+  override async started(): Promise<void> {
+    for (;;) {
+      const node = nodeOf(this.#source);
+      try {
+        await node.ready;
+        return await node.read(() => {});
+      } catch (error) {
+        if (!(error instanceof KontikiError && TRANSIENT_CODES.has(error.code))) throw error;
+        await new Promise<void>(resolve => node.inspector.clock.after(RETRY_MS, resolve));
+      }
+    }
+  }
+
+  readonly #cluster = (): number => nodeOf(this.#source).cluster;
+
+  #withWriter<T>(
+    run: (writer: Pick<Writer<SqlDraft>, 'run' | 'runStatements'>) => Promise<T>,
+  ): Promise<T> {
+    if (this.isInCallback)
+      throw invalid(
+        "this write would wait for the transaction whose callback makes it. Use the callback's argument instead of the outer database, or write after the transaction.",
+      );
+    const node = nodeOf(this.#source);
+    const writer = writerOf<SqlDraft>(node)!;
+    taskOfLastWrite = runningTask();
+    const { migrator } = this;
+    const call = writer.results.write(() => run(migrator ?? writer));
+    return requestScopeOf(node)?.follow(call) ?? call;
+  }
+}
+
+/** With OR FAIL, the rows before a failed constraint stay. Any other error rolls the transaction back. */
+function keptError({ sql }: Query, error: Error): Error {
+  if (resultCodeOf(error) === SQLITE_CONSTRAINT && /\bOR\s+FAIL\b/i.test(keywordsIn(sql)))
+    return error;
+  throw error;
+}

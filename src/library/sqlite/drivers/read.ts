@@ -1,0 +1,58 @@
+// Runs a read outside a transaction, in the request scope if there is one.
+
+import type { CallOptions } from '../../../core/base/call.ts';
+import { invalid } from '../../../core/base/check-options.ts';
+import type { KontikiNode } from '../../node/node.ts';
+import { writerOf } from '../../node/transactions/writer.ts';
+import type { Query } from '../engine/query.ts';
+import type { BaseMachine } from '../machine/base-machine.ts';
+import type { SqliteDatabase } from '../machine/sqlite-database.ts';
+import { excerptOf } from '../sql/excerpt.ts';
+import { keywordsIn } from '../sql/tokens.ts';
+import { openScopeOf } from './enclosing.ts';
+import { nodeOf, type SqlNode } from './sql-client.ts';
+import { requestScopeOf } from './with-request.ts';
+
+/** With `options`, the read is outside the request scope and the queue of results. */
+export async function read<T>(
+  source: SqlNode,
+  { sql }: Pick<Query, 'sql'>,
+  run: (machine: BaseMachine<never>) => T | Promise<T>,
+  options?: CallOptions,
+): Promise<T> {
+  if (OF_CONNECTION.test(sql) && OF_CONNECTION.test(keywordsIn(sql)))
+    throw invalid(
+      'last_insert_rowid() and changes() work only within a transaction. run() resolves to both.',
+    );
+  // A callback may write what it has read here, so the read must see the transactions before it.
+  const scope = openScopeOf(source);
+  if (scope !== null) {
+    warnOfOuterRead(nodeOf(source), sql);
+    await scope.useAlone(() => {}).catch(() => {});
+  }
+  const query = (machine: SqliteDatabase) => {
+    if (!('database' in machine))
+      throw invalid("this node's state machine has no SQLite database.");
+    return run(machine as unknown as BaseMachine<never>);
+  };
+  if (scope !== null || options !== undefined) return source.read(query, options);
+  const node = nodeOf(source);
+  const reader =
+    node === source
+      ? node
+      : { read: source.read.bind(source), localRead: node.localRead.bind(node) };
+  const request = requestScopeOf(node);
+  return await (request?.read(query, reader) ?? writerOf(node)!.results.read(reader, query));
+}
+
+const warned = new WeakSet<object>();
+
+function warnOfOuterRead(node: KontikiNode<SqliteDatabase>, sql: string): void {
+  if (warned.has(node)) return;
+  warned.add(node);
+  node.inspector.warn(
+    `a transaction's callback reads ${excerptOf(sql)} through the outer database. That misses its own writes, and makes all writers wait for up to two round trips. Use the callback's argument. This is logged once.`,
+  );
+}
+
+const OF_CONNECTION = /\b(last_insert_rowid|changes)\s*\(\s*\)/i;

@@ -18,8 +18,12 @@ export { type LibsqlHandler, libsqlHandler } from './drivers/libsql/handler.ts';
 export { withMigrationLock } from './drivers/libsql/migration-lock.ts';
 export type { LibsqlClient } from './drivers/libsql/types.ts';
 export { database } from './drivers/node-client.ts';
+export { type PrismaAdapter, prismaAdapter } from './drivers/prisma/adapter.ts';
+export { migratePrisma } from './drivers/prisma/migrate.ts';
 export { reports } from './drivers/report-client.ts';
 export type { RunResult, SqlClient, SqlNode } from './drivers/sql-client.ts';
+export { type Sqlite3Driver, sqlite3Driver } from './drivers/sqlite3/driver.ts';
+export { typeormDataSource } from './drivers/sqlite3/typeorm.ts';
 export { withRequest } from './drivers/with-request.ts';
 export { exportDatabase } from './import-export/export-database.ts';
 export {

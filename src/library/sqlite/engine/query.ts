@@ -158,6 +158,6 @@ export function exactRow(given: Row | SqlValue[]): Row | SqlValue[] {
   return row;
 }
 
-function exact<T>(value: T): T | number {
+export function exact<T>(value: T): T | number {
   return typeof value === 'bigint' && Number.isSafeInteger(Number(value)) ? Number(value) : value;
 }

@@ -136,8 +136,11 @@ describe.runIf(HAS_SQLITE)('libsqlHandler()', { timeout: 60_000 }, () => {
       const add = (...values) => db.prepare('INSERT INTO users (email, data) VALUES (?, ?)').run(...values);
       const seen = [add('c', Buffer.from([255])).changes];
       try { db.transaction(() => { db.exec('DELETE FROM posts'); add('c', null); })(); } catch (error) { seen.push(error.message); }
+      try { db.prepare('UPDATE users SET email = :email').run({ email: 'x' }); } catch (error) { seen.push(error.message); }
+      const early = db.prepare('DELETE FROM posts');
+      try { db.transaction(() => { early.run(); early.run(); })(); } catch {}
       db.transaction(() => add('d', null))();
-      seen.push(db.prepare('SELECT email, hex(data) AS data FROM users WHERE id > :id').all({ id: 2 }));
+      seen.push(db.prepare('SELECT email, hex(data) AS data FROM users WHERE id > ?').all(2));
       console.log(JSON.stringify(seen));`;
     const { stdout } = await promisify(execFile)(process.execPath, ['-e', script], {
       timeout: 50_000,
@@ -145,6 +148,7 @@ describe.runIf(HAS_SQLITE)('libsqlHandler()', { timeout: 60_000 }, () => {
     expect(JSON.parse(stdout)).toEqual([
       1,
       expect.stringContaining('UNIQUE'),
+      expect.stringContaining('by position'),
       [
         { email: 'c', data: 'FF' },
         { email: 'd', data: '' },

@@ -1,12 +1,13 @@
 // Stock ORMs and tools from the registry, on the built package.
 
 import { execFile } from 'node:child_process';
-import { cpSync, symlinkSync, writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { removeDirectory, temporaryDirectory } from '../../../support/process-ports.ts';
 import { HAS_SQLITE } from '../bank.ts';
+import { installIn } from '../orms/packages.ts';
 import { TOKEN } from './serve.ts';
 
 const START = `
@@ -51,6 +52,8 @@ const DRIZZLE = `
 
 /** The schema engine in WebAssembly generates the migrations, because the native one is not in the registry. */
 const PRISMA = `
+  import { mkdirSync } from 'node:fs';
+  import { migratePrisma, prismaAdapter } from 'kontiki/sqlite';
   import { PrismaLibSql } from '@prisma/adapter-libsql';
   import { bindMigrationAwareSqlAdapterFactory as bind } from '@prisma/driver-adapter-utils';
   import { SchemaEngine } from '@prisma/schema-engine-wasm';
@@ -65,7 +68,9 @@ const PRISMA = `
   for (const at of [0, 1]) {
     const [from, to, filters] = [target(schemas[at - 1]), target(schemas[at]), { externalTables: [], externalEnums: [] }];
     seen.script = (await engine.diff({ from, to, filters, script: true, exitCode: null })).stdout;
-    await database(cluster).transaction(tx => tx.exec(seen.script), { holdMs: 60_000 });
+    mkdirSync('migrations/' + at, { recursive: true });
+    writeFileSync('migrations/' + at + '/migration.sql', seen.script);
+    await migratePrisma(cluster, 'migrations');
     if (at === 0) await database(cluster).exec("INSERT INTO User (email) VALUES ('a'); INSERT INTO Post VALUES (1, 1)");
   }
   await libsqlClient(cluster).executeMultiple(seen.script);
@@ -81,7 +86,7 @@ const PRISMA = `
   await prisma.user.create({ data });
   const duplicate = tx => tx.post.deleteMany().then(() => tx.user.create({ data }));
   seen.code = await prisma.$transaction(duplicate).catch(error => error.code);
-  seen.users = await prisma.user.findMany({ include: { posts: true } });`;
+  seen.users = await new PrismaClient({ adapter: prismaAdapter(cluster) }).user.findMany({ include: { posts: true } });`;
 
 const BETTER_AUTH = `
   import { LibsqlDialect } from '@libsql/kysely-libsql';
@@ -106,12 +111,7 @@ const BETTER_AUTH = `
 async function runWith(program: string, ...packages: string[]): Promise<unknown> {
   const [cwd, run] = [temporaryDirectory(), promisify(execFile)];
   onTestFinished(() => removeDirectory(cwd));
-  writeFileSync(join(cwd, 'package.json'), '{ "type": "module" }');
-  const flags = ['--prefer-offline', '--no-audit', '--ignore-scripts', '--legacy-peer-deps'];
-  await run('npm', ['install', '--prefix', cwd, ...flags, ...packages]);
-  for (const part of ['dist', 'package.json'])
-    cpSync(part, join(cwd, 'node_modules/kontiki', part), { recursive: true });
-  symlinkSync(resolve('node_modules/croner'), join(cwd, 'node_modules/croner'));
+  await installIn(cwd, packages);
   writeFileSync(
     join(cwd, 'main.js'),
     `${START}${program}\nconsole.log(JSON.stringify(seen)); process.exit();`,

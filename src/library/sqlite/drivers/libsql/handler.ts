@@ -167,8 +167,8 @@ class HranaServer {
     }
   }
 
-  #open({ isRemote }: Call, baton: string | null): Stream {
-    const stream = new Stream(this.#client.with({ isRemote }));
+  #open({ isRemote, url }: Call, baton: string | null): Stream {
+    const stream = new Stream(this.#client.with({ isRemote }), /\/v3\/\w+(\?|$)/.test(url));
     if (baton !== null && !stream.restore(baton)) {
       const text = `the request has not run, because this node does not have its stream. The stream was idle for ${IDLE_MS} ms, or began in another process, and its open transaction is rolled back. Connect to one node, not through a load balancer.`;
       throw new HttpError(400, 'STREAM_EXPIRED', text);

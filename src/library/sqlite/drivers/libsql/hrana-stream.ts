@@ -3,7 +3,7 @@
 import { KontikiError } from '../../../../core/base/errors.ts';
 import type { SqlValue } from '../../database.ts';
 import { type Column, queryOf } from '../../engine/query.ts';
-import { verbOf } from '../../sql/tokens.ts';
+import { parametersIn, verbOf } from '../../sql/tokens.ts';
 import type { Client } from '../client.ts';
 import { LibsqlError, libsqlErrorOf } from './errors.ts';
 import type { Statement, Step, StepOutcome, StreamRequest, Text } from './hrana-requests.ts';
@@ -32,11 +32,13 @@ interface BatchJson {
 export class Stream {
   isClosed = false;
   readonly #session: Session;
+  readonly #isVersion3: boolean;
   readonly #texts = new Map<number, string>();
   readonly #aborted = new AbortController();
   #budget = { bytes: 0 };
 
-  constructor(client: Client) {
+  constructor(client: Client, isVersion3: boolean) {
+    this.#isVersion3 = isVersion3;
     this.#session = new Session(client.with({ signal: this.#aborted.signal }), {
       isPipelined: true,
     });
@@ -79,9 +81,14 @@ export class Stream {
   async run(requests: readonly StreamRequest[]): Promise<object[]> {
     this.#budget = { bytes: RESULT_BYTES_MAX };
     const results: object[] = [];
-    for (const request of requests) {
+    for (const [at, request] of requests.entries()) {
       try {
+        const isUnaware =
+          request.type === 'close' &&
+          requests[at - 1]?.type === 'get_autocommit' &&
+          this.#session.holdsWriteLock;
         const result = await this.#respond(request);
+        if (isUnaware) throw closedTransactionError();
         const field = request.type === 'get_autocommit' ? 'is_autocommit' : 'result';
         results.push({ type: 'ok', response: { type: request.type, [field]: result } });
       } catch (error) {
@@ -142,6 +149,11 @@ export class Stream {
 
   async #execute({ text, values, named, wantsRows }: Statement): Promise<StatementJson> {
     const sql = this.#sqlOf(text);
+    if (this.#isVersion3 && values.length + named.size === 0 && parametersIn(sql).length > 0)
+      throw new LibsqlError(
+        'ARGS_INVALID',
+        "the statement has parameters, but no arguments. libSQL's native client sends only those that are given by position.",
+      );
     const query = queryOf(
       sql,
       parametersFor(sql, values, named, true),
@@ -198,6 +210,14 @@ export class Stream {
     if (sql === undefined) throw new LibsqlError('BAD_REQUEST', `no text has the sql_id ${text}.`);
     return sql;
   }
+}
+
+/** libSQL's native client closes its stream after a statement that it has prepared before BEGIN, and would commit the next ones alone. */
+function closedTransactionError(): Error {
+  return new LibsqlError(
+    'TRANSACTION_CLOSED',
+    'the client has closed its stream within a transaction, which is rolled back. Prepare its statements after BEGIN.',
+  );
 }
 
 /** The stock client keeps only the code and the message, so the message has the outcome too. */

@@ -1,0 +1,115 @@
+// prismaAdapter(): Prisma's interface for driver adapters, on libsqlClient(). Prisma's own adapter runs one query at a time.
+
+import { checkNames, wrongValue } from '../../../../core/base/check-options.ts';
+import { libsqlClient } from '../libsql/client.ts';
+import type { LibsqlClient, LibsqlTransaction } from '../libsql/types.ts';
+import { clientOf } from '../node-client.ts';
+import type { SqlClient, SqlSource } from '../sql-client.ts';
+import {
+  adapterError,
+  type PrismaQuery,
+  type PrismaRows,
+  rowsOf,
+  statementOf,
+  type TimestampFormat,
+  throwForPrisma,
+} from './values.ts';
+
+interface AdapterInfo {
+  readonly provider: 'sqlite';
+  readonly adapterName: string;
+}
+
+interface PrismaQueryable extends AdapterInfo {
+  queryRaw(query: PrismaQuery): Promise<PrismaRows>;
+  executeRaw(query: PrismaQuery): Promise<number>;
+}
+
+interface PrismaTransaction extends PrismaQueryable {
+  readonly options: { usePhantomQuery: boolean };
+  commit(): Promise<void>;
+  rollback(): Promise<void>;
+  createSavepoint(name: string): Promise<void>;
+  rollbackToSavepoint(name: string): Promise<void>;
+  releaseSavepoint(name: string): Promise<void>;
+}
+
+interface PrismaConnection extends PrismaQueryable {
+  executeScript(script: string): Promise<void>;
+  startTransaction(isolationLevel?: string): Promise<PrismaTransaction>;
+  dispose(): Promise<void>;
+}
+
+/** The `adapter` of a PrismaClient. */
+export interface PrismaAdapter extends AdapterInfo {
+  connect(): Promise<PrismaConnection>;
+}
+
+const INFO: AdapterInfo = { provider: 'sqlite', adapterName: 'kontiki' };
+
+/**
+ * Returns the adapter for `new PrismaClient({ adapter })`.
+ *
+ * @param source A node or a cluster, a transaction of database(node), or reports(node).
+ * @param options `holdMs` is the time for each transaction, in place of 5 seconds. `timestampFormat` is that of Prisma's own
+ * adapters: a database that Prisma has written without an adapter needs `unixepoch-ms`.
+ */
+export function prismaAdapter(
+  source: SqlSource | SqlClient,
+  options: { readonly holdMs?: number; readonly timestampFormat?: TimestampFormat } = {},
+): PrismaAdapter {
+  checkNames(options, ['holdMs', 'timestampFormat']);
+  const { timestampFormat: format = 'iso8601' } = options;
+  if (format !== 'iso8601' && format !== 'unixepoch-ms')
+    throw wrongValue('timestampFormat', format, "'iso8601' or 'unixepoch-ms'");
+  const client = clientOf(source).withHold(options.holdMs);
+  return {
+    ...INFO,
+    connect: async () => connectionOn(libsqlClient(client, { intMode: 'bigint' }), format),
+  };
+}
+
+function connectionOn(client: LibsqlClient, format: TimestampFormat): PrismaConnection {
+  return {
+    ...queriesOn(client, format),
+    executeScript: script => client.executeMultiple(script).catch(throwForPrisma),
+    async startTransaction(level) {
+      if (level && level !== 'SERIALIZABLE')
+        throw adapterError('all transactions are serializable.', {
+          kind: 'InvalidIsolationLevel',
+          level,
+        });
+      return transactionOn(await client.transaction().catch(throwForPrisma), format);
+    },
+    dispose: async () => client.close(),
+  };
+}
+
+function transactionOn(transaction: LibsqlTransaction, format: TimestampFormat): PrismaTransaction {
+  const savepoint = (verb: string) => (name: string) =>
+    transaction.executeMultiple(`${verb} ${name}`).catch(throwForPrisma);
+  return {
+    ...queriesOn(transaction, format),
+    // Prisma then sends no COMMIT or ROLLBACK as text.
+    options: { usePhantomQuery: true },
+    commit: () => transaction.commit().catch(throwForPrisma),
+    // Prisma reports the callback's error in any case, and also rolls back from a timer.
+    rollback: () => transaction.rollback().catch(() => {}),
+    createSavepoint: savepoint('SAVEPOINT'),
+    rollbackToSavepoint: savepoint('ROLLBACK TO'),
+    releaseSavepoint: savepoint('RELEASE'),
+  };
+}
+
+function queriesOn(
+  target: Pick<LibsqlClient, 'execute'>,
+  format: TimestampFormat,
+): PrismaQueryable {
+  const run = (query: PrismaQuery) =>
+    target.execute(statementOf(query, format)).catch(throwForPrisma);
+  return {
+    ...INFO,
+    queryRaw: async query => rowsOf(await run(query)),
+    executeRaw: async query => (await run(query)).rowsAffected,
+  };
+}

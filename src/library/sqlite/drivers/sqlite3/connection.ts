@@ -1,0 +1,62 @@
+// A connection with the parameters, rows and errors of the package `sqlite3`.
+
+import type { Row, SqlValue } from '../../database.ts';
+import { exact } from '../../engine/query.ts';
+import type { Client } from '../client.ts';
+import { LibsqlError } from '../libsql/errors.ts';
+import { SharedConnection } from '../libsql/shared-connection.ts';
+import type { Arguments } from '../libsql/types.ts';
+import { queryFor } from '../libsql/values.ts';
+
+export interface Sqlite3Result {
+  readonly rows: Row[];
+  readonly changes: number;
+  readonly lastID: number | bigint;
+}
+
+export class Sqlite3Connection extends SharedConnection {
+  constructor(client: Client) {
+    super(client, { isPooled: true });
+  }
+
+  /** @param parameters The values themselves, or one array or object of them. */
+  async query(sql: string, parameters: readonly unknown[]): Promise<Sqlite3Result> {
+    const query = queryFor(sql, argumentsOf(parameters) as Arguments);
+    const answer = query.kind === 'read' ? this.read(query, false, null) : this.write(query, null);
+    const { columns, rows, changes, rowId = 0n } = await answer.catch(throwWithErrno);
+    const rowOf = (cells: SqlValue[]) =>
+      Object.fromEntries(columns.map(({ name }, at) => [name, cellOf(cells[at]!)]));
+    return { rows: rows.map(rowOf), changes, lastID: exact(rowId) };
+  }
+
+  exec(script: string): Promise<void> {
+    return this.run('reserve', caller => this.session.runScript(script, caller)).catch(
+      throwWithErrno,
+    );
+  }
+}
+
+function argumentsOf(parameters: readonly unknown[]): unknown {
+  const [first = []] = parameters;
+  if (parameters.length <= 1 && Array.isArray(first)) return first.map(boundValueOf);
+  if (Object.prototype.toString.call(first) !== '[object Object]')
+    return parameters.map(boundValueOf);
+  return Object.fromEntries(
+    Object.entries(first!).map(([name, value]) => [name, boundValueOf(value)]),
+  );
+}
+
+/** As a float, 7 would be stored in a TEXT column as '7.0'. */
+function boundValueOf(value: unknown = null): unknown {
+  return Number.isSafeInteger(value) ? BigInt(value as number) : value;
+}
+
+function cellOf(value: SqlValue): SqlValue {
+  return ArrayBuffer.isView(value) ? Buffer.from(value) : exact(value);
+}
+
+function throwWithErrno(error: unknown): never {
+  throw error instanceof LibsqlError && error.rawCode
+    ? Object.assign(error, { errno: error.rawCode & 0xff })
+    : error;
+}

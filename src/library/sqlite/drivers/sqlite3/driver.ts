@@ -1,0 +1,170 @@
+// sqlite3Driver(): the callback interface of the package `sqlite3`, as far as Knex and Sequelize use it.
+
+import { EventEmitter } from 'node:events';
+import { checkNames, invalid } from '../../../../core/base/check-options.ts';
+import { KontikiError } from '../../../../core/base/errors.ts';
+import type { Client } from '../client.ts';
+import { clientOf } from '../node-client.ts';
+import type { SqlClient, SqlSource } from '../sql-client.ts';
+import { Sqlite3Connection, type Sqlite3Result } from './connection.ts';
+
+type Callback = (error: Error | null, result?: unknown) => void;
+
+/** One connection. A call without a callback emits its error as `error`. */
+interface Sqlite3Database extends EventEmitter {
+  readonly filename: string;
+  /** The callback's `this` has `lastID` and `changes`. */
+  run(sql: string, ...parametersAndCallback: unknown[]): this;
+  get(sql: string, ...parametersAndCallback: unknown[]): this;
+  all(sql: string, ...parametersAndCallback: unknown[]): this;
+  exec(script: string, callback?: Callback): this;
+  /** Waits for the earlier calls, and rolls an open transaction back. The node keeps running. */
+  close(callback?: Callback): void;
+  /** Only calls the function, because calls that are made together always run in order. */
+  serialize(calls?: () => void): void;
+  parallelize(calls?: () => void): void;
+  /** Has no effect. */
+  configure(option: string, value: unknown): void;
+}
+
+/** Stands in for the module `sqlite3`. */
+export interface Sqlite3Driver {
+  readonly Database: new (
+    filename: string,
+    mode?: number | Callback,
+    callback?: Callback,
+  ) => Sqlite3Database;
+  readonly OPEN_READWRITE: number;
+  readonly OPEN_CREATE: number;
+  verbose(): Sqlite3Driver;
+}
+
+const [OPEN_READWRITE, OPEN_CREATE] = [2, 4];
+const ignore = (): void => {};
+
+/**
+ * Returns the module for Knex's `_driver()` or Sequelize's `dialectModule`. Each `Database` is a connection to the node's
+ * database, whatever its file name, and begins with foreign keys on.
+ *
+ * @param source A node or a cluster, a transaction of database(node), or reports(node).
+ * @param options `holdMs` is the time for each transaction, in place of 5 seconds.
+ */
+export function sqlite3Driver(
+  source: SqlSource | SqlClient,
+  options: { readonly holdMs?: number } = {},
+): Sqlite3Driver {
+  checkNames(options, ['holdMs']);
+  const client = clientOf(source).withHold(options.holdMs);
+  const driver: Sqlite3Driver = {
+    Database: Database.bind(null, client),
+    OPEN_READWRITE,
+    OPEN_CREATE,
+    verbose: () => driver,
+  };
+  return driver;
+}
+
+class Database extends EventEmitter implements Sqlite3Database {
+  readonly filename: string;
+  readonly #connection: Sqlite3Connection;
+  readonly #running = new Set<Promise<void>>();
+  /** The last call of the code that runs now. Other calls run side by side, because Sequelize's requests share a connection. */
+  #previous: Promise<void> | null = null;
+
+  constructor(client: Client, filename: string, mode?: number | Callback, callback?: Callback) {
+    super();
+    if (filename === ':memory:')
+      throw invalid(
+        "sqlite3Driver() has no database ':memory:', for which Sequelize would run all transactions on one connection. Give any other name, as with storage: 'kontiki'.",
+      );
+    if (typeof mode === 'number' && (mode & OPEN_READWRITE) === 0)
+      throw invalid(
+        'for connections that only read, use sqlite3Driver(reports(node)) without a mode.',
+      );
+    this.filename = filename;
+    this.#connection = new Sqlite3Connection(client);
+    queueMicrotask(() => {
+      (typeof mode === 'function' ? mode : callback)?.call(this, null);
+      this.emit('open');
+    });
+  }
+
+  run(sql: string, ...rest: unknown[]): this {
+    return this.#query(sql, rest, ignore);
+  }
+
+  get(sql: string, ...rest: unknown[]): this {
+    return this.#query(sql, rest, rows => rows[0]);
+  }
+
+  all(sql: string, ...rest: unknown[]): this {
+    return this.#query(sql, rest, rows => rows);
+  }
+
+  exec(script: string, callback?: Callback): this {
+    this.#inOrder(() => this.#connection.exec(script)).then(
+      () => callback?.call(this, null),
+      error => this.#fail(error, callback),
+    );
+    return this;
+  }
+
+  close(callback?: Callback): void {
+    void this.#close().then(() => {
+      callback?.call(this, null);
+      this.emit('close');
+    });
+  }
+
+  serialize(calls?: () => void): void {
+    calls?.call(this);
+  }
+
+  parallelize(calls?: () => void): void {
+    calls?.call(this);
+  }
+
+  configure(): void {}
+
+  async #close(): Promise<void> {
+    await Promise.all(this.#running);
+    await this.#connection.session.close().catch(ignore);
+  }
+
+  #query(sql: string, rest: unknown[], pick: (rows: Sqlite3Result['rows']) => unknown): this {
+    const callback = typeof rest.at(-1) === 'function' ? (rest.pop() as Callback) : undefined;
+    this.#inOrder(() => this.#connection.query(sql, rest)).then(
+      ({ rows, lastID, changes }) => callback?.call({ sql, lastID, changes }, null, pick(rows)),
+      error => this.#fail(error, callback),
+    );
+    return this;
+  }
+
+  #inOrder<T>(call: () => Promise<T>): Promise<T> {
+    if (this.#previous === null)
+      queueMicrotask(() => {
+        this.#previous = null;
+      });
+    const result = this.#previous?.then(call) ?? call();
+    this.#previous = result.then(ignore, error => {
+      // The statements behind a BEGIN that has failed must not be committed alone.
+      if (error instanceof KontikiError && !this.#connection.session.isInTransaction)
+        throw new KontikiError(
+          error.code,
+          'not-applied',
+          'the statement has not run, because an earlier one that was sent with it has failed.',
+          { cause: error },
+        );
+    });
+    const ended: Promise<void> = this.#previous
+      .catch(ignore)
+      .then(() => void this.#running.delete(ended));
+    this.#running.add(ended);
+    return result;
+  }
+
+  #fail(error: Error, callback: Callback | undefined): void {
+    if (callback === undefined) this.emit('error', error);
+    else callback.call(this, error);
+  }
+}

@@ -1,0 +1,122 @@
+// The rules of the drivers for ORMs that need none of their packages.
+
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { promisify } from 'node:util';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import {
+  database,
+  migratePrisma,
+  prismaAdapter,
+  sqlite3Driver,
+  sqliteDatabase,
+} from '../../../../src/library/sqlite/index.ts';
+import { testCluster } from '../../../../src/verify/testing/index.ts';
+import { removeDirectory, temporaryDirectory } from '../../../support/process-ports.ts';
+import { HAS_SQLITE } from '../bank.ts';
+import { memoryCluster } from '../database.ts';
+import { SCHEMA } from '../libsql/serve.ts';
+
+const ADD = 'INSERT INTO users DEFAULT VALUES';
+
+async function open() {
+  const cluster = await testCluster(3, { machine: () => sqliteDatabase(), logger: { warn() {} } });
+  onTestFinished(() => cluster.close());
+  await cluster.run(database(cluster).exec(SCHEMA));
+  const { Database } = sqlite3Driver(cluster.node(1));
+  const db = new Database('any');
+  const call = (method: 'run' | 'get', sql: string, ...parameters: unknown[]) =>
+    new Promise(resolve =>
+      db[method](sql, ...parameters, function (this: object, error: unknown, row: unknown) {
+        resolve(error ?? row ?? this);
+      }),
+    );
+  const count = async () =>
+    (await cluster.run(database(cluster).run('UPDATE users SET data = NULL'))).changes;
+  return { cluster, Database, db, call, count };
+}
+
+describe.runIf(HAS_SQLITE)('sqlite3Driver()', () => {
+  test('runs calls that are made together in order, with the values of sqlite3', async () => {
+    const { cluster, call } = await open();
+    const calls = [
+      call('run', 'INSERT INTO users VALUES (?, ?, ?)', undefined, 7, Buffer.of(1)),
+      call('get', 'SELECT *, 1 << 60 AS big FROM users WHERE id = $1', { $1: 3 }),
+    ];
+    expect(await cluster.run(Promise.all(calls))).toMatchObject([
+      { lastID: 3, changes: 1 },
+      { email: '7', data: Buffer.of(1), big: 1n << 60n },
+    ]);
+  });
+
+  test('commits nothing that was sent with a failed BEGIN', async () => {
+    const { cluster, call, count } = await open();
+    cluster.partition([2, 3]);
+    const calls = [call('run', 'BEGIN').finally(() => cluster.heal()), call('run', ADD)];
+    expect(await cluster.run(Promise.all(calls))).toMatchObject(
+      Array(2).fill({ outcome: 'not-applied' }),
+    );
+    await cluster.run(call('run', ADD));
+    expect(await count()).toBe(3);
+  });
+
+  test('goes on after a failed COMMIT, and close() rolls back', async () => {
+    const { cluster, db, call, count } = await open();
+    db.exec('BEGIN; PRAGMA defer_foreign_keys = ON; INSERT INTO posts VALUES (9, 0)');
+    expect(await cluster.run(call('run', 'COMMIT'))).toMatchObject({ errno: 19 });
+    db.run(ADD).run('BEGIN').run(ADD);
+    await cluster.run(promisify(db.close.bind(db))());
+    expect(await count()).toBe(3);
+    expect(await cluster.run(call('run', ADD))).toMatchObject({ code: 'CLIENT_CLOSED' });
+  });
+
+  test('refuses a database in memory, and a mode that only reads', async () => {
+    const { Database } = await open();
+    expect(() => new Database(':memory:')).toThrow('one connection');
+    expect(() => new Database('any', 1)).toThrow('reports(node)');
+  });
+});
+
+describe.runIf(HAS_SQLITE)('for Prisma', () => {
+  test('a migration is applied once, and all or none', async () => {
+    const { cluster, db, log } = await memoryCluster(1);
+    const folder = temporaryDirectory();
+    onTestFinished(() => removeDirectory(folder));
+    const migrate = (scripts: Record<string, string>) => {
+      for (const [name, script] of Object.entries(scripts)) {
+        mkdirSync(`${folder}/${name}`, { recursive: true });
+        writeFileSync(`${folder}/${name}/migration.sql`, script);
+      }
+      return migratePrisma(cluster, folder);
+    };
+    writeFileSync(`${folder}/migration_lock.toml`, '');
+    await expect(migrate({ b: `${ADD}; wrong`, a: SCHEMA })).rejects.toThrow(
+      'migration b has failed',
+    );
+    expect(await migrate({ a: SCHEMA.replaceAll('\n', '\r\n'), b: ADD, c: '-- empty' })).toEqual([
+      'b',
+      'c',
+    ]);
+    rmSync(`${folder}/c`, { recursive: true });
+    expect(await migrate({ b: 'edited' })).toEqual([]);
+    expect(log.filter(line => line.includes('edited'))).toEqual([
+      expect.stringContaining('migration b'),
+    ]);
+    expect(await db.all('SELECT * FROM users')).toHaveLength(3);
+    await db.run("UPDATE _prisma_migrations SET finished_at = NULL WHERE migration_name = 'b'");
+    await expect(migrate({})).rejects.toThrow('b unfinished');
+    await expect(migratePrisma(cluster, `${folder}/missing`)).rejects.toThrow("Prisma's folder");
+  });
+
+  test('dates can be numbers', async () => {
+    const { cluster, db } = await memoryCluster(1);
+    await db.exec('CREATE TABLE t (at DATETIME); INSERT INTO t VALUES (5)');
+    const adapter = await prismaAdapter(cluster, { timestampFormat: 'unixepoch-ms' }).connect();
+    const args = [new Date(5).toISOString()];
+    const query = {
+      sql: 'SELECT at FROM t WHERE at = ?',
+      args,
+      argTypes: [{ scalarType: 'datetime' }],
+    };
+    expect((await adapter.queryRaw(query)).rows).toEqual([args]);
+  });
+});

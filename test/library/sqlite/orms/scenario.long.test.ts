@@ -1,0 +1,111 @@
+// One scenario for the six ORMs, with their real packages and the files of docs/guide/orms.md.
+
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import type { Worker } from '../../../../bench/peers/worker.ts';
+import { freePorts, removeDirectory, temporaryDirectory } from '../../../support/process-ports.ts';
+import { until } from '../../../support/process-wait.ts';
+import { onQuietMachine } from '../../../support/proof.ts';
+import { HAS_SQLITE } from '../bank.ts';
+import { ORMS } from './orms.ts';
+import { installIn, PRISMA_VERSION } from './packages.ts';
+import { Project } from './project.ts';
+
+const PACKAGES = [
+  ...['drizzle-orm@0.45.4', 'drizzle-kit@0.31.11', '@libsql/client@0.18.0'],
+  ...[`prisma@${PRISMA_VERSION}`, `@prisma/client@${PRISMA_VERSION}`],
+  ...['kysely@0.29.10', 'knex@3.3.0', 'sequelize@6.37.8', 'umzug@3.8.3', 'typeorm@1.1.4'],
+];
+const COMMON = `
+  import assert from 'node:assert/strict';
+  import { database, libsqlClient } from 'kontiki/sqlite';
+  import { node } from './cluster.js';
+  import { db } from './db.js';
+  export const column = async sql => (await database(node).values(sql)).flat();`;
+const TITLES = 'SELECT title FROM posts ORDER BY id';
+const WAIT_MS = 60_000;
+
+interface Seen {
+  readonly acknowledged: string[];
+  readonly errors: string[];
+}
+
+const onAll = <T>(replicas: Worker[], task: string, ...args: unknown[]) =>
+  Promise.all(replicas.map(replica => replica.call<T>(task, ...args)));
+
+async function commitMore(replicas: Worker[]): Promise<Seen[]> {
+  const before = await onAll<Seen>(replicas, 'seen');
+  const check = async () => {
+    const seen = await onAll<Seen>(replicas, 'seen');
+    return seen.every((one, i) => one.acknowledged.length >= before[i]!.acknowledged.length + 15)
+      ? seen
+      : null;
+  };
+  return until('each replica commits transactions', check, WAIT_MS);
+}
+
+describe.runIf(HAS_SQLITE)('the guide to ORMs', { timeout: 300_000 }, () => {
+  let folder: string;
+  beforeAll(() => installIn((folder = temporaryDirectory()), PACKAGES), 600_000);
+  afterAll(() => removeDirectory(folder), WAIT_MS);
+
+  test.each(ORMS)(
+    '$name migrates and serves on three replicas, and survives its leader',
+    async orm => {
+      const project = new Project(folder, orm.name);
+      await orm.prepare(project);
+      project.write('calls.js', COMMON + orm.calls);
+      const peers = (await freePorts(3)).map(port => `127.0.0.1:${port}`);
+      const replicas = peers.map((KONTIKI_ADDRESS, i) =>
+        project.start('calls.js', {
+          KONTIKI_PEERS: peers.join(),
+          KONTIKI_ADDRESS,
+          DATA_DIR: `data-${i}`,
+        }),
+      );
+      expect(await onAll(replicas, 'column', TITLES)).toEqual(Array(3).fill(['0 seed']));
+      const required = `SELECT name FROM pragma_table_info('users') WHERE "notnull"`;
+      expect(await replicas[0]!.call('column', required)).toContain('email');
+      expect(await onAll(replicas, 'addDuplicate')).toEqual(Array(3).fill(orm.duplicate));
+      if (orm.calls.includes('checkDriver')) await replicas[0]!.call('checkDriver');
+
+      await onAll(replicas, 'serve');
+      const before = await commitMore(replicas);
+      onQuietMachine(() => expect(before.flatMap(({ errors }) => errors)).toEqual([]));
+      const leader = await until(
+        'a replica leads',
+        async () => replicas[(await onAll(replicas, 'isLeader')).indexOf(true)] ?? null,
+        WAIT_MS,
+      );
+      await leader.stop('SIGKILL');
+      const survivors = replicas.filter(replica => replica !== leader);
+      await commitMore(survivors);
+      const seen = [...before, ...(await onAll<Seen>(survivors, 'finish'))];
+
+      const last = survivors[0]!;
+      const titles = await last.call<string[]>('column', TITLES);
+      expect(titles.map(title => Number.parseInt(title, 10))).toEqual([...titles.keys()]);
+      expect(titles).toEqual(
+        expect.arrayContaining(seen.flatMap(({ acknowledged }) => acknowledged)),
+      );
+      expect(titles.join()).not.toContain('undone');
+      await last.call('deleteUsers');
+      expect(await last.call('column', TITLES)).toEqual([]);
+      expect(await last.call('runMain')).toEqual(['Hello']);
+    },
+  );
+
+  test('a framework migrates through its configuration', async () => {
+    const project = new Project(folder, 'A framework');
+    project.write(
+      'main.js',
+      `import { createClient } from '@libsql/client';
+      import { node, runMigrations } from './cluster.js';
+      import { config } from './libsql-config.js';
+      const client = createClient(config);
+      await runMigrations(() => client.execute("CREATE TABLE posts AS SELECT 'Hello'"));
+      console.log((await client.execute('SELECT * FROM posts')).rows[0][0]);
+      await node.close();`,
+    );
+    expect(await project.run('node main.js')).toBe('Hello\n');
+  });
+});

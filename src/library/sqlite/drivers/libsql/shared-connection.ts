@@ -22,8 +22,9 @@ export class SharedConnection {
     const { source } = client;
     this.#client = client;
     this.session = new Session(client, { ...options, onFailure: this.#failed.bind(this) });
-    this.#callers =
-      source && new Callers(this.session, nodeOf(source).inspector.clock, () => this.#warn());
+    // A pool gives each transaction its own connection, so all its callers belong to it.
+    const onOverlap = options.isPooled ? () => {} : () => this.#warn();
+    this.#callers = source && new Callers(this.session, nodeOf(source).inspector.clock, onOverlap);
   }
 
   /** Runs the call after `turn`, once no other caller has reserved the connection. */

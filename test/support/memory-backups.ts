@@ -44,6 +44,8 @@ export class MemoryDirectory extends MemoryBackups {
     });
     CATALOGS.set(this.load, {
       list: () => reach().then(() => Promise.all(this.saved.map(describe))),
+      newestFirst: noLog,
+      segments: noLog,
       only: id => ({ load: async () => this.saved[Number(id)]! }),
       readRecords: () => reach().then(() => [...this.records]),
       writeRecord: async lineage => {
@@ -52,4 +54,8 @@ export class MemoryDirectory extends MemoryBackups {
       },
     });
   }
+}
+
+function noLog(): never {
+  throw new Error('this store is not for continuous backups');
 }

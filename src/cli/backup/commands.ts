@@ -7,6 +7,7 @@ import { argument, flag, option } from '../terminal/flags.ts';
 import { clientAliases, clientFlags } from '../terminal/session.ts';
 import { parseCount } from '../terminal/values.ts';
 import type { ListFlags } from './list.ts';
+import type { LogFlags } from './stored-log.ts';
 
 const list = buildCommand<ListFlags, [string], CliContext>({
   loader: async () => (await import('./list.ts')).list,
@@ -43,7 +44,54 @@ const list = buildCommand<ListFlags, [string], CliContext>({
   },
 });
 
+const location = argument(String, 'LOCATION', 'A backup directory, or s3://BUCKET/PREFIX');
+const BUCKETS =
+  'A bucket needs the package @aws-sdk/client-s3, and its variables, such as AWS_REGION and AWS_ENDPOINT_URL.';
+
+const log = buildCommand<LogFlags, [string], CliContext>({
+  loader: async () => (await import('./stored-log.ts')).showLog,
+  parameters: {
+    positional: { kind: 'tuple', parameters: [location] },
+    flags: {
+      output: clientFlags.output,
+      find: option(
+        String,
+        'TEXT',
+        'List the committed statements that contain this text, in any case',
+      ),
+      since: option(String, 'TIME', 'Begin at this time, such as 2027-01-31T14:00Z'),
+    },
+    aliases: clientAliases,
+  },
+  docs: {
+    brief: 'Show the times to which a SQLite database can be restored, or find a statement',
+    fullDescription: `Shows the ranges that a continuous backup covers. With --find, shows each matching statement with the\ntarget directly before it. Changes nothing. Exits with 1 if segments are missing.\n${BUCKETS}`,
+  },
+});
+
+const exportCommand = buildCommand<Record<never, never>, [string, string, string], CliContext>({
+  loader: async () => (await import('./stored-log.ts')).exportPoint,
+  parameters: {
+    positional: {
+      kind: 'tuple',
+      parameters: [
+        location,
+        argument(
+          String,
+          'TARGET',
+          'CLUSTER@INDEX or CLUSTER@TIME. An only cluster can be left out',
+        ),
+        argument(String, 'FILE', 'The SQLite file to create'),
+      ],
+    },
+  },
+  docs: {
+    brief: 'Write a SQLite database as it was at a time or index to a plain file',
+    fullDescription: `Replays a continuous backup up to the target, beside the new file. The cluster can keep running.\n${BUCKETS}`,
+  },
+});
+
 export const backupRoutes = buildRouteMap({
-  routes: { list, now: backupNowCommand },
-  docs: { brief: 'Inspect a directory of scheduled backups, or make a service save one' },
+  routes: { list, log, export: exportCommand, now: backupNowCommand },
+  docs: { brief: 'Inspect or export scheduled backups, or make a service save one' },
 });

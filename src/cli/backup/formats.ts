@@ -29,6 +29,7 @@ import { systemServerHost } from '../../etcd/server/system-host.ts';
 import { describeBackup } from '../../library/node/backups/catalog.ts';
 import { verifyBackup } from '../../library/node/backups/format.ts';
 import { backupPartsOf } from '../../library/node/backups/location.ts';
+import { sqliteReplay } from '../../library/sqlite/machine/sqlite-database.ts';
 import { backupDirectory } from '../../library/stores/system-backup-directory.ts';
 import { parseCount, parseId } from '../terminal/values.ts';
 
@@ -98,7 +99,11 @@ const library: BackupFormat = {
   positionTitle: 'INDEX',
   memberFlags: '--peers and --cluster-id',
   words: LIBRARY_WORDING,
-  locationOf: dir => backupPartsOf({ store: backupDirectory(dir) }, systemClock).backupLocation!,
+  locationOf: dir =>
+    backupPartsOf({ store: backupDirectory(dir) }, systemClock, {
+      replayable: sqliteReplay(),
+      log() {},
+    }).backupLocation!,
   describe: path => describeBackup(createReadStream(path)),
   verify: async path => (await verifyBackup(createReadStream(path))).index,
   clusterName: String,

@@ -5,6 +5,9 @@ import { join } from 'node:path';
 import { messageOf } from '../../core/base/errors.ts';
 import { hasCode } from '../../core/base/files.ts';
 import type { DeclaredCluster, StoredBackup } from '../../core/members/start/choose-backup.ts';
+import type { BackupLocation } from '../../core/replica/backup-location.ts';
+import { backupFor } from '../../library/node/backups/log/replay-plan.ts';
+import { parseTarget } from '../../library/node/backups/log/target.ts';
 import { describeVoter, type Forecast, forecast } from './forecast.ts';
 import type { BackupFormat } from './formats.ts';
 
@@ -80,12 +83,11 @@ async function readLocation({
   const location = format.locationOf(dir);
   let candidates: StoredBackup[] = [];
   try {
-    candidates = await location.list(NEVER_ABORTED);
+    const backups = await location.list(NEVER_ABORTED, declared.restoreFrom);
+    candidates = backups.filter(({ id }) => parseTarget(id) === null);
     const records = await location.readRecords(NEVER_ABORTED);
-    return {
-      candidates,
-      restore: forecast({ backups: candidates, records }, declared, format.words),
-    };
+    const restore = forecast({ backups, records }, declared, format.words);
+    return { candidates, restore: await withLog(restore, candidates, location) };
   } catch (error) {
     const notes = [messageOf(error)];
     return {
@@ -93,6 +95,22 @@ async function readLocation({
       restore: { outcome: 'waits', file: null, members: [], isAssumed: false, notes },
     };
   }
+}
+
+/** If the members choose a point of a stored log, names its backup. Throws if they could not reach the point. */
+async function withLog(
+  restore: Forecast,
+  backups: readonly StoredBackup[],
+  location: BackupLocation,
+): Promise<Forecast> {
+  const target = parseTarget(restore.file ?? '');
+  if (target === null) return restore;
+  const { name } = await location.verify(restore.file!, NEVER_ABORTED);
+  return {
+    ...restore,
+    file: backupFor(target, backups)!.id,
+    notes: [`they restore ${name}`, ...restore.notes],
+  };
 }
 
 async function inspect(

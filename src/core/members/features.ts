@@ -83,6 +83,8 @@ const FIRST_FORMAT = {
   readsInRounds: 10,
   /** SQLite: writes in which a column named `rollback` follows OR. */
   rollbackAsName: 10,
+  /** SQLite: compressed backups, and segments of the log in the backup location. */
+  logBackups: 10,
 } as const;
 
 export type Feature = keyof typeof FIRST_FORMAT;

@@ -82,6 +82,8 @@ export type NodeDriver = Pick<
   | 'stop'
   | 'kill'
 > & {
+  /** @internal Only with a replica in this thread. */
+  readonly history?: Driver['history'];
   /** @internal Missing where `isLeader` covers it. */
   readonly isCutOff?: boolean;
 };

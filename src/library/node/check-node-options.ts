@@ -3,7 +3,9 @@
 import { checkNames, checkNumber, invalid, wrongValue } from '../../core/base/check-options.ts';
 import type { KontikiError } from '../../core/base/errors.ts';
 import { checkDuration } from '../../shared/coordination/schedules/definition.ts';
+import { CATALOGS } from './backups/catalog.ts';
 import { type BackupSettings, checkBackupSettings } from './backups/options.ts';
+import { describeMachine } from './machine/description.ts';
 import { isDurable } from './machine/durable-state-machine.ts';
 import type { Versioned } from './machine/state-machine.ts';
 
@@ -51,7 +53,10 @@ export function checkNodeOptions(options: object, known: readonly string[]): voi
     if (typeof value !== 'boolean') throw wrongValue(name, value, 'true or false');
   }
   const { logger, backups } = values;
-  if (backups !== undefined) checkBackupSettings(backups as BackupSettings);
+  if (backups !== undefined) {
+    checkBackupSettings(backups as BackupSettings);
+    checkContinuous(backups as BackupSettings, values.machine as object);
+  }
   if (typeof (logger ?? {}) !== 'object')
     throw wrongValue('logger', logger, 'an object like console');
   checkJobOptions(values);
@@ -61,6 +66,25 @@ export function needsDiskError(): KontikiError {
   return invalid(
     'this state machine keeps its state on disk, so it needs joinCluster() with a `dataDir`, or it needs createNode() with a fixed id, peers and storage: fileStorage(dir). Without disks, use objectMachine().',
   );
+}
+
+function checkContinuous(
+  { continuous = false, store, everyMs, cron }: BackupSettings,
+  machine: object,
+): void {
+  if (typeof continuous !== 'boolean')
+    throw wrongValue('backups.continuous', continuous, 'true or false');
+  if (!continuous) return;
+  if (describeMachine(machine).replayable === undefined)
+    throw invalid('backups.continuous needs sqliteDatabase() as the machine.');
+  if (!CATALOGS.has(store.load))
+    throw invalid(
+      'backups.continuous needs backupBucket() or backupDirectory(). A store with its own load() gets only full backups.',
+    );
+  if (everyMs === undefined && cron === undefined)
+    throw invalid(
+      'backups.continuous needs everyMs or cron, because the stored log expires with the full backups.',
+    );
 }
 
 function checkJobOptions({

@@ -9,7 +9,7 @@ import { type Log, logTo } from '../../core/base/log.ts';
 import type { LocalProblem, ProcessStatus } from '../../core/base/member-status.ts';
 import type { LogIndex, NodeId } from '../../core/raft/types.ts';
 import type { BackupParts } from '../../core/replica/backup-location.ts';
-import type { CreateCore, ReplyCodec } from '../../core/replica/driver/driver-types.ts';
+import type { CreateCore } from '../../core/replica/driver/driver-types.ts';
 import { startError } from '../../core/replica/driver/errors.ts';
 import type { Machine } from '../../core/replica/driver/machine.ts';
 import type { StorageKind, StorageRequest, TransportKind } from '../../core/replica/kinds.ts';
@@ -38,6 +38,7 @@ import type { RecordLimits } from './durable/records.ts';
 import { describeMachine } from './machine/description.ts';
 import type { DevChecksParts } from './machine/dev-checks.ts';
 import { isDurable } from './machine/durable-state-machine.ts';
+import { REPLIES } from './machine/reply.ts';
 import type { AnyStateMachine, Codecs } from './machine/state-machine.ts';
 import { KontikiNode } from './node.ts';
 import { type Channel, NO_CHANNEL } from './observed/meter.ts';
@@ -184,9 +185,6 @@ export type ReplicaOptions = Omit<
   'machine' | 'codecs' | 'skipCommands' | 'compareMs' | 'logger' | 'backups'
 >;
 
-/** The machine's replies are bytes already. */
-const REPLIES: ReplyCodec = { encode: reply => reply as Uint8Array, decode: bytes => bytes };
-
 /** Rejects with a KontikiError that names the option, file or address at fault. */
 export async function openNode<M extends AnyStateMachine>(
   options: OpenOptions<M>,
@@ -206,7 +204,10 @@ export async function openNode<M extends AnyStateMachine>(
     const parts = await openReplica(
       {
         ...options,
-        ...backupPartsOf(options.backups, surroundings.clock),
+        ...backupPartsOf(options.backups, surroundings.clock, {
+          replayable: describeMachine(machine).replayable,
+          log: logOrWarn(options, logTo(options.logger), surroundings.warn),
+        }),
         ...importPartsOf(
           describeMachine(machine).importSource,
           surroundings.clock,

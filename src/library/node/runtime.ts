@@ -17,6 +17,7 @@ import { listLocks } from '../../shared/coordination/locks/lock-list.ts';
 import { Locks } from '../../shared/coordination/locks/log-locks.ts';
 import { CronWarnings } from '../../shared/coordination/schedules/cron-warnings.ts';
 import { Schedules } from '../../shared/coordination/schedules/log-schedules.ts';
+import { LogUploader } from './backups/log/uploader.ts';
 import {
   type Backup,
   type BackupCallOptions,
@@ -76,6 +77,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
   readonly schedules: Schedules;
   readonly #staggeredSnapshots: StaggeredSnapshots;
   readonly timedBackups: TimedBackups | null;
+  readonly #uploader: LogUploader | null;
   readonly meter: Meter;
   readonly scheduleMeter: ScheduleMeter;
   readonly #logError: (text: string) => void;
@@ -136,6 +138,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
     this.timedBackups = this.#createTimedBackups(parts);
     this.replica = parts.createReplica(this.machine, this.#replicaEvents());
     this.driver = this.replica.driver;
+    this.#uploader = this.#createUploader(parts);
     this.consistency.attach({
       ...{ machine: this.machine, replica: this.replica },
       serviceStatus: () => this.#serviceStatus(),
@@ -250,6 +253,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
     this.locks.begin(leader);
     this.schedules.begin(leader);
     this.timedBackups?.begin();
+    this.#uploader?.begin();
     this.#migrator?.begin();
     this.writer?.begin();
     this.#monitor.cluster.start();
@@ -292,6 +296,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
   #serviceStatus(): ServiceStatus {
     const { problems = [], lastBackupAt = null } = this.timedBackups?.status ?? {};
     const ofMachine = [
+      ...(problems.length === 0 ? (this.#uploader?.problems ?? []) : []),
       ...this.consistency.problems,
       ...this.forgottenKeys.problems,
       ...(this.#migrator?.problems ?? []),
@@ -315,19 +320,23 @@ export class NodeRuntime<M extends AnyStateMachine> {
       if (this.writer !== null) await this.writer.close();
       await this.locks.close();
     };
-    this.#closing ??= this.schedules.close(closeLocks).then(() => {
+    const closeReplica = () => {
       // Save now: a replica's thread closes its files before the service's thread learns that it has stopped.
       this.consistency.results.saveChecksums();
       const snapshot = this.#hasEnded ? null : this.consistency.closingSnapshot();
       this.#savesState = snapshot !== null;
       return this.replica.close(snapshot);
-    });
+    };
+    this.#closing ??= this.schedules
+      .close(closeLocks)
+      .then(() => this.#uploader?.close(closeReplica) ?? closeReplica());
     await this.#closing;
   }
 
   async kill(): Promise<void> {
     this.consistency.stop();
     this.timedBackups?.stop();
+    this.#uploader?.stop();
     this.#monitor.cluster.stop();
     await this.replica.kill();
     // A killed process would release the files too.
@@ -367,10 +376,24 @@ export class NodeRuntime<M extends AnyStateMachine> {
       isLeader: () => this.driver.isLeader,
       catchUp: () => this.access.read(() => null),
       backup: () => this.backup(),
+      uploader: () => this.#uploader,
       lineage: () => this.replica.membership.lineage,
       record: (key: string, value: number) => this.access.map(LAST_BACKUP.map).set(key, value),
     };
     return new TimedBackups(host, backups, due);
+  }
+
+  #createUploader({
+    backups,
+    ...parts
+  }: Omit<NodeParts<AnyStateMachine>, 'machine' | 'codecs' | 'createReplica'>): LogUploader | null {
+    if (backups?.continuous !== true || backups.rehearsal === true) return null;
+    const host = {
+      ...{ ...parts, machine: this.machine, replica: this.replica },
+      catchUp: () => this.access.read(() => null),
+      record: (key: string, value: string) => this.access.map(LAST_BACKUP.map).set(key, value),
+    };
+    return new LogUploader(host, backups);
   }
 
   #createMigrator(
@@ -441,6 +464,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
       presenceChanged: absent => this.writer?.presenceChanged(absent),
       applied: (commands, results) => {
         this.consistency.results.applied();
+        this.#uploader?.collect();
         this.changes.publish(commands, results, this.#pastIndex ?? 0);
       },
       membersChanged: () => this.consistency.types.membersChanged(),
@@ -466,6 +490,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
     this.#migrator?.stop(error);
     this.writer?.stop(error);
     this.schedules.stop();
+    this.#uploader?.replicaStopped();
     this.timedBackups?.stop();
     this.#monitor.cluster.stop();
     this.machine.stopped();

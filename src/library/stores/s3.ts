@@ -7,7 +7,12 @@ import { checkNames, invalid, wrongValue } from '../../core/base/check-options.t
 import { KontikiError } from '../../core/base/errors.ts';
 import { storeAsNewest } from '../../core/replica/backup-store.ts';
 import { readRecordFiles, recordFile } from '../../core/replica/lineage-records.ts';
-import { CATALOGS, type Catalog, describeBackup } from '../node/backups/catalog.ts';
+import {
+  CATALOGS,
+  type Catalog,
+  describeBackup,
+  type SegmentFiles,
+} from '../node/backups/catalog.ts';
 import { verifyBackup } from '../node/backups/format.ts';
 import type {
   Backup,
@@ -19,6 +24,7 @@ import {
   checkKeep,
   listBackups,
   loadNewest,
+  newestFirst,
   restorable,
   retentionOf,
 } from './system-backup-files.ts';
@@ -103,6 +109,8 @@ async function save(
 function catalogOf(place: BucketPlace): Catalog {
   return {
     list: (signal, chosen) => listBackups(new Bucket(place, signal), chosen),
+    newestFirst: signal => newestFirst(new Bucket(place, signal)),
+    segments: signal => segmentFilesOf(place, signal),
     only: id => ({ load: async ({ signal }) => new Bucket(place, signal).read(id) }),
     async readRecords(signal) {
       const bucket = new Bucket(place, signal);
@@ -112,5 +120,19 @@ function catalogOf(place: BucketPlace): Catalog {
       const { name, text } = recordFile(String(record.cluster), record);
       return new Bucket(place).put(name, Buffer.from(text));
     },
+  };
+}
+
+function segmentFilesOf(place: BucketPlace, signal: AbortSignal): SegmentFiles {
+  const folder = (chain: string) =>
+    new Bucket({ ...place, prefix: `${place.prefix}${chain}/` }, signal);
+  return {
+    folders: () => new Bucket(place, signal).list('folders'),
+    list: (chain, after) => folder(chain).pages('files', after),
+    read: (chain, name) => buffer(folder(chain).read(name)),
+    write: (chain, name, bytes) => folder(chain).put(name, bytes),
+    remove: (chain, name) => folder(chain).remove(name),
+    // A folder of a bucket ends with its last object.
+    async removeFolder() {},
   };
 }

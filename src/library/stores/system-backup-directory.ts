@@ -39,6 +39,7 @@ import {
   EXTENSION,
   listBackups,
   loadNewest,
+  newestFirst,
   restorable,
   retentionOf,
 } from './system-backup-files.ts';
@@ -46,6 +47,7 @@ import { hardLink } from './system-hard-links.ts';
 import { appendJournal, loadJournal, pruneJournal } from './system-journal-files.ts';
 import { loadLease, saveLease, subdirectory } from './system-lease-files.ts';
 import { sendMessage, takeMessages } from './system-message-files.ts';
+import { segmentFilesIn } from './system-segment-files.ts';
 
 /** The backups and checkpoints of a directory. The methods can be called without options. */
 export interface BackupDirectory extends BackupStore {
@@ -104,6 +106,8 @@ export function backupDirectory(path: string): DirectoryStore {
   CATALOGS.set(store.load, {
     ...lineageRecordsIn(systemHost, dir, String),
     list: (_, chosen) => listBackups(files, chosen),
+    newestFirst: () => newestFirst(files),
+    segments: signal => segmentFilesIn(dir, signal),
     only,
   });
   return withIdentity(store, () => (existsSync(dir) ? realpathSync(dir) : dir));

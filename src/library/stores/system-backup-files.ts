@@ -6,10 +6,10 @@ import { KontikiError } from '../../core/base/errors.ts';
 import { hasCode } from '../../core/base/files.ts';
 import { systemHost } from '../../core/base/system-host.ts';
 import { isFromElsewhere } from '../../core/members/lineage.ts';
-import { type StoredBackup, UNKNOWN_CLUSTER } from '../../core/members/start/choose-backup.ts';
+import { UNKNOWN_CLUSTER } from '../../core/members/start/choose-backup.ts';
 import { sequenceOf } from '../../core/replica/backup-order.ts';
 import { describeBackups, type Retention } from '../../core/replica/backup-store.ts';
-import { describeBackup } from '../node/backups/catalog.ts';
+import { type CatalogBackup, describeBackup } from '../node/backups/catalog.ts';
 import type { Backup } from '../node/backups/options.ts';
 import { pruneWarning } from '../node/backups/store-calls.ts';
 
@@ -65,16 +65,24 @@ export async function loadNewest(files: BackupFiles): Promise<AsyncIterable<Uint
   return newest === undefined ? null : files.read(newest);
 }
 
-/** A file with a damaged header, or that may not be read, is listed too, so that it is not passed over in silence. */
-export function listBackups(files: BackupFiles, chosen?: string): Promise<StoredBackup[]> {
-  const describe = async (id: string): Promise<StoredBackup> => {
-    const found = await describeBackup(files.readHeader(id)).catch(error => {
-      if (!(error instanceof KontikiError || files.isRefusal(error))) throw error;
-      return { cluster: UNKNOWN_CLUSTER, position: 0, lineage: null };
-    });
-    return { ...found, id, time: timeOf(id) || 0 };
-  };
+export function listBackups(files: BackupFiles, chosen?: string): Promise<CatalogBackup[]> {
+  const describe = (id: string) => describeFile(files, id);
   return describeBackups(systemHost, () => restorable(files), describe, chosen);
+}
+
+export async function* newestFirst(files: BackupFiles): AsyncGenerator<CatalogBackup, void> {
+  const names = (await restorable(files)).reverse();
+  if (timeOf(names[0] ?? '') > Date.now()) yield* (await listBackups(files)).reverse();
+  else for (const name of names) yield await describeFile(files, name);
+}
+
+/** A file with a damaged header, or that may not be read, is listed too, so that it is not passed over in silence. */
+async function describeFile(files: BackupFiles, id: string): Promise<CatalogBackup> {
+  const found = await describeBackup(files.readHeader(id)).catch(error => {
+    if (!(error instanceof KontikiError || files.isRefusal(error))) throw error;
+    return { cluster: UNKNOWN_CLUSTER, position: 0, lineage: null };
+  });
+  return { ...found, id, time: timeOf(id) || 0 };
 }
 
 /** The name of the newest checkpoint or, if there is none, the names of the backups, oldest first. */

@@ -59,23 +59,41 @@ export class Bucket implements BackupFiles {
     return `s3://${this.#place.bucket}/${this.#place.prefix}${name}`;
   }
 
-  async list(): Promise<string[]> {
-    const { bucket, prefix } = this.#place;
+  async list(kind: 'files' | 'folders' = 'files'): Promise<string[]> {
     const names: string[] = [];
+    for await (const page of this.pages(kind)) names.push(...page);
+    return names;
+  }
+
+  /** @param after Only names that sort after this one are listed. */
+  async *pages(kind: 'files' | 'folders', after?: string): AsyncGenerator<string[], void> {
+    const { bucket, prefix } = this.#place;
+    const query = {
+      Bucket: bucket,
+      Prefix: prefix,
+      Delimiter: '/',
+      StartAfter: after && prefix + after,
+    };
     let token: string | undefined;
     do {
-      const input = { Bucket: bucket, Prefix: prefix, Delimiter: '/', ContinuationToken: token };
-      token = await this.#request('list', '', async options => {
+      const input = { ...query, ContinuationToken: token };
+      const {
+        next,
+        Contents = [],
+        CommonPrefixes = [],
+      } = await this.#request('list', '', async options => {
         const page = await this.#client.send(new ListObjectsV2Command(input), options);
         const next = page.IsTruncated ? page.NextContinuationToken : undefined;
         // The client reads any empty or foreign answer with status 200 as a list without objects.
         if (page.IsTruncated !== false && (!next || next === input.ContinuationToken))
           throw new Error('the answer is no complete list of objects. Check the endpoint');
-        for (const { Key = '' } of page.Contents ?? []) names.push(Key.slice(prefix.length));
-        return next;
+        return { ...page, next };
       });
+      yield kind === 'files'
+        ? Contents.map(({ Key = '' }) => Key.slice(prefix.length))
+        : CommonPrefixes.map(({ Prefix = '' }) => Prefix.slice(prefix.length, -1));
+      token = next;
     } while (token !== undefined);
-    return names;
   }
 
   async *read(name: string, range?: string): AsyncGenerator<Uint8Array, void> {

@@ -4,10 +4,32 @@
 import type { StoredBackup } from '../../../core/members/start/choose-backup.ts';
 import type { LineageRecords } from '../../../core/replica/backup-location.ts';
 import { type BackupBytes, type BackupHeader, BackupReader } from './format.ts';
+import type { ChainLink } from './log/chain.ts';
 import type { BackupStore } from './options.ts';
 
+export interface CatalogBackup extends StoredBackup {
+  readonly log?: ChainLink;
+}
+
+/** The files of the stored log (log/chain.ts). */
+export interface SegmentFiles {
+  /** The names of the chains, perhaps among others. */
+  folders(): Promise<string[]>;
+  /** Pages of the names that sort after `after`, in order. A missing folder has none. */
+  list(chain: string, after: string): AsyncIterable<string[]>;
+  read(chain: string, name: string): Promise<Uint8Array>;
+  /** The file appears whole or not at all. */
+  write(chain: string, name: string, bytes: Uint8Array): Promise<void>;
+  remove(chain: string, name: string): Promise<void>;
+  /** Called once the segments of the chain are removed. */
+  removeFolder(chain: string): Promise<void>;
+}
+
 export interface Catalog extends LineageRecords {
-  list(signal: AbortSignal, chosen?: string): Promise<StoredBackup[]>;
+  list(signal: AbortSignal, chosen?: string): Promise<CatalogBackup[]>;
+  /** Reads only as many headers as the caller takes. */
+  newestFirst(signal: AbortSignal): AsyncIterable<CatalogBackup>;
+  segments(signal: AbortSignal): SegmentFiles;
   /** A store whose load() returns this backup. */
   only(id: string): Pick<BackupStore, 'load'>;
 }
@@ -21,9 +43,16 @@ export function backupId({ cluster, index }: Pick<BackupHeader, 'cluster' | 'ind
 }
 
 /** Reads only the header. */
-export async function describeBackup(bytes: BackupBytes): Promise<StoredBackup> {
+export async function describeBackup(bytes: BackupBytes): Promise<CatalogBackup> {
   const reader = new BackupReader(bytes);
-  const { cluster, index, time, lineage = null } = await reader.header();
+  const { cluster, index, time, lineage = null, log } = await reader.header();
   await reader.close();
-  return { id: backupId({ cluster, index }), cluster, position: index, time, lineage };
+  return {
+    id: backupId({ cluster, index }),
+    cluster,
+    position: index,
+    time,
+    lineage,
+    ...(log && { log }),
+  };
 }

@@ -1,5 +1,6 @@
+import { randomBytes } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
-import { BackupReader, verifyBackup, writeBackup } from './format.ts';
+import { BackupReader, verifyBackup, writeBackup, writeCompressedBackup } from './format.ts';
 import { firstIndex } from './location.ts';
 
 const HEADER = { cluster: 7, index: 30, token: 31, time: 1_800_000_000_000 };
@@ -10,11 +11,11 @@ async function bytesOf(pieces: AsyncIterable<Uint8Array>): Promise<Buffer> {
   return Buffer.concat(all);
 }
 
-function sample(header = HEADER): Promise<Buffer> {
+function sample(header = HEADER, write = writeBackup): Promise<Buffer> {
   async function* image() {
     yield* [Uint8Array.of(1, 2, 3), new Uint8Array(0), Uint8Array.of(4)];
   }
-  return bytesOf(writeBackup(header, image()));
+  return bytesOf(write(header, image()));
 }
 
 test('a backup is read back from chunks of any size', async () => {
@@ -27,23 +28,36 @@ test('a backup is read back from chunks of any size', async () => {
   );
 });
 
-test('every flipped bit, truncation and addition is detected', async () => {
-  const good = await sample();
-  const variants: Buffer[] = [Buffer.concat([good, Buffer.of(0)])];
-  for (let at = 0; at < good.length; at++)
-    variants.push(
-      good.subarray(0, at),
-      Buffer.from(good).fill(good[at]! ^ (1 << (at % 8)), at, at + 1),
-    );
-  for (const bytes of variants)
-    await expect(verifyBackup(bytes)).rejects.toMatchObject({
-      code: expect.stringMatching(/^STORAGE_/),
-    });
+test.each([writeBackup, writeCompressedBackup])(
+  'every flipped bit, truncation and addition is detected (%#)',
+  async write => {
+    const good = await sample(HEADER, write);
+    const variants: Buffer[] = [Buffer.concat([good, Buffer.of(0)])];
+    for (let at = 0; at < good.length; at++)
+      variants.push(
+        good.subarray(0, at),
+        Buffer.from(good).fill(good[at]! ^ (1 << (at % 8)), at, at + 1),
+      );
+    for (const bytes of variants)
+      await expect(verifyBackup(bytes)).rejects.toMatchObject({
+        code: expect.stringMatching(/^STORAGE_/),
+      });
+  },
+);
+
+test('a compressed backup holds several blocks of data that does not shrink', async () => {
+  const pieces = Array.from({ length: 33 }, () => randomBytes(65_536));
+  async function* image() {
+    yield* pieces;
+  }
+  const reader = new BackupReader(writeCompressedBackup(HEADER, image()));
+  expect(await reader.header()).toEqual(HEADER);
+  expect((await bytesOf(reader.image())).equals(Buffer.concat(pieces))).toBe(true);
 });
 
 test('a newer format is refused as newer, with the release that reads it', async () => {
-  const newer = Buffer.from('KONTIKI-BACKUP\n\x020.9.0       rest');
-  await expect(verifyBackup(newer)).rejects.toThrow(/STORAGE_VERSION.*start version 0\.9\.0/);
+  const newer = Buffer.from('KONTIKI-BACKUP\n\x031.9.0       rest');
+  await expect(verifyBackup(newer)).rejects.toThrow(/STORAGE_VERSION.*start version 1\.9\.0/);
 });
 
 test('text in place of bytes is refused', async () => {

@@ -6,6 +6,8 @@
 //
 // If the header has `journalBytes`, blocks with that many bytes of a journal precede the image.
 //
+// Version 2 is followed by the first release that reads it, and each block of its image is compressed.
+//
 // Numbers are little-endian. Each CRC-32C covers everything before it except earlier CRCs, so a block is verified before
 // it is used, and a missing or misplaced block is detected.
 
@@ -16,6 +18,8 @@ import type { LogIndex } from '../../../core/raft/types.ts';
 import { ByteWriter } from '../../../core/wire/bytes.ts';
 import { crc32c } from '../../../core/wire/crc32c.ts';
 import { ByteQueue } from '../machine/machine-image.ts';
+import { compress, decompress } from './compression.ts';
+import { type ChainLink, parseLink } from './log/chain.ts';
 
 /** The property names are stored. */
 export interface BackupHeader {
@@ -31,6 +35,8 @@ export interface BackupHeader {
   readonly service?: string;
   /** Absent in the backups of instances and of 0.4, which ignores it. */
   readonly lineage?: Lineage;
+  /** The stored log that continues this backup. Only in version 2. */
+  readonly log?: ChainLink;
 }
 
 /** The bytes of a backup, whole or as a stream. */
@@ -38,11 +44,16 @@ export type BackupBytes = Uint8Array | Iterable<Uint8Array> | AsyncIterable<Uint
 
 const encoder = new TextEncoder();
 const MAGIC = encoder.encode('KONTIKI-BACKUP\n');
-const VERSION = 1;
+const PLAIN = 1;
+const COMPRESSED = 2;
+const COMPRESSED_SINCE = encoder.encode('0.9.0'.padEnd(RELEASE_BYTES));
+/** The content of a compressed block. Random data grows a little. */
+const EXPANDED_BYTES_MAX = 1024 * 1024;
 const BLOCK_BYTES_MAX = 64 * 1024;
 const WORD_BYTES = 4;
 /** The header ends within this many bytes. */
-export const HEADER_BYTES_MAX: number = MAGIC.length + 1 + BLOCK_BYTES_MAX + 2 * WORD_BYTES;
+export const HEADER_BYTES_MAX: number =
+  MAGIC.length + 1 + RELEASE_BYTES + BLOCK_BYTES_MAX + 2 * WORD_BYTES;
 /** The last millisecond of the year 2200. Later times would give log indexes that are no safe integers. */
 const TIME_MAX = 7_289_654_399_999;
 const HAS_JOURNAL =
@@ -52,12 +63,44 @@ const HAS_JOURNAL =
  * @param image Chunks of at most 64 KiB.
  * @param journal Continues the image. Only in a checkpoint that is set aside, from cluster format 9 on.
  */
-export async function* writeBackup(
+export function writeBackup(
   header: BackupHeader,
   image: AsyncIterable<Uint8Array>,
   journal?: Uint8Array,
 ): AsyncGenerator<Uint8Array, void> {
-  const head = Uint8Array.of(...MAGIC, VERSION);
+  return writeBlocks(Uint8Array.of(...MAGIC, PLAIN), header, image, journal);
+}
+
+/** For a SQLite database, from cluster format 10 on. */
+export function writeCompressedBackup(
+  header: BackupHeader,
+  image: AsyncIterable<Uint8Array>,
+): AsyncGenerator<Uint8Array, void> {
+  return writeBlocks(
+    Uint8Array.of(...MAGIC, COMPRESSED, ...COMPRESSED_SINCE),
+    header,
+    compressed(image),
+  );
+}
+
+async function* compressed(image: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
+  const block = new ByteWriter();
+  for await (const piece of image) {
+    if (block.length + piece.length > EXPANDED_BYTES_MAX) {
+      yield await compress(block.view());
+      block.reset();
+    }
+    block.raw(piece);
+  }
+  yield await compress(block.view());
+}
+
+async function* writeBlocks(
+  head: Uint8Array,
+  header: BackupHeader,
+  image: AsyncIterable<Uint8Array>,
+  journal?: Uint8Array,
+): AsyncGenerator<Uint8Array, void> {
   let crc = crc32c(head);
   const block = (bytes: Uint8Array): Uint8Array => {
     const out = new Uint8Array(bytes.length + 2 * WORD_BYTES);
@@ -82,6 +125,7 @@ export class BackupReader {
   #crc = 0;
   #bytes = 0;
   #unreadJournalBytes = 0;
+  #isCompressed = false;
 
   constructor(content: BackupBytes) {
     this.#pieces = piecesOf(content);
@@ -124,8 +168,11 @@ export class BackupReader {
   async *image(): AsyncGenerator<Uint8Array, void> {
     try {
       if (this.hasJournal) throw new KontikiError('STORAGE_MISMATCH', 'not-applied', HAS_JOURNAL);
-      for (let block = await this.#block(); block.length > 0; block = await this.#block())
-        yield block;
+      const max = this.#isCompressed ? EXPANDED_BYTES_MAX + BLOCK_BYTES_MAX : BLOCK_BYTES_MAX;
+      for (let block = await this.#block(max); block.length > 0; block = await this.#block(max)) {
+        if (this.#isCompressed) yield* piecesOf(await expanded(block));
+        else yield block;
+      }
       if (await this.#fill(1)) throw damaged('more bytes follow its end');
     } finally {
       await this.close();
@@ -139,22 +186,22 @@ export class BackupReader {
   async #readVersion(): Promise<void> {
     const head = await this.#take(MAGIC.length + 1);
     const found = head[MAGIC.length]!;
-    if (MAGIC.some((byte, i) => byte !== head[i]) || found < VERSION)
+    if (MAGIC.some((byte, i) => byte !== head[i]) || found < PLAIN)
       throw damaged('it does not begin like a backup of a node');
     this.#crc = crc32c(head);
-    if (found === VERSION) return;
-    const text = newerFormat(
-      'the backup',
-      { found, known: VERSION },
-      await this.#take(RELEASE_BYTES),
-    );
+    if (found === PLAIN) return;
+    const release = await this.#take(RELEASE_BYTES);
+    this.#crc = crc32c(release, 0, RELEASE_BYTES, this.#crc);
+    this.#isCompressed = found === COMPRESSED;
+    if (this.#isCompressed) return;
+    const text = newerFormat('the backup', { found, known: COMPRESSED }, release);
     throw new KontikiError('STORAGE_VERSION', 'not-applied', text);
   }
 
-  async #block(): Promise<Uint8Array> {
+  async #block(bytesMax = BLOCK_BYTES_MAX): Promise<Uint8Array> {
     const at = this.#bytes;
     const head = await this.#take(WORD_BYTES);
-    if (wordOf(head) > BLOCK_BYTES_MAX) throw damaged(`the block at byte ${at} is too long`);
+    if (wordOf(head) > bytesMax) throw damaged(`the block at byte ${at} is too long`);
     const bytes = await this.#take(wordOf(head));
     this.#crc = crc32c(bytes, 0, bytes.length, crc32c(head, 0, WORD_BYTES, this.#crc));
     if (wordOf(await this.#take(WORD_BYTES)) === this.#crc) return bytes;
@@ -201,11 +248,18 @@ async function* piecesOf(content: BackupBytes): AsyncGenerator<Uint8Array, void>
   }
 }
 
+function expanded(block: Uint8Array): Promise<Uint8Array> {
+  return decompress(block, EXPANDED_BYTES_MAX).catch(() =>
+    Promise.reject(damaged("a block can't be decompressed")),
+  );
+}
+
 function parseHeader(bytes: Uint8Array): BackupHeader & { readonly journalBytes: number } {
   try {
     const fields = JSON.parse(new TextDecoder().decode(bytes));
     const { cluster, index, token, time, generation, formats, service, journalBytes = 0 } = fields;
     const lineage = parseLineage(fields.lineage);
+    const log = parseLink(fields.log);
     const more = generation === undefined ? {} : { generation, formats };
     const header = { cluster, index, token, time, journalBytes, ...more };
     const isCount = (value: number) => Number.isSafeInteger(value) && value >= 0;
@@ -214,6 +268,7 @@ function parseHeader(bytes: Uint8Array): BackupHeader & { readonly journalBytes:
         ...header,
         ...(typeof service === 'string' && { service }),
         ...(lineage && { lineage }),
+        ...(log && { log }),
       };
   } catch {
     // Reported below, like a header with wrong values.

@@ -12,9 +12,15 @@ import { KEYS } from '../machine/key-table.ts';
 import { DURABLE_STATE, rewriteImage } from '../machine/machine-image.ts';
 import { INITIAL_FIELDS, MAPS } from '../machine/node-tables.ts';
 import { STATE_VERSION } from '../machine/state-version.ts';
-import { HAS_TRANSACTIONS } from '../transactions/transaction-table.ts';
+import { HAS_TRANSACTIONS, otherFormError } from '../transactions/transaction-table.ts';
 import { backupId, CATALOGS, describeBackup } from './catalog.ts';
 import { type BackupHeader, BackupReader, verifyBackup } from './format.ts';
+import { replayedImage } from './log/replay.ts';
+import { planReplay, type ReplayContext, type ReplayPlan } from './log/replay-plan.ts';
+import type { Replayable } from './log/replayable.ts';
+import { withRestorePoints } from './log/restore-points.ts';
+import { StoredLog } from './log/stored-log.ts';
+import { describePoint, parseTarget } from './log/target.ts';
 import { BACKUP_TIMEOUT_MS, type BackupSettings } from './options.ts';
 import { loadFrom, withAdvice } from './store-calls.ts';
 import { TimeLimit } from './time-limit.ts';
@@ -26,8 +32,17 @@ const RESTORED_NAMES: readonly string[] = [
   ...[STATE_VERSION, DURABLE_STATE, SCHEMA, HAS_TRANSACTIONS],
 ];
 
+/** Needed to restore a point of the stored log, but not to list it. */
+interface ReplayParts extends Pick<ReplayContext, 'log'> {
+  readonly replayable: Replayable | undefined;
+}
+
 /** The replica's parts for the option `backups`. */
-export function backupPartsOf(settings: BackupSettings | undefined, clock: Clock): BackupParts {
+export function backupPartsOf(
+  settings: BackupSettings | undefined,
+  clock: Clock,
+  replay?: ReplayParts,
+): BackupParts {
   if (settings === undefined) return {};
   const {
     restore = true,
@@ -37,7 +52,7 @@ export function backupPartsOf(settings: BackupSettings | undefined, clock: Clock
   } = settings;
   const choices = { restoreFrom: restoreFrom || undefined, ignoredClusters, isRehearsal };
   return {
-    backupLocation: locationOf(settings, clock),
+    backupLocation: locationOf(settings, clock, replay),
     restores: restore,
     choices,
     storesNoRecords: !CATALOGS.has(settings.store.load),
@@ -45,10 +60,20 @@ export function backupPartsOf(settings: BackupSettings | undefined, clock: Clock
 }
 
 function locationOf(
-  { store, timeoutMs = BACKUP_TIMEOUT_MS }: BackupSettings,
+  { store, timeoutMs = BACKUP_TIMEOUT_MS, restoreFrom, rehearsal }: BackupSettings,
   clock: Clock,
+  replay: ReplayParts | undefined,
 ): BackupLocation {
   const catalog = CATALOGS.get(store.load);
+  /** The last point that was verified. */
+  let planned:
+    | { readonly id: string; readonly plan: ReplayPlan; readonly checksum: string }
+    | undefined;
+  const contextOf = (limit: TimeLimit): ReplayContext => {
+    if (replay?.replayable === undefined) throw otherFormError(true);
+    const { replayable, log } = replay;
+    return { stored: new StoredLog(store, limit), replayable, log, clock };
+  };
   const limited = async <T>(signal: AbortSignal, read: (limit: TimeLimit) => Promise<T>) => {
     const limit = new TimeLimit(clock, timeoutMs, signal);
     try {
@@ -66,10 +91,25 @@ function locationOf(
   };
   const list: BackupLocation['list'] = (signal, chosen) =>
     limited(signal, async limit => {
-      if (catalog !== undefined) return limit.race(catalog.list(limit.signal, chosen));
+      if (catalog !== undefined) {
+        const backups = await limit.race(catalog.list(limit.signal, chosen));
+        return withRestorePoints(backups, new StoredLog(store, limit), chosen ?? restoreFrom);
+      }
       const bytes = await loadFrom(store, limit, clock);
       return bytes === null ? [] : [{ ...(await describeBackup(bytes)), hidesOlder: true }];
     });
+  const verifyPoint = async (id: string, limit: TimeLimit) => {
+    const plan = await planReplay(parseTarget(id)!, contextOf(limit));
+    const { backup, index, time } = plan;
+    const { checksum } = await verifyBackup(await load(backup.id, limit));
+    planned = { id, plan, checksum };
+    // The original of a rehearsal keeps writing, so its members would never agree on the end of the log.
+    const isMoving = rehearsal === true && id !== restoreFrom;
+    return {
+      checksum: isMoving ? checksum : `${checksum}-${index}`,
+      name: `the backup ${backup.id} and its log up to ${describePoint(backup.cluster, index, time)}`,
+    };
+  };
   return {
     list,
     readRecords:
@@ -78,6 +118,7 @@ function locationOf(
     writeRecord: catalog?.writeRecord ?? (async () => {}),
     verify: (id, signal) =>
       limited(signal, async limit => {
+        if (parseTarget(id) !== null) return verifyPoint(id, limit);
         const header = await verifyBackup(await load(id, limit));
         if (catalog === undefined && backupId(header) !== id) throw changedError();
         const { checksum, time, index } = header;
@@ -86,11 +127,14 @@ function locationOf(
     async open({ id, checksum, book }, signal) {
       const limit = new TimeLimit(clock, timeoutMs, signal);
       try {
-        const bytes = await load(id, limit);
-        const reader = new BackupReader(bytes);
-        const index = firstIndex(await reader.header(), wallOf(clock));
-        const image = checkedImage(reader, checksum, limit);
-        return { index, content: rewriteImage(image, names => restoredNames(names, book)) };
+        const point = planned?.id === id ? planned : undefined;
+        const reader = new BackupReader(await load(point?.plan.backup.id ?? id, limit));
+        const header = await reader.header();
+        const token = header.token + (point ? point.plan.index - header.index : 0);
+        const index = firstIndex({ ...header, token }, wallOf(clock));
+        const stored = checkedImage(reader, point?.checksum ?? checksum);
+        const image = point ? replayedImage(point.plan, stored, contextOf(limit)) : stored;
+        return { index, content: restoredImage(image, book, limit) };
       } catch (error) {
         limit.end();
         throw error;
@@ -117,11 +161,18 @@ function restoredNames(names: Map<string, Uint8Array>, book: Uint8Array): [strin
 async function* checkedImage(
   reader: BackupReader,
   checksum: string,
+): AsyncGenerator<Uint8Array, void> {
+  yield* reader.image();
+  if (reader.checksum !== checksum) throw changedError();
+}
+
+async function* restoredImage(
+  image: AsyncIterable<Uint8Array>,
+  book: Uint8Array,
   limit: TimeLimit,
 ): AsyncGenerator<Uint8Array, void> {
   try {
-    yield* reader.image();
-    if (reader.checksum !== checksum) throw changedError();
+    yield* rewriteImage(image, names => restoredNames(names, book));
   } finally {
     limit.end();
   }

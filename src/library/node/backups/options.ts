@@ -8,6 +8,7 @@ import type { LogIndex } from '../../../core/raft/types.ts';
 import type { BackupTimes } from '../../../core/replica/backup-policy.ts';
 import type { CreateCalendar } from '../../../shared/coordination/schedules/calendar.ts';
 import type { BackupBytes } from './format.ts';
+import { checkTarget } from './log/target.ts';
 
 /** A consistent backup. Iterate over it, once, to get its bytes; commands are applied meanwhile and do not show in it. */
 export interface Backup extends AsyncIterable<Uint8Array> {
@@ -58,11 +59,16 @@ export interface BackupSettings {
   readonly timeZone?: string;
   /** The number of backups to keep. Default 7. */
   readonly keep?: number;
+  /**
+   * Also stores each write within seconds, so that a restore loses nearly nothing and can go to any time. Needs
+   * sqliteDatabase(), `everyMs` or `cron`, and backupBucket() or backupDirectory(). Default false.
+   */
+  readonly continuous?: boolean;
   /** The time limit for saving or loading one backup. Default 3,600,000. */
   readonly timeoutMs?: number;
   /** If all initial members start empty, they restore the newest backup. Default true; instances need false. */
   readonly restore?: boolean;
-  /** The backup to restore in place of the newest, by its file name. It acts once. With joinCluster(), `KONTIKI_RESTORE_FROM` overrides it. */
+  /** The backup to restore in place of the newest, by its file name, or a point of a continuous backup as `CLUSTER@TIME` or `CLUSTER@INDEX`. It acts once. With joinCluster(), `KONTIKI_RESTORE_FROM` overrides it. */
   readonly restoreFrom?: string | undefined;
   /** The ids of clusters whose backups do not count, and which have replaced nothing. */
   readonly ignoreClusters?: readonly number[];
@@ -79,6 +85,7 @@ const OPTIONS = [
   'cron',
   'timeZone',
   'keep',
+  'continuous',
   'timeoutMs',
   'restore',
   'restoreFrom',
@@ -111,6 +118,8 @@ export function checkBackupSettings(settings: BackupSettings): void {
   const { restoreFrom = '', ignoreClusters = [], rehearsal = false } = settings;
   if (typeof restoreFrom !== 'string')
     throw wrongValue('backups.restoreFrom', restoreFrom, "a backup's name");
+  if (settings.continuous === true && restoreFrom.includes('@'))
+    checkTarget('backups.restoreFrom', restoreFrom);
   if (restoreFrom !== '' && !restore) throw invalid('backups.restoreFrom needs backups.restore.');
   if (!Array.isArray(ignoreClusters) || !ignoreClusters.every(Number.isSafeInteger))
     throw wrongValue('backups.ignoreClusters', ignoreClusters, 'an array of cluster ids');

@@ -9,7 +9,8 @@ import type { LogIndex } from '../../../core/raft/types.ts';
 import type { NodeReplica } from '../../../core/replica/replica.ts';
 import type { AnyStateMachine } from '../machine/state-machine.ts';
 import type { TypedMachine } from '../machine/typed-machine.ts';
-import { writeBackup } from './format.ts';
+import { writeBackup, writeCompressedBackup } from './format.ts';
+import { linkOf } from './log/current-chain.ts';
 import type { Backup, BackupCallOptions } from './options.ts';
 
 export interface BackupHost {
@@ -83,12 +84,18 @@ function capture({ machine, replica, clock }: CaptureHost, isCurrent: boolean): 
   const { index } = image.last;
   const { cluster, lineage } = replica.membership;
   const time = Math.floor(wallOf(clock));
+  const log = linkOf(machine, cluster, replica.driver.id);
+  // A database in memory may run in virtual time, which would not wait for the thread pool.
+  const isSqliteFile = machine.state.description.sqlUsage !== null && machine.backend?.isOnDisk;
+  const isCompressed = log !== null || (isSqliteFile && machine.tables.supports('logBackups'));
+  const write = isCompressed ? writeCompressedBackup : writeBackup;
   const header = {
     cluster,
     index,
     token: machine.locks.tokenAt(index),
     time,
     ...(lineage && { lineage: { ...lineage, index } }),
+    ...(log && { log }),
   };
   let isTaken = false;
   return {
@@ -100,7 +107,7 @@ function capture({ machine, replica, clock }: CaptureHost, isCurrent: boolean): 
     [Symbol.asyncIterator]() {
       if (isTaken) throw alreadyReadError();
       isTaken = true;
-      return writeBackup(header, paced(image.content(), clock));
+      return write(header, paced(image.content(), clock));
     },
   };
 }

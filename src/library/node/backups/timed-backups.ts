@@ -34,6 +34,12 @@ export interface TimedBackupsHost {
   catchUp(): Promise<unknown>;
   backup(): Promise<Backup>;
   lineage(): Lineage | undefined;
+  /** Null without continuous backup. */
+  uploader(): {
+    readonly needsBackup: boolean;
+    beforeBackup(): Promise<void>;
+    backupSaved(backup: Backup): void;
+  } | null;
   /** Sets an entry of the map LAST_BACKUP. */
   record(key: string, value: number): Promise<void>;
 }
@@ -128,6 +134,7 @@ export class TimedBackups {
   }
 
   get #isWanted(): boolean {
+    if (this.#host.uploader()?.needsBackup) return true;
     if (this.#ownLast === 0 && this.#lacksFirstBackup) return true;
     const last = this.#last;
     return last === 0 || isBackupDue(last, wallOf(this.#host.clock), this.#dueAfter);
@@ -157,10 +164,13 @@ export class TimedBackups {
     // A new leader may not have applied its predecessor's record yet.
     await host.catchUp();
     if (!this.#isDue) return;
+    const uploader = host.uploader();
+    if (uploader !== null) await uploader.beforeBackup();
     const backup = await host.backup();
     await saveToStore(backup, this.#settings, host.clock, this.#stopped.signal, error =>
       host.failed(pruneWarning(error)),
     );
+    uploader?.backupSaved(backup);
     this.#saved += 1;
     this.#retries = 0;
     this.#ownLast = backup.createdAt.getTime();

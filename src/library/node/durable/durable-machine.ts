@@ -106,6 +106,10 @@ export class DurableBackend {
     this.transactions = engine ? new TransactionTable(engine, lockNames, tables, settings) : null;
   }
 
+  get isOnDisk(): boolean {
+    return this.#opened.isOnDisk;
+  }
+
   get durable(): LogId {
     return this.#durable;
   }

@@ -3,6 +3,7 @@
 
 import type { ImportSource } from '../backups/import-source.ts';
 import { IMPORT_SOURCE } from '../backups/import-source.ts';
+import { REPLAYABLE, type Replayable } from '../backups/log/replayable.ts';
 import type { StateScanner } from '../consistency/scans/state-scanner.ts';
 import { SCANNER } from '../consistency/scans/state-scanner.ts';
 import type { MachineSchema } from '../durable/schema.ts';
@@ -35,6 +36,7 @@ export interface MachineDescription {
   readonly schema: MachineSchema | undefined;
   /** Set for a sqliteDatabase(). */
   readonly engine: TransactionEngine | undefined;
+  readonly replayable: Replayable | undefined;
   readonly importSource: ImportSource | undefined;
   /** Gives the machine the node's function for warnings. */
   warnWith(warn: (text: string) => void): void;
@@ -58,6 +60,7 @@ interface Declarations extends WarningMachine, Versioned<never> {
   readonly [HAS_SCHEMA]?: MachineSchema;
   readonly [TRANSACTION_ENGINE]?: TransactionEngine;
   readonly [IMPORT_SOURCE]?: ImportSource;
+  readonly [REPLAYABLE]?: Replayable;
   readonly [SQL_USAGE]?: SqlUsage;
   [FORMAT_FROM]?(format: () => number): void;
 }
@@ -84,6 +87,7 @@ export function describeMachine(machine: object): MachineDescription {
     object: initialState && commands ? { initialState, commands, migrates } : null,
     schema: declared[HAS_SCHEMA],
     engine: declared[TRANSACTION_ENGINE],
+    replayable: declared[REPLAYABLE],
     importSource: declared[IMPORT_SOURCE],
     warnWith: warn => declared[WARN_WITH]?.(warn),
     formatFrom: format => declared[FORMAT_FROM]?.(format),

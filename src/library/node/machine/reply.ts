@@ -15,6 +15,7 @@ import type { Codec } from '../../../core/base/json-codec.ts';
 import { jsonCodec, jsonTextOf } from '../../../core/base/json-codec.ts';
 import { IN_HEAP_BYTES_MAX, utf8Of } from '../../../core/base/utf8.ts';
 import type { LogIndex, NodeId } from '../../../core/raft/types.ts';
+import type { ReplyCodec } from '../../../core/replica/driver/driver-types.ts';
 import type { Fence } from '../../../shared/coordination/locks/lock-table.ts';
 
 const RESULT = 0;
@@ -332,3 +333,6 @@ export function isPromise(result: unknown): result is PromiseLike<unknown> {
     return false;
   }
 }
+
+/** The machine's replies are bytes already. */
+export const REPLIES: ReplyCodec = { encode: reply => reply as Uint8Array, decode: bytes => bytes };

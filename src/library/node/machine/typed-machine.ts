@@ -94,6 +94,8 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
   changedIndex: LogIndex = 0;
   /** The last command of the user that this process has applied or refused. */
   lastCommandIndex: LogIndex = 0;
+  /** The index at which the state was last loaded or replaced. */
+  loadedIndex: LogIndex = 0;
   /** Whether the last failure of apply() needs a newer program. */
   isOutdated = false;
   /** The program that wrote the restored snapshot could not read one of this program. */
@@ -369,6 +371,7 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     this.#applied = last;
     this.tables.sharedIndex = last.index;
     this.changedIndex = last.index;
+    this.loadedIndex = last.index;
     this.tables.runEndedIndex = 0;
     this.outcomes.restored(last.index);
     this.#newerState = newer;

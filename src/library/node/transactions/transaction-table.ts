@@ -15,7 +15,7 @@ import { FREE_LOCK, type LockCommand, mayCommit, stepLock, type WriteLock } from
 
 /** The names in the bookkeeping. The first is empty, and marks the kind of state. Only that one is restored from a backup. */
 export const HAS_TRANSACTIONS = 'transactions';
-const WRITE_LOCK = 'write-lock';
+export const WRITE_LOCK = 'write-lock';
 
 /** A stored format: the key, the checksum of its request, the proposer's time, and the encoded result. */
 export type StoredKey = readonly [key: string, checksum: number, time: number, result: Uint8Array];

@@ -4,7 +4,6 @@ import { randomUUID } from 'node:crypto';
 import { createReadStream, existsSync } from 'node:fs';
 import { open, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { invalid, wrongValue } from '../../../core/base/check-options.ts';
 import { type BackupBytes, BackupReader } from '../../node/backups/format.ts';
 import { partsOf } from '../../node/durable/durable-machine.ts';
@@ -15,6 +14,8 @@ import { quoted } from '../sql/tokens.ts';
 import { Background } from '../storage/background.ts';
 import { syncDirectory, writeSynced } from '../storage/file-storage.ts';
 import { WITHOUT_RECORDS } from '../storage/storage.ts';
+import { type BackupPoint, imageAt } from './backup-point.ts';
+import { pathOf } from './path-of.ts';
 
 const FULL_TEXT_TABLES = `SELECT json_group_array(name) AS names FROM sqlite_schema
   WHERE type = 'table' AND rootpage = 0 AND sql LIKE '%USING%fts%'`;
@@ -23,10 +24,11 @@ const FULL_TEXT_TABLES = `SELECT json_group_array(name) AS names FROM sqlite_sch
  * Writes the tables of a sqliteDatabase() or sqliteMachine() to a new file that any SQLite opens. It has no jobs, maps,
  * idempotency keys or fencing tokens, and so does not replace a backup.
  *
- * @param backup What node.backup() resolves to, or the path or bytes of a stored backup.
+ * @param backup What node.backup() resolves to, or the path or bytes of a stored backup, or a point of a
+ * continuous backup as `{ store, at }`.
  */
 export async function exportDatabase(
-  backup: BackupBytes | string | URL,
+  backup: BackupBytes | string | URL | BackupPoint,
   file: string | URL,
 ): Promise<void> {
   sqlite();
@@ -42,7 +44,8 @@ export async function exportDatabase(
   const compact = `${partial}-compact`;
   const background = new Background();
   try {
-    await writeSynced(partial, databaseIn(backup));
+    const image = isPoint(backup) ? imageAt(backup, `${partial}-replay`) : imageIn(backup);
+    await writeSynced(partial, databaseIn(image));
     await background.run(partial, WITHOUT_RECORDS);
     await writeCompact(background, partial, compact);
     checkIsNew();
@@ -73,29 +76,35 @@ async function writeCompact(background: Background, source: string, target: stri
   }
 }
 
-async function* databaseIn(backup: BackupBytes | string | URL): AsyncGenerator<Uint8Array, void> {
+function isPoint(backup: unknown): backup is BackupPoint {
+  return !isIterable(backup) && 'store' in Object(backup);
+}
+
+function isIterable(value: unknown): boolean {
+  return [Symbol.asyncIterator, Symbol.iterator].some(method => method in Object(value));
+}
+
+async function* imageIn(backup: BackupBytes | string | URL): AsyncGenerator<Uint8Array, void> {
   const isPath = typeof backup === 'string' || backup instanceof URL;
-  if (!isPath && ![Symbol.asyncIterator, Symbol.iterator].some(method => method in Object(backup)))
+  if (!isPath && !isIterable(backup))
     throw wrongValue(
       'backup',
       backup,
       'the result of `await node.backup()`, or the path of a backup',
     );
   const reader = new BackupReader(isPath ? createReadStream(backup) : backup);
+  await reader.header();
+  yield* reader.image();
+}
+
+async function* databaseIn(image: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
+  const frames = readImage(image);
   try {
-    await reader.header();
-    const frames = readImage(reader.image());
     const { names, frame } = await takeNames(frames);
     if (!names.has(DURABLE_STATE))
       throw invalid('the backup has no database: its state machine was in memory.');
     yield* partsOf(frame, frames);
   } finally {
-    await reader.close();
+    await frames.return(undefined);
   }
-}
-
-export function pathOf(name: string, value: string | URL): string {
-  if (value instanceof URL) return fileURLToPath(value);
-  if (typeof value === 'string' && value !== '') return value;
-  throw wrongValue(name, value, 'the path of a file');
 }

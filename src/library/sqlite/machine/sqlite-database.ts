@@ -1,15 +1,18 @@
 // A durable state machine without commands of the user. Its writes are the SQL of transactions (drafts.ts).
 
+import { rm } from 'node:fs/promises';
 import { checkNames, invalid, wrongValue } from '../../../core/base/check-options.ts';
 import { IMPORT_SOURCE, type ImportSource } from '../../node/backups/import-source.ts';
+import { REPLAYABLE, type Replayable } from '../../node/backups/log/replayable.ts';
 import type { DurableStateMachine } from '../../node/machine/durable-state-machine.ts';
 import { TRANSACTION_ENGINE } from '../../node/transactions/engine.ts';
 import type { Database } from '../database.ts';
-import { pathOf } from '../import-export/export-database.ts';
 import { importedBytes } from '../import-export/import-database.ts';
+import { pathOf } from '../import-export/path-of.ts';
 import { sqlite } from '../native.ts';
 import { BaseMachine } from './base-machine.ts';
 import { SqlEngine } from './drafts.ts';
+import { type Packed, unpack } from './recording.ts';
 
 export interface SqliteDatabaseOptions {
   /**
@@ -36,9 +39,25 @@ export function sqliteDatabase(options: SqliteDatabaseOptions = {}): SqliteDatab
   return new Machine(importFrom === undefined ? undefined : pathOf('importFrom', importFrom));
 }
 
+/** @internal `temporaryPath` gives the directory for a replay. Without one, the replay runs in memory. */
+export function sqliteReplay(temporaryPath: () => string | null = () => null): Replayable {
+  return {
+    engine: `SQLite ${process.versions['sqlite']}`,
+    unpack: writes => unpack(writes as Packed),
+    temporary() {
+      const directory = temporaryPath();
+      const remove = async () => {
+        if (directory !== null) await rm(directory, { recursive: true, force: true });
+      };
+      return { machine: sqliteDatabase(), directory, remove };
+    },
+  };
+}
+
 class Machine extends BaseMachine<never> {
   readonly [TRANSACTION_ENGINE] = new SqlEngine(() => this.database);
   readonly [IMPORT_SOURCE]: ImportSource | undefined;
+  readonly [REPLAYABLE] = sqliteReplay(() => this.database.storage.temporaryFile());
   protected readonly name = 'sqliteDatabase()';
   protected readonly rules = { hasDrafts: true, explain: () => null };
 

@@ -8,6 +8,7 @@ import { KontikiError, messageOf } from '../../../core/base/errors.ts';
 import { spareBytesOf } from '../../../core/storage/disk.ts';
 import { isDamage } from '../engine/failures.ts';
 import { type NativeDatabase, sqlite } from '../native.ts';
+import { type ClearFreePages, freePagesOf } from './free-pages.ts';
 import { BUSY_MS, type StorageEvents } from './storage.ts';
 
 const PAGES_PER_STEP = 1024;
@@ -42,9 +43,15 @@ export class FileExport {
   }
 
   content(): AsyncIterableIterator<Uint8Array> {
+    let clear: ClearFreePages | undefined;
+    let offset = 0;
     const next = async (): Promise<IteratorResult<Uint8Array, undefined>> => {
       const piece = new Uint8Array(PIECE_BYTES);
-      const { bytesRead } = await (await this.#file).read(piece, 0, PIECE_BYTES, null);
+      const file = await this.#file;
+      clear ??= await freePagesOf(file);
+      const { bytesRead } = await file.read(piece, 0, PIECE_BYTES, offset);
+      clear(piece, offset);
+      offset += bytesRead;
       return bytesRead > 0 ? { value: piece.subarray(0, bytesRead) } : end();
     };
     const end = async (): Promise<IteratorResult<Uint8Array, undefined>> => {

@@ -82,7 +82,7 @@ export class FileStorage implements DatabaseStorage {
     const names = fs.readdirSync(directory);
     if (names.includes(DAMAGED_FILE)) this.#checkIntegrity();
     for (const name of names.filter(name => name.startsWith(TEMPORARY)))
-      fs.rmSync(join(directory, name));
+      fs.rmSync(join(directory, name), { recursive: true });
     syncDirectory(dirname(directory));
     this.#connect();
   }

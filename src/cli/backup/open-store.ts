@@ -1,0 +1,56 @@
+// Opens the backup location that an argument names, for the length of one command.
+
+import { KontikiError, messageOf } from '../../core/base/errors.ts';
+import type { BackupStore } from '../../library/node/backups/options.ts';
+import { backupDirectory } from '../../library/stores/system-backup-directory.ts';
+import type { CliContext, Environment } from '../terminal/context.ts';
+import { ExitCode } from '../terminal/exit-codes.ts';
+import { CliError, reporting, usageError } from '../terminal/report.ts';
+import { interruption } from '../terminal/signals.ts';
+import { printable } from '../terminal/table.ts';
+
+interface OpenStore {
+  readonly store: BackupStore;
+  close?(): void;
+}
+
+/** Reports the command's errors. Ctrl-C aborts `signal`, so that the command can remove its temporary files. */
+export function withStore(
+  context: CliContext,
+  location: string,
+  command: (store: BackupStore, signal: AbortSignal) => Promise<number>,
+): Promise<void> {
+  return reporting(context, async () => {
+    const { signal, dispose } = interruption();
+    let opened: OpenStore | undefined;
+    try {
+      opened = await openStore(location, context.process.env);
+      return await command(opened.store, signal);
+    } catch (error) {
+      if (error instanceof CliError) throw error;
+      const known = error instanceof KontikiError ? error : null;
+      const headline = signal.aborted ? 'interrupted.' : printable(known?.text ?? messageOf(error));
+      const exitCode = known?.code === 'INVALID_OPTION' ? ExitCode.USAGE : ExitCode.FAILED;
+      throw new CliError({ headline, details: [], exitCode });
+    } finally {
+      opened?.close?.();
+      dispose();
+    }
+  });
+}
+
+async function openStore(location: string, env: Environment): Promise<OpenStore> {
+  if (!location.includes('://')) return { store: backupDirectory(location) };
+  const [, bucket, prefix] = /^s3:\/\/([\w.-]+)(\/.*)?$/.exec(location) ?? [];
+  // The value is not shown, because a URL may have credentials.
+  if (bucket === undefined)
+    throw usageError('LOCATION must be a directory, or s3://BUCKET/PREFIX.');
+  const { S3Client } = await import('@aws-sdk/client-s3').catch(() => {
+    throw usageError('a bucket needs the AWS SDK.', ['npm install @aws-sdk/client-s3']);
+  });
+  const { backupBucket } = await import('../../library/stores/s3.ts');
+  const client = new S3Client({
+    forcePathStyle: Boolean(env['AWS_ENDPOINT_URL_S3'] || env['AWS_ENDPOINT_URL']),
+  });
+  return { store: backupBucket({ client, bucket, prefix }), close: () => client.destroy() };
+}

@@ -1,0 +1,55 @@
+import { expect, test } from 'vitest';
+import { expiredUpTo, parseSegment, pathFrom, segmentName } from './chain.ts';
+
+const segment = (after: number, last: number, [from, to]: string = 'aa') => ({
+  after: { index: after, mark: from! },
+  last: { index: last, mark: to! },
+  time: 9,
+});
+const BACKUP = { index: 5, mark: 'a' };
+
+test('the name of a segment is a stored format', () => {
+  expect(segmentName(segment(3, 8, 'ab'))).toBe('0000000000000008-3-a-b-9.klog');
+  expect(parseSegment('0000000000000008-3-a-b-9.klog')).toEqual(segment(3, 8, 'ab'));
+});
+
+test('a path passes through overlaps and leaderships', () => {
+  const stored = [
+    segment(1, 3),
+    segment(3, 8),
+    segment(3, 7),
+    segment(7, 10),
+    segment(10, 11, 'ab'),
+    segment(10, 12, 'ab'),
+  ];
+  expect(pathFrom(BACKUP, stored)).toEqual({
+    segments: [stored[1], stored[3], stored[5]],
+    end: { index: 12, mark: 'b' },
+    problem: null,
+  });
+});
+
+test.each([
+  ['a missing segment', [segment(5, 7), segment(8, 9)], 7],
+  ['another history around the backup', [segment(3, 9, 'ab')], 5],
+  ['another history after the backup', [segment(5, 9, 'bb')], 5],
+  ['two histories', [segment(5, 7), segment(7, 9), segment(7, 12, 'ab')], 7],
+])('%s ends the path', (_, stored, index) => {
+  expect(pathFrom(BACKUP, stored)).toMatchObject({ end: { index }, problem: expect.any(String) });
+});
+
+test('only segments that no backup of their cluster can use expire', () => {
+  const backups = [20, 30].map(position => ({
+    cluster: 1,
+    position,
+    log: { chain: 'log-1-10-a', mark: 'a', changed: 0 },
+  }));
+  const chains = ['log-1-10-a', 'log-1-2-a', 'log-1-30-a', 'log-2-2-a', 'aside'];
+  expect(chains.map(chain => expiredUpTo(chain, backups, backups[1]!))).toEqual([
+    20,
+    Infinity,
+    0,
+    0,
+    0,
+  ]);
+});

@@ -1,0 +1,36 @@
+// The chain that a cluster writes is named in its replicated state, so that a backup of any node can refer to it.
+
+import type { LogIndex, NodeId } from '../../../../core/raft/types.ts';
+import { stateMarkOf } from '../../../../core/replica/driver/apply/state-mark.ts';
+import { isSuspect } from '../../consistency/verdict/comparison-table.ts';
+import type { AnyStateMachine } from '../../machine/state-machine.ts';
+import type { TypedMachine } from '../../machine/typed-machine.ts';
+import { LAST_BACKUP } from '../timed-backups.ts';
+import { type ChainLink, markName, parseChain } from './chain.ts';
+
+/** The key in the map of LAST_BACKUP. */
+export const CHAIN_KEY = 'log';
+
+type Machine = TypedMachine<AnyStateMachine>;
+
+/** Null if there is none, or if a replay would not give this state: after a restore, recovery, repair or skipped entry. */
+export function currentChain(
+  { maps, tables, applied }: Machine,
+  cluster: number,
+  skipped: readonly LogIndex[] = [],
+): string | null {
+  const name = maps.get(LAST_BACKUP.map, CHAIN_KEY)?.slice(1, -1) ?? '';
+  const chain = parseChain(name);
+  if (chain?.cluster !== cluster) return null;
+  const breaks = [tables.comparison.repair?.index ?? 0, ...skipped];
+  return breaks.some(index => index > chain.start && index <= applied.index) ? null : name;
+}
+
+/** The link for a backup of the present state; null if the log does not continue that state. */
+export function linkOf(machine: Machine, cluster: number, node: NodeId): ChainLink | null {
+  const { tables, lastCommandIndex, loadedIndex } = machine;
+  const chain = currentChain(machine, cluster);
+  if (chain === null || isSuspect(tables.comparison, node)) return null;
+  const changed = Math.max(lastCommandIndex, loadedIndex);
+  return { chain, mark: markName(stateMarkOf(machine)), changed };
+}

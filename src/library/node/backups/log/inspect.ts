@@ -1,0 +1,113 @@
+// Reads a backup location for an operator: the ranges that can be restored, and the statements in them.
+
+import { invalid } from '../../../../core/base/check-options.ts';
+import { jsonCodec } from '../../../../core/base/json-codec.ts';
+import { UNKNOWN_CLUSTER } from '../../../../core/members/start/choose-backup.ts';
+import type { Entry, LogIndex } from '../../../../core/raft/types.ts';
+import { ApplyBatch } from '../../../../core/replica/driver/apply/apply-batch.ts';
+import { SESSION_PREFIX, SessionTable } from '../../../../core/replica/driver/apply/sessions.ts';
+import { LIMITS } from '../../../../core/replica/driver/driver-types.ts';
+import { Bookkeeping } from '../../machine/bookkeeping.ts';
+import { readImage, takeNames } from '../../machine/machine-image.ts';
+import { REPLIES } from '../../machine/reply.ts';
+import { WRITE_LOCK } from '../../transactions/transaction-table.ts';
+import { FREE_LOCK, mayCommit, stepLock, type WriteLock } from '../../transactions/write-lock.ts';
+import type { CatalogBackup } from '../catalog.ts';
+import type { Path } from './chain.ts';
+import { type Replayable, transactionCommandOf } from './replayable.ts';
+import type { StoredLog } from './stored-log.ts';
+import { checkTarget, parseTarget, type Target } from './target.ts';
+
+/** Every index from the backup to the end of the path can be restored. */
+export interface Range extends Path {
+  readonly backup: CatalogBackup;
+}
+
+export interface LoggedStatement {
+  readonly index: LogIndex;
+  readonly time: number;
+  readonly sql: string;
+  /** The number of changed rows; -1 if the statement has failed. */
+  readonly rows: number;
+  /** The transactions that precede this one in its entry. A target includes all of an entry or nothing. */
+  readonly earlierInEntry: number;
+}
+
+/** @param since Leaves out the backups that no later point needs. */
+export async function rangesIn(stored: StoredLog, since = 0): Promise<Range[]> {
+  const backups = (await stored.backups()).filter(one => one.cluster !== UNKNOWN_CLUSTER);
+  const ranges: Range[] = [];
+  for (const [i, backup] of backups.entries()) {
+    const { cluster, position, log } = backup;
+    if (backups.slice(i + 1).some(one => one.cluster === cluster && one.time <= since)) continue;
+    const covers = (range: Range) =>
+      range.backup.log?.chain === log?.chain &&
+      range.backup.position <= position &&
+      position <= range.end.index;
+    if (log === undefined || !ranges.some(covers))
+      ranges.push({ backup, ...(await stored.pathAfter(backup)) });
+  }
+  return ranges;
+}
+
+/** For an export, which replaces nothing: the cluster may be left out if the location has only one. */
+export async function targetIn(stored: StoredLog, name: string, text: string): Promise<Target> {
+  const point = parseTarget(`0@${text}`);
+  if (point === null) return checkTarget(name, text);
+  const clusters = new Set((await stored.backups()).map(({ cluster }) => cluster));
+  clusters.delete(UNKNOWN_CLUSTER);
+  const [cluster, ...more] = clusters;
+  if (cluster === undefined) throw invalid('the location has no backups.');
+  if (more.length === 0) return { ...point, cluster };
+  throw invalid(
+    `the location has backups of the clusters ${[...clusters].join(', ')}. Name one, as in ${more.at(-1)}@${text}.`,
+  );
+}
+
+/** Yields the committed statements of each segment. */
+export async function* statementsIn(
+  { backup, segments }: Range,
+  stored: StoredLog,
+  unpack: Replayable['unpack'],
+): AsyncGenerator<LoggedStatement[], void> {
+  if (segments.length === 0) return;
+  const accepted = acceptedWrites(await bookkeepingOf(backup, stored));
+  let last = backup.position;
+  for await (const { entries } of stored.read(backup.log!.chain, segments)) {
+    yield [...accepted(entries.filter(({ index }) => index > last))].flatMap(({ index, writes }) =>
+      unpack(writes).flatMap(({ time, steps }, earlierInEntry) =>
+        steps.map(([sql, , rows]) => ({ index, time, sql, rows, earlierInEntry })),
+      ),
+    );
+    last = entries.at(-1)!.index;
+  }
+}
+
+async function bookkeepingOf({ id }: CatalogBackup, stored: StoredLog): Promise<Bookkeeping> {
+  const reader = await stored.openBackup(id);
+  try {
+    await reader.header();
+    return new Bookkeeping((await takeNames(readImage(reader.image()))).names);
+  } finally {
+    await reader.close();
+  }
+}
+
+/** The log also has retries and refused commits. The sessions and the write lock tell them apart without the database. */
+function acceptedWrites(names: Bookkeeping) {
+  const sessions = new SessionTable(LIMITS.sessionsMax);
+  sessions.load(names.entries(SESSION_PREFIX));
+  const bytes = names.encoded.get(WRITE_LOCK);
+  let lock = bytes === undefined ? FREE_LOCK : (jsonCodec.decode(bytes) as WriteLock);
+  return function* (entries: readonly Entry[]): Generator<{ index: LogIndex; writes: unknown }> {
+    const batch = new ApplyBatch(sessions, REPLIES);
+    batch.admit(entries);
+    for (const entry of batch.commands) {
+      const command = transactionCommandOf(entry);
+      if (command === null) continue;
+      if (command.do === 'commit' && command.writes !== undefined && mayCommit(lock, command))
+        yield { index: entry.index, writes: command.writes };
+      lock = stepLock(lock, command) ?? lock;
+    }
+  };
+}

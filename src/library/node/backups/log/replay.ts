@@ -1,0 +1,104 @@
+// Applies segments to their backup in a temporary database, with the code that applies a node's own log.
+
+import { KontikiError, messageOf } from '../../../../core/base/errors.ts';
+import type { Entry } from '../../../../core/raft/types.ts';
+import { replayEntries } from '../../../../core/replica/driver/apply/rebuild.ts';
+import { LIMITS } from '../../../../core/replica/driver/driver-types.ts';
+import { openState } from '../../durable/open-state.ts';
+import { runsAlone } from '../../machine/envelope.ts';
+import { REPLIES } from '../../machine/reply.ts';
+import type { AnyStateMachine } from '../../machine/state-machine.ts';
+import { TypedMachine } from '../../machine/typed-machine.ts';
+import { progressLog, type ReplayContext, type ReplayPlan } from './replay-plan.ts';
+import { targetName } from './target.ts';
+
+type Machine = TypedMachine<AnyStateMachine>;
+
+/** Bounds the time for which one batch blocks the event loop, since an export may run inside a service. */
+const BATCH_BYTES = 64 * 1024;
+
+/** Yields the state machine's image at the plan's index. `image` is that of the plan's backup. */
+export async function* replayedImage(
+  plan: ReplayPlan,
+  image: AsyncIterable<Uint8Array>,
+  context: ReplayContext,
+): AsyncGenerator<Uint8Array, void> {
+  if (plan.segments.length === 0) return yield* image;
+  const { clock, replayable } = context;
+  const { machine: database, directory, remove } = replayable.temporary();
+  const settings = {
+    now: () => clock.now(),
+    endOfTurn: (run: () => void) => clock.endOfTurn(run),
+    log() {},
+  };
+  try {
+    const opened = await openState(database, directory);
+    const machine: Machine = new TypedMachine(database, {}, settings, opened);
+    const failures: unknown[] = [];
+    await machine.load(error => failures.push(error));
+    await machine.restore({ term: 1, index: plan.backup.position }, image);
+    await applySegments(machine, plan, context);
+    if (failures.length > 0) throw failures[0];
+    yield* machine.snapshot().content();
+  } finally {
+    await database.close().finally(remove);
+  }
+}
+
+async function applySegments(
+  machine: Machine,
+  { backup, segments, index }: ReplayPlan,
+  context: ReplayContext,
+): Promise<void> {
+  const { stored, replayable, log } = context;
+  const progress = progressLog(context);
+  const engines = new Set([replayable.engine]);
+  for await (const { entries, engine } of stored.read(backup.log!.chain, segments)) {
+    if (!engines.has(engine))
+      log(
+        'warn',
+        `the log was written with ${engine}, and is replayed with ${replayable.engine}. Row counts are compared, but computed values could differ.`,
+      );
+    engines.add(engine);
+    const wanted = entries.filter(one => one.index > machine.applied.index && one.index <= index);
+    for (const batch of batchesOf(wanted)) {
+      await applyBatch(machine, batch, context).catch(error => {
+        if (!(error instanceof KontikiError) || error.code !== 'MACHINE_FAILED') throw error;
+        const at = machine.changedIndex;
+        const text = `the entry ${at} can't be replayed: ${messageOf(error.cause ?? error).replace(/\.$/, '')}. Use a release of Node with ${engine}, or choose the target ${targetName(backup.cluster, at - 1)}.`;
+        throw new KontikiError('MACHINE_FAILED', 'not-applied', text, { cause: error });
+      });
+      const done = machine.applied.index - backup.position;
+      progress(`replaying the stored log: ${done} of ${index - backup.position} entries`);
+    }
+  }
+}
+
+async function applyBatch(
+  machine: Machine,
+  batch: readonly Entry[],
+  { clock, stored }: ReplayContext,
+): Promise<void> {
+  stored.signal.throwIfAborted();
+  const parts = { machine, clock, replies: REPLIES, sessionsMax: LIMITS.sessionsMax };
+  const entryAt = (index: number) => batch[index - batch[0]!.index];
+  if (!(await replayEntries({ ...parts, entryAt, isStopped: () => false }, batch.at(-1)!)))
+    throw new Error(`the stored log lacks the entry ${machine.applied.index + 1}`);
+}
+
+/** As on a node, a table rebuild and a change of the cluster's format each get a batch of their own. */
+function* batchesOf(entries: readonly Entry[]): Generator<Entry[], void> {
+  let batch: Entry[] = [];
+  let bytes = 0;
+  for (const entry of entries) {
+    const isAlone = entry.kind === 'config' || runsAlone(entry.data);
+    const size = isAlone ? Number.POSITIVE_INFINITY : entry.data.length;
+    if (batch.length > 0 && bytes + size > BATCH_BYTES) {
+      yield batch;
+      [batch, bytes] = [[], 0];
+    }
+    batch.push(entry);
+    bytes += size;
+  }
+  if (batch.length > 0) yield batch;
+}

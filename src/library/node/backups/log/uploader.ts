@@ -1,0 +1,328 @@
+// Continuous backup: the leader stores the applied entries as segments of the cluster's chain. If it can't continue that
+// chain without a gap, it begins another and requests a full backup. No write waits for any of this.
+
+import {
+  type Clock,
+  every,
+  pause,
+  type Random,
+  randomId,
+  type Timer,
+  wallOf,
+} from '../../../../core/base/clock.ts';
+import { messageOf } from '../../../../core/base/errors.ts';
+import type { Log } from '../../../../core/base/log.ts';
+import type { LocalProblem } from '../../../../core/base/member-status.ts';
+import type { LogIndex } from '../../../../core/raft/types.ts';
+import { readBriefly } from '../../../../core/replica/backup-location.ts';
+import type { NodeReplica } from '../../../../core/replica/replica.ts';
+import { localProblem } from '../../../../shared/health/problems.ts';
+import { isSuspect } from '../../consistency/verdict/comparison-table.ts';
+import type { AnyStateMachine } from '../../machine/state-machine.ts';
+import type { TypedMachine } from '../../machine/typed-machine.ts';
+import { BACKUP_TIMEOUT_MS, type Backup, type BackupSettings } from '../options.ts';
+import { TimeLimit } from '../time-limit.ts';
+import { chainName, type LogPoint, markName } from './chain.ts';
+import { findChainEnd } from './chain-end.ts';
+import { CHAIN_KEY, currentChain } from './current-chain.ts';
+import { lastTimeIn } from './replayable.ts';
+import { StoredLog } from './stored-log.ts';
+import { UploadQueue } from './upload-queue.ts';
+
+export interface UploaderHost {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly machine: TypedMachine<AnyStateMachine>;
+  readonly replica: NodeReplica;
+  readonly skipCommands: readonly LogIndex[];
+  readonly log: Log;
+  /** Reports a failure, even when there is no logger. */
+  failed(text: string): void;
+  /** Resolves once the local state has everything that was committed. */
+  catchUp(): Promise<unknown>;
+  /** Sets an entry of the map LAST_BACKUP. */
+  record(key: string, value: string): Promise<void>;
+}
+
+const TICK_MS = 250;
+const UPLOAD_EVERY_MS = 3000;
+const RETRY_MS = { first: 1000, max: 15_000 };
+/** A step that takes longer is a problem in the verdict. */
+const SLOW_MS = 10_000;
+const CHECK_EVERY_MS = 300_000;
+/** The longest delay of close(), and of a full backup. */
+const WAIT_MS = 5000;
+
+export class LogUploader {
+  readonly #host: UploaderHost;
+  readonly #settings: BackupSettings;
+  readonly #stopped = new AbortController();
+  #timer: Timer | null = null;
+  #queue: UploadQueue | null = null;
+  /** The chain of the queue needs a backup of this index or a later one. */
+  #backupFrom: LogIndex | null = null;
+  /** `done` never rejects. */
+  #step: { readonly since: number; readonly done: Promise<void> } | null = null;
+  #failure: { readonly text: string; readonly count: number } | null = null;
+  #dueAt = 0;
+  #checkAt = 0;
+  #isPruning = false;
+  #hasReadBack = false;
+  #hasLoggedFormat = false;
+  /** The time at which close() gives up. */
+  #deadline: number | null = null;
+
+  constructor(host: UploaderHost, settings: BackupSettings) {
+    this.#host = host;
+    this.#settings = settings;
+  }
+
+  get needsBackup(): boolean {
+    return this.#queue !== null && this.#backupFrom !== null;
+  }
+
+  get problems(): LocalProblem[] {
+    const { clock, replica } = this.#host;
+    const isSlow = this.#step !== null && clock.now() - this.#step.since > SLOW_MS;
+    const why = this.#failure?.text ?? (isSlow && 'the store is slow or does not answer');
+    const detail = replica.driver.isLeader && why && `recent writes are not backed up: ${why}`;
+    return localProblem('BACKUP_FAILING', detail);
+  }
+
+  begin(): void {
+    this.#timer = every(this.#host.clock, TICK_MS, () => this.#tick());
+  }
+
+  /** Queues the entries that were applied. */
+  collect(): void {
+    const { machine, replica } = this.#host;
+    const queue = this.#queue;
+    if (queue === null) return;
+    if (queue.chain !== this.#chain || !queue.fill(machine.applied.index, replica.driver))
+      this.#queue = null;
+  }
+
+  /** Begins a chain if one is needed, so that the backup can be its first. */
+  async beforeBackup(): Promise<void> {
+    if (this.#queue === null && this.#isSupported)
+      await readBriefly(this.#host.clock, () => this.#run(), WAIT_MS);
+  }
+
+  backupSaved({ cluster, index }: Backup): void {
+    if (index < (this.#backupFrom ?? 0)) return;
+    this.#backupFrom = null;
+    this.#checkAt = 0;
+    if (this.#isPruning || this.#queue === null) return;
+    this.#isPruning = true;
+    this.#withLog(log => log.prune(cluster, index))
+      .catch(error => this.#report(`expired segments could not be removed: ${messageOf(error)}`))
+      .finally(() => {
+        this.#isPruning = false;
+      });
+  }
+
+  /**
+   * Stores the last entries. The leader does so before its replica closes, because a program may exit on `closed`. Every
+   * node does so afterwards, because the leader may have crashed, or its successor may be closing too.
+   */
+  async close(closeReplica: () => Promise<void>): Promise<void> {
+    const { clock, replica } = this.#host;
+    this.#timer?.cancel();
+    this.#deadline = clock.now() + WAIT_MS;
+    if (replica.driver.isLeader) await this.#flush();
+    const leftMs = this.#deadline - clock.now();
+    try {
+      await closeReplica();
+      this.#deadline = clock.now() + leftMs;
+      const why = await this.#flush();
+      if (why !== null) this.#report(`the backup location may lack the last writes: ${why}`);
+    } finally {
+      this.stop();
+    }
+  }
+
+  replicaStopped(): void {
+    if (this.#deadline === null) this.stop();
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+    this.#queue = null;
+    this.#stopped.abort(new Error('the node has stopped'));
+  }
+
+  get #chain(): string | null {
+    const { machine, replica, skipCommands } = this.#host;
+    return currentChain(machine, replica.membership.cluster, skipCommands);
+  }
+
+  get #isSupported(): boolean {
+    return this.#host.machine.tables.supports('logBackups');
+  }
+
+  #tick(): void {
+    const { clock, replica } = this.#host;
+    if (!replica.driver.isLeader) {
+      this.#queue = this.#failure = null;
+      return;
+    }
+    if (!this.#isSupported) return this.#logFormat();
+    this.collect();
+    const queue = this.#queue;
+    const isDue = clock.now() >= this.#dueAt || (queue?.fillsSegment && this.#failure === null);
+    const hasWork = queue === null || queue.hasChanges || queue.fillsSegment || this.#failure;
+    if (isDue && hasWork) void this.#run();
+    if (queue !== null && !this.needsBackup && clock.now() >= this.#checkAt)
+      void this.#check(queue);
+  }
+
+  #logFormat(): void {
+    if (this.#hasLoggedFormat || this.#host.machine.tables.format === 0) return;
+    this.#hasLoggedFormat = true;
+    this.#host.log(
+      'warn',
+      'backups.continuous takes effect when the upgrade is finished. Until then, only full backups are made.',
+    );
+  }
+
+  /** Resolves to the reason if entries may be left. */
+  async #flush(): Promise<string | null> {
+    const { clock, replica } = this.#host;
+    if (!this.#isSupported || this.#stopped.signal.aborted) return null;
+    const flush = async (signal: AbortSignal) => {
+      await this.#step?.done;
+      if (!signal.aborted) await this.#run();
+      while (this.needsBackup && !this.#failure && replica.driver.isLeader && !signal.aborted)
+        await pause(clock, TICK_MS / 5);
+      return true;
+    };
+    const isDone = await readBriefly(clock, flush, Math.max(0, this.#deadline! - clock.now()));
+    if (this.#failure !== null) return this.#failure.text;
+    if (this.needsBackup) return 'the full backup that they need is not finished';
+    return isDone ? null : `the store did not finish within ${WAIT_MS} ms`;
+  }
+
+  /** Starts a step, unless one is running. */
+  #run(): Promise<void> {
+    this.#step ??= {
+      since: this.#host.clock.now(),
+      done: this.#withLog(log => this.#advance(log))
+        .then(
+          () => this.#succeeded(),
+          error => this.#failed(error),
+        )
+        .finally(() => {
+          this.#step = null;
+        }),
+    };
+    return this.#step.done;
+  }
+
+  async #advance(log: StoredLog): Promise<void> {
+    const { replica, catchUp } = this.#host;
+    this.collect();
+    if (this.#queue === null && (await this.#resume(log)) !== null && replica.driver.isLeader) {
+      // The chain may only be ahead of a new leader's state.
+      await catchUp();
+      const why = await this.#resume(log);
+      if (why !== null) await this.#beginChain(why);
+    }
+    const queue = this.#queue;
+    if (queue?.hasChanges || queue?.fillsSegment) await this.#upload(queue, log);
+  }
+
+  /** Creates the queue for the cluster's chain. Resolves to the reason if that chain can't be continued. */
+  async #resume(log: StoredLog): Promise<string | null> {
+    const [chain, { lineage }] = [this.#chain, this.#host.replica.membership];
+    if (chain === null || !lineage) return 'no stored log leads to the present state';
+    const end = await findChainEnd(log, chain, lineage);
+    if (typeof end === 'string') return end;
+    if (!this.#hasApplied(end.backup) || !this.#hasApplied(end.last))
+      return 'the stored log has entries that this cluster lacks';
+    this.#open(chain, end.last, null);
+    return this.#queue === null ? `the entries after ${end.last.index} are compacted` : null;
+  }
+
+  async #beginChain(why: string): Promise<void> {
+    const { machine, replica, random, record, log } = this.#host;
+    if (isSuspect(machine.tables.comparison, replica.driver.id))
+      throw new Error("the leader's state needs a repair");
+    const { index } = machine.applied;
+    const chain = chainName(replica.membership.cluster, index, randomId(random));
+    await record(CHAIN_KEY, chain);
+    this.#open(chain, { index, mark: this.#markAt(index) }, machine.applied.index);
+    log('info', `continuous backup begins ${chain} with a full backup, because ${why}`);
+  }
+
+  #open(chain: string, stored: LogPoint, backupFrom: LogIndex | null): void {
+    this.#queue = new UploadQueue(chain, stored);
+    this.#backupFrom = backupFrom;
+    this.#checkAt = this.#host.clock.now() + CHECK_EVERY_MS;
+    this.collect();
+  }
+
+  async #upload(queue: UploadQueue, log: StoredLog): Promise<void> {
+    const { clock, machine } = this.#host;
+    const replayable = machine.state.description.replayable!;
+    this.#dueAt = clock.now() + UPLOAD_EVERY_MS;
+    for (const { lastIndex } = queue; queue.stored.index < lastIndex; ) {
+      const { entries, ...range } = queue.peek();
+      const storedAt = Math.max(0, Math.floor(wallOf(clock)));
+      const segment = { ...range, time: lastTimeIn(entries, replayable) ?? storedAt };
+      await log.write(queue.chain, segment, { engine: replayable.engine, storedAt, entries });
+      // The store's rights may allow only writing.
+      if (!this.#hasReadBack) for await (const _ of log.read(queue.chain, [segment]));
+      this.#hasReadBack = true;
+      queue.removeUpTo(segment.last);
+    }
+  }
+
+  /** Notices files that were removed, or that a copy of the cluster has added. The next step then decides what to do. */
+  async #check(queue: UploadQueue): Promise<void> {
+    const { clock, replica } = this.#host;
+    const { chain, stored } = queue;
+    this.#checkAt = Number.POSITIVE_INFINITY;
+    const find = (log: StoredLog) => findChainEnd(log, chain, replica.membership.lineage!);
+    const end = await this.#withLog(find).catch(() => null);
+    this.#checkAt = clock.now() + CHECK_EVERY_MS;
+    if (end === null || this.#queue !== queue) return;
+    if (typeof end === 'string' || end.last.index < stored.index || !this.#hasApplied(end.last))
+      this.#queue = null;
+  }
+
+  #hasApplied({ index, mark }: LogPoint): boolean {
+    return index <= this.#host.machine.applied.index && mark === this.#markAt(index);
+  }
+
+  #markAt(index: LogIndex): string {
+    const marks = this.#host.replica.driver.history?.marks ?? [];
+    return markName(marks.findLast(mark => mark.index <= index));
+  }
+
+  #succeeded(): void {
+    if (this.#failure !== null) this.#host.log('info', 'continuous backup works again');
+    this.#failure = null;
+  }
+
+  #failed(error: unknown): void {
+    const [text, count] = [messageOf(error), this.#failure?.count ?? 0];
+    this.#dueAt = this.#host.clock.now() + Math.min(RETRY_MS.first * 2 ** count, RETRY_MS.max);
+    this.#failure = { text, count: count + 1 };
+    if (count === 0 && this.#deadline === null)
+      this.#report(`continuous backup failed, and is retried until it works: ${text}`);
+  }
+
+  #report(text: string): void {
+    if (!this.#stopped.signal.aborted) this.#host.failed(text);
+  }
+
+  async #withLog<T>(use: (log: StoredLog) => Promise<T>): Promise<T> {
+    const { store, timeoutMs = BACKUP_TIMEOUT_MS } = this.#settings;
+    const limit = new TimeLimit(this.#host.clock, timeoutMs, this.#stopped.signal);
+    try {
+      return await use(new StoredLog(store, limit));
+    } finally {
+      limit.end();
+    }
+  }
+}

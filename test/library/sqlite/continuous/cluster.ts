@@ -1,0 +1,98 @@
+// A cluster with continuous backup into a directory, whose uploads can fail or hang.
+
+import { mkdirSync, readdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { type BackupSettings, backupDirectory } from '../../../../src/library/entry/index.ts';
+import { CATALOGS } from '../../../../src/library/node/backups/catalog.ts';
+import { exportDatabase } from '../../../../src/library/sqlite/index.ts';
+import { sqlite } from '../../../../src/library/sqlite/native.ts';
+import { until } from '../../../support/process-wait.ts';
+import { DatabaseCluster } from '../database.ts';
+
+export class BackedUpCluster extends DatabaseCluster {
+  readonly location = join(this.root, 'backups');
+  readonly store = backupDirectory(this.location);
+  readonly ids: number[];
+  settings: Partial<BackupSettings> = {};
+  /** `unanswered`: the segment is stored, and the call fails. */
+  uploads: 'work' | 'fail' | 'unanswered' | 'hang' = 'work';
+
+  constructor(ids = [1], options = {}) {
+    super(options, ids);
+    this.ids = ids;
+    mkdirSync(this.location);
+    const catalog = CATALOGS.get(this.store.load)!;
+    const { segments } = catalog;
+    catalog.segments = signal => ({
+      ...segments(signal),
+      write: async (...segment) => {
+        const { uploads } = this;
+        if (uploads === 'hang') await new Promise(() => {});
+        if (uploads !== 'fail') await segments(signal).write(...segment);
+        if (uploads !== 'work') throw new Error('the store is down');
+      },
+    });
+  }
+
+  override options(id: number, more = {}) {
+    const backups = { store: this.store, everyMs: 3_600_000, keep: 1000, continuous: true };
+    return super.options(id, { backups: { ...backups, ...this.settings }, ...more });
+  }
+
+  /** The paths below the location that end like this. */
+  files(end: '.klog' | '.kbackup'): string[] {
+    const names = readdirSync(this.location, { recursive: true, encoding: 'utf8' });
+    return names.filter(name => name.endsWith(end)).sort();
+  }
+
+  logged(text: RegExp): Promise<string> {
+    return until(`the log has ${text}`, () => this.log.find(line => text.test(line)), 60_000);
+  }
+
+  /** Runs the action, and waits for the full backup that follows. */
+  async withBackup(action: () => Promise<unknown>): Promise<void> {
+    this.log.length = 0;
+    await action();
+    await this.logged(/saved a backup/);
+  }
+
+  /** Resolves to the target that has the write, as CLUSTER@INDEX. */
+  async write(sql: string, id = 1): Promise<string> {
+    await this.db(id).exec(sql);
+    return this.point(id);
+  }
+
+  /** The cluster must have made its first backup. */
+  async point(id = 1): Promise<string> {
+    const { appliedIndex } = this.node(id).report().raft;
+    const backups = await CATALOGS.get(this.store.load)!.list(new AbortController().signal);
+    return `${backups.at(-1)?.cluster}@${appliedIndex}`;
+  }
+
+  /** Waits until an export reaches the target. */
+  async stored(target: string): Promise<void> {
+    await until(`${target} is stored`, () => this.exported(target, 'SELECT 1'), 60_000);
+  }
+
+  async exported(at: string | Date, sql: string): Promise<unknown[]> {
+    const file = join(this.root, 'export.db');
+    const logger = { warn: (text: string) => void this.log.push(text) };
+    await exportDatabase({ store: this.store, at, logger }, file);
+    const db = new (sqlite().DatabaseSync)(file);
+    try {
+      return db.prepare(sql).all().flatMap(Object.values);
+    } finally {
+      db.close();
+      rmSync(file);
+    }
+  }
+
+  async kill(...ids: number[]): Promise<void> {
+    await Promise.all(ids.map(id => this.node(id).kill()));
+    for (const id of ids) this.nodes.delete(id);
+  }
+
+  loseDisks(ids = this.ids): void {
+    for (const id of ids) rmSync(this.directory(id), { recursive: true });
+  }
+}

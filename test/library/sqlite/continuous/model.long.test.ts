@@ -1,0 +1,154 @@
+// Seeded writes and faults. Each restore and export must give the rows that a plain Map had at that point.
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import { expect, test } from 'vitest';
+import { seededRandom } from '../../../../src/verify/testing/virtual-clock.ts';
+import { sampledInCi } from '../../../support/proof.ts';
+import { hasSqlite } from '../../../support/requirements.ts';
+import { BackedUpCluster } from './cluster.ts';
+
+/** The table has no key, so that the test also depends on row ids. */
+const ROWS = 'SELECT rowid, n FROM t ORDER BY rowid';
+const REBUILD = `PRAGMA foreign_keys = OFF; CREATE TABLE u (n); INSERT INTO u (rowid, n) SELECT rowid, n FROM t;
+  DROP TABLE t; ALTER TABLE u RENAME TO t`;
+
+interface Point {
+  readonly targets: readonly [byIndex: string, byTime: string];
+  readonly rows: ReadonlyMap<number, number>;
+}
+
+const flat = (rows: Point['rows']) => [...rows].sort(([a], [b]) => a - b).flat();
+
+class Run {
+  readonly cluster = new BackedUpCluster([1, 2, 3]);
+  readonly random: () => number;
+  /** The points that must be restorable. */
+  readonly points: Point[] = [];
+  rows = new Map<number, number>();
+
+  constructor(seed: number) {
+    this.random = seededRandom(seed);
+  }
+
+  pick<T>(items: readonly T[]): T {
+    return items[Math.floor(this.random() * items.length)]!;
+  }
+
+  async write(count = 8): Promise<void> {
+    for (let i = 0; i < count; i++) {
+      const id = this.pick([...this.cluster.nodes.keys()]);
+      await this.#change(id);
+      const byIndex = await this.cluster.point(id);
+      const byTime = byIndex.replace(/@.*/, `@${new Date().toISOString()}`);
+      this.points.push({ targets: [byIndex, byTime], rows: new Map(this.rows) });
+      // The next transaction needs a later millisecond.
+      await sleep(3);
+    }
+  }
+
+  async #change(id: number): Promise<void> {
+    const [db, { rows }, rest] = [this.cluster.db(id), this, this.pick([0, 1, 2, 3])];
+    const hit = [...rows].filter(([rowid]) => rowid % 4 === rest);
+    const kind = this.pick(['insert', 'insert', 'insert', 'update', 'race', 'delete', 'rebuild']);
+    if (kind === 'insert') {
+      const [row] = await db.values<[number]>('INSERT INTO t VALUES (random() & 1023) RETURNING n');
+      rows.set(Math.max(0, ...rows.keys()) + 1, row![0]);
+    } else if (kind === 'delete') {
+      await db.run('DELETE FROM t WHERE rowid % 4 = ?', rest);
+      for (const [rowid] of hit) rows.delete(rowid);
+    } else if (kind === 'rebuild') await db.exec(REBUILD);
+    else {
+      // Writers that race leave refused commits in the log.
+      const writers = kind === 'race' ? [...this.cluster.nodes.keys()] : [];
+      const update = (one: number) =>
+        this.cluster.db(one).run('UPDATE t SET n = n + 1 WHERE rowid % 4 = ?', rest);
+      await Promise.all(writers.map(update));
+      await update(id);
+      for (const [rowid, n] of hit) rows.set(rowid, n + writers.length + 1);
+    }
+  }
+
+  /** Starts all nodes empty, and expects the rows of one of these points. */
+  async restore(allowed: readonly Point[], restoreFrom?: string): Promise<void> {
+    const { cluster } = this;
+    cluster.loseDisks();
+    // An earlier target stays in the settings, and must not act again.
+    if (restoreFrom !== undefined) cluster.settings = { restoreFrom };
+    await cluster.withBackup(() => cluster.startAll());
+    const rows = await cluster.db(this.pick(cluster.ids)).values<[number, number]>(ROWS);
+    expect(allowed.map(point => flat(point.rows))).toContainEqual(rows.flat());
+    this.rows = new Map(rows);
+  }
+}
+
+const FAULTS: Record<string, (run: Run, cluster: BackedUpCluster) => Promise<unknown>> = {
+  async crashOfLeaderDuringOutage(run, cluster) {
+    cluster.uploads = run.pick(['fail', 'unanswered'] as const);
+    cluster.log.length = 0;
+    await run.write();
+    const { id } = await cluster.leader();
+    await cluster.kill(id);
+    await run.write();
+    await cluster.logged(/continuous backup failed/);
+    await cluster.start(id);
+    cluster.uploads = 'work';
+  },
+  async crashOfAll(_, cluster) {
+    await cluster.kill(...cluster.ids);
+    await cluster.startAll();
+  },
+  async lostDisk(run, cluster) {
+    const id = run.pick(cluster.ids);
+    await cluster.kill(id);
+    cluster.loseDisks([id]);
+    await (await cluster.start(id, { rejoin: true })).ready;
+  },
+  async extraBackup(run, cluster) {
+    await cluster.store.save(await cluster.node(run.pick(cluster.ids)).backup());
+  },
+  async move(run, cluster) {
+    await Promise.all([...cluster.nodes.values()].map(node => node.close()));
+    await run.restore(run.points.slice(-1));
+  },
+  async lossOfEverything(run, cluster) {
+    const safe = run.points.length;
+    await cluster.stored(run.points.at(-1)!.targets[0]);
+    await run.write();
+    await cluster.kill(...cluster.ids);
+    await run.restore([run.points[safe - 1]!, ...run.points.splice(safe)]);
+  },
+  async restoreToPoint(run, cluster) {
+    await cluster.stop();
+    const point = run.pick(run.points);
+    await run.restore([point], run.pick(point.targets));
+  },
+};
+
+const chosen = process.env['KONTIKI_SEED'];
+const seeds = chosen
+  ? [Number.parseInt(chosen, 10)]
+  : sampledInCi([1, 2, 3, 4, 5, 6], seed => seed === 1);
+
+test.skipIf(!hasSqlite()).each(seeds)(
+  'seed %i: random points have exactly their rows',
+  async seed => {
+    const run = new Run(seed);
+    const { cluster } = run;
+    await cluster.withBackup(() => cluster.startAll());
+    await cluster.write('CREATE TABLE t (n)');
+    for (const faults = new Set(Object.values(FAULTS)); faults.size > 0; ) {
+      const fault = run.pick([...faults]);
+      faults.delete(fault);
+      await run.write();
+      await fault(run, cluster);
+    }
+    await run.write();
+    await cluster.stop();
+    for (let i = 0; i < 16; i++) {
+      const { targets, rows } = run.pick(run.points);
+      const target = run.pick(targets);
+      expect(await cluster.exported(target, ROWS), target).toEqual(flat(rows));
+    }
+  },
+  240_000,
+);

@@ -1,0 +1,114 @@
+// Follows docs/operate/continuous-backup.md with the built package, one real process and a real MinIO.
+
+import { spawn } from 'node:child_process';
+import { rmSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { commandsIn, samplesOf } from '../../../compat/docs/pages.ts';
+import { RunningProgram, Sandbox } from '../../../compat/programs/sandbox.ts';
+import { startMinio } from '../../../support/minio.ts';
+import { endWithThisProcess } from '../../../support/process-children.ts';
+import { until } from '../../../support/process-wait.ts';
+import { onQuietMachine } from '../../../support/proof.ts';
+import { hasProgram, hasSqlite } from '../../../support/requirements.ts';
+
+const PAGE = 'docs/operate/continuous-backup.md';
+const [turnOn, copyBack] = samplesOf(PAGE, 'js').map(({ text }) => text);
+const commands = commandsIn(samplesOf(PAGE, 'sh'));
+
+/** Has the settings of the page, and evaluates each line of its input. */
+const serverFor = (bucket: string) => `
+  import { createInterface } from 'node:readline';
+  import { S3Client } from '@aws-sdk/client-s3';
+  import { joinCluster } from 'kontiki';
+  import { backupBucket } from 'kontiki/s3';
+  import { database, sqliteDatabase } from 'kontiki/sqlite';
+  import { copyBack } from './copy-back.mjs';
+  const store = backupBucket({ client: new S3Client({ forcePathStyle: true }), bucket: '${bucket}', prefix: 'seats' });
+  ${turnOn!.match(/^const (backups|start) = .*/gm)!.join('\n')}
+  const node = await start();
+  await node.ready;
+  const db = database(node);
+  const book = id => db.run('INSERT INTO seats VALUES (?, ?)', id, Date.now());
+  for await (const line of createInterface(process.stdin)) console.log(JSON.stringify(await eval(line) ?? null));`;
+
+async function ask(server: RunningProgram, code: string): Promise<unknown> {
+  server.output = '';
+  server.type(`${code}\n`);
+  await until(code, () => server.output.endsWith('\n') || !server.isRunning, 60_000);
+  expect(server.isRunning, server.log).toBe(true);
+  return JSON.parse(server.output);
+}
+
+test.skipIf(!hasSqlite() || !hasProgram('minio'))(
+  'undo a DELETE, lose the only node with its disk, and restore to a time',
+  async () => {
+    await using minio = await startMinio();
+    await using sandbox = new Sandbox();
+    const bucket = await minio.newBucket();
+    sandbox.write('server.mjs', serverFor(bucket));
+    sandbox.write('copy-back.mjs', copyBack!);
+    const { endpoint, region, credentials } = minio.config;
+    const env = {
+      PATH: process.env['PATH'],
+      HOME: sandbox.folder,
+      AWS_ENDPOINT_URL: endpoint,
+      AWS_REGION: region,
+      AWS_ACCESS_KEY_ID: credentials.accessKeyId,
+      AWS_SECRET_ACCESS_KEY: credentials.secretAccessKey,
+      AWS_EC2_METADATA_DISABLED: 'true',
+    };
+    const start = (line = 'node server.mjs', target = '') => {
+      const here = line
+        .replace('npx kontiki', `node ${resolve('dist/cli/main.js')}`)
+        .replace('node ', `${process.execPath} `)
+        .replace('s3://backups', `s3://${bucket}`)
+        .replace(/\d+@\S+/, target);
+      const child = spawn('sh', ['-c', `exec env ${here}`], { cwd: sandbox.folder, env });
+      endWithThisProcess(child);
+      const program = new RunningProgram(child);
+      onTestFinished(() => program.kill());
+      return program;
+    };
+    const [find, exportBefore, listRanges, moveAway, restore, ...untried] = commands;
+    expect(untried).toEqual([]);
+    const values = async (sql: string) =>
+      ((await ask(server, `db.values('${sql}')`)) as number[][]).flat();
+    const stored = (line: string) =>
+      until(line, async () => (await start(line).ended()) || undefined, 60_000);
+
+    let server = start();
+    await stored(listRanges!);
+    await ask(server, "db.exec('CREATE TABLE seats (id INTEGER PRIMARY KEY, at)')");
+    for (const id of [1, 2, 3]) await ask(server, `book(${id})`);
+    await ask(server, `db.exec('DELETE FROM "seats"')`);
+    await ask(server, 'book(4)');
+    const afterMistake = new Date().toISOString();
+    const [before, , rows] = (await stored(find!)).split('\t');
+    expect(rows).toBe('3');
+    await start(exportBefore, before).ended();
+    await ask(server, 'copyBack(node)');
+    expect(await values('SELECT id FROM seats')).toEqual([1, 2, 3, 4]);
+
+    await ask(server, 'void setInterval(() => book(null), 20)');
+    await stored(`${listRanges} --find insert --since ${new Date().toISOString()}`);
+    const killedAt = Date.now();
+    await server.kill();
+    const [cluster] = (await start(listRanges).ended()).split('\t');
+    rmSync(join(sandbox.folder, 'data'), { recursive: true });
+    server = start();
+    const [count, last, lastAt] = await values('SELECT count(*), max(id), max(at) FROM seats');
+    expect(count).toBe(last);
+    expect(count).toBeGreaterThan(4);
+    onQuietMachine(() => expect(killedAt - lastAt!).toBeLessThan(10_000));
+
+    await ask(server, 'node.close()');
+    await server.kill();
+    await start(moveAway).ended();
+    server = start(restore, `${cluster}@${afterMistake}`);
+    expect(await values('SELECT id FROM seats')).toEqual([4]);
+    await server.says(new RegExp(`its log up to ${cluster}@\\d+ \\(20`));
+    await server.kill();
+  },
+  240_000,
+);

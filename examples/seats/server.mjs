@@ -37,8 +37,8 @@ const MIGRATIONS = [
 ];
 
 const store = BACKUP_BUCKET ? await bucketStore() : BACKUP_DIR && backupDirectory(BACKUP_DIR);
-// One backup an hour, kept for eight days.
-const backups = store ? { store, everyMs: 3_600_000, keep: 8 * 24 } : undefined;
+// Every write is stored within seconds, and a full backup once a day. A restore can go back a week.
+const backups = store ? { store, continuous: true, cron: '0 3 * * *', keep: 8 } : undefined;
 const machine = sqliteDatabase();
 const node = await joinCluster({ name: 'seats', machine, dataDir: DATA_DIR, backups });
 // Only processes of this machine or pod reach the console. The check of the host keeps web pages out.

@@ -447,6 +447,9 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
       formats: 6,
       service: 's',
     } satisfies BackupHeader),
+    JSON.stringify({
+      log: { chain: 'log-1-2-a', mark: '3.b', changed: 4 },
+    } satisfies Partial<BackupHeader>),
   ],
   'card of a named node': RESTORE_STATUSES.map(restore => encodeEmptyNodeStatus({ restore })),
   'automatic membership': [

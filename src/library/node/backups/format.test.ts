@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
+import { firstIndex } from './first-index.ts';
 import { BackupReader, verifyBackup, writeBackup, writeCompressedBackup } from './format.ts';
-import { firstIndex } from './location.ts';
 
 const HEADER = { cluster: 7, index: 30, token: 31, time: 1_800_000_000_000 };
 

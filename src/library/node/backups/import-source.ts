@@ -7,7 +7,7 @@ import type { BackupParts } from '../../../core/replica/backup-location.ts';
 import { CONFIG_DATA } from '../../../core/replica/driver/apply/apply-batch.ts';
 import { DURABLE_STATE, nameFrames, writeImage } from '../machine/machine-image.ts';
 import { HAS_TRANSACTIONS } from '../transactions/transaction-table.ts';
-import { firstIndex } from './location.ts';
+import { firstIndex } from './first-index.ts';
 
 /** The property of a machine with transactions that has data to import. It is shared by all copies of the package. */
 export const IMPORT_SOURCE: unique symbol = Symbol.for('kontiki.importSource');

@@ -1,8 +1,6 @@
 // A node's backup store as its backup location. Turns a backup into the first snapshot of a new cluster.
 
 import { type Clock, wallOf } from '../../../core/base/clock.ts';
-import { TOKEN_MARGIN } from '../../../core/members/token-margin.ts';
-import type { LogIndex } from '../../../core/raft/types.ts';
 import type { BackupLocation, BackupParts } from '../../../core/replica/backup-location.ts';
 import { CONFIG_DATA } from '../../../core/replica/driver/apply/apply-batch.ts';
 import { SCHEDULES } from '../../../shared/coordination/schedules/schedule-table.ts';
@@ -14,7 +12,8 @@ import { INITIAL_FIELDS, MAPS } from '../machine/node-tables.ts';
 import { STATE_VERSION } from '../machine/state-version.ts';
 import { HAS_TRANSACTIONS, otherFormError } from '../transactions/transaction-table.ts';
 import { backupId, CATALOGS, describeBackup } from './catalog.ts';
-import { type BackupHeader, BackupReader, verifyBackup } from './format.ts';
+import { firstIndex } from './first-index.ts';
+import { BackupReader, verifyBackup } from './format.ts';
 import { replayedImage } from './log/replay.ts';
 import { planReplay, type ReplayContext, type ReplayPlan } from './log/replay-plan.ts';
 import type { Replayable } from './log/replayable.ts';
@@ -141,17 +140,6 @@ function locationOf(
       }
     },
   };
-}
-
-/**
- * The first log index of the restored cluster, and so the floor of its fencing tokens. Microseconds of the wall clock
- * exceed the tokens that the old cluster gave out after the backup, because no cluster commits a million entries a second.
- */
-export function firstIndex(
-  { token, time }: Pick<BackupHeader, 'token' | 'time'>,
-  wall: number,
-): LogIndex {
-  return Math.max(Math.floor(Math.max(wall, time) * 1000), token + TOKEN_MARGIN);
 }
 
 function restoredNames(names: Map<string, Uint8Array>, book: Uint8Array): [string, Uint8Array][] {

@@ -39,6 +39,7 @@ export interface TimedBackupsHost {
     readonly needsBackup: boolean;
     beforeBackup(): Promise<void>;
     backupSaved(backup: Backup): void;
+    prune(): void;
   } | null;
   /** Sets an entry of the map LAST_BACKUP. */
   record(key: string, value: number): Promise<void>;
@@ -185,6 +186,7 @@ export class TimedBackups {
     if (this.#stopped.signal.aborted) return;
     const ms = retryDelayMs(this.#retries++, wallOf(this.#host.clock), this.#dueAfter);
     this.#failed += 1;
+    this.#host.uploader()?.prune();
     this.#failure = { detail: `a timed backup failed: ${messageOf(error)}`, after: this.#last };
     this.#host.failed(
       `a timed backup failed, and is retried in ${Math.ceil(ms / 1000)} s: ${messageOf(error)}`,

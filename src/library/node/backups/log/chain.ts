@@ -112,16 +112,16 @@ export interface LinkedBackup {
 
 /**
  * The index up to which no backup needs the segments of a chain.
- * @param saved The backup that was just stored. A chain that began later may still wait for its first backup.
+ * @param newest The cluster's newest backup. A chain that began later may still wait for its first backup.
  */
 export function expiredUpTo(
   chain: string,
   backups: readonly LinkedBackup[],
-  saved: LinkedBackup,
+  newest: LinkedBackup,
 ): LogIndex {
   const parsed = parseChain(chain);
-  if (parsed?.cluster !== saved.cluster) return 0;
+  if (parsed?.cluster !== newest.cluster) return 0;
   const linked = backups.filter(({ log }) => log?.chain === chain);
-  if (linked.length === 0 && parsed.start >= saved.position) return 0;
+  if (linked.length === 0 && parsed.start >= newest.position) return 0;
   return linked.reduce((min, { position }) => Math.min(min, position), Number.POSITIVE_INFINITY);
 }

@@ -93,14 +93,13 @@ export class StoredLog {
     await this.#limit.race(this.#files.write(chain, name, bytes));
   }
 
-  /** Removes the cluster's segments that no backup needs, after the backup at `index` was stored. */
-  async prune(cluster: number, index: LogIndex): Promise<void> {
+  /** Removes the cluster's segments that no backup needs. */
+  async prune(cluster: number): Promise<void> {
     const backups = await this.backups();
-    const saved = backups.findLast(one => one.cluster === cluster && one.position === index);
-    // A listing without that backup says nothing about the others.
-    if (saved === undefined) return;
+    const newest = backups.findLast(one => one.cluster === cluster);
+    if (newest === undefined) return;
     for (const chain of await this.#limit.race(this.#files.folders())) {
-      const upTo = expiredUpTo(chain, backups, saved);
+      const upTo = expiredUpTo(chain, backups, newest);
       if (upTo > 0) await this.#removeUpTo(chain, upTo);
       if (upTo === Number.POSITIVE_INFINITY)
         await this.#limit.race(this.#files.removeFolder(chain));

@@ -108,13 +108,18 @@ export class LogUploader {
       await readBriefly(this.#host.clock, () => this.#run(), WAIT_MS);
   }
 
-  backupSaved({ cluster, index }: Backup): void {
+  backupSaved({ index }: Backup): void {
     if (index < (this.#backupFrom ?? 0)) return;
     this.#backupFrom = null;
     this.#checkAt = 0;
-    if (this.#isPruning || this.#queue === null) return;
+    this.prune();
+  }
+
+  /** Also called after a failed backup, which may have removed older ones to make room. */
+  prune(): void {
+    if (this.#isPruning || !this.#isSupported) return;
     this.#isPruning = true;
-    this.#withLog(log => log.prune(cluster, index))
+    this.#withLog(log => log.prune(this.#host.replica.membership.cluster))
       .catch(error => this.#report(`expired segments could not be removed: ${messageOf(error)}`))
       .finally(() => {
         this.#isPruning = false;

@@ -74,6 +74,8 @@ export interface MemberStatus extends ProcessStatus {
   readonly commitIndex: number;
   readonly appliedIndex: number;
   readonly links: readonly LinkStatus[];
+  /** The member's clock, in milliseconds since 1970. Absent before 0.9. */
+  readonly time?: number;
 }
 
 /**
@@ -92,4 +94,13 @@ export interface ReceivedStatus {
   readonly ageMs: number;
   /** The connected peers whose release sends no status. Set only for the local member, and never sent. */
   readonly olderPeers?: readonly number[];
+}
+
+/** Far more than the time for which a status travels, which its age does not include. */
+export const CLOCK_SKEW_MS = 60_000;
+
+/** The time by which the clock of `one` is ahead. NaN if either status has no time. */
+export function clockAheadMs(one: ReceivedStatus, other: ReceivedStatus): number {
+  const timeOf = ({ status, ageMs }: ReceivedStatus) => (status.time ?? Number.NaN) + ageMs;
+  return timeOf(one) - timeOf(other);
 }

@@ -50,10 +50,17 @@ async function whenUnlocked<T>(
 export function openOn(
   disk: Disk,
   identity: Identity,
-  { trailingEntries, segmentBytes, log, isAnyNode = false }: StorageRequest,
+  { trailingEntries, segmentBytes, log, isAnyNode = false, makeRoom }: StorageRequest,
   more: LogStoreOptions = {},
 ): Promise<FileLogStore> {
   const adopts = isAnyNode ? 'clusterAndNode' : 'cluster';
   const options = { trailingEntries, ...(segmentBytes && { segmentBytes }), ...more };
-  return openLogStore({ disk, identity, adopts, options, log: line => log('warn', line) });
+  return openLogStore({
+    disk,
+    identity,
+    adopts,
+    options,
+    makeRoom,
+    log: line => log('warn', line),
+  });
 }

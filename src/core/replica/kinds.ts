@@ -19,6 +19,8 @@ export interface StorageRequest {
   readonly lockWaitMs?: number;
   /** The full size of a log segment. Default: chosen by the storage. */
   readonly segmentBytes?: number;
+  /** @internal Frees disk space, if the log has no room to open. */
+  readonly makeRoom?: (() => Promise<void>) | undefined;
 }
 
 export interface StorageKind {

@@ -69,6 +69,8 @@ export interface OpenLogStore {
   readonly options?: LogStoreOptions;
   /** Receives warnings for the operator, such as a truncated log tail or an ignored file. */
   readonly log?: (line: string) => void;
+  /** Called with the directory locked if the log has no room to open. Then opening is tried again. */
+  readonly makeRoom?: (() => Promise<void>) | undefined;
 }
 
 export const BATCH_BYTES_TARGET = 4 * 1024 * 1024;
@@ -95,8 +97,10 @@ export async function openLogStore(request: OpenLogStore): Promise<FileLogStore>
     const { begun: _, ...identity } = stored;
     const recover = () => recoverFiles(request, options, stored);
     const files = await recover().catch(async error => {
+      if (!isFull(error)) throw error;
       // Free space by deleting partly received snapshots: the log needs the room, and a peer can send them again.
-      if (!isFull(error) || !(await removeReceivedParts(disk))) throw error;
+      if (!(await removeReceivedParts(disk)) && request.makeRoom === undefined) throw error;
+      await request.makeRoom?.();
       return recover();
     });
     return new FileLogStore({

@@ -18,7 +18,7 @@ export function measureSetAside(files: Files, dir: string): SetAsideRoom {
 }
 
 /** A folder that is missing or unreadable counts as empty. */
-function largestFileIn(files: Files, folder: string): number {
+export function largestFileIn(files: Files, folder: string): number {
   const sizeOf = (name: string): number => {
     const { kind, usedBytes } = files.lstatSync(join(folder, name))!;
     return kind === 'directory' ? largestFileIn(files, join(folder, name)) : usedBytes;

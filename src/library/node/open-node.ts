@@ -166,7 +166,7 @@ export interface Surroundings {
   readonly watchResources?: (
     kinds: Pick<ReplicaOptions, 'storage' | 'transport'>,
     clock: Clock,
-  ) => () => readonly LocalProblem[];
+  ) => (hasPeers: boolean) => readonly LocalProblem[];
   /** Returns the diagnostics channel with this name. If omitted, no events are published. */
   readonly channel?: (name: string) => Channel;
   /** Reports security warnings and errors in the user's own functions when there is no logger. */
@@ -199,6 +199,8 @@ export async function openNode<M extends AnyStateMachine>(
   const openMachine = async () => {
     durableState = await openState(durable!, machineDirectory, surroundings.recordLimits);
   };
+  // SQLite removes what a crash has left of drafts and copies when it opens.
+  const makeRoom = () => openState(durable!, machineDirectory).then(() => durable!.close());
   let node: KontikiNode<M>;
   try {
     const parts = await openReplica(
@@ -213,7 +215,7 @@ export async function openNode<M extends AnyStateMachine>(
           surroundings.clock,
           logTo(options.logger),
         ),
-        ...(durable && { openMachine }),
+        ...(durable && { openMachine, makeRoom }),
       },
       surroundings,
       logTo(options.logger),
@@ -248,6 +250,7 @@ export async function openReplica(
     BackupParts & {
       /** Called while the directory is locked. Damage that it finds is repaired like that of the log. */
       readonly openMachine?: () => Promise<void>;
+      readonly makeRoom?: () => Promise<void>;
     },
   {
     clock,
@@ -281,7 +284,12 @@ export async function openReplica(
     autoRepair: options.autoRepair === true,
     autoMembers: declares !== undefined,
     openStore: () =>
-      openOwnOrUnused(options.storage, identity, { trailingEntries, log, lockWaitMs }),
+      openOwnOrUnused(options.storage, identity, {
+        trailingEntries,
+        log,
+        lockWaitMs,
+        makeRoom: options.makeRoom,
+      }),
     configuredIds: () => identity,
     measureSetAside: options.storage.measureSetAside?.bind(options.storage),
     launch: opened =>
@@ -325,7 +333,11 @@ export async function openReplica(
     const describe = (report: NodeReport) => ({
       name: options.name ?? hostName ?? `node ${id}`,
       ...processFacts?.(),
-      ...processStatusOf(report, options.storage.recipe !== undefined, resourceProblems?.()),
+      ...processStatusOf(
+        report,
+        options.storage.recipe !== undefined,
+        resourceProblems?.(report.links.length > 0),
+      ),
     });
     return adaptToTransport({ ...place, ...system, driver, requestTimeoutMs, describe });
   });

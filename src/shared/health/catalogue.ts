@@ -248,10 +248,17 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
   },
   DISK_NEARLY_FULL: {
     severity: 'warning',
-    meaning: "The member's volume is nearly full. Without free space, the member cannot write.",
+    meaning:
+      "The member's volume is nearly full, or has no room for a copy of the data. Without free space, the member cannot write.",
     advice:
       "Enlarge the volume, or remove other files from it. Run the command on the member's machine.",
     command: () => 'df -h',
+  },
+  CLOCK_SKEW: {
+    severity: 'warning',
+    meaning:
+      "The member's clock differs from the others' by more than a minute, so timestamps, schedules and the dates of backups may be wrong.",
+    advice: "Synchronize the clocks of all members' machines, for example with NTP.",
   },
   DATA_DIVERGED: {
     severity: 'critical',

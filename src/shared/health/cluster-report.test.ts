@@ -65,6 +65,38 @@ describe('the cluster report', () => {
     expect(report.problems[0]!.command).toContain('/10.0.0.3/2380');
   });
 
+  test('a clock that is far off is named by every member, and of two clocks both are', () => {
+    const [a, b, c] = [
+      status(1, { time: 0 }),
+      status(2, { time: 20_000 }),
+      status(3, { time: 3_600_000 }),
+    ];
+    for (const statuses of [
+      [a, b, c],
+      [c, a, b],
+    ])
+      expect(reportOf(statuses).problems).toMatchObject([
+        { name: 'CLOCK_SKEW', subject: 'c', detail: 'It is 60 min ahead of a.' },
+      ]);
+    expect(reportOf([a, status(2), c]).titles).toEqual(['CLOCK_SKEW (a)', 'CLOCK_SKEW (c)']);
+  });
+
+  test.each([0, 5])('a learner that stays at index %i degrades the cluster', appliedIndex => {
+    const problemsAfter = (ms: number) => {
+      const statuses = [
+        status(1, { links: [link(2), link(3, 'up', ms)] }),
+        status(2),
+        status(3, { appliedIndex }),
+      ];
+      const facts = factsOf(statuses, [member(1), member(2), member(3, false)]);
+      return clusterReport(facts, { now: 0, samples: [], commitIndexBefore: () => 10 }).problems;
+    };
+    expect(problemsAfter(20_000)).toEqual([]);
+    expect(problemsAfter(40_000)).toMatchObject([
+      { name: 'MEMBER_LAGGING', subject: 'c', impact: 'degraded' },
+    ]);
+  });
+
   test('a killed leader is not shown as the leader', () => {
     const local = status(2, { links: [link(1, 'down', 100), link(3)] });
     const report = reportOf([local, status(1), status(3)]);

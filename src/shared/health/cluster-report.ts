@@ -1,6 +1,8 @@
 // Turns the members' statuses into the cluster's report: its members, their problems and the verdict. Pure.
 
 import {
+  CLOCK_SKEW_MS,
+  clockAheadMs,
   LAGGING_ENTRIES,
   type MemberRole,
   type ReceivedStatus,
@@ -54,6 +56,8 @@ interface Assessed extends KnownMember {
   readonly last: ReceivedStatus | undefined;
   readonly recent: ReceivedStatus | undefined;
   readonly lag: number | null;
+  /** It follows a leader, but lacks the state, or entries that were committed JOIN_MS ago. */
+  readonly isBehind: boolean;
 }
 
 export function clusterReport(facts: ClusterFacts, history: History): ClusterReport {
@@ -68,6 +72,7 @@ export function clusterReport(facts: ClusterFacts, history: History): ClusterRep
     ...members.flatMap(member => memberProblems(context, member, statuses[0]!)),
     ...members.flatMap(member => linkProblems(context, member, members, reach)),
     ...versionProblems(context, members),
+    ...clockProblems(context, members),
     ...flappingProblems(context, members, history),
     ...facts.problems,
   ];
@@ -123,7 +128,11 @@ function assess(
   const hasLog = last !== undefined && !member.isGuest && last.status.appliedIndex > 0;
   const lag = hasLog ? lagOf(last, statuses, history) : null;
   const recent = last && reach.recent(member.id);
-  return { ...member, name, isReachable, isOlder, last, recent, lag };
+  const isBehind =
+    recent !== undefined &&
+    recent.status.leader !== 0 &&
+    recent.status.appliedIndex < Math.max(1, history.commitIndexBefore(recent.ageMs + JOIN_MS));
+  return { ...member, name, isReachable, isOlder, last, recent, lag, isBehind };
 }
 
 /** Compares only with commit indexes that are as old as the status; otherwise the age of a status would count as lag. */
@@ -146,7 +155,18 @@ function votersUp(voters: readonly Assessed[], hasLeader: boolean): readonly Ass
 
 function memberProblems(
   context: ProblemContext,
-  { id, name: subject, address, votes, isGuest, isReachable, last, recent, lag }: Assessed,
+  {
+    id,
+    name: subject,
+    address,
+    votes,
+    isGuest,
+    isReachable,
+    last,
+    recent,
+    lag,
+    isBehind,
+  }: Assessed,
   local: ReceivedStatus,
 ): Problem[] {
   const link = linkTo(local, id);
@@ -165,7 +185,17 @@ function memberProblems(
   const own = recent.status.problems
     .filter(({ name }) => !(isJoining && name === 'NOT_JOINED'))
     .map(({ name, detail, impact }) => reportedProblem(context, name, { subject, detail, impact }));
-  if ((lag ?? 0) < LAGGING_ENTRIES || own.some(({ name }) => name === 'MEMBER_LAGGING')) return own;
+  if (own.some(({ name }) => name === 'MEMBER_LAGGING')) return own;
+  // An instance may have been a guest until a moment ago.
+  const hadTime = context.nodes !== 'instances' && !isGuest && knownForMs - recent.ageMs >= JOIN_MS;
+  if (isBehind && hadTime && own.every(({ impact }) => impact === 'none')) {
+    const detail = `It has not caught up for ${JOIN_MS / 1000} seconds. If it needs a copy of the data, its own log and the leader's say whether their disks have room.`;
+    return [
+      ...own,
+      makeProblem(context, 'MEMBER_LAGGING', { subject, detail, impact: 'degraded' }),
+    ];
+  }
+  if ((lag ?? 0) < LAGGING_ENTRIES) return own;
   const detail = `It has not applied ${lag} committed entries.`;
   return [...own, makeProblem(context, 'MEMBER_LAGGING', { subject, detail })];
 }
@@ -201,6 +231,20 @@ function versionProblems(context: ProblemContext, members: readonly Assessed[]):
   if (namesByVersion.size < 2) return [];
   const groups = [...namesByVersion].map(([version, names]) => `${names.join(', ')}: ${version}`);
   return [makeProblem(context, 'VERSIONS_MIXED', { detail: `${groups.join('; ')}.` })];
+}
+
+/** Names each member whose clock differs from at least half of all clocks. Of two, either may be wrong. */
+function clockProblems(context: ProblemContext, members: readonly Assessed[]): Problem[] {
+  const timed = members.filter(one => one.isReachable && one.recent?.status.time !== undefined);
+  return timed.flatMap(({ name: subject, recent }) => {
+    const others = timed.filter(
+      one => Math.abs(clockAheadMs(recent!, one.recent!)) > CLOCK_SKEW_MS,
+    );
+    if (2 * others.length < timed.length) return [];
+    const ms = clockAheadMs(recent!, others[0]!.recent!);
+    const detail = `It is ${Math.round(Math.abs(ms) / 60_000)} min ${ms > 0 ? 'ahead of' : 'behind'} ${others[0]!.name}.`;
+    return makeProblem(context, 'CLOCK_SKEW', { subject, detail });
+  });
 }
 
 function flappingProblems(

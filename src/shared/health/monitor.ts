@@ -10,9 +10,9 @@ import type { ClusterHealth, ClusterReport, Problem, Sample } from './report.ts'
 
 export const SAMPLE_MS = 5000;
 const SAMPLES_MAX = 120;
-/** The local commit index is remembered for at least eight seconds, longer than a status counts as recent. */
+/** The local commit index is remembered for at least 40 seconds: the age of a recent status, and the time to catch up. */
 const COMMIT_READING_MS = 250;
-const COMMIT_READINGS_MAX = 32;
+const COMMIT_READINGS_MAX = 160;
 /** A job that fails again within this time is logged as failing until it has not failed for as long. */
 const RECURRING_MS = 600_000;
 

@@ -23,6 +23,7 @@ export type ProblemName =
   | 'DATABASE_FULL'
   | 'DATABASE_NEARLY_FULL'
   | 'DISK_NEARLY_FULL'
+  | 'CLOCK_SKEW'
   | 'DATA_DIVERGED'
   | 'SET_ASIDE_UNVERIFIED'
   | 'TWO_CLUSTERS'

@@ -5,6 +5,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { jsonCodec } from '../../../src/core/base/json-codec.ts';
+import type { MemberStatus } from '../../../src/core/base/member-status.ts';
 import {
   encodeAddressBook,
   type MembershipVersion,
@@ -415,6 +416,7 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
   ].map(status => encodeStatus(status as InstanceStatus)),
   'status of an empty node': [encodeEmptyNodeStatus({ repair: true })],
   'status message': STATUS_MESSAGES.map(message => jsonCodec.encode(message)),
+  'clock in a status': [JSON.stringify({ time: 1 } satisfies Partial<MemberStatus>)],
   'problem in a status': localProblem('MEMBER_LAGGING', 'd', 'degraded').map(one =>
     jsonCodec.encode(one),
   ),

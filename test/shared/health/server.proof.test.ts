@@ -78,9 +78,9 @@ async function leaderFirst(cluster: ProcessCluster) {
   return [leader, ...ALL.filter(one => one !== leader)] as [number, number, number];
 }
 
-test('every problem is raised here, except that a stopped server exits, and a current one names its errors', () => {
+test('every problem is raised here, except that a stopped server exits, a current one names its errors, and all have one clock', () => {
   const source = readFileSync(import.meta.filename, 'utf8');
-  expect(untested('server', source)).toEqual(['MEMBER_STOPPED', 'MEMBER_ERROR']);
+  expect(untested('server', source)).toEqual(['MEMBER_STOPPED', 'MEMBER_ERROR', 'CLOCK_SKEW']);
 });
 
 test.concurrent('members that have not started, or are lost', async () => {

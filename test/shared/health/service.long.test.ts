@@ -338,6 +338,21 @@ test.skipIf(!hasSqlite())(
   },
 );
 
+test('a clock that is a day ahead', async () => {
+  const { cluster, observer, start, nodes } = fixedNodes();
+  await start(1, 2);
+  let aheadMs = 86_400_000;
+  const clock = new Proxy(cluster.clock, {
+    get: (real, name: 'wall' | 'now') =>
+      name === 'wall' ? () => real.wall() + aheadMs : real[name]?.bind(real),
+  });
+  cluster.surroundings = { clock };
+  await start(3);
+  await observer.finds(await nodes(), 'healthy CLOCK_SKEW');
+  aheadMs = 0;
+  await observer.finds(await nodes(), 'healthy');
+});
+
 test('a volume that fills up, and a certificate that runs out', async () => {
   const { cluster, observer, start, nodes } = fixedNodes();
   const problems = volumeProblems({ freeBytes: 1, totalBytes: 100 });

@@ -127,6 +127,7 @@ export class PeerStatuses {
       commitIndex,
       appliedIndex,
       links: isRunning ? report.links.map(link => linkStatus(link, clock.now())) : [],
+      ...(clock.wall && { time: Math.round(clock.wall()) }),
     };
   }
 

@@ -84,6 +84,7 @@ const isStatus = shape<MemberStatus>({
   commitIndex: isNumber,
   appliedIndex: isNumber,
   links: listOf(isLink),
+  time: value => value === undefined || isNumber(value),
   name: isText,
   version: isText,
   uptimeMs: isNumber,

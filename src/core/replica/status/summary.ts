@@ -1,7 +1,13 @@
 // The statuses that the leader of a large cluster sends to every member. They suffice to find the same problems as the
 // leader does, and their size does not grow with the number of healthy members.
 
-import { LAGGING_ENTRIES, type LinkStatus, type ReceivedStatus } from '../../base/member-status.ts';
+import {
+  CLOCK_SKEW_MS,
+  clockAheadMs,
+  LAGGING_ENTRIES,
+  type LinkStatus,
+  type ReceivedStatus,
+} from '../../base/member-status.ts';
 
 const OTHERS_MAX = 16;
 
@@ -12,7 +18,8 @@ export function summaryOf([leader, ...others]: readonly ReceivedStatus[]): Recei
   const isBroken = ({ to, state, problem }: LinkStatus) =>
     state !== 'up' && problem !== null && running.has(to);
   const committed = Math.max(0, ...others.map(({ status }) => status.commitIndex));
-  const isNotable = ({ status }: ReceivedStatus) =>
+  const isNotable = ({ status, ageMs }: ReceivedStatus) =>
+    Math.abs(clockAheadMs({ status, ageMs }, leader!)) > CLOCK_SKEW_MS ||
     status.problems.length > 0 ||
     status.links.some(isBroken) ||
     status.version !== version ||

@@ -236,7 +236,7 @@ export class OpenDatabase {
     const isDraft = this.#host.hasDrafts && writes.draft !== null;
     const keepsBatches = writes.draft?.over === 'committed' || storage.writer.native.isTransaction;
     if (!isDraft || !keepsBatches || !lacksRoom(error)) return writes.fail(error);
-    writes.dropDraft();
+    writes.dropOversizedDraft();
     return noRoomError(error, storage.name);
   }
 

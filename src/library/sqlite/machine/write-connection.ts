@@ -93,7 +93,8 @@ export class WriteConnection {
 
   openDraft(mode: DraftMode, hasSavepoints = true): void {
     this.#checkBetweenBatches();
-    if (mode !== 'shared') this.commit();
+    // On a full disk SQLite may roll back its whole transaction, which must then hold no applied batch.
+    if (mode !== 'shared' || this.#storage.isShortOfRoom) this.commit();
     this.own(writer => {
       const over = this.state;
       assert(over === 'committed' || over === 'applied', 'there is one draft at a time');
@@ -114,7 +115,14 @@ export class WriteConnection {
       }
       writer.deferredKeys?.reset();
       this.#enter({ kind: draft.over });
+      this.#storage.draftDropped?.(false);
     });
+  }
+
+  /** Drops a draft that has filled the disk, and frees its space before the log needs any. */
+  dropOversizedDraft(): void {
+    this.commit();
+    this.own(() => this.#storage.draftDropped?.(true));
   }
 
   /** Never throws. The host has been told of a failure. */

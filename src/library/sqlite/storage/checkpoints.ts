@@ -5,6 +5,8 @@ import type { Background } from './background.ts';
 import type { Script, StorageEvents } from './storage.ts';
 
 const WAL_BYTES_TARGET = 16 * 1024 * 1024;
+/** The WAL's file keeps this size for its next use. */
+export const WAL_BYTES_KEPT = 2 * WAL_BYTES_TARGET;
 const OVERDUE_BYTES = 3 * WAL_BYTES_TARGET;
 /** The pause begins when less than this is left to copy, or after the last round. */
 const REST_BYTES = 1024 * 1024;
@@ -16,7 +18,7 @@ const ROUNDS = 3;
  */
 const RESTART_WAL: Script = [
   ['PRAGMA wal_checkpoint(RESTART)'],
-  [`PRAGMA journal_size_limit = ${2 * WAL_BYTES_TARGET}`],
+  [`PRAGMA journal_size_limit = ${WAL_BYTES_KEPT}`],
   ['PRAGMA application_id = 0'],
 ];
 

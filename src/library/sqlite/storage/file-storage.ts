@@ -10,13 +10,14 @@ import { promisify } from 'node:util';
 import { invalid } from '../../../core/base/check-options.ts';
 import { stoppedError } from '../../../core/base/errors.ts';
 import { hasPermissionModel } from '../../../core/base/system-permissions.ts';
+import { volumeOf } from '../../../core/base/system-volume.ts';
 import { Connection } from '../engine/connection.ts';
 import { damagedError } from '../engine/failures.ts';
 import type { Query, Result } from '../engine/query.ts';
 import { releaseTemporaryDirectory, useTemporaryDirectory } from '../engine/temporary-directory.ts';
 import { sqlite } from '../native.ts';
 import { Background } from './background.ts';
-import { Checkpoints } from './checkpoints.ts';
+import { Checkpoints, WAL_BYTES_KEPT } from './checkpoints.ts';
 import { FileExport } from './file-export.ts';
 import { type ReadSnapshot, ReadSnapshots } from './read-snapshots.ts';
 import { NoProcessError, ReportProcesses } from './report-processes.ts';
@@ -27,6 +28,7 @@ const DAMAGED_FILE = 'DAMAGED';
 /** The prefix of the files that a start deletes. */
 const TEMPORARY = 'temporary-';
 const SYNC_EVERY_BYTES = 8 * 1024 * 1024;
+const ROOM_CHECK_MS = 1000;
 const SPAWN_PAUSE_MS = 60_000;
 
 const WRITER_SETTINGS = `
@@ -37,6 +39,7 @@ const WRITER_SETTINGS = `
 
 /** The size of the WAL's file says nothing, because the file is reused. */
 const WAL_PAGES = 'PRAGMA wal_checkpoint(NOOP)';
+const WAL_HEADER_BYTES = { file: 32, page: 24 };
 
 const fdatasync = promisify(fs.fdatasync);
 
@@ -47,6 +50,8 @@ export class FileStorage implements DatabaseStorage {
   #reader!: Connection;
   #wal = -1;
   #pageBytes = 0;
+  #hasDroppedDraft = false;
+  #room = { isShort: false, checkedAt: Number.NEGATIVE_INFINITY };
   #checkpoints!: Checkpoints;
   readonly #directory: string;
   readonly #events: StorageEvents;
@@ -96,6 +101,16 @@ export class FileStorage implements DatabaseStorage {
     return sizeOf(this.name) + sizeOf(`${this.name}-wal`);
   }
 
+  get isShortOfRoom(): boolean {
+    const now = performance.now();
+    if (now - this.#room.checkedAt >= ROOM_CHECK_MS) {
+      // A changed page goes to the WAL, and its old content to the savepoint's journal.
+      const isShort = volumeOf(this.#directory).freeBytes < 2 * this.diskBytes;
+      this.#room = { isShort, checkedAt: now };
+    }
+    return this.#room.isShort;
+  }
+
   activate(): void {
     useTemporaryDirectory(this.#directory);
   }
@@ -137,10 +152,16 @@ export class FileStorage implements DatabaseStorage {
     // SQLite does not tell other connections of new statistics.
     if (hasNewSchema) this.#reader.resetSchema();
     if (hasNewSchema) this.#snapshots.schemaChanged();
+    if (this.#hasDroppedDraft) this.#trimWal(WAL_BYTES_KEPT);
     const pages = Math.max(0, Number(this.writer.own(WAL_PAGES).get()!['log']));
     const bytes = this.#checkpoints.committed(pages * this.#pageBytes);
     if (this.#exports.size === 0 && !this.#isClosing) this.#checkpoints.startIfDue();
     return bytes;
+  }
+
+  draftDropped(isFull: boolean): void {
+    this.#hasDroppedDraft = true;
+    if (!this.writer.native.isTransaction) this.#trimWal(isFull ? 0 : WAL_BYTES_KEPT);
   }
 
   /** A transaction that has left the WAL is durable already, because a checkpoint syncs the database. */
@@ -177,6 +198,20 @@ export class FileStorage implements DatabaseStorage {
     await this.#whenIdle(() => this.#disconnect());
     await this.#background.close();
     releaseTemporaryDirectory(this.#directory);
+  }
+
+  /**
+   * Cuts off the pages after the last commit, which no connection reads. Call it between transactions. A checkpoint
+   * could not do this on a full disk, or beside a long read.
+   */
+  #trimWal(keptBytes: number): void {
+    this.#hasDroppedDraft = false;
+    const { size } = fs.fstatSync(this.#wal);
+    if (size <= keptBytes) return;
+    const { busy, log } = this.writer.own(WAL_PAGES).get()!;
+    if (Number(busy) !== 0 || Number(log) < 0) return;
+    const used = WAL_HEADER_BYTES.file + Number(log) * (WAL_HEADER_BYTES.page + this.#pageBytes);
+    if (size > used + keptBytes) fs.ftruncateSync(this.#wal, Math.max(used, keptBytes));
   }
 
   /** Reads the whole database, so it runs only after SQLite has reported damage. */
@@ -237,6 +272,7 @@ export class FileStorage implements DatabaseStorage {
       this.#pageBytes = Number(this.writer.own('PRAGMA page_size').get()!['page_size']);
       this.#reader = this.#openReader();
       this.#wal = fs.openSync(`${this.name}-wal`, 'r+');
+      this.#trimWal(0);
       syncDirectory(this.#directory);
     } catch (error) {
       this.#disconnect();

@@ -13,6 +13,8 @@ export interface DatabaseStorage {
   /** Reads then use the writer too. */
   readonly isInMemory: boolean;
   readonly diskBytes: number;
+  /** Whether a statement that changes every row could fill the disk. */
+  readonly isShortOfRoom?: boolean;
   readonly writer: Connection;
   /** While this is a promise, the writer must not be used. */
   readonly paused: Promise<void> | null;
@@ -34,6 +36,8 @@ export interface DatabaseStorage {
   temporaryFile(): string | null;
   /** Called after each transaction. Returns about how many bytes it has written. */
   committed(hasNewSchema: boolean): number;
+  /** Gives back the disk space of a large draft, now or at the next commit. `isFull`: of a small draft too. */
+  draftDropped?(isFull: boolean): void;
   flush(): Promise<void>;
   exportState(): AsyncIterable<Uint8Array>;
   importState(

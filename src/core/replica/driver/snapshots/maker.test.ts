@@ -46,7 +46,7 @@ function setup(newestAfterwards: number, compactedIndex = 0) {
       compactedIndex: () => compactedIndex,
     },
   );
-  return { snapshots, removals, last };
+  return { snapshots, removals, last, machine, applier };
 }
 
 async function settled(): Promise<void> {
@@ -74,6 +74,26 @@ describe('Snapshots', () => {
     snapshots.appliedTo(60);
     await settled();
     assert.deepEqual(removals, []);
+  });
+
+  test.each([
+    ['unused', [null]],
+    ['being sent', []],
+    ['being installed', []],
+    ['not installed', []],
+    ['of a machine in memory', []],
+  ])('that are %s cause the removals %j', async (state, expected) => {
+    const { snapshots, removals, last, machine, applier } = setup(
+      state === 'not installed' ? 100 : 60,
+    );
+    if (state !== 'of a machine in memory') machine.durable = { term: 1, index: 50 };
+    machine.flush = async () => (machine.durable = last);
+    await snapshots.makeForFollower();
+    removals.length = 0;
+    applier.restoring = state === 'being installed';
+    for (const now of [0, 60_000]) snapshots.sweep(now, state === 'being sent');
+    await settled();
+    assert.deepEqual(removals, expected);
   });
 
   test('leave all files while a received one is yet to be restored', async () => {

@@ -11,6 +11,7 @@ import { KontikiError } from '../../../base/errors.ts';
 import { Pace } from '../../../base/pace.ts';
 import type { Input } from '../../../raft/io.ts';
 import { isSameMark } from '../../../raft/marks.ts';
+import { membersOf } from '../../../raft/quorum.ts';
 import type { LogIndex, SnapshotMeta } from '../../../raft/types.ts';
 import { isFull, type LogStore, type SnapshotWriter } from '../../../storage/log-store.ts';
 import type { Applier } from '../apply/applier.ts';
@@ -21,6 +22,8 @@ import { SnapshotBackoff } from './backoff.ts';
 
 /** Replaying this many entries takes only a few milliseconds, so a snapshot that is this close counts as recent. */
 const RECENT_ENTRIES = 1000;
+/** A durable machine's file waits this long for a follower, such as the other members of a restored cluster. */
+const UNUSED_MS = 30_000;
 
 export interface MakerHost {
   step(input: Input): void;
@@ -53,6 +56,8 @@ export class SnapshotMaker {
   #writing: Promise<SnapshotMeta | null> | null = null;
   /** A follower found the file of this index damaged, either on this node's disk or in transit. */
   #damagedIndex: LogIndex = 0;
+  #unusedSince: number | null = null;
+  #isRemoving = false;
   #stopped = false;
 
   constructor(
@@ -125,6 +130,33 @@ export class SnapshotMaker {
     } catch (error) {
       this.#failed(error);
     }
+  }
+
+  /** Deletes the file of a durable machine once it is installed or sent. It is as large as the state. */
+  sweep(now: number, isSending: boolean): void {
+    const file = isSending || this.#isRemoving ? null : this.#redundantFile;
+    this.#unusedSince = file === null ? null : (this.#unusedSince ?? now);
+    if (file === null) return;
+    if (now - this.#unusedSince! < UNUSED_MS && membersOf(file.config).length > 1) return;
+    const isFlushed = this.#machine.durable.index >= file.last.index;
+    if (!isFlushed && this.#machine.isReadyForSnapshot?.() === false) return;
+    this.#isRemoving = true;
+    this.#removeRedundant(isFlushed).catch(error => this.#failed(error));
+  }
+
+  async #removeRedundant(isFlushed: boolean): Promise<void> {
+    if (!isFlushed) await this.#machine.flush();
+    if (this.#redundantFile !== null) await this.#removeOld({ keepsNewest: false });
+    this.#isRemoving = false;
+  }
+
+  /** The newest file, if a working durable machine has applied all that it holds. */
+  get #redundantFile(): SnapshotMeta | null {
+    if (this.#stopped || this.#logDependsOnFile) return null;
+    const { restoring, isRebuilding, isStalled, lacksState } = this.#applier;
+    if (restoring || isRebuilding || isStalled || lacksState) return null;
+    const file = this.#store.newestSnapshot;
+    return file !== null && file.last.index <= this.#machine.applied.index ? file : null;
   }
 
   #isDue(index: LogIndex): boolean {

@@ -54,6 +54,10 @@ export class SnapshotSender {
     this.#host = host;
   }
 
+  get isSending(): boolean {
+    return this.#serving || this.#readers.size > 0;
+  }
+
   read(request: SnapshotRead): void {
     if (request.afresh) this.#maker.markDamaged(request.meta?.last.index ?? 0);
     this.#requests.set(request.to, request);

@@ -33,6 +33,7 @@ export class Snapshots {
   sweep(now: number): void {
     this.sender.sweep(now);
     this.receiver.sweep(now);
+    this.maker.sweep(now, this.sender.isSending);
   }
 
   close(): Promise<void> {

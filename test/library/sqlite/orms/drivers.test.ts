@@ -55,6 +55,7 @@ describe.runIf(HAS_SQLITE)('sqlite3Driver()', () => {
     expect(await cluster.run(Promise.all(calls))).toMatchObject(
       Array(2).fill({ outcome: 'not-applied' }),
     );
+    expect(await cluster.run(call('run', 'ROLLBACK'))).toMatchObject({ changes: 0 });
     await cluster.run(call('run', ADD));
     expect(await count()).toBe(3);
   });

@@ -24,10 +24,10 @@ const HEADERS = { 'content-type': 'application/json', 'cache-control': 'no-store
 export interface LibsqlHandler {
   (request: IncomingMessage, response: ServerResponse): void;
   /** The same for the `fetch` option of @libsql/client, or a route of Next.js. It needs the token too. */
-  readonly fetch: {
-    (request: Request | URL | string, init?: RequestInit): Promise<Response>;
-    (request: Request, context: { params: Promise<unknown> }): Promise<Response>;
-  };
+  readonly fetch: (
+    request: Request | URL | string,
+    init?: RequestInit & { params?: unknown },
+  ) => Promise<Response>;
 }
 
 /**

@@ -42,7 +42,7 @@ export interface SessionOptions {
   readonly isPipelined?: boolean;
   /** The session is that of a transaction() or batch(), so no statement may run alone after a rollback. */
   readonly isTransaction?: boolean;
-  /** A pool reuses the connection after any failed COMMIT, and sends no ROLLBACK. */
+  /** For the pools of ORMs: Knex sends no ROLLBACK after a failed COMMIT, and Sequelize sends one after a failed BEGIN. */
   readonly isPooled?: boolean;
   /** Called when a BEGIN has failed, or its transaction has and is still open. */
   readonly onFailure?: (error: unknown, hadBegun: boolean) => void;
@@ -350,6 +350,7 @@ export class Session {
       };
       ended.then(notify, error => {
         open.failure = error;
+        if (open.client === null && this.#options.isPooled) this.allowsRollback = true;
         attempt?.ended(error);
         if (this.#open === open) this.#options.onFailure?.(error, open.client !== null);
         failed(error);

@@ -132,6 +132,14 @@ export class CaseLab extends Cluster<StudentServer> {
     return this.#calls.splice(this.#find(peer), 1)[0]!;
   }
 
+  /** Takes a candidate's next request to the peer; null if it sends none before its election ends. */
+  async repeatedCall(peer: number): Promise<Call | null> {
+    const term = this.state.currentTerm;
+    const hasEnded = (): boolean => this.state.currentTerm !== term;
+    await this.until(SILENCE_MS, () => hasEnded() || this.#find(peer) !== -1);
+    return hasEnded() ? null : this.nextCall(peer);
+  }
+
   /** Delivers the request, and returns the function that delivers its reply. */
   async deliver({ caller, request }: Call): Promise<() => Promise<void>> {
     const json = JSON.stringify(request.args);

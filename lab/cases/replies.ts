@@ -46,6 +46,7 @@ export function* replyCases(part: RaftPart): Iterable<SmallCase> {
 /** Each sequence of answers to a candidate, with each change before the last one arrives. */
 function* voteCases(): Iterable<SmallCase> {
   for (const servers of CLUSTER_SIZES) {
+    if (servers > 3) yield { servers, size: servers + 2, run: grantTwice };
     const sequences: Answer[][] = ANSWERS.map(answer => [answer]);
     for (const answers of sequences) {
       // Server 0 is the rival for which the others refuse their votes, so it answers only in a cluster of two.
@@ -63,6 +64,16 @@ function* voteCases(): Iterable<SmallCase> {
       }
     }
   }
+}
+
+/** A candidate may repeat a request whose reply is late. The peer then grants its one vote twice. */
+async function grantTwice(lab: CaseLab): Promise<void> {
+  await lab.campaign();
+  const reply = await lab.deliver(await lab.nextCall(FOLLOWER));
+  const repeated = await lab.repeatedCall(FOLLOWER);
+  await reply();
+  if (repeated !== null) await lab.exchange(repeated);
+  await lab.sleep(REACTION_MS);
 }
 
 async function answerCandidate(lab: CaseLab, answers: Answer[], change: Change): Promise<void> {

@@ -78,9 +78,11 @@ export class RaftLab<S extends Server = Server> extends Cluster<S> {
     return index === null ? null : { index, command };
   }
 
-  /** Submits commands to a server at one instant, and returns those that it has accepted. */
+  /** Submits long and short commands to a server at one instant, and returns those that it has accepted. */
   submitMany(id: number, count: number): Submitted[] {
-    return Array.from({ length: count }, () => this.submit(id)).filter(one => one !== null);
+    // With commands of one length, a size limit that skips an entry would look like one that ends the batch.
+    const lengths = Array.from({ length: count }, (_, i) => (i % 3 === 2 ? 700 : 0));
+    return lengths.map(length => this.submit(id, length)).filter(one => one !== null);
   }
 
   /** Submits one command to each server that claims to lead, and returns those servers. */

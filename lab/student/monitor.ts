@@ -135,7 +135,11 @@ export class Monitor {
     const { servers, leaders } = this.#elections;
     const votes = 1 + this.#voters.size;
     if (!isMajority(votes, servers)) {
-      return [this.#hasOldVote ? 'oldVotesCounted' : 'leaderWithoutMajority', { votes, term }];
+      const voters = [this.#id, ...this.#voters.keys()].map(serverName).join(', ');
+      return [
+        this.#hasOldVote ? 'oldVotesCounted' : 'leaderWithoutMajority',
+        { votes, term, voters },
+      ];
     }
     const other = leaders.get(term) ?? this.#id;
     leaders.set(term, this.#id);

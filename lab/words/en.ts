@@ -29,9 +29,9 @@ export const EN: Words = {
     votesNotRequested:
       '{server} started an election, and sent {peer} no RequestVote of that term within {ms} ms.',
     leaderWithoutMajority:
-      '{server} became leader of term {term} with {votes} vote(s), which is no majority.',
+      '{server} became leader of term {term} with {votes} vote(s), which is no majority. Each voter counts once: {voters}.',
     oldVotesCounted:
-      '{server} became leader of term {term} with {votes} vote(s) of that term, after a vote of an earlier term had arrived.',
+      '{server} became leader of term {term} with {votes} vote(s) of that term, after a vote of an earlier term had arrived. Each voter counts once: {voters}.',
     majorityIgnored:
       '{server} has {votes} vote(s) in term {term} including its own, which is a majority, and is still a candidate.',
     leaderNotFollowed:

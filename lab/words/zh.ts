@@ -27,8 +27,10 @@ export const ZH: Words = {
     noOwnVote: '{server} 发起了任期 {term} 的选举，但它的 votedFor 是 {vote}。',
     votesNotRequested:
       '{server} 发起了选举，但 {ms} 毫秒内没有向 {peer} 发送该任期的 RequestVote。',
-    leaderWithoutMajority: '{server} 只有 {votes} 票，未达多数，却成了任期 {term} 的领导者。',
-    oldVotesCounted: '{server} 在任期 {term} 只有 {votes} 票，却在收到更早任期的选票后成了领导者。',
+    leaderWithoutMajority:
+      '{server} 只有 {votes} 票，未达多数，却成了任期 {term} 的领导者。每个投票者只算一票：{voters}。',
+    oldVotesCounted:
+      '{server} 在任期 {term} 只有 {votes} 票，却在收到更早任期的选票后成了领导者。每个投票者只算一票：{voters}。',
     majorityIgnored: '{server} 在任期 {term} 连同自己已有 {votes} 票，达到多数，却仍是候选人。',
     leaderNotFollowed: '{server} 收到了任期 {term} 的领导者发来的 AppendEntries，却仍是候选人。',
     twoLeaders: '{server} 和 {other} 都成了任期 {term} 的领导者。',

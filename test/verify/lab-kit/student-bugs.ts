@@ -222,6 +222,18 @@ export const OTHER_BUGS: readonly StudentBug[] = [
 
 /** Mistakes that need a state or a cluster size which the other scenarios reach rarely or never. */
 export const RARE_BUGS: readonly StudentBug[] = [
+  bug('one voter is counted twice', 'leaderWithoutMajority', 'election-cases', [
+    'if (peers.length === 0) this.#lead();',
+    `if (peers.length === 0) this.#lead();
+    setTimeout(() => {
+      if (this.role !== 'candidate' || this.currentTerm !== term) return;
+      for (const peer of peers) void this.host.call(peer, 'requestVote', args).then(count);
+    }, 100);`,
+  ]),
+  bug('a size limit skips an entry, and the batch goes on', 'entriesNotFromLog', 'diverged-logs', [
+    'this.log.slice(next - 1 - offset, last - offset),',
+    'this.log.slice(next - 1 - offset, last - offset).filter(({ command }, i) => i === 0 || command.length < 500),',
+  ]),
   bug('two of four servers elect', 'leaderWithoutMajority', 'election-of-4', [
     '2 * votes >',
     '2 * votes >=',

@@ -102,6 +102,10 @@ export function proofParts(isNight) {
         node('scripts/lab.mjs', '--seeds', '10'),
       ),
       'lab-mutants': step(40, tsx('test/verify/lab-kit/mutation/measure.ts')),
+      mutation: step(
+        120,
+        ...['core', 'library'].map(name => node('test/verify/mutation/measure.ts', name)),
+      ),
       coverage: step(60, tsx('scripts/sim-coverage.ts', '--seeds', '1-200')),
     },
     library: {

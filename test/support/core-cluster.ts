@@ -3,7 +3,6 @@
 // checked after every step.
 
 import assert from 'node:assert/strict';
-import { expect } from 'vitest';
 import { DEFAULTS, type RaftConfig } from '../../src/core/raft/config.ts';
 import { checkState, checkTransition } from '../../src/core/raft/invariants.ts';
 import type { Halt, Input, Ready } from '../../src/core/raft/io.ts';
@@ -137,8 +136,7 @@ export class CoreCluster {
     const was = node.raft.report();
     node.raft.step(input);
     const now = node.raft.report();
-    assert.deepEqual(checkState(now), []);
-    assert.deepEqual(checkTransition(was, now), []);
+    assert.equal([...checkState(now), ...checkTransition(was, now)].join('; '), '');
     this.#drain(node);
   }
 
@@ -282,7 +280,7 @@ export class CoreCluster {
       const { hasReady } = node.raft;
       const ready = node.raft.ready();
       if (ready === null) return;
-      expect(hasReady, 'the core says that there is a Ready').toBe(true);
+      assert.ok(hasReady, 'the core says that there is a Ready');
       node.halt ??= ready.halt;
       this.messages.push(...ready.messages);
       node.receipts.push(...ready.receipts);

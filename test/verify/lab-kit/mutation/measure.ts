@@ -6,21 +6,11 @@ import { readFileSync } from 'node:fs';
 import { FIXTURE, SECOND_RAFT } from '../student-bugs.ts';
 import { failureOf } from './judge.ts';
 import { mutantsOf } from './mutate.ts';
+import { readSurvivors } from './survivors.ts';
 
 const SHARE_MIN = 0.95;
 
-/** Maps each listed mutant to the class in the heading above it. */
-function readSurvivors(): Map<string, string> {
-  const classes = new Map<string, string>();
-  let heading = '';
-  for (const line of readFileSync(new URL('survivors.txt', import.meta.url), 'utf8').split('\n')) {
-    heading = /^\[(\w+)\]/.exec(line)?.[1] ?? heading;
-    if (line.startsWith('  ')) classes.set(line.trim(), heading);
-  }
-  return classes;
-}
-
-const listed = readSurvivors();
+const listed = readSurvivors(new URL('survivors.txt', import.meta.url));
 const counts: Record<string, number> = {};
 for (const file of [FIXTURE, SECOND_RAFT]) {
   const unchanged = await failureOf(readFileSync(file, 'utf8'));

@@ -50,7 +50,7 @@ export function mutantsOf(file: string): Mutant[] {
   return [...mutants.values()];
 }
 
-function* replacementsOf(node: ts.Node, types: ts.TypeChecker): Iterable<string> {
+export function* replacementsOf(node: ts.Node, types: ts.TypeChecker): Iterable<string> {
   if (ts.isExpressionStatement(node)) yield ';';
   if (!ts.isExpression(node)) return;
   const text = node.getText();
@@ -105,7 +105,7 @@ function isAssignment(node: ts.Node): node is ts.BinaryExpression {
   return ts.isBinaryExpression(node) && node.operatorToken.kind === ts.SyntaxKind.EqualsToken;
 }
 
-function shown(code: string): string {
+export function shown(code: string): string {
   const text = code.replace(/\s+/g, ' ').replaceAll('this.', '');
   return text.length > SHOWN_MAX
     ? `${text.slice(0, SHOWN_MAX / 2)}…${text.slice(-SHOWN_MAX / 2)}`

@@ -7,7 +7,7 @@ import type { Halt, ReadState, Ready, Receipt, SnapshotRead, SnapshotWrite } fro
 import { Log } from './log.ts';
 import type { AppendAccepted, Message, RefusalReason } from './messages.ts';
 import type { Progress } from './progress.ts';
-import { isMember, isVoter } from './quorum.ts';
+import { isVoter } from './quorum.ts';
 import type { RoleName } from './report.ts';
 import type { Citation, Rule, TraceListener, TraceState } from './trace.ts';
 import type {
@@ -241,10 +241,6 @@ export class Core {
 
   get isVoter(): boolean {
     return isVoter(this.membership, this.id);
-  }
-
-  get isMember(): boolean {
-    return isMember(this.membership, this.id);
   }
 
   /** The time for which this node promises its leader not to vote for another. Zero unless lease reads are on. */

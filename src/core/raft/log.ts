@@ -109,10 +109,6 @@ export class Log {
     return this.#stableIndex;
   }
 
-  get handedIndex(): LogIndex {
-    return this.#handedIndex;
-  }
-
   get commitIndex(): LogIndex {
     return this.#commitIndex;
   }

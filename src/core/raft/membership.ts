@@ -131,16 +131,15 @@ function build(now: Configuration, voters: NodeId[], learners: NodeId[]): Config
 }
 
 /** Leaves a committed joint configuration; a new leader goes on where the old one stopped. */
-export function maybeLeaveJoint(core: Core, role: LeaderRole): boolean {
+export function maybeLeaveJoint(core: Core, role: LeaderRole): void {
   const { membership, log } = core;
   const committed = log.configIndex <= log.commitIndex && log.commitIndex >= role.termStart;
-  if (!isJoint(membership) || !committed) return false;
+  if (!isJoint(membership) || !committed) return;
   core.cite('§4.3', 'the joint configuration is committed: leave it');
   const learners = sorted(new Set([...membership.learners, ...membership.learnersNext]));
   const next = { voters: membership.voters, outgoing: [], learners, learnersNext: [] };
   appendOwn(core, role, 'config', next);
   syncProgress(core, role);
-  return true;
 }
 
 /** §4.2.2: whether the leader must step down, because the committed configuration does not list it as a voter. */

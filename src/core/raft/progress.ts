@@ -85,7 +85,6 @@ export class Progress {
 
   becomeReplicate(): void {
     this.#enter('replicate');
-    this.nextIndex = Math.max(this.nextIndex, this.matchIndex + 1);
   }
 
   becomeSnapshot(): void {
@@ -97,13 +96,12 @@ export class Progress {
     this.transfer = { meta: null, offset: 0, idleTicks: 0 };
   }
 
-  /** Returns true when the match moved. An old or repeated ack changes nothing. */
-  maybeAdvance(match: LogIndex): boolean {
+  /** An old or repeated ack changes nothing. */
+  maybeAdvance(match: LogIndex): void {
     this.#freeTo(match);
-    if (match <= this.matchIndex) return false;
+    if (match <= this.matchIndex) return;
     this.matchIndex = match;
     this.nextIndex = Math.max(this.nextIndex, match + 1);
-    return true;
   }
 
   sentAppend(last: LogIndex, bytes: number): void {

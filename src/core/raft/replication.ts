@@ -241,8 +241,6 @@ function takeEntries(core: Core, entries: readonly Entry[]): void {
   while (fresh < entries.length && log.matches(entries[fresh]!)) fresh += 1;
   if (fresh === entries.length) return;
   const first = entries[fresh]!;
-  // An entry that is compacted here is committed, and therefore equal to the leader's.
-  if (first.index <= log.base.index) return takeEntries(core, entries.slice(fresh + 1));
   if (first.index <= log.lastIndex) {
     // AE3: delete the existing entry that conflicts and all that follow it (§5.3).
     core.cite('AE3', `entry ${first.index} has term ${log.term(first.index)}, not ${first.term}`);
@@ -355,7 +353,7 @@ export function handleAppendRejected(core: Core, m: AppendRejected): void {
   // Lead3: after an inconsistency decrement nextIndex and retry (§5.3), here by whole terms.
   const next = Math.min(nextAfterConflict(core, m), m.rejected);
   core.cite('Lead3', `${m.from} rejects prev ${m.rejected}, next ${next}`);
-  progress.becomeProbe(Math.max(1, next));
+  progress.becomeProbe(next);
 }
 
 /** A rejection that was overtaken by a later answer must not take progress back. */

@@ -37,8 +37,7 @@ export function handleSnapshotChunk(core: Core, chunk: SnapshotChunk): void {
     // A duplicate of a chunk that has already been sent.
     if (isAsked && chunk.offset !== 0) return;
     // The driver now has a different snapshot, so restart the transfer with that one.
-    if (chunk.offset === 0) transfer.meta = chunk.meta;
-    else return restartTransfer(core, progress);
+    if (chunk.offset !== 0) return restartTransfer(core, progress);
     transfer.offset = 0;
   }
   transfer.meta = chunk.meta;

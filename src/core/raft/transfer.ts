@@ -13,13 +13,11 @@ export function transferLeadership(core: Core, role: LeaderRole, to: NodeId): vo
   role.transferTarget = to;
   role.transferElapsed = 0;
   role.handedOver = false;
-  const progress = role.progress.get(to);
-  if (progress !== undefined) maybeHandOver(core, role, progress);
 }
 
-/** Sends TimeoutNow once the transfer's target has the whole log. */
+/** Sends TimeoutNow once the transfer's target has the whole log. Called after each input. */
 export function maybeHandOver(core: Core, role: LeaderRole, progress: Progress): void {
-  if (role.transferTarget !== progress.id || role.handedOver) return;
+  if (role.handedOver) return;
   if (progress.matchIndex === core.log.lastIndex) sendTimeoutNow(core, role, progress.id);
 }
 

@@ -581,3 +581,15 @@ test.each([
   await s.clock.advance(120_000);
   expect(runs).toBe(expected);
 });
+
+test('two old replicas that stop together hand their state to the one that stays, not to each other', async () => {
+  const s = new Shops();
+  const old = [await s.add(), await s.add()];
+  const next = await s.add(shop({ fee: 10 }));
+  await s.clock.advance(3000);
+  await s.pay(old[0]!);
+  await s.done(Promise.all(old.map(node => node.close())));
+  const [total, ...problems] = await s.seenOn(next, 30_000);
+  expect(total).toBe(1);
+  expect(problems).not.toContain('ANSWERS_DIFFERED');
+});

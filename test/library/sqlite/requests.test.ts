@@ -95,6 +95,13 @@ describe.skipIf(!hasSqlite())('a request scope', () => {
     expect(await moved).toEqual([]);
   });
 
+  test('does not serve the reads of another database', async () => {
+    const [{ node, count }, other] = [await setUp(), await memoryCluster(1)];
+    await other.db.run("CREATE TABLE t AS SELECT 'other'");
+    const read = () => database(other.cluster.node(1)).values('SELECT * FROM t');
+    expect(await withRequest(node, () => count().then(read))).toEqual([['other']]);
+  });
+
   test('refuses a database', async () => {
     const { db, count } = await setUp();
     expect(() => withRequest(db as never, count)).toThrow('needs a node');

@@ -194,4 +194,52 @@ export const DIRECTED_MUTANTS: readonly DirectedMutant[] = [
     ],
     scene: ['src/core/replica/driver/apply/batch-size.test.ts', 'slow commands'],
   },
+  {
+    name: 'follower-read-before-the-first-commit',
+    trap: "a new leader answers a follower's read before it knows what is committed",
+    edits: [
+      {
+        file: 'src/core/raft/read-index.ts',
+        find: 'm.term !== core.currentTerm || core.log.commitIndex < role.termStart',
+        replace: 'm.term !== core.currentTerm',
+      },
+    ],
+    scene: ['test/core/raft/reads.test.ts', 'although both are a quorum'],
+  },
+  {
+    name: 'scope-serves-another-database',
+    trap: 'a request scope answers the reads of any node from its own',
+    edits: [
+      {
+        file: 'src/library/sqlite/drivers/with-request.ts',
+        find: 'scope?.node === node ? scope : null',
+        replace: 'scope ?? null',
+      },
+    ],
+    scene: ['test/library/sqlite/requests.test.ts', 'another database'],
+  },
+  {
+    name: 'stream-commits-after-a-failed-begin',
+    trap: 'the statements that a pipeline has sent after a failed BEGIN are committed alone',
+    edits: [
+      {
+        file: 'src/library/sqlite/drivers/libsql/hrana-stream.ts',
+        find: 'isPipelined: true',
+        replace: 'isPipelined: false',
+      },
+    ],
+    scene: ['test/library/sqlite/libsql/lock-holders.long.test.ts', 'its failed BEGIN'],
+  },
+  {
+    name: 'hand-over-to-a-leaving-replica',
+    trap: 'a replica that leaves counts on another that leaves too',
+    edits: [
+      {
+        file: 'src/library/instances/agreement/departure.ts',
+        find: 'holders.includes(node) && !leaving.includes(node)',
+        replace: 'holders.includes(node)',
+      },
+    ],
+    scene: ['test/library/instances/agreement.long.test.ts', 'stop together'],
+  },
 ];

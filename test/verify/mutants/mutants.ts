@@ -421,8 +421,8 @@ export const MUTANTS: readonly Mutant[] = [
     'joint-never-left',
     'stuck in the joint configuration',
     'membership.ts',
-    'if (!isJoint(membership) || !committed) return false;',
-    'return !committed && false;',
+    'if (!isJoint(membership) || !committed) return;',
+    'return void committed;',
   ),
 
   raft(

@@ -40,7 +40,7 @@ async function setUp(way = 'client', options = {}) {
     });
     onTestFinished(() => spy.mockRestore());
   };
-  return { clock, run, client, fetch, rows, slowDown };
+  return { clock, run, node, client, fetch, rows, slowDown };
 }
 
 describe.runIf(HAS_SQLITE).each(['client', 'handler'])('the %s', { timeout: 60_000 }, way => {
@@ -143,3 +143,19 @@ describe.runIf(HAS_SQLITE)('a write of the outer client', { timeout: 60_000 }, (
     expect(await call('SELECT 0', 500)).toBe('ok');
   });
 });
+
+test.skipIf(!HAS_SQLITE)(
+  'a pipeline commits no statement that follows its failed BEGIN',
+  async () => {
+    const { clock, run, node, fetch, rows } = await setUp();
+    const held = database(node).transaction(() => pause(clock, 14_000), { holdMs: 30_000 });
+    const requests = ['BEGIN', ADD, 'ROLLBACK'].map(sql => ({ type: 'execute', stmt: { sql } }));
+    const sent = fetch('http://127.0.0.1/v2/pipeline', {
+      method: 'POST',
+      headers: { authorization: `Bearer ${TOKEN}` },
+      body: JSON.stringify({ requests }),
+    });
+    await run(Promise.all([held, sent]));
+    expect(await rows()).toEqual([]);
+  },
+);

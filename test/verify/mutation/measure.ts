@@ -8,7 +8,7 @@
 import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
-import { globSync, mkdirSync, rmSync } from 'node:fs';
+import { mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { readSurvivors } from '../lab-kit/mutation/survivors.ts';
@@ -53,9 +53,16 @@ const share = failed / (failed + missed + unlisted);
 console.log(counts, `The tests fail ${(100 * share).toFixed(1)} % of the mutants that count.`);
 if (share < target.shareMin || mislabelled > 0) process.exitCode = 1;
 
+function filesOf(patterns: readonly RegExp[]): string[] {
+  const paths = ['src', 'test'].flatMap(top =>
+    readdirSync(top, { recursive: true }).map(path => `${top}/${path}`),
+  );
+  return paths.filter(path => path.endsWith('.ts') && patterns.some(one => one.test(path))).sort();
+}
+
 function mutantsOf({ sources }: Part): Mutant[] {
-  const files = globSync([...sources]).filter(file => !file.endsWith('.test.ts'));
-  return findMutants(files.sort().map(file => resolve(file)));
+  const files = filesOf(sources).filter(file => !file.endsWith('.test.ts'));
+  return findMutants(files.map(file => resolve(file)));
 }
 
 /** Ordered by a hash of the name, so that an edit leaves most of the sample as it is. */
@@ -92,8 +99,8 @@ async function failuresOf(
   clear(values.resume ? 'unusable' : '');
   mkdirSync(files.folder, { recursive: true });
   files.write('plan', { names: mutants.map(one => one.name), sources: instrument(mutants) });
-  const tests = part.tests
-    .flatMap(pattern => globSync(pattern).sort())
+  const tests = filesOf(part.tests)
+    .filter(file => /(?<!proof|alone|mock)\.test\.ts$/.test(file))
     .filter(file => chosenTests.length === 0 || chosenTests.includes(file));
   for (const testMs of target!.passesMs.slice(chosenTests.length > 0 ? -1 : 0)) {
     clear('files');

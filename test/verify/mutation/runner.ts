@@ -48,6 +48,12 @@ const mutant = {
 };
 Object.assign(globalThis, { $mutant: mutant });
 
+/** The time of this process, without its waits for a core. */
+function costMs(): number {
+  const { user, system } = process.cpuUsage();
+  return (user + system) / 1000 + performance.eventLoopUtilization().idle;
+}
+
 export default class MutationRunner extends TestRunner {
   #runs!: Generator<void, void, boolean>;
   #limitMs = 0;
@@ -104,10 +110,10 @@ export default class MutationRunner extends TestRunner {
     const hasPassed = yield;
     [mutant.reached, mutant.stepsMax] = [null, LOOP_MIN + LOOP_FACTOR * mutant.steps];
     const living = [...reached].filter(id => !failed.has(names[id]!));
-    const from = performance.now();
+    const [from, costFrom] = [performance.now(), costMs()];
     if (!hasPassed || (living.length > 0 && !(yield))) return files.add('unusable', test);
     const ms = performance.now() - from;
-    if (ms > TEST_MS_MAX) return;
+    if (costMs() - costFrom > TEST_MS_MAX) return;
     this.#limitMs = TIME_MS_MIN + TIME_FACTOR * ms;
     for (const id of living) {
       const name = names[id]!;

@@ -1,9 +1,8 @@
 // The code that is mutated, each part with the tests of CI that are nearest to it.
 
 export interface Part {
-  /** Patterns of files. */
-  readonly sources: readonly string[];
-  readonly tests: readonly string[];
+  readonly sources: readonly RegExp[];
+  readonly tests: readonly RegExp[];
 }
 
 export interface Target {
@@ -21,8 +20,37 @@ export const TARGETS: Readonly<Record<string, Target>> = {
     passesMs: [5, 500],
     parts: {
       raft: {
-        sources: ['src/core/raft/*.ts'],
-        tests: ['{src/core/raft,test/core/{paper,raft,transcripts}}/*.test.ts'],
+        sources: [/^src\/core\/raft\//],
+        tests: [/core\/(paper|raft|transcripts)\/[^/]+$/],
+      },
+    },
+  },
+  library: {
+    sampleSize: 300,
+    shareMin: 0.9,
+    passesMs: [150, 1500],
+    parts: {
+      transactions: {
+        sources: [/^src\/library\/node\/transactions\//],
+        tests: [
+          /node\/transactions\//,
+          /sqlite\/(transactions|requests|lock-handover|crashes|callers\/(result-order|overload))\./,
+        ],
+      },
+      connection: {
+        sources: [/^src.*libsql\/(callers|shared-connection|session|session-transaction)\.ts/],
+        tests: [/sqlite\/(callers\/shared-client|libsql\/(client|lock-holders|same-results))\./],
+      },
+      agreement: {
+        sources: [/^src\/library\/instances\/agreement\//],
+        tests: [/instances\/(agreement|arrival)/],
+      },
+      backups: {
+        sources: [/^src.*\/(backup-order|backup-policy|choose-backup|log\/chain)\.ts/],
+        tests: [
+          /^src.*\/(choose-backup|backup-(order|store)|scheduled\/policy|log\/chain)\./,
+          /library\/scenarios\/(backups|lineage)\./,
+        ],
       },
     },
   },

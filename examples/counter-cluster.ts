@@ -6,7 +6,7 @@
 // like. Stop one with ctrl-C, go on with the other two, start it again: it catches up.
 
 import { createInterface } from 'node:readline';
-import { createNode, fileStorage, KontikiError, tcpTransport } from 'kontiki';
+import { joinCluster, KontikiError } from 'kontiki';
 
 const id = Number(process.argv[2]);
 const machine = {
@@ -21,17 +21,14 @@ const machine = {
     this.value = value;
   },
 };
-const stop = new AbortController();
-process.once('SIGINT', () => stop.abort());
 
-const node = await createNode({
-  id,
-  peers: { 1: '127.0.0.1:7001', 2: '127.0.0.1:7002', 3: '127.0.0.1:7003' },
+const peers = ['127.0.0.1:7001', '127.0.0.1:7002', '127.0.0.1:7003'];
+const node = await joinCluster({
+  name: 'counter',
   machine,
-  storage: fileStorage(`counter-data/${id}`),
-  transport: tcpTransport(),
-  logger: console,
-  signal: stop.signal,
+  dataDir: `counter-data/${id}`,
+  peers,
+  address: peers[id - 1]!,
 });
 node.onLeaderChange(({ leader, term }) =>
   console.log(`leader: ${leader || 'none'} (term ${term})`),

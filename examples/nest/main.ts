@@ -13,7 +13,7 @@ import { appendFile } from 'node:fs/promises';
 import { createInterface } from 'node:readline';
 import { Inject, Injectable, Module, type OnApplicationBootstrap } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
-import { fileStorage, KontikiNode, tcpTransport } from 'kontiki';
+import { KontikiNode } from 'kontiki';
 import { KontikiModule } from 'kontiki/nest';
 
 const id = Number(process.argv[2]);
@@ -63,11 +63,11 @@ class NightlyReport implements OnApplicationBootstrap {
 @Module({
   imports: [
     KontikiModule.forRoot({
-      id,
-      peers: Object.fromEntries(PEERS.split(',').map((address, i) => [i + 1, address])),
+      name: 'shop',
       machine: new Paid(),
-      storage: fileStorage(`${FOLDER}/data-${id}`),
-      transport: tcpTransport(),
+      dataDir: `${FOLDER}/data-${id}`,
+      peers: PEERS,
+      address: PEERS.split(',')[id - 1]!,
     }),
   ],
   providers: [Payments, NightlyReport],

@@ -1,10 +1,11 @@
 # In a copy of this folder, with the tarball that `npm pack` makes in a clone of Kontiki:
-#   npm install --prefix . @aws-sdk/client-s3 ./kontiki-0.9.0.tgz
+#   npm install --prefix . express drizzle-orm @libsql/client @aws-sdk/client-s3 ./kontiki-0.9.0.tgz
 #   docker build -t seats:1 .
 FROM node:24-slim
 WORKDIR /app
 COPY node_modules node_modules
-COPY server.mjs ./
+COPY drizzle drizzle
+COPY app.mjs db.mjs schema.mjs server.mjs ./
 # A new Docker volume gets the owner of its directory.
 RUN mkdir /data /backups && chown 1000:1000 /data /backups
 USER 1000:1000

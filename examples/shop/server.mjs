@@ -10,7 +10,7 @@
 
 import { appendFile } from 'node:fs/promises';
 import Fastify from 'fastify';
-import { createNode, fileStorage, tcpTransport } from 'kontiki';
+import { joinCluster } from 'kontiki';
 
 const id = Number(process.argv[2]);
 const { FOLDER = '.', PORT = 8000 + id, REPORT = '0 3 * * *' } = process.env;
@@ -34,12 +34,13 @@ class Payments {
   }
 }
 
-const node = await createNode({
-  id,
-  peers: Object.fromEntries(PEERS.split(',').map((address, i) => [i + 1, address])),
+const peers = PEERS.split(',');
+const node = await joinCluster({
+  name: 'shop',
   machine: new Payments(),
-  storage: fileStorage(`${FOLDER}/data-${id}`),
-  transport: tcpTransport(),
+  dataDir: `${FOLDER}/data-${id}`,
+  peers,
+  address: peers[id - 1],
 });
 await node.ready;
 
@@ -69,7 +70,7 @@ async function chargeCard(order, { token, signal }) {
 const instances = node.map('instances');
 app.get('/instances', async () => Object.fromEntries(await instances.entries()));
 
-const times = { cron: REPORT, timeZone: 'Europe/Berlin', drainMs: 20_000 };
+const times = { cron: REPORT, timeZone: 'Europe/Berlin' };
 node.schedule('report', times, async run => {
   const orders = await node.read(({ charges }) => charges.size);
   await appendFile(`${FOLDER}/reports.txt`, `${run.key}: ${orders} orders\n`);

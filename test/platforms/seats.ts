@@ -13,9 +13,7 @@ import { buildImage, Lab } from './lab/lab.ts';
 import { liveOnCompose } from './seats/compose.ts';
 import { liveOnKubernetes } from './seats/kubernetes.ts';
 
-/** The end of the example's list of migrations, and one more for its second release. */
-const LAST_MIGRATION = '  )`,\n';
-const MIGRATION = "  'ALTER TABLE seats ADD COLUMN price INTEGER',\n";
+const PACKAGES = ['express', 'drizzle-orm', '@libsql/client', '@aws-sdk/client-s3', 'drizzle-kit'];
 
 const PARTS: Record<string, (directory: string) => Promise<unknown>> = {
   async kubernetes(directory) {
@@ -52,12 +50,11 @@ function buildReleases(): void {
   const npm = (...args: string[]) =>
     execFileSync('npm', [...args, '--silent', '--ignore-scripts'], { cwd: example }).toString();
   const tarball = npm('pack', root).trim().split('\n').at(-1);
-  npm('install', '--prefix', '.', '--no-audit', '@aws-sdk/client-s3', `./${tarball}`);
+  npm('install', '--prefix', '.', '--no-audit', ...PACKAGES, `./${tarball}`);
   buildImage(example, 'seats:1', images);
-  const file = join(example, 'server.mjs');
-  writeFileSync(
-    file,
-    replaced(readFileSync(file, 'utf8'), LAST_MIGRATION, LAST_MIGRATION + MIGRATION),
-  );
+  const file = join(example, 'schema.mjs');
+  writeFileSync(file, replaced(readFileSync(file, 'utf8'), 'owner:', 'price: integer(), owner:'));
+  const generate = ['drizzle-kit', 'generate', '--dialect', 'sqlite', '--schema', 'schema.mjs'];
+  execFileSync('npx', generate, { cwd: example });
   buildImage(example, 'seats:2', images);
 }

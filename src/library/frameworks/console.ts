@@ -82,7 +82,7 @@ function checkArguments(
   options: ConsoleOptions<never>,
 ): void {
   if (node?.inspector === undefined)
-    throw wrongValue('node', node, 'a node, as `await createNode()` returns it');
+    throw wrongValue('node', node, 'a node, as `await joinCluster()` returns it');
   if (typeof options?.authorize !== 'function')
     throw wrongValue(
       'authorize',

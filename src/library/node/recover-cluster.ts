@@ -202,7 +202,7 @@ async function databaseIn(
   if (machine !== undefined && isDurable(machine))
     return inspectState(machine, storage.machineDirectory);
   throw invalid(
-    `${disk.describe(DATABASE_DIR)} holds the state of a durable state machine. Pass the same \`machine\` as to createNode().`,
+    `${disk.describe(DATABASE_DIR)} holds the state of a durable state machine. Pass the same \`machine\` as to joinCluster() or createNode().`,
   );
 }
 

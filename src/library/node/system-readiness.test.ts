@@ -39,7 +39,7 @@ test('a service whose node fails first never becomes ready', async () => {
 
 test('wrong arguments are refused', () => {
   const { node } = service();
-  expect(() => readiness(Promise.resolve(node) as never)).toThrow('await createNode()');
+  expect(() => readiness(Promise.resolve(node) as never)).toThrow('await joinCluster()');
   expect(() => readiness(node, { waitMs: Number.NaN })).toThrow('0 or more');
   expect(() => readiness(node, { wait: 1 } as never)).toThrow('Did you mean waitMs?');
 });

@@ -28,7 +28,7 @@ const POLL_MS = 100;
 /** Returns the signal for a service's readiness probe. Call it once, right after createNode(). */
 export function readiness(node: WatchedNode, options: ReadinessOptions = {}): Readiness {
   if (typeof node?.health !== 'function')
-    throw wrongValue('node', node, 'the result of `await createNode()`');
+    throw wrongValue('node', node, 'the result of `await joinCluster()`');
   return new Readiness(node, waitMsOf(options, node.followsPeers), systemClock);
 }
 

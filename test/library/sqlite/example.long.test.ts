@@ -1,12 +1,15 @@
-// The example of a booking service, run as its first lines say.
+// The example of a booking service, alone and as three processes.
 
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { cpSync, readFileSync } from 'node:fs';
 import { request } from 'node:http';
 import { join } from 'node:path';
+import { json } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { runHere } from '../../cli/program.ts';
+import { Sandbox } from '../../compat/programs/sandbox.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { until } from '../../support/process-wait.ts';
 import { HAS_SQLITE } from './bank.ts';
@@ -59,7 +62,7 @@ test.skipIf(!HAS_SQLITE)('the seats example books once', { timeout: 120_000 }, a
     '60s',
   ]);
   expect(status.stdout).toMatch(/^healthy/);
-  // A request that has begun before the signal is served, and ends its connection.
+  // A request that has begun before the signal is served. The next one on its connection ends that.
   const headers = { 'content-length': 3, expect: '100-continue' };
   const late = request(`${origin}/seats/8B`, { method: 'PUT', headers });
   await once(late, 'continue');
@@ -71,35 +74,40 @@ test.skipIf(!HAS_SQLITE)('the seats example books once', { timeout: 120_000 }, a
     ),
   );
   const [response] = await once(late.end('Ada'), 'response');
-  expect(response.resume()).toMatchObject({ statusCode: 200, headers: { connection: 'close' } });
+  expect(response.statusCode).toBe(200);
+  await response.toArray();
+  const [last] = await once(request(`${origin}/seats/8B`, { method: 'DELETE' }).end(), 'response');
+  expect(await json(last)).toEqual({ wasBooked: true });
+  expect(last).toMatchObject({ statusCode: 200, headers: { connection: 'close' } });
   expect(await stopped).toEqual([0, null]);
 });
 
 test.skipIf(!HAS_SQLITE)(
-  'a script and an operator write to three nodes',
+  'one command runs three nodes, with a script, an operator, a job, backups and a kill',
   { timeout: 120_000 },
   async () => {
     const ports = (await freePorts(9)).map(String);
     const peers = ports.slice(6).map(port => `127.0.0.1:${port}`);
-    const root = temporaryDirectory();
-    onTestFinished(() => removeDirectory(root));
+    const sandbox = new Sandbox();
+    onTestFinished(() => sandbox[Symbol.asyncDispose]());
+    const root = join(sandbox.folder, 'seats-data');
+    cpSync(join(FILE, '..'), sandbox.folder, { recursive: true });
+    const launcher = readFileSync(join(FILE, '../start-three.mjs'), 'utf8')
+      .replace(/([837])00([123])/g, (_, kind, n) => ports[3 * '837'.indexOf(kind) + (n - 1)]!)
+      .replace('RESTART_MS = 5000', 'RESTART_MS = 100');
+    sandbox.write('start-three.mjs', launcher);
     const token = { KONTIKI_SQL_TOKEN: 'a-token-for-this-test' };
     const envOf = (i: number) => ({
       ...process.env,
       ...token,
       PORT: ports[i],
       ADMIN_PORT: ports[3 + i],
-      DATA_DIR: join(root, `${i}`),
+      DATA_DIR: join(root, `${i + 1}`),
       KONTIKI_PEERS: peers.join(),
       KONTIKI_ADDRESS: peers[i],
     });
-    let log = '';
-    for (const i of [0, 1, 2]) {
-      const child = spawn(process.execPath, [FILE], { env: envOf(i) });
-      const ended = once(child, 'close');
-      child.stderr.on('data', chunk => (log += chunk));
-      onTestFinished(async () => void (await (child.kill('SIGKILL') && ended)));
-    }
+    const three = sandbox.start('start-three.mjs', [], { ...token, CRON: '* * * * * *' });
+    onTestFinished(() => three.kill('SIGINT'));
     const seatsOn = (i: number) =>
       until(
         'the node serves',
@@ -127,11 +135,22 @@ test.skipIf(!HAS_SQLITE)(
     });
     expect(two.stderr).toContain('one statement at a time');
     expect(await seatsOn(2)).toMatchObject([{ owner: 'crew' }, { owner: 'Ada' }]);
-    await until('the write is logged', () => log.includes('sql --write "`UPDATE seats'));
-    expect(log).not.toContain("'Ada'");
+    await until('the write is logged', () => three.log.includes('sql --write "`UPDATE seats'));
+    expect(three.log).not.toContain("'Ada'");
     for (const KONTIKI_ROLE of ['member', 'client'])
       await expect(
         run(process.execPath, [FILE], { env: { ...envOf(0), KONTIKI_ROLE } }),
       ).rejects.toThrow('A script must not start a node');
+
+    process.kill(Number(/process (\d+)/.exec(three.output)![1]), 'SIGKILL');
+    await three.says(/has ended.*serves/s);
+    for (const i of [0, 1, 2]) expect(await seatsOn(i)).toHaveLength(2);
+    await until('the job has counted the seats', async () =>
+      (await (await fetch(`http://127.0.0.1:${ports[0]}/occupancy`)).text()).includes('"seats":2'),
+    );
+    await three.kill('SIGINT');
+    await three.ended();
+    const found = await runHere(['backup', 'log', join(root, 'backups'), '--find', 'update seats']);
+    expect(found.stdout).toContain('UPDATE seats');
   },
 );

@@ -45,7 +45,7 @@ export interface SqlClient {
 
 export function nodeOf<M extends AnyStateMachine>(source: SqlNode<M>): KontikiNode<M> {
   if (typeof source?.read !== 'function')
-    throw invalid('pass the node that createNode() resolves to, or a devCluster().');
+    throw invalid('pass the node that joinCluster() resolves to, or a devCluster().');
   return 'pickNode' in source ? source.pickNode() : source;
 }
 

@@ -39,7 +39,7 @@ export abstract class BaseMachine<Command> extends DurableStateMachine<Command, 
   get database(): OpenDatabase {
     if (this.#open !== null) return this.#open;
     throw invalid(
-      'the database is not open. Pass the machine to createNode(), and use node.read().',
+      'the database is not open. Pass the machine to joinCluster(), and use node.read().',
     );
   }
 

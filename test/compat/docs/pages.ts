@@ -18,6 +18,8 @@ export const WITH_OWN_TESTS = [
   'reference/backups',
   'guide/client',
   'guide/orms',
+  'guide/web-app',
+  'operate/library-running',
   'guide/stores',
   'operate/divergence',
   'reference/etcd',

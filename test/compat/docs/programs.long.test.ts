@@ -1,7 +1,7 @@
 // Each program of the manual runs with the built package, as it is printed there.
 
 import { spawnSync } from 'node:child_process';
-import { dirname, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { freePorts } from '../../support/process-ports.ts';
 import { sampledInCi } from '../../support/proof.ts';
@@ -23,13 +23,6 @@ const programs = samples.filter(
   one => one.page !== 'README.md' && !fragments.includes(one) && !services.includes(one),
 );
 for (const { file, text } of programs) sandbox.write(file, text);
-// The folder that drizzle-kit would generate.
-for (const { file } of programs.filter(({ text }) => text.includes('migrationsFolder'))) {
-  const write = (name: string, text: string) =>
-    sandbox.write(`${dirname(file)}/drizzle/${name}`, text);
-  write('meta/_journal.json', JSON.stringify({ entries: [{ tag: 'seats', when: 1 }] }));
-  write('seats.sql', 'CREATE TABLE seats (id text PRIMARY KEY, owner text, ticket text);');
-}
 
 /** ../programs/programs.long.test.ts runs these. */
 const released = [...programsOf(LAST_RELEASE).values()];

@@ -11,12 +11,12 @@ import { runTool } from './packages.ts';
 
 export class Project {
   readonly #packages: string;
-  readonly #folder: string;
+  readonly folder: string;
   readonly #commands: string[] = [];
 
   constructor(packages: string, title: string) {
     this.#packages = packages;
-    this.#folder = join(packages, title);
+    this.folder = join(packages, title);
     this.write('package.json', '{ "type": "module" }');
     const sections = textOf('docs/guide/orms.md').split('\n## ');
     const text = sections[1]! + sections.find(one => one.startsWith(title))!;
@@ -27,25 +27,25 @@ export class Project {
   }
 
   write(name: string, text: string): void {
-    const file = join(this.#folder, name);
+    const file = join(this.folder, name);
     mkdirSync(dirname(file), { recursive: true });
     writeFileSync(file, text);
   }
 
   edit(name: string, from: string | RegExp, to: string): void {
-    this.write(name, readFileSync(join(this.#folder, name), 'utf8').replace(from, to));
+    this.write(name, readFileSync(join(this.folder, name), 'utf8').replace(from, to));
   }
 
   /** Runs the guide's command that contains these words. */
   run(words: string, more = ''): Promise<string> {
     const line = this.#commands.find(one => one.includes(words))!;
-    return runTool(this.#packages, `${line} ${more}`, this.#folder);
+    return runTool(this.#packages, `${line} ${more}`, this.folder);
   }
 
   /** Starts a process whose tasks are the exports of the file. */
   start(name: string, env: NodeJS.ProcessEnv): Worker {
     const child = fork(join(import.meta.dirname, 'tasks.mjs'), [name], {
-      cwd: this.#folder,
+      cwd: this.folder,
       env: { ...process.env, ...env },
       execArgv: [],
       silent: true,

@@ -9,9 +9,10 @@ import { HAS_SQLITE } from '../bank.ts';
 import { ORMS } from './orms.ts';
 import { installIn, PRISMA_VERSION } from './packages.ts';
 import { Project } from './project.ts';
+import { followWebGuide, WEB_ORMS } from './web-app.ts';
 
 const PACKAGES = [
-  ...['drizzle-orm@0.45.4', 'drizzle-kit@0.31.11', '@libsql/client@0.18.0'],
+  ...['drizzle-orm@0.45.4', 'drizzle-kit@0.31.11', '@libsql/client@0.18.0', 'express@5.3.0'],
   ...[`prisma@${PRISMA_VERSION}`, `@prisma/client@${PRISMA_VERSION}`],
   ...['kysely@0.29.10', 'knex@3.3.0', 'sequelize@6.37.8', 'umzug@3.8.3', 'typeorm@1.1.4'],
 ];
@@ -91,6 +92,7 @@ describe.runIf(HAS_SQLITE)('the guide to ORMs', { timeout: 300_000 }, () => {
       await last.call('deleteUsers');
       expect(await last.call('column', TITLES)).toEqual([]);
       expect(await last.call('runMain')).toEqual(['Hello']);
+      if (WEB_ORMS.includes(orm.name)) await followWebGuide(project, orm.name);
     },
   );
 

@@ -1,0 +1,77 @@
+// Follows docs/guide/web-app.md in a project of the guide to ORMs. Only ports and placeholders are replaced.
+
+import { spawn } from 'node:child_process';
+import { dirname, resolve } from 'node:path';
+import { expect, onTestFinished } from 'vitest';
+import { commandsIn, samplesOf } from '../../../compat/docs/pages.ts';
+import { RunningProgram } from '../../../compat/programs/sandbox.ts';
+import { endWithThisProcess } from '../../../support/process-children.ts';
+import { freePorts } from '../../../support/process-ports.ts';
+import { until } from '../../../support/process-wait.ts';
+import type { Project } from './project.ts';
+
+const PAGE = 'docs/guide/web-app.md';
+/** In the order of their blocks, which are the page's first. */
+export const WEB_ORMS = ['Drizzle', 'Prisma'];
+
+export async function followWebGuide(project: Project, orm: string): Promise<void> {
+  const ports = await freePorts(9);
+  const withPorts = (text: string) =>
+    text.replace(
+      /\b([378])00([123])\b/g,
+      (_, kind, n) => `${ports[3 * '378'.indexOf(kind) + (n - 1)]}`,
+    );
+  const files = samplesOf(PAGE, 'js');
+  for (const { text } of [files[WEB_ORMS.indexOf(orm)]!, ...files.slice(WEB_ORMS.length)])
+    project.write(/^\/\/ (\S+)/.exec(text)![1]!, withPorts(text));
+  const [install, script, ...steps] = samplesOf(PAGE, 'sh');
+  expect(install!.text).toBe('npm install express @libsql/client\n');
+
+  let exported = '';
+  const start = (text: string) => {
+    const line = withPorts(text).replace('npx kontiki', `node "${resolve('dist/cli/main.js')}"`);
+    const env = { PATH: `${dirname(process.execPath)}:${process.env['PATH']}` };
+    const child = spawn('sh', ['-c', exported + line], { cwd: project.folder, env });
+    endWithThisProcess(child);
+    const program = new RunningProgram(child);
+    onTestFinished(() => program.kill());
+    return program;
+  };
+  /** On a busy machine, a node may still be catching up, or the backup may lag. */
+  const repeat = (line: string) =>
+    until(
+      line,
+      () =>
+        start(line)
+          .ended()
+          .then(
+            text => text || null,
+            () => null,
+          ),
+      60_000,
+    );
+
+  const nodes = new Map<string, RunningProgram>();
+  const lists: string[] = [];
+  let before = '';
+  for (const line of commandsIn(steps)) {
+    const n = /^sh start\.sh (\d)$/.exec(line)?.[1];
+    if (n !== undefined) {
+      nodes.set(n, start(script!.text.replaceAll('$1', n)));
+      continue;
+    }
+    await Promise.all([...nodes.values()].map(node => node.says('serves port')));
+    const pid = /process (\d+)/.exec(nodes.get('1')!.output)![1]!;
+    if (line.startsWith('export ')) exported += `${line}\n`;
+    else if (line.includes(' status ')) expect(await repeat(line)).toMatch(/^healthy/);
+    else if (line.includes('--find')) before = (await repeat(line)).split('\t')[0]!;
+    else {
+      const output = await start(line.replace('PID', pid).replace('BEFORE', before)).ended();
+      if (line.endsWith('/posts')) lists.push(`${output.match(/First|Second|Third/g)}`);
+      if (line.includes('copy-back')) expect(output).toBe('');
+    }
+  }
+  expect(lists).toEqual(['First', 'First,Second', 'First,Second,Third']);
+  await nodes.get('3')!.kill('SIGTERM');
+  await nodes.get('3')!.ended();
+}

@@ -13,9 +13,22 @@ const COPIES: Readonly<Record<string, readonly string[]>> = {
     '十次查询的页面',
   ],
   'page, without a scope': ['that page without it'],
-  'page, in a scope, busy': ['that page with it, on busy replicas'],
+  'page, in a scope, busy': [
+    'that page with it, on busy replicas',
+    'that page on busy replicas, in',
+    '繁忙副本上的页面，使用',
+  ],
+  'page, without a scope, busy': [
+    'that page on busy replicas, without',
+    'that page on busy replicas, without',
+    '繁忙副本上的页面，不使用',
+  ],
   'insert, in a scope': ['one insert', 'one insert', '单条插入'],
-  'insert, in a scope, busy': ['that insert on busy replicas'],
+  'insert, in a scope, busy': [
+    'that insert on busy replicas',
+    'that insert on busy replicas',
+    '繁忙副本上的单条插入',
+  ],
   'transaction, in a scope': ['a transaction of four statements'],
   'puts a second, 64 clients': [
     'puts a second, 64 clients',
@@ -43,23 +56,51 @@ const COPIES: Readonly<Record<string, readonly string[]>> = {
   'through `joinCluster()` with PostgreSQL: first time, median, ms': ['the same through'],
 };
 
+interface Figure {
+  readonly labels: readonly string[];
+  readonly value: string;
+  /** Absent if no other system was measured. */
+  readonly ratio?: string;
+}
+
 /** The whole text of each page, by its file. */
 export function pagesWithFigures(): [file: string, text: string][] {
   const source = readFileSync(SOURCE, 'utf8');
+  const copies = Object.entries(COPIES).map(([name, labels]): Figure => {
+    const [, value, , ratio] = rowOf(source, `${name} |`, SOURCE).split(' | ');
+    return { labels, value: value!, ratio: ratio! };
+  });
+  const figures = [...copies, ...failoverFigures(source)];
   return PAGES.map((file, i) => {
     let text = readFileSync(file, 'utf8');
-    for (const [name, labels] of Object.entries(COPIES)) {
+    for (const { labels, value, ratio } of figures) {
       if (labels[i] === undefined) continue;
-      const [, value, , ratio] = rowOf(source, `${name} |`, SOURCE).split(' | ');
       const row = rowOf(text, labels[i], file);
-      const [label, withUnit, , ...rest] = row.split(' | ');
-      text = text.replace(
-        row,
-        [label, withUnit!.replace(/^\S+/, value!), ratio, ...rest].join(' | '),
-      );
+      const cells = row.split(' | ');
+      cells[1] = cells[1]!.replace(/^\S+/, value);
+      if (ratio !== undefined) cells[2] = ratio;
+      text = text.replace(row, cells.join(' | '));
     }
     return [file, text];
   });
+}
+
+/** That table has a row for each system, which begins with "median / worst" on three nodes. */
+function failoverFigures(source: string): Figure[] {
+  const median = (start: string) => rowOf(source, start, SOURCE).split(/ [|/] /)[1]!;
+  const toNumber = (text: string) => Number(text.replaceAll(',', ''));
+  const server = median("server: from the leader's crash");
+  return [
+    {
+      labels: ['the longest call', 'SQLite, the longest call', 'SQLite，最慢'],
+      value: median('SQLite: the leader crashes'),
+    },
+    {
+      labels: ['from killing the leader', 'server, until the next put', '服务器，到下一次'],
+      value: server,
+      ratio: (toNumber(server) / toNumber(median('etcd 3.'))).toFixed(2),
+    },
+  ];
 }
 
 function rowOf(text: string, start: string, file: string): string {

@@ -29,6 +29,7 @@ const CHINESE = {
       {
         text: '入门',
         items: [
+          page('多副本 SQLite（英文）', '/guide/sqlite'),
           page('服务中的任务与锁', '/zh/guide/join'),
           page('自定义状态机', '/zh/guide/start'),
           page('服务器', '/zh/operate/server'),
@@ -57,7 +58,8 @@ const CHINESE_SEARCH = {
 
 export default defineConfig({
   title: 'Kontiki',
-  description: 'Raft for TypeScript: a library, a server and a playground',
+  description:
+    'Raft for TypeScript: replicated SQLite, state machines, cron jobs and locks for a Node service, and a key-value server with the API of etcd.',
   base: process.env['KONTIKI_SITE_BASE'] ?? '/',
   srcDir: 'pages',
   srcExclude: ['public/**'],

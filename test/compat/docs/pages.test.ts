@@ -93,6 +93,18 @@ test('the cron job of the README is the one that test/library/instances/examples
   );
 });
 
+test('the files on the page of frameworks are those that test/platforms/frameworks runs', () => {
+  const blocks = samplesOf('docs/guide/deployment.md', 'js', 'ts');
+  const files = blocks.flatMap(({ text }) => [...text.matchAll(/^\/\/ (\S+)\n(.*)/gs)]);
+  expect(files).not.toEqual([]);
+  for (const [, name, text] of files) {
+    const paths = readdirSync('examples/frameworks').map(
+      one => `examples/frameworks/${one}/${name}`,
+    );
+    expect(paths.filter(existsSync).map(textOf)).toContain(text);
+  }
+});
+
 test('the tables of errors, options and figures are those of the sources (npm run generate -- docs)', () => {
   for (const [file, text] of referencePages()) expect(textOf(file)).toBe(text);
 });

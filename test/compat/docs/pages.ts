@@ -17,6 +17,7 @@ export const WITH_OWN_TESTS = [
   'operate/library-backup',
   'reference/backups',
   'guide/client',
+  'guide/deployment',
   'guide/orms',
   'guide/web-app',
   'operate/library-running',

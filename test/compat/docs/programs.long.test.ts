@@ -63,7 +63,7 @@ function around(text: string, ports: readonly number[]): string {
   return `
     import assert from 'node:assert/strict';
     import fastify from 'fastify';
-    import { createNode, fileStorage, OPEN_METRICS_TYPE, openMetrics, readiness, tcpTransport } from 'kontiki';
+    import { createNode, fileStorage, tcpTransport } from 'kontiki';
     const at = id => '127.0.0.1:' + [${ports}][id - 1];
     const optionsOf = (id, ...others) => ({
       id,
@@ -81,7 +81,7 @@ function around(text: string, ports: readonly number[]): string {
     const [options, command, app, routes] = [optionsOf(3), 1, fastify(), []];
     const [propagation, context] = [{ inject() {} }, { active() {} }];
     app.addHook('onRoute', ({ url }) => routes.push(url));
-    ${text.replace("'10.0.0.5:7000'", 'at(5)')}
+    ${text.replace("'10.0.0.5:7000'", 'at(5)').replace(/^import (.*) from (.*);/gm, 'const $1 = await import($2);')}
     for (const url of routes) assert.equal((await app.inject(url)).statusCode, 200);
     console.log('done');
     process.exit();`;

@@ -35,7 +35,7 @@ export async function liveOnKubernetes(lab: Lab, example: string) {
 
   /** Runs a command that has to stand in the manual, with values for its placeholders. */
   const manual = (command: string, values: Record<string, string> = {}) => {
-    assert.ok(MANUAL.includes(`\`${command}\``), `the manual lacks: ${command}`);
+    assert.ok(MANUAL.includes(`${command}\n`), `the manual lacks: ${command}`);
     return lab.run(['bash', '-c', command.replace(/\b[A-Z]+\b/g, word => values[word] ?? word)]);
   };
   using bucket = startBucket(lab);

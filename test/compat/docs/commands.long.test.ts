@@ -127,6 +127,14 @@ test(
 );
 
 test(
+  'docs/operate/upgrade.md: an upgrade is checked and finished',
+  async () => {
+    for (const line of commandsOf('docs/operate/upgrade.md')) await succeeds(line);
+  },
+  TEST_MS,
+);
+
+test(
   'docs/operate/running.md: a member comes and goes, and the history is compacted',
   async () => {
     const [add, serveNew, ...lines] = commandsOf('docs/operate/running.md');

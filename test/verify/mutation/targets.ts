@@ -28,18 +28,20 @@ export const TARGETS: Readonly<Record<string, Target>> = {
   library: {
     sampleSize: 300,
     shareMin: 0.9,
-    passesMs: [150, 1500],
+    passesMs: [30, 500],
     parts: {
       transactions: {
         sources: [/^src\/library\/node\/transactions\//],
         tests: [
-          /node\/transactions\//,
+          /\/transactions\//,
           /sqlite\/(transactions|requests|lock-handover|crashes|callers\/(result-order|overload))\./,
         ],
       },
       connection: {
         sources: [/^src.*libsql\/(callers|shared-connection|session|session-transaction)\.ts/],
-        tests: [/sqlite\/(callers\/shared-client|libsql\/(client|lock-holders|same-results))\./],
+        tests: [
+          /sqlite\/(callers\/(session|shared-client)|libsql\/(client|lock-holders|same-results))\./,
+        ],
       },
       agreement: {
         sources: [/^src\/library\/instances\/agreement\//],

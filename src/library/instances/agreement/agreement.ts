@@ -223,7 +223,7 @@ export class Agreement implements RoutePolicy {
       !departure.isDispensable,
     );
     if (
-      replacement === null &&
+      this.record.wrongAt === 0 &&
       table.decidedAt > 0 &&
       table.round === null &&
       presentMembers.length > 0 &&

@@ -1,0 +1,216 @@
+import { describe, expect, test } from 'vitest';
+import { compared, type Member, type Other, WINNERS } from './member.ts';
+
+function leaving(m = compared(), withinMs = 9000) {
+  m.agreement.handOver(withinMs, () => m.did.push('released'));
+  return m;
+}
+
+/** Whether it is released after each of these further times. */
+const releasedAfter = (m: Member, ...times: number[]) =>
+  times.map(ms => m.step(ms) && m.did.includes('released'));
+const mayStopAfter = (m: Member, ...times: number[]) =>
+  times.map(ms => {
+    m.clock.skip(ms);
+    return m.agreement.mayStop();
+  });
+
+function lastMember(m = compared()) {
+  Object.assign(m.node, { presentMembers: [], isOnlyVoter: true });
+  return leaving(m.lead());
+}
+
+describe('a member that leaves', () => {
+  test('holds commands until a round has all its answers, and then forwards them', () => {
+    const m = compared();
+    m.router.commandsInFlight = 1;
+    expect([leaving(m).verbs(), m.round()!.isLeaving, m.agreement.route(true)]).toEqual([
+      '',
+      false,
+      'hold',
+    ]);
+    expect(m.agreement.holdReason).toBe('it is stopping');
+    m.router.commandsInFlight = 0;
+    expect([m.verbs(), m.did, m.round()!.isLeaving]).toEqual(['begin', [], true]);
+    m.command();
+    m.agreement.acknowledged();
+    expect([m.verbs(), m.verbs(), m.did, m.agreement.route(true), m.record.wasRead]).toEqual([
+      '',
+      '',
+      ['released'],
+      2,
+      false,
+    ]);
+    expect(m.agreement.departure).toMatchObject({ isSuperseded: false, delaysLeave: false });
+  });
+
+  test('does not count a round that began before its last answer, or that it has missed', () => {
+    const m = compared();
+    const round = m.apply({ do: 'begin', expected: [1] });
+    expect(leaving(m).step()).toMatchObject([{ report: { isLeaving: false } }]);
+    m.apply({ do: 'end', round });
+    m.driver.leader = 0;
+    m.round();
+    expect(releasedAfter(m, 0)).toEqual([false]);
+  });
+
+  test('waits until a member that stays has its state', () => {
+    const m = compared();
+    m.answer();
+    leaving(m).round([{ isLeaving: true }, { state: 2 }]);
+    expect([releasedAfter(m, 0), m.agreement.route(true)]).toEqual([[false], 'hold']);
+    m.apply({ do: 'holds', round: m.record.table.decidedAt, node: 3 });
+    expect([releasedAfter(m, 0), m.agreement.route(true)]).toEqual([[true], 3]);
+  });
+
+  test.each<[Other[]]>([[[{ isLeaving: true }, { isLeaving: true }]], [[{}, { state: 2 }]]])(
+    'needs one holder that stays, or all: %j',
+    others => {
+      const m = leaving();
+      m.round(others);
+      expect([releasedAfter(m, 0), m.did]).toEqual([[true], ['released']]);
+    },
+  );
+
+  test.each([
+    [1, []],
+    [2, ['1 saves 1']],
+  ])(
+    'gives up in time, and saves its state if the last round found another: %d',
+    (state, saves) => {
+      const m = leaving(compared([{}, { state }]));
+      expect([releasedAfter(m, 8999, 1), m.did]).toEqual([
+        [false, true],
+        [...saves, 'released'],
+      ]);
+    },
+  );
+
+  test('waits only two seconds for a leader', () => {
+    const m = leaving();
+    m.step(500);
+    m.node.leader = 0;
+    expect(releasedAfter(m, 1999, 1)).toEqual([false, true]);
+  });
+
+  test.each([
+    [[2], [false, false, true]],
+    [[], [true, true, true]],
+  ])('waits up to a second for forwarded calls, if it has a link: %j', (links, released) => {
+    const m = leaving();
+    m.round();
+    [m.router.hasBacklog, m.node.links] = [true, links];
+    expect(releasedAfter(m, 0, 999, 1)).toEqual(released);
+  });
+
+  test('with an outvoted state saves it, fetches no other, and must write no checkpoint', async () => {
+    const m = compared();
+    const { departure } = m.agreement;
+    m.answer();
+    leaving(m).round(WINNERS);
+    await m.secure();
+    expect([m.did, departure.isSuperseded]).toEqual([['1 saves 1'], false]);
+    expect([m.verbs(), m.did[1], departure.isSuperseded, m.agreement.route(true)]).toEqual([
+      '',
+      'released',
+      true,
+      2,
+    ]);
+    m.node.presentMembers = [];
+    m.step();
+    expect(departure.isSuperseded).toBe(true);
+    m.node.isOnlyVoter = true;
+    expect(departure.isSuperseded).toBe(false);
+  });
+
+  test('alone answers on, and waits for a successor that joins in time', () => {
+    const m = lastMember();
+    const { departure } = m.agreement;
+    expect([m.did, m.agreement.route(true), departure.delaysLeave]).toEqual([
+      ['released'],
+      'local',
+      false,
+    ]);
+    m.node.presentMembers = [2];
+    expect([8999, 1].map(ms => m.step(ms) && departure.delaysLeave)).toEqual([true, false]);
+    expect([compared(), leaving()].map(one => one.agreement.departure.delaysLeave)).toEqual([
+      false,
+      false,
+    ]);
+  });
+
+  test.each([false, true])(
+    'needs another round if it has been alone since the last (complete: %s)',
+    isComplete => {
+      const m = leaving();
+      m.round();
+      if (isComplete) m.step();
+      m.node.presentMembers = [];
+      m.step();
+      m.node.presentMembers = [2];
+      expect([m.verbs(), m.agreement.route(true)]).toEqual(['begin', 'hold']);
+    },
+  );
+});
+
+describe('at the end of a stop', () => {
+  test('a leader takes no more commands, and waits up to a second for those in flight', () => {
+    const m = lastMember();
+    m.router.commandsInFlight = 1;
+    expect([mayStopAfter(m, 0, 999, 1), m.agreement.route(true)]).toEqual([
+      [false, false, true],
+      'hold',
+    ]);
+  });
+
+  test.each([
+    [[1], true, 'begin'],
+    [[], true, ''],
+    [[1], false, ''],
+  ])(
+    'the last member holds a round for its standbys %j, after a change: %s',
+    (versions, hasChanged, verbs) => {
+      const m = lastMember();
+      m.store.standbyServer.versions = versions;
+      if (hasChanged) m.command();
+      expect([m.agreement.mayStop(), m.verbs()]).toEqual([verbs === '', verbs]);
+    },
+  );
+
+  function readStandby() {
+    const m = compared().standBy();
+    expect(compared().standBy().agreement.mayStop()).toBe(true);
+    m.read();
+    expect([m.agreement.mayStop(), m.step()]).toEqual([
+      false,
+      [{ do: 'begin', expected: [2, 3, 1] }],
+    ]);
+    return m;
+  }
+
+  test('a standby that was read waits up to two seconds for a round', () => {
+    expect(mayStopAfter(readStandby(), 1999, 1)).toEqual([false, true]);
+    const m = readStandby();
+    m.round();
+    m.read();
+    expect([m.agreement.mayStop(), m.did]).toEqual([true, []]);
+  });
+
+  test.each<[string, (m: Member) => unknown]>([
+    ['the loss is recorded', m => [m.apply(m.step()[0]!), m.step()]],
+    ['two seconds have passed', m => m.clock.skip(1)],
+    ['no leader is left', m => (m.store.standby!.leader = 0)],
+  ])('an outvoted one saves its state, and waits until %s', async (_, end) => {
+    const m = readStandby();
+    m.round(WINNERS);
+    expect(mayStopAfter(m, 500)).toEqual([false]);
+    await m.clock.turn();
+    expect([mayStopAfter(m, 1999), m.did, m.record.wasRead]).toEqual([
+      [false],
+      ['1 saves 1'],
+      false,
+    ]);
+    end(m);
+    expect(m.agreement.mayStop()).toBe(true);
+  });
+});

@@ -1,0 +1,234 @@
+import { describe, expect, test } from 'vitest';
+import { KontikiError } from '../../../../src/core/base/errors.ts';
+import { compared, type Member, WINNERS } from './member.ts';
+
+function outvoted(before: (m: Member) => unknown = () => {}) {
+  const m = compared();
+  before(m);
+  m.round(WINNERS);
+  return m;
+}
+const answers = (m: Member) => m.answer();
+const MISSED = new KontikiError('VERSION_AHEAD', 'not-applied', 'no such type');
+
+describe('an outvoted state', () => {
+  test('that nobody has seen holds all calls and is replaced. Its member then forwards commands for ten minutes', async () => {
+    const m = outvoted();
+    expect([m.agreement.route(false), m.verbs(), m.copyFrom]).toEqual(['hold', 'fetch', 2]);
+    expect(m.agreement.holdReason).toContain('taking the state');
+    await m.restore(2);
+    expect(m.agreement.route(false)).toBe('hold');
+    expect([m.step(599_999), m.agreement.route(true), m.copyFrom]).toEqual([
+      [{ do: 'holds', node: 1, round: m.record.table.decidedAt }],
+      2,
+      0,
+    ]);
+    m.step(1);
+    expect([m.agreement.route(true), m.did, m.problems]).toEqual(['local', [], '']);
+  });
+
+  test.each([answers, (m: Member) => m.read()])(
+    'that callers have seen is saved and reported first, and only once: %#',
+    async seen => {
+      const m = outvoted(seen);
+      await m.secure();
+      expect([m.did, m.copyFrom, m.record.table.losses[0]!.isSaved]).toEqual([
+        ['1 saves 1'],
+        0,
+        true,
+      ]);
+      expect(m.verbs()).toBe('fetch');
+      await m.restore(2);
+      expect(m.texts.slice(1)).toEqual([expect.stringMatching(/^alarm: .*in total.*is set aside/)]);
+    },
+  );
+
+  test('waits up to a second for its calls in flight', () => {
+    const m = outvoted(({ router }) => router.inFlight++);
+    expect([m.verbs(), m.verbs(999), m.verbs(1)]).toEqual(['', '', 'fetch']);
+  });
+
+  test('stays while the store fails, which is a problem after three seconds, and is tried again after five', async () => {
+    const m = Object.assign(outvoted(answers), { saveOutcome: 'failed' });
+    await m.secure();
+    const seen = [2999, 1, 1999].map(ms => [
+      m.verbs(ms),
+      m.did.length,
+      m.problems.includes('set its state aside'),
+    ]);
+    expect(seen).toEqual([
+      ['', 1, false],
+      ['', 1, true],
+      ['', 1, true],
+    ]);
+    m.saveOutcome = 'saved';
+    m.clock.skip(1);
+    await m.secure();
+    expect([m.verbs(), m.problems]).toEqual([
+      'fetch',
+      expect.stringContaining('until it has the state'),
+    ]);
+  });
+
+  test.each([false, true])(
+    'is given up if the store can not save it, with an alarm unless that is accepted: %s',
+    async isAccepted => {
+      const m = Object.assign(outvoted(answers), { saveOutcome: 'unsupported' });
+      if (isAccepted) m.apply({ do: 'keep', node: 2 });
+      await m.secure();
+      m.step(3000);
+      expect([m.copyFrom, /no way to save/.test(m.texts.join())]).toEqual([2, !isAccepted]);
+      expect(m.problems).toContain('until it has the state');
+    },
+  );
+
+  test('is saved if the winner was outvoted before, which is a loss', async () => {
+    const m = Object.assign(compared(), { isMember: false });
+    m.round([{ state: 2, isOutvoted: true }]);
+    expect(m.record.table.losses).toMatchObject([{ isSaved: false }]);
+    await Object.assign(m, { isMember: true }).secure();
+    expect(m.did).toEqual(['1 saves 1']);
+  });
+
+  test('on the leader hands over to a holder that votes, or names one that needs a vote', () => {
+    const m = outvoted().lead();
+    m.node.membership.config.voters = [1];
+    expect([m.verbs(), m.did, m.agreement.neededVoter]).toEqual(['', [], 2]);
+    m.node.membership.config.voters = [1, 3];
+    expect([m.verbs(), m.did, m.agreement.neededVoter]).toEqual(['', ['transfer 3'], 3]);
+  });
+
+  test('without a running holder asks for a round, but only on the leader', () => {
+    const m = outvoted();
+    m.node.presentMembers = [];
+    expect([m.verbs(), m.lead().verbs(3000), m.did]).toEqual(['', 'begin', []]);
+    expect(m.round([])).toMatchObject({ isOutvoted: true });
+  });
+
+  test('in two rounds in a row is a problem until a round agrees, and is logged once in ten minutes', async () => {
+    const m = compared();
+    const seen = [];
+    for (const [state, ms] of [
+      [1, 0],
+      [1, 599_999],
+      [2, 0],
+      [1, 600_000],
+    ] as const) {
+      m.state = state;
+      m.round(WINNERS);
+      m.step(ms);
+      await m.restore(2);
+      m.step();
+      seen.push([m.texts.length, m.problems.includes('again and again')]);
+    }
+    expect(seen).toEqual([
+      [1, false],
+      [1, true],
+      [1, false],
+      [2, false],
+    ]);
+  });
+
+  test('stops a program that has no state machine, whose reads do not count', () => {
+    const m = outvoted();
+    m.machine.state.description.isAbsent = true;
+    m.read();
+    expect([m.verbs(), m.did, m.record.wasRead]).toEqual([
+      '',
+      [expect.stringContaining('fail')],
+      false,
+    ]);
+  });
+});
+
+test('a state that lacks a command is never kept or saved, and stops a leader that finds no other', () => {
+  const m = compared();
+  m.read();
+  for (const index of [20, 21, 22]) m.record.recordMissed(index, MISSED);
+  expect([m.record.wrongAt, m.record.wasRead, m.round()]).toEqual([22, false, null]);
+  expect(() => m.record.encode()).toThrow('no such type');
+  m.node.presentMembers = [];
+  m.lead().step(2999);
+  expect(m.did).toEqual([]);
+  m.step(1);
+  expect(m.did).toEqual(['fail VERSION_AHEAD']);
+  m.record.load(undefined, 30);
+  expect(m.record.wrongAt).toBe(0);
+});
+
+test.each<[string, (m: Member) => unknown]>([
+  ['a difference', m => m.round([{}, { state: 2 }])],
+  ['a fetch', m => m.apply({ do: 'fetch' })],
+])('after %s, a new leader saves one checkpoint, with an entry of its own term', (_, event) => {
+  const m = compared();
+  event(m);
+  m.step();
+  m.lead().node.term = 2;
+  m.step();
+  expect(m.did).toEqual([]);
+  m.machine.applied.term = 2;
+  m.step();
+  m.step();
+  expect(m.did).toEqual(['checkpoint']);
+});
+
+describe('a restore', () => {
+  test('of an outvoted standby saves its state if that is read meanwhile, and reports until the table has it', async () => {
+    const m = compared().standBy();
+    expect(m.verbs()).toBe('');
+    m.round(WINNERS);
+    expect(m.verbs()).toBe('fetch');
+    await m.restore(2, { meanwhile: () => m.read() });
+    expect([m.did, m.texts.length, m.record.wasRead, m.verbs()]).toEqual([
+      ['1 saves 1'],
+      2,
+      false,
+      'lost',
+    ]);
+    m.apply(m.step(1000)[0]!);
+    expect([m.verbs(1000), m.record.table.losses[0]!.isSaved]).toEqual(['', true]);
+  });
+
+  test.each([
+    ['an equal state', 1, 0, false, 0],
+    ['another state', 2, 0, true, 1],
+    ['another state at a later index', 2, 3, false, 1],
+    ['a state with further commands', 2, 3, true, 0],
+  ])('compares a state that was read with %s', async (_, state, ahead, changes, losses) => {
+    const m = compared().standBy();
+    m.read();
+    const round = m.machine.applied.index + ahead;
+    await m.restore(state, {
+      ahead,
+      mayReplay: true,
+      meanwhile: () => void (changes && m.command()),
+    });
+    expect([m.did[0], m.step()]).toEqual([
+      `replay ${round}`,
+      Array(losses).fill({ do: 'lost', loss: { round, what: 'total', isSaved: true } }),
+    ]);
+  });
+
+  test('does not look at a state that is unread, unsettled or in use by a replica', () => {
+    const m = compared();
+    expect(m.record.beforeRestore(30, true)).toBeNull();
+    m.read();
+    expect(m.record.beforeRestore(30, false)).toBeNull();
+    m.machine.isSettled = false;
+    expect(m.record.beforeRestore(30, true)).toBeNull();
+  });
+
+  test('scans the state for the rounds of its replay, which other replays do not', async () => {
+    const m = compared().standBy();
+    m.read();
+    m.isRunning = false;
+    const scans = () => {
+      m.round();
+      return m.record.print!.parts.length;
+    };
+    const seen: number[] = [];
+    m.store.replayUpTo = async () => void seen.push(scans());
+    await m.restore(1, { mayReplay: true });
+    expect([...seen, scans(), m.record.scanMs]).toEqual([1, 0, 0]);
+  });
+});

@@ -1,0 +1,338 @@
+import { describe, expect, test } from 'vitest';
+import type { CallRoute } from '../../../../src/library/instances/agreement/call-router.ts';
+import {
+  differenceOf,
+  type Fingerprint,
+} from '../../../../src/library/instances/agreement/fingerprint.ts';
+import { keepState } from '../../../../src/library/instances/agreement/repair.ts';
+import { hasLoss } from '../../../../src/library/instances/agreement/table.ts';
+import { compared, Member, type Other, REFUSAL, WINNERS } from './member.ts';
+
+describe('a member', () => {
+  test('begins the first round once its types are known, and asks again after a second or in a new term', () => {
+    const m = new Member();
+    m.hasAnnouncedTypes = false;
+    expect(m.verbs()).toBe('');
+    m.hasAnnouncedTypes = true;
+    expect([m.verbs(), m.verbs(999), m.verbs(1)]).toEqual(['begin', '', 'begin']);
+    m.driver.term += 1;
+    expect(m.verbs()).toBe('begin');
+  });
+
+  test.each<[string, (m: Member) => unknown]>([
+    ['in an older cluster format', m => (m.node.formats = 8)],
+    ['without a leader', m => (m.driver.leader = 0)],
+    ['before its admission', m => (m.isMember = false)],
+    ['while its replica is replaced', m => (m.isRunning = false)],
+    ['while it applies', m => (m.machine.isSettled = false)],
+    ['after its stop', m => m.agreement.stop()],
+    [
+      'while it rebuilds its state',
+      m => [m.step(), m.command(), m.step(), m.machine.applied.index--],
+    ],
+  ])('proposes nothing %s', (_, arrange) => {
+    const m = new Member();
+    arrange(m);
+    expect(m.verbs(1000)).toBe('');
+  });
+
+  test('that joins answers no command before a round that follows its admission', () => {
+    const m = new Member();
+    m.isMember = false;
+    const routes = [m.agreement.route(true), m.agreement.route(false)];
+    m.round();
+    Object.assign(m, { isMember: true }).node.admittedAt = 8;
+    expect([m.verbs(), m.agreement.holdReason]).toEqual([
+      'holds,begin',
+      expect.stringContaining('being compared'),
+    ]);
+    routes.push(m.agreement.route(true));
+    m.round();
+    routes.push(m.agreement.route(true));
+    expect([routes, m.verbs(), m.verbs(), m.did]).toEqual([
+      ['hold', 'local', 'hold', 'local'],
+      '',
+      '',
+      ['forget'],
+    ]);
+  });
+
+  test('expects the running members that have a machine, and the holders', () => {
+    const m = compared([{}]);
+    Object.assign(m.node, { presentMembers: [4, 6] }).membership.members = new Set([
+      1, 2, 3, 4, 5, 6,
+    ]);
+    m.machine.tables.types.withoutMachine = [6];
+    m.apply({ do: 'keep', node: 2 });
+    expect(m.step()).toEqual([{ do: 'begin', expected: [1, 2, 4] }]);
+  });
+
+  test('reports the most that it has told callers since the last round', () => {
+    const m = compared();
+    m.answer(REFUSAL);
+    expect(m.round()).toMatchObject({ answered: 1, wasRead: false, print: { refusals: 1 } });
+    m.answer();
+    m.agreement.acknowledged();
+    expect(m.round()).toMatchObject({ answered: 2, wasRead: true, print: { refusals: 0 } });
+    expect(m.round()).toMatchObject({
+      answered: 0,
+      wasRead: false,
+      print: { results: 0, migration: 0 },
+      since: 50,
+      version: 3,
+      readableFrom: 2,
+      code: 77,
+    });
+    m.node.formats = 9;
+    expect(m.round()).not.toHaveProperty('wasRead');
+  });
+
+  test.each([
+    ['another member', 3, [2, 3], 1000],
+    ['the answerer', 2, [2], 5000],
+    ['an answerer that is not connected', 2, [3], 1000],
+    ['a removed member', 9, [2, 3], 0],
+  ])('ends a round that waits for %s', (_, node, presentMembers, ms) => {
+    const m = compared();
+    m.node.presentMembers = presentMembers;
+    const round = m.apply({ do: 'begin', expected: [1, node] });
+    for (const command of m.step(77)) m.apply(command);
+    if (ms > 0) expect(m.verbs(ms - 1)).toBe('');
+    expect(m.step(1)).toEqual([{ do: 'end', round }]);
+  });
+
+  test('steps by itself after a change, and every 50 ms only while a round is open', async () => {
+    const m = compared();
+    const stepsIn = async (ms: number) => {
+      m.router.advances = 0;
+      await m.clock.advance(ms);
+      return m.router.advances;
+    };
+    expect(await stepsIn(200)).toBe(1);
+    m.apply({ do: 'begin', expected: [2] });
+    expect([await stepsIn(149), await stepsIn(1)]).toEqual([3, 1]);
+  });
+
+  test.each<[string, Other, object, CallRoute]>([
+    ['the same program', {}, {}, 'local'],
+    ['other code of its version', { code: 5 }, {}, 2],
+    ['another version', { code: 5, version: 4 }, {}, 'local'],
+    ['other code, through the leader', { code: 5 }, { links: [3], leader: 3 }, 3],
+    ['other code, which is not running', { code: 5 }, { presentMembers: [3] }, 'local'],
+  ])('routes commands beside an answerer with %s', (_, answerer, facts, route) => {
+    const m = compared([answerer, {}]);
+    Object.assign(m.node, facts);
+    expect([m.agreement.route(true), m.agreement.route(false)]).toEqual([route, 'local']);
+  });
+});
+
+describe('regular rounds', () => {
+  const expectPause = (m: Member, ms: number) =>
+    expect([m.verbs(), m.verbs(ms - 1), m.verbs(1)]).toEqual(['', '', 'begin']);
+
+  test('become rarer after a change of the members, down to compareMs', () => {
+    const m = compared().lead();
+    m.clock.skip(50_000);
+    m.node.membership.index += 1;
+    for (const ms of [1000, 1000, 2000, 4000, 4000]) {
+      m.round();
+      m.command();
+      expectPause(m, ms);
+    }
+  });
+
+  test('become rarer while each finds a difference', () => {
+    const m = compared().lead();
+    m.clock.skip(900_000);
+    for (const ms of [4, 8, 16, 32, 64, 128, 256, 512, 600]) {
+      m.round([{}, { state: 2 }]);
+      m.apply({ do: 'fetch' });
+      expectPause(m, 1000 * ms);
+    }
+  });
+
+  test('take at most a two-hundredth of the time, and ten minutes without a change', () => {
+    const m = Object.assign(compared().lead(), { scanMs: 30 });
+    expectPause(m, 600_000);
+    m.round();
+    m.machine.tables.lastChangeIndex = m.record.table.decidedAt + 1;
+    expectPause(m, 6000);
+  });
+
+  test('need a leader, another instance or a standby, and a first command', () => {
+    expect(compared().verbs(600_000)).toBe('');
+    const m = compared().lead();
+    m.node.presentMembers = [];
+    expect(m.verbs(600_000)).toBe('');
+    m.store.standbyServer.versions = [1];
+    expect(m.verbs()).toBe('begin');
+    const unused = new Member().lead();
+    unused.record.beginCluster();
+    expect(unused.verbs(600_000)).toBe('');
+    unused.command();
+    expect(unused.verbs()).toBe('begin');
+  });
+});
+
+describe('the table', () => {
+  test('ignores repeated commands, and those of another round', () => {
+    const m = new Member();
+    const report = m.round()!;
+    const round = m.apply({ do: 'begin', expected: [1, 2] });
+    m.apply({ do: 'report', round: round - 1, node: 2, report });
+    m.apply({ do: 'end', round: round - 1 });
+    for (const _ of [1, 2]) m.apply({ do: 'report', round, node: 1, report });
+    m.apply({ do: 'report', round, node: 2, report: null });
+    for (const node of [3, 3, 2]) m.apply({ do: 'holds', round: round + 3 - node, node });
+    m.apply({ do: 'end', round: m.apply({ do: 'begin', expected: [1] }) });
+    expect(m.record.table).toMatchObject({
+      round: null,
+      decidedAt: round,
+      holders: [1, 3],
+      differences: 0,
+    });
+  });
+
+  test.each<[Other, number]>([
+    [{}, 0],
+    [{ wasRead: true }, 1],
+    [{ wasRead: true, isOutvoted: true }, 0],
+  ])('records the loss of a state that callers have seen, once: %j', (loser, count) => {
+    const { table } = compared([{ answered: 2 }, { state: 2, ...loser }]).record;
+    expect(table.losses).toEqual(
+      Array(count).fill({ round: table.decidedAt, what: 'total', isSaved: false }),
+    );
+  });
+
+  test('keeps ten losses, and whether any state of each was saved', () => {
+    const m = compared();
+    const loss = (round: number, isSaved: boolean) => ({ round, isSaved, what: 'total' });
+    for (let round = 1; round <= 12; round++) m.apply({ do: 'lost', loss: loss(round, false) });
+    expect(m.problems).toMatch(/^ANSWERS_DIFFERED: Replicas .*index 12.*No replica has reported/);
+    for (const isSaved of [true, false]) m.apply({ do: 'lost', loss: loss(12, isSaved) });
+    expect(
+      [loss(2, false), loss(3, false), loss(3, true), loss(12, true)].map(one =>
+        hasLoss(m.record.table, one),
+      ),
+    ).toEqual([false, true, false, true]);
+    expect(m.problems).toContain('was set aside');
+  });
+
+  test.each([
+    [true, 'are set aside'],
+    [false, 'could not be'],
+  ])('names a loss in a replay: saved %s', (isSaved, text) => {
+    const m = new Member();
+    m.record.recordReplayLoss(7, isSaved);
+    expect(m.problems).toMatch(
+      new RegExp(`After a crash, commands before index 7 .*${text}[^.]*\\.$`),
+    );
+  });
+
+  test('after repair() keeps the chosen state, and accepts the losses up to that round', () => {
+    const m = compared([{ answered: 2 }, { state: 2, wasRead: true }]);
+    const index = m.apply({ do: 'keep', node: 1 });
+    m.round(WINNERS);
+    expect(m.record.table).toMatchObject({
+      holders: [1],
+      losses: [],
+      keep: 0,
+      acceptedAt: index + 1,
+    });
+    expect([hasLoss(m.record.table, { round: index + 1, what: '', isSaved: true }), m.did]).toEqual(
+      [true, [`accept ${index}`]],
+    );
+  });
+
+  test('keeps its answerer when an older member returns', () => {
+    const m = compared([{ since: 9 }, {}]);
+    m.round();
+    expect(m.record.table.answerer).toEqual({ node: 3, version: 3, code: 77 });
+  });
+});
+
+describe('repair()', () => {
+  function repair(m: Member, keep: number) {
+    const driver = {
+      id: 1,
+      read: (sink: { ready(): void }) => sink.ready(),
+      propose(data: Uint8Array, sink: { applied(): void }) {
+        m.driver.propose(data);
+        m.apply(m.proposed.pop()!);
+        sink.applied();
+      },
+    };
+    const replica = {
+      driver,
+      membership: {},
+      guest: { fetchState() {} },
+      report: () => ({ raft: { leader: 2 } }),
+    };
+    const from = m.clock.now();
+    return keepState({ ...m, replica: replica as never }, keep, { timeoutMs: 300 })
+      .then(
+        () => 'done',
+        ({ code }) => code,
+      )
+      .then(end => `${end} ${m.clock.now() - from}`);
+  }
+
+  test.each([
+    [2, 150, 'done 200'],
+    [1, 450, 'TIMEOUT 300'],
+    [3, 150, 'INVALID_OPTION 0'],
+  ])('for node %d waits for a round after %d ms', async (keep, ms, end) => {
+    const m = compared();
+    const ended = repair(m, keep);
+    m.clock.after(ms, () => m.round());
+    await m.clock.advance(500);
+    expect(await ended).toBe(end);
+  });
+});
+
+test('the checksum of results is known for each recent index, also across a round that is not decided', () => {
+  const m = compared();
+  const [first, second] = [m.command(), m.command()];
+  const round = m.apply({ do: 'begin', expected: [2] });
+  const sums = [first - 1, first, second, round].map(index => m.record.resultsAt(index));
+  expect([sums[0], new Set(sums).size, sums[3]]).toEqual([0, 3, sums[2]]);
+  m.command(REFUSAL);
+  const { results, refusals } = m.record.presentPrint(false);
+  expect([results >>> 0, refusals]).toEqual([m.record.resultsAt(round + 1), 1]);
+  m.record.load(m.record.encode()!, 40);
+  expect([39, 40].map(index => m.record.resultsAt(index))).toEqual([undefined, results >>> 0]);
+});
+
+describe('two fingerprints with other results', () => {
+  /** `a1` is the field `a` with the hash 1, and `a1*` has another shape. */
+  const print = (parts: string, more: Partial<Fingerprint> = {}): Fingerprint => ({
+    results: 0,
+    refusals: 0,
+    migration: 0,
+    shape: 0,
+    parts: parts
+      .split(' ')
+      .filter(Boolean)
+      .map(word => [word[0]!, Number(word[1]), word.length]),
+    ...more,
+  });
+  const RESULTS = 'the results of its commands';
+
+  test.each([
+    ['a1 b1', {}, null],
+    ['a1 b2', {}, 'b'],
+    ['a1', {}, 'state'],
+    ['', {}, RESULTS],
+    ['a2 b2', { migration: 1 }, RESULTS],
+    ['a1', { shape: 1 }, null],
+    ['a1 b2*', { shape: 1 }, RESULTS],
+    ['c1', { shape: 1 }, RESULTS],
+    ['c1', { shape: 1, results: 1 }, null],
+  ])(
+    'differ by their data where that is comparable: "a1 b1" and "%s" with %j',
+    (parts, more, what) => {
+      const [a, b] = [print('a1 b1', { results: 1 }), print(parts, more)];
+      expect([differenceOf(a, b), differenceOf(b, a)]).toEqual([what, what]);
+    },
+  );
+});

@@ -1,0 +1,292 @@
+import { describe, expect, test } from 'vitest';
+import { pause } from '../../../src/core/base/clock.ts';
+import { jsonCodec } from '../../../src/core/base/json-codec.ts';
+import {
+  checkTransactionOptions,
+  encodeResult,
+  keyOf,
+} from '../../../src/library/node/transactions/request.ts';
+import { LoneWriter, outcomeOf, type Scope } from './lone-writer.ts';
+
+const adds = (row: string) => (draft: { added: string[] }) => void draft.added.push(row);
+
+describe('a batch', () => {
+  test('lets each transaction see the earlier ones, and rolls back only those that throw', async () => {
+    const w = new LoneWriter();
+    const throws = (scope: Scope) =>
+      scope.use(adds('x')).then(() => Promise.reject(new Error('mine')));
+    expect(
+      await w.done(Promise.all([w.add('a', 3), outcomeOf(w.writer.run(throws)), w.add('b')])),
+    ).toEqual(['', 'mine', 'a']);
+    expect([w.sent, w.heldMs, w.open.drafts]).toEqual([['acquire', 'pass a b'], [3, 0, 0], 0]);
+  });
+
+  test.each([
+    [19, 1, 1],
+    [20, 1, 2],
+    [0, 2 ** 20 - 1, 1],
+    [0, 2 ** 20, 2],
+  ])('ends after 20 ms or a mebibyte: %d ms, %d bytes', async (ms, bytes, commits) => {
+    const w = new LoneWriter();
+    await w.done(Promise.all([w.add('a'.repeat(bytes), ms), w.add('b')]));
+    expect(w.sent.slice(1)).toEqual(commits === 1 ? ['pass a b'] : ['queue a', 'pass b']);
+  });
+
+  test('commits the earlier transactions while one is slow, and renews the lock', async () => {
+    const w = new LoneWriter();
+    const [first, slow] = [w.add('a'), w.add('b', 600)];
+    expect(await w.msOf(first)).toBe(22);
+    await w.done(slow);
+    await w.clock.advance(500);
+    expect(w.sent).toEqual(['acquire', 'keep a', 'keep', 'keep', 'pass b', 'release']);
+  });
+
+  test('has one commit in flight, and runs no step meanwhile', async () => {
+    const w = new LoneWriter();
+    w.cluster.delayMs = 600;
+    void w.add('a');
+    const late = async (scope: Scope) =>
+      pause(w.clock, 30).then(() => scope.use(({ seen }) => seen));
+    expect(await w.done(w.writer.run(late))).toEqual(['a']);
+    expect(w.sent).toEqual(['acquire', 'keep a', 'pass']);
+  });
+
+  test('with a hold announces it first, has no other transaction, and may take longer to commit', async () => {
+    const w = new LoneWriter();
+    const long = (scope: Scope) => {
+      w.cluster.delayMs = 2500;
+      w.clock.after(5, () => (w.cluster.delayMs = 1));
+      return scope.use(({ isLong }) => isLong);
+    };
+    const calls = [
+      w.add('a'),
+      w.writer.run(long, { holdMs: 300 }),
+      w.writer.run(scope => scope.use(({ isLong }) => isLong)),
+    ];
+    expect(await w.done(Promise.all(calls))).toEqual(['', true, false]);
+    expect([w.sent, w.open.sessions]).toEqual([
+      ['acquire', 'queue a', 'keep 300', 'queue', 'pass'],
+      1,
+    ]);
+  });
+
+  test('waits while the engine is paused, and keeps the order of the steps', async () => {
+    const w = new LoneWriter();
+    const callback = async (scope: Scope) => {
+      w.engine.paused = pause(w.clock, 7).then(() => {
+        w.engine.paused = null;
+        void scope.use(adds('c'));
+      });
+      await Promise.all([scope.use(adds('a')), scope.use(adds('b'))]);
+    };
+    expect([await w.msOf(w.writer.run(callback)), w.rows.join('')]).toEqual([9, 'abc']);
+  });
+
+  test('lets the event loop turn after 20 ms of steps', async () => {
+    const w = new LoneWriter();
+    const turnsAfter: number[] = [];
+    const callback = async (scope: Scope) => {
+      let steps = 0;
+      const note = () => void (turnsAfter.push(steps) < 2 && w.clock.endOfTurn(note));
+      w.clock.endOfTurn(note);
+      for (; steps < 50; steps++) await scope.use(() => w.clock.skip(1));
+    };
+    await w.done(w.writer.run(callback));
+    expect(turnsAfter).toEqual([21, 42]);
+  });
+
+  test.each<[string, (w: LoneWriter) => void]>([
+    ['a takeover', w => w.takeOver()],
+    ['a replaced state', w => w.writer.restored()],
+  ])(
+    'fails as a whole after %s, and later transactions run on the next version',
+    async (_, event) => {
+      const w = new LoneWriter();
+      const calls = [w.add('a'), w.add('b', 900), w.add('c')];
+      w.clock.after(5, () => event(w));
+      expect(await w.msOf(calls[1]!)).toBeLessThanOrEqual(21);
+      w.other('release');
+      expect(await w.done(Promise.all(calls))).toEqual([
+        'LOCK_LOST not-applied',
+        'LOCK_LOST not-applied',
+        '',
+      ]);
+      expect([w.sent.filter(one => /^(keep|queue)/.test(one)), w.open.drafts]).toEqual([[], 0]);
+    },
+  );
+
+  test('whose commit gets no answer has an unknown outcome only for writes and keys', async () => {
+    const w = new LoneWriter();
+    const calls = [
+      w.add('a'),
+      outcomeOf(w.writer.run(Number)),
+      outcomeOf(w.writer.run(() => 1, { key: 'k' })),
+      w.add('b', 4000),
+    ];
+    await w.clock.advance(5);
+    w.cluster.delayMs = 9000;
+    expect(await w.msOf(Promise.all(calls))).toBe(16 + 2000);
+    expect((await Promise.all(calls)).join()).toBe(
+      'TIMEOUT unknown,TIMEOUT not-applied,TIMEOUT unknown,TIMEOUT not-applied',
+    );
+    expect([w.sent.at(-1), w.writer.scopeEpoch]).toEqual(['release', 1]);
+  });
+});
+
+describe('a transaction', () => {
+  test.each([
+    [100, ''],
+    [101, 'TIMEOUT not-applied'],
+  ])('may take its hold of 100 ms, and no more: %d', async (ms, outcome) => {
+    const w = new LoneWriter();
+    expect(await w.done(w.add('a', ms, { holdMs: 100 }))).toBe(outcome);
+    expect(w.warnings).toEqual(outcome ? [expect.stringContaining('(called here; adds a)')] : []);
+  });
+
+  test('that was aborted gets that error for its later steps, and does not disturb the next', async () => {
+    const [w, controller] = [new LoneWriter(), new AbortController()];
+    let late: unknown;
+    const callback = async (scope: Scope) => {
+      controller.abort();
+      await pause(w.clock, 3);
+      late = await outcomeOf(scope.useAlone(adds('x')));
+    };
+    const calls = [
+      outcomeOf(w.writer.run(callback, { signal: controller.signal })),
+      w.add('a', 6),
+      w.add('b'),
+    ];
+    expect([...(await w.done(Promise.all(calls))), late]).toEqual([
+      'ABORTED not-applied',
+      '',
+      'a',
+      'ABORTED not-applied',
+    ]);
+    expect([w.sent, w.writer.waits.count]).toEqual([['acquire', 'pass a b'], 3]);
+  });
+
+  test('that has returned takes no step, and its signal no longer counts', async () => {
+    const [w, controller] = [new LoneWriter(), new AbortController()];
+    const first = w.writer.run(scope => scope, { signal: controller.signal });
+    await w.done(w.writer.run(() => controller.abort()));
+    await expect((await first).use(adds('x'))).rejects.toThrow('has ended');
+  });
+
+  test('that notices no input during a slow step reads it before the commit', async () => {
+    const [w, controller] = [new LoneWriter(), new AbortController()];
+    const callback = () => {
+      w.clock.after(100, () => controller.abort());
+      w.clock.skip(500);
+    };
+    const call = outcomeOf(w.writer.run(callback, { signal: controller.signal }));
+    await w.clock.advance(1000);
+    expect(await call).toBe('ABORTED not-applied');
+  });
+
+  test.each([
+    ['', 'queue b,pass c'],
+    ['a', 'keep a,queue b,pass c'],
+  ])('can run alone, after the commit of "%s"', async (before, sent) => {
+    const w = new LoneWriter();
+    await w.done(
+      Promise.all([
+        before && w.add(before),
+        w.writer.run(scope => scope.useAlone(adds('b'))),
+        w.add('c'),
+      ]),
+    );
+    expect(w.sent.slice(1).join()).toBe(sent);
+  });
+
+  test('can commit and roll back under one lock, with a new hold for each part', async () => {
+    const w = new LoneWriter();
+    const callback = async (scope: Scope) => {
+      await scope.use(adds('a')).then(() => pause(w.clock, 10));
+      await scope.commit();
+      await scope.use(adds('x')).then(() => scope.rollBack());
+      await scope.use(adds('b')).then(() => pause(w.clock, 14));
+    };
+    await w.done(w.writer.run(callback, { holdMs: 15 }));
+    expect([w.rows, w.open.drafts]).toEqual([['a', 'b'], 0]);
+  });
+
+  test('with a key runs once, within a batch and after it', async () => {
+    const w = new LoneWriter();
+    const keyed = (key: string, request: number) => w.add(key, 0, { key, request });
+    const calls = () =>
+      w.done(Promise.all([keyed('a', 1), keyed('b', 1), keyed('b', 1), keyed('b', 2)]));
+    for (let i = 0; i < 2; i++)
+      expect(await calls()).toEqual(['', 'a', 'a', 'KEY_REUSED not-applied']);
+    expect(w.rows).toEqual(['a', 'b']);
+  });
+
+  test('has the same request whatever the order of its properties, but not of its lists', () => {
+    const of = (request: unknown) => jsonCodec.decode(keyOf({ key: 'k', request })!.request);
+    expect(JSON.stringify(of([{ b: [2, 1], c: 0, a: { z: 1, y: 'text' } }]))).toBe(
+      '[{"a":{"y":"text","z":1},"b":[2,1],"c":0}]',
+    );
+    expect(keyOf({ key: null })).toBeNull();
+    expect(() => keyOf({ key: '' })).toThrow('key');
+  });
+
+  test('can store a result of up to a mebibyte', () => {
+    const fits = 2 ** 20 - encodeResult('').length;
+    expect(encodeResult('x'.repeat(fits))).toHaveLength(2 ** 20);
+    expect(() => encodeResult('x'.repeat(fits + 1))).toThrow('more than');
+    expect(() => encodeResult(() => {})).toThrow(/INVALID_RESULT.*function/);
+  });
+
+  test.each([{ holdMs: 0 }, { holdMs: 600_001 }, { timeoutMs: 0 }, { signal: 1 }, { hold: 1 }])(
+    'refuses %j',
+    async options => {
+      expect(await new LoneWriter().add('a', 0, options as never)).toBe(
+        'INVALID_OPTION not-applied',
+      );
+      checkTransactionOptions({ holdMs: 600_000, timeoutMs: 1 });
+    },
+  );
+});
+
+describe('each node', () => {
+  test('keeps the lock in its bookkeeping, and the version of a skipped commit', () => {
+    const w = new LoneWriter();
+    w.table.load();
+    w.other('acquire');
+    w.table.skip(
+      jsonCodec.encode({ do: 'commit', writer: [2, 7], base: 1, next: 'keep', writes: ['x'] }),
+    );
+    const restarted = new LoneWriter();
+    for (const [name, bytes] of w.names) restarted.names.set(name, bytes);
+    restarted.table.load();
+    expect([1, 2].map(base => restarted.other('commit', { base, next: 'free' }))).toEqual([
+      false,
+      true,
+    ]);
+    expect(w.rows).toEqual([]);
+  });
+
+  test('stops at a commit that it can not repeat, and names its index', () => {
+    const w = new LoneWriter();
+    expect(() => w.other('commit', { takes: true, next: 'free', writes: 5 })).toThrow(
+      'skipCommands: [9]',
+    );
+  });
+
+  test('refuses the command of another kind of machine, or stops if that has written first', () => {
+    const w = new LoneWriter();
+    const foreign = () =>
+      Buffer.from(w.table.apply({ isTransaction: false } as never, 1)).toString();
+    expect(foreign).toThrow('belongs to another state machine');
+    w.other('acquire');
+    expect(foreign()).toContain('belongs to sqliteDatabase()');
+  });
+
+  test('counts each client that lacks a rollback once, until it has one', () => {
+    const { failedTransactions } = new LoneWriter().writer;
+    const [a, b] = [{ hasFailed: true }, { hasFailed: true }];
+    for (const one of [a, b, a]) failedTransactions.add(one);
+    expect(failedTransactions.problems).toMatchObject([{ detail: 'Affected clients: 2.' }]);
+    a.hasFailed = b.hasFailed = false;
+    expect(failedTransactions.problems).toEqual([]);
+  });
+});

@@ -1,0 +1,118 @@
+import { describe, expect, test } from 'vitest';
+import { pause } from '../../../src/core/base/clock.ts';
+import { RequestScope } from '../../../src/library/node/transactions/request-scope.ts';
+import { LoneWriter } from './lone-writer.ts';
+
+/** A node whose barrier takes a millisecond. */
+function reading() {
+  const w = new LoneWriter();
+  const node = {
+    barriers: 0,
+    isClosing: false,
+    writer: w.writer,
+    inspector: { clock: w.clock },
+    localRead: <T>(query: (rows: string[]) => T) => query(w.rows),
+    async read<T>(query: (rows: string[]) => T) {
+      node.barriers += 1;
+      await barrier();
+      return query(w.rows);
+    },
+  };
+  let next: Promise<void> | null = null;
+  const barrier = () => (next ??= pause(w.clock, 1).finally(() => (next = null)));
+  const { results } = w.writer;
+  const count =
+    (ms = 0) =>
+    (rows: string[]) => {
+      w.clock.skip(ms);
+      return rows.length;
+    };
+  return { w, node, results, count, read: (ms = 0) => results.read(node, count(ms)) };
+}
+
+describe('results', () => {
+  test('let other work run after each 5 ms', async () => {
+    const { w, read } = reading();
+    const turnsAfter = new Set<number>();
+    let delivered = 0;
+    const render = () => {
+      w.clock.skip(1);
+      if (delivered++ % 5 === 0) w.clock.task(() => turnsAfter.add(delivered));
+    };
+    await w.done(Promise.all(Array.from({ length: 12 }, () => read().then(render))));
+    expect([...turnsAfter]).toEqual([5, 10, 12]);
+  });
+
+  test('do not overtake a caller that pauses', async () => {
+    const { w, results, read } = reading();
+    const first = read()
+      .then(() => results.pause())
+      .then(() => w.rows.push('a'));
+    expect(await w.done(Promise.all([first, read()]))).toEqual([1, 1]);
+  });
+
+  test('of reads that precede a write are computed at their barrier, for up to 5 ms of each turn', async () => {
+    const { w, results, read } = reading();
+    for (const _ of [1, 2]) {
+      w.rows.length = 0;
+      const reads = Array.from({ length: 7 }, () => read(1));
+      void results.write(async () => reads[0]!.then(() => w.rows.push('a')));
+      expect(await w.done(Promise.all(reads))).toEqual([0, 0, 0, 0, 0, 1, 1]);
+    }
+  });
+
+  test('are computed before the database closes', async () => {
+    const { w, read } = reading();
+    void read().then(() => {
+      void w.writer.close();
+      w.rows.push('closed');
+    });
+    expect(await w.done(read())).toBe(0);
+  });
+
+  test('of a read that has moved to another node come from there', async () => {
+    const { w, node, results, count } = reading();
+    results.requestBegins();
+    expect(
+      await w.done(results.read({ ...node, read: async query => query(['a', 'b']) }, count())),
+    ).toBe(2);
+    expect(results.coversAllRequests).toBe(false);
+  });
+});
+
+describe('the second read of a request', () => {
+  type Parts = ReturnType<typeof reading>;
+
+  test.each<[string, number, (parts: Parts) => unknown]>([
+    ['20 ms of work', 1, ({ w }) => w.clock.skip(20)],
+    ['longer work', 2, ({ w }) => w.clock.skip(21)],
+    ['a timer', 2, ({ w }) => pause(w.clock, 1)],
+    ['the result of another caller', 2, ({ results }) => results.write(async () => {})],
+    ['a newer request', 2, ({ results }) => results.requestBegins()],
+    ['a lock', 2, ({ w }) => w.cluster.lockRequests++],
+    ['a lock and a replaced state', 2, ({ w }) => [w.cluster.lockRequests++, w.writer.restored()]],
+    ['a stop', 2, ({ w }) => w.writer.stop(null)],
+    ['close()', 2, ({ node }) => (node.isClosing = true)],
+  ])('after %s makes %d barriers', async (_, barriers, between) => {
+    const parts = reading();
+    const scope = new RequestScope(parts.node as never);
+    await parts.w.done(
+      scope
+        .read(Number)
+        .then(() => between(parts))
+        .then(() => scope.read(Number)),
+    );
+    expect(parts.node.barriers).toBe(barriers);
+  });
+
+  test.each([
+    [999, 1],
+    [1000, 2],
+  ])('is local only within its first second: %d ms', async (ms, barriers) => {
+    const { w, node } = reading();
+    const scope = new RequestScope(node as never);
+    w.clock.skip(ms - 1);
+    await w.done(scope.read(Number).then(() => scope.read(Number)));
+    expect(node.barriers).toBe(barriers);
+  });
+});

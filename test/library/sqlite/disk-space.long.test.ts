@@ -3,9 +3,11 @@
 import { execFileSync } from 'node:child_process';
 import { appendFileSync, cpSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { joinCluster } from '../../../src/library/entry/index.ts';
+import { queryOf } from '../../../src/library/sqlite/engine/query.ts';
 import { database, sqliteDatabase } from '../../../src/library/sqlite/index.ts';
+import { SqlEngine } from '../../../src/library/sqlite/machine/drafts.ts';
 import { OpenDatabase } from '../../../src/library/sqlite/machine/open-database.ts';
 import { sqlite } from '../../../src/library/sqlite/native.ts';
 import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
@@ -88,14 +90,33 @@ describe.skipIf(!HAS_SQLITE)('disk space', { timeout: 60_000 }, () => {
     },
   );
 
-  test('on a small disk, a statement without a journal of its own fails without the applied rows', () => {
-    const { db, fill, rows } = open();
-    vi.spyOn(db.storage, 'isShortOfRoom', 'get').mockReturnValue(true);
-    db.storage.writer.native.exec('PRAGMA max_page_count = 100');
-    expect(() => fill('shared', 'INSERT INTO t VALUES (zeroblob(1000000))')).toThrow(
-      'Nothing has changed',
-    );
-    expect(rows()).toEqual([{ a: 1 }]);
+  test('applied transactions survive a statement that makes SQLite roll back everything', () => {
+    const { db, crashed } = open();
+    const engine = new SqlEngine(() => db);
+    const write = (sql: string) => {
+      const draft = engine.begin({ time: 0, seed: 0 }, () => [], false);
+      draft.execute(queryOf(sql, [], 'none'));
+      engine.repeat(engine.pack([draft.finish()!]));
+      db.endBatch(new Map([['last', Buffer.from(sql)]]));
+    };
+    const { native } = db.storage.writer;
+    native.exec('PRAGMA max_page_count = 100');
+    write('CREATE TABLE t (a)');
+    write('CREATE VIRTUAL TABLE words USING fts5(a)');
+    for (const count of [1, 2]) {
+      write("INSERT INTO words VALUES ('raft')");
+      write(`INSERT INTO t VALUES (hex(randomblob(8)) || ${count})`);
+      const applied = native.prepare('SELECT a FROM t').all();
+      expect(() => write('INSERT INTO t VALUES (zeroblob(1000000))')).toThrow(
+        'Nothing has changed',
+      );
+      const restarted = open(crashed());
+      expect(restarted.rows()).toEqual(applied);
+      expect(restarted.db.readOnly.prepare("SELECT a FROM words('raft')").all()).toHaveLength(
+        count,
+      );
+      expect(Buffer.from(restarted.db.records().get('last')!).toString()).toContain(`|| ${count}`);
+    }
   });
 
   // Mounting needs special rights, which the proof has.

@@ -82,8 +82,9 @@ export class SqlEngine implements TransactionEngine<SqlDraft> {
     const database = this.#database();
     const from = performance.now();
     for (const recording of unpack(packed as Packed)) {
-      database.writes.beginApplying(recording.keysOff === true);
-      repeat(database, recording);
+      const apply = () => repeat(database, recording);
+      database.writes.beginApplying(recording.keysOff === true, apply);
+      apply();
     }
     database.costs.totalMs += performance.now() - from;
   }

@@ -230,13 +230,12 @@ export class OpenDatabase {
     }
   }
 
-  /** A draft that is too large fails alone, unless SQLite has rolled back applied batches with it. */
+  /** A draft that is too large fails alone. */
   #localError(error: unknown): unknown {
     const { writes, storage } = this;
     const isDraft = this.#host.hasDrafts && writes.draft !== null;
-    const keepsBatches = writes.draft?.over === 'committed' || storage.writer.native.isTransaction;
-    if (!isDraft || !keepsBatches || !lacksRoom(error)) return writes.fail(error);
-    writes.dropOversizedDraft();
+    if (!isDraft || !lacksRoom(error)) return writes.fail(error);
+    writes.dropOversizedDraft(error);
     return noRoomError(error, storage.name);
   }
 

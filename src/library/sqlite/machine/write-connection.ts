@@ -45,6 +45,8 @@ export class WriteConnection {
   readonly #records = new Map<string, Uint8Array | null>();
   readonly #commitTimer = new CommitTimer(() => this.#commitWhenDue());
   #state: State = { kind: 'committed' };
+  /** Applies the commands since the last commit again. Null if one of them can't be repeated. */
+  #repeats: (() => void)[] | null = [];
   #draftWaiters: (() => void)[] = [];
 
   constructor(storage: DatabaseStorage, failed: (error: unknown) => void) {
@@ -72,9 +74,11 @@ export class WriteConnection {
   }
 
   /** Call it before each command. SQLite turns foreign keys off only between its transactions. */
-  beginApplying(hasKeysOff: boolean): void {
+  beginApplying(hasKeysOff: boolean, repeat?: () => void): void {
     this.dropDraft();
     if (hasKeysOff) this.commit();
+    if (repeat === undefined) this.#repeats = null;
+    else this.#repeats?.push(repeat);
     this.own(writer => {
       if (this.state === 'committed') begin(writer, hasKeysOff);
       assert(writer.hasKeysOff === hasKeysOff, 'a command without foreign keys is a whole batch');
@@ -93,8 +97,7 @@ export class WriteConnection {
 
   openDraft(mode: DraftMode, hasSavepoints = true): void {
     this.#checkBetweenBatches();
-    // On a full disk SQLite may roll back its whole transaction, which must then hold no applied batch.
-    if (mode !== 'shared' || this.#storage.isShortOfRoom) this.commit();
+    if (mode !== 'shared') this.commit();
     this.own(writer => {
       const over = this.state;
       assert(over === 'committed' || over === 'applied', 'there is one draft at a time');
@@ -120,7 +123,10 @@ export class WriteConnection {
   }
 
   /** Drops a draft that has filled the disk, and frees its space before the log needs any. */
-  dropOversizedDraft(): void {
+  dropOversizedDraft(cause: unknown): void {
+    const { draft } = this;
+    if (draft?.over === 'applied' && !this.#storage.writer.native.isTransaction)
+      this.#applyAgain(draft, cause);
     this.commit();
     this.own(() => this.#storage.draftDropped?.(true));
   }
@@ -176,6 +182,7 @@ export class WriteConnection {
         else writer.runOwn(PUT_RECORD, name, value);
       }
       this.#records.clear();
+      this.#repeats = [];
       const hasNewSchema = end(writer, 'COMMIT');
       this.#enter({ kind: 'committed' });
       this.#commitTimer.committed(this.#storage.committed(hasNewSchema), ageMs);
@@ -222,6 +229,20 @@ export class WriteConnection {
     // Not from within the node's own call.
     queueMicrotask(() => this.#failed(error));
     return error;
+  }
+
+  /** On a full disk SQLite may roll back its whole transaction, with the applied batches below the draft. */
+  #applyAgain(draft: DraftState, cause: unknown): void {
+    const repeats = this.#repeats;
+    if (repeats === null) throw this.fail(cause);
+    this.#state = { ...draft, over: 'committed' };
+    this.dropDraft();
+    this.own(() => {
+      this.#storage.draftDropped?.(true);
+      this.beginApplying(false);
+      for (const repeat of repeats) repeat();
+      this.#enter({ kind: 'applied' });
+    });
   }
 
   #enter(state: State): void {

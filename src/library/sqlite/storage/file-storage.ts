@@ -10,7 +10,6 @@ import { promisify } from 'node:util';
 import { invalid } from '../../../core/base/check-options.ts';
 import { stoppedError } from '../../../core/base/errors.ts';
 import { hasPermissionModel } from '../../../core/base/system-permissions.ts';
-import { volumeOf } from '../../../core/base/system-volume.ts';
 import { Connection } from '../engine/connection.ts';
 import { damagedError } from '../engine/failures.ts';
 import type { Query, Result } from '../engine/query.ts';
@@ -28,7 +27,6 @@ const DAMAGED_FILE = 'DAMAGED';
 /** The prefix of the files that a start deletes. */
 const TEMPORARY = 'temporary-';
 const SYNC_EVERY_BYTES = 8 * 1024 * 1024;
-const ROOM_CHECK_MS = 1000;
 const SPAWN_PAUSE_MS = 60_000;
 
 const WRITER_SETTINGS = `
@@ -51,7 +49,6 @@ export class FileStorage implements DatabaseStorage {
   #wal = -1;
   #pageBytes = 0;
   #hasDroppedDraft = false;
-  #room = { isShort: false, checkedAt: Number.NEGATIVE_INFINITY };
   #checkpoints!: Checkpoints;
   readonly #directory: string;
   readonly #events: StorageEvents;
@@ -99,16 +96,6 @@ export class FileStorage implements DatabaseStorage {
   get diskBytes(): number {
     const sizeOf = (file: string) => (fs.existsSync(file) ? fs.statSync(file).size : 0);
     return sizeOf(this.name) + sizeOf(`${this.name}-wal`);
-  }
-
-  get isShortOfRoom(): boolean {
-    const now = performance.now();
-    if (now - this.#room.checkedAt >= ROOM_CHECK_MS) {
-      // A changed page goes to the WAL, and its old content to the savepoint's journal.
-      const isShort = volumeOf(this.#directory).freeBytes < 2 * this.diskBytes;
-      this.#room = { isShort, checkedAt: now };
-    }
-    return this.#room.isShort;
   }
 
   activate(): void {

@@ -13,8 +13,6 @@ export interface DatabaseStorage {
   /** Reads then use the writer too. */
   readonly isInMemory: boolean;
   readonly diskBytes: number;
-  /** Whether a statement that changes every row could fill the disk. */
-  readonly isShortOfRoom?: boolean;
   readonly writer: Connection;
   /** While this is a promise, the writer must not be used. */
   readonly paused: Promise<void> | null;

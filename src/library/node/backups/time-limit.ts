@@ -16,9 +16,10 @@ export class TimeLimit {
     clock: Clock,
     timeoutMs: number,
     stopped: AbortSignal,
-    option: 'backups' | 'checkpoint' = 'backups',
+    option: 'backups' | 'checkpoint' | null = 'backups',
   ) {
-    const text = `the backup store did not finish within ${timeoutMs} ms (${option}.timeoutMs).`;
+    const setting = option === null ? '' : ` (${option}.timeoutMs)`;
+    const text = `the backup store did not finish within ${timeoutMs} ms${setting}.`;
     const timer = clock.after(timeoutMs, () =>
       this.#controller.abort(new KontikiError('TIMEOUT', 'unknown', text)),
     );

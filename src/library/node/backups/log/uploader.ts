@@ -13,7 +13,7 @@ import {
 import { messageOf } from '../../../../core/base/errors.ts';
 import type { Log } from '../../../../core/base/log.ts';
 import type { LocalProblem } from '../../../../core/base/member-status.ts';
-import type { LogIndex } from '../../../../core/raft/types.ts';
+import type { Entry, LogIndex } from '../../../../core/raft/types.ts';
 import { readBriefly } from '../../../../core/replica/backup-location.ts';
 import type { NodeReplica } from '../../../../core/replica/replica.ts';
 import { localProblem } from '../../../../shared/health/problems.ts';
@@ -21,7 +21,7 @@ import { isSuspect } from '../../consistency/verdict/comparison-table.ts';
 import type { AnyStateMachine } from '../../machine/state-machine.ts';
 import type { TypedMachine } from '../../machine/typed-machine.ts';
 import { BACKUP_TIMEOUT_MS, type Backup, type BackupSettings } from '../options.ts';
-import { TimeLimit } from '../time-limit.ts';
+import { NO_LIMIT_MS, TimeLimit } from '../time-limit.ts';
 import { chainName, type LogPoint, markName } from './chain.ts';
 import { findChainEnd } from './chain-end.ts';
 import { CHAIN_KEY, currentChain } from './current-chain.ts';
@@ -49,9 +49,12 @@ const UPLOAD_EVERY_MS = 3000;
 const RETRY_MS = { first: 1000, max: 15_000 };
 /** A step that takes longer is a problem in the verdict. */
 const SLOW_MS = 10_000;
+/** An upload is repeated if it takes SLOW_MS longer than at this rate. Each failure doubles that limit. */
+const BYTES_PER_MS_MIN = 64;
 const CHECK_EVERY_MS = 300_000;
 /** The longest delay of close(), and of a full backup. */
 const WAIT_MS = 5000;
+const BACKUP_UNFINISHED = 'the full backup that they need is not finished';
 
 export class LogUploader {
   readonly #host: UploaderHost;
@@ -64,6 +67,7 @@ export class LogUploader {
   /** `done` never rejects. */
   #step: { readonly since: number; readonly done: Promise<void> } | null = null;
   #failure: { readonly text: string; readonly count: number } | null = null;
+  #openedAt = 0;
   #dueAt = 0;
   #checkAt = 0;
   #isPruning = false;
@@ -84,7 +88,11 @@ export class LogUploader {
   get problems(): LocalProblem[] {
     const { clock, replica } = this.#host;
     const isSlow = this.#step !== null && clock.now() - this.#step.since > SLOW_MS;
-    const why = this.#failure?.text ?? (isSlow && 'the store is slow or does not answer');
+    const lacksBackup = this.needsBackup && clock.now() - this.#openedAt > SLOW_MS;
+    const why =
+      this.#failure?.text ||
+      (isSlow && 'the store is slow or does not answer') ||
+      (lacksBackup && BACKUP_UNFINISHED);
     const detail = replica.driver.isLeader && why && `recent writes are not backed up: ${why}`;
     return localProblem('BACKUP_FAILING', detail);
   }
@@ -203,7 +211,7 @@ export class LogUploader {
     };
     const isDone = await readBriefly(clock, flush, Math.max(0, this.#deadline! - clock.now()));
     if (this.#failure !== null) return this.#failure.text;
-    if (this.needsBackup) return 'the full backup that they need is not finished';
+    if (this.needsBackup) return BACKUP_UNFINISHED;
     return isDone ? null : `the store did not finish within ${WAIT_MS} ms`;
   }
 
@@ -233,7 +241,7 @@ export class LogUploader {
       if (why !== null) await this.#beginChain(why);
     }
     const queue = this.#queue;
-    if (queue?.hasChanges || queue?.fillsSegment) await this.#upload(queue, log);
+    if (queue?.hasChanges || queue?.fillsSegment) await this.#upload(queue);
   }
 
   /** Creates the queue for the cluster's chain. Resolves to the reason if that chain can't be continued. */
@@ -262,11 +270,12 @@ export class LogUploader {
   #open(chain: string, stored: LogPoint, backupFrom: LogIndex | null): void {
     this.#queue = new UploadQueue(chain, stored);
     this.#backupFrom = backupFrom;
-    this.#checkAt = this.#host.clock.now() + CHECK_EVERY_MS;
+    this.#openedAt = this.#host.clock.now();
+    this.#checkAt = this.#openedAt + CHECK_EVERY_MS;
     this.collect();
   }
 
-  async #upload(queue: UploadQueue, log: StoredLog): Promise<void> {
+  async #upload(queue: UploadQueue): Promise<void> {
     const { clock, machine } = this.#host;
     const replayable = machine.state.description.replayable!;
     this.#dueAt = clock.now() + UPLOAD_EVERY_MS;
@@ -274,12 +283,20 @@ export class LogUploader {
       const { entries, ...range } = queue.peek();
       const storedAt = Math.max(0, Math.floor(wallOf(clock)));
       const segment = { ...range, time: lastTimeIn(entries, replayable) ?? storedAt };
-      await log.write(queue.chain, segment, { engine: replayable.engine, storedAt, entries });
-      // The store's rights may allow only writing.
-      if (!this.#hasReadBack) for await (const _ of log.read(queue.chain, [segment]));
+      await this.#withLog(async log => {
+        await log.write(queue.chain, segment, { engine: replayable.engine, storedAt, entries });
+        // The store's rights may allow only writing.
+        if (!this.#hasReadBack) for await (const _ of log.read(queue.chain, [segment]));
+      }, this.#uploadLimitMs(entries));
       this.#hasReadBack = true;
       queue.removeUpTo(segment.last);
     }
+  }
+
+  /** One request on a dead connection must not hold back all later writes. */
+  #uploadLimitMs(entries: readonly Entry[]): number {
+    const bytes = entries.reduce((sum, { data }) => sum + data.length, 0);
+    return (SLOW_MS + Math.floor(bytes / BYTES_PER_MS_MIN)) * 2 ** (this.#failure?.count ?? 0);
   }
 
   /** Notices files that were removed, or that a copy of the cluster has added. The next step then decides what to do. */
@@ -321,9 +338,15 @@ export class LogUploader {
     if (!this.#stopped.signal.aborted) this.#host.failed(text);
   }
 
-  async #withLog<T>(use: (log: StoredLog) => Promise<T>): Promise<T> {
+  async #withLog<T>(use: (log: StoredLog) => Promise<T>, limitMs = NO_LIMIT_MS): Promise<T> {
     const { store, timeoutMs = BACKUP_TIMEOUT_MS } = this.#settings;
-    const limit = new TimeLimit(this.#host.clock, timeoutMs, this.#stopped.signal);
+    const option = limitMs < timeoutMs ? null : 'backups';
+    const limit = new TimeLimit(
+      this.#host.clock,
+      Math.min(limitMs, timeoutMs),
+      this.#stopped.signal,
+      option,
+    );
     try {
       return await use(new StoredLog(store, limit));
     } finally {

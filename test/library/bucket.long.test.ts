@@ -10,6 +10,8 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 
 import { systemClock } from '../../src/core/base/system-clock.ts';
 import { type Backup, joinCluster } from '../../src/library/entry/index.ts';
 import { verifyBackup, writeBackup } from '../../src/library/node/backups/format.ts';
+import { StoredLog } from '../../src/library/node/backups/log/stored-log.ts';
+import { TimeLimit } from '../../src/library/node/backups/time-limit.ts';
 import { backupBucket } from '../../src/library/stores/s3.ts';
 import { Bucket } from '../../src/library/stores/system-bucket.ts';
 import { minioAccess, startMinio } from '../support/minio.ts';
@@ -22,13 +24,14 @@ const nameOn = (day: number) => `1970-01-0${day + 1}T00-00-00.000Z.kbackup`;
 
 function backupOf(
   index: number,
-  { day = index, cluster = 1, megabytes = 0, fails = false } = {},
+  { day = index, cluster = 1, megabytes = 0, fails = false, chain = '' } = {},
 ): Backup {
   async function* image() {
     for (let i = 0; i < 16 * megabytes; i++) yield randomBytes(65_536);
     if (fails) throw new Error('the state is unreadable');
   }
-  const header = { cluster, index, token: 0, time: day * DAY_MS };
+  const log = { chain, mark: '0', changed: index };
+  const header = { cluster, index, token: 0, time: day * DAY_MS, ...(chain !== '' && { log }) };
   return {
     cluster,
     index,
@@ -96,6 +99,31 @@ describe.skipIf(!hasProgram('minio'))('on MinIO', { timeout: 120_000 }, () => {
     for (const index of [2, 3, 4, 5]) await store.save(backupOf(index), { keep: 2 });
     expect(await files.list()).toEqual([1, 4, 5].map(nameOn));
     expect(await newest()).toBe(5);
+  });
+
+  test('only the segments that no backup needs are removed, also after a refusal', async () => {
+    const { store, before } = await fresh();
+    let mayDelete = false;
+    before('ListObjectsV2', input => (input['MaxKeys'] = 2));
+    before('DeleteObject', () => mayDelete || refuse('AccessDenied'));
+    const log = new StoredLog(
+      store,
+      new TimeLimit(new VirtualClock(), 1, new AbortController().signal),
+    );
+    const chains = ['log-1-0-old', 'log-1-1-current', 'log-1-9-next', 'log-2-0-foreign'];
+    const point = (index: number) => ({ index, mark: '0' });
+    for (const chain of chains)
+      for (const end of [2, 4, 6, 8]) {
+        const segment = { after: point(end - 2), last: point(end), time: 0 };
+        await log.write(chain, segment, { engine: '', storedAt: 0, entries: [] });
+      }
+    for (const index of [7, 8]) await store.save(backupOf(index, { chain: 'log-1-1-current' }));
+    await expect(log.prune(1)).rejects.toThrow('AccessDenied');
+    mayDelete = true;
+    await log.prune(1);
+    const left = await Promise.all(chains.map(chain => log.list(chain, 0)));
+    const ends = left.map(segments => segments.map(({ last }) => last.index).join());
+    expect(ends).toEqual(['', '8', '2,4,6,8', '2,4,6,8']);
   });
 
   test('a clock that went back does not change the order', async () => {

@@ -30,6 +30,10 @@ export function list(this: CliContext, flags: ListFlags, dir: string): Promise<v
   const output = flags.output ?? (stdout.isTTY === true ? 'table' : 'plain');
   const remarks = output === 'table' ? stdout : stderr;
   return reporting(this, async () => {
+    if (dir.startsWith('s3://'))
+      throw usageError('this command verifies a directory, such as a download of the bucket.', [
+        'kontiki backup log s3://BUCKET/PREFIX',
+      ]);
     const names = (await readdir(dir)).sort();
     const found: Record<BackupFormat['kind'], Listing | null> = { server: null, library: null };
     for (const format of FORMATS) {

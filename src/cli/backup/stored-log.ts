@@ -28,7 +28,7 @@ export interface LogFlags {
 
 /** Also the JSON output, like the result of describeRange(). */
 interface Match {
-  /** The target directly before the statement's entry. */
+  /** The target directly before the statement's transaction. */
   readonly before: string;
   readonly index: number;
   readonly time: string;
@@ -95,7 +95,7 @@ async function search(
     for await (const statements of statementsIn(range, stored, sqliteReplay().unpack)) {
       for (const one of statements) {
         if (one.time < since || !searchable(one.sql).includes(wanted)) continue;
-        const before = targetName(range.backup.cluster, one.index - 1);
+        const before = targetName(range.backup.cluster, one.index - 1, one.earlierInEntry);
         const sql = one.sql.replace(/\s+/g, ' ').trim().slice(0, SQL_CHARS_MAX);
         if (matches.push({ before, ...one, time: isoOf(one.time), sql }) === MATCHES_MAX)
           return matches;
@@ -156,10 +156,6 @@ function print(
     );
   for (const { cluster, to, problem } of ranges)
     if (problem !== null) stderr.write(`✗ after ${cluster}@${to.index}, ${problem}.\n`);
-  if (statements?.some(({ earlierInEntry }) => earlierInEntry > 0))
-    stderr.write(
-      'A match was committed together with other transactions, which its target leaves out too.\n',
-    );
   if (statements?.length === MATCHES_MAX)
     stderr.write(
       `Only the first ${MATCHES_MAX} matches are shown. Use --since, or a longer text.\n`,

@@ -32,7 +32,7 @@ export function noticeText(notice: Notice, self: NodeId, words: Wording): LogLin
     case 'restoring':
       return [
         'warn',
-        `all initial members (${names(notice.members, words)}) are empty: restoring ${notice.backup} as a new cluster. Writes after that backup are lost.${notice.passedOver === undefined ? '' : ` A backup with a later date is not restored: ${describeBackup(notice.passedOver)}.`}`,
+        `all initial members (${names(notice.members, words)}) are empty: restoring ${notice.backup} as a new cluster. Later writes are lost.${notice.passedOver === undefined ? '' : ` A backup with a later date is not restored: ${describeBackup(notice.passedOver)}.`}`,
       ];
     case 'importing':
       return [

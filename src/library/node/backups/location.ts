@@ -98,7 +98,7 @@ function locationOf(
       return bytes === null ? [] : [{ ...(await describeBackup(bytes)), hidesOlder: true }];
     });
   const verifyPoint = async (id: string, limit: TimeLimit) => {
-    const plan = await planReplay(parseTarget(id)!, contextOf(limit));
+    const plan = await planReplay({ ...parseTarget(id)!, extra: 0 }, contextOf(limit));
     const { backup, index, time } = plan;
     const { checksum } = await verifyBackup(await load(backup.id, limit));
     planned = { id, plan, checksum };

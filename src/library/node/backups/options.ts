@@ -118,7 +118,8 @@ export function checkBackupSettings(settings: BackupSettings): void {
   const { restoreFrom = '', ignoreClusters = [], rehearsal = false } = settings;
   if (typeof restoreFrom !== 'string')
     throw wrongValue('backups.restoreFrom', restoreFrom, "a backup's name");
-  if (settings.continuous === true && restoreFrom.includes('@'))
+  // No backup's name has a colon, so that is a time without its cluster.
+  if (settings.continuous === true && /[@:]/.test(restoreFrom))
     checkTarget('backups.restoreFrom', restoreFrom);
   if (restoreFrom !== '' && !restore) throw invalid('backups.restoreFrom needs backups.restore.');
   if (!Array.isArray(ignoreClusters) || !ignoreClusters.every(Number.isSafeInteger))

@@ -39,8 +39,12 @@ export async function* imageAt(
     const context = { stored, log, clock: systemClock, replayable: sqliteReplay(() => directory) };
     const target = await targetIn(stored, 'the target', at instanceof Date ? at.toJSON() : at);
     const plan = await planReplay(target, context);
-    const { backup, index, time } = plan;
-    log('info', `exporting ${describePoint(backup.cluster, index, time)} from ${backup.id}`);
+    const { backup, time, partOfLast } = plan;
+    const index = partOfLast > 0 ? plan.index - 1 : plan.index;
+    log(
+      'info',
+      `exporting ${describePoint(backup.cluster, index, time, partOfLast)} from ${backup.id}`,
+    );
     const reader = await stored.openBackup(backup.id);
     try {
       await reader.header();

@@ -12,7 +12,7 @@ import { pathOf } from '../import-export/path-of.ts';
 import { sqlite } from '../native.ts';
 import { BaseMachine } from './base-machine.ts';
 import { SqlEngine } from './drafts.ts';
-import { type Packed, unpack } from './recording.ts';
+import { type Packed, pack, unpack } from './recording.ts';
 
 export interface SqliteDatabaseOptions {
   /**
@@ -44,6 +44,7 @@ export function sqliteReplay(temporaryPath: () => string | null = () => null): R
   return {
     engine: `SQLite ${process.versions['sqlite']}`,
     unpack: writes => unpack(writes as Packed),
+    first: (writes, count) => pack(unpack(writes as Packed).slice(0, count)),
     temporary() {
       const directory = temporaryPath();
       const remove = async () => {

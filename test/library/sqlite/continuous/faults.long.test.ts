@@ -17,6 +17,7 @@ import {
   encodeSegment,
 } from '../../../../src/library/node/backups/log/segment-format.ts';
 import { sqlite } from '../../../../src/library/sqlite/native.ts';
+import { runHere } from '../../../cli/program.ts';
 import { until } from '../../../support/process-wait.ts';
 import { sampledInCi } from '../../../support/proof.ts';
 import { buildReleased, hasHistory } from '../../../support/released.ts';
@@ -58,6 +59,7 @@ describe.skipIf(!hasSqlite())('continuous backup', { timeout: 120_000 }, () => {
     await refuses({ store: { ...cluster.store, load: async () => null } }, /only full backups/);
     for (const time of ['2027-01-31T14:05:00', '2027-02-30T14:05Z', 'noon'])
       await refuses({ restoreFrom: `7@${time}` }, /CLUSTER@TIME/);
+    await refuses({ restoreFrom: '2027-01-31T14:05Z' }, /CLUSTER@TIME/);
     cluster.machine = bank;
     await refuses({}, /needs sqliteDatabase/);
   });
@@ -81,6 +83,21 @@ describe.skipIf(!hasSqlite())('continuous backup', { timeout: 120_000 }, () => {
     await cluster.stop();
     expect(files()).toEqual(before);
     expect(before[0]).toHaveLength(1);
+  });
+
+  test('the export before a statement has the earlier transactions of its entry', async () => {
+    const cluster = await started();
+    const statements = [insert(1), insert(2), insert(3), 'DELETE FROM t', insert(4)];
+    await Promise.all(statements.map(sql => cluster.db(1).run(sql)));
+    // A backup that has the whole entry is of no use.
+    await cluster.store.save(await cluster.node(1).backup());
+    await cluster.stop();
+    const { stdout } = await runHere(['backup', 'log', cluster.location, '--find', 'delete']);
+    const before = stdout.split('\t')[0]!;
+    expect(before).toMatch(/@\d+\+\d$/);
+    expect(await cluster.exported(before, ROWS)).toEqual([1, 2, 3]);
+    cluster.settings = { restoreFrom: before };
+    expect(await restored(cluster)).toEqual(await cluster.exported(before.slice(0, -2), ROWS));
   });
 
   test('a damaged or missing segment stops the restore, which names a point that works', async () => {

@@ -29,7 +29,7 @@ const serverFor = (bucket: string) => `
   const node = await start();
   await node.ready;
   const db = database(node);
-  const book = id => db.run('INSERT INTO seats VALUES (?, ?)', id, Date.now());
+  const book = id => db.run('INSERT INTO seats (id, at) VALUES (?, ?)', id, Date.now());
   for await (const line of createInterface(process.stdin)) console.log(JSON.stringify(await eval(line) ?? null));`;
 
 async function ask(server: RunningProgram, code: string): Promise<unknown> {
@@ -87,6 +87,8 @@ test.skipIf(!hasSqlite() || !hasProgram('minio'))(
     const [before, , rows] = (await stored(find!)).split('\t');
     expect(rows).toBe('3');
     await start(exportBefore, before).ended();
+    // A migration since the DELETE.
+    await ask(server, "db.exec('ALTER TABLE seats ADD price')");
     await ask(server, 'copyBack(node)');
     expect(await values('SELECT id FROM seats')).toEqual([1, 2, 3, 4]);
 

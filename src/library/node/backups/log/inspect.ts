@@ -29,7 +29,7 @@ export interface LoggedStatement {
   readonly sql: string;
   /** The number of changed rows; -1 if the statement has failed. */
   readonly rows: number;
-  /** The transactions that precede this one in its entry. A target includes all of an entry or nothing. */
+  /** The transactions that precede this one in its entry. */
   readonly earlierInEntry: number;
 }
 

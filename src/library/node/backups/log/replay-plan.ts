@@ -26,6 +26,8 @@ interface Reached {
 export interface ReplayPlan extends Readonly<Reached> {
   readonly backup: CatalogBackup;
   readonly segments: readonly Segment[];
+  /** The number of transactions to apply of the entry at `index`; 0 for all. */
+  readonly partOfLast: number;
 }
 
 const PROGRESS_MS = 5000;
@@ -50,7 +52,7 @@ export function backupFor(
 
 /** Throws INVALID_STATE, with the point that can be reached, if the location lacks a part of the way. */
 export async function planReplay(target: Target, context: ReplayContext): Promise<ReplayPlan> {
-  const { cluster, by, value } = target;
+  const { cluster, by, value, extra } = target;
   if (by === 'time' && value > wallOf(context.clock))
     throw unreachable(`${new Date(value).toISOString()} is in the future. Check its time zone.`);
   const backups = (await context.stored.backups()).filter(one => one.cluster === cluster);
@@ -65,7 +67,8 @@ export async function planReplay(target: Target, context: ReplayContext): Promis
       `${why.replace(/\.$/, '')}. The last point that can be reached is ${describePoint(cluster, reached.index, reached.time)}: choose it as the target to accept the loss of later writes.${later}`,
     );
   };
-  const isFound = await follow(target, { backup, ...path }, reached, context).catch(error => {
+  const last = extra > 0 ? { ...target, value: value + 1 } : target;
+  const isFound = await follow(last, { backup, ...path }, reached, context).catch(error => {
     const isDamage = error instanceof KontikiError && error.code === 'STORAGE_CORRUPT';
     throw isDamage ? stop(error.text) : error;
   });
@@ -77,7 +80,7 @@ export async function planReplay(target: Target, context: ReplayContext): Promis
       throw stop('the stored log ends before the target');
   }
   const isNeeded = ({ after }: Segment) => Math.max(after.index, backup.position) < reached.index;
-  return { ...reached, backup, segments: path.segments.filter(isNeeded) };
+  return { ...reached, backup, segments: path.segments.filter(isNeeded), partOfLast: extra };
 }
 
 /** Moves `reached` towards the target. Resolves to false if the segments end first. */

@@ -10,6 +10,7 @@ import { REPLIES } from '../../machine/reply.ts';
 import type { AnyStateMachine } from '../../machine/state-machine.ts';
 import { TypedMachine } from '../../machine/typed-machine.ts';
 import { progressLog, type ReplayContext, type ReplayPlan } from './replay-plan.ts';
+import { withFirstTransactions } from './replayable.ts';
 import { targetName } from './target.ts';
 
 type Machine = TypedMachine<AnyStateMachine>;
@@ -47,7 +48,7 @@ export async function* replayedImage(
 
 async function applySegments(
   machine: Machine,
-  { backup, segments, index }: ReplayPlan,
+  { backup, segments, index, partOfLast }: ReplayPlan,
   context: ReplayContext,
 ): Promise<void> {
   const { stored, replayable, log } = context;
@@ -61,6 +62,8 @@ async function applySegments(
       );
     engines.add(engine);
     const wanted = entries.filter(one => one.index > machine.applied.index && one.index <= index);
+    if (partOfLast > 0 && wanted.at(-1)?.index === index)
+      wanted.push(withFirstTransactions(wanted.pop()!, partOfLast, replayable));
     for (const batch of batchesOf(wanted)) {
       await applyBatch(machine, batch, context).catch(error => {
         if (!(error instanceof KontikiError) || error.code !== 'MACHINE_FAILED') throw error;

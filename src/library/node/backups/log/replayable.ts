@@ -3,7 +3,13 @@
 import { jsonCodec } from '../../../../core/base/json-codec.ts';
 import type { Entry } from '../../../../core/raft/types.ts';
 import type { DurableStateMachine } from '../../machine/durable-state-machine.ts';
-import { contentOf, isTransaction, type UserCommand } from '../../machine/envelope.ts';
+import {
+  contentOf,
+  isTransaction,
+  runsAlone,
+  transactionData,
+  type UserCommand,
+} from '../../machine/envelope.ts';
 import type { TransactionCommand } from '../../transactions/transaction-table.ts';
 
 /** The property of such a machine. It is shared by all copies of the package. */
@@ -19,6 +25,8 @@ export interface Replayable {
   /** The name and version of the database engine. */
   readonly engine: string;
   unpack(writes: unknown): readonly LoggedTransaction[];
+  /** The writes of the first `count` transactions. */
+  first(writes: unknown, count: number): unknown;
   /** A second machine, with a directory that does not exist yet; null for one in memory. */
   temporary(): {
     readonly machine: DurableStateMachine<never, unknown>;
@@ -30,6 +38,13 @@ export interface Replayable {
 export function transactionCommandOf({ kind, data }: Entry): TransactionCommand | null {
   if (kind !== 'command' || !isTransaction(data)) return null;
   return jsonCodec.decode((contentOf(data) as UserCommand).command) as TransactionCommand;
+}
+
+export function withFirstTransactions(entry: Entry, count: number, { first }: Replayable): Entry {
+  const command = transactionCommandOf(entry);
+  if (command?.writes === undefined) return entry;
+  const shortened = jsonCodec.encode({ ...command, writes: first(command.writes, count) });
+  return { ...entry, data: transactionData(shortened, runsAlone(entry.data)) };
 }
 
 /** The times of the transactions in an entry, whether or not the write lock has accepted them. */

@@ -1,4 +1,4 @@
-// The target of a restore or an export: CLUSTER@INDEX or CLUSTER@TIME.
+// The target of a restore or an export: CLUSTER@INDEX, CLUSTER@INDEX+TRANSACTIONS or CLUSTER@TIME.
 
 import { wrongValue } from '../../../../core/base/check-options.ts';
 import type { LogIndex } from '../../../../core/raft/types.ts';
@@ -8,13 +8,15 @@ export interface Target {
   readonly by: 'position' | 'time';
   /** An index, or milliseconds since 1970. */
   readonly value: number;
+  /** An export also takes this many transactions of the next entry. A restore can't: the entry's idempotency keys belong to all. */
+  readonly extra: number;
 }
 
 /** The zone is required, because the operator's and the nodes' may differ. */
 const TIME = /^(\d{4}-\d\d-\d\d)T\d\d:\d\d(:\d\d(\.\d{1,3})?)?(Z|[+-]\d\d:\d\d)$/;
 
-export function targetName(cluster: number, index: LogIndex): string {
-  return `${cluster}@${index}`;
+export function targetName(cluster: number, index: LogIndex, extra = 0): string {
+  return `${cluster}@${index}${extra > 0 ? `+${extra}` : ''}`;
 }
 
 /** NaN for an invalid time. */
@@ -26,9 +28,12 @@ export function parseTime(text: string): number {
 
 export function parseTarget(text: string): Target | null {
   const [, cluster, point = ''] = /^(\d{1,16})@(.+)$/.exec(text) ?? [];
-  const by = /^\d+$/.test(point) ? 'position' : 'time';
-  const value = by === 'time' ? parseTime(point) : Number(point);
-  return Number.isSafeInteger(value) ? { cluster: Number(cluster), by, value } : null;
+  const [, index, extra = 0] = /^(\d+)(?:\+(\d{1,9}))?$/.exec(point) ?? [];
+  const by = index === undefined ? 'time' : 'position';
+  const value = by === 'time' ? parseTime(point) : Number(index);
+  return Number.isSafeInteger(value)
+    ? { cluster: Number(cluster), by, value, extra: Number(extra) }
+    : null;
 }
 
 /** Throws INVALID_OPTION. */
@@ -42,6 +47,6 @@ export function checkTarget(name: string, text: string): Target {
   );
 }
 
-export function describePoint(cluster: number, index: LogIndex, time: number): string {
-  return `${targetName(cluster, index)} (${new Date(time).toISOString()})`;
+export function describePoint(cluster: number, index: LogIndex, time: number, extra = 0): string {
+  return `${targetName(cluster, index, extra)} (${new Date(time).toISOString()})`;
 }

@@ -51,6 +51,22 @@ describe('a batch', () => {
     expect(w.sent).toEqual(['acquire', 'keep a', 'pass']);
   });
 
+  test('lets a retry wait for the commit in flight, which has its key', async () => {
+    const w = new LoneWriter();
+    const alone = (scope: Scope) => void scope.commit().catch(() => {});
+    await w.done(
+      Promise.all([w.add('a', 0, { key: 'k' }), w.writer.run(alone), w.add('a', 0, { key: 'k' })]),
+    );
+    expect(w.rows).toEqual(['a']);
+  });
+
+  test('runs no callback if its hold is refused', async () => {
+    const w = new LoneWriter();
+    w.clock.after(1.5, () => w.takeOver());
+    const call = outcomeOf(w.writer.run(() => w.rows.push('ran'), { holdMs: 100 }));
+    expect([await w.done(call), w.rows]).toEqual(['LOCK_LOST not-applied', []]);
+  });
+
   test('with a hold announces it first, has no other transaction, and may take longer to commit', async () => {
     const w = new LoneWriter();
     const long = (scope: Scope) => {

@@ -302,6 +302,15 @@ describe('single statements', () => {
     expect([w.sent.slice(0, 2), w.warnings]).toEqual([['acquire', command], []]);
   });
 
+  test('that ran without the lock are not run again after an unknown outcome', async () => {
+    const { w, run } = await caughtUp();
+    w.error = failure('STOPPED', 'unknown');
+    expect(await w.done(run('a'))).toBe('STOPPED unknown');
+    w.error = null;
+    await w.done(run('b'));
+    expect(w.sent).toEqual(['takes free a', 'acquire', 'pass b']);
+  });
+
   test('get no second attempt after their own error, or with an aborted signal', async () => {
     const { w, run } = await caughtUp();
     let runs = 0;

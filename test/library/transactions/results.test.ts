@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { pause } from '../../../src/core/base/clock.ts';
 import { RequestScope } from '../../../src/library/node/transactions/request-scope.ts';
-import { LoneWriter } from './lone-writer.ts';
+import { LoneWriter, outcomeOf } from './lone-writer.ts';
 
 /** A node whose barrier takes a millisecond. */
 function reading() {
@@ -61,6 +61,52 @@ describe('results', () => {
     }
   });
 
+  test('get a new barrier if the state was replaced while they waited', async () => {
+    const { w, node, read } = reading();
+    void read().then(() => w.writer.restored());
+    expect([await w.done(read()), node.barriers]).toEqual([0, 3]);
+  });
+
+  test('of one group have no write between them, and each its own error', async () => {
+    const { w, node, results, count } = reading();
+    const group = new Set<() => void>();
+    const reads = [count(), () => JSON.parse('{'), count()].map(query =>
+      results.read(node, query, group).catch(() => 'error'),
+    );
+    void reads[0]!.then(() => w.rows.push('a'));
+    expect([await w.done(Promise.all(reads)), group.size]).toEqual([[0, 'error', 0], 0]);
+  });
+
+  test.each([
+    [1000, 1003, 0],
+    [1001, 1002, 0],
+    [1001, 1003, 'OVERLOADED not-applied'],
+  ])(
+    'that are late may grow by 1,000, except for requests that have begun: %d ms, %d waiting',
+    async (ms, size, outcome) => {
+      const { w, results, read } = reading();
+      const write = () => results.write(async () => 0);
+      let resumed!: Promise<void>;
+      const [first, second] = [
+        write().then(() => void (resumed = results.pause())),
+        write(),
+        write(),
+      ];
+      const follower = second!.then(() => [write(), write()][1]);
+      await first;
+      for (let waiting = 2; waiting < size; waiting++) void write();
+      await w.clock.turn();
+      w.clock.skip(ms);
+      const calls = [read(), write()].map(outcomeOf);
+      expect(await w.done(Promise.all([...calls, follower, resumed]))).toEqual([
+        outcome,
+        outcome,
+        0,
+        undefined,
+      ]);
+    },
+  );
+
   test('are computed before the database closes', async () => {
     const { w, read } = reading();
     void read().then(() => {
@@ -88,7 +134,7 @@ describe('the second read of a request', () => {
     ['longer work', 2, ({ w }) => w.clock.skip(21)],
     ['a timer', 2, ({ w }) => pause(w.clock, 1)],
     ['the result of another caller', 2, ({ results }) => results.write(async () => {})],
-    ['a newer request', 2, ({ results }) => results.requestBegins()],
+    ['a newer request', 2, ({ node }) => new RequestScope(node as never)],
     ['a lock', 2, ({ w }) => w.cluster.lockRequests++],
     ['a lock and a replaced state', 2, ({ w }) => [w.cluster.lockRequests++, w.writer.restored()]],
     ['a stop', 2, ({ w }) => w.writer.stop(null)],

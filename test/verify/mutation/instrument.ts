@@ -29,6 +29,7 @@ export function findMutants(files: readonly string[]): Mutant[] {
     const root = node.getSourceFile();
     for (const text of new Set(replacementsOf(node, types))) {
       if (text === node.getText() || node.getText().startsWith('super(')) continue;
+      if (ts.isSpreadElement(node) || text.startsWith('...')) continue;
       const file = `${basename(dirname(root.fileName))}/${basename(root.fileName)}`;
       const name = `${file} ${ownerOf(node)}: ${shown(node.getText())} → ${shown(text)}`;
       const count = (counts.get(name) ?? 0) + 1;

@@ -165,6 +165,28 @@ test.each<[string, StoredBackup[], string, LineageChoices?]>([
     '2@9',
     { restoreFrom: '1@5' },
   ],
+  ['no lineages, in another order', [backup(2, 5, null, 2), backup(1, 9, null, 1)], '2@5'],
+  [
+    'a cluster of 0.4 with a wrong clock and a successor',
+    [backup(1, 4, null, 9), backup(2, 9, after(1, 5))],
+    '2@9',
+  ],
+  [
+    'a second file of the operator',
+    [backup(1, 5, after(0, 1)), backup(0, 0, null, 9)],
+    'ambiguous',
+  ],
+  ['the successor of a third cluster', [backup(1, 5), backup(2, 9, after(3, 7))], 'ambiguous'],
+  [
+    'two clusters that each claim to follow the other',
+    [backup(1, 5, after(2, 9)), backup(2, 9, after(1, 5))],
+    'ambiguous',
+  ],
+  [
+    'a cluster that has moved here member by member',
+    [backup(1, 5, mostlyAt('old')), backup(1, 9)],
+    '1@9',
+  ],
   ['a mistyped choice', [], 'missing', { restoreFrom: '1@4' }],
 ])('a location with %s', (_, backups, expected, choices = {}) => {
   const choice = chooseBackup({ backups, records: [] }, { ...HERE, ...choices });
@@ -199,6 +221,13 @@ test('a choice names the later backup that it passes over', () => {
   expect(passedOver([backup(1, 5), backup(2, 9, { token: 2 }, 9)])).toBe('2@9');
   expect(passedOver([backup(1, 5), backup(1, 6, {}, 9)], { restoreFrom: '1@5' })).toBe('1@6');
   expect(passedOver([backup(2, 9, after(1, 5), 1), backup(1, 5)])).toBeUndefined();
+  expect(
+    passedOver([
+      backup(1, 5),
+      backup(2, 9, { token: 2 }),
+      backup(3, 9, { voters: voters('there', 'x') }, 9),
+    ]),
+  ).toBeUndefined();
 });
 
 test('the successor of an earlier attempt does not outrank a repeated restore', () => {
@@ -220,4 +249,78 @@ test('each advised list of ignored clusters makes its choice act', () => {
   expect(chooseBackup(content, { ...HERE, ignoredClusters, restoreFrom: '1@5' })).toMatchObject({
     id: '1@5',
   });
+});
+
+const recordOf = (cluster: number, more: object) => ({ ...backup(cluster, 0).lineage!, ...more });
+
+test.each<[string, object, string, LineageChoices?]>([
+  ['a contest', recordOf(1, { contests: [2] }), 'contested'],
+  ['the contest of another token', recordOf(1, { contests: [2], token: 2 }), '2@9'],
+  [
+    'the contest of an ignored cluster',
+    recordOf(1, { contests: [2] }),
+    '2@9',
+    { ignoredClusters: [1] },
+  ],
+  ['the repeated restore of a third cluster', recordOf(3, { ...after(2, 0), sequence: 1 }), '2@9'],
+  [
+    'a repeated restore that has replaced a third',
+    recordOf(1, { ...after(3, 0), sequence: 1 }),
+    '2@9',
+  ],
+  ['a restore that was not repeated', recordOf(1, after(2, 0)), '2@9'],
+])('a cluster and its successor, with the record of %s', (_, record, expected, choices) => {
+  const content = {
+    backups: [backup(1, 5), backup(2, 9, after(1, 5))],
+    records: [record as Lineage],
+  };
+  const { id, why } = Object(chooseBackup(content, { ...HERE, ...choices }));
+  expect(id ?? why).toBe(expected);
+});
+
+test('the candidates say which have another token', () => {
+  const backups = [backup(1, 5, { token: 2 }), backup(2, 5), backup(3, 5, null)];
+  const { candidates } = Object(
+    chooseBackup({ backups, records: [] }, { ...HERE, restoreFrom: 'typo' }),
+  );
+  expect(candidates).toMatchObject([true, false, false].map(hasOtherToken => ({ hasOtherToken })));
+});
+
+test('a restore asks only voters with another name and address, of which a minority may be silent, or all after a choice', () => {
+  const content = { backups: [backup(1, 5, { voters: voters('here', 'abcd') })], records: [] };
+  const members = [...voters('moved', 'a'), { id: 1, name: 'renamed', address: 'b.here' }];
+  expect(chooseBackup(content, { token: 1, members })).toMatchObject({
+    undeclared: [{ name: 'c' }, { name: 'd' }],
+    silentMax: 2,
+  });
+  expect(chooseBackup(content, { ...HERE, restoreFrom: '1@5' })).toMatchObject({ silentMax: 1 });
+  expect(chooseBackup(content, { ...HERE, isRehearsal: true })).toMatchObject({ undeclared: [] });
+});
+
+test('a restored cluster records the newest backup of each that it replaces', () => {
+  const content = {
+    backups: [backup(2, 7, after(1, 5)), backup(2, 9, after(1, 5))],
+    records: [recordOf(3, {})],
+  };
+  expect(chooseBackup(content, { ...HERE, restoreFrom: '2@7' })).toMatchObject({
+    predecessors: [
+      { cluster: 2, newest: 9 },
+      { cluster: 3, newest: 0 },
+      { cluster: 1, newest: 5 },
+    ],
+  });
+});
+
+test.each<[string, Partial<Lineage>, LineageChoices]>([
+  ['by another token', { token: 2 }, {}],
+  ['by a rehearsal', { isRehearsal: true }, {}],
+  ['by an ignored cluster', {}, { ignoredClusters: [2] }],
+  ['before this rehearsal', {}, { isRehearsal: true }],
+])('a backup that was restored %s can be chosen as it is', (_, lineage, choices) => {
+  expect(
+    clustersToIgnore([backup(2, 9, { ...after(1, 5), ...lineage })], '1@5', {
+      ...HERE,
+      ...choices,
+    }),
+  ).toEqual([]);
 });

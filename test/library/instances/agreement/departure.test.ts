@@ -193,7 +193,7 @@ describe('at the end of a stop', () => {
     const m = readStandby();
     m.round();
     m.read();
-    expect([m.agreement.mayStop(), m.did]).toEqual([true, []]);
+    expect([m.agreement.mayStop(), m.record.wasRead]).toEqual([true, true]);
   });
 
   test.each<[string, (m: Member) => unknown]>([
@@ -213,4 +213,24 @@ describe('at the end of a stop', () => {
     end(m);
     expect(m.agreement.mayStop()).toBe(true);
   });
+});
+
+test('an outvoted member that leaves stays until a holder that stays is connected, and saves nothing that was unseen', () => {
+  const m = leaving();
+  m.round([{ ...WINNERS[0], isLeaving: true }, { state: 3 }]);
+  expect([releasedAfter(m, 0), m.agreement.departure.isSuperseded]).toEqual([[false], false]);
+  m.node.leader = 0;
+  expect([releasedAfter(m, 2000), m.agreement.departure.delaysLeave]).toEqual([[true], false]);
+  m.agreement.mayStop();
+  expect([m.did, m.agreement.mayStop()]).toEqual([['released'], true]);
+});
+
+test('an instance that is no member leaves at once, and an outvoted one asks for no round', async () => {
+  const m = compared().standBy();
+  m.round(WINNERS);
+  m.read();
+  leaving(m).step();
+  m.agreement.mayStop();
+  await m.clock.turn();
+  expect([m.did, m.verbs()]).toEqual([['released', '1 saves 1'], 'lost']);
 });

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { KontikiError } from '../../../../src/core/base/errors.ts';
-import { compared, type Member, WINNERS } from './member.ts';
+import { compared, type Member, REFUSAL, WINNERS } from './member.ts';
 
 function outvoted(before: (m: Member) => unknown = () => {}) {
   const m = compared();
@@ -232,3 +232,73 @@ describe('a restore', () => {
     expect([...seen, scans(), m.record.scanMs]).toEqual([1, 0, 0]);
   });
 });
+
+test('a state that lacks a command is given up unsaved, although it has answered', async () => {
+  const m = outvoted(answers);
+  m.record.recordMissed(20, MISSED);
+  await m.secure();
+  expect([m.did, m.copyFrom, m.record.beforeRestore(30, true)]).toEqual([[], 2, null]);
+});
+
+test('a slow save begins once, and covers only the reads before it', async () => {
+  const m = outvoted();
+  m.read();
+  m.step();
+  m.step(3000);
+  expect(m.problems).toContain('until it has the state');
+  await m.secure();
+  m.step();
+  expect([m.did, m.record.wasRead]).toEqual([['1 saves 1'], false]);
+  m.read();
+  expect(m.record.wasRead).toBe(true);
+});
+
+test.each([
+  [true, 0],
+  [false, 2],
+])(
+  'answers after the round count for the next one, unless their state was given up: %s',
+  async (isGivenUp, answered) => {
+    const m = outvoted();
+    m.answer();
+    await (isGivenUp ? m.secure().then(() => m.step()) : m.step());
+    await m.restore(2);
+    expect(m.round()).toMatchObject({ answered });
+  },
+);
+
+test('an outvoted state keeps only its difference in results, so that it can agree again', () => {
+  const m = outvoted(one => one.command(REFUSAL));
+  expect(m.record.presentPrint(false)).toMatchObject({ results: 0, refusals: 0 });
+});
+
+test.each<[string, (m: Member) => unknown]>([
+  ['fails', m => (m.machine.isSettled = false)],
+  ['meets an unknown command', m => m.record.recordMissed(20, MISSED)],
+  ['has a round that keeps the state', m => m.round()],
+])('no copy is made if the replay before a restore %s', async (_, replay) => {
+  const m = compared().standBy();
+  m.read();
+  m.store.replayUpTo = async () => void replay(m);
+  m.store.checkpoints.captureOwn = async () => m.did.push('copy');
+  await m.record.beforeRestore(30, true);
+  expect(m.did).toEqual([]);
+});
+
+test.each([
+  [true, false],
+  [false, true],
+])(
+  'a repeated difference is no problem of the last member (%s), but of a standby',
+  async (isMember, isProblem) => {
+    const m = compared();
+    for (const _ of [1, 2]) {
+      m.round(WINNERS);
+      m.step();
+      await m.restore(1);
+    }
+    m.step();
+    Object.assign(m, { isMember }).node.presentMembers = [];
+    expect(m.problems.includes('again and again')).toBe(isProblem);
+  },
+);

@@ -6,7 +6,7 @@ import {
 } from '../../../../src/library/instances/agreement/fingerprint.ts';
 import { keepState } from '../../../../src/library/instances/agreement/repair.ts';
 import { hasLoss } from '../../../../src/library/instances/agreement/table.ts';
-import { compared, Member, type Other, REFUSAL, WINNERS } from './member.ts';
+import { compared, Member, type Other, REFUSAL, RESULT, WINNERS } from './member.ts';
 
 describe('a member', () => {
   test('begins the first round once its types are known, and asks again after a second or in a new term', () => {
@@ -335,4 +335,79 @@ describe('two fingerprints with other results', () => {
       expect([differenceOf(a, b), differenceOf(b, a)]).toEqual([what, what]);
     },
   );
+});
+
+test('the checksums of the last 8,192 entries stay, and older ones go', () => {
+  const m = compared();
+  const indexes = Array.from({ length: 16_400 }, () => m.command());
+  const known = [0, -8192, -1].map(at => m.record.resultsAt(indexes.at(at)!));
+  expect(known).toEqual([
+    undefined,
+    expect.any(Number),
+    m.record.presentPrint(false).results >>> 0,
+  ]);
+});
+
+test('the checksum of results is a stored format, which other releases compare', () => {
+  const m = compared();
+  expect(m.record.resultsAt(m.command())).toMatchInlineSnapshot(`2470329606`);
+});
+
+test.each(['here', 'before a snapshot'])(
+  'a round covers the reads and answers before its index, and no later one: applied %s',
+  where => {
+    const seen = [false, true].map(isLater => {
+      const m = new Member();
+      const report = m.round()!;
+      const use = () => {
+        m.answer(where === 'here' ? RESULT : REFUSAL);
+        if (where === 'here') m.machine.tables.lastChangeIndex = null;
+        else m.machine.lastCommandIndex = 0;
+        m.record.recordRead();
+      };
+      if (!isLater) use();
+      const round = m.apply({ do: 'begin', expected: [1] });
+      if (isLater) use();
+      m.apply({ do: 'report', round, node: 1, report });
+      return [m.record.wasRead, m.round()!.answered > 0];
+    });
+    expect(seen).toEqual([
+      [false, false],
+      [true, true],
+    ]);
+  },
+);
+
+test('in an older cluster format a new member answers at once, stores no table, and leaves without a round', () => {
+  const m = new Member();
+  Object.assign(m.node, { formats: 8, admittedAt: 8 });
+  m.read();
+  m.agreement.handOver(9000, () => m.did.push('released'));
+  expect([
+    m.agreement.route(true),
+    m.record.encode(),
+    m.record.beforeRestore(30, true),
+    m.did,
+  ]).toEqual(['local', null, null, ['released']]);
+  expect(m.standBy().agreement.mayStop()).toBe(true);
+});
+
+test.each<[string, (m: Member) => unknown]>([
+  ['lacks a command', m => m.record.recordMissed(20, new Error() as never)],
+  ['leaves', m => m.agreement.handOver(9000, () => {})],
+])(
+  'a member that %s keeps stepping, and reports even before its types are known',
+  async (_, event) => {
+    const m = compared();
+    await m.clock.advance(1);
+    m.hasAnnouncedTypes = false;
+    event(m);
+    m.router.advances = 0;
+    await m.clock.advance(100);
+    expect([m.router.advances > 1, m.round() === undefined]).toEqual([true, false]);
+  },
+);
+
+test('of members that started together the lowest id answers, in any order of the reports', () => {
+  expect(compared([8, 7, 9].map(node => ({ node, since: 0 }))).record.table.answerer?.node).toBe(7);
 });

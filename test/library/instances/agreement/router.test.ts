@@ -95,8 +95,9 @@ describe('the router', () => {
     propose();
     apply();
     await clock.settle();
-    propose();
-    expect(take()).toBe('answered 8, result 8 2, forwarded within 5000, forwarded');
+    expect(take()).toBe('answered 8, result 8 2, forwarded within 5000');
+    router.own.proposeInSession(1, 1, Buffer.from('{}'), sink);
+    expect(take()).toBe('forwarded');
   });
 
   test.each([1999, 2000])(

@@ -150,6 +150,9 @@ describe('a session', () => {
       'ok ok ok ok ok ok ok ok',
       'read [ write! ] write',
     ],
+    ['SAVEPOINT a, SAVEPOINT typo, write, RELEASE a', 'ok ERROR ok ok', '[ write ]'],
+    ['no lock, SAVEPOINT a + write, write', 'LOCK_HELD LOCK_HELD ok', 'write'],
+    ['close, write', 'CLIENT_CLOSED', ''],
     ['defer, BEGIN, defer', 'ok ok ok', '[ defer'],
     [
       '-- nothing, PRAGMA synchronous = OFF, SELECT 1; SELECT 2, SELECT 2;',
@@ -268,6 +271,7 @@ describe('two callers of one connection', () => {
   test.each([
     ['BEGIN, write, ROLLBACK', 'write', '[ write undone] write', ''],
     ['BEGIN, write + write, COMMIT', 'BEGIN, read, COMMIT', '[ write write ] [ read ]', ''],
+    ['BEGIN, lock lost, write, read, ROLLBACK', 'wait', '[ undone]', 'failed'],
     ['off, write, on, read', 'write', 'write! write read', ''],
     ['BEGIN, wait, COMMIT', 'write, write', '[ write write ]', 'overlap'],
     ['BEGIN, wait, write + write, COMMIT', 'wait', '[ write write ]', ''],

@@ -1,5 +1,13 @@
 import { expect, test } from 'vitest';
-import { expiredUpTo, parseSegment, pathFrom, segmentName } from './chain.ts';
+import {
+  chainName,
+  expiredUpTo,
+  markName,
+  parseLink,
+  parseSegment,
+  pathFrom,
+  segmentName,
+} from './chain.ts';
 
 const segment = (after: number, last: number, [from, to]: string = 'aa') => ({
   after: { index: after, mark: from! },
@@ -52,4 +60,36 @@ test('only segments that no backup of their cluster can use expire', () => {
     0,
     0,
   ]);
+});
+
+test('a chain keeps only what follows its first backup, even if that is the newest', () => {
+  const backup = { cluster: 1, position: 30, log: { chain: 'log-1-30-a', mark: 'a', changed: 0 } };
+  expect(['log-1-30-a', 'log-1-29-a'].map(chain => expiredUpTo(chain, [backup], backup))).toEqual([
+    30,
+    Infinity,
+  ]);
+});
+
+test('a gap is named by its entries, and other files are no segments', () => {
+  expect(pathFrom(BACKUP, [segment(3, 5, 'bb'), segment(8, 9)]).problem).toContain('6 to 8');
+  expect(parseSegment('notes.txt')).toBeNull();
+});
+
+test("a backup's link is a stored format, and can name no other folder", () => {
+  const link = {
+    chain: chainName(1, 2, 71),
+    mark: markName({ index: 1, term: 3, value: 71 }),
+    changed: 4,
+  };
+  expect([parseLink(link), markName(undefined)]).toEqual([
+    { chain: 'log-1-2-1z', mark: '3.1z', changed: 4 },
+    '0',
+  ]);
+  for (const wrong of [
+    { chain: '../other' },
+    { chain: [link.chain] },
+    { mark: 3 },
+    { changed: '4' },
+  ])
+    expect(parseLink({ ...link, ...wrong })).toBeNull();
 });

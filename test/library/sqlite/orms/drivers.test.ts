@@ -48,6 +48,16 @@ describe.runIf(HAS_SQLITE)('sqlite3Driver()', () => {
     ]);
   });
 
+  test('takes a string in double quotes only in a read, and only if it is unambiguous', async () => {
+    const { cluster, call } = await open();
+    const get = (sql: string) => cluster.run(call('get', sql));
+    expect(
+      await get('SELECT "name" FROM sqlite_master WHERE type = "table" AND name LIKE "use%"'),
+    ).toEqual({ name: 'users' });
+    for (const sql of ['UPDATE users SET data = "typo"', 'SELECT (SELECT "id" FROM users), "id"'])
+      expect(String(await get(sql))).toContain('no such column');
+  });
+
   test('commits nothing that was sent with a failed BEGIN', async () => {
     const { cluster, call, count } = await open();
     cluster.partition([2, 3]);

@@ -75,6 +75,7 @@ export const ORMS: readonly Orm[] = [
       export const transaction = run => db.$transaction(run);
       export const countPosts = tx => tx.post.count();
       export const addPost = (tx, title) => tx.post.create({ data: { userId: 1, title } });
+      export const outer = db;
       export const deleteUsers = () => db.user.deleteMany();
       export const addDuplicate = () => db.user.create({ data: { email: 'a' } }).catch(error => error.code);
       export async function checkDriver() {
@@ -134,7 +135,13 @@ export const ORMS: readonly Orm[] = [
       export const transaction = run => db.transaction(run);
       export const countPosts = async tx => (await tx('posts').count({ n: '*' }))[0].n;
       export const addPost = (tx, title) => tx('posts').insert({ userId: 1, title });
+      export const outer = db;
       export const deleteUsers = () => db('users').del();
+      export async function checkDriver() {
+        // As after a crash in a migration without a transaction.
+        await db('knex_migrations_lock').update({ is_locked: 1 });
+        await (await import('./db.js?restarted')).db.destroy();
+      }
       export const addDuplicate = () => db('users').insert({ email: 'a' }).catch(error => [error.code, error.errno]);`,
     duplicate: ['SQLITE_CONSTRAINT', 19],
   },
@@ -154,6 +161,12 @@ export const ORMS: readonly Orm[] = [
       export const transaction = run => db.transaction(run);
       export const countPosts = transaction => Post.count({ transaction });
       export const addPost = (transaction, title) => Post.create({ userId: 1, title }, { transaction });
+      export const outer = null;
+      export async function checkDriver() {
+        const users = await User.bulkCreate([{ email: 'b', posts: [{ title: 'child' }] }, { email: 'c' }], { include: Post });
+        assert.deepEqual(users.map(user => user.id), await column('SELECT id FROM users WHERE id > 1 ORDER BY id'));
+        assert.equal(await Post.destroy({ where: { userId: users[0].id } }), 1);
+      }
       export const deleteUsers = () => User.destroy({ where: {} });
       export const addDuplicate = () => User.create({ email: 'a' }).catch(error => [error.name, ...error.fields]);`,
     duplicate: ['SequelizeUniqueConstraintError', 'email'],
@@ -174,6 +187,7 @@ export const ORMS: readonly Orm[] = [
       export const transaction = run => db.transaction(run);
       export const countPosts = tx => tx.count(Post);
       export const addPost = (tx, title) => tx.save(Post, { user: { id: 1 }, title });
+      export const outer = db.manager;
       export const deleteUsers = () => db.manager.delete(User, 1);
       export const addDuplicate = () => db.manager.save(User, { email: 'a' }).catch(error => [error.name, error.code]);`,
     duplicate: ['QueryFailedError', 'SQLITE_CONSTRAINT'],

@@ -68,6 +68,8 @@ describe.runIf(HAS_SQLITE)('the guide to ORMs', { timeout: 300_000 }, () => {
       expect(await replicas[0]!.call('column', required)).toContain('email');
       expect(await onAll(replicas, 'addDuplicate')).toEqual(Array(3).fill(orm.duplicate));
       if (orm.calls.includes('checkDriver')) await replicas[0]!.call('checkDriver');
+      if (orm.calls.includes('const outer'))
+        expect(await replicas[0]!.call('forgetTransaction')).toContain("caller's own transaction");
 
       await onAll(replicas, 'serve');
       const before = await commitMore(replicas);
@@ -105,6 +107,7 @@ describe.runIf(HAS_SQLITE)('the guide to ORMs', { timeout: 300_000 }, () => {
       import { config } from './libsql-config.js';
       const client = createClient(config);
       await runMigrations(() => client.execute("CREATE TABLE posts AS SELECT 'Hello'"));
+      if ((await runMigrations(() => client)) !== client) throw new Error('no result');
       console.log((await client.execute('SELECT * FROM posts')).rows[0][0]);
       await node.close();`,
     );

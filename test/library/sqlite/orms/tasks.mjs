@@ -31,6 +31,13 @@ const tasks = {
   ...orm,
   isLeader: () => node.isLeader,
   seen: () => seen,
+  forgetTransaction: () =>
+    orm
+      .transaction(async () => {
+        await orm.countPosts(orm.outer);
+        await orm.addPost(orm.outer, 'undone');
+      })
+      .catch(String),
   serve() {
     callers = Array.from({ length: 5 }, async (_, first) => {
       for (let i = first; isServing; i++) await request(i % 3 === 0);

@@ -11,6 +11,7 @@ import { HOLD_MS } from '../../../node/transactions/request.ts';
 import { currentTask, inOwnTask } from '../../../node/transactions/tasks.ts';
 import { runningTask } from '../running-task.ts';
 import { currentRequest } from '../with-request.ts';
+import { type Followed, follow, followedTransaction } from './followed-transaction.ts';
 import type { CounterOwner, Session } from './session.ts';
 
 const WAITING_MAX = 10_000;
@@ -70,11 +71,12 @@ export class Callers {
     return this.#reservation !== null && caller.reservation === this.#reservation;
   }
 
-  run<T>(caller: Caller, access: Access, call: () => Promise<T>): Promise<T> {
+  /** @param within The transaction to which the code after the result belongs, if it holds the write lock by then. */
+  run<T>(caller: Caller, access: Access, call: () => Promise<T>, within?: Followed): Promise<T> {
     const request = access === 'reserve' && !this.hasReserved(caller) && currentRequest();
     if (request) caller.byRequest ??= new Map([[request, caller]]);
     if (access === 'beside' || this.#reservation === null || this.hasReserved(caller))
-      return this.#start(caller, access, call, false);
+      return this.#start(caller, access, call, false, within);
     const calls = this.#waiting.get(caller) ?? [];
     if (calls.length === 0 && this.#waiting.size >= WAITING_MAX)
       return Promise.reject(overloadedError());
@@ -84,7 +86,7 @@ export class Callers {
       const start = (refusal?: unknown): void =>
         resolve(
           refusal === undefined
-            ? inContext(() => this.#start(caller, access, call, true))
+            ? inContext(() => this.#start(caller, access, call, true, within))
             : this.#start(caller, 'beside', () => Promise.reject(ownError(refusal)), true),
         );
       calls.push({ access, start });
@@ -108,6 +110,7 @@ export class Callers {
     access: Access,
     call: () => Promise<T>,
     hasWaited: boolean,
+    within?: Followed,
   ): Promise<T> {
     const joins = access !== 'beside' && this.#session.isInTransaction;
     if (joins && this.#reservation === null && (hasWaited || this.#overlaps(caller)))
@@ -124,8 +127,13 @@ export class Callers {
       return result;
     } finally {
       // These results may not have passed the node's queue, and then share their task with other callers.
-      if ((hasWaited || joins || reservation !== null) && caller.task !== currentTask())
+      const mayShare =
+        (hasWaited || joins || reservation !== null) && caller.task !== currentTask();
+      const isFollowed = within?.session.holdsWriteLock;
+      if (mayShare || (isFollowed && followedTransaction(within.source) !== within.session)) {
         await new Promise(resolve => inOwnTask(this.#clock, resolve));
+        if (isFollowed) follow(within);
+      }
       this.#count(caller, -1);
       const follower = this.current;
       follower.counters = caller.counters;

@@ -8,9 +8,10 @@ import type { Client } from '../client.ts';
 import { clientOf } from '../node-client.ts';
 import type { SqlClient, SqlSource } from '../sql-client.ts';
 import { LibsqlError, nestedBeginError, transactionClosedError } from './errors.ts';
-import { afterTransaction } from './outer-writes.ts';
+import { followedTransaction } from './followed-transaction.ts';
+import { afterTransaction, WRITES } from './outer-writes.ts';
 import { type Answer, type CounterOwner, Session } from './session.ts';
-import { SharedConnection } from './shared-connection.ts';
+import { type ConnectionOptions, SharedConnection } from './shared-connection.ts';
 import type {
   Arguments,
   BatchStatement,
@@ -42,21 +43,22 @@ export function libsqlClient(
 
 /** The last transaction that the calling function has begun. */
 const begunHere = new AsyncLocalStorage<Session>();
-const WRITES = ['change', 'write', 'boundary', 'savepoint'];
 const ignore = (): void => {};
 
-class SessionsClient implements LibsqlClient {
+export class SessionsClient implements LibsqlClient {
   closed = false;
   readonly protocol = 'file';
   readonly #client: Client;
   readonly #intMode: IntMode;
+  readonly #options: ConnectionOptions;
   readonly #others = new Set<Session>();
   #shared: SharedConnection;
 
-  constructor(client: Client, intMode: IntMode) {
+  constructor(client: Client, intMode: IntMode, options: ConnectionOptions = {}) {
+    this.#options = options;
     this.#client = client;
     this.#intMode = intMode;
-    this.#shared = new SharedConnection(client);
+    this.#shared = new SharedConnection(client, options);
   }
 
   execute(statement: LibsqlStatement, args?: Arguments): Promise<ResultSet> {
@@ -79,12 +81,12 @@ class SessionsClient implements LibsqlClient {
     return this.#call(() => this.#batch(statements, 'write', true));
   }
 
-  transaction(mode: TransactionMode = 'write'): Promise<LibsqlTransaction> {
+  transaction(mode: TransactionMode = 'write'): Promise<Transaction> {
     return this.#call(async () => {
       const begin = beginOf(mode);
       const [shared, turn] = [this.#shared, this.#afterOwn(begin)];
       const session = new Session(this.#client, { isTransaction: true });
-      begunHere.enterWith(session);
+      if (!this.#options.isFollowed) begunHere.enterWith(session);
       const open = async (caller: CounterOwner) => {
         const close = this.#register(session, shared, caller);
         await session.run(begin).catch(async error => {
@@ -93,7 +95,7 @@ class SessionsClient implements LibsqlClient {
         });
         return new Transaction(session, this.#intMode, shared, close);
       };
-      return shared.run('write', open, turn);
+      return shared.run('write', open, turn, session);
     });
   }
 
@@ -127,7 +129,7 @@ class SessionsClient implements LibsqlClient {
 
   reconnect(): void {
     this.close();
-    this.#shared = new SharedConnection(this.#client);
+    this.#shared = new SharedConnection(this.#client, this.#options);
     this.closed = false;
   }
 
@@ -136,8 +138,15 @@ class SessionsClient implements LibsqlClient {
     return Promise.reject(clientClosedError());
   }
 
+  /** The caller's transaction, which may have ended. */
+  get #own(): Session | undefined {
+    return this.#options.isFollowed
+      ? followedTransaction(this.#client.source)
+      : begunHere.getStore();
+  }
+
   #read(query: Query): Promise<Answer> {
-    const own = begunHere.getStore();
+    const own = this.#own;
     const holdsLock = (own?.holdsWriteLock && this.#others.has(own)) || this.#client.isInCallback;
     // A transaction may write what it has read here, so the read must see the transactions before it.
     return this.#shared.read(query, holdsLock, own?.isolate() ?? null);
@@ -148,7 +157,7 @@ class SessionsClient implements LibsqlClient {
    * other. It can't be refused at once: without a callback, a caller may have begun it beside the transaction.
    */
   #afterOwn(sql: string): Promise<void> | null {
-    const session = begunHere.getStore();
+    const session = this.#own;
     return session !== undefined && this.#others.has(session)
       ? afterTransaction(this.#client, session, sql)
       : null;
@@ -201,7 +210,7 @@ class SessionsClient implements LibsqlClient {
 
 type Close = (caller: CounterOwner) => Promise<void>;
 
-class Transaction implements LibsqlTransaction {
+export class Transaction implements LibsqlTransaction {
   readonly #session: Session;
   readonly #intMode: IntMode;
   readonly #shared: SharedConnection;
@@ -242,6 +251,10 @@ class Transaction implements LibsqlTransaction {
     });
   }
 
+  timedOut(): void {
+    this.#session.timedOut();
+  }
+
   rollback(): Promise<void> {
     this.#hasEnded = true;
     return this.#shared.run('beside', this.#close);
@@ -253,7 +266,7 @@ class Transaction implements LibsqlTransaction {
 
   #run<T>(call: (caller: CounterOwner) => Promise<T>): Promise<T> {
     if (this.closed) throw transactionClosedError();
-    return this.#shared.run('beside', call);
+    return this.#shared.run('beside', call, null, this.#session);
   }
 }
 

@@ -7,6 +7,9 @@ import { excerptOf } from '../../sql/excerpt.ts';
 import type { Client } from '../client.ts';
 import type { Session } from './session.ts';
 
+/** The kinds of statements that may need the write lock. */
+export const WRITES: readonly string[] = ['change', 'write', 'boundary', 'savepoint'];
+
 const IDLE_MS = 100;
 /** A transaction that has awaited a refused write goes on within this time. */
 const REACTION_MS = 10;

@@ -165,6 +165,12 @@ export class Session {
     );
   }
 
+  /** Tells the calls of whenEnded() that the transaction has exceeded a time limit of its ORM. */
+  timedOut(): void {
+    const error = new KontikiError('TIMEOUT', 'not-applied', 'the transaction has timed out.');
+    for (const waiter of this.#open?.waiters ?? []) waiter(error);
+  }
+
   /** As ROLLBACK, but does nothing outside a transaction. */
   rollBackIfOpen(): Promise<void> {
     return this.#inOrder(async () => {

@@ -7,36 +7,49 @@ import type { SqliteDatabase } from '../../machine/sqlite-database.ts';
 import type { Client } from '../client.ts';
 import { nodeOf } from '../sql-client.ts';
 import { type Access, Callers } from './callers.ts';
+import { followedTransaction } from './followed-transaction.ts';
 import { type Answer, type CounterOwner, Session, type SessionOptions } from './session.ts';
 
 const RESERVES = ['boundary', 'savepoint', 'keysOff'];
 const warned = new WeakSet<object>();
 
+export interface ConnectionOptions extends Pick<SessionOptions, 'isPooled'> {
+  /** Its transactions can be found by followedTransaction(). */
+  readonly isFollowed?: boolean;
+}
+
 export class SharedConnection {
   readonly session: Session;
   readonly #client: Client;
+  readonly #isFollowed: boolean;
   /** Null for the client of a transaction or a migrator, which has one caller, and for that of reports(). */
   readonly #callers: Callers | null;
 
-  constructor(client: Client, options: Pick<SessionOptions, 'isPooled'> = {}) {
+  constructor(client: Client, { isFollowed = false, ...options }: ConnectionOptions = {}) {
     const { source } = client;
     this.#client = client;
+    this.#isFollowed = isFollowed;
     this.session = new Session(client, { ...options, onFailure: this.#failed.bind(this) });
     // A pool gives each transaction its own connection, so all its callers belong to it.
     const onOverlap = options.isPooled ? () => {} : () => this.#warn();
     this.#callers = source && new Callers(this.session, nodeOf(source).inspector.clock, onOverlap);
   }
 
-  /** Runs the call after `turn`, once no other caller has reserved the connection. */
+  /** Runs the call after `turn`, once no other caller has reserved the connection. `own` is the session of a transaction(). */
   run<T>(
     access: Access,
     call: (caller: CounterOwner) => Promise<T>,
     turn: Promise<void> | null = null,
+    own?: Session,
   ): Promise<T> {
     const callers = this.#callers;
     if (callers === null) return turn?.then(() => call(this.session)) ?? call(this.session);
     const caller = callers.current;
-    const run = () => callers.run(caller, access, () => call(caller));
+    const source = this.#client.source!;
+    // A transaction also continues after a read on another connection.
+    const outer = this.#isFollowed ? followedTransaction(source) : undefined;
+    const within = this.#isFollowed ? { source, session: own ?? outer ?? this.session } : undefined;
+    const run = () => callers.run(caller, access, () => call(caller), within);
     return turn?.then(run) ?? run();
   }
 

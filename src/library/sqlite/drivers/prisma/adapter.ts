@@ -1,8 +1,9 @@
 // prismaAdapter(): Prisma's interface for driver adapters, on libsqlClient(). Prisma's own adapter runs one query at a time.
 
 import { checkNames, wrongValue } from '../../../../core/base/check-options.ts';
-import { libsqlClient } from '../libsql/client.ts';
-import type { LibsqlClient, LibsqlTransaction } from '../libsql/types.ts';
+import type { Client } from '../client.ts';
+import { SessionsClient, type Transaction } from '../libsql/client.ts';
+import type { LibsqlClient } from '../libsql/types.ts';
 import { clientOf } from '../node-client.ts';
 import type { SqlClient, SqlSource } from '../sql-client.ts';
 import {
@@ -45,6 +46,8 @@ export interface PrismaAdapter extends AdapterInfo {
   connect(): Promise<PrismaConnection>;
 }
 
+/** Prisma's default `timeout`, with a margin for a timer that fires early. */
+const PRISMA_TIMEOUT_MS = 4950;
 const INFO: AdapterInfo = { provider: 'sqlite', adapterName: 'kontiki' };
 
 /**
@@ -65,11 +68,12 @@ export function prismaAdapter(
   const client = clientOf(source).withHold(options.holdMs);
   return {
     ...INFO,
-    connect: async () => connectionOn(libsqlClient(client, { intMode: 'bigint' }), format),
+    connect: async () => connectionOn(client, format),
   };
 }
 
-function connectionOn(client: LibsqlClient, format: TimestampFormat): PrismaConnection {
+function connectionOn(source: Client, format: TimestampFormat): PrismaConnection {
+  const client = new SessionsClient(source, 'bigint', { isFollowed: true });
   return {
     ...queriesOn(client, format),
     executeScript: script => client.executeMultiple(script).catch(throwForPrisma),
@@ -79,13 +83,18 @@ function connectionOn(client: LibsqlClient, format: TimestampFormat): PrismaConn
           kind: 'InvalidIsolationLevel',
           level,
         });
-      return transactionOn(await client.transaction().catch(throwForPrisma), format);
+      return transactionOn(await client.transaction().catch(throwForPrisma), format, source);
     },
     dispose: async () => client.close(),
   };
 }
 
-function transactionOn(transaction: LibsqlTransaction, format: TimestampFormat): PrismaTransaction {
+function transactionOn(
+  transaction: Transaction,
+  format: TimestampFormat,
+  { clock }: Client,
+): PrismaTransaction {
+  const beganAt = clock?.now() ?? 0;
   const savepoint = (verb: string) => (name: string) =>
     transaction.executeMultiple(`${verb} ${name}`).catch(throwForPrisma);
   return {
@@ -93,8 +102,12 @@ function transactionOn(transaction: LibsqlTransaction, format: TimestampFormat):
     // Prisma then sends no COMMIT or ROLLBACK as text.
     options: { usePhantomQuery: true },
     commit: () => transaction.commit().catch(throwForPrisma),
-    // Prisma reports the callback's error in any case, and also rolls back from a timer.
-    rollback: () => transaction.rollback().catch(() => {}),
+    rollback() {
+      // Prisma's timer may come before the node's, and a write that the transaction awaits must fail then too.
+      if (clock && clock.now() - beganAt >= PRISMA_TIMEOUT_MS) transaction.timedOut();
+      // Prisma reports the callback's error in any case.
+      return transaction.rollback().catch(() => {});
+    },
     createSavepoint: savepoint('SAVEPOINT'),
     rollbackToSavepoint: savepoint('ROLLBACK TO'),
     releaseSavepoint: savepoint('RELEASE'),

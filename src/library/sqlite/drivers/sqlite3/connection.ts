@@ -2,8 +2,11 @@
 
 import type { Row, SqlValue } from '../../database.ts';
 import { exact } from '../../engine/query.ts';
+import { kindOf, statementsOf } from '../../sql/statements.ts';
 import type { Client } from '../client.ts';
 import { LibsqlError } from '../libsql/errors.ts';
+import { followedTransaction } from '../libsql/followed-transaction.ts';
+import { afterTransaction, WRITES } from '../libsql/outer-writes.ts';
 import { SharedConnection } from '../libsql/shared-connection.ts';
 import type { Arguments } from '../libsql/types.ts';
 import { queryFor } from '../libsql/values.ts';
@@ -15,24 +18,44 @@ export interface Sqlite3Result {
 }
 
 export class Sqlite3Connection extends SharedConnection {
+  readonly #client: Client;
+
   constructor(client: Client) {
-    super(client, { isPooled: true });
+    super(client, { isPooled: true, isFollowed: true });
+    this.#client = client;
   }
 
   /** @param parameters The values themselves, or one array or object of them. */
   async query(sql: string, parameters: readonly unknown[]): Promise<Sqlite3Result> {
     const query = queryFor(sql, argumentsOf(parameters) as Arguments);
-    const answer = query.kind === 'read' ? this.read(query, false, null) : this.write(query, null);
+    const answer =
+      query.kind === 'read'
+        ? this.read(query, false, null)
+        : this.write(query, this.#afterOwn(sql, [query.kind]));
     const { columns, rows, changes, rowId = 0n } = await answer.catch(throwWithErrno);
     const rowOf = (cells: SqlValue[]) =>
       Object.fromEntries(columns.map(({ name }, at) => [name, cellOf(cells[at]!)]));
     return { rows: rows.map(rowOf), changes, lastID: exact(rowId) };
   }
 
-  exec(script: string): Promise<void> {
-    return this.run('reserve', caller => this.session.runScript(script, caller)).catch(
+  async exec(script: string): Promise<void> {
+    const turn = this.#afterOwn(
+      script,
+      statementsOf(script).map(sql => kindOf(sql)),
+    );
+    return this.run('reserve', caller => this.session.runScript(script, caller), turn).catch(
       throwWithErrno,
     );
+  }
+
+  /** As in libsqlClient(), a write waits here for its caller's transaction on another connection. */
+  #afterOwn(sql: string, kinds: readonly string[]): Promise<void> | null {
+    if (this.session.isInTransaction || !kinds.some(kind => WRITES.includes(kind))) return null;
+    const own = followedTransaction(this.#client.source);
+    const turn = own ? afterTransaction(this.#client, own, sql) : null;
+    // Sequelize sends a ROLLBACK after a failed BEGIN.
+    if (kinds.includes('boundary')) turn?.catch(() => (this.session.allowsRollback = true));
+    return turn;
   }
 }
 

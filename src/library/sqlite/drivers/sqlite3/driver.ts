@@ -6,7 +6,9 @@ import { KontikiError } from '../../../../core/base/errors.ts';
 import type { Client } from '../client.ts';
 import { clientOf } from '../node-client.ts';
 import type { SqlClient, SqlSource } from '../sql-client.ts';
+import { currentRequest } from '../with-request.ts';
 import { Sqlite3Connection, type Sqlite3Result } from './connection.ts';
+import { withQuotedStrings } from './quoted-strings.ts';
 
 type Callback = (error: Error | null, result?: unknown) => void;
 
@@ -40,6 +42,8 @@ export interface Sqlite3Driver {
 }
 
 const [OPEN_READWRITE, OPEN_CREATE] = [2, 4];
+/** Sequelize's bulkCreate() returns ids only if the callback's `this` has a constructor of this name. A bundler could rename a class. */
+const STATEMENT = { name: 'Statement' };
 const ignore = (): void => {};
 
 /**
@@ -68,8 +72,8 @@ class Database extends EventEmitter implements Sqlite3Database {
   readonly filename: string;
   readonly #connection: Sqlite3Connection;
   readonly #running = new Set<Promise<void>>();
-  /** The last call of the code that runs now. Other calls run side by side, because Sequelize's requests share a connection. */
-  #previous: Promise<void> | null = null;
+  /** The last call of the code that runs now, for each withRequest(). Other calls run side by side, because Sequelize's requests share a connection. */
+  readonly #previous = new Map<object | undefined, Promise<void>>();
 
   constructor(client: Client, filename: string, mode?: number | Callback, callback?: Callback) {
     super();
@@ -133,20 +137,19 @@ class Database extends EventEmitter implements Sqlite3Database {
 
   #query(sql: string, rest: unknown[], pick: (rows: Sqlite3Result['rows']) => unknown): this {
     const callback = typeof rest.at(-1) === 'function' ? (rest.pop() as Callback) : undefined;
-    this.#inOrder(() => this.#connection.query(sql, rest)).then(
-      ({ rows, lastID, changes }) => callback?.call({ sql, lastID, changes }, null, pick(rows)),
+    this.#inOrder(() => withQuotedStrings(sql, text => this.#connection.query(text, rest))).then(
+      ({ rows, lastID, changes }) =>
+        callback?.call({ constructor: STATEMENT, sql, lastID, changes }, null, pick(rows)),
       error => this.#fail(error, callback),
     );
     return this;
   }
 
   #inOrder<T>(call: () => Promise<T>): Promise<T> {
-    if (this.#previous === null)
-      queueMicrotask(() => {
-        this.#previous = null;
-      });
-    const result = this.#previous?.then(call) ?? call();
-    this.#previous = result.then(ignore, error => {
+    if (this.#previous.size === 0) queueMicrotask(() => this.#previous.clear());
+    const request = currentRequest();
+    const result = this.#previous.get(request)?.then(call) ?? call();
+    const turn = result.then(ignore, error => {
       // The statements behind a BEGIN that has failed must not be committed alone.
       if (error instanceof KontikiError && !this.#connection.session.isInTransaction)
         throw new KontikiError(
@@ -156,9 +159,8 @@ class Database extends EventEmitter implements Sqlite3Database {
           { cause: error },
         );
     });
-    const ended: Promise<void> = this.#previous
-      .catch(ignore)
-      .then(() => void this.#running.delete(ended));
+    this.#previous.set(request, turn);
+    const ended: Promise<void> = turn.catch(ignore).then(() => void this.#running.delete(ended));
     this.#running.add(ended);
     return result;
   }

@@ -1,0 +1,118 @@
+// A write on another connection, from within a transaction or beside it.
+
+import { promisify } from 'node:util';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import {
+  database,
+  prismaAdapter,
+  sqlite3Driver,
+  sqliteDatabase,
+  withRequest,
+} from '../../../../src/library/sqlite/index.ts';
+import { testCluster } from '../../../../src/verify/testing/index.ts';
+import { HAS_SQLITE } from '../bank.ts';
+
+type Run = (sql: string) => Promise<unknown>;
+interface Driver {
+  run: Run;
+  begin(): Promise<{ run: Run; rollback(): Promise<unknown> }>;
+}
+type Connect = (...args: Parameters<typeof sqlite3Driver>) => Promise<Driver>;
+
+const ADD = 'INSERT INTO items VALUES (1)';
+
+const sqlite3: Connect = async (...args) => {
+  const { Database } = sqlite3Driver(...args);
+  const connect = (db = new Database('any')) => promisify(db.all.bind(db)) as Run;
+  return {
+    run: connect(),
+    async begin() {
+      const run = connect();
+      await run('BEGIN').catch(error => run('ROLLBACK').then(() => Promise.reject(error)));
+      return { run, rollback: () => run('ROLLBACK') };
+    },
+  };
+};
+
+const prisma: Connect = async (...args) => {
+  const db = await prismaAdapter(...args).connect();
+  const on = (target: Pick<typeof db, 'queryRaw'>) => (sql: string) =>
+    target.queryRaw({ sql, args: [], argTypes: [] });
+  return { run: on(db), begin: () => db.startTransaction().then(tx => ({ ...tx, run: on(tx) })) };
+};
+
+async function open(connect: Connect, holdMs = 5000) {
+  const cluster = await testCluster(3, { machine: () => sqliteDatabase(), logger: { warn() {} } });
+  onTestFinished(() => cluster.close());
+  await cluster.run(database(cluster).exec('CREATE TABLE items (n)'));
+  const node = cluster.node(1);
+  const db = await connect(node, { holdMs });
+  /** Returns the callback's result or error. */
+  const within = async (
+    callback: (tx: Awaited<ReturnType<Driver['begin']>>) => Promise<unknown>,
+  ) => {
+    // As in the ORMs, the callback does not inherit the async context of the BEGIN.
+    const tx = await Promise.resolve().then(db.begin);
+    return callback(tx).catch(String).finally(tx.rollback);
+  };
+  const pause = (ms: number) =>
+    new Promise<void>(resolve => node.inspector.clock.after(ms, resolve));
+  const count = async () =>
+    (await cluster.run(database(node).run('UPDATE items SET n = 2'))).changes;
+  return { cluster, node, db, within, pause, count };
+}
+
+describe.runIf(HAS_SQLITE).each(Object.entries({ sqlite3, prisma }))('%s', (_, connect) => {
+  test.each<[string, (db: Driver, own: Run) => Promise<unknown>]>([
+    ['a write', (db, own) => own(ADD).then(() => db.run(ADD))],
+    ['a read and a write', db => db.run('SELECT * FROM items').then(() => db.run(ADD))],
+    ['another transaction', db => db.begin()],
+  ])('a transaction that awaits %s fails whole, and early the next time', async (_, mistake) => {
+    const { cluster, db, within, count } = await open(connect);
+    for (const text of ['ran out of time', 'deadlocked there before'])
+      expect(await cluster.run(within(tx => mistake(db, tx.run)))).toContain(text);
+    expect(await count()).toBe(0);
+  });
+
+  test('commits the same write for other requests, also if they resume with the transaction', async () => {
+    const { cluster, node, db, within, pause, count } = await open(connect);
+    for (let round = 0; round < 2; round++) {
+      const shared = pause(50).then(() => db.run('SELECT 1'));
+      let resume!: () => void;
+      const resumed = new Promise<void>(resolve => (resume = resolve));
+      const [error] = await cluster.run(
+        Promise.all([
+          within(tx =>
+            shared
+              .then(() => tx.run(ADD))
+              .then(resume)
+              .then(() => db.run(ADD)),
+          ),
+          shared.then(() => db.run('SELECT 1')).then(() => db.run(ADD)),
+          pause(90).then(() => db.run(ADD)),
+          withRequest(node, () => resumed.then(() => db.run(ADD))),
+        ]),
+      );
+      expect(error).toContain("caller's own transaction");
+    }
+    expect(await count()).toBe(6);
+  });
+
+  test('commits a write that the transaction does not await', async () => {
+    const { cluster, db, within, pause, count } = await open(connect);
+    let write!: Promise<unknown>;
+    const slow = within(() => {
+      write = db.run(ADD);
+      return pause(1000);
+    });
+    await cluster.run(slow.then(() => write));
+    expect(await count()).toBe(1);
+  });
+});
+
+test.runIf(HAS_SQLITE)("an awaited write also fails at Prisma's own time limit", async () => {
+  const { cluster, db, within, pause, count } = await open(prisma, 8000);
+  const ended = within(tx => Promise.all([db.run(ADD), pause(5000).then(tx.rollback)]));
+  expect(await cluster.run(ended)).toContain('ran out of time');
+  expect(await count()).toBe(0);
+});

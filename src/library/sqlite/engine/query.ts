@@ -120,14 +120,19 @@ function rowsOf(statement: NativeStatement, query: Query): Row[] {
   return row === undefined ? [] : [row];
 }
 
-function rowsWithin(budget: { bytes: number }, source: Iterable<Row>): Row[] {
+function rowsWithin(budget: { bytes: number }, source: IterableIterator<Row>): Row[] {
   const rows: Row[] = [];
   let left = budget.bytes;
-  for (const row of source) {
-    for (const cell of Object.values(row))
-      left -= CELL_BYTES + ((cell as string | null)?.length ?? 0);
-    if (left < 0) throw overBudgetError(budget.bytes);
-    rows.push(row);
+  try {
+    for (const row of source) {
+      for (const cell of Object.values(row))
+        left -= CELL_BYTES + ((cell as string | null)?.length ?? 0);
+      if (left < 0) throw overBudgetError(budget.bytes);
+      rows.push(row);
+    }
+  } finally {
+    // A loop does not close an iterator that throws, and the statement's next run would then fail with this run's error.
+    source.return?.();
   }
   budget.bytes = left;
   return rows;

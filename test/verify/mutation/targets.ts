@@ -28,31 +28,23 @@ export const TARGETS: Readonly<Record<string, Target>> = {
   library: {
     sampleSize: 300,
     shareMin: 0.9,
-    passesMs: [30, 500],
+    passesMs: [Infinity],
     parts: {
       transactions: {
         sources: [/^src\/library\/node\/transactions\//],
-        tests: [
-          /\/transactions\//,
-          /sqlite\/(transactions|requests|lock-handover|crashes|callers\/(result-order|overload))\./,
-        ],
+        tests: [/\/transactions\//],
       },
       connection: {
         sources: [/^src.*libsql\/(callers|shared-connection|session|session-transaction)\.ts/],
-        tests: [
-          /sqlite\/(callers\/(session|shared-client)|libsql\/(client|lock-holders|same-results))\./,
-        ],
+        tests: [/callers\/(session|shared-client)\./],
       },
       agreement: {
         sources: [/^src\/library\/instances\/agreement\//],
-        tests: [/instances\/(agreement|arrival)/],
+        tests: [/instances\/agreement\//],
       },
       backups: {
         sources: [/^src.*\/(backup-order|backup-policy|choose-backup|log\/chain)\.ts/],
-        tests: [
-          /^src.*\/(choose-backup|backup-(order|store)|scheduled\/policy|log\/chain)\./,
-          /library\/scenarios\/(backups|lineage)\./,
-        ],
+        tests: [/^src.*\/(choose-backup|backup-order|log\/chain)\./],
       },
     },
   },

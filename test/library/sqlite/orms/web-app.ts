@@ -1,6 +1,8 @@
 // Follows docs/guide/web-app.md in a project of the guide to ORMs. Only ports and placeholders are replaced.
 
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { connect } from 'node:net';
 import { dirname, resolve } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
 import { commandsIn, samplesOf } from '../../../compat/docs/pages.ts';
@@ -63,6 +65,7 @@ export async function followWebGuide(project: Project, orm: string): Promise<voi
     await Promise.all([...nodes.values()].map(node => node.says('serves port')));
     const pid = /process (\d+)/.exec(nodes.get('1')!.output)![1]!;
     if (line.startsWith('export ')) exported += `${line}\n`;
+    else if (line === 'kill PID') await stopUnderLoad(nodes.get('1')!, Number(withPorts('8001')));
     else if (line.includes(' status ')) expect(await repeat(line)).toMatch(/^healthy/);
     else if (line.includes('--find')) before = (await repeat(line)).split('\t')[0]!;
     else {
@@ -72,6 +75,24 @@ export async function followWebGuide(project: Project, orm: string): Promise<voi
     }
   }
   expect(lists).toEqual(['First', 'First,Second', 'First,Second,Third']);
-  await nodes.get('3')!.kill('SIGTERM');
-  await nodes.get('3')!.ended();
+}
+
+/** A connection that is busy at the signal must be told to close, or a proxy would use it forever. */
+async function stopUnderLoad(node: RunningProgram, port: number): Promise<void> {
+  const socket = connect(port, '127.0.0.1');
+  onTestFinished(() => void socket.destroy());
+  const head = 'HEAD /posts HTTP/1.1\r\nHost: blog\r\n';
+  socket.write(`${head}\r\n${head}`);
+  await once(socket, 'data');
+  const killed = node.kill('SIGTERM');
+  const isRefused = () =>
+    fetch(`http://127.0.0.1:${port}/ready`, { method: 'HEAD' }).then(
+      () => null,
+      () => true,
+    );
+  await until('the server stops listening', isRefused, 60_000);
+  socket.write('\r\n');
+  expect(`${await once(socket, 'data')}`).toMatch(/200 OK.*connection: close/is);
+  await killed;
+  await node.ended();
 }

@@ -494,7 +494,7 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     meaning:
       'A transaction has waited more than 5 seconds for the write lock of the database. Reads continue.',
     advice:
-      'An announced hold, as of a migration, ends by itself. If its machine has failed, start that node to end it sooner. Otherwise keep slow work out of transactions.',
+      'An announced hold, as of a migration, ends by itself. If its machine has failed, start that node to end it sooner. Otherwise keep slow work out of transactions, and under overload limit the open requests.',
   },
   ROLLBACK_MISSING: {
     only: 'library',

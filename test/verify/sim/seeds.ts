@@ -460,7 +460,7 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     },
   },
   {
-    seed: 98,
+    seed: 139,
     why: 'a leader counts on its own election timeout, and the others wait less',
     broken: 'A-26',
     undo: [

@@ -139,7 +139,9 @@ function diskSummaryOf(plan: Plan, members: DiskMembers | null): string {
 function firstStateOf({ options: { machine, refuseEmptyCluster } }: Plan): string {
   if (refuseEmptyCluster) return 'never starts an empty cluster';
   const source = machine && describeMachine(machine).importSource;
-  return source ? `without data or a backup, imports ${source.name}` : 'may start an empty cluster';
+  return source
+    ? `without data or a backup, imports ${source.name}`
+    : 'starts an empty cluster if no member or backup has data';
 }
 
 function securityOf({ options: { secret, tls } }: Plan): string[] {

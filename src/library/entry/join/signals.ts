@@ -109,7 +109,7 @@ async function drain(joined: Joined): Promise<void> {
   if (node.isClosing) return;
   joined.log(
     'warn',
-    'a signal has stopped the jobs, but the node is still open and keeps the process alive. The application has its own signal handler, so it must call node.close().',
+    'a signal has stopped the jobs, but the node is still open and keeps the process alive. The application has its own signal handler, so it must call node.close() once its requests have finished.',
   );
 }
 

@@ -281,6 +281,11 @@ describe('each node', () => {
     expect(w.rows).toEqual([]);
   });
 
+  test('ignores a repeated request of the holder, which would otherwise wait for itself', () => {
+    const w = new LoneWriter();
+    expect([w.other('acquire'), w.other('acquire')]).toEqual([true, false]);
+  });
+
   test('stops at a commit that it can not repeat, and names its index', () => {
     const w = new LoneWriter();
     expect(() => w.other('commit', { takes: true, next: 'free', writes: 5 })).toThrow(

@@ -311,6 +311,14 @@ describe('single statements', () => {
     expect(w.sent).toEqual(['takes free a', 'acquire', 'pass b']);
   });
 
+  test('keep their order if a later one learns of the refusal first', async () => {
+    const { w, run } = await caughtUp();
+    let runs = 0;
+    const overtake = () => ++runs === 1 && w.other('commit', { takes: true, next: 'free' });
+    await w.done(Promise.all([run('a'), run('b', overtake)]));
+    expect(w.rows.join('')).toBe('0ab');
+  });
+
   test('get no second attempt after their own error, or with an aborted signal', async () => {
     const { w, run } = await caughtUp();
     let runs = 0;

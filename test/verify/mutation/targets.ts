@@ -36,7 +36,7 @@ export const TARGETS: Readonly<Record<string, Target>> = {
       },
       connection: {
         sources: [/^src.*libsql\/(callers|shared-connection|session|session-transaction)\.ts/],
-        tests: [/callers\/(session|shared-client)\./],
+        tests: [/callers\/(session|shared-client)\./, /orms\/outer-writes/],
       },
       agreement: {
         sources: [/^src\/library\/instances\/agreement\//],

@@ -187,6 +187,11 @@ test.each<[string, StoredBackup[], string, LineageChoices?]>([
     [backup(1, 5, mostlyAt('old')), backup(1, 9)],
     '1@9',
   ],
+  [
+    'a cluster that has since left its only declared address',
+    [backup(1, 5, mostlyAt('old')), backup(1, 9, { voters: voters('old') })],
+    'ambiguous',
+  ],
   ['a mistyped choice', [], 'missing', { restoreFrom: '1@4' }],
 ])('a location with %s', (_, backups, expected, choices = {}) => {
   const choice = chooseBackup({ backups, records: [] }, { ...HERE, ...choices });

@@ -91,7 +91,7 @@ describe('a member', () => {
     ['another member', 3, [2, 3], 1000],
     ['the answerer', 2, [2], 5000],
     ['an answerer that is not connected', 2, [3], 1000],
-    ['a removed member', 9, [2, 3], 0],
+    ['a removed member', 4, [2, 3], 0],
   ])('ends a round that waits for %s', (_, node, presentMembers, ms) => {
     const m = compared();
     m.node.presentMembers = presentMembers;

@@ -272,6 +272,18 @@ describe('two callers of one connection', () => {
     ['BEGIN, write, ROLLBACK', 'write', '[ write undone] write', ''],
     ['BEGIN, write + write, COMMIT', 'BEGIN, read, COMMIT', '[ write write ] [ read ]', ''],
     ['BEGIN, lock lost, write, read, ROLLBACK', 'wait', '[ undone]', 'failed'],
+    [
+      'off, turn, turn, BEGIN, COMMIT, write, write',
+      'turn, turn, turn, read',
+      '[ ] read write! write!',
+      '',
+    ],
+    [
+      'BEGIN, turn, turn, turn, write',
+      'turn, turn, turn, turn, as holder',
+      '[ write read',
+      'unqueued,overlap',
+    ],
     ['off, write, on, read', 'write', 'write! write read', ''],
     ['BEGIN, wait, COMMIT', 'write, write', '[ write write ]', 'overlap'],
     ['BEGIN, wait, write + write, COMMIT', 'wait', '[ write write ]', ''],
@@ -287,6 +299,7 @@ describe('two callers of one connection', () => {
     const [{ clock }, shared] = [client, new SharedConnection(client as never)];
     const steps: Record<string, () => unknown> = {
       wait: () => pause(clock, 1),
+      turn: () => new Promise(resolve => inOwnTask(clock, resolve)),
       age: () => clock.skip(5000),
       read: () => shared.read(query('read'), false, null),
       'as holder': () => shared.read(query('read'), true, null),

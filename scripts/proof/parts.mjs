@@ -87,7 +87,7 @@ export function proofParts(isNight) {
         seeded('1-500', 'test/core/scenarios/membership-storm.long.test.ts'),
         seeded('4-300', 'test/library/scenarios/lineage.long.test.ts', '-t', 'seed'),
       ),
-      'sqlite-model': step(40, seeded('31-1000', 'test/library/sqlite/model.long.test.ts')),
+      'sqlite-model': step(40, seeded('17-1000', 'test/library/sqlite/model.long.test.ts')),
       fuzz: step(10 + fuzzRounds / 5, [
         ...vitest('test/verify/fuzz'),
         { KONTIKI_FUZZ_ROUNDS: `${fuzzRounds}`, NODE_OPTIONS: '--max-old-space-size=512' },

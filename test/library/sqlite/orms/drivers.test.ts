@@ -130,4 +130,26 @@ describe.runIf(HAS_SQLITE)('for Prisma', () => {
     };
     expect((await adapter.queryRaw(query)).rows).toEqual([args]);
   });
+
+  test('dates that are numbers need a stated format, because all would compare as earlier than any text', async () => {
+    const { cluster, db } = await memoryCluster(1);
+    await db.exec(`CREATE TABLE _prisma_migrations (at DATETIME); INSERT INTO _prisma_migrations VALUES (5);
+      CREATE VIRTUAL TABLE words USING fts5(text);
+      CREATE TABLE "Order" (id INTEGER, "paid at" datetime);
+      INSERT INTO "Order" VALUES (1, NULL), (2, CURRENT_TIMESTAMP)`);
+    await prismaAdapter(cluster).connect();
+    await db.transaction(async tx => void (await prismaAdapter(tx).connect()));
+    await db.run('INSERT INTO "Order" VALUES (3, 1700000000000)');
+    await expect(prismaAdapter(cluster).connect()).rejects.toThrow(/Order.paid at .*unixepoch-ms/);
+    await prismaAdapter(cluster, { timestampFormat: 'iso8601' }).connect();
+  });
 });
+
+test.skipIf(!HAS_SQLITE)(
+  'sqlite3Driver() refuses to be opened as TypeORM 0.3 does it',
+  async () => {
+    const { cluster } = await memoryCluster(1);
+    const { Database } = sqlite3Driver(cluster).verbose();
+    expect(() => new Database('any')).toThrow('typeormDataSource()');
+  },
+);

@@ -46,7 +46,7 @@ async function open(connect: Connect, holdMs = 5000) {
   onTestFinished(() => cluster.close());
   await cluster.run(database(cluster).exec('CREATE TABLE items (n)'));
   const node = cluster.node(1);
-  const db = await connect(node, { holdMs });
+  const db = await cluster.run(connect(node, { holdMs }));
   /** Returns the callback's result or error. */
   const within = async (
     callback: (tx: Awaited<ReturnType<Driver['begin']>>) => Promise<unknown>,

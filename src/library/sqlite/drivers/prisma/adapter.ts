@@ -6,6 +6,7 @@ import { SessionsClient, type Transaction } from '../libsql/client.ts';
 import type { LibsqlClient } from '../libsql/types.ts';
 import { clientOf } from '../node-client.ts';
 import type { SqlClient, SqlSource } from '../sql-client.ts';
+import { refuseNumericDates } from './stored-dates.ts';
 import {
   adapterError,
   type PrismaQuery,
@@ -68,7 +69,10 @@ export function prismaAdapter(
   const client = clientOf(source).withHold(options.holdMs);
   return {
     ...INFO,
-    connect: async () => connectionOn(client, format),
+    async connect() {
+      if (options.timestampFormat === undefined) await refuseNumericDates(client);
+      return connectionOn(client, format);
+    },
   };
 }
 

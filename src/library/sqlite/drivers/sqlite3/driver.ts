@@ -38,6 +38,7 @@ export interface Sqlite3Driver {
   ) => Sqlite3Database;
   readonly OPEN_READWRITE: number;
   readonly OPEN_CREATE: number;
+  /** Its `Database` throws, because TypeORM 0.3 opens connections in this way. Use typeormDataSource(). */
   verbose(): Sqlite3Driver;
 }
 
@@ -63,9 +64,16 @@ export function sqlite3Driver(
     Database: Database.bind(null, client),
     OPEN_READWRITE,
     OPEN_CREATE,
-    verbose: () => driver,
+    verbose: () => ({ ...driver, Database: refuseTypeorm as never }),
   };
   return driver;
+}
+
+/** Of the ORMs, only TypeORM 0.3 calls verbose(). It would hide an error of that call itself. */
+function refuseTypeorm(): never {
+  throw invalid(
+    "TypeORM needs typeormDataSource() in place of sqlite3Driver(), or a rollback could undo other requests' writes. Without TypeORM, leave out verbose().",
+  );
 }
 
 class Database extends EventEmitter implements Sqlite3Database {

@@ -18,7 +18,8 @@ export async function liveOnCompose(lab: Lab): Promise<void> {
   const compose = (...args: string[]) => lab.run(['docker-compose', '-f', FILE, ...args]);
   const kontiki = (...args: string[]) => compose('exec', '-T', 'a', 'kontiki', ...args);
   const up = async () => {
-    await compose('up', '--wait', `--wait-timeout=${TIMEOUT_SECONDS}`);
+    // On podman, Compose would otherwise replace the running members too.
+    await compose('up', '--no-recreate', '--wait', `--wait-timeout=${TIMEOUT_SECONDS}`);
     await eventually('three members are healthy', () => kontiki('status'));
   };
 
@@ -37,10 +38,13 @@ export async function liveOnCompose(lab: Lab): Promise<void> {
   const writes = new Writes(async () => output, stored);
   try {
     await writes.during('kill a member, and delete its volume', async () => {
+      const others = async () => (await compose('ps', '--quiet', 'a', 'c')).split('\n').sort();
+      const before = await others();
       await compose('kill', 'b');
       await compose('rm', '--force', '--stop', 'b');
       await podman(lab, 'volume', 'rm', 'kontiki_data-b');
       await up();
+      assert.deepEqual(await others(), before, 'other members were replaced');
     });
     const downAndUp = () => compose('down').then(up);
     await writes.during('down and up', downAndUp, { losesMajority: true });

@@ -175,8 +175,9 @@ describe('a voter that cannot apply a command', () => {
 });
 
 describe('results', () => {
-  test('the wording of a refusal is not compared', async () => {
-    const c = await start();
+  test.each([9, 10])('the wording of a refusal is not compared in format %i', async format => {
+    bootstrapInFormat(format);
+    const c = await start({ finishUpgrade: false });
     for (const id of ALL) {
       await c.deploy({ refusal: 'No, sorry.' }, id);
       for (const _ of [1, 2])

@@ -34,9 +34,9 @@ export const CARELESS_MUTANTS: readonly Mutant[] = [
   planted(
     'wording-compared',
     'a reworded refusal counts as a different result',
-    'results/divergence-check.ts',
-    'ignoresWording ? withoutWording(reply) : reply',
-    'reply',
+    'results/result-hasher.ts',
+    'this.#compute(withoutWording(reply))',
+    'this.#compute(reply)',
   ),
   {
     ...planted(

@@ -15,7 +15,8 @@ test.each([1, 2, 3, 4, 5])(
     const errors: string[] = [];
     const logger = { error: (text: string) => void errors.push(text) };
     const busyMsMax = (plan.tickMs * plan.electionTicks) / 2;
-    const platform = createPlatform({ seed }, plan, { busyMsMax, logger });
+    // The default lease. With a journal, a renewal of the simulator's short one lasts 1.2 s, which two such pauses can use up.
+    const platform = createPlatform({ seed }, plan, { busyMsMax, logger, leaseMs: 10_000 });
     const pods = platform.start(50);
     await platform.until('readiness', () => pods.every(({ isReady }) => isReady));
     const readyMs = platform.parts.world.nowMs;

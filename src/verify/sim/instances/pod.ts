@@ -47,6 +47,8 @@ export interface PodParts {
   readonly refusing: Set<string>;
   /** Each pod blocks its event loop for up to this long, again and again. */
   readonly busyMsMax?: number;
+  /** In place of LEASE_MS, for runs without faults. */
+  readonly leaseMs?: number;
   readonly logger?: Logger;
   readonly world: World;
   readonly wires: BatchedNetwork;
@@ -185,7 +187,7 @@ export class Pod {
         checkpoint: {
           store: checkpoints.for(this.process, lease !== null),
           ...CHECKPOINT_MS,
-          leaseMs: LEASE_MS,
+          leaseMs: this.#parts.leaseMs ?? LEASE_MS,
           requireLease: lease === 'required',
         },
       }),

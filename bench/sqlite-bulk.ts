@@ -1,9 +1,10 @@
 // Large and slow statements on three nodes that all write: their memory, and the time for which the writes stop.
-// It needs room for about eight times the database.
+// It needs room for about ten times the database.
 //
 //   npm run bench -- sqlite-bulk [--batches 10000] [--gigabytes 1]
 
 import { cpus, loadavg } from 'node:os';
+import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { requireLinux, requireNode } from './peers/set-up.ts';
 import { SqliteNodes } from './peers/sqlite/nodes.ts';
@@ -14,6 +15,7 @@ const SCHEMA = `CREATE TABLE visits (node); CREATE TABLE mails (id INTEGER PRIMA
   CREATE TABLE events (id INTEGER PRIMARY KEY, a, b, c, d, e, f, g, h, i)`;
 const ADD_10_MB = `WITH n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 5000)
   INSERT INTO mails (folder, body) SELECT i, zeroblob(1950) FROM n`;
+const UPDATE_ALL = 'UPDATE mails SET folder = -folder';
 /** It takes no processor time, so the nodes run it side by side, as on machines of their own. */
 const BLOCK_4_S = 'INSERT INTO visits VALUES (block(4000))';
 
@@ -49,9 +51,19 @@ await step(`${batches} different batch inserts`, async () => {
 await step(`write ${gigabytes} GB`, async () => {
   for (let i = 0; i < 100 * gigabytes; i++) await first.call('runWithHold', ADD_10_MB);
 });
-await step('update every row', () =>
-  first.call('runWithHold', 'UPDATE mails SET folder = -folder'),
-);
+await step('update every row', () => first.call('runWithHold', UPDATE_ALL));
+console.log(`\nThe update takes one plain SQLite ${(await plainSeconds()).toFixed(1)} s.`);
+
+async function plainSeconds(): Promise<number> {
+  for (const worker of workers) await worker.stop('SIGKILL');
+  const { DatabaseSync } = await import('node:sqlite');
+  using db = new DatabaseSync(join(testbed.directory, 'plain.db'));
+  db.exec(`PRAGMA journal_mode = WAL; ${SCHEMA}`);
+  for (let i = 0; i < 100 * gigabytes; i++) db.exec(ADD_10_MB);
+  const began = performance.now();
+  db.exec(UPDATE_ALL);
+  return (performance.now() - began) / 1000;
+}
 
 async function step(title: string, work: () => Promise<unknown>): Promise<void> {
   const highest = async (name: string) =>

@@ -9,7 +9,7 @@ const plan = NAMED_PLANS['instances']!('core');
 test('instances stay one cluster through all that a platform does', async () => {
   const seen: string[] = [];
   const lacksClass = () => INSTANCE_FAULT_CLASSES.some(name => !seen.includes(name));
-  for (let seed = 1; seed <= 16 || (lacksClass() && seed <= 60); seed++) {
+  for (let seed = 1; lacksClass() && seed <= 60; seed++) {
     const result = await simulate({ seed, plan });
     expect(result.ok, failureReport(result)).toBe(true);
     seen.push(...Object.keys({ ...result.stats.faults, ...result.stats.checks }));

@@ -6,6 +6,7 @@
 import { cpus, loadavg } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { sqlite } from '../src/library/sqlite/native.ts';
 import { requireLinux, requireNode } from './peers/set-up.ts';
 import { SqliteNodes } from './peers/sqlite/nodes.ts';
 import { Testbed } from './peers/testbed.ts';
@@ -56,13 +57,14 @@ console.log(`\nThe update takes one plain SQLite ${(await plainSeconds()).toFixe
 
 async function plainSeconds(): Promise<number> {
   for (const worker of workers) await worker.stop('SIGKILL');
-  const { DatabaseSync } = await import('node:sqlite');
-  using db = new DatabaseSync(join(testbed.directory, 'plain.db'));
+  const db = new (sqlite().DatabaseSync)(join(testbed.directory, 'plain.db'));
   db.exec(`PRAGMA journal_mode = WAL; ${SCHEMA}`);
   for (let i = 0; i < 100 * gigabytes; i++) db.exec(ADD_10_MB);
   const began = performance.now();
   db.exec(UPDATE_ALL);
-  return (performance.now() - began) / 1000;
+  const seconds = (performance.now() - began) / 1000;
+  db.close();
+  return seconds;
 }
 
 async function step(title: string, work: () => Promise<unknown>): Promise<void> {

@@ -101,7 +101,7 @@ export function proofParts(isNight) {
         node('scripts/lab.mjs', 'test/verify/lab-kit/fixture-raft.ts', '--seeds', '50'),
         node('scripts/lab.mjs', '--seeds', '10'),
       ),
-      'lab-mutants': step(40, tsx('test/verify/lab-kit/mutation/measure.ts')),
+      'lab-mutants': step(60, tsx('test/verify/lab-kit/mutation/measure.ts')),
       mutation: step(
         120,
         ...['core', 'library'].map(name => node('test/verify/mutation/measure.ts', name)),

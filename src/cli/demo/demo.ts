@@ -118,6 +118,8 @@ class Demo {
       if (leader !== null) {
         const electedMs = Math.round(performance.now() - startedAt);
         await Promise.all(nodes.map(node => node.server?.ready));
+        // On a busy machine, the leader may have stepped down meanwhile.
+        if (this.#cluster.leader !== leader) continue;
         this.#leader = leader;
         this.#term = leader.term;
         return electedMs;

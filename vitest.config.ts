@@ -21,6 +21,8 @@ export default defineConfig({
     expect: { poll: { timeout: 15_000 } },
     // Files share what they import: to load it anew for each of them takes longer than most tests.
     isolate: false,
+    // Otherwise each project, and each of CI's runs, transforms all sources again. The key is a hash of the source.
+    experimental: { fsModuleCache: true, fsModuleCachePath: '.cache/transformed' },
     restoreMocks: true,
     sequence: { sequencer: SlowestFirst },
     setupFiles: ['test/support/file-times.ts'],

@@ -1,6 +1,6 @@
 // The promise of the whole project, on real processes and a real disk: under kill -9, whatever was
 // acknowledged stays, whatever was refused never happened, and writes resume. The outages are printed,
-// and bounded in virtual time by test/core/scenarios/elections.test.ts.
+// and bounded in virtual time by test/core/scenarios/elections.long.test.ts.
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { EtcdClient } from '../../../src/etcd/client/client.ts';

@@ -3,7 +3,7 @@ import { runKontiki } from '../../../lab/run.ts';
 import { SCENARIOS } from '../../../lab/scenarios/index.ts';
 
 describe('Kontiki passes', { timeout: 120_000 }, () => {
-  test.each(SCENARIOS.filter(({ part }) => part === '3'))('$part $name', async scenario => {
+  test.each(SCENARIOS.filter(({ part }) => part >= '2C'))('$part $name', async scenario => {
     expect((await runKontiki(scenario, { seed: 1 })).failure).toBeNull();
   });
 

@@ -3,7 +3,7 @@ import { CHECKS } from '../../../lab/checks.ts';
 import { runKontiki } from '../../../lab/run.ts';
 import { SCENARIOS } from '../../../lab/scenarios/index.ts';
 
-test.each(SCENARIOS.filter(({ part }) => part !== '3'))('Kontiki passes $part $name', async one => {
+test.each(SCENARIOS.filter(({ part }) => part < '2C'))('Kontiki passes $part $name', async one => {
   expect((await runKontiki(one, { seed: 1 })).failure).toBeNull();
 });
 

@@ -120,7 +120,7 @@ export const DIRECTED_MUTANTS: readonly DirectedMutant[] = [
         replace: '',
       },
     ],
-    scene: ['test/core/scenarios/drift.test.ts', 'a replay after kill'],
+    scene: ['test/core/scenarios/drift.long.test.ts', 'a replay after kill'],
   },
   {
     name: 'founders-not-compared',

@@ -145,16 +145,8 @@ test.concurrent('a link that fails in one direction, and then in both', async ()
 
 test.concurrent('a database that fills up, an alarm, and a leader that changes often', async () => {
   await using cluster = await start(['--quota-backend-bytes=8000000']);
-  const fill = () =>
-    until(
-      'the database is nearly full',
-      async () => {
-        await put(cluster, 0, 100_000);
-        return (await cluster.status(0)).dbSizeInUse > 7_100_000;
-      },
-      WAIT.timeout,
-    );
-  await fill();
+  // 91 % of the quota. A loop that waits for that size can exceed the quota, because the reported size lags behind.
+  for (let i = 0; i < 71; i++) expect(await put(cluster, 0, 100_000)).not.toHaveProperty('code');
   await finds(cluster, ALL, 'healthy DATABASE_NEARLY_FULL');
   expect(await runs(cluster, 'DATABASE_NEARLY_FULL')).toMatch(/exit 0/);
   await finds(cluster, ALL, 'healthy');

@@ -6,6 +6,7 @@ import type { Profiler } from 'node:inspector';
 import { Session } from 'node:inspector/promises';
 import { SourceMap } from 'node:module';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { runInThisContext } from 'node:vm';
 import { build, transformSync } from 'esbuild';
@@ -47,7 +48,7 @@ console.log(
 
 async function bundle(): Promise<{ code: string; map: SourceMap }> {
   const { outputFiles } = await build({
-    entryPoints: [join(SOURCE, 'sim/index.ts')],
+    entryPoints: [fileURLToPath(import.meta.resolve('../src/verify/sim/index.ts'))],
     outfile: join(SOURCE, BUNDLE),
     write: false,
     bundle: true,

@@ -5,7 +5,7 @@ import { SlowestFirst } from './test/support/slowest-first.ts';
 
 /** A test's name decides when it runs: CONTRIBUTING.md. */
 const named = (kind: string): string[] => [`{src,test}/**/*.${kind}.test.ts`];
-const NAMED = ['mock', 'long', 'alone', 'proof'].flatMap(named);
+const NAMED = ['mock', 'long', 'waiting', 'alone', 'proof'].flatMap(named);
 /** Quick tests that need a newer Node than the others. */
 const SQLITE = ['{src,test}/library/sqlite/**/*.test.ts'];
 
@@ -38,6 +38,8 @@ export default defineConfig({
       // These tests replace a module, so they share no modules with other files.
       { name: 'mock', include: named('mock'), isolate: true },
       { name: 'long', include: named('long'), testTimeout: 60_000 },
+      // Long tests that mostly wait for timers. CI runs them beside the others, in a third process.
+      { name: 'waiting', include: named('waiting'), testTimeout: 60_000 },
       // Their load would starve the processes of other tests, or they measure the heap of a new process.
       { name: 'alone', include: named('alone'), maxWorkers: 1, isolate: true },
       { name: 'proof', include: named('proof') },

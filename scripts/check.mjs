@@ -5,13 +5,13 @@ import { setPriority } from 'node:os';
 import { join } from 'node:path';
 import { answerHelp, bin, ensureBuilt, ensureInstalled, refuseUnknown, root, run } from './lib.mjs';
 
-/** Not the lowest priority, because the simulator fails a seed that takes two minutes. */
+/** Not the lowest priority, because the simulator limits the real time of a seed. */
 const BACKGROUND_NICENESS = 5;
 
 const USAGE = `npm run check -- [static | long]
 Runs what CI runs after npm test.
   static  only format, lint, types, imports and dead code
-  long    only the long tests, and SQLite's quick ones`;
+  long    only the long and the waiting tests, and SQLite's quick ones`;
 answerHelp(USAGE);
 refuseUnknown(['static', 'long'], USAGE);
 const given = process.argv.slice(2);
@@ -60,6 +60,12 @@ const LONG_TESTS = [
   ['run', '--project', 'long', '--project', 'sqlite'],
 ];
 
+const WAITING_TESTS = [
+  'tests that mostly wait',
+  bin('vitest'),
+  ['run', '--project', 'waiting', '--no-file-parallelism'],
+];
+
 const LAST_STEPS = [
   ['tests that run alone', bin('vitest'), ['run', '--project', 'alone']],
   [
@@ -72,17 +78,16 @@ const LAST_STEPS = [
 ensureInstalled();
 ensureBuilt();
 if (given.includes('long')) {
-  run(LONG_TESTS[1], LONG_TESTS[2]);
+  run(LONG_TESTS[1], [...LONG_TESTS[2], '--project', 'waiting']);
   process.exit(0);
 }
 const isStatic = given.includes('static');
 // Each of these steps computes on one core. They run beside the long tests, which spend much of their time waiting.
-const waiting = isStatic ? [...STATIC_CHECKS] : [...STATIC_CHECKS, ...SEEDS];
+const queue = isStatic ? [...STATIC_CHECKS] : [...STATIC_CHECKS, ...SEEDS];
 const failed = [];
-await Promise.all([
-  runWaiting(isStatic ? 0 : BACKGROUND_NICENESS),
-  isStatic ? runWaiting(0) : runStep(LONG_TESTS, 0).then(() => runWaiting(0)),
-]);
+await Promise.all(
+  isStatic ? [runQueue(), runQueue()] : [runStep(LONG_TESTS).then(runQueue), runInBackground()],
+);
 if (failed.length > 0) {
   console.error(`FAILED: ${failed.join(', ')}`);
   process.exit(1);
@@ -93,14 +98,19 @@ for (const [name, command, args] of isStatic ? [] : LAST_STEPS) {
 }
 announce('done');
 
-async function runWaiting(niceness) {
-  while (waiting.length > 0 && failed.length === 0) await runStep(waiting.shift(), niceness);
+async function runInBackground() {
+  await runQueue({ isBackground: true, niceness: BACKGROUND_NICENESS });
+  if (failed.length === 0) await runStep(WAITING_TESTS, { isBackground: true });
+}
+
+async function runQueue(options) {
+  while (queue.length > 0 && failed.length === 0) await runStep(queue.shift(), options);
 }
 
 /** The output of a background step is printed when the step ends. That of a failed step is repeated last. */
-async function runStep([name, command, args], niceness) {
+async function runStep([name, command, args], { isBackground = false, niceness = 0 } = {}) {
   announce(name);
-  const stdio = niceness === 0 ? 'inherit' : ['ignore', 'pipe', 'pipe'];
+  const stdio = isBackground ? ['ignore', 'pipe', 'pipe'] : 'inherit';
   const child = spawn(command, args, { cwd: root, stdio });
   if (niceness !== 0) lowerPriority(child, niceness);
   const chunks = [];

@@ -21,4 +21,5 @@ const node = fetchNode('20.19.0', join(root, 'node_modules/.cache'));
 process.env.PATH = `${dirname(node)}${delimiter}${process.env.PATH}`;
 // The tests of Node 24's garbage collector are skipped here, which the proof would count as a failure.
 delete process.env.KONTIKI_PROOF;
-run(bin('vitest'), ['run', '--project', 'long', ...FOLDERS, ...process.argv.slice(2)]);
+const projects = ['--project=long', '--project=waiting'];
+run(bin('vitest'), ['run', ...projects, ...FOLDERS, ...process.argv.slice(2)]);

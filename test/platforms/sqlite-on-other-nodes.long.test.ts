@@ -8,7 +8,7 @@ import { removeDirectory, temporaryDirectory } from '../support/process-ports.ts
 import { sampledInCi } from '../support/proof.ts';
 
 /** CI runs the quick tests. */
-const PROJECTS = sampledInCi(['sqlite', 'long'], name => name === 'sqlite').map(
+const PROJECTS = sampledInCi(['sqlite', 'long', 'waiting'], name => name === 'sqlite').map(
   name => `--project=${name}`,
 );
 const TESTS = ['src/library/sqlite/', 'test/library/sqlite/', 'test/compat/samples/sqlite.'];

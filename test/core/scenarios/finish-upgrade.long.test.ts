@@ -1,5 +1,5 @@
 // The option `finishUpgrade: false`, for nodes with fixed ids and for instances. Two real releases meet in
-// test/compat/released/rollback.long.test.ts.
+// test/compat/released/rollback.waiting.test.ts.
 
 import { describe, expect, test } from 'vitest';
 import { FORMATS_PREVIOUS, WIRE_VERSION } from '../../../src/core/wire/message.ts';

@@ -94,7 +94,7 @@ export const DURABLE_MUTANTS: readonly Mutant[] = [
     name: 'log-before-migration-trails',
     trap: 'the trailing entries reach before a migration, and a new member replays them',
     stack: 'node',
-    scene: ['test/library/sqlite/migrations.long.test.ts', 'new member gets a copy'],
+    scene: ['test/library/sqlite/migrations.waiting.test.ts', 'new member gets a copy'],
     edits: [
       { file: 'src/core/raft/compaction.ts', find: 'Math.min(obsoleteIndex, index),', replace: '' },
     ],

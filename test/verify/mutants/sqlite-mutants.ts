@@ -5,7 +5,7 @@ import type { Scene } from './mutant.ts';
 
 const MODEL: Scene = ['test/library/sqlite/model.long.test.ts', 'three nodes'];
 const BULK = 'test/library/sqlite/bulk.long.test.ts';
-const IMPORT = 'test/library/sqlite/import-export.long.test.ts';
+const IMPORT = 'test/library/sqlite/import-export.waiting.test.ts';
 
 function planted(
   name: string,

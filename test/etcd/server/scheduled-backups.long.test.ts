@@ -3,6 +3,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
+import { shellWord } from '../../../src/core/base/shell-word.ts';
 import { systemHost } from '../../../src/core/base/system-host.ts';
 import { EtcdClient } from '../../../src/etcd/client/index.ts';
 import { backupFileName, listBackups } from '../../../src/etcd/server/backup/backup-dir.ts';
@@ -66,6 +67,20 @@ test('with authentication on, backups resume once their directory is usable, and
   const [newest] = await listBackups(systemHost, dir);
   const { stdout } = await runHere(['snapshot', 'status', newest!.path, '-o', 'json']);
   expect(JSON.parse(stdout)).toMatchObject({ revision: 2, hasPermissions: true });
+});
+
+test('a member whose disk fails while it records a backup exits with the reason', async () => {
+  await using cluster = await ProcessCluster.create({ size: 1 });
+  const [dir, member] = [join(cluster.directory, 'backups'), cluster.member(0)];
+  mkdirSync(dir);
+  // Timers of the start must not keep the process alive.
+  const command = `sleep 1; touch ${shellWord(`${member.dataDir}.fail`)}`;
+  member.spawn(
+    [`--backup-dir=${dir}`, `--backup-command=${command}`],
+    ['--require', join(import.meta.dirname, '../../support/server-faults.cjs')],
+  );
+  await until('the member ends', () => !member.isRunning, 60_000);
+  expect(member.output()).toContain('The server has failed.');
 });
 
 test("a future date and a lost revision do not outrank a new backup, and other clusters' files stay", async () => {

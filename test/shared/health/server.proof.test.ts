@@ -21,7 +21,7 @@ vi.setConfig({ testTimeout: 400_000, maxConcurrency: 3 });
 
 const WAIT = { timeout: 120_000, interval: 1000 };
 const ALL = [0, 1, 2];
-const FAULTS = ['--require', join(import.meta.dirname, 'faults.cjs')];
+const FAULTS = ['--require', join(import.meta.dirname, '../../support/server-faults.cjs')];
 
 const create = (flags: string[] = [], size = 3) =>
   ProcessCluster.create({

@@ -99,7 +99,7 @@ async function askBriefly(
   const { ask, close } = openQueryTransport(host, config);
   const answers: Answer[] = [];
   const all = Promise.all(addresses.map(async address => answers.push(await ask(address))));
-  await waitAtMost(host.background, PROBE_TIMEOUT_MS, all);
+  await waitAtMost(host.clock, PROBE_TIMEOUT_MS, all);
   await close();
   return answers.filter(isInCluster);
 }

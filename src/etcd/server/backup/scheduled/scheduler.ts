@@ -66,7 +66,8 @@ export class BackupScheduler {
     this.#timer.cancel();
     if (this.#attempt === null) return;
     this.#attempt.abort.abort(new Cancelled('the server is stopping'));
-    await waitAtMost(this.#clock, STOP_MS_MAX, this.#attempt.done);
+    // After a failure or a removal, only this timer may be left to keep the process alive.
+    await waitAtMost(this.#job.host.clock, STOP_MS_MAX, this.#attempt.done);
   }
 
   /** The error of this member's last attempt, until any member has made a backup, or a corrected clock says that none is due. */

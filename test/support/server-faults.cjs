@@ -1,5 +1,5 @@
-// Loaded into a server. While `<data directory>.stall` exists, its file writes wait. While `<data directory>.cut` holds
-// a port, it cannot connect to that port.
+// Loaded into a server. While `<data directory>.stall` exists, its file writes wait, and with `.fail` they fail.
+// While `<data directory>.cut` holds a port, it cannot connect to that port.
 
 const fs = require('node:fs');
 const net = require('node:net');
@@ -10,7 +10,10 @@ const fault = name =>
 
 for (const name of ['write', 'writev']) {
   const apply = (call, self, args) => {
-    if (args[0] <= 2 || fault('stall') === null) return call.apply(self, args);
+    if (args[0] <= 2) return call.apply(self, args);
+    if (fault('fail') !== null)
+      return void setImmediate(args.at(-1), Object.assign(new Error('EIO'), { code: 'EIO' }));
+    if (fault('stall') === null) return call.apply(self, args);
     setTimeout(apply, 100, call, self, args);
   };
   fs[name] = new Proxy(fs[name], { apply });

@@ -135,6 +135,34 @@ test(
   },
 );
 
+test(
+  'a member that has its id from a lost cluster is named, and its restart ends the wait',
+  LIMIT,
+  async () => {
+    await using cluster = await ProcessCluster.start();
+    const [a, b, added] = [cluster.member(0), cluster.member(1), cluster.member(2)];
+    const door = { way: 'gRPC', endpoint: a.endpoint } as const;
+    const ID = String((await cluster.status(2)).header!.memberId);
+    await until('it is removed', () => must(door, 'cluster/member/remove', { ID }));
+    await added.kill();
+    await until('it is added', () =>
+      must(door, 'cluster/member/add', { peerURLs: [added.peerUrl] }),
+    );
+    await b.kill();
+    removeDirectory(added.dataDir);
+    added.spawn();
+    await added.waitForOutput('is expected by its cluster', 60_000);
+
+    await a.kill();
+    for (const member of [a, b]) removeDirectory(member.dataDir);
+    for (const member of [a, b]) member.spawn();
+    await a.waitForOutput('restart it: it may have taken its id', 60_000);
+    await added.terminate();
+    added.spawn();
+    await cluster.ready();
+  },
+);
+
 test("a copy of the volume removes none of the original's backups", LIMIT, async () => {
   await using original = await single();
   await using copy = await single(original.dir);

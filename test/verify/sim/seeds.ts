@@ -659,4 +659,9 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     stack: 'node',
     plan: NAMED_PLANS['careless']!('node'),
   },
+  {
+    why: 'an empty member kept the id from a lost cluster, and no advice named its restart',
+    seed: 288,
+    plan: { servers: true },
+  },
 ];

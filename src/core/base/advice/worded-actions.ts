@@ -37,6 +37,7 @@ export type WordedAction =
         | 'addMember'
         | 'replaceMember'
         | 'restartPeer'
+        | 'restartOtherId'
         | 'removeFromThis'
         | 'removeFromOther';
       readonly node: number;
@@ -63,6 +64,8 @@ export function wordedPhrase(one: WordedAction, words: Wording): string {
       return words.replace(one.node);
     case 'restartPeer':
       return `restart ${words.nameOf(one.node)}`;
+    case 'restartOtherId':
+      return words.otherMemberId!;
     case 'removeFromThis':
       return `remove ${words.nameOf(one.node)} from this one`;
     case 'removeFromOther':

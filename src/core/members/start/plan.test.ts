@@ -93,6 +93,7 @@ const ROWS: [string, StartFacts, string?][] = [
   ['does not answer', empty([]), 'noAnswer'],
   ['may only join', empty([EMPTY], { goal: 'join' }), 'noCluster'],
   ['different members', empty([OTHER_LIST]), 'differentInitialMembers'],
+  ['taken its id', empty([], { problems: new Map([[2, { problem: 7 }]]) }), 'noAnswer'],
   ['no backup', empty([EMPTY])],
   [
     '--refuse-empty',

@@ -127,9 +127,20 @@ function noAnswer({ goal, peers }: Wait<'noAnswer'>, words: Wording): Explanatio
     return explain(problem, [{ action: 'joinExisting' }], words);
   return explain(
     `${problem}. It may hold this cluster's data, so no cluster is bootstrapped without it:`,
-    [{ action: 'startSilentPeer' }, { when: 'newClusterWithoutPeer', action: 'leaveOutPeer' }],
+    [
+      { action: 'startSilentPeer' },
+      ...adviceForOtherId(peers, words),
+      { when: 'newClusterWithoutPeer', action: 'leaveOutPeer' },
+    ],
     words,
   );
+}
+
+/** An empty server takes the id under which a running cluster lists it, and keeps that id until its next start. */
+function adviceForOtherId(peers: readonly SilentPeer[], words: Wording): Advice[] {
+  const node = peers.map(({ problem }) => problem).find(problem => typeof problem === 'number');
+  if (node === undefined || words.otherMemberId === undefined) return [];
+  return [{ action: 'restartOtherId', node }];
 }
 
 function describeSilentPeer({ id, address, problem }: SilentPeer, { nameOf }: Wording): string {

@@ -64,7 +64,7 @@ function hasIntactMajority(pod: Pod): boolean {
   return isQuorum(config.voters) && (config.outgoing.length === 0 || isQuorum(config.outgoing));
 }
 
-function mayHaveData(pod: Pod): boolean {
+export function mayHaveData(pod: Pod): boolean {
   if (pod.member === null) return !pod.loggedAdvice.has('startAsInitial');
   return clusterOf(pod) !== 0 || pod.member.driver.lacksState;
 }

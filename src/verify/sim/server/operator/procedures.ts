@@ -14,7 +14,7 @@ import {
   shrinkStore,
 } from './commands.ts';
 import { choose, ignoredBy, moveDataAway, onVolume, restart, restartEmpty } from './maintenance.ts';
-import { clusterOf, leaders, ownBackups, podsOutside } from './observations.ts';
+import { clusterOf, leaders, mayHaveData, ownBackups, podsOutside } from './observations.ts';
 import { recoverByCommand, recoverFromAny } from './recovery.ts';
 import { restoreBackup } from './restore.ts';
 import type { Procedures, Task } from './task.ts';
@@ -29,6 +29,8 @@ const REPAIRS: Procedures = {
   shareBackups: finishRollout,
   restartPeer: ({ deployment }, { node }) =>
     restart(deployment.pods.filter(({ member }) => member?.id === node)),
+  restartOtherId: ({ deployment }, { node }) =>
+    restart(deployment.pods.filter(pod => pod.member?.id === node && !mayHaveData(pod))),
   autoRepair: ({ deployment, pods, pod }) =>
     !pod.config.autoRepair && restart(pods, () => deployment.configure({ autoRepair: true })),
   unsetRecoverFrom: ({ deployment, pods }) =>

@@ -1,6 +1,7 @@
 // Steps that install something of their own, each in a new namespace, and remove it again.
 
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'yaml';
@@ -192,11 +193,15 @@ async function simulator(lab: Lab): Promise<void> {
     'job/kontiki-sim',
     `--timeout=${TIMEOUT_SECONDS}s`,
   );
-  for (const [index, seeds] of ['1.3', '4.6'].entries()) {
+  for (const [index, seeds] of ['1-3', '4-6'].entries()) {
     const log = await release.kubectl(
       'logs',
+      '--tail=-1',
       `--selector=batch.kubernetes.io/job-completion-index=${index}`,
     );
-    assert.match(log, new RegExp(seeds));
+    // The summary does not name its seeds, but the same seeds give the same counts anywhere.
+    const sim = [join(root, 'dist/cli/main.js'), 'sim', '--stack=core', `--seeds=${seeds}`];
+    const here = execFileSync(process.execPath, sim, { encoding: 'utf8' });
+    assert(log.includes(/^operations .*\nelections .*/m.exec(here)![0]), log);
   }
 }

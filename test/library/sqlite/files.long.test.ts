@@ -159,6 +159,8 @@ describe.skipIf(!HAS_SQLITE)('SQLite on disk', { timeout: 180_000 }, () => {
     const cluster = new FileCluster(OFTEN);
     await cluster.startAll();
     await cluster.fill(40);
+    // Otherwise the start may replay a transfer, and meet the damage already.
+    await cluster.node(3).read(balances);
     await cluster.stop(3);
     // The third page is the index of the records, and the fourth the table of accounts.
     overwrite(cluster.file(3), 3 * 4096, 4 * 4096);

@@ -6,8 +6,8 @@ import { seedsIn } from '../../support/storm-seeds.ts';
 import { HAS_SQLITE } from './bank.ts';
 import { runModel } from './model/run.ts';
 
-/** ANALYZE beside buffered full-text rows, and a missed cascade beside a row that gets its parent back. */
-const KEPT = [5287, 5306];
+/** ANALYZE beside buffered full-text rows, a missed cascade beside a row that gets its parent back, and a transaction after an unconfirmed release. */
+const KEPT = [5287, 5306, 280];
 const CHOSEN = process.env['KONTIKI_SEED'];
 const SEEDS = CHOSEN === undefined ? [...seedsIn('4-16'), ...KEPT] : seedsIn(CHOSEN);
 

@@ -132,7 +132,7 @@ export interface WriterFacts {
   /** The first transaction can run again unnoticed, so it need not wait for a free lock. */
   readonly mayRunUnlocked?: boolean;
   readonly isClosing: boolean;
-  /** The base of a commit that has failed. It may still be applied, so no other transaction runs on that version. */
+  /** The base of a commit or release that has failed. It may still be applied, so no transaction runs on that version. */
   readonly failedBase: number | null;
   /** The time since this node's last batch. */
   readonly idleMs: number;

@@ -350,6 +350,7 @@ export class Writer<D extends Draft = Draft> {
       this.#hasCaughtUp = true;
       this.#lastError = null;
     } catch (caught) {
+      if (action === 'release') this.#failedBase = version;
       const error = caught as KontikiError;
       this.#lastError = error;
       this.#retryAt = clock.now() + TICK_MS;

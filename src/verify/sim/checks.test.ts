@@ -425,6 +425,21 @@ describe('A-49, A-50: how much', () => {
     expect(exceededBound(f.report(1, { progress: [progress] }), f.config)).toMatch(/257 appends/);
   });
 
+  test('only a larger entry may exceed the bytes of a window and one append', () => {
+    const f = new Forger([entry(1, 1)]);
+    const config = { ...f.config, inflightBytesMax: 1000, appendBytesMax: 100 };
+    const places = { id: 2, state: 'replicate', matchIndex: 0, nextIndex: 1 } as const;
+    const bytes = {
+      inflightBytes: 1200,
+      inflightMessages: 2,
+      ticksSinceContact: 0,
+      learner: false,
+    };
+    const report = f.report(1, { progress: [{ ...places, ...bytes }] });
+    expect(exceededBound(report, config, 199)).toMatch(/1200 bytes are in flight/);
+    expect(exceededBound(report, config, 200)).toBe(null);
+  });
+
   test.each([
     [14, null],
     [15, 'A-50'],

@@ -664,4 +664,16 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     seed: 288,
     plan: { servers: true },
   },
+  {
+    why: 'a call that began as a closed node resumed from a pause counted as left waiting',
+    seed: 193,
+    stack: 'node',
+    plan: NAMED_PLANS['transactions']!('node'),
+  },
+  {
+    why: 'one entry above the size of an append counted as too many bytes in flight',
+    seed: 239,
+    stack: 'node',
+    plan: NAMED_PLANS['transactions']!('node'),
+  },
 ];

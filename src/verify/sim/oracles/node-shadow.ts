@@ -3,7 +3,7 @@
 
 import type { RaftConfig } from '../../../core/raft/config.ts';
 import type { Ready } from '../../../core/raft/io.ts';
-import type { PlacedConfig } from '../../../core/raft/log.ts';
+import { entryBytes, type PlacedConfig } from '../../../core/raft/log.ts';
 import type { RaftReport } from '../../../core/raft/report.ts';
 import type {
   Configuration,
@@ -72,6 +72,8 @@ export class NodeShadow {
   #condemned = false;
   /** The hash of the log up to `lostUpTo`. */
   #lost = 0;
+  /** Of all entries that this node's log has ever had. */
+  #largestEntryBytes = 0;
   /** The next index that the state machine will be given. */
   nextApplied: LogIndex = 1;
   /** The first entry that a write in flight replaces; Infinity when none does. */
@@ -230,7 +232,12 @@ export class NodeShadow {
     checkStep(judge, before, after);
     this.#checkConfig(after);
     if (this.#config !== null)
-      checkSample(judge, 'A-49', this.id, exceededBound(after, this.#config));
+      checkSample(
+        judge,
+        'A-49',
+        this.id,
+        exceededBound(after, this.#config, this.#largestEntryBytes),
+      );
     spec.checkSample(after);
     if (after.role !== 'leader') return;
     const fault = this.#matches.fault(after, this, id => this.#shadow.node(id));
@@ -370,6 +377,8 @@ export class NodeShadow {
     judge.check('A-15', this.id, first.index > this.#notedCommit, () => {
       return `node ${this.id} overwrites entry ${first.index}, committed up to ${this.#notedCommit}`;
     });
+    for (const entry of entries)
+      this.#largestEntryBytes = Math.max(this.#largestEntryBytes, entryBytes(entry));
     handed.truncate(first.index);
     while (this.#configIndex >= first.index) this.#configs.pop();
     if (first.index !== handed.lastIndex + 1) {

@@ -47,7 +47,11 @@ export class Matches {
 }
 
 /** A-49: returns the quantity that exceeds its configured bound, or null. */
-export function exceededBound(report: RaftReport, config: RaftConfig): string | null {
+export function exceededBound(
+  report: RaftReport,
+  config: RaftConfig,
+  largestEntryBytes = 0,
+): string | null {
   const { uncommittedBytes, progress, snapshotIndex, compacted } = report;
   // One batch is let through when nothing is in flight.
   const uncommittedMax = config.uncommittedBytesMax + config.entryBytesMax;
@@ -56,11 +60,13 @@ export function exceededBound(report: RaftReport, config: RaftConfig): string | 
   const heldMax = Math.max(config.trailingEntries, config.heldEntriesMax);
   if (held > heldMax)
     return `${held} entries are kept before the snapshot, but the limit is ${heldMax}`;
+  // An append has at least one entry, however large.
+  const appendMax = Math.max(config.appendBytesMax, largestEntryBytes);
   for (const p of progress) {
     if (p.inflightMessages > config.inflightMessagesMax) {
       return `${p.inflightMessages} appends are in flight to node ${p.id}`;
     }
-    if (p.inflightBytes > config.inflightBytesMax + config.appendBytesMax) {
+    if (p.inflightBytes > config.inflightBytesMax + appendMax) {
       return `${p.inflightBytes} bytes are in flight to node ${p.id}`;
     }
   }

@@ -233,8 +233,13 @@ export class NodeWorkload implements Workload {
     const { incarnation } = member;
     if (node === null || incarnation === null) return;
     await node.close();
-    incarnation.clock.after(CLOSED_MS, () => this.#clients?.checkClosed(incarnation));
-    await new Promise<void>(done => incarnation.clock.after(CLOSED_MS, done));
+    const { clock, process } = incarnation;
+    const closedAt = process.world.now;
+    clock.after(CLOSED_MS, () => {
+      // After a pause, this timer fires together with the calls that have waited for the process.
+      if (process.pausedUntil <= closedAt) this.#clients?.checkClosed(incarnation);
+    });
+    await new Promise<void>(done => clock.after(CLOSED_MS, done));
   }
 
   nodeOf({ incarnation, isRunning }: Member): JournalNode | null {

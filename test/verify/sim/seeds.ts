@@ -676,4 +676,9 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     stack: 'node',
     plan: NAMED_PLANS['transactions']!('node'),
   },
+  {
+    why: 'the removal of a returned learner in a partition counted as flapping',
+    seed: 139,
+    plan: NAMED_PLANS['resize']!('core'),
+  },
 ];

@@ -1,6 +1,7 @@
 // The invariants of automatic membership. They compare the committed configurations with the sizes that were asked for.
 
 import { knownMembers, type MembershipVersion } from '../../../../core/members/address-book.ts';
+import { awaitsDeclaration } from '../../../../core/members/declarations.ts';
 import { splitList } from '../../../../etcd/server/config/config.ts';
 import type { Member } from '../../../../etcd/server/member/member.ts';
 import type { Judge } from '../../oracles/judge.ts';
@@ -18,6 +19,8 @@ export class MembershipOracle {
   /** The number of times that each other pod may be added or removed in this episode. */
   #changesMax = 0;
   readonly #changes = new Map<number, number>();
+  /** The pods that have returned as learners in this episode, and were removed before a list in force had them. */
+  readonly #removedEarly = new Set<number>();
   /** The length of the list with which each member was last started. */
   readonly #listSizes = new Map<string, number>();
 
@@ -31,6 +34,7 @@ export class MembershipOracle {
     this.#staying = current.config.voters.length;
     this.#changesMax = 0;
     this.#changes.clear();
+    this.#removedEarly.clear();
     this.isScalingDown = false;
   }
 
@@ -84,8 +88,11 @@ export class MembershipOracle {
     this.#newest = next;
     const [was, is] = [ordinalsIn(before), ordinalsIn(next)];
     for (const ordinal of is.keys()) if (!was.has(ordinal)) this.#changed(ordinal, 'added');
-    for (const [ordinal, id] of was)
-      if (!is.has(ordinal)) this.#removed(ordinal, before.config.voters.includes(id), next);
+    for (const [ordinal, id] of was) {
+      if (is.has(ordinal)) continue;
+      if (awaitsDeclaration(before, id)) this.#removedEarly.add(ordinal);
+      this.#removed(ordinal, before.config.voters.includes(id), next);
+    }
   }
 
   #removed(ordinal: number, hadVote: boolean, { config, declared }: MembershipVersion): void {
@@ -106,8 +113,10 @@ export class MembershipOracle {
     const count = (this.#changes.get(ordinal) ?? 0) + 1;
     this.#changes.set(ordinal, count);
     this.changes += 1;
-    this.#judge.check('flapping', ordinal + 1, count <= this.#changesMax, () => {
-      return `pod ${ordinal} is ${what}: its change number ${count}, where ${this.#changesMax} were asked for`;
+    // Such a learner is removed when it is unreachable, and then added again (docs/adr/0033).
+    const countMax = this.#changesMax + (this.#removedEarly.has(ordinal) ? 2 : 0);
+    this.#judge.check('flapping', ordinal + 1, count <= countMax, () => {
+      return `pod ${ordinal} is ${what}: its change number ${count}, where ${countMax} were asked for`;
     });
   }
 }

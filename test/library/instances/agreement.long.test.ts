@@ -198,6 +198,24 @@ test('a standby whose state was read reports it when it joins', async () => {
   expect([await s.seenOn(old), (await s.seenAside())[0]]).toEqual([[1, 'ANSWERS_DIFFERED'], 10]);
 });
 
+test('a standby whose state was read reports it although it has missed two quick checkpoints', async () => {
+  const s = new Shops({ everyMs: 300 });
+  const [old, node] = [await s.add(quietShop(1)), await s.add(quietShop(10), 'standby')];
+  await s.clock.advance(40_000);
+  await s.done(old.repair({ keep: old.id }));
+  await s.pay(node);
+  node.store.fault = 'down';
+  const { checkpoints } = old.metrics();
+  for (let i = 0; i < 5; i++) {
+    await s.pay(old);
+    await s.clock.advance(250);
+  }
+  expect(old.metrics().checkpoints).toBeGreaterThan(checkpoints + 2);
+  node.store.fault = null;
+  expect(await s.seenOn(old, 70_000)).toEqual([6, 'ANSWERS_DIFFERED']);
+  expect((await s.seenAside())[0]).toBe(60);
+});
+
 test('a state that gets its first read after it was outvoted is set aside', async () => {
   const { s, old, node } = await pair(shop({ fee: 10 }));
   await s.pay(old);

@@ -186,6 +186,18 @@ describe('J3: checkpoints', () => {
     expect(await service.sumOn((await service.cluster(1))[0])).toBe(1);
   });
 
+  test('a series of short processes prunes the journal too', async () => {
+    const service = new JournaledService();
+    const sizes = [];
+    for (let i = 0; i < 10; i++) {
+      const [node] = await service.cluster(1);
+      await service.done(node.propose(1));
+      await service.done(node.close());
+      sizes.push(service.journal.records.length);
+    }
+    expect(sizes.at(-1)).toBeLessThanOrEqual(sizes[3]!);
+  });
+
   test('the checkpoint before the newest loses nothing either', async () => {
     const service = new JournaledService({ everyMs: 1000 });
     const [node] = await service.cluster(1);

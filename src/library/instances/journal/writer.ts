@@ -53,6 +53,8 @@ const RETRY = 0.025;
 const RECORD_MAX = { entries: 4096, bytes: 1024 * 1024 };
 /** Roughly what a row or file costs beside its entries. */
 const RECORD_OVERHEAD_BYTES = 200;
+/** A deploy saves checkpoints in quick succession. A standby that missed their records could not compare its state. */
+const PRUNE_AFTER_MS = 2000;
 
 class AppendRefused extends Error {}
 
@@ -76,6 +78,8 @@ export class JournalWriter {
   /** The index of the last checkpoint that this leader has saved. */
   #checkpointIndex: LogIndex = 0;
   #accounts: Pick<RecordHeader, 'covered' | 'bytes'> | null = null;
+  /** The last record that an earlier checkpoint covers, and the time since which that is known. */
+  #prunable = { covered: 0, at: Number.NEGATIVE_INFINITY };
   #activity: 'idle' | 'calling' | 'checkpoint' | 'stopped' = 'idle';
   #patience: Timer | null = null;
   #delayed: Timer | null = null;
@@ -184,9 +188,16 @@ export class JournalWriter {
       if (head === null || before === null || head.after > index) return;
       const covered = head.last <= index ? head.sequence : head.sequence - 1;
       this.#accounts = { covered, bytes: Math.max(0, this.bytes - before.bytes) };
-      // The records since the previous checkpoint stay, for standbys and for an operator who must go back to it.
-      if (before.covered > 0) void this.#host.store.prune(Math.min(before.covered, covered));
+      this.#prune(covered);
     };
+  }
+
+  /** The records since an earlier checkpoint stay, for standbys and for an operator who must go back to it. */
+  #prune(covered: number): void {
+    const [earlier, at] = [this.#prunable, this.#host.clock.now()];
+    if (at - earlier.at < PRUNE_AFTER_MS) return;
+    this.#prunable = { covered, at };
+    if (earlier.covered > 0) void this.#host.store.prune(Math.min(earlier.covered, covered));
   }
 
   stop(): void {
@@ -380,11 +391,23 @@ export class JournalWriter {
     this.#see(head);
   }
 
+  #loadAccounts({ cluster, last, covered, bytes }: RecordHeader): void {
+    const isOwnFence = cluster === this.#host.cluster && last === 0;
+    this.#accounts = { covered, bytes };
+    this.#prunable = {
+      covered,
+      at: isOwnFence ? Number.NEGATIVE_INFINITY : this.#host.clock.now(),
+    };
+    // A cluster's first checkpoint covers the records before its fence. A short process saves no other while it runs.
+    if (isOwnFence && this.#checkpointIndex > 0) this.checkpointBegins(this.#checkpointIndex)();
+  }
+
   #see(head: RecordHeader): void {
     const { cluster, clock, limitRose } = this.#host;
     if (!this.#isRunning) return;
-    if (this.#head === null) this.#accounts = { covered: head.covered, bytes: head.bytes };
+    const isFirst = this.#head === null;
     this.#head = head;
+    if (isFirst) this.#loadAccounts(head);
     this.#headSeenAt = clock.now();
     this.#stored = Math.max(this.#stored, storedIndex(head, cluster));
     if (this.#awaited > 0 && this.#awaited <= this.#stored) this.#endWait();

@@ -11,14 +11,16 @@ import {
   writeFileSync,
   writeSync,
 } from 'node:fs';
+import { open } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import {
   backupDirectory,
   objectMachine,
   recoverCluster,
 } from '../../../src/library/entry/index.ts';
 import { sqlite } from '../../../src/library/sqlite/native.ts';
+import { FileExport } from '../../../src/library/sqlite/storage/file-export.ts';
 import { until } from '../../support/process-wait.ts';
 import { hasProgram } from '../../support/requirements.ts';
 import { balances, FileCluster, HAS_SQLITE, TRANSFER } from './bank.ts';
@@ -153,6 +155,21 @@ describe.skipIf(!HAS_SQLITE)('SQLite on disk', { timeout: 180_000 }, () => {
       expect(await node.read(balances)).toEqual({ a: 95, b: 105 });
     }
     expect(await (await cluster.restart(3)).propose(TRANSFER)).toBe(94);
+  });
+
+  test('a backup that is still being copied fails with STOPPED when its node closes', async () => {
+    const cluster = new FileCluster();
+    await cluster.startAll();
+    const node = cluster.node(1);
+    await node.propose({ type: 'store', bytes: 20e6 });
+    // The copy waits for a sync until the storage closes.
+    const handle = await open(import.meta.filename);
+    const closing = vi.spyOn(FileExport.prototype, 'discard');
+    const sync = vi.spyOn(Object.getPrototypeOf(handle), 'datasync');
+    await handle.close();
+    sync.mockImplementation(() => vi.waitUntil(() => closing.mock.calls.length > 0, 30_000));
+    const saving = backupDirectory(join(cluster.root, 'backups')).save(await node.backup());
+    await Promise.all([expect(saving).rejects.toMatchObject({ code: 'STOPPED' }), node.close()]);
   });
 
   test('damage stops its node only, which fetches the state again without the folder', async () => {

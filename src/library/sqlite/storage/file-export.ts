@@ -4,7 +4,7 @@
 import { statfsSync } from 'node:fs';
 import { type FileHandle, open, rm } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { KontikiError, messageOf } from '../../../core/base/errors.ts';
+import { KontikiError, messageOf, stoppedError } from '../../../core/base/errors.ts';
 import { spareBytesOf } from '../../../core/storage/disk.ts';
 import { isDamage } from '../engine/failures.ts';
 import { type NativeDatabase, sqlite } from '../native.ts';
@@ -35,6 +35,7 @@ export class FileExport {
     }
     this.#file = this.#copy(source, target).catch(cause => {
       if (isDamage(cause)) events.failed(cause);
+      this.#checkWanted();
       const text = `${path} could not be copied for a follower or a backup: ${messageOf(cause)}.`;
       throw new KontikiError('INVALID_STATE', 'not-applied', text, { cause });
     });
@@ -48,6 +49,7 @@ export class FileExport {
     const next = async (): Promise<IteratorResult<Uint8Array, undefined>> => {
       const piece = new Uint8Array(PIECE_BYTES);
       const file = await this.#file;
+      this.#checkWanted();
       clear ??= await freePagesOf(file);
       const { bytesRead } = await file.read(piece, 0, PIECE_BYTES, offset);
       clear(piece, offset);
@@ -69,13 +71,16 @@ export class FileExport {
     await this.#file.then(file => file.close()).catch(() => {});
   }
 
+  /** A reader meets a discarded copy only if the storage has closed. */
+  #checkWanted(): void {
+    if (this.#isDiscarded) throw stoppedError('not-applied');
+  }
+
   async #copy(source: NativeDatabase, target: string): Promise<FileHandle> {
     let file: FileHandle | undefined;
     try {
       file = await open(target, 'w+', 0o600);
-      const progress = () => {
-        if (this.#isDiscarded) throw new Error('the copy is no longer needed');
-      };
+      const progress = () => this.#checkWanted();
       await whileSyncing(file, sqlite().backup(source, target, { rate: PAGES_PER_STEP, progress }));
       return file;
     } catch (error) {

@@ -3,6 +3,7 @@
 
 import type { KontikiError } from '../../core/base/errors.ts';
 import { isRemoval } from '../../core/replica/driver/errors.ts';
+import { ConfigError } from './config/config.ts';
 import type { RunningServer } from './running-server.ts';
 import type { OpenOptions } from './startup/start.ts';
 
@@ -20,11 +21,14 @@ export async function serveUntilEnd(loop: ServeLoop): Promise<KontikiError | nul
   const { signal } = stopping;
   void loop.stopRequested.then(() => stopping.abort());
   const isExpected = (error: unknown) => loop.autoMembers && isRemoval(error);
+  // A stop ends the waits of a start with the errors that they would have had later.
+  const isInterrupted = (error: unknown) =>
+    signal.aborted && (isExpected(error) || error instanceof ConfigError);
   let hasServed = false;
   do {
     const server = await loop
       .start({ signal, hasServed })
-      .catch(error => (signal.aborted && isExpected(error) ? null : Promise.reject(error)));
+      .catch(error => (isInterrupted(error) ? null : Promise.reject(error)));
     if (server === null) break;
     server.member.logger.info('serving clients', { urls: server.clientUrls });
     void server.ready.then(() => {

@@ -1,6 +1,8 @@
 // The start-up decision with the server's files and flags. test/library/scenarios/lineage.long.test.ts has more situations.
 
+import { once } from 'node:events';
 import { cpSync, mkdirSync, readdirSync, renameSync } from 'node:fs';
+import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { runHere } from '../../cli/program.ts';
@@ -135,6 +137,22 @@ test(
   },
 );
 
+const EXISTING = ['--initial-cluster-state=existing'];
+
+test(
+  'a server that finds no cluster to join stops in order when it is told to',
+  LIMIT,
+  async () => {
+    await using cluster = await ProcessCluster.create();
+    const [absent, joining] = [cluster.member(0), cluster.member(2)];
+    await using peer = createServer(socket => socket.destroy());
+    peer.listen(Number(new URL(absent.peerUrl).port), '127.0.0.1');
+    joining.spawn(EXISTING);
+    await once(peer, 'connection');
+    expect(await joining.terminate()).toBe(0);
+  },
+);
+
 test(
   'a member that has its id from a lost cluster is named, and its restart ends the wait',
   LIMIT,
@@ -150,13 +168,16 @@ test(
     );
     await b.kill();
     removeDirectory(added.dataDir);
-    added.spawn();
+    added.spawn(EXISTING);
     await added.waitForOutput('is expected by its cluster', 60_000);
 
     await a.kill();
     for (const member of [a, b]) removeDirectory(member.dataDir);
     for (const member of [a, b]) member.spawn();
-    await a.waitForOutput('restart it: it may have taken its id', 60_000);
+    await a.waitForOutput('restart it, without --initial-cluster-state existing', 60_000);
+    await added.terminate();
+    added.spawn(EXISTING);
+    await added.waitForOutput('there is no cluster yet that this node could join', 60_000);
     await added.terminate();
     added.spawn();
     await cluster.ready();

@@ -65,7 +65,7 @@ export function wordedPhrase(one: WordedAction, words: Wording): string {
     case 'restartPeer':
       return `restart ${words.nameOf(one.node)}`;
     case 'restartOtherId':
-      return words.otherMemberId!;
+      return words.otherMemberId!(one.node);
     case 'removeFromThis':
       return `remove ${words.nameOf(one.node)} from this one`;
     case 'removeFromOther':

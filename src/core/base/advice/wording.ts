@@ -23,8 +23,8 @@ export interface Wording {
   readonly recovery: string;
   /** The advice for an empty initial member whose peers have another cluster id. */
   readonly otherClusterId?: string;
-  /** The advice for an empty initial member that finds an unexpected id at a peer's address. */
-  readonly otherMemberId?: string;
+  /** The advice for empty initial members, of which this one has an unexpected id. */
+  otherMemberId?(id: number): string;
   /** The setting for the backup location. */
   readonly backups: string;
   /** The setting that turns the restore at an empty start off. */

@@ -53,7 +53,7 @@ export function explainWait(wait: WaitReason, self: NodeId, words: Wording): Exp
         { when: 'noDataLeft', action: 'startAsInitial' },
       );
     case 'differentInitialMembers':
-      return differentInitialMembers(wait, words);
+      return differentInitialMembers(wait, self, words);
     case 'peerNeedsRepair':
       return say(
         `${nameOf(wait.peer)} has data that is damaged or from before its removal, and no member with intact data answers. That data may be the last copy, so no cluster is started beside it. The log of ${nameOf(wait.peer)} says what to do`,
@@ -125,11 +125,12 @@ function noAnswer({ goal, peers }: Wait<'noAnswer'>, words: Wording): Explanatio
     return explain(`${problem}. This node joins a cluster:`, [{ action: 'startAnyMember' }]);
   if (words.otherClusterId !== undefined && peers.some(peer => peer.isOtherCluster))
     return explain(problem, [{ action: 'joinExisting' }], words);
+  const otherId = peers.map(peer => peer.problem).find(one => typeof one === 'number');
   return explain(
     `${problem}. It may hold this cluster's data, so no cluster is bootstrapped without it:`,
     [
       { action: 'startSilentPeer' },
-      ...adviceForOtherId(peers, words),
+      ...adviceForOtherId(otherId, words),
       { when: 'newClusterWithoutPeer', action: 'leaveOutPeer' },
     ],
     words,
@@ -137,25 +138,26 @@ function noAnswer({ goal, peers }: Wait<'noAnswer'>, words: Wording): Explanatio
 }
 
 /** An empty server takes the id under which a running cluster lists it, and keeps that id until its next start. */
-function adviceForOtherId(peers: readonly SilentPeer[], words: Wording): Advice[] {
-  const node = peers.map(({ problem }) => problem).find(problem => typeof problem === 'number');
+function adviceForOtherId(node: NodeId | undefined, words: Wording): Advice[] {
   if (node === undefined || words.otherMemberId === undefined) return [];
   return [{ action: 'restartOtherId', node }];
 }
 
 function describeSilentPeer({ id, address, problem }: SilentPeer, { nameOf }: Wording): string {
-  const why = typeof problem === 'number' ? `node ${problem} answers there` : problem;
+  const why = typeof problem === 'number' ? `${nameOf(problem)} answers there` : problem;
   return `${nameOf(id)} at ${address} (${why ?? 'not asked yet'})`;
 }
 
 function differentInitialMembers(
   { peer, theirs, own }: Wait<'differentInitialMembers'>,
+  self: NodeId,
   words: Wording,
 ): Explanation {
   const how = theirs.length === 0 ? 'to join a cluster' : `with ${names(theirs, words)}`;
+  const hasOtherId = theirs.length === own.length && !theirs.includes(self);
   return explain(
     `${words.nameOf(peer)} was started ${how}, this one with ${names(own, words)}`,
-    [{ action: 'useSameList' }],
+    [{ action: 'useSameList' }, ...adviceForOtherId(hasOtherId ? self : undefined, words)],
     words,
   );
 }

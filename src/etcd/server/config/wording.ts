@@ -43,7 +43,7 @@ export function wordsFor(config: ServerConfig, nameOf: (member: number) => strin
       'Check --initial-cluster and --initial-cluster-token. If this member has lost its disk and belongs to that ' +
       'cluster, stop it, and start it with --initial-cluster-state existing while another ' +
       "member runs: it then learns the cluster's id, also after a restore with another token",
-    otherMemberId:
-      'If the member that answers there is empty too, restart it: it may have taken its id from a cluster that is gone',
+    otherMemberId: id =>
+      `If ${nameOf(id)} is empty too, restart it, without --initial-cluster-state existing: it may have taken its id from a cluster that is gone`,
   };
 }

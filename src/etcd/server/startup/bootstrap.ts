@@ -23,16 +23,27 @@ const PROBE_TIMEOUT_MS = 2000;
 
 type Found = Extract<Answer, { problem: null }>;
 
-/** Determines the member's id and initial cluster from its flags and from the running members. */
-export function findIdentity(host: ServerHost, config: ServerConfig): Promise<InitialCluster> {
+/**
+ * Determines the member's id and initial cluster from its flags and from the running members.
+ * @param signal Ends the retries.
+ */
+export function findIdentity(
+  host: ServerHost,
+  config: ServerConfig,
+  signal?: AbortSignal,
+): Promise<InitialCluster> {
   // With --auto-members no operator adds the member, so it is not listed yet.
   return config.initialClusterState === 'existing' && !config.autoMembers
-    ? findOwnMember(host, config)
+    ? findOwnMember(host, config, signal)
     : findInitialMembers(host, config);
 }
 
 /** Rejects with a ConfigError when no member of a cluster answers, or none knows of this one. */
-async function findOwnMember(host: ServerHost, config: ServerConfig): Promise<InitialCluster> {
+async function findOwnMember(
+  host: ServerHost,
+  config: ServerConfig,
+  signal?: AbortSignal,
+): Promise<InitialCluster> {
   const { self, members } = initialCluster(config);
   const others = members.filter(member => member !== self).flatMap(addressesOf);
   if (others.length === 0) {
@@ -51,7 +62,8 @@ async function findOwnMember(host: ServerHost, config: ServerConfig): Promise<In
         const id = listedId(self, answer);
         if (id !== undefined) return clusterFromAnswer(id, answer, { self, members });
       }
-      if (host.clock.now() >= endAt) throw joinError(self, found, { others, answers });
+      if (host.clock.now() >= endAt || signal?.aborted)
+        throw joinError(self, found, { others, answers });
       await pause(host.clock, RETRY_MS);
     }
   } finally {

@@ -84,7 +84,9 @@ export async function openMember(
   const links = credentials.links(knownPeers({ members, membership: () => membership }));
   const transport = links.create({ clusterId, nodeId: id, address, nameOf, log });
   const peers = (initial?.members ?? []).map(peer => {
-    return { id: peer.id, address: peerAddress(peer.peerUrls[0]!) };
+    // The flags derive another id for a member that was added later, which must not wait for itself.
+    const isJoining = peer === initial!.self && config.initialClusterState === 'existing';
+    return { id: isJoining ? id : peer.id, address: peerAddress(peer.peerUrls[0]!) };
   });
   const machine = new ServerMachine(kv, member => members.set(member), audit);
   logStart(logger, config, members.shownId(id));

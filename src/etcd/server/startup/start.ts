@@ -29,7 +29,7 @@ import { databaseHistory } from './salvage-database.ts';
 import { copiedLog, placeLog, useCopiedLog, walDirOf } from './wal-dir.ts';
 
 export interface OpenOptions {
-  /** Ends the wait for a repair, or for being added again. */
+  /** Ends the wait for a cluster to join, for a repair, or for being added again. */
   readonly signal?: AbortSignal;
   /** This process has served as a member before, and was removed. */
   readonly hasServed?: boolean;
@@ -59,11 +59,15 @@ export async function startServerMember(
     autoMembers: config.autoMembers,
     inspectForRecovery: () => inspectForRecovery(host, config, logger),
     async openStore() {
-      ({ initial, error: settingsError } = await resolveInitialCluster(host, config));
+      ({ initial, error: settingsError } = await resolveInitialCluster(
+        host,
+        config,
+        options.signal,
+      ));
       return openStore(host, dir, config, initial, log);
     },
     settingsError: () => settingsError,
-    configuredIds: () => (isNew ? null : configuredIds(host, config)),
+    configuredIds: () => (isNew ? null : configuredIds(host, config, options.signal)),
     measureSetAside: storage.measureSetAside,
     openDamaged: storage.openDamaged!,
     readStateHistory: () => databaseHistory(host, join(dir, 'db')),
@@ -107,9 +111,13 @@ function withErrorCode(error: unknown): unknown {
   return isAboutPath || failure.code === 'INTERNAL' ? error : failure;
 }
 
-async function configuredIds(host: ServerHost, config: ServerConfig): Promise<MemberIds | null> {
+async function configuredIds(
+  host: ServerHost,
+  config: ServerConfig,
+  signal?: AbortSignal,
+): Promise<MemberIds | null> {
   try {
-    const { clusterId, self } = await findIdentity(host, config);
+    const { clusterId, self } = await findIdentity(host, config, signal);
     return { clusterId, nodeId: self.id };
   } catch (error) {
     if (error instanceof ConfigError) return null;
@@ -121,8 +129,10 @@ async function configuredIds(host: ServerHost, config: ServerConfig): Promise<Me
 async function resolveInitialCluster(
   host: ServerHost,
   config: ServerConfig,
+  signal?: AbortSignal,
 ): Promise<{ readonly initial: InitialCluster | null; readonly error?: ConfigError }> {
-  if (!hasMember(host, config.dataDir)) return { initial: await findIdentity(host, config) };
+  if (!hasMember(host, config.dataDir))
+    return { initial: await findIdentity(host, config, signal) };
   try {
     return { initial: initialCluster(config) };
   } catch (error) {

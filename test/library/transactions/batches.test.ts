@@ -32,6 +32,47 @@ describe('a batch', () => {
     expect(w.sent.slice(1)).toEqual(commits === 1 ? ['pass a b'] : ['queue a', 'pass b']);
   });
 
+  test('counts the results that it stores with keys as its size', async () => {
+    const w = new LoneWriter();
+    const large = (key: string) => w.writer.run(() => 'x'.repeat(2 ** 19), { key });
+    await w.done(Promise.all([large('a'), large('b'), w.add('c')]));
+    expect(w.sent.slice(1)).toEqual(['queue', 'pass c']);
+  });
+
+  test('frees the database before its commit, which has no empty fields', async () => {
+    const w = new LoneWriter();
+    await w.done(w.writer.run(Number));
+    expect([w.discardedAfter, w.commands[1]]).toStrictEqual([
+      [1],
+      { do: 'commit', writer: [1, 0], base: 1, next: 'pass' },
+    ]);
+  });
+
+  test('calls no further callback on a version that it has lost', async () => {
+    const w = new LoneWriter();
+    const takenOver = (scope: Scope) => scope.use(() => w.takeOver()).then(() => JSON.parse('{'));
+    const calls = [w.writer.run(takenOver), w.writer.run(() => w.rows.push('ran'))];
+    expect([await w.done(Promise.all(calls.map(outcomeOf))), w.rows]).toEqual([
+      Array(2).fill('LOCK_LOST not-applied'),
+      [],
+    ]);
+  });
+
+  test('calls no callback whose signal was aborted while it announced the hold', async () => {
+    const [w, controller] = [new LoneWriter(), new AbortController()];
+    w.clock.after(1.5, () => controller.abort());
+    const call = w.writer.run(() => w.rows.push('ran'), { holdMs: 100, signal: controller.signal });
+    expect([await w.done(outcomeOf(call)), w.rows]).toEqual(['ABORTED not-applied', []]);
+  });
+
+  test('does not take its own renewal for a takeover while the answer is on its way', async () => {
+    const w = new LoneWriter();
+    const calls = [w.add('a'), w.add('b', 100)];
+    await w.clock.advance(5);
+    w.cluster.answerMs = 50;
+    expect(await w.done(Promise.all(calls))).toEqual(['', 'a']);
+  });
+
   test('commits the earlier transactions while one is slow, and renews the lock', async () => {
     const w = new LoneWriter();
     const [first, slow] = [w.add('a'), w.add('b', 600)];
@@ -291,6 +332,28 @@ describe('each node', () => {
     expect(() => w.other('commit', { takes: true, next: 'free', writes: 5 })).toThrow(
       'skipCommands: [9]',
     );
+  });
+
+  test('reports a failure of its own disk as that, and advises no skipped command', () => {
+    const w = new LoneWriter();
+    const full = Object.assign(new Error('no space'), { syscall: 'write' });
+    w.engine.repeat = () => {
+      throw full;
+    };
+    expect(() => w.other('commit', { takes: true, next: 'free', writes: [] })).toThrow(full);
+  });
+
+  test('lets a key expire by the times in later commits', async () => {
+    const w = new LoneWriter();
+    const rowsAfter = async (hours: number) => {
+      for (let hour = 0; hour < hours; hour++) {
+        w.clock.skip(3_600_000);
+        await w.done(w.writer.run(() => 0, { key: `${w.clock.now()}` }));
+      }
+      await w.done(w.add('a', 0, { key: 'k' }));
+      return w.rows.length;
+    };
+    expect([await rowsAfter(0), await rowsAfter(23), await rowsAfter(4)]).toEqual([1, 1, 2]);
   });
 
   test('refuses the command of another kind of machine, or stops if that has written first', () => {

@@ -61,6 +61,90 @@ describe('a writer', () => {
     expect(w.sent).toEqual(['takeOver', 'release']);
   });
 
+  test.each(['its start', 'a snapshot'])('finds such a lock at %s', async event => {
+    const [earlier, w] = [new LoneWriter(), new LoneWriter()];
+    earlier.writer.stop(null);
+    earlier.other('acquire', {}, 1);
+    for (const [name, bytes] of earlier.names) w.names.set(name, bytes);
+    if (event === 'its start') w.table.onChanged = () => {};
+    w.table.load();
+    if (event === 'its start') w.writer.begin();
+    await w.clock.advance(5);
+    expect(w.sent).toEqual(['takeOver', 'release']);
+  });
+
+  test('runs no transaction on a version whose release may still be applied', async () => {
+    const w = new LoneWriter();
+    for (const row of 'ab') await w.done(w.add(row));
+    w.sent.length = 0;
+    w.error = failure('TIMEOUT', 'unknown');
+    w.other('acquire');
+    await w.clock.advance(2);
+    w.error = null;
+    const call = w.add('c');
+    await w.clock.advance(100);
+    w.other('release');
+    await w.done(call);
+    expect(w.sent).toEqual(['release', 'release', 'acquire', 'pass c']);
+  });
+
+  test('uses a lock that it was granted although its request has failed', async () => {
+    const w = new LoneWriter();
+    w.error = failure('TIMEOUT', 'unknown');
+    const call = w.add('a');
+    await w.clock.advance(60);
+    w.error = null;
+    w.other('acquire', { writer: [1, 0] });
+    expect([await w.msOf(call), w.sent]).toEqual([1, ['acquire', 'pass a']]);
+  });
+
+  test('asks again at once when a takeover has dropped it from the queue', async () => {
+    const w = new LoneWriter();
+    w.heldElsewhere();
+    void w.add('a');
+    await w.clock.advance(10);
+    w.other('acquire', { expired: w.table.lock.version }, 3);
+    await w.clock.advance(1);
+    expect(w.table.lock).toMatchObject({ holder: [3, 7], waiting: [[1, 0]] });
+  });
+
+  test('sends nothing before a read has shown the format of the cluster', async () => {
+    const w = new LoneWriter();
+    w.cluster.readError = failure('NO_LEADER');
+    const call = w.writer.runStatements(scope => scope.use(draft => draft.added.push('a')));
+    await w.clock.advance(200);
+    expect(w.sent).toEqual([]);
+    w.cluster.readError = null;
+    await w.done(call);
+    expect(w.rows).toEqual(['a']);
+  });
+
+  test('uses no command of cluster format 9 before the upgrade is finished', async () => {
+    const w = new LoneWriter();
+    w.cluster.hasUnlockedCommits = false;
+    w.other('acquire');
+    w.other('commit', { next: 'pass' });
+    await w.done(w.add('a'));
+    expect(w.sent).toEqual(['acquire', 'pass a']);
+  });
+
+  test('refuses a transaction while its node is out of service', async () => {
+    const w = new LoneWriter();
+    w.cluster.outage = failure('NO_LEADER');
+    expect([await w.done(w.add('a')), w.sent]).toEqual(['NO_LEADER not-applied', []]);
+  });
+
+  test.each(['idle', 'stopped'])('has no timer while it is %s', async state => {
+    const w = new LoneWriter();
+    if (state === 'stopped') w.heldElsewhere();
+    void w.add('a');
+    await w.clock.advance(200);
+    if (state === 'stopped') w.writer.stop(null);
+    w.clock.firedTimers = 0;
+    await w.clock.advance(200);
+    expect(w.clock.firedTimers).toBe(0);
+  });
+
   test('asks again after a pause, or as soon as a leader is reached', async () => {
     const w = new LoneWriter();
     w.error = failure('NO_LEADER');
@@ -174,6 +258,20 @@ describe('the wait for the lock', () => {
     await w.done(w.add('a'));
     for (let i = 0; i <= count; i++) void w.add('b', i < count ? 30 : 400);
     await expect(w.done(w.writer.run(() => {}, { timeoutMs: 200 }))).rejects.toThrow(text);
+  });
+
+  test('names an announced hold, also after many batches', async () => {
+    const w = new LoneWriter();
+    for (const _ of [1, 2, 3]) void w.add('a', 30);
+    void w.add('b', 400, { holdMs: 900 });
+    await expect(w.done(w.writer.run(Number, { timeoutMs: 200 }))).rejects.toThrow('up to 900 ms');
+  });
+
+  test('is no problem of the lock while nobody holds that', () => {
+    const w = new LoneWriter();
+    void w.add('a');
+    w.clock.skip(5001);
+    expect(w.writer.problems).toEqual([]);
   });
 
   test('is a problem after five seconds, unless the lack of a leader explains it', async () => {
@@ -302,6 +400,32 @@ describe('single statements', () => {
     expect([w.sent.slice(0, 2), w.warnings]).toEqual([['acquire', command], []]);
   });
 
+  test('get no hold for a slow commit', async () => {
+    const { w, run } = await caughtUp();
+    Object.assign(w.cluster, { hasUnlockedCommits: false, delayMs: 600 });
+    const call = run('a');
+    await w.clock.advance(700);
+    w.takeOver();
+    w.other('release');
+    await w.done(call);
+    expect(w.sent).toEqual(['acquire', 'pass a', 'acquire', 'pass a']);
+  });
+
+  test('that exceed the hold run again with a longer one, without a warning', async () => {
+    const { w, run } = await caughtUp();
+    expect(await w.done(run('a', () => w.clock.skip(5001)))).toBeUndefined();
+    expect([w.rows, w.warnings]).toEqual([['0', 'a'], []]);
+  });
+
+  test('that are refused after a stop fail, and do not wait again', async () => {
+    const { w, run } = await caughtUp();
+    const call = run('a');
+    await w.clock.settle();
+    w.other('commit', { takes: true, next: 'free' });
+    w.writer.stop(null);
+    expect(await w.done(call)).toBe('STOPPED not-applied');
+  });
+
   test('that ran without the lock are not run again after an unknown outcome', async () => {
     const { w, run } = await caughtUp();
     w.error = failure('STOPPED', 'unknown');
@@ -333,6 +457,7 @@ describe('single statements', () => {
     [failure('TIMEOUT'), 900_000, { holdMs: 600_000 }],
     [failure('TIMEOUT', 'unknown'), 900, null],
     [failure('STOPPED'), 900, null],
+    [Object.assign(new Error('mine'), { code: 'LOCK_LOST', outcome: 'not-applied' }), 0, null],
   ])('are retried only if nothing was applied: %s after %d ms', (error, ms, options) => {
     expect(retryOptionsOf(error, ms)).toEqual(options);
   });

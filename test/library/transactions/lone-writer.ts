@@ -41,18 +41,32 @@ export const outcomeOf = (call: Promise<unknown>) =>
 export class LoneWriter {
   readonly clock = new (class extends VirtualClock {
     override readonly quietTurns = 1;
+    firedTimers = 0;
+
+    override after(delayMs: number, fire: () => void) {
+      return super.after(delayMs, () => [this.firedTimers++, fire()]);
+    }
   })(100_000);
   readonly rows: string[] = [];
   /** The commands of this node, such as `acquire` or `pass a b`. */
   readonly sent: string[] = [];
+  readonly commands: TransactionCommand[] = [];
   readonly warnings: string[] = [];
   readonly heldMs: number[] = [];
+  /** For each time that the engine has discarded its drafts, the number of commands before. */
+  readonly discardedAfter: number[] = [];
   readonly cluster = {
     hasLeader: true,
     isSupported: true,
     hasUnlockedCommits: true,
     lockRequests: 0,
     delayMs: 1,
+    /** The time between the application of a command and its answer. */
+    answerMs: 0,
+    /** The node refuses calls with this error. */
+    outage: null as KontikiError | null,
+    /** Its linearizable reads fail with this one. */
+    readError: null as KontikiError | null,
   };
   readonly open = { drafts: 0, sessions: 0 };
   /** The log answers each command with this. */
@@ -79,7 +93,7 @@ export class LoneWriter {
       };
     },
     held: (_, ms) => void this.heldMs.push(ms),
-    discard() {},
+    discard: () => void this.discardedAfter.push(this.sent.length),
     pack: rowsOf,
     repeat: rows => void this.rows.push(...(rows as string[])),
   } satisfies TransactionEngine<ListDraft>;
@@ -112,8 +126,10 @@ export class LoneWriter {
       stamp: () => ({ time: clock.now() }) as never,
       warn: text => void this.warnings.push(text),
       machine: () => this.rows,
-      catchUp: async () => {},
-      checkServes() {},
+      catchUp: async () => cluster.readError && Promise.reject(cluster.readError),
+      checkServes() {
+        if (cluster.outage) throw cluster.outage;
+      },
       hasLeader: () => cluster.hasLeader,
       isSupported: () => cluster.isSupported,
       hasUnlockedCommits: () => cluster.hasUnlockedCommits,
@@ -171,6 +187,7 @@ export class LoneWriter {
     const command = jsonCodec.decode(
       (contentOf(data) as UserCommand).command,
     ) as TransactionCommand;
+    this.commands.push(command);
     const { next, takes, holdMs, expired, writes = [] } = Object(command);
     const verb = expired === undefined ? (next ?? command.do) : 'takeOver';
     this.sent.push(
@@ -178,9 +195,12 @@ export class LoneWriter {
         .filter(word => word !== undefined)
         .join(' '),
     );
-    this.clock.after(this.cluster.delayMs, () =>
-      this.error ? sink.failed(this.error) : sink.applied(this.#apply(command)),
-    );
+    this.clock.after(this.cluster.delayMs, () => {
+      if (this.error) return sink.failed(this.error);
+      const isAccepted = this.#apply(command);
+      if (this.cluster.answerMs === 0) sink.applied(isAccepted);
+      else this.clock.after(this.cluster.answerMs, () => sink.applied(isAccepted));
+    });
   }
 
   #apply(command: TransactionCommand): boolean {

@@ -116,6 +116,69 @@ describe('results', () => {
     expect(await w.done(read())).toBe(0);
   });
 
+  test('of a closing node are computed at their barrier', async () => {
+    const { w, node, results, count } = reading();
+    results.close();
+    const read = (query: (rows: string[]) => unknown) =>
+      node.read(query).finally(() => w.rows.push('closed'));
+    expect(await w.done(results.read({ ...node, read } as typeof node, count()))).toBe(0);
+  });
+
+  test.each(['close', 'stop'] as const)(
+    'all arrive in one turn after %s(), also behind a caller that pauses',
+    async end => {
+      const { w, results } = reading();
+      let delivered = 0;
+      const render = () => [w.clock.skip(1), delivered++];
+      void results.pause();
+      for (let i = 0; i < 200; i++) void results.write(async () => {}).then(render);
+      await w.clock.turn();
+      expect(delivered).toBe(0);
+      void w.writer[end](null);
+      expect(await new Promise(resolve => w.clock.task(() => resolve(delivered)))).toBe(200);
+    },
+  );
+
+  test('have room for 100,000', async () => {
+    const { w, results } = reading();
+    const write = () => results.write(async () => {});
+    void results.pause();
+    for (let i = 1; i < 100_000; i++) void write();
+    const outcomes: unknown[] = [];
+    for (const _ of [1, 2]) {
+      await w.clock.turn();
+      void outcomeOf(write()).then(outcome => outcomes.push(outcome));
+    }
+    await w.clock.turn();
+    expect(outcomes).toEqual(['OVERLOADED not-applied']);
+  });
+
+  test('of a group see one state, also if a write was called after some of them', async () => {
+    const { w, node, results, count } = reading();
+    const group = new Set<() => void>();
+    const first = results.read(node, count(), group);
+    void results.write(async () => {});
+    const second = results.read(node, count(), group);
+    void node.read(() => w.rows.push('a'));
+    expect(await w.done(Promise.all([first, second]))).toEqual([1, 1]);
+  });
+
+  test('cover the newest request also after a slower barrier of an earlier one', async () => {
+    const { w, node, results, count, read } = reading();
+    const slowly = (query: (rows: string[]) => unknown) =>
+      pause(w.clock, 5).then(() => query(w.rows));
+    const slow = results.read({ ...node, read: slowly } as typeof node, count());
+    results.requestBegins();
+    await w.done(Promise.all([slow, read()]));
+    expect(results.coversAllRequests).toBe(true);
+  });
+
+  test('arrive also on a clock without tasks', async () => {
+    const { w, read } = reading();
+    Object.assign(w.clock, { task: undefined });
+    expect(await w.done(read())).toBe(0);
+  });
+
   test('of a read that has moved to another node come from there', async () => {
     const { w, node, results, count } = reading();
     results.requestBegins();

@@ -165,6 +165,24 @@ test.each<[string, StoredBackup[], string, LineageChoices?]>([
     '2@9',
     { restoreFrom: '1@5' },
   ],
+  [
+    'a choice that has acted, in a rehearsal',
+    [backup(1, 5), backup(2, 9, after(1, 5))],
+    '1@5',
+    { restoreFrom: '1@5', isRehearsal: true },
+  ],
+  [
+    'a later restore with a new token and other names, at the same addresses',
+    [
+      backup(1, 5),
+      backup(2, 9, {
+        token: 2,
+        ...after(1, 5),
+        voters: HERE.members.map(one => ({ ...one, name: `other-${one.name}` })),
+      }),
+    ],
+    '1@5',
+  ],
   ['no lineages, in another order', [backup(2, 5, null, 2), backup(1, 9, null, 1)], '2@5'],
   [
     'a cluster of 0.4 with a wrong clock and a successor',

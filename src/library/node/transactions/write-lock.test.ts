@@ -57,6 +57,16 @@ test('only a node that writes twice in a row keeps an idle lock', () => {
   expect(after(acquire(), commit(1, 'pass'), acquire(), commit(3, 'pass')).holder).toEqual(A);
 });
 
+test('such a node does not queue behind a waiter', () => {
+  const lock = after(acquire(), commit(1, 'keep'), acquire(B), commit(2, 'pass'));
+  expect(lock).toMatchObject({ holder: B, waiting: [] });
+});
+
+test("the release of an earlier process leaves its node's place in the queue", () => {
+  const lock = after(acquire(B), acquire(RESTARTED_A), { do: 'release', writer: A, base: 1 });
+  expect(lock.waiting).toEqual([RESTARTED_A]);
+});
+
 test('a takeover fails after a renewal, and otherwise drops the other waiters', () => {
   const takeOver = acquire(B, { expired: 1 });
   expect(after(acquire(), commit(1, 'keep'), takeOver)).toMatchObject({ holder: A, waiting: [B] });
@@ -82,6 +92,7 @@ test('a node takes over after the announced silence, and from its own earlier pr
   expect(nextAction(facts)).toBe('wait');
   expect(nextAction({ ...facts, silentMs: 62_000 })).toBe('takeOver');
   expect(nextAction({ ...facts, self: RESTARTED_A, hasTransactions: false })).toBe('takeOver');
+  expect(nextAction({ ...facts, mayRunUnlocked: true })).toBe('wait');
   expect(nextAction({ ...facts, self: A })).toBe('run');
   expect(nextAction({ ...facts, self: A, failedBase: 2 })).toBe('release');
 });
@@ -90,6 +101,7 @@ test('a commit takes a free lock on its version, and otherwise asks for the lock
   const taking = (base: number, writer = A) =>
     ({ do: 'commit', writer, base, next: 'free', takes: true }) as const;
   expect(after(taking(0), taking(1))).toMatchObject({ version: 2, holder: null });
+  expect(stepLock(FREE_LOCK, commit(0, 'pass'))).toBeNull();
   expect(mayCommit(after(taking(0)), taking(0, B))).toBe(false);
   expect(after(taking(0), taking(0, B)).holder).toEqual(B);
   expect(mayCommit(after(acquire()), taking(1, B))).toBe(false);
@@ -106,4 +118,5 @@ test('the release of an absent holder keeps the other waiters, and fails after a
     waiting: [C],
   });
   expect(releasesOfAbsent(after(acquire()), new Map([[A[0], 9000]]), 1500)).toEqual([]);
+  expect(releasesOfAbsent(FREE_LOCK, gone, 1500)).toEqual([]);
 });

@@ -177,6 +177,30 @@ describe('at the end of a stop', () => {
     },
   );
 
+  test('a member that leaves other voters behind holds no round for their standbys', () => {
+    const m = lastMember();
+    m.node.isOnlyVoter = false;
+    m.store.standbyServer.versions = [1];
+    m.command();
+    expect([m.agreement.mayStop(), m.verbs()]).toEqual([true, '']);
+  });
+
+  test('a standby waits for a round that begins after its stop, and asks for none while one is open', () => {
+    const m = compared().standBy();
+    m.read();
+    m.apply({ do: 'begin', expected: [2] });
+    expect([m.agreement.mayStop(), m.verbs()]).toEqual([false, '']);
+  });
+
+  test('a leader waits until its own loss is recorded', async () => {
+    const m = leaving(compared().lead(), 0);
+    m.round(WINNERS);
+    m.read();
+    m.agreement.mayStop();
+    await m.clock.turn();
+    expect([m.did, m.agreement.mayStop()]).toEqual([['released', '1 saves 1'], false]);
+  });
+
   function readStandby() {
     const m = compared().standBy();
     expect(compared().standBy().agreement.mayStop()).toBe(true);

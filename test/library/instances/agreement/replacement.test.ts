@@ -302,3 +302,29 @@ test.each([
     expect(m.problems.includes('again and again')).toBe(isProblem);
   },
 );
+
+test('a state that was saved before it missed a command is reported as saved', async () => {
+  const m = outvoted(answers);
+  m.step();
+  await m.clock.turn();
+  m.record.recordMissed(20, MISSED);
+  expect(m.step()).toContainEqual({ do: 'lost', loss: expect.objectContaining({ isSaved: true }) });
+});
+
+test('the loss of a state that could not be copied is reported as unsaved', async () => {
+  const m = compared().standBy();
+  m.read();
+  m.store.checkpoints.captureOwn = async () => null as never;
+  await m.restore(2, { mayReplay: true });
+  expect([m.did.filter(one => one.includes('saves')), m.step()]).toMatchObject([
+    [],
+    [{ do: 'lost', loss: { isSaved: false } }],
+  ]);
+});
+
+test('a restore of an equal state keeps the reads that a round has yet to confirm', async () => {
+  const m = compared().standBy();
+  m.read();
+  await m.restore(1, { mayReplay: true });
+  expect([m.record.wasRead, m.step()]).toEqual([true, []]);
+});

@@ -252,10 +252,10 @@ describe('the table', () => {
 });
 
 describe('repair()', () => {
-  function repair(m: Member, keep: number) {
+  function repair(m: Member, keep: number, catchUp = () => {}) {
     const driver = {
       id: 1,
-      read: (sink: { ready(): void }) => sink.ready(),
+      read: (sink: { ready(): void }) => [catchUp(), sink.ready()],
       propose(data: Uint8Array, sink: { applied(): void }) {
         m.driver.propose(data);
         m.apply(m.proposed.pop()!);
@@ -265,8 +265,8 @@ describe('repair()', () => {
     const replica = {
       driver,
       membership: {},
-      guest: { fetchState() {} },
-      report: () => ({ raft: { leader: 2 } }),
+      guest: { fetchState: () => m.did.push('fetch state') },
+      report: () => ({ raft: { leader: m.node.leader } }),
     };
     const from = m.clock.now();
     return keepState({ ...m, replica: replica as never }, keep, { timeoutMs: 300 })
@@ -287,6 +287,16 @@ describe('repair()', () => {
     m.clock.after(ms, () => m.round());
     await m.clock.advance(500);
     expect(await ended).toBe(end);
+  });
+
+  test('on a standby, which follows the log only when it reads, sees the leader and the round', async () => {
+    const m = compared().standBy();
+    const ended = repair(m, 3, () => {
+      if (m.did.includes('fetch state')) m.node.leader = 3;
+      if (m.record.table.keep === 3) m.round();
+    });
+    await m.clock.advance(500);
+    expect(await ended).toBe('done 100');
   });
 });
 

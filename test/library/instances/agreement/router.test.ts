@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { IGNORING_SINK } from '../../../../src/core/replica/driver/driver-types.ts';
 import {
   type CallRoute,
   CallRouter,
@@ -117,6 +118,13 @@ describe('the router', () => {
       ]);
     },
   );
+
+  test('sends a command at once if nobody waits for its result', () => {
+    const { router, policy, take, counts } = routing();
+    policy.commands = 'hold';
+    router.own.propose(Buffer.from('{}'), IGNORING_SINK);
+    expect([take(), counts()]).toEqual(['local', [0, 0, false]]);
+  });
 
   test('fails held calls at its stop, and holds no more', () => {
     const { router, policy, propose, take } = routing();

@@ -3,6 +3,7 @@
 import { describe, expect, test } from 'vitest';
 import { pause } from '../../../../src/core/base/clock.ts';
 import { inOwnTask } from '../../../../src/library/node/transactions/tasks.ts';
+import { Callers } from '../../../../src/library/sqlite/drivers/libsql/callers.ts';
 import {
   Session,
   type SessionOptions,
@@ -32,7 +33,13 @@ class RecordingClient {
   readonly calls: string[] = [];
   readonly reports: string[] = [];
   readonly errors: { begin?: Error; commit?: Error } = {};
-  readonly settings: { holdMs?: number } = {};
+  readonly settings: { holdMs?: number; signal?: AbortSignal } = {};
+  /** The options of each transaction. */
+  readonly options: object[] = [];
+  /** For each statement, the number that run at its start, with itself. */
+  readonly running: number[] = [];
+  /** Runs in place of the next statement of a transaction. */
+  failNext: ((scope: { isOpen: boolean }) => never) | null = null;
   migrator: { hasKeysOff: boolean } | null = null;
   /** Ends the open transaction, as the node does. */
   abort: (error: Error) => void = () => {};
@@ -42,9 +49,12 @@ class RecordingClient {
     writer: { failedTransactions: { add: () => this.reports.push('failed') } },
   };
   #rowId = 0;
+  #runningNow = 0;
 
   async execute(given: Query) {
+    this.running.push(++this.#runningNow);
     await new Promise(resolve => inOwnTask(this.clock, resolve));
+    this.#runningNow -= 1;
     return this.#record(given);
   }
 
@@ -57,18 +67,23 @@ class RecordingClient {
     return callback({ scope: null, execute: async (given: Query) => this.#record(given) });
   }
 
-  async transaction(callback: (client: object) => Promise<void>, { holdMs = '' }) {
+  async transaction(callback: (client: object) => Promise<void>, options: { holdMs?: number }) {
+    this.options.push(options);
     await new Promise(resolve => inOwnTask(this.clock, resolve));
     if (this.errors.begin) throw this.errors.begin;
     const scope = { isOpen: true };
-    this.calls.push(`[${holdMs}`);
+    this.calls.push(`[${options.holdMs ?? ''}`);
+    const execute = async (given: Query) => {
+      this.failNext?.(scope);
+      this.running.push(++this.#runningNow);
+      await null;
+      this.#runningNow -= 1;
+      return this.#record(given);
+    };
     try {
       await new Promise<void>((resolve, reject) => {
         this.abort = reject;
-        callback({ scope, execute: async (given: Query) => this.#record(given) }).then(
-          resolve,
-          reject,
-        );
+        callback({ scope, execute }).then(resolve, reject);
       });
       if (this.errors.commit) throw this.errors.commit;
       this.calls.push(']');
@@ -194,6 +209,46 @@ describe('a session', () => {
     expect([await play(steps), client.calls.join(' ')]).toEqual([codes, calls]);
   });
 
+  test.each([
+    ['COMMIT', 'cannot commit - no transaction is active'],
+    ['ROLLBACK', 'cannot rollback - no transaction is active'],
+    ['RELEASE a', 'no such savepoint: a'],
+    ['BEGIN; SAVEPOINT a; ROLLBACK TO b', 'no such savepoint: b'],
+  ])('refuses %s with the words of SQLite', async (script, text) => {
+    await expect(sessionWith().session.runScript(script)).rejects.toThrow(text);
+  });
+
+  test.each([
+    ['SAVEPOINT a', 'RELEASE a', true, false],
+    ['SAVEPOINT a', 'RELEASE a', false, true],
+    ['SAVEPOINT a, SAVEPOINT b', 'RELEASE b', true, true],
+  ])(
+    'ends with a failed statement only if that was to commit, and the lock is gone: %s, %s, %s',
+    async (before, statement, losesLock, staysOpen) => {
+      const { client, session, play } = sessionWith();
+      await play(before);
+      client.failNext = scope => {
+        scope.isOpen = !losesLock;
+        throw failure('LOCK_LOST');
+      };
+      expect([await play(statement), session.isInTransaction]).toEqual(['LOCK_LOST', staysOpen]);
+    },
+  );
+
+  test('lets the statements behind a COMMIT run side by side, but not those before it', async () => {
+    const { client, play } = sessionWith();
+    await play('BEGIN + write + write + COMMIT + write + write + write');
+    expect(client.running).toEqual([1, 1, 1, 2, 3]);
+  });
+
+  test("gives its client's signal to a transaction", async () => {
+    const { client, play } = sessionWith();
+    await play('BEGIN, COMMIT');
+    const signal = (client.settings.signal = new AbortController().signal);
+    await play('BEGIN');
+    expect(client.options).toStrictEqual([{}, { signal }]);
+  });
+
   test('has the counters of its last change', async () => {
     const { session } = sessionWith();
     expect(session.counters).toEqual({ rowId: 0n, changes: 0 });
@@ -246,6 +301,7 @@ describe('a session', () => {
     ['read, off, BEGIN, write', 0, 0, 'read [ write! undone] [ write ]'],
     ['write, BEGIN', 0, 0, 'write [ undone]'],
     ['BEGIN, COMMIT, BEGIN', 0, 0, '[ ] [ undone]'],
+    ['write, write, BEGIN', 0, 0, 'write write [ undone]'],
   ])(
     'repeats a batch only if it was one transaction: %s, for %d ms',
     async (steps, ms, holdMs, calls) => {
@@ -265,6 +321,13 @@ describe('a session', () => {
       expect(client.calls).toEqual([`[${holdMs || ''}`]);
     },
   );
+
+  test('repeats no batch that began within a transaction', async () => {
+    const { client, session, play } = sessionWith();
+    await play('BEGIN');
+    await session.withRetry(() => play('write, COMMIT, BEGIN, lock lost, read, ROLLBACK'));
+    expect(client.calls.join(' ')).toBe('[ write ] [ undone]');
+  });
 });
 
 describe('two callers of one connection', () => {
@@ -320,5 +383,43 @@ describe('two callers of one connection', () => {
       });
     await clock.advance(10);
     expect([client.calls.join(' '), client.reports.join(), ended]).toEqual([calls, reports, 2]);
+  });
+
+  test.each([
+    ['a node', {}, ['overlap']],
+    ['a devCluster()', {}, ['overlap']],
+    ['a pool', { isPooled: true }, []],
+  ])(
+    'that meet in a transaction are reported, unless it is pooled: %s',
+    async (of, options, reports) => {
+      const client = new RecordingClient();
+      const node = client.source;
+      if (of === 'a devCluster()')
+        Object.assign(client, { source: { read() {}, nodes: [node], pickNode: () => node } });
+      const shared = new SharedConnection(client as never, options);
+      for (const word of ['BEGIN', 'write'])
+        inOwnTask(client.clock, () => shared.write(query(word), null));
+      await client.clock.settle();
+      expect(client.reports).toEqual(reports);
+    },
+  );
+});
+
+describe('the callers that wait for a connection', () => {
+  test('may be 10,000, each with any number of calls', async () => {
+    const client = new RecordingClient();
+    const callers = new Callers(new Session(client as never), client.clock, () => {});
+    const all = Array.from({ length: 10_002 }, () => ({
+      task: {},
+      counters: null,
+      reservation: null,
+    }));
+    const refused: string[] = [];
+    for (const i of [...all.keys(), 1])
+      callers
+        .run(all[i]!, 'reserve', () => new Promise(() => {}))
+        .catch(({ code }) => refused.push(`${i} ${code}`));
+    await client.clock.turn();
+    expect(refused).toEqual(['10001 OVERLOADED']);
   });
 });

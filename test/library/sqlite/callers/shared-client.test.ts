@@ -63,6 +63,34 @@ describe.skipIf(!hasSqlite())('a shared client', () => {
     expect(await count()).toBe(3);
   });
 
+  test('gives each caller the row id of its own insert', async () => {
+    const { clock, run, client } = await setUp();
+    const insert = async () => {
+      await pause(clock, 0);
+      const { lastInsertRowid } = await client.execute(ADD);
+      await client.execute('SELECT 1');
+      const { rows } = await client.execute('SELECT last_insert_rowid()');
+      return [Number(lastInsertRowid), rows[0]![0]];
+    };
+    expect(await run(Promise.all([insert(), insert()]))).toEqual([
+      [1, 1],
+      [2, 2],
+    ]);
+  });
+
+  test("refuses a write without foreign keys in another client's transaction, but no read", async () => {
+    const { run, db } = await setUp();
+    const within = (...texts: string[]) =>
+      run(
+        db.transaction(async transaction => {
+          const client = libsqlClient(transaction);
+          for (const text of texts) await client.execute(text);
+        }),
+      );
+    await within(ADD, KEYS_OFF, 'SELECT 1');
+    await expect(within(KEYS_OFF, ADD)).rejects.toThrow('withMigrationLock()');
+  });
+
   test('shares commits between independent callers', async () => {
     const { node, run, caller } = await setUp();
     const before = node.inspector.appliedIndex();

@@ -186,8 +186,9 @@ describe('J3: checkpoints', () => {
     expect(await service.sumOn((await service.cluster(1))[0])).toBe(1);
   });
 
-  test('a series of short processes prunes the journal too', async () => {
+  test.each([0, 50])('short processes prune the journal too, with saves of %i ms', async ms => {
     const service = new JournaledService();
+    if (ms > 0) service.store.gate = () => new Promise(done => service.clock.after(ms, done));
     const sizes = [];
     for (let i = 0; i < 10; i++) {
       const [node] = await service.cluster(1);

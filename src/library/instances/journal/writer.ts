@@ -185,11 +185,25 @@ export class JournalWriter {
     const [head, before] = [this.#head, this.#accounts];
     return () => {
       this.#checkpointIndex = index;
-      if (head === null || before === null || head.after > index) return;
+      if (head === null) return this.#countFirstCheckpoint();
+      if (before === null || head.after > index) return;
       const covered = head.last <= index ? head.sequence : head.sequence - 1;
       this.#accounts = { covered, bytes: Math.max(0, this.bytes - before.bytes) };
       this.#prune(covered);
     };
+  }
+
+  /**
+   * A cluster's first checkpoint covers the records before its fence, and a short process saves no other while it runs.
+   * Its save and the load of the journal's head run side by side, and whichever ends last counts it.
+   */
+  #countFirstCheckpoint(): void {
+    if (this.#isAtOwnFence && this.#checkpointIndex > 0)
+      this.checkpointBegins(this.#checkpointIndex)();
+  }
+
+  get #isAtOwnFence(): boolean {
+    return this.#head?.cluster === this.#host.cluster && this.#head.last === 0;
   }
 
   /** The records since an earlier checkpoint stay, for standbys and for an operator who must go back to it. */
@@ -391,15 +405,13 @@ export class JournalWriter {
     this.#see(head);
   }
 
-  #loadAccounts({ cluster, last, covered, bytes }: RecordHeader): void {
-    const isOwnFence = cluster === this.#host.cluster && last === 0;
+  #loadAccounts({ covered, bytes }: RecordHeader): void {
     this.#accounts = { covered, bytes };
     this.#prunable = {
       covered,
-      at: isOwnFence ? Number.NEGATIVE_INFINITY : this.#host.clock.now(),
+      at: this.#isAtOwnFence ? Number.NEGATIVE_INFINITY : this.#host.clock.now(),
     };
-    // A cluster's first checkpoint covers the records before its fence. A short process saves no other while it runs.
-    if (isOwnFence && this.#checkpointIndex > 0) this.checkpointBegins(this.#checkpointIndex)();
+    this.#countFirstCheckpoint();
   }
 
   #see(head: RecordHeader): void {

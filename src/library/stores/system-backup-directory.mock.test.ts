@@ -3,6 +3,7 @@ import {
   mkdirSync,
   readdirSync,
   renameSync,
+  rmSync,
   statSync,
   utimesSync,
   writeFileSync,
@@ -203,8 +204,9 @@ function saveCheckpoint(
   generation: number,
   index: number,
   upTo = [generation, index],
+  cluster = 1,
 ) {
-  const header = { cluster: 1, index, token: index, time: 1, generation, formats: 5 };
+  const header = { cluster, index, token: index, time: 1, generation, formats: 5 };
   const bytes = writeBackup(header, image(null));
   const replacesUpTo = { generation: upTo[0]!, index: upTo[1]! };
   const checkpoint = { ...backup(index, 1), [Symbol.asyncIterator]: () => bytes };
@@ -220,10 +222,30 @@ test('a checkpoint is saved only over the versions that it may replace, and is l
   expect(await saveCheckpoint(dir, 2, 25)).toBe(true);
   expect(await saveCheckpoint(dir, 3, 30, [2, 20])).toBe(false);
   expect(await newestIndex(dir)).toBe(25);
-  writeFileSync(join(dir, 'checkpoint-000000000002.kbackup'), 'damaged');
+  writeFileSync(join(dir, 'checkpoint-000000000003.kbackup'), 'damaged');
   await expect(newestIndex(dir)).rejects.toThrow('damaged');
   expect(await saveCheckpoint(dir, 2, 26)).toBe(true);
   expect(readdirSync(dir)).toHaveLength(3);
+});
+
+// The journal continues only the checkpoints of the cluster that has written it.
+test("the checkpoint before the newest is of the same cluster, also after a cluster's first save", async () => {
+  const dir = directory();
+  const save = (cluster: number, index: number) =>
+    saveCheckpoint(dir, cluster, index, undefined, cluster);
+  const removeDamaged = () => {
+    const newest = join(dir, readdirSync(dir).sort().at(-1)!);
+    writeFileSync(newest, 'damaged');
+    rmSync(newest);
+    return newestIndex(dir);
+  };
+  await save(1, 10);
+  expect(await removeDamaged()).toBe(10);
+  await save(1, 11);
+  await save(2, 20);
+  expect([await removeDamaged(), await removeDamaged()]).toEqual([20, 11]);
+  for (const index of [30, 31]) await save(3, index);
+  expect([readdirSync(dir).length, await removeDamaged()]).toEqual([2, 30]);
 });
 
 test("a checkpoint does not replace another service's", async () => {

@@ -145,12 +145,36 @@ async function save(
     await saveBackup(systemHost, dir, { ...file, ...retention, verify });
     return true;
   }
-  const publish = async (path: string) =>
-    linkCheckpoint(dir, path, replacesUpTo, (await verify(path)).service);
+  let isFirstOfCluster = false;
+  const publish = async (path: string) => {
+    const header = await verify(path);
+    const previous = await linkCheckpoint(dir, path, replacesUpTo, header.service);
+    if (previous === null) return false;
+    isFirstOfCluster = keep > 1 && previous.cluster !== header.cluster;
+    if (isFirstOfCluster) {
+      // Pruned first, so that a start needs no more room than any other save.
+      await pruneCheckpoints(dir, keep);
+      await copyCheckpoint(dir, path, signal);
+    }
+    return true;
+  };
   if (!(await writeAtomically(systemHost, dir, file, publish))) return false;
+  if (!isFirstOfCluster) await pruneCheckpoints(dir, keep);
+  return true;
+}
+
+async function pruneCheckpoints(dir: string, keep: number): Promise<void> {
   for (const old of checkpointsOf(await readdir(dir)).slice(0, -keep))
     await rm(join(dir, old), { force: true });
-  return true;
+}
+
+/** A cluster's journal continues no checkpoint of an earlier cluster. So its first one is stored twice, in case of damage. */
+async function copyCheckpoint(dir: string, original: string, signal?: AbortSignal): Promise<void> {
+  const file = { temporary: temporaryName(), content: contentOf(original), signal };
+  await writeAtomically(systemHost, dir, file, async path => {
+    const { generation = 0, index, service } = await verifyBackup(contentOf(path));
+    await linkCheckpoint(dir, path, { generation, index }, service);
+  });
 }
 
 async function saveAside(
@@ -189,21 +213,23 @@ function temporaryName(): string {
   return `.${randomBytes(8).toString('hex')}${EXTENSION}.tmp`;
 }
 
-/** Gives the file the next number, unless a checkpoint newer than `replacesUpTo` is there. */
+/** Gives the file the next number, and returns the header of the checkpoint before it. Null if that is newer than `replacesUpTo`. */
 async function linkCheckpoint(
   dir: string,
   file: string,
   replacesUpTo: CheckpointVersion,
   service: string | undefined,
-): Promise<boolean> {
+): Promise<Partial<BackupHeader> | null> {
   for (;;) {
     const names = checkpointsOf(await readdir(dir));
     const number = Number(names.at(-1)?.replace(/\D/g, '') ?? 0) + 1;
     const name = `checkpoint-${String(number).padStart(12, '0')}${EXTENSION}`;
+    let previous: Partial<BackupHeader>;
     try {
-      const { generation = 0, index = 0, service: stored } = await newestHeader(dir, names);
-      checkService(stored, service);
-      if (isNewer({ generation, index }, replacesUpTo)) return false;
+      previous = await newestHeader(dir, names);
+      const { generation = 0, index = 0 } = previous;
+      checkService(previous.service, service);
+      if (isNewer({ generation, index }, replacesUpTo)) return null;
       await hardLink(file, join(dir, name));
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException;
@@ -212,7 +238,7 @@ async function linkCheckpoint(
       throw error;
     }
     // After a long pause, the number may be one that newer checkpoints have since passed and freed.
-    if (checkpointsOf(await readdir(dir)).at(-1) === name) return true;
+    if (checkpointsOf(await readdir(dir)).at(-1) === name) return previous;
   }
 }
 

@@ -48,8 +48,10 @@ export function withAdvice(error: unknown, what: 'backup' | 'checkpoint'): unkno
       `${error.message}. Make it readable, or choose another backup with backups.restoreFrom`,
     );
   if (!(error instanceof KontikiError) || error.code !== 'STORAGE_CORRUPT') return error;
+  // The other stores keep one checkpoint, without which their journal is of no use.
+  const where = what === 'checkpoint' ? ', if the store is a directory that has an older one' : '';
   return new Error(
-    `${error.text} Replace the newest ${what} with a good copy, or remove it to restore the one before`,
+    `${error.text} Replace the newest ${what} with a good copy, or remove it to restore the one before${where}`,
   );
 }
 

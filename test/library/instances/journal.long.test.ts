@@ -199,7 +199,7 @@ describe('J3: checkpoints', () => {
     expect(sizes.at(-1)).toBeLessThanOrEqual(sizes[3]!);
   });
 
-  test('the checkpoint before the newest loses nothing either', async () => {
+  test.each([1500, 2500])('the checkpoint before the newest loses nothing: %i ms', async ms => {
     const service = new JournaledService({ everyMs: 1000 });
     const [node] = await service.cluster(1);
     const checkpoints = [];
@@ -207,7 +207,7 @@ describe('J3: checkpoints', () => {
       // Two records, because the last one is never pruned.
       await service.done(node.propose(1));
       await service.done(node.propose(1));
-      await service.clock.advance(1500);
+      await service.clock.advance(ms);
       checkpoints.push(service.store.newest);
     }
     await killAll(service, [node]);

@@ -58,7 +58,7 @@ export const JOURNAL_MUTANTS: readonly DirectedMutant[] = [
   bug(
     'prune-up-to-the-newest-checkpoint',
     'J3: the checkpoint before a damaged one can no longer be continued',
-    [WRITER, 'Math.min(before.covered, covered)', 'covered + 1'],
+    [WRITER, 'Math.min(earlier.covered, covered)', 'covered + 1'],
     [JOURNAL, 'before the newest'],
   ),
   bug(

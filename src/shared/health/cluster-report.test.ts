@@ -221,6 +221,13 @@ describe('the cluster report', () => {
     expect(report.titles).toEqual(['MEMBER_STOPPED (a)']);
   });
 
+  test('nor does it call them lagging by a status from their start', () => {
+    const problems = [{ name: 'MEMBER_STOPPED', detail: '' }];
+    const started = status(2, { appliedIndex: 0, uptimeMs: 60_000 });
+    const report = reportOf([status(1, { leader: 0, links: [], problems }), started]);
+    expect(report.titles).toEqual(['MEMBER_STOPPED (a)']);
+  });
+
   test('stalled disks cost fault tolerance, and diverged data is not healthy', () => {
     const has = (id: number, name: string) => status(id, { problems: [{ name, detail: '' }] });
     const stalled = has(3, 'DISK_STALLED');

@@ -170,10 +170,10 @@ function memberProblems(
   local: ReceivedStatus,
 ): Problem[] {
   const link = linkTo(local, id);
+  // A member that has stopped has no links, and so knows nothing about the others.
+  const isBlind = local.status.problems.some(({ name }) => name === 'MEMBER_STOPPED');
   if (!isReachable) {
     const isConnecting = !votes && !last && link !== undefined && link.ageMs < HANDSHAKE_MS;
-    // A member that has stopped has no links, and so knows nothing about the others.
-    const isBlind = local.status.problems.some(({ name }) => name === 'MEMBER_STOPPED');
     if (isConnecting || isBlind) return [];
     const detail = link?.problem ?? '';
     const impact = isGuest ? 'none' : 'degraded';
@@ -185,7 +185,7 @@ function memberProblems(
   const own = recent.status.problems
     .filter(({ name }) => !(isJoining && name === 'NOT_JOINED'))
     .map(({ name, detail, impact }) => reportedProblem(context, name, { subject, detail, impact }));
-  if (own.some(({ name }) => name === 'MEMBER_LAGGING')) return own;
+  if (isBlind || own.some(({ name }) => name === 'MEMBER_LAGGING')) return own;
   // An instance may have been a guest until a moment ago.
   const hadTime = context.nodes !== 'instances' && !isGuest && knownForMs - recent.ageMs >= JOIN_MS;
   if (isBehind && hadTime && own.every(({ impact }) => impact === 'none')) {

@@ -85,7 +85,8 @@ describe.skipIf(!hasSqlite())('continuous backup', { timeout: 120_000 }, () => {
     expect(before[0]).toHaveLength(1);
   });
 
-  test('the export before a statement has the earlier transactions of its entry', async () => {
+  /** A batch ends after 20 ms, so on a busy machine the DELETE may begin an entry. It is then tried again. */
+  async function deletedWithinEntry(triesLeft = 20): Promise<[BackedUpCluster, string]> {
     const cluster = await started();
     const statements = [insert(1), insert(2), insert(3), 'DELETE FROM t', insert(4)];
     await Promise.all(statements.map(sql => cluster.db(1).run(sql)));
@@ -94,6 +95,12 @@ describe.skipIf(!hasSqlite())('continuous backup', { timeout: 120_000 }, () => {
     await cluster.stop();
     const { stdout } = await runHere(['backup', 'log', cluster.location, '--find', 'delete']);
     const before = stdout.split('\t')[0]!;
+    if (!before.includes('+') && triesLeft > 0) return deletedWithinEntry(triesLeft - 1);
+    return [cluster, before];
+  }
+
+  test('the export before a statement has the earlier transactions of its entry', async () => {
+    const [cluster, before] = await deletedWithinEntry();
     expect(before).toMatch(/@\d+\+\d$/);
     expect(await cluster.exported(before, ROWS)).toEqual([1, 2, 3]);
     cluster.settings = { restoreFrom: before };

@@ -20,7 +20,7 @@ test.each([
   [[1, 2, 3], true],
   [[1, 2], false],
   [[1, 9, 4], false],
-])('advice on the own id 9, if a peer was started with %j: %s', (theirs, isGiven) => {
+])('advice for the local member 9, if a peer was started with %j: %s', (theirs, isGiven) => {
   const words = { ...LIBRARY_WORDING, otherMemberId: (id: number) => `Restart ${id}` };
   const wait = { code: 'differentInitialMembers', peer: 1, theirs, own: [1, 2, 9] } as const;
   expect(explainWait(wait, 9, words).text.endsWith('Restart 9')).toBe(isGiven);

@@ -20,6 +20,7 @@ export const RELEASED = [
   '949c39d',
   'be93170',
   '30784ae',
+  'f36a7b3',
 ] as const;
 export type Released = (typeof RELEASED)[number];
 /** CI runs the programs and rollbacks of this release, and the proof those of all. */

@@ -53,6 +53,7 @@ describe.skipIf(!hasHistory())('the lock of a data directory', () => {
     ['today', '949c39d'],
     ['today', 'be93170'],
     ['today', '30784ae'],
+    ['today', 'f36a7b3'],
     ['today', 'today without LMDB'],
     ['today without LMDB', '18599c6'],
     ['today without LMDB', 'today without flock'],

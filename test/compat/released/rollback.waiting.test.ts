@@ -114,6 +114,7 @@ const FORMATS = [
   ['949c39d', 7],
   ['be93170', 8],
   ['30784ae', 9],
+  ['f36a7b3', 10],
 ] as const;
 
 describe.each(sampledInCi(FORMATS, ([commit]) => commit === LAST_RELEASE))(

@@ -89,6 +89,7 @@ test.skipIf(!hasHistory()).each(
       ['949c39d', 7],
       ['be93170', 8],
       ['30784ae', 9],
+      ['f36a7b3', 10],
     ] as const,
     ([commit]) => commit === LAST_RELEASE,
   ),

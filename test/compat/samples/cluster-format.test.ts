@@ -1,4 +1,4 @@
-// The bytes that announce and record cluster formats 5 to 10. Their commands are in json-shapes.txt.
+// The bytes that announce and record cluster formats 5 to 11. Their commands are in json-shapes.txt.
 
 import { expect, test } from 'vitest';
 import { resultOf } from '../../../src/core/replica/driver/apply/apply-batch.ts';
@@ -29,6 +29,7 @@ test.each([
   [8, '9501eae7'],
   [9, 'b5ffeb99'],
   [10, '3e2acade'],
+  [11, '1ed4cba0'],
 ])('the identity file after the upgrade to format %d', async (formats, checksum) => {
   const identity = { clusterId: 1, nodeId: 2, birth: 3, begun: true, formats };
   const disk = new MemoryDisk();

@@ -9,7 +9,7 @@ import { WIRE_VERSION } from '../../../src/core/wire/message.ts';
 import { freePorts } from '../../support/process-ports.ts';
 import { pause, until } from '../../support/process-wait.ts';
 import { onQuietMachine } from '../../support/proof.ts';
-import { buildReleased, hasHistory } from '../../support/released.ts';
+import { buildReleased, hasHistory, LAST_RELEASE } from '../../support/released.ts';
 import { requirement } from '../../support/requirements.ts';
 import { INITDB, PGBOUNCER, PostgresServer } from './postgres-server.ts';
 import { Replicas, type ServiceReplica } from './replicas.ts';
@@ -276,10 +276,10 @@ describe.runIf(hasPrograms)('with a store', OPTIONS, () => {
   });
 
   test.runIf(hasHistory())(
-    'a rolling update from 0.8 with standbys, its rollback, and the final update',
+    'a rolling update from the last release with standbys, its rollback, and the final update',
     async () => {
       await using service = await Service.on('PgBouncer');
-      const older = await buildReleased('30784ae', 'node/index');
+      const older = await buildReleased(LAST_RELEASE, 'node/index');
       const start = async (options: object, library?: string) =>
         working(await service.start(options, library));
       const replicas = [await start({}, older), await start({}, older)];

@@ -18,6 +18,7 @@ import {
 } from '../../../../src/library/node/backups/log/segment-format.ts';
 import { sqlite } from '../../../../src/library/sqlite/native.ts';
 import { runHere } from '../../../cli/program.ts';
+import { bootstrapInFormat } from '../../../support/older-format.ts';
 import { until } from '../../../support/process-wait.ts';
 import { sampledInCi } from '../../../support/proof.ts';
 import { buildReleased, hasHistory } from '../../../support/released.ts';
@@ -265,6 +266,7 @@ describe.skipIf(!hasSqlite())('continuous backup', { timeout: 120_000 }, () => {
 
   test.runIf(hasHistory())('0.8 reads the location until the upgrade is finished', async () => {
     const older: typeof present = await import(await buildReleased('30784ae', 'node/index'));
+    bootstrapInFormat(9);
     const cluster = await started({ finishUpgrade: false });
     await cluster.logged(/takes effect when the upgrade is finished/);
     await cluster.stop();

@@ -20,7 +20,7 @@ import { LONG_HOLD_MS, type TransactionOptions } from '../node/transactions/requ
 import type { Row } from './database.ts';
 import type { Client, TransactionClient } from './drivers/client.ts';
 import { nameOfCode } from './drivers/error-names.ts';
-import { hidingRecordsTable } from './drivers/libsql/sql-text.ts';
+import { hidingRecordsTable, withoutAddedText } from './drivers/hidden-table.ts';
 import { clientOf } from './drivers/node-client.ts';
 import type { SqlClient, SqlSource } from './drivers/sql-client.ts';
 import { queryOf } from './engine/query.ts';
@@ -132,11 +132,10 @@ class Connection implements DatabaseConnection {
 
   async executeQuery<R>({ sql, parameters }: CompiledQuery): Promise<QueryResult<R>> {
     const query = queryOf(sql, parameters, 'objects');
-    const { rows, changes, lastInsertRowid } = await this.client.execute(
-      query.kind === 'read' ? { ...query, sql: hidingRecordsTable(query.sql) } : query,
-    );
+    const text = query.kind === 'read' ? hidingRecordsTable(query.sql) : query.sql;
+    const { rows, changes, lastInsertRowid } = await this.client.execute({ ...query, sql: text });
     if (this.migration !== null) await this.migration.ran(sql);
-    if (rows !== null) return { rows: rows as R[] };
+    if (rows !== null) return { rows: (text === query.sql ? rows : rows.map(withOwnNames)) as R[] };
     return { rows: [], numAffectedRows: BigInt(changes), insertId: BigInt(lastInsertRowid) };
   }
 
@@ -183,6 +182,12 @@ class Connection implements DatabaseConnection {
       this.client = outer;
     }
   }
+}
+
+function withOwnNames(row: object): Row {
+  return Object.fromEntries(
+    Object.entries(row).map(([name, value]) => [withoutAddedText(name), value]),
+  );
 }
 
 class BetterSqlite3Connection extends Connection {

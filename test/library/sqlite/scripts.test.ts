@@ -116,7 +116,7 @@ describe.runIf(HAS_SQLITE)('a script', () => {
     await db.exec(ROLES);
     await expect(swap(2)).rejects.toThrow('To rebuild a table');
     await swap(1);
-    expect(log.join()).toContain('DROP TABLE roles deletes or changes the rows of grants');
+    expect(log.join()).toMatch(/DROP TABLE roles has deleted \d+ child rows? of grants/);
   });
 
   test('keeps the child rows in a second rebuild, for which drizzle-kit has turned the keys on', async () => {

@@ -15,7 +15,14 @@ import { openScopeOf } from './enclosing.ts';
 import type { Migrator } from './migrator.ts';
 import type { Level } from './nesting.ts';
 import type { ReadTransaction } from './read-transaction.ts';
-import { nodeOf, type RunResult, type Scope, type SqlClient, type SqlNode } from './sql-client.ts';
+import {
+  nodeOf,
+  type RunResult,
+  type Scope,
+  type SqlClient,
+  type SqlNode,
+  warnOn,
+} from './sql-client.ts';
 import { reactionsTo } from './unawaited.ts';
 
 export interface ClientSettings {
@@ -72,6 +79,16 @@ export abstract class Client implements SqlClient {
   /** Null unless the caller takes part in a withMigrationLock(). */
   get migrator(): Migrator | null {
     return null;
+  }
+
+  /** Whether this is the argument of withMigrationLock()'s callback. No other client can turn its foreign keys on. */
+  get holdsMigrationLock(): boolean {
+    return false;
+  }
+
+  /** Writes to the node's log. Has no effect on the client of a transaction. */
+  warn(text: string): void {
+    if (this.source !== null) warnOn(this.source, text);
   }
 
   /** Returns the client for the reads of a caller that holds the write lock. They do not wait behind other results. */

@@ -9,7 +9,7 @@ import type { Query, Result } from '../engine/query.ts';
 import { Client } from './client.ts';
 import { read } from './read.ts';
 import { REPORT_TIMEOUT_MS, withinLimits } from './report-limits.ts';
-import { nodeOf, type SqlClient, type SqlNode } from './sql-client.ts';
+import { nodeOf, type SqlClient, type SqlNode, warnOn } from './sql-client.ts';
 
 /**
  * Returns a client for slow reads, which run in a child process and so leave the event loop free. They are linearizable.
@@ -51,6 +51,10 @@ class ReportClient extends Client {
     return withinLimits(query.sql, limits, signal =>
       read(this.#source, query, ({ database }) => database.report(query, signal), { signal }),
     );
+  }
+
+  override warn(text: string): void {
+    warnOn(this.#source, text);
   }
 
   transaction<T>(): Promise<T> {

@@ -14,6 +14,8 @@ type Columns = readonly [Key, ...Key[]];
 interface Cascade {
   readonly columns: Columns;
   readonly childRows: number;
+  /** The child rows that the drop deletes or changes. Those without a parent stay. */
+  readonly affectedRows: number;
   /** A JSON object with the number of child rows for each parent. */
   readonly parents: string;
   isChildDropped?: true;
@@ -54,7 +56,7 @@ export class DroppedParents {
         hasLostChildren(connection, one),
     );
     if (lost === undefined)
-      return `${textOf(cascades[0]!)}. A rebuild keeps them with PRAGMA foreign_keys = OFF in the same transaction.`;
+      return `${cascades.map(lossOf).join('; ')}. A rebuild keeps them with PRAGMA foreign_keys = OFF in the same transaction.`;
     throw invalid(
       `the transaction has changed nothing, because ${textOf(lost)}. To rebuild a table, run PRAGMA foreign_keys = OFF in the same transaction or migration.`,
     );
@@ -63,6 +65,11 @@ export class DroppedParents {
 
 function textOf({ columns: [{ parent, child }] }: Cascade): string {
   return `DROP TABLE ${parent} deletes or changes the rows of ${child} that refer to it`;
+}
+
+function lossOf({ columns: [{ parent, child, deletes }], affectedRows }: Cascade): string {
+  const rows = affectedRows === 1 ? '1 child row' : `${affectedRows} child rows`;
+  return `DROP TABLE ${parent} has ${deletes ? 'deleted' : 'changed'} ${rows} of ${child}`;
 }
 
 function keysTo(connection: Connection, table: string): Columns[] {
@@ -78,9 +85,9 @@ function keysTo(connection: Connection, table: string): Columns[] {
 function cascadeOf(connection: Connection, columns: Columns): Cascade | null {
   const list = `SELECT json_group_object(key, n) AS n FROM (${childrenByParent(columns)} LIMIT ${PARENTS_MAX})`;
   const parents = String(firstValue(connection, list, []) ?? '{}');
-  return parents === '{}'
-    ? null
-    : { columns, parents, childRows: countChildren(connection, columns) };
+  if (parents === '{}') return null;
+  const affectedRows = count(connection, `SELECT sum(n) AS n FROM (${childrenByParent(columns)})`);
+  return { columns, parents, affectedRows, childRows: countChildren(connection, columns) };
 }
 
 /** Whether a parent exists again with fewer children, and the transaction has not made up for them with others. */

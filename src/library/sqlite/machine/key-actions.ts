@@ -13,7 +13,8 @@ import { runStep } from './recording.ts';
 
 export const KEYS_TO = `SELECT t.name AS child, k.id, k."from" AS childColumn, ?1 AS parent,
     coalesce(k."to", (SELECT name FROM pragma_table_info(?1) WHERE pk = k.seq + 1), '') AS parentColumn,
-    k.on_delete NOT IN ('NO ACTION', 'RESTRICT') AS onDelete, k.on_update NOT IN ('NO ACTION', 'RESTRICT') AS onUpdate
+    k.on_delete NOT IN ('NO ACTION', 'RESTRICT') AS onDelete, k.on_update NOT IN ('NO ACTION', 'RESTRICT') AS onUpdate,
+    k.on_delete = 'CASCADE' AS deletes
   FROM sqlite_schema t, pragma_foreign_key_list(t.name) k WHERE t.type = 'table' AND k."table" = ?1 COLLATE NOCASE`;
 const DEFINITIONS = `SELECT sql FROM sqlite_schema WHERE tbl_name = ? COLLATE NOCASE AND sql LIKE '%REPLACE%'`;
 /** The name is NULL for a table without row ids. */
@@ -24,7 +25,7 @@ const HAS_NEW_ORPHAN = `SELECT 1 AS n FROM (${ORPHANS})
 const REPLACES = /\b((OR|CONFLICT)\s+REPLACE|REPLACE\s+INTO)\b/i;
 
 export type Key = Record<'child' | 'childColumn' | 'parent' | 'parentColumn', string> &
-  Record<'id' | 'onDelete' | 'onUpdate', number>;
+  Record<'id' | 'onDelete' | 'onUpdate' | 'deletes', number>;
 
 export class MissedActions {
   /** The positions of the steps that are meant to run with keys. */

@@ -63,6 +63,10 @@ class HoldingClient extends Client {
     return this.#migrator;
   }
 
+  override get holdsMigrationLock(): boolean {
+    return true;
+  }
+
   execute(query: Query): Promise<Result> {
     if (query.kind === 'read') return this.#holder.execute(query);
     return this.#migrator.runStatements(scope => executeIn(scope, query));

@@ -256,9 +256,10 @@ export class Session {
   }
 
   #setKeysOff(areOff: boolean): void {
-    const { migrator } = this.#client;
+    const { migrator, holdsMigrationLock } = this.#client;
     if (migrator !== null) migrator.hasKeysOff = areOff;
-    if (migrator === null || !areOff) this.hasKeysOff = areOff;
+    // Other clients outlive the migration, and must have their foreign keys again then.
+    if (migrator === null || holdsMigrationLock || !areOff) this.hasKeysOff = areOff;
   }
 
   #countersOf(owner: CounterOwner): Counters {

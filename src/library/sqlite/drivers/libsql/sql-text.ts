@@ -3,16 +3,8 @@
 
 import type { SqlParameters, SqlValue } from '../../database.ts';
 import type { Query } from '../../engine/query.ts';
-import { RECORDS_TABLE } from '../../sql/allowed-sql.ts';
-import { pragmaOf } from '../../sql/control-statements.ts';
-import {
-  parametersIn,
-  type Token,
-  tokensOf,
-  trimStart,
-  unquoted,
-  withoutComments,
-} from '../../sql/tokens.ts';
+import { parametersIn, type Token, tokensOf, withoutComments } from '../../sql/tokens.ts';
+import { hidingRecordsTable, withoutAddedText } from '../hidden-table.ts';
 import { LibsqlError } from './errors.ts';
 
 export interface Counters {
@@ -22,8 +14,6 @@ export interface Counters {
 
 const MAY_CHANGE = /last_insert_rowid|changes|sqlite_|table_list/i;
 const REPLACED_CALL = /\(\/\*=([^*]+)\*\/.*?\/\*=\*\/\)/g;
-const SCHEMA_TABLE = /\bsqlite_(master|schema)\b|table_list/i;
-const TABLE_LIST = `, pragma_table_list AS (SELECT * FROM main.pragma_table_list WHERE name NOT GLOB '${RECORDS_TABLE}*')`;
 
 /** A definition keeps its text, because a trigger or a view calls its functions later. */
 export function adaptedSql({ sql, kind }: Query, { rowId, changes }: Counters): string {
@@ -44,11 +34,6 @@ export function adaptedSql({ sql, kind }: Query, { rowId, changes }: Counters): 
   return isRead ? hidingRecordsTable(text) : text;
 }
 
-/** For a read. Schema tools would try to drop the node's table. */
-export function hidingRecordsTable(sql: string): string {
-  return SCHEMA_TABLE.test(sql) ? withoutRecordsTable(trimStart(sql)) : sql;
-}
-
 /** The names of the parameters by their positions, as SQLite numbers them; null for `?`. */
 export function parameterNamesOf(sql: string): (string | null)[] {
   const names: (string | undefined)[] = [];
@@ -64,29 +49,7 @@ export function parameterNamesOf(sql: string): (string | null)[] {
 
 /** SQLite names the column of an expression by its text. */
 export function originalName(column: string): string {
-  return column.includes('/*=') ? column.replace(REPLACED_CALL, '$1') : column;
-}
-
-/** A common table expression hides the table of the same name. */
-function withoutRecordsTable(sql: string): string {
-  const pragma = pragmaOf(sql);
-  if (pragma?.name === 'table_list' && pragma.value === null)
-    return withoutRecordsTable('SELECT * FROM pragma_table_list');
-  const tokens = tokensOf(sql);
-  const verb = tokens[0]!.key;
-  if (!['WITH', 'SELECT', 'VALUES'].includes(verb)) return sql;
-  const start = verb === 'WITH' ? tokens[tokens[1]?.key === 'RECURSIVE' ? 1 : 0]!.end : 0;
-  const columns = tokens.some(({ key }) => key === 'ROWID') ? '*, rowid' : '*';
-  const rows = `(SELECT ${columns} FROM main.sqlite_schema WHERE tbl_name <> '${RECORDS_TABLE}')`;
-  const rest = replaceTriples(sql.slice(start), (schema, dot, table) =>
-    /^main\.sqlite_(master|schema)$/i.test(unquoted(schema) + dot.key + unquoted(table))
-      ? ` ${table.text}`
-      : null,
-  );
-  const isCalled = tokens.some(
-    ({ key }, at) => key === 'PRAGMA_TABLE_LIST' && tokens[at + 1]?.key === '(',
-  );
-  return `WITH sqlite_master AS ${rows}, sqlite_schema AS ${rows}${isCalled ? '' : TABLE_LIST}${start > 0 ? ',' : ''} ${rest}`;
+  return withoutAddedText(column.includes('/*=') ? column.replace(REPLACED_CALL, '$1') : column);
 }
 
 /** Replaces each run of three tokens for which `replacementOf` returns a text. */

@@ -9,6 +9,7 @@ import type { SqlClient, SqlSource } from '../sql-client.ts';
 import { currentRequest } from '../with-request.ts';
 import { Sqlite3Connection, type Sqlite3Result } from './connection.ts';
 import { withQuotedStrings } from './quoted-strings.ts';
+import { SetUp } from './set-up.ts';
 
 type Callback = (error: Error | null, result?: unknown) => void;
 
@@ -79,6 +80,7 @@ function refuseTypeorm(): never {
 class Database extends EventEmitter implements Sqlite3Database {
   readonly filename: string;
   readonly #connection: Sqlite3Connection;
+  readonly #setUp: SetUp;
   readonly #running = new Set<Promise<void>>();
   /** The last call of the code that runs now, for each withRequest(). Other calls run side by side, because Sequelize's requests share a connection. */
   readonly #previous = new Map<object | undefined, Promise<void>>();
@@ -95,6 +97,7 @@ class Database extends EventEmitter implements Sqlite3Database {
       );
     this.filename = filename;
     this.#connection = new Sqlite3Connection(client);
+    this.#setUp = new SetUp(client);
     queueMicrotask(() => {
       (typeof mode === 'function' ? mode : callback)?.call(this, null);
       this.emit('open');
@@ -114,7 +117,7 @@ class Database extends EventEmitter implements Sqlite3Database {
   }
 
   exec(script: string, callback?: Callback): this {
-    this.#inOrder(() => this.#connection.exec(script)).then(
+    this.#inOrder(() => this.#connection.exec(this.#setUp.filter(script))).then(
       () => callback?.call(this, null),
       error => this.#fail(error, callback),
     );
@@ -145,7 +148,9 @@ class Database extends EventEmitter implements Sqlite3Database {
 
   #query(sql: string, rest: unknown[], pick: (rows: Sqlite3Result['rows']) => unknown): this {
     const callback = typeof rest.at(-1) === 'function' ? (rest.pop() as Callback) : undefined;
-    this.#inOrder(() => withQuotedStrings(sql, text => this.#connection.query(text, rest))).then(
+    this.#inOrder(() =>
+      withQuotedStrings(this.#setUp.filter(sql), text => this.#connection.query(text, rest)),
+    ).then(
       ({ rows, lastID, changes }) =>
         callback?.call({ constructor: STATEMENT, sql, lastID, changes }, null, pick(rows)),
       error => this.#fail(error, callback),

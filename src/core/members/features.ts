@@ -85,6 +85,8 @@ const FIRST_FORMAT = {
   rollbackAsName: 10,
   /** SQLite: compressed backups, and segments of the log in the backup location. */
   logBackups: 10,
+  /** The members' stops in a lineage record. An older release would start again without reopening the contest. */
+  orderlyStops: 11,
 } as const;
 
 export type Feature = keyof typeof FIRST_FORMAT;

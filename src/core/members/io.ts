@@ -129,7 +129,9 @@ export type RecordWrite =
   | 'nothing'
   | 'ifMissing'
   | 'overSuccessors'
-  | { readonly contests: readonly number[] };
+  | { readonly contests: readonly number[] }
+  /** This member runs, although the record says that it has stopped. */
+  | { readonly running: NodeId };
 
 export type TimerName = 'tick' | 'removal';
 

@@ -57,6 +57,18 @@ export interface LineageRecord extends Lineage {
   readonly isAutomatic?: boolean;
   /** The clusters that claim to replace this one, but began while it was running (contest.ts). */
   readonly contests?: readonly number[];
+  /** Set once a member of a contesting cluster has stopped in order. Absent before 0.10. */
+  readonly stop?: OrderlyStop;
+}
+
+/** The progress of a cluster's shutdown, as its members have recorded it one by one. */
+export interface OrderlyStop {
+  /** The members that have not stopped in order, or have started again. */
+  readonly running: readonly NodeId[];
+  /** The highest index that a stopped member had applied. */
+  readonly applied: LogIndex;
+  /** No user's write lies after this index, up to `applied`. */
+  readonly lastWrite: LogIndex;
 }
 
 /** The operator's choices among the clusters in a backup location. */
@@ -207,6 +219,23 @@ export function mayRunAtAnyOf(lineage: Lineage, members: readonly PeerAddress[])
   return runsAtAnyOf(lineage, members) || lineage.voters.some(hasMoved);
 }
 
+/** Whether all members of the original have stopped in order, and the copy began with all their writes. */
+export function hasYielded({ cluster, stop }: LineageRecord, copy: Lineage): boolean {
+  const restored = copy.predecessors.find(one => one.cluster === cluster)?.position;
+  return stop?.running.length === 0 && restored !== undefined && stop.lastWrite <= restored;
+}
+
+/** Includes the clusters that have automatically succeeded a copy since the original yielded, so that it can still restart. */
+export function contestedBy(original: LineageRecord, records: readonly LineageRecord[]): number[] {
+  const { cluster, contests = [] } = original;
+  const succeedsCopy = (one: LineageRecord) =>
+    one.isAutomatic === true &&
+    one.predecessors[0]?.cluster !== cluster &&
+    contests.some(copy => lists(one, copy)) &&
+    hasYielded(original, one);
+  return [...new Set([...contests, ...records.filter(succeedsCopy).map(one => one.cluster)])];
+}
+
 /**
  * The records of the clusters that have replaced this one, unless it has contested them. One that runs at other addresses
  * is taken for a rehearsal.
@@ -217,7 +246,8 @@ export function successorsOf(
   { ignoredClusters = [], isRehearsal }: LineageChoices,
 ): LineageRecord[] {
   if (isRehearsal === true) return [];
-  const contested = records.find(own => own.cluster === cluster)?.contests ?? [];
+  const own = records.find(one => one.cluster === cluster);
+  const contested = own === undefined ? [] : contestedBy(own, records);
   return records
     .filter(record => !contested.includes(record.cluster))
     .filter(record => !record.isRehearsal && !ignoredClusters.includes(record.cluster))
@@ -245,7 +275,13 @@ export function parseLineage(value: unknown): LineageRecord | null {
     ...(isCount(rest.sequence) && { sequence: rest.sequence }),
     ...(rest.isAutomatic === true && { isAutomatic: true }),
     ...(Array.isArray(rest.contests) && { contests: rest.contests.filter(isCount) }),
+    ...(isOrderlyStop(rest.stop) && { stop: rest.stop }),
   };
+}
+
+function isOrderlyStop(value: unknown): value is OrderlyStop {
+  const { running, applied, lastWrite } = Object(value);
+  return Array.isArray(running) && [...running, applied, lastWrite].every(isCount);
 }
 
 export function decodeLineage(bytes: Uint8Array): LineageRecord | null {

@@ -6,7 +6,7 @@
 // them once it has a leader: a single directory that was restored long ago, and starts only now, must change nothing.
 
 import { NO_NODE } from '../raft/types.ts';
-import { clustersToContest, contestsOf } from './contest.ts';
+import { clustersToContest, contestsOf, countsAsStopped } from './contest.ts';
 import type { Context } from './context.ts';
 import type { RecordsResult } from './io.ts';
 import { type LineageRecord, lists, needsRecord, successorsOf } from './lineage.ts';
@@ -29,6 +29,7 @@ export class SuccessorCheck {
   #foundAtStart: readonly number[] | null = null;
   #contestAlarms: readonly Alarm[] = [];
   #isContesting = false;
+  #isReopening = false;
   #ownRecord: LineageRecord | undefined;
   /** Restored by hand, and the location may still show the successors of an earlier attempt. */
   #isJustRestored = false;
@@ -105,21 +106,25 @@ export class SuccessorCheck {
       foundAtStart: this.#foundAtStart ?? [],
       hasLeader: node.facts.leader !== NO_NODE,
     });
-    if (!isUrgent && !this.#isDue(contests.length > 0)) return;
+    const reopens = this.#watches && countsAsStopped(this.#ownRecord, node.settings.id);
+    const isNew = reopens ? !this.#isReopening : contests.length > 0 && !this.#isContesting;
+    if (!isUrgent && !this.#isDue(isNew)) return;
     if (isUrgent) node.notify({ code: 'restoredAgain', replaced: this.#successors! });
     this.#askAt = Number.POSITIVE_INFINITY;
     this.#isReplacingSuccessors = replaces;
     this.#answeredAt = Number.POSITIVE_INFINITY;
-    this.#isContesting = contests.length > 0;
+    this.#isReopening = reopens;
+    this.#isContesting = !reopens && contests.length > 0;
     const first = writes && this.#ownRecord === undefined ? 'ifMissing' : 'nothing';
-    const usual = this.#isContesting ? { contests } : first;
+    const other = this.#isContesting ? { contests } : first;
+    const usual = reopens ? { running: node.settings.id } : other;
     node.emit({ kind: 'exchangeRecords', writes: replaces ? 'overSuccessors' : usual });
   }
 
-  #isDue(contests: boolean): boolean {
+  #isDue(hasNewWrite: boolean): boolean {
     const { now, isLeader } = this.#node.facts;
     const usualMs = isLeader ? WATCH_MS.leader : WATCH_MS.other;
-    const pauseMs = contests && !this.#isContesting ? 0 : usualMs;
+    const pauseMs = hasNewWrite ? 0 : usualMs;
     return now >= this.#askAt || (this.#watches && now >= this.#answeredAt + pauseMs);
   }
 

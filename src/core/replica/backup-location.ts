@@ -3,7 +3,7 @@
 import type { Clock } from '../base/clock.ts';
 import { messageOf } from '../base/errors.ts';
 import type { MembershipVersion } from '../members/address-book.ts';
-import { withContests } from '../members/contest.ts';
+import { withContests, withRunningMember } from '../members/contest.ts';
 import type { MembersSettings, RecordsResult, RecordWrite } from '../members/io.ts';
 import {
   type Lineage,
@@ -98,6 +98,8 @@ function recordToWrite(
   if (writes === 'overSuccessors') return repeatedRecordOf(own, records);
   const stored = records.find(({ cluster }) => cluster === own.cluster);
   if (writes === 'ifMissing') return stored === undefined ? recordOf(own, records) : null;
+  if ('running' in writes)
+    return stored === undefined ? null : withRunningMember(stored, writes.running, records);
   return withContests(stored ?? recordOf(own, records), writes.contests);
 }
 

@@ -115,6 +115,8 @@ export interface NodeMembership {
   readonly instances?: readonly InstanceInfo[];
   /** Undefined on an instance. */
   readonly lineage?: Lineage | undefined;
+  /** @internal Undefined on an instance, and with the option `thread`. */
+  readonly contestWritten?: Promise<unknown>;
   /** @internal Set if the members follow a declared list. */
   readonly declared?: DeclaredMembership | undefined;
   /** @internal Undefined on an instance, and with the option `thread`. */

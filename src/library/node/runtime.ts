@@ -17,6 +17,7 @@ import { listLocks } from '../../shared/coordination/locks/lock-list.ts';
 import { Locks } from '../../shared/coordination/locks/log-locks.ts';
 import { CronWarnings } from '../../shared/coordination/schedules/cron-warnings.ts';
 import { Schedules } from '../../shared/coordination/schedules/log-schedules.ts';
+import { LAST_BACKUP } from './backups/last-backup.ts';
 import { LogUploader } from './backups/log/uploader.ts';
 import {
   type Backup,
@@ -24,9 +25,10 @@ import {
   type BackupSettings,
   dueTimes,
 } from './backups/options.ts';
+import { closeAndRecord } from './backups/orderly-stop.ts';
 import { saveExtraBackup } from './backups/save.ts';
 import { takeBackup } from './backups/take-backup.ts';
-import { LAST_BACKUP, TimedBackups } from './backups/timed-backups.ts';
+import { TimedBackups } from './backups/timed-backups.ts';
 import { ChangeFeed } from './calls/change-feed.ts';
 import { FormatGate } from './calls/format-gate.ts';
 import { StateAccess } from './calls/state-access.ts';
@@ -78,6 +80,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
   readonly #staggeredSnapshots: StaggeredSnapshots;
   readonly timedBackups: TimedBackups | null;
   readonly #uploader: LogUploader | null;
+  readonly #backups: BackupSettings | undefined;
   readonly meter: Meter;
   readonly scheduleMeter: ScheduleMeter;
   readonly #logError: (text: string) => void;
@@ -101,6 +104,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
     this.#logError = parts.failed;
     this.warn = parts.warn;
     this.#random = parts.random;
+    this.#backups = parts.backups;
     this.#advancesClock = parts.advancesClock;
     this.command = (codecs.command as Codec<unknown> | undefined) ?? jsonCodec;
     const result = (codecs.result as Codec<unknown> | undefined) ?? jsonCodec;
@@ -327,9 +331,12 @@ export class NodeRuntime<M extends AnyStateMachine> {
       this.#savesState = snapshot !== null;
       return this.replica.close(snapshot);
     };
-    this.#closing ??= this.schedules
-      .close(closeLocks)
-      .then(() => this.#uploader?.close(closeReplica) ?? closeReplica());
+    const closeWithUploader = () => this.#uploader?.close(closeReplica) ?? closeReplica();
+    const parts = { machine: this.machine, replica: this.replica, clock: this.clock };
+    this.#closing ??= this.schedules.close(closeLocks).then(() => {
+      if (this.#backups === undefined || this.#hasEnded) return closeWithUploader();
+      return closeAndRecord({ ...parts, random: this.#random }, this.#backups, closeWithUploader);
+    });
     await this.#closing;
   }
 

@@ -491,6 +491,7 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
     ] satisfies Lineage['voters']),
     JSON.stringify(parseLineage({ ...LINEAGE, time: 7, sequence: 8 })),
     JSON.stringify(parseLineage({ ...LINEAGE, isAutomatic: true, contests: [9] })),
+    JSON.stringify(parseLineage({ ...LINEAGE, stop: { running: [1], applied: 9, lastWrite: 8 } })),
   ],
   clients: [
     JSON.stringify({

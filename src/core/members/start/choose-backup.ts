@@ -2,7 +2,7 @@
 // Lineages order the clusters. Time orders only the backups without a lineage; otherwise it can only cause a wait.
 
 import { majority } from '../../raft/quorum.ts';
-import { hasOpenContest } from '../contest.ts';
+import { hasOpenContest, isIdleSinceRestore } from '../contest.ts';
 import {
   addressesOf,
   boundedPredecessors,
@@ -83,7 +83,7 @@ type WithLineage = StoredBackup & { readonly lineage: Lineage };
 
 export function chooseBackup(content: LocationContent, declared: DeclaredCluster): BackupChoice {
   const { restoreFrom, ignoredClusters = [] } = declared;
-  const backups = content.backups.filter(one => !ignoredClusters.includes(one.cluster));
+  const backups = backupsThatCount(content, ignoredClusters);
   const newest = newestOfEachCluster(backups.filter(one => one.lineage?.isRehearsal !== true));
   const own = ownAmong(newest, declared);
   const restoredBefore = hasActed(own, declared)
@@ -128,6 +128,15 @@ export function chooseBackup(content: LocationContent, declared: DeclaredCluster
   if (more.length > 0 || hasLeft(one, declared)) return undecided('ambiguous', [one, ...more]);
   const open = newest.filter(other => !isKnownToPrecede(other, one));
   return { ...chosen(one, content, declared), ...passedOver(one, open, declared), restoredBefore };
+}
+
+function backupsThatCount(
+  { backups, records }: LocationContent,
+  ignored: readonly number[],
+): StoredBackup[] {
+  const left = backups.filter(one => !ignored.includes(one.cluster));
+  const lineages = left.flatMap(one => one.lineage ?? []);
+  return left.filter(one => !isIdleSinceRestore(one, records, lineages));
 }
 
 /**

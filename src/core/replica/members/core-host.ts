@@ -67,6 +67,8 @@ const FOREIGN_STATE = `the data of the state machine belongs to another cluster 
 
 export class CoreHost implements Doorkeeper {
   readonly core: MembersCore;
+  /** Settles when the last contest has been written to the backup location, or that has failed. */
+  contestWritten: Promise<unknown> = Promise.resolve();
   readonly #parts: MembershipParts;
   readonly #onRemoved: () => void;
   readonly #restorer: Restorer;
@@ -235,7 +237,9 @@ export class CoreHost implements Doorkeeper {
     const { backupLocation, clock, choices = {} } = this.#parts;
     const automatic = isAutomaticRestore(this.lineage, choices) && { isAutomatic: true };
     const own = { ...this.lineage, time: Math.floor(wallOf(clock)), ...automatic };
-    const result = await exchangeRecords(backupLocation!, { own, writes }, this.#stopped.signal);
+    const exchange = exchangeRecords(backupLocation!, { own, writes }, this.#stopped.signal);
+    if (typeof writes === 'object') this.contestWritten = exchange;
+    const result = await exchange;
     this.step({ kind: 'recordsExchanged', result });
   }
 

@@ -134,6 +134,10 @@ export class Membership {
     return this.#host.lineage;
   }
 
+  get contestWritten(): Promise<unknown> {
+    return this.#host.contestWritten;
+  }
+
   /** Whether this node is being added: it has to catch up before it votes. */
   get isComing(): boolean {
     const { newest } = this.#host.core.book;

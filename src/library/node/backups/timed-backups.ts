@@ -14,12 +14,11 @@ import {
 } from '../../../core/replica/backup-policy.ts';
 import type { MapTable } from '../../../shared/coordination/maps/map-table.ts';
 import { localProblem } from '../../../shared/health/problems.ts';
+import { LAST_BACKUP } from './last-backup.ts';
 import { BACKUP_TIMEOUT_MS, type Backup, type BackupSettings } from './options.ts';
 import { saveToStore } from './save.ts';
 import { pruneWarning } from './store-calls.ts';
 
-/** The map entry with the time of the last good backup, in milliseconds since 1970. */
-export const LAST_BACKUP = { map: 'kontiki/backups', key: 'last' } as const;
 /** The key under which a restored or recovered cluster notes its id with its first backup. It inherits the time. */
 const BACKED_UP_CLUSTER = 'cluster';
 

@@ -1,5 +1,6 @@
 // The one table of what a node does with each internal command besides applying it. The compiler demands a row for a new one.
 
+import { LAST_BACKUP } from '../backups/last-backup.ts';
 import type { InternalCommand } from './envelope.ts';
 
 interface Traits {
@@ -72,6 +73,8 @@ const TRAITS: Table = {
   },
 };
 
+const USERS_SCHEDULE_VERBS: readonly string[] = ['upsert', 'remove', 'pause', 'resume'];
+
 export function isKnownKind(kind: string): boolean {
   return Object.hasOwn(TRAITS, kind);
 }
@@ -81,4 +84,10 @@ export function traitsOf(command: InternalCommand): Traits {
   if (command.kind === 'lock') return TRAITS.lock[command.order.do] ?? SHARED;
   if (command.kind === 'schedule') return TRAITS.schedule[command.order.do] ?? SHARED;
   return TRAITS[command.kind];
+}
+
+/** Locks, the runs of jobs and the records of backups go on in a service that gets no requests. */
+export function isUsersWrite(command: InternalCommand): boolean {
+  if (command.kind === 'map') return command.order.map !== LAST_BACKUP.map;
+  return command.kind === 'schedule' && USERS_SCHEDULE_VERBS.includes(command.order.do);
 }

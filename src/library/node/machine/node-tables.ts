@@ -93,6 +93,8 @@ export class NodeTables {
   runEndedIndex: LogIndex = 0;
   /** The last command that took effect in the user's state; null after a snapshot that does not say. */
   lastChangeIndex: LogIndex | null = 0;
+  /** The last change of the user's state, a map or a stored schedule that this process has applied. It is not stored. */
+  lastWriteIndex: LogIndex = 0;
   /** The coordination tables. They are replicated and snapshotted, but hidden from the user's state machine. */
   readonly locks = new LockTable();
   readonly maps = new MapTable();

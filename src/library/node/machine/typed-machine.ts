@@ -22,7 +22,7 @@ import {
   runsAlone,
   type UserCommand,
 } from './envelope.ts';
-import { traitsOf } from './internal-commands.ts';
+import { isUsersWrite, traitsOf } from './internal-commands.ts';
 import {
   chain,
   DURABLE_STATE,
@@ -231,6 +231,7 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
         const content = this.#read(entry);
         const { note } = content;
         if (note === null || traitsOf(note).checkpoint !== 'none') this.changedIndex = entry.index;
+        if (note !== null && isUsersWrite(note)) this.tables.lastWriteIndex = entry.index;
         // As after a command, the next release then gets a new snapshot, which lacks the dropped state.
         if (note?.kind === 'types' && this.state.description.isDropped)
           this.lastCommandIndex = entry.index;
@@ -419,6 +420,7 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     const reply = known ?? this.#applyOne(entry, userCommand);
     if (tookEffect(reply)) this.tables.lastChangeIndex = index;
     else this.outcomes.refused(index);
+    if (!userCommand.isTransaction) this.tables.lastWriteIndex = index;
     if (key !== undefined && !isSkipped && !isNotShared(reply))
       this.tables.keys.add(key, userCommand.command, reply, this.#settings.onKeyEvicted);
     this.#settings.divergenceCheck?.recordResult(index, reply);

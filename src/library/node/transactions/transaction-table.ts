@@ -68,6 +68,7 @@ export class TransactionTable {
       this.#store(next);
       return coordinationReply(false);
     }
+    if (command.writes !== undefined || command.keys?.length) this.#tables.lastWriteIndex = index;
     if (command.writes !== undefined) this.#repeat(command.writes, index);
     for (const [key, checksum, time, result] of command.keys ?? []) {
       this.#tables.keys.advance(time);

@@ -17,3 +17,8 @@ export function fullTextIndexTables(db: NativeDatabase): string[] {
       return ends.map(end => `${name}_${end}`);
     });
 }
+
+/** Such a statement needs a newly loaded schema. FTS5 would check its rows against the index that the connection saw last, and report damage. */
+export function checksIntegrity(sql: string): boolean {
+  return /(quick|integrity)_check/i.test(sql);
+}

@@ -12,6 +12,7 @@ import { stoppedError } from '../../../core/base/errors.ts';
 import { hasPermissionModel } from '../../../core/base/system-permissions.ts';
 import { Connection } from '../engine/connection.ts';
 import { damagedError } from '../engine/failures.ts';
+import { checksIntegrity } from '../engine/full-text.ts';
 import type { Query, Result } from '../engine/query.ts';
 import { releaseTemporaryDirectory, useTemporaryDirectory } from '../engine/temporary-directory.ts';
 import { sqlite } from '../native.ts';
@@ -104,8 +105,7 @@ export class FileStorage implements DatabaseStorage {
 
   read<T>(run: (connection: Connection) => T, sql = '', snapshot?: ReadSnapshot): T {
     const reader = snapshot?.connection ?? this.#reader;
-    // FTS5 would check its rows against the index that this connection saw last, and report damage.
-    if (/(quick|integrity)_check/i.test(sql)) reader.resetSchema();
+    if (checksIntegrity(sql)) reader.resetSchema();
     return run(reader);
   }
 
@@ -136,9 +136,12 @@ export class FileStorage implements DatabaseStorage {
   }
 
   committed(hasNewSchema: boolean): number {
-    // SQLite does not tell other connections of new statistics.
-    if (hasNewSchema) this.#reader.resetSchema();
-    if (hasNewSchema) this.#snapshots.schemaChanged();
+    if (hasNewSchema) {
+      // SQLite does not tell other connections of new statistics.
+      this.#reader.resetSchema();
+      for (const readers of [this.#snapshots, this.#reports, this.#remoteReads])
+        readers.schemaChanged();
+    }
     if (this.#hasDroppedDraft) this.#trimWal(WAL_BYTES_KEPT);
     const pages = Math.max(0, Number(this.writer.own(WAL_PAGES).get()!['log']));
     const bytes = this.#checkpoints.committed(pages * this.#pageBytes);

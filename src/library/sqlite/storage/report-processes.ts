@@ -5,6 +5,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { dirname } from 'node:path';
 import { KontikiError, messageOf, stoppedError } from '../../../core/base/errors.ts';
 import type { Row } from '../database.ts';
+import { checksIntegrity } from '../engine/full-text.ts';
 import {
   CELL_BYTES,
   type Column,
@@ -19,20 +20,34 @@ import { BUSY_MS } from './storage.ts';
 const PROCESSES_MAX = 2;
 const IDLE_MS = 10_000;
 const ROWS_PER_MESSAGE = 500;
+/** Closing a connection frees its statements, which Node 24.16 can't close one by one. */
+const READS_PER_CONNECTION = 100;
 
 /** Ends the process if the service has died during a statement. */
 const WATCHDOG = `setInterval(() => process.ppid === require('node:worker_threads').workerData || process.kill(process.pid, 'SIGKILL'), 500)`;
-/** A string, so that bundlers need no second entry point. */
+/**
+ * A string, so that bundlers need no second entry point. The process keeps its connection, because parsing the schema costs
+ * more than a small read.
+ */
 const PROGRAM = `
 const { DatabaseSync } = require('node:sqlite');
 const { Worker } = require('node:worker_threads');
 new Worker(${JSON.stringify(WATCHDOG)}, { eval: true, workerData: process.ppid }).unref();
 process.send({ isReady: true });
-process.on('message', ({ path, query }) => {
-  let db;
+let db;
+let reads = 0;
+function disconnect() {
+  db?.close();
+  db = undefined;
+  reads = 0;
+}
+process.on('message', ({ path, query, needsNewConnection }) => {
   let bytesLeft = query.budget?.bytes ?? Infinity;
   try {
-    db = new DatabaseSync(path, { readOnly: true, timeout: ${BUSY_MS} });
+    if (needsNewConnection) disconnect();
+    db ??= new DatabaseSync(path, { readOnly: true, timeout: ${BUSY_MS} });
+    // Loads a schema that has changed since the message was sent, so that the header fits the rows.
+    if (query.hasHeader) db.exec('SELECT 1 FROM sqlite_schema LIMIT 1');
     const statement = db.prepare(query.sql);
     statement.setReadBigInts(true);
     statement.setReturnArrays(query.shape !== 'objects');
@@ -45,10 +60,12 @@ process.on('message', ({ path, query }) => {
       if (query.isFirstOnly) break;
     }
     process.send({ rows, bytesLeft, isLast: true, columns: statement.columns() });
+    statement.close?.();
+    if (++reads === ${READS_PER_CONNECTION}) disconnect();
   } catch ({ message, code, errcode, errstr }) {
+    // The statement may still hold its snapshot, which would keep the WAL from being emptied.
+    disconnect();
     process.send({ failure: { message, code, errcode, errstr } });
-  } finally {
-    db?.close();
   }
 });`;
 
@@ -75,6 +92,8 @@ interface Runner {
   readonly child: ChildProcess;
   readonly exited: Promise<void>;
   isReady: boolean;
+  /** Whether the schema or the statistics have changed since the last report was sent to the process. */
+  hasOldSchema: boolean;
   report: Report | null;
   idleTimer?: NodeJS.Timeout;
 }
@@ -124,6 +143,11 @@ export class ReportProcesses {
     });
   }
 
+  /** Call it after the commit. SQLite does not tell other connections of new statistics. */
+  schemaChanged(): void {
+    for (const runner of this.#runners) runner.hasOldSchema = true;
+  }
+
   /** Fails all reports, and returns a promise if processes may still have the file open. */
   stop(): Promise<unknown> | null {
     const runners = [...this.#runners];
@@ -148,7 +172,10 @@ export class ReportProcesses {
     this.#waiting.delete(report);
     clearTimeout(runner.idleTimer);
     runner.report = report;
-    if (runner.child.connected) runner.child.send({ path: this.#path, query: report.query });
+    const { query } = report;
+    const needsNewConnection = runner.hasOldSchema || checksIntegrity(query.sql);
+    runner.hasOldSchema = false;
+    if (runner.child.connected) runner.child.send({ path: this.#path, query, needsNewConnection });
   }
 
   #spawn(): Runner {
@@ -169,7 +196,7 @@ export class ReportProcesses {
       child.on('error', error => ended(messageOf(error)));
       child.on('exit', (code, signal) => ended(signal ?? `exit code ${code}`));
     });
-    const runner: Runner = { child, exited, isReady: false, report: null };
+    const runner: Runner = { child, exited, isReady: false, hasOldSchema: false, report: null };
     child.on('message', answer => this.#receive(runner, answer as Answer));
     this.#runners.add(runner);
     return runner;

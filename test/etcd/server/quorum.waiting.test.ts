@@ -2,6 +2,7 @@
 // within the request timeout, serializable reads and health checks still answer honestly, and when
 // the others come back everything goes on.
 
+import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { methods } from '../../../src/etcd/api/methods.ts';
 import { EtcdClient } from '../../../src/etcd/client/client.ts';
@@ -32,6 +33,8 @@ beforeAll(async () => {
   await client.get('before');
   for (const number of others()) await cluster.kill(number);
   await until('the member has noticed', async () => (await cluster.status(alone)).leader === 0n);
+  // Calls that ask for a leader are refused only after an election timeout.
+  await pause(1000);
 });
 
 afterAll(async () => {

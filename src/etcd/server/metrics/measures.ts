@@ -45,6 +45,8 @@ export class Measures {
   readonly #logger: Logger;
   readonly #warnedAtMs = new Map<string, number>();
   #applyingSinceMs = 0;
+  /** Null while a leader is known. */
+  #leaderLostAtMs: number | null = -Infinity;
 
   constructor({ clock }: Host, config: ServerConfig, logger: Logger) {
     this.#clock = clock;
@@ -52,6 +54,16 @@ export class Measures {
     this.commits = new Histogram(clock, DISK_BOUNDS);
     this.#config = config;
     this.#logger = logger;
+  }
+
+  /** The time since this member has last known a leader. Infinity if it has known none since its start. */
+  get leaderlessMs(): number {
+    return this.#leaderLostAtMs === null ? 0 : this.#clock.now() - this.#leaderLostAtMs;
+  }
+
+  leaderChanged(leader: number): void {
+    if (leader !== 0) this.leaderChanges += 1;
+    this.#leaderLostAtMs = leader === 0 ? (this.#leaderLostAtMs ?? this.#clock.now()) : null;
   }
 
   readonly applies: Stopwatch = {

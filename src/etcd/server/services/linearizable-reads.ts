@@ -26,9 +26,13 @@ export function caughtUp({ driver }: Member): Promise<void> {
   return new Promise(resolve => driver.read({ ready: () => resolve(), failed: () => resolve() }));
 }
 
-/** Fails the call and returns true if it carries the `hasleader` header and there is no leader. */
-export function failIfNoLeader({ driver }: Member, call: ServerCall): boolean {
+/**
+ * Fails the call and returns true if it carries the `hasleader` header, and there has been no leader for an election timeout.
+ * Clients move their watches here just when a crashed leader is replaced, and etcd's Go client ends a refused watch for good.
+ */
+export function failIfNoLeader({ driver, measures, config }: Member, call: ServerCall): boolean {
   if (driver.leader !== 0 || call.metadata.get('hasleader') !== 'true') return false;
+  if (measures.leaderlessMs < config.electionTimeoutMs) return false;
   refuse(call, etcdErrors.noLeader);
   return true;
 }

@@ -36,7 +36,7 @@ import { WatchService } from './watch-service.ts';
 const ANYBODY = null;
 
 /**
- * These calls always need a leader. If the client sends `hasleader`, a member without a leader refuses them at once, so
+ * These calls always need a leader. If the client sends `hasleader`, a member that lacks a leader refuses them without a wait, so
  * that the client can try another member. Services with calls that may be local check the header themselves.
  */
 const NEED_LEADER: ReadonlySet<string> = new Set(

@@ -261,7 +261,7 @@ function driverEvents(parts: {
   const { members, measures, logger, storeCheck } = parts;
   return {
     leaderChanged(leader, newTerm, role) {
-      if (leader !== 0) measures.leaderChanges += 1;
+      measures.leaderChanged(leader);
       const name = leader === 0 ? 'none' : members.nameOf(leader);
       logger.info('leader changed', { leader: name, term: newTerm, role });
     },

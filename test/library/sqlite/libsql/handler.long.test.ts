@@ -62,11 +62,13 @@ describe.runIf(HAS_SQLITE)('libsqlHandler()', { timeout: 60_000 }, () => {
     expect((await runHere([...command, '--write'], { env })).stdout).toBe('7\n');
   });
 
-  test('refuses a misspelt argument, and the command any parameter', async () => {
+  test('refuses a misspelt argument of a write, and the command any parameter', async () => {
     const { client, url } = await open();
     const select = (args: Record<string, number>) =>
       client.execute({ sql: 'SELECT :a AS a, :b AS b', args });
-    await expect(select({ a: 1, c: 2 })).rejects.toMatchObject({ code: 'ARGS_INVALID' });
+    await expect(
+      client.execute({ sql: 'UPDATE posts SET score = :score', args: { scor: 1 } }),
+    ).rejects.toMatchObject({ code: 'ARGS_INVALID' });
     expect((await select({ a: 1 })).rows).toEqual([{ a: 1, b: null }]);
     expect((await select({ a: 1, b: 2, c: 3 })).rows).toEqual([{ a: 1, b: 2 }]);
     const command = ['sql', '--write', 'UPDATE posts SET score = $SCORE', '--url', url];

@@ -3,6 +3,7 @@
 import { KontikiError } from '../../../../core/base/errors.ts';
 import type { SqlValue } from '../../database.ts';
 import { type Column, queryOf } from '../../engine/query.ts';
+import { kindOf } from '../../sql/statements.ts';
 import { parametersIn, verbOf } from '../../sql/tokens.ts';
 import type { Client } from '../client.ts';
 import { LibsqlError, libsqlErrorOf } from './errors.ts';
@@ -156,7 +157,7 @@ export class Stream {
       );
     const query = queryOf(
       sql,
-      parametersFor(sql, values, named, true),
+      parametersFor(sql, values, named, kindOf(sql) !== 'read'),
       wantsRows ? 'arrays' : 'none',
     );
     const answer = await this.#session.execute({ ...query, budget: this.#budget });

@@ -12,8 +12,8 @@ const STATUS = { KEY_REUSED: 422, INVALID_OPTION: 400 };
 const refusal = (status, message) => Object.assign(new Error(message), { status });
 
 export const app = express();
-// Only the first read of a request waits for another node.
-app.use((_request, _response, next) => withRequest(node, next));
+// Only the first read of a request waits for another node. Under overload, new requests get OVERLOADED.
+app.use((_request, _response, next) => withRequest(node, next, { timeoutMs: 1000 }));
 app.use(express.text({ type: () => true, limit: 200 }));
 app.param('id', (_request, _response, next, id) =>
   next(/^\w{1,10}$/.test(id) ? undefined : refusal(404, 'a seat has a name such as 7A')),

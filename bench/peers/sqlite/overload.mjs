@@ -53,11 +53,12 @@ export async function open({ library, id, peers, directory, load, usesHttp2 }) {
   });
   const client = libsqlClient(node);
   const routes = routesOf(client, load);
+  const options = {};
   const server = usesHttp2
     ? http2.createServer({ maxSessionMemory: 4000 })
     : http.createServer({ keepAliveTimeout: 0 });
   server.on('request', ({ url }, response) =>
-    withRequest(node, routes[url]).then(
+    withRequest(node, routes[url], options).then(
       () => response.end('ok'),
       error => response.end(error.code ?? error.message),
     ),
@@ -70,7 +71,9 @@ export async function open({ library, id, peers, directory, load, usesHttp2 }) {
     isLeader: () => node.isLeader,
     port: () => server.address().port,
     setUp: () => client.executeMultiple(SCHEMA),
-    watch() {
+    /** Called after the capacity is measured, which no refusal may disturb. */
+    watch({ timeoutMs }) {
+      options.timeoutMs = timeoutMs;
       delay.enable();
       node.onLeaderChange(() => leaderChanges++);
     },

@@ -24,7 +24,7 @@ export { reports } from './drivers/report-client.ts';
 export type { RunResult, SqlClient, SqlNode } from './drivers/sql-client.ts';
 export { type Sqlite3Driver, sqlite3Driver } from './drivers/sqlite3/driver.ts';
 export { typeormDataSource } from './drivers/sqlite3/typeorm.ts';
-export { withRequest } from './drivers/with-request.ts';
+export { type RequestOptions, withRequest } from './drivers/with-request.ts';
 export type { BackupPoint } from './import-export/backup-point.ts';
 export { exportDatabase } from './import-export/export-database.ts';
 export {

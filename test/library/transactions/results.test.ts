@@ -3,6 +3,8 @@ import { pause } from '../../../src/core/base/clock.ts';
 import { RequestScope } from '../../../src/library/node/transactions/request-scope.ts';
 import { LoneWriter, outcomeOf } from './lone-writer.ts';
 
+const ownerOf = (group: Set<() => void>) => ({ group, timeoutMs: () => Infinity });
+
 /** A node whose barrier takes a millisecond. */
 function reading() {
   const w = new LoneWriter();
@@ -71,7 +73,7 @@ describe('results', () => {
     const { w, node, results, count } = reading();
     const group = new Set<() => void>();
     const reads = [count(), () => JSON.parse('{'), count()].map(query =>
-      results.read(node, query, group).catch(() => 'error'),
+      results.read(node, query, ownerOf(group)).catch(() => 'error'),
     );
     void reads[0]!.then(() => w.rows.push('a'));
     expect([await w.done(Promise.all(reads)), group.size]).toEqual([[0, 'error', 0], 0]);
@@ -82,10 +84,11 @@ describe('results', () => {
     [1001, 1002, 0],
     [1001, 1003, 'OVERLOADED not-applied'],
   ])(
-    'that are late may grow by 1,000, except for requests that have begun: %d ms, %d waiting',
+    'that are late refuse new requests after 1,000 more, and no other call: %d ms, %d waiting',
     async (ms, size, outcome) => {
-      const { w, results, read } = reading();
+      const { w, node, results } = reading();
       const write = () => results.write(async () => 0);
+      const request = () => new RequestScope(node as never);
       let resumed!: Promise<void>;
       const [first, second] = [
         write().then(() => void (resumed = results.pause())),
@@ -97,7 +100,7 @@ describe('results', () => {
       for (let waiting = 2; waiting < size; waiting++) void write();
       await w.clock.turn();
       w.clock.skip(ms);
-      const calls = [read(), write()].map(outcomeOf);
+      const calls = [request().read(() => 0), request().write(async () => 0)].map(outcomeOf);
       expect(await w.done(Promise.all([...calls, follower, resumed]))).toEqual([
         outcome,
         outcome,
@@ -156,9 +159,9 @@ describe('results', () => {
   test('of a group see one state, also if a write was called after some of them', async () => {
     const { w, node, results, count } = reading();
     const group = new Set<() => void>();
-    const first = results.read(node, count(), group);
+    const first = results.read(node, count(), ownerOf(group));
     void results.write(async () => {});
-    const second = results.read(node, count(), group);
+    const second = results.read(node, count(), ownerOf(group));
     void node.read(() => w.rows.push('a'));
     expect(await w.done(Promise.all([first, second]))).toEqual([1, 1]);
   });
@@ -215,12 +218,14 @@ describe('the second read of a request', () => {
   });
 
   test.each([
-    [999, 1],
-    [1000, 2],
-  ])('is local only within its first second: %d ms', async (ms, barriers) => {
+    [900, 2],
+    [1000, 3],
+  ])('is local only within a second of the first result: %d ms', async (ms, barriers) => {
     const { w, node } = reading();
     const scope = new RequestScope(node as never);
-    w.clock.skip(ms - 1);
+    w.clock.skip(5000);
+    await w.done(scope.read(Number));
+    w.clock.skip(ms);
     await w.done(scope.read(Number).then(() => scope.read(Number)));
     expect(node.barriers).toBe(barriers);
   });

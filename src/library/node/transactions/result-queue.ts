@@ -6,14 +6,14 @@
 
 import { type Clock, pause } from '../../../core/base/clock.ts';
 import { KontikiError } from '../../../core/base/errors.ts';
-import { currentTask, inOwnTask, type Task } from './tasks.ts';
+import { inOwnTask, type Task } from './tasks.ts';
 
 const TURN_MS = 5;
 const TASKS_PER_TURN = 128;
 /** Twice the reads that can wait for a barrier. */
 const WAITING_MAX = 100_000;
 /**
- * While results wait longer than this, the queue may grow only a little. A fixed limit would either refuse a large
+ * While results wait longer than this, new requests may add only a few more. A fixed limit would either refuse a large
  * Promise.all(), or let lasting overload fill the heap with open requests.
  */
 const LATE_MS = 1000;
@@ -34,10 +34,17 @@ export interface Reader<M> {
 /** Queries that have passed their barrier. They run together, so that no write comes between them. */
 export type QueryGroup = Set<() => void>;
 
+/** The request scope that makes a read. */
+export interface ReadOwner {
+  readonly group?: QueryGroup;
+  /** The longest wait in the queue after which the read still gets its result. It may rise while the read waits. */
+  timeoutMs(): number;
+}
+
 interface Waiting {
   /** Runs the query of a read, unless that has happened. */
   readonly query: (() => void) | null;
-  readonly deliver: () => void;
+  readonly deliver: (waitedMs: number) => void;
   readonly since: number;
   next: Waiting | null;
 }
@@ -88,6 +95,17 @@ export class ResultQueue {
     this.#schedule();
   }
 
+  /** Throws if the queue keeps growing while its results are late. For the first call of a request. */
+  checkGrowth(): void {
+    if (this.#size >= this.#timelySize + GROWTH_MAX && this.#delayMs() > LATE_MS)
+      throw fullError(this.#size);
+  }
+
+  /** Throws if the oldest result has waited for longer. For a write, whose result can't be refused. */
+  checkDelay(timeoutMs: number): void {
+    if (this.#delayMs() > timeoutMs) throw lateError(timeoutMs);
+  }
+
   write<T>(run: () => Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       this.#checkRoom();
@@ -100,10 +118,11 @@ export class ResultQueue {
   }
 
   /** A linearizable read. Its query normally runs in the task that delivers it, and so within the budget. */
-  read<M, T>(reader: Reader<M>, query: (machine: M) => T, group?: QueryGroup): Promise<T> {
+  read<M, T>(reader: Reader<M>, query: (machine: M) => T, owner?: ReadOwner): Promise<T> {
     return new Promise((resolve, reject) => {
       this.#checkRoom();
       const host = this.#host;
+      const group = owner?.group;
       const [writes, requests, epoch] = [this.#writesCalled, this.#requestsBegun, host.epoch()];
       let answer: (() => void) | null = null;
       const run = (get: () => T): void => {
@@ -118,10 +137,16 @@ export class ResultQueue {
         group?.delete(runLocally);
         if (answer === null && epoch === host.epoch()) run(() => reader.localRead(query));
       };
-      const deliver = (): void => {
+      const deliver = (waitedMs: number): void => {
+        // A query that has run is never refused, because its result may be a snapshot that the caller must release.
+        if (owner !== undefined && answer === null && waitedMs > owner.timeoutMs()) {
+          group?.delete(runLocally);
+          return reject(lateError(owner.timeoutMs()));
+        }
+        runLocally();
         for (const other of group ?? []) other();
         if (answer !== null) answer();
-        else resolve(this.read(reader, query, group));
+        else resolve(this.read(reader, query, owner));
       };
       const passed = (machine: M): void => {
         // A devCluster() may have moved the read to another node.
@@ -141,20 +166,16 @@ export class ResultQueue {
     });
   }
 
-  /** Refuses a call before it runs. A result is never dropped. */
+  /** Refuses a call before it runs. */
   #checkRoom(): void {
-    // A call that directly follows a result belongs to a request that has begun, and should finish.
-    const isGrowing = this.#size >= this.#timelySize + GROWTH_MAX && currentTask() === null;
-    if (this.#size < WAITING_MAX && !(isGrowing && this.#isLate(this.#host.clock.now()))) return;
-    const text = `${this.#size} results wait for their callers on this node, whose event loop is overloaded. Try again after a pause.`;
-    throw new KontikiError('OVERLOADED', 'not-applied', text);
+    if (this.#size >= WAITING_MAX) throw fullError(this.#size);
   }
 
-  #isLate(now: number): boolean {
-    return now - this.#first!.since > LATE_MS;
+  #delayMs(): number {
+    return this.#first === null ? 0 : this.#host.clock.now() - this.#first.since;
   }
 
-  #add(deliver: () => void, query: Waiting['query'] = null): void {
+  #add(deliver: Waiting['deliver'], query: Waiting['query'] = null): void {
     const waiting = { query, deliver, since: this.#host.clock.now(), next: null };
     if (this.#last === null) this.#first = waiting;
     else this.#last.next = waiting;
@@ -181,12 +202,22 @@ export class ResultQueue {
   };
 
   #deliverFirst(now: number): void {
-    if (!this.#isLate(now)) this.#timelySize = Math.max(this.#timelySize, this.#size);
     const first = this.#first!;
+    const waitedMs = now - first.since;
+    if (waitedMs <= LATE_MS) this.#timelySize = Math.max(this.#timelySize, this.#size);
     [this.#first, first.next] = [first.next, null];
     if (this.#first === null) [this.#last, this.#timelySize] = [null, 0];
     this.#size -= 1;
-    first.query?.();
-    first.deliver();
+    first.deliver(waitedMs);
   }
+}
+
+function fullError(size: number): KontikiError {
+  const text = `${size} results wait for their callers on this node, whose event loop is overloaded. Try again after a pause.`;
+  return new KontikiError('OVERLOADED', 'not-applied', text);
+}
+
+function lateError(timeoutMs: number): KontikiError {
+  const text = `results wait for more than the request's ${timeoutMs} ms on this node, whose event loop is overloaded. Try again after a pause.`;
+  return new KontikiError('OVERLOADED', 'not-applied', text);
 }

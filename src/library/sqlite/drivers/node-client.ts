@@ -193,8 +193,7 @@ class NodeClient extends Client {
     const writer = writerOf<SqlDraft>(node)!;
     taskOfLastWrite = runningTask();
     const { migrator } = this;
-    const call = writer.results.write(() => run(migrator ?? writer));
-    return requestScopeOf(node)?.follow(call) ?? call;
+    return (requestScopeOf(node) ?? writer.results).write(() => run(migrator ?? writer));
   }
 }
 

@@ -1,7 +1,7 @@
 // withRequest(): carries a RequestScope to the reads of every driver.
 
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { invalid } from '../../../core/base/check-options.ts';
+import { checkNames, checkNumber, invalid } from '../../../core/base/check-options.ts';
 import { RequestScope } from '../../node/transactions/request-scope.ts';
 import { writerOf } from '../../node/transactions/writer.ts';
 import type { SqliteDatabase } from '../machine/sqlite-database.ts';
@@ -10,23 +10,36 @@ import type { SqlNode } from './sql-client.ts';
 
 const current = new AsyncLocalStorage<RequestScope<SqliteDatabase>>();
 
+export interface RequestOptions {
+  /**
+   * Refuses the request with `OVERLOADED` if its first result would wait for longer behind those of other requests. A request
+   * that has had a result or begun a write goes on. By default there is no such limit.
+   */
+  readonly timeoutMs?: number | undefined;
+}
+
 /**
  * Runs the callback as one request, and returns its result. SQL reads that directly follow a result usually do not wait for
  * the cluster. Each read sees all writes that were acknowledged before this call and those of this node, and never an
- * earlier state than the last. After a second, all reads are linearizable again. A request takes no part in withMigrationLock().
+ * earlier state than the last. A second after the first result, all reads are linearizable again. A request takes no part in withMigrationLock().
  */
-export function withRequest<T>(node: SqlNode, callback: () => T): T {
+export function withRequest<T>(node: SqlNode, callback: () => T, options: RequestOptions = {}): T {
   const isNode = typeof node?.read === 'function';
   if (!isNode || typeof callback !== 'function' || !('pickNode' in node || writerOf(node) !== null))
     throw invalid(
       'withRequest(node, callback) needs a node whose `machine` is sqliteDatabase(), and a function.',
     );
-  if (!('pickNode' in node))
-    return current.run(new RequestScope(node), outsideMigration<T>, callback);
+  checkNames(options, ['timeoutMs']);
+  const { timeoutMs } = options;
+  if (timeoutMs !== undefined) checkNumber('timeoutMs', timeoutMs, timeoutMs > 0, 'positive');
+  if (!('pickNode' in node)) {
+    const scope = new RequestScope(node, timeoutMs, current.getStore());
+    return current.run(scope, outsideMigration<T>, callback);
+  }
   const writers = node.nodes.flatMap(one => writerOf(one) ?? []);
   // The calls of a devCluster() may go to any node.
   for (const { results } of writers) results.requestBegins();
-  return writers.length === 0 ? callback() : withRequest(node.pickNode(), callback);
+  return writers.length === 0 ? callback() : withRequest(node.pickNode(), callback, options);
 }
 
 export function currentRequest(): object | undefined {

@@ -114,8 +114,7 @@ export class TransactionCalls {
       return (newest = next);
     };
     if (command === null) return see(await scope.read(({ place }) => place));
-    const write = writerOf(node)!.results.write(() => this.statement(node, command));
-    const written = see(await scope.follow(write));
+    const written = see(await scope.write(() => this.statement(node, command)));
     // The write has happened, so a read that fails must not deny it.
     await scope.read(({ place }) => place).then(see, () => {});
     return written;

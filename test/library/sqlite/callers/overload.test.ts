@@ -20,10 +20,11 @@ describe('pages of two calls and 10 ms', () => {
     const queue = new ResultQueue({ clock, machine() {}, epoch: () => 0 });
     const seen = { open: 0, mostOpen: 0, calls: 0, outcomes: [] as string[] };
     const call = () => queue.write(async () => ++seen.calls);
+    const admit = async () => queue.checkGrowth();
     const page = async (between = async () => {}) => {
       seen.mostOpen = Math.max(seen.mostOpen, ++seen.open);
       const half = () => call().then(() => clock.skip(5));
-      seen.outcomes.push(await outcomeOf(half().then(between).then(half)));
+      seen.outcomes.push(await outcomeOf(admit().then(half).then(between).then(half)));
       seen.open -= 1;
     };
     const drained = () => clock.until(() => seen.open === 0, 100_000);

@@ -58,8 +58,8 @@ export type ErrorCode =
   /** A read, write or sync failed, and the node has stopped. Check the disk and start it again. */
   | 'STORAGE_FAILED'
   /**
-   * Stored data is damaged; the text names the file. If a majority is healthy, treat the node as one that lost its
-   * disk.
+   * Stored data is damaged; the text names the file. If that is the node's own and a majority is healthy, treat the node
+   * as one that lost its disk. If it is a backup or a segment of one, the node's disk is fine: restore an earlier point.
    */
   | 'STORAGE_CORRUPT'
   /** The process may not read and write its data directory. Correct its owner, mode or mount. */
@@ -93,13 +93,19 @@ export type ErrorCode =
   | 'MACHINE_FAILED'
   /** A bug in Kontiki has stopped the node. Start it again, and report the error with its stack. */
   | 'INTERNAL'
-  /** An option or argument is missing, misspelled, or of the wrong kind. The text names it. */
+  /**
+   * An option or argument is missing, misspelled, or of the wrong kind. Or a call of SQL is in the wrong place, such as a
+   * write on the outer database within a transaction. The text says what to change.
+   */
   | 'INVALID_OPTION'
   /** The command can't be encoded. Use plain data, or a codec of your own. */
   | 'INVALID_COMMAND'
   /** The command was applied, but its result can't be encoded. Do not repeat it; correct `apply()`. */
   | 'INVALID_RESULT'
-  /** The snapshot can't be encoded. The node keeps running, and its log grows until `snapshot()` is corrected. */
+  /**
+   * The snapshot can't be encoded: the node keeps running, and its log grows until `snapshot()` is corrected. Or the
+   * backups do not reach the time or index of a restore: choose another.
+   */
   | 'INVALID_STATE'
   /** `apply()` threw. The error is a `RefusedError` with the message that was thrown. */
   | 'REFUSED'
@@ -116,9 +122,15 @@ export type ErrorCode =
    * `repair()` on a running node, and start this one.
    */
   | 'NON_DETERMINISTIC_APPLY'
-  /** Another caller held the lock for all of `waitMs`. Try later, or wait longer. */
+  /**
+   * Another caller held the lock for all of `waitMs`. Or a transaction did not get the write lock in time, because
+   * another held it or the database is overloaded. Try later, or wait longer.
+   */
   | 'LOCK_HELD'
-  /** The lock has expired, and another caller may hold it. Stop the work. */
+  /**
+   * The lock has expired, and another caller may hold it: stop the work. Or a transaction has lost the write lock or its
+   * snapshot, and has changed nothing: try it again.
+   */
   | 'LOCK_LOST';
 
 export class KontikiError extends Error {

@@ -4,6 +4,8 @@
  * @module kontiki/drizzle
  */
 
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import type {
   DrizzleConfig,
   ExtractTablesWithRelations,
@@ -31,6 +33,7 @@ import { type Client, TransactionClient } from './drivers/client.ts';
 import { clientOf } from './drivers/node-client.ts';
 import type { RunResult, SqlClient, SqlSource } from './drivers/sql-client.ts';
 import { queryOf } from './engine/query.ts';
+import { scriptIn } from './sql/encoding.ts';
 import { isRebuild, statementsOf, withoutBoundaries } from './sql/statements.ts';
 import { quoted } from './sql/tokens.ts';
 
@@ -101,13 +104,28 @@ export async function migrate(
   if (db?.$client === undefined) throw invalid('migrate() needs what drizzle(node) returns.');
   const { migrationsTable = '__drizzle_migrations', holdMs = LONG_HOLD_MS } = config;
   const [client, migrations] = [clientOf(db.$client), readMigrationFiles(config)];
-  const pendingIn = (source: SqlClient) => pendingMigrations(source, migrationsTable, migrations);
+  const decoded = decoderFor(config.migrationsFolder, migrations);
+  const pendingIn = async (source: SqlClient) =>
+    (await pendingMigrations(source, migrationsTable, migrations)).map(decoded);
   await client.started();
   while ((await pendingIn(client)).length > 0) {
     const run = async (transaction: SqlClient) =>
       runMigrations(transaction, quoted(migrationsTable), await pendingIn(transaction));
     await client.transaction(run, { holdMs });
   }
+}
+
+/** Drizzle decodes the files leniently, so the returned function reads a migration's file again. */
+function decoderFor(
+  folder: string,
+  all: readonly MigrationMeta[],
+): (migration: MigrationMeta) => MigrationMeta {
+  const { entries } = JSON.parse(readFileSync(join(folder, 'meta/_journal.json'), 'utf8'));
+  return migration => {
+    const file = join(folder, `${entries[all.indexOf(migration)].tag}.sql`);
+    const script = scriptIn(readFileSync(file), file);
+    return { ...migration, sql: script.split('--> statement-breakpoint') };
+  };
 }
 
 async function pendingMigrations(

@@ -23,6 +23,7 @@ export { migratePrisma } from './drivers/prisma/migrate.ts';
 export { reports } from './drivers/report-client.ts';
 export type { RunResult, SqlClient, SqlNode } from './drivers/sql-client.ts';
 export { type Sqlite3Driver, sqlite3Driver } from './drivers/sqlite3/driver.ts';
+export { knexClient } from './drivers/sqlite3/knex.ts';
 export { typeormDataSource } from './drivers/sqlite3/typeorm.ts';
 export { type RequestOptions, withRequest } from './drivers/with-request.ts';
 export type { BackupPoint } from './import-export/backup-point.ts';

@@ -301,6 +301,18 @@ function drizzleFolder(migrations: readonly string[][]): string {
   return folder;
 }
 
+test.runIf(HAS_SQLITE)("Drizzle's migrator refuses a new file that is not UTF-8", async () => {
+  const { db } = await memoryCluster(1);
+  const migrationsFolder = drizzleFolder([['CREATE TABLE towns (name)'], []]);
+  const save = (encoding: BufferEncoding) =>
+    writeFileSync(join(migrationsFolder, 'm1.sql'), "INSERT INTO towns VALUES ('Köln')", encoding);
+  save('latin1');
+  await expect(migrate(drizzle(db), { migrationsFolder })).rejects.toThrow('m1.sql has not run');
+  save('utf8');
+  await migrate(drizzle(db), { migrationsFolder });
+  expect(await db.values('SELECT * FROM towns')).toEqual([['Köln']]);
+});
+
 const MIGRATORS = {
   Drizzle: (node: Loose, migrations: string[][]) =>
     migrate(drizzle(node), { migrationsFolder: drizzleFolder(migrations) }),

@@ -14,6 +14,7 @@ import type { Draft, TransactionEngine, Writes } from './engine.ts';
 import { type OpenHost, OpenTransaction } from './open-transaction.ts';
 import { abortedError, encodeResult, HOLD_MS, type Request, SLOW_MS } from './request.ts';
 import type { StoredKey, TransactionCommand } from './transaction-table.ts';
+import type { WaitingWrites } from './waiting-writes.ts';
 import type { AfterCommit, WriterId } from './write-lock.ts';
 
 /** A batch takes no further transaction after this time or size. The time is also that of one turn of the event loop. */
@@ -30,6 +31,7 @@ export interface BatchHost<D extends Draft> {
   stamp(): Stamp;
   /** Takes the next waiting transaction, unless it has announced a long hold. */
   takeShort(): Request<D> | undefined;
+  readonly waitingWrites: WaitingWrites;
   /** The batch has begun without the lock, which its first commit takes. */
   readonly isUnlocked: boolean;
   afterLastCommit(): AfterCommit;
@@ -165,7 +167,8 @@ export class Batch<D extends Draft> {
     if (now - startedAt > limitMs) {
       const names = [request.origin?.(), transaction.draft?.describe()].filter(Boolean);
       const which = names.length === 0 ? '' : ` (${names.join('; ')})`;
-      const text = `a transaction${which} was rolled back, because it has held the write lock for more than ${limitMs} ms. All other writes wait meanwhile. Do slow work before or after the transaction, or announce it with holdMs.`;
+      const waiting = request.isRetried ? '' : this.#host.waitingWrites.describe();
+      const text = `a transaction${which} was rolled back, because it has held the write lock for more than ${limitMs} ms. All other writes wait meanwhile. Do slow work before or after the transaction, or announce it with holdMs.${waiting}`;
       if (!request.isRetried) this.#host.warn(text);
       this.#abort(new KontikiError('TIMEOUT', 'not-applied', text));
     } else if (this.#sending === null && this.#host.version() !== this.base)

@@ -36,6 +36,7 @@ import {
 import { ResultQueue } from './result-queue.ts';
 import type { TransactionCommand, TransactionTable } from './transaction-table.ts';
 import { UnlockedRun } from './unlocked-run.ts';
+import { WaitingWrites } from './waiting-writes.ts';
 import { type AfterCommit, nextAction, type WriterAction, type WriterId } from './write-lock.ts';
 
 const TICK_MS = 50;
@@ -87,6 +88,7 @@ export class Writer<D extends Draft = Draft> {
   /** The waits for the lock that have ended. */
   readonly waits = { count: 0, ms: 0 };
   readonly failedTransactions: FailedTransactions = new FailedTransactions();
+  readonly waitingWrites: WaitingWrites = new WaitingWrites();
   readonly #host: WriterHost;
   readonly #table: TransactionTable;
   readonly #self: WriterId;
@@ -381,6 +383,7 @@ export class Writer<D extends Draft = Draft> {
       engine: this.#table.engine as TransactionEngine<D>,
       version: () => this.#table.lock.version,
       takeShort: () => take(({ holdMs }) => holdMs === 0),
+      waitingWrites: this.waitingWrites,
       isUnlocked: unlocked !== null,
       afterLastCommit: () => this.#afterBatch(unlocked !== null),
       commit: async (command, runsAlone) =>

@@ -12,8 +12,8 @@ import { type Query, queryOf, type Result } from '../engine/query.ts';
 import type { SqlDraft } from '../machine/drafts.ts';
 import { statementsOf, withoutBoundaries } from '../sql/statements.ts';
 import { openScopeOf } from './enclosing.ts';
-import type { Migrator } from './migrator.ts';
-import type { Level } from './nesting.ts';
+import { type Migrator, migrationOf } from './migrator.ts';
+import { Level } from './nesting.ts';
 import type { ReadTransaction } from './read-transaction.ts';
 import {
   nodeOf,
@@ -84,6 +84,16 @@ export abstract class Client implements SqlClient {
   /** Whether this is the argument of withMigrationLock()'s callback. No other client can turn its foreign keys on. */
   get holdsMigrationLock(): boolean {
     return false;
+  }
+
+  /** Whether this is the client of a transaction that has begun with foreign keys off. */
+  get hasKeysOff(): boolean {
+    return false;
+  }
+
+  /** For the transaction of a migration: a client whose reads do not wait for its nested transactions. Otherwise null. */
+  unnested(): Client | null {
+    return null;
   }
 
   /** Writes to the node's log. Has no effect on the client of a transaction. */
@@ -200,6 +210,14 @@ export class TransactionClient extends Client {
     } while (last !== this.#lastCall);
     await this.#level.calls.check();
     return this.#level.inTurn(async () => result);
+  }
+
+  override get hasKeysOff(): boolean {
+    return migrationOf(this.scope)?.hasKeysOff ?? false;
+  }
+
+  override unnested(): Client | null {
+    return migrationOf(this.scope) && new TransactionClient(this.scope, new Level());
   }
 
   override watch<T>(call: Promise<T>): Promise<T> {

@@ -95,6 +95,11 @@ export class Migrator {
   }
 }
 
+/** Null unless the scope is that of a transaction within withMigrationLock(). */
+export function migrationOf(scope: Scope): { readonly hasKeysOff: boolean } | null {
+  return scope instanceof MigrationScope ? scope : null;
+}
+
 /** One transaction's access to the lock. A late statement must not join the next transaction. */
 class MigrationScope implements Scope {
   readonly #lock: Scope;
@@ -106,6 +111,10 @@ class MigrationScope implements Scope {
     this.#keysOff = hasKeysOff
       ? { ...queryOf('PRAGMA foreign_keys = OFF', [], 'none'), keys: 'off' }
       : null;
+  }
+
+  get hasKeysOff(): boolean {
+    return this.#keysOff !== null;
   }
 
   get isOpen(): boolean {

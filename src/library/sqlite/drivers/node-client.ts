@@ -7,6 +7,7 @@ import { type Writer, writerOf } from '../../node/transactions/writer.ts';
 import { NO_RESULT, type Query, type Result } from '../engine/query.ts';
 import { boundaryError, type SqlDraft } from '../machine/drafts.ts';
 import { resultCodeOf, SQLITE_CONSTRAINT } from '../native.ts';
+import { excerptOf } from '../sql/excerpt.ts';
 import { keywordsIn } from '../sql/tokens.ts';
 import { originOf } from './call-origin.ts';
 import { Client, type ClientSettings, executeIn, TransactionClient } from './client.ts';
@@ -106,21 +107,26 @@ class NodeClient extends Client {
       throw invalid(
         'this PRAGMA lasts for one transaction. Run it in the same transaction() or exec() as the statements that need it.',
       );
-    const outcome = await this.#withWriter(writer =>
-      writer.runStatements(
-        scope => executeIn(scope, query).catch(error => keptError(query, error)),
-        this.settings.signal,
-      ),
+    const outcome = await this.#withWriter(
+      () => excerptOf(query.sql),
+      (writer, endWait) =>
+        writer.runStatements(scope => {
+          endWait();
+          return executeIn(scope, query).catch(error => keptError(query, error));
+        }, this.settings.signal),
     );
     if (!('changes' in outcome)) throw outcome;
     return outcome;
   }
 
   protected override executeAll(queries: readonly Query[]): Promise<void> {
-    return this.#withWriter(writer =>
-      writer.runStatements(async scope => {
-        for (const query of queries) await executeIn(scope, query);
-      }),
+    return this.#withWriter(
+      () => excerptOf(queries[0]?.sql ?? ''),
+      (writer, endWait) =>
+        writer.runStatements(async scope => {
+          endWait();
+          for (const query of queries) await executeIn(scope, query);
+        }),
     );
   }
 
@@ -134,7 +140,18 @@ class NodeClient extends Client {
         new TransactionClient(scope, new Level()).call(callback),
       );
     const origin = originOf();
-    return this.#withWriter(writer => writer.run(run, options, origin));
+    return this.#withWriter(
+      () => `a transaction ${origin() ?? 'of another call'}`,
+      (writer, endWait) =>
+        writer.run(
+          scope => {
+            endWait();
+            return run(scope);
+          },
+          options,
+          origin,
+        ),
+    );
   }
 
   override transactionHere(
@@ -182,8 +199,13 @@ class NodeClient extends Client {
 
   readonly #cluster = (): number => nodeOf(this.#source).cluster;
 
+  /** The write counts as waiting, under the name from `nameOf`, until it calls `endWait` or fails. */
   #withWriter<T>(
-    run: (writer: Pick<Writer<SqlDraft>, 'run' | 'runStatements'>) => Promise<T>,
+    nameOf: () => string,
+    run: (
+      writer: Pick<Writer<SqlDraft>, 'run' | 'runStatements'>,
+      endWait: () => void,
+    ) => Promise<T>,
   ): Promise<T> {
     if (this.isInCallback)
       throw invalid(
@@ -193,7 +215,9 @@ class NodeClient extends Client {
     const writer = writerOf<SqlDraft>(node)!;
     taskOfLastWrite = runningTask();
     const { migrator } = this;
-    return (requestScopeOf(node) ?? writer.results).write(() => run(migrator ?? writer));
+    return (requestScopeOf(node) ?? writer.results).write(() =>
+      writer.waitingWrites.track(nameOf, endWait => run(migrator ?? writer, endWait)),
+    );
   }
 }
 

@@ -8,6 +8,7 @@ import { pathToFileURL } from 'node:url';
 import { messageOf } from '../../../core/base/errors.ts';
 import type { ImportContext } from '../../node/backups/import-source.ts';
 import { resultCodeOf, sqlite } from '../native.ts';
+import { encodingOf } from '../sql/encoding.ts';
 import { excerptOf } from '../sql/excerpt.ts';
 import { kindOf } from '../sql/statements.ts';
 import { trimStart } from '../sql/tokens.ts';
@@ -142,12 +143,6 @@ async function copyPages(url: URL, { copy, progress }: Work): Promise<void> {
   } finally {
     db.close();
   }
-}
-
-/** PowerShell redirects the output of `sqlite3` as UTF-16. */
-function encodingOf([first, second]: Uint8Array): string {
-  if (first === 0xff && second === 0xfe) return 'utf-16le';
-  return first === 0xfe && second === 0xff ? 'utf-16be' : 'utf-8';
 }
 
 async function loadDump(work: Work, encoding: string, size: number): Promise<void> {

@@ -5,6 +5,7 @@ import { promisify } from 'node:util';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import {
   database,
+  knexClient,
   migratePrisma,
   prismaAdapter,
   sqlite3Driver,
@@ -80,6 +81,43 @@ describe.runIf(HAS_SQLITE)('sqlite3Driver()', () => {
     expect(await cluster.run(call('run', ADD))).toMatchObject({ code: 'CLIENT_CLOSED' });
   });
 
+  test('lets no failure but that of a BEGIN spread to the calls that were made with it', async () => {
+    const { cluster, call, count } = await open();
+    const large = call('run', 'INSERT INTO users (data) VALUES (?)', Buffer.alloc(9e6));
+    const calls = [large, call('run', ADD), call('run', ADD)];
+    expect(await cluster.run(Promise.all(calls))).toMatchObject([
+      { code: 'TOO_LARGE' },
+      { changes: 1 },
+      { changes: 1 },
+    ]);
+    expect(await count()).toBe(4);
+  });
+
+  test('logs a failed COMMIT, whose error Knex may hide', async () => {
+    const { cluster, log } = await memoryCluster(1);
+    const db = new (sqlite3Driver(cluster).Database)('any');
+    await promisify(db.exec.bind(db))(
+      `${SCHEMA}; BEGIN; PRAGMA defer_foreign_keys = ON; INSERT INTO posts VALUES (9, 0)`,
+    );
+    await expect(promisify(db.run.bind(db))('COMMIT;')).rejects.toThrow('FOREIGN KEY');
+    expect(log.join()).toMatch(/COMMIT of sqlite3Driver\(\) has failed.*knexClient.*FOREIGN KEY/);
+  });
+
+  test('ignores a password, and warns once without showing it', async () => {
+    const { cluster, log } = await memoryCluster(1);
+    const { Database } = sqlite3Driver(cluster);
+    for (const db of [new Database('any'), new Database('any')])
+      await promisify(db.run.bind(db))("PRAGMA KEY='se;cret'");
+    expect(log.filter(line => line.includes('not encrypted'))).toHaveLength(1);
+    expect(log.join()).not.toContain('cret');
+  });
+
+  test("knexClient() refuses anything but Knex's class for SQLite", async () => {
+    const { cluster } = await open();
+    for (const wrong of [undefined, 'sqlite3', class {}])
+      expect(() => knexClient(cluster, wrong as never)).toThrow('dialects/sqlite3');
+  });
+
   test('refuses a database in memory, and a mode that only reads', async () => {
     const { Database } = await open();
     expect(() => new Database(':memory:')).toThrow('one connection');
@@ -116,6 +154,41 @@ describe.runIf(HAS_SQLITE)('for Prisma', () => {
     await db.run("UPDATE _prisma_migrations SET finished_at = NULL WHERE migration_name = 'b'");
     await expect(migrate({})).rejects.toThrow('b unfinished');
     await expect(migratePrisma(cluster, `${folder}/missing`)).rejects.toThrow("Prisma's folder");
+  });
+
+  test('a migration in another encoding is refused, unless that concerns only its comments', async () => {
+    const { cluster, db } = await memoryCluster(1);
+    const folder = temporaryDirectory();
+    onTestFinished(() => removeDirectory(folder));
+    const migrate = (name: string, script: string, encoding: BufferEncoding) => {
+      mkdirSync(`${folder}/${name}`, { recursive: true });
+      writeFileSync(`${folder}/${name}/migration.sql`, script, encoding);
+      return migratePrisma(cluster, folder);
+    };
+    const insert = "INSERT INTO towns VALUES ('Köln')";
+    await migrate('a', '-- Städte\nCREATE TABLE towns (name)', 'latin1');
+    for (const encoding of ['latin1', 'utf16le'] as const)
+      await expect(migrate('b', insert, encoding)).rejects.toThrow('Save it as UTF-8');
+    await migrate('b', `\ufeff${insert}`, 'utf16le');
+    await migrate('c', `\ufeff${insert}, ('\ufffd')`, 'utf8');
+    expect(await db.values('SELECT * FROM towns')).toEqual([['Köln'], ['Köln'], ['\ufffd']]);
+    // A file that has been applied is not decoded again.
+    expect(await migrate('b', insert, 'latin1')).toEqual([]);
+  });
+
+  test("a trigger's RAISE() is no error of a foreign key", async () => {
+    const { cluster, db } = await memoryCluster(1);
+    await db.exec(`CREATE TABLE a (id INTEGER PRIMARY KEY); CREATE TABLE b (a REFERENCES a ON DELETE RESTRICT);
+      INSERT INTO a VALUES (1); INSERT INTO b VALUES (1);
+      CREATE TRIGGER keep BEFORE DELETE ON b BEGIN SELECT RAISE(ABORT, 'b is final'); END`);
+    const adapter = await prismaAdapter(cluster).connect();
+    const causeOf = (sql: string) =>
+      adapter.executeRaw({ sql, args: [], argTypes: [] }).catch(error => error.cause);
+    expect(await causeOf('DELETE FROM a')).toMatchObject({ kind: 'ForeignKeyConstraintViolation' });
+    expect(await causeOf('DELETE FROM b')).toMatchObject({
+      kind: 'sqlite',
+      message: expect.stringContaining('b is final'),
+    });
   });
 
   test('dates can be numbers', async () => {

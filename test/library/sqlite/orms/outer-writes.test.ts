@@ -42,7 +42,9 @@ const prisma: Connect = async (...args) => {
 };
 
 async function open(connect: Connect, holdMs = 5000) {
-  const cluster = await testCluster(3, { machine: () => sqliteDatabase(), logger: { warn() {} } });
+  const log: string[] = [];
+  const logger = { warn: (text: string) => void log.push(text) };
+  const cluster = await testCluster(3, { machine: () => sqliteDatabase(), logger });
   onTestFinished(() => cluster.close());
   await cluster.run(database(cluster).exec('CREATE TABLE items (n)'));
   const node = cluster.node(1);
@@ -59,7 +61,7 @@ async function open(connect: Connect, holdMs = 5000) {
     new Promise<void>(resolve => node.inspector.clock.after(ms, resolve));
   const count = async () =>
     (await cluster.run(database(node).run('UPDATE items SET n = 2'))).changes;
-  return { cluster, node, db, within, pause, count };
+  return { cluster, node, db, within, pause, count, log };
 }
 
 describe.runIf(HAS_SQLITE).each(Object.entries({ sqlite3, prisma }))('%s', (_, connect) => {
@@ -96,6 +98,24 @@ describe.runIf(HAS_SQLITE).each(Object.entries({ sqlite3, prisma }))('%s', (_, c
       expect(error).toContain("caller's own transaction");
     }
     expect(await count()).toBe(6);
+  });
+
+  test.each([
+    ['directly', 0],
+    ['after a timer', 50],
+  ])("a transaction's timeout names the write that it has made %s", async (_, ms) => {
+    const { cluster, node, db, within, pause, log } = await open(connect, 1000);
+    await cluster.run(database(node).run('DELETE FROM items'));
+    const error = await cluster.run(
+      within(async tx => {
+        if (ms > 0) await pause(ms);
+        await db.run("INSERT INTO items VALUES ('secret')").catch(() => {});
+        return tx.run(ADD);
+      }),
+    );
+    const named = "Waiting on the same node: `INSERT INTO items VALUES ('...')`. If";
+    expect(log.join()).toContain(named);
+    expect(error).toContain(named);
   });
 
   test('commits a write that the transaction does not await', async () => {

@@ -14,12 +14,17 @@ export class Project {
   readonly folder: string;
   readonly #commands: string[] = [];
 
-  constructor(packages: string, title: string) {
+  constructor(packages: string, title: string, folderName = title) {
     this.#packages = packages;
-    this.folder = join(packages, title);
+    this.folder = join(packages, folderName);
     this.write('package.json', '{ "type": "module" }');
+    this.addSection('Start the node');
+    this.addSection(title);
+  }
+
+  addSection(title: string): void {
     const sections = textOf('docs/guide/orms.md').split('\n## ');
-    const text = sections[1]! + sections.find(one => one.startsWith(title))!;
+    const text = sections.find(one => one.startsWith(title))!;
     for (const [, language, block] of text.matchAll(/^```(\w+)\n(.*?)\n```$/gms)) {
       if (language === 'sh') this.#commands.push(...block!.split('\n'));
       else this.write(/^\/\/ (\S+)/.exec(block!)![1]!, block!);

@@ -1,4 +1,4 @@
-// One scenario for the six ORMs, with their real packages and the files of docs/guide/orms.md.
+// A scenario and a failure of each call for the six ORMs, with their real packages and the files of docs/guide/orms.md.
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Worker } from '../../../../bench/peers/worker.ts';
@@ -6,9 +6,11 @@ import { freePorts, removeDirectory, temporaryDirectory } from '../../../support
 import { until } from '../../../support/process-wait.ts';
 import { onQuietMachine } from '../../../support/proof.ts';
 import { HAS_SQLITE } from '../bank.ts';
+import { CHECKS } from './checks.ts';
 import { ORMS } from './orms.ts';
 import { installIn, PRISMA_VERSION } from './packages.ts';
 import { Project } from './project.ts';
+import { ITEMS, WAYS } from './ways.ts';
 import { followWebGuide, WEB_ORMS } from './web-app.ts';
 
 const PACKAGES = [
@@ -22,6 +24,7 @@ const COMMON = `
   import { node } from './cluster.js';
   import { db } from './db.js';
   export const column = async sql => (await database(node).values(sql)).flat();`;
+const ALONE = { KONTIKI_ONE_MACHINE: 'true' };
 const TITLES = 'SELECT title FROM posts ORDER BY id';
 const WAIT_MS = 60_000;
 
@@ -97,6 +100,33 @@ describe.runIf(HAS_SQLITE)('the guide to ORMs', { timeout: 300_000 }, () => {
       if (WEB_ORMS.includes(orm.name)) await followWebGuide(project, orm.name);
     },
   );
+
+  test.each(WAYS)(
+    '$name gives an error or the right result, whichever call of the driver fails',
+    async orm => {
+      const project = new Project(folder, orm.name, `${orm.name}-faults`);
+      await orm.prepare?.(project);
+      const faults = new URL('faults.mjs', import.meta.url);
+      project.write(
+        'calls.js',
+        `${COMMON}${orm.calls}
+        import { failEachCall } from '${faults}';
+        export const run = () => failEachCall(database(node), ${JSON.stringify(ITEMS)}, { adds, changes });`,
+      );
+      const { faultless, wrong } = await project
+        .start('calls.js', ALONE)
+        .call<{ faultless: string[]; wrong: string[] }>('run');
+      expect(faultless, 'the ways in which no call has failed').toEqual([]);
+      expect(wrong).toEqual([]);
+    },
+  );
+
+  test.each(CHECKS)('$title', async ({ orm, title, prepare, code }) => {
+    const project = new Project(folder, orm, title.replace(/\W+/g, '-'));
+    prepare?.(project);
+    project.write('main.js', `${COMMON}${code}\nawait node.close(); console.log('done');`);
+    expect(await project.run('node main.js')).toMatch(/done\n$/);
+  });
 
   test('a framework migrates through its configuration', async () => {
     const project = new Project(folder, 'A framework');

@@ -3,8 +3,10 @@
 
 import { every } from '../../../../core/base/clock.ts';
 import { KontikiError } from '../../../../core/base/errors.ts';
+import { writerOf } from '../../../node/transactions/writer.ts';
 import { excerptOf } from '../../sql/excerpt.ts';
 import type { Client } from '../client.ts';
+import { nodeOf } from '../sql-client.ts';
 import type { Session } from './session.ts';
 
 /** The kinds of statements that may need the write lock. */
@@ -29,7 +31,7 @@ export function afterTransaction(
   const clock = client.clock!;
   const known = deadlocks.get(source) ?? new Set<string>();
   deadlocks.set(source, known);
-  return new Promise((resolve, reject) => {
+  const turn = new Promise<void>((resolve, reject) => {
     let last = session.idleAfter;
     /** Null unless the transaction was idle for the last interval. */
     let key: string | null = null;
@@ -54,6 +56,10 @@ export function afterTransaction(
     };
     void ended.then(resolve, timedOut).then(() => timer.cancel());
   });
+  return writerOf(nodeOf(source))!.waitingWrites.track(
+    () => excerptOf(sql),
+    () => turn,
+  );
 }
 
 function deadlockError(sql: string): KontikiError {

@@ -236,7 +236,7 @@ export class Session {
       case 'keysOn':
       case 'keysOff':
         // As in SQLite, this has no effect within a transaction.
-        if (open === null) this.#setKeysOff(kind === 'keysOff');
+        if (open === null && !this.#client.hasKeysOff) this.#setKeysOff(kind === 'keysOff');
         return;
       case 'deferKeys':
       case 'endDeferral':
@@ -252,7 +252,7 @@ export class Session {
   }
 
   get #hasKeysOn(): boolean {
-    return !this.hasKeysOff && !this.#client.migrator?.hasKeysOff;
+    return !this.hasKeysOff && !this.#client.hasKeysOff && !this.#client.migrator?.hasKeysOff;
   }
 
   #setKeysOff(areOff: boolean): void {

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { invalid } from '../../../../core/base/check-options.ts';
 import { messageOf } from '../../../../core/base/errors.ts';
 import { ownError } from '../../../../core/base/own-error.ts';
+import { scriptIn } from '../../sql/encoding.ts';
 import { withMigrationLock } from '../libsql/migration-lock.ts';
 import { clientOf, database } from '../node-client.ts';
 import { nodeOf, type SqlClient, type SqlSource } from '../sql-client.ts';
@@ -22,7 +23,7 @@ const RECORD = `INSERT INTO _prisma_migrations (id, checksum, migration_name, st
 
 interface Migration {
   readonly name: string;
-  readonly script: string;
+  readonly bytes: Buffer;
 }
 
 /**
@@ -45,7 +46,7 @@ export async function migratePrisma(
     for (const migration of migrations) {
       const checksum = applied.get(migration.name);
       if (checksum === undefined) await apply(db, migration);
-      else if (!matches(migration.script, checksum))
+      else if (!matches(migration.bytes, checksum))
         nodeOf(db.source!).inspector.warn(
           `the migration ${migration.name} was edited after it had been applied, and does not run again. Put the change into a new migration.`,
         );
@@ -62,7 +63,7 @@ async function migrationsIn(folder: string): Promise<Migration[]> {
     .map(({ name }) => name);
   const migrations: Migration[] = [];
   for (const name of names.sort())
-    migrations.push({ name, script: await readFile(join(folder, name, 'migration.sql'), 'utf8') });
+    migrations.push({ name, bytes: await readFile(join(folder, name, 'migration.sql')) });
   return migrations;
 }
 
@@ -76,12 +77,13 @@ async function checksumsIn(db: SqlClient): Promise<Map<string, string>> {
   );
 }
 
-async function apply(db: SqlClient, { name, script }: Migration): Promise<void> {
+async function apply(db: SqlClient, { name, bytes }: Migration): Promise<void> {
+  const script = scriptIn(bytes, `the migration ${name}`);
   const startedAt = Date.now();
   try {
     await db.transaction(async tx => {
       await tx.exec(script);
-      await tx.run(RECORD, randomUUID(), checksumOf(script), name, startedAt, Date.now());
+      await tx.run(RECORD, randomUUID(), checksumOf(bytes), name, startedAt, Date.now());
     });
   } catch (error) {
     throw Object.assign(ownError(error as Error), {
@@ -91,10 +93,11 @@ async function apply(db: SqlClient, { name, script }: Migration): Promise<void> 
 }
 
 /** Git may have changed the ends of the lines. */
-function matches(script: string, checksum: string): boolean {
-  return ['$&', '\n', '\r\n'].some(end => checksumOf(script.replace(/\r?\n/g, end)) === checksum);
+function matches(bytes: Buffer, checksum: string): boolean {
+  const texts = ['$&', '\n', '\r\n'].map(end => bytes.toString().replace(/\r?\n/g, end));
+  return [bytes, ...texts].some(script => checksumOf(script) === checksum);
 }
 
-function checksumOf(script: string): string {
+function checksumOf(script: Buffer | string): string {
   return createHash('sha256').update(script).digest('hex');
 }

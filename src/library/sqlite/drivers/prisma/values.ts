@@ -129,10 +129,10 @@ function causeOf({ text, message, rawCode, extendedCode }: LibsqlError): object 
       constraint: { fields: list.split(', ').map(name => name.slice(name.lastIndexOf('.') + 1)) },
       table: /^([^,]+)\./.exec(list)?.[1],
     };
-  // SQLite reports ON DELETE RESTRICT with the code of a trigger.
+  // SQLite reports ON DELETE RESTRICT with the code of a trigger's RAISE(), so only the text tells them apart.
   if (
     extendedCode === 'SQLITE_CONSTRAINT_FOREIGNKEY' ||
-    extendedCode === 'SQLITE_CONSTRAINT_TRIGGER'
+    (extendedCode === 'SQLITE_CONSTRAINT_TRIGGER' && text === 'FOREIGN KEY constraint failed')
   )
     return { kind: 'ForeignKeyConstraintViolation', constraint: { foreignKey: {} } };
   const table = /^no such table: (.+)/.exec(text)?.[1];

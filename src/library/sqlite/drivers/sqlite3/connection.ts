@@ -1,12 +1,13 @@
 // A connection with the parameters, rows and errors of the package `sqlite3`.
 
 import type { Row, SqlValue } from '../../database.ts';
-import { exact } from '../../engine/query.ts';
+import { exact, type Query } from '../../engine/query.ts';
 import { kindOf, statementsOf } from '../../sql/statements.ts';
 import type { Client } from '../client.ts';
 import { LibsqlError } from '../libsql/errors.ts';
 import { followedTransaction } from '../libsql/followed-transaction.ts';
 import { afterTransaction, WRITES } from '../libsql/outer-writes.ts';
+import { type Answer, Session } from '../libsql/session.ts';
 import { SharedConnection } from '../libsql/shared-connection.ts';
 import type { Arguments } from '../libsql/types.ts';
 import { queryFor } from '../libsql/values.ts';
@@ -30,7 +31,7 @@ export class Sqlite3Connection extends SharedConnection {
     const query = queryFor(sql, argumentsOf(parameters) as Arguments);
     const answer =
       query.kind === 'read'
-        ? this.read(query, false, null)
+        ? this.#read(query)
         : this.write(query, this.#afterOwn(sql, [query.kind]));
     const { columns, rows, changes, rowId = 0n } = await answer.catch(throwWithErrno);
     const rowOf = (cells: SqlValue[]) =>
@@ -46,6 +47,13 @@ export class Sqlite3Connection extends SharedConnection {
     return this.run('reserve', caller => this.session.runScript(script, caller), turn).catch(
       throwWithErrno,
     );
+  }
+
+  /** Within a migration's own transaction, Sequelize reads the schema on another connection, and awaits that. */
+  #read(query: Query): Promise<Answer> {
+    const client = this.session.isInTransaction ? null : this.#client.unnested();
+    if (client === null) return this.read(query, false, null);
+    return new Session(client).execute(query, this.session);
   }
 
   /** As in libsqlClient(), a write waits here for its caller's transaction on another connection. */

@@ -2,12 +2,15 @@
 
 import { EventEmitter } from 'node:events';
 import { checkNames, invalid } from '../../../../core/base/check-options.ts';
-import { KontikiError } from '../../../../core/base/errors.ts';
+import { KontikiError, messageOf } from '../../../../core/base/errors.ts';
+import { boundaryOf } from '../../sql/control-statements.ts';
 import type { Client } from '../client.ts';
 import { clientOf } from '../node-client.ts';
 import type { SqlClient, SqlSource } from '../sql-client.ts';
 import { currentRequest } from '../with-request.ts';
+import { asOneGroup, needingColumnTypes } from './column-types.ts';
 import { Sqlite3Connection, type Sqlite3Result } from './connection.ts';
+import { beginsTransaction } from './connection-state.ts';
 import { withQuotedStrings } from './quoted-strings.ts';
 import { SetUp } from './set-up.ts';
 
@@ -23,7 +26,7 @@ interface Sqlite3Database extends EventEmitter {
   exec(script: string, callback?: Callback): this;
   /** Waits for the earlier calls, and rolls an open transaction back. The node keeps running. */
   close(callback?: Callback): void;
-  /** Only calls the function, because calls that are made together always run in order. */
+  /** Calls the function. If that is async, its statements fail after its PRAGMA table_info has failed. */
   serialize(calls?: () => void): void;
   parallelize(calls?: () => void): void;
   /** Has no effect. */
@@ -49,7 +52,7 @@ const STATEMENT = { name: 'Statement' };
 const ignore = (): void => {};
 
 /**
- * Returns the module for Knex's `_driver()` or Sequelize's `dialectModule`. Each `Database` is a connection to the node's
+ * Returns the module for Sequelize's `dialectModule`. Knex needs knexClient(). Each `Database` is a connection to the node's
  * database, whatever its file name, and begins with foreign keys on.
  *
  * @param source A node or a cluster, a transaction of database(node), or reports(node).
@@ -79,6 +82,7 @@ function refuseTypeorm(): never {
 
 class Database extends EventEmitter implements Sqlite3Database {
   readonly filename: string;
+  readonly #client: Client;
   readonly #connection: Sqlite3Connection;
   readonly #setUp: SetUp;
   readonly #running = new Set<Promise<void>>();
@@ -96,6 +100,7 @@ class Database extends EventEmitter implements Sqlite3Database {
         'for connections that only read, use sqlite3Driver(reports(node)) without a mode.',
       );
     this.filename = filename;
+    this.#client = client;
     this.#connection = new Sqlite3Connection(client);
     this.#setUp = new SetUp(client);
     queueMicrotask(() => {
@@ -117,7 +122,8 @@ class Database extends EventEmitter implements Sqlite3Database {
   }
 
   exec(script: string, callback?: Callback): this {
-    this.#inOrder(() => this.#connection.exec(this.#setUp.filter(script))).then(
+    const kept = this.#setUp.filter(script);
+    this.#inOrder(script, () => this.#connection.exec(kept)).then(
       () => callback?.call(this, null),
       error => this.#fail(error, callback),
     );
@@ -132,7 +138,7 @@ class Database extends EventEmitter implements Sqlite3Database {
   }
 
   serialize(calls?: () => void): void {
-    calls?.call(this);
+    asOneGroup(() => calls?.call(this));
   }
 
   parallelize(calls?: () => void): void {
@@ -148,34 +154,49 @@ class Database extends EventEmitter implements Sqlite3Database {
 
   #query(sql: string, rest: unknown[], pick: (rows: Sqlite3Result['rows']) => unknown): this {
     const callback = typeof rest.at(-1) === 'function' ? (rest.pop() as Callback) : undefined;
-    this.#inOrder(() =>
-      withQuotedStrings(this.#setUp.filter(sql), text => this.#connection.query(text, rest)),
-    ).then(
+    const kept = this.#setUp.filter(sql);
+    const call = () => withQuotedStrings(kept, text => this.#connection.query(text, rest));
+    this.#inOrder(sql, needingColumnTypes(sql, call)).then(
       ({ rows, lastID, changes }) =>
         callback?.call({ constructor: STATEMENT, sql, lastID, changes }, null, pick(rows)),
-      error => this.#fail(error, callback),
+      error => {
+        this.#logFailedCommit(sql, error);
+        this.#fail(error, callback);
+      },
     );
     return this;
   }
 
-  #inOrder<T>(call: () => Promise<T>): Promise<T> {
+  #inOrder<T>(sql: string, call: () => Promise<T>): Promise<T> {
     if (this.#previous.size === 0) queueMicrotask(() => this.#previous.clear());
     const request = currentRequest();
-    const result = this.#previous.get(request)?.then(call) ?? call();
+    const previous = this.#previous.get(request);
+    const result = previous?.then(call) ?? call();
     const turn = result.then(ignore, error => {
+      const hasNotBegun =
+        error instanceof KontikiError && !this.#connection.session.isInTransaction;
+      // Rejects if this statement has been refused for an earlier BEGIN. Any other failure concerns only its own call.
+      if (!hasNotBegun || typeof sql !== 'string' || !beginsTransaction(sql)) return previous;
       // The statements behind a BEGIN that has failed must not be committed alone.
-      if (error instanceof KontikiError && !this.#connection.session.isInTransaction)
-        throw new KontikiError(
-          error.code,
-          'not-applied',
-          'the statement has not run, because an earlier one that was sent with it has failed.',
-          { cause: error },
-        );
+      throw new KontikiError(
+        error.code,
+        'not-applied',
+        'the statement has not run, because the BEGIN that was sent before it has failed.',
+        { cause: error },
+      );
     });
     this.#previous.set(request, turn);
     const ended: Promise<void> = turn.catch(ignore).then(() => void this.#running.delete(ended));
     this.#running.add(ended);
     return result;
+  }
+
+  /** Knex hides this error from the caller of commit(), unless its client is that of knexClient(). */
+  #logFailedCommit(sql: string, error: unknown): void {
+    if (typeof sql !== 'string' || boundaryOf(sql)?.verb !== 'COMMIT') return;
+    this.#client.warn(
+      `a COMMIT of sqlite3Driver() has failed. With Knex, trx.commit() reports that only if the client is knexClient(). ${messageOf(error)}`,
+    );
   }
 
   #fail(error: Error, callback: Callback | undefined): void {

@@ -16,7 +16,7 @@ export class SetUp {
     this.#client = client;
   }
 
-  /** Returns the text without the statements that must not run. */
+  /** Returns the text without the statements that must not run. Call it in the order of the calls, not of their runs. */
   filter(sql: string): string {
     if (typeof sql !== 'string' || (this.#hasQueried && !MAY_SET_KEY.test(sql))) return sql;
     const statements = statementsOf(sql);

@@ -1,0 +1,56 @@
+// Before a query, Sequelize asks for the types of its columns, and ignores an error of that. It would then return JSON and
+// dates as text, and a later update would store the damaged value. So the query gets that error.
+
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { KontikiError } from '../../../../core/base/errors.ts';
+import { isPromise } from '../../../node/machine/reply.ts';
+import { pragmaOf } from '../../sql/control-statements.ts';
+
+/** The calls of one async function that was given to serialize(). Sequelize has one for each query. */
+interface Group {
+  isRunning: boolean;
+  /** The errors of PRAGMA table_info, by table. */
+  readonly failures: Map<string | null, unknown>;
+}
+
+// The requests of Sequelize share a connection, so the connection can't keep the error for the next query.
+const current = new AsyncLocalStorage<Group>();
+
+export function asOneGroup(calls: () => unknown): void {
+  const group: Group = { isRunning: true, failures: new Map() };
+  let result: unknown;
+  const end = () => {
+    group.isRunning = false;
+  };
+  try {
+    result = current.run(group, calls);
+  } finally {
+    // A rejection stays unhandled, as with `sqlite3`.
+    if (isPromise(result)) void Promise.resolve(result).finally(end);
+    else end();
+  }
+}
+
+/** Returns the call, or one that fails if its group has not got the column types that it has asked for. */
+export function needingColumnTypes<T>(sql: string, call: () => Promise<T>): () => Promise<T> {
+  const group = current.getStore();
+  if (!group?.isRunning) return call;
+  const { failures } = group;
+  const pragma = typeof sql === 'string' ? pragmaOf(sql) : null;
+  if (pragma?.name !== 'table_info') {
+    const [cause] = failures.values();
+    return failures.size === 0 ? call : () => Promise.reject(missingTypesError(cause));
+  }
+  failures.delete(pragma.value);
+  return () =>
+    call().catch(error => {
+      failures.set(pragma.value, error);
+      throw error;
+    });
+}
+
+function missingTypesError(cause: unknown): unknown {
+  if (!(cause instanceof KontikiError)) return cause;
+  const text = `the statement has not run, because the types of its columns could not be read: ${cause.text}`;
+  return new KontikiError(cause.code, 'not-applied', text, { cause });
+}

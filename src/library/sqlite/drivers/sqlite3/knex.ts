@@ -1,0 +1,104 @@
+// knexClient(). Knex's own client takes for granted that a COMMIT succeeds, and that its pool has one connection.
+
+import { invalid } from '../../../../core/base/check-options.ts';
+import { excerptOf } from '../../sql/excerpt.ts';
+import type { Client } from '../client.ts';
+import { clientOf } from '../node-client.ts';
+import type { SqlClient, SqlSource } from '../sql-client.ts';
+import { readsCounters, setsState } from './connection-state.ts';
+import { sqlite3Driver } from './driver.ts';
+
+/** The `trx` of Knex. */
+interface Transactor {
+  /** Settles when the transaction has ended, with the error of its BEGIN or COMMIT. */
+  readonly executionPromise: Promise<unknown>;
+  commit(value?: unknown): Promise<unknown>;
+  isCompleted(): boolean;
+}
+
+interface Runner {
+  query(statement: { readonly sql: string }): Promise<unknown>;
+}
+
+interface Builder {
+  /** Set by connection(). */
+  readonly _connection?: object;
+  /** The statements of a schema builder, which all run on one connection. */
+  readonly _sequence?: readonly unknown[];
+}
+
+interface KnexClient {
+  /** Undefined for the client of a transaction. */
+  readonly pool?: { readonly max?: number };
+  readonly transacting?: boolean;
+  transaction(container: (trx: Transactor) => unknown, ...rest: unknown[]): unknown;
+  runner(builder: Builder): Runner;
+}
+
+/**
+ * Returns the `client` for Knex's configuration. A `commit()` of its transactions rejects if the commit fails.
+ *
+ * @param source A node or a cluster, a transaction of database(node), or reports(node).
+ * @param SqliteClient The class that `knex/lib/dialects/sqlite3/index.js` exports.
+ * @param options `holdMs` is the time for each transaction, in place of 5 seconds.
+ */
+export function knexClient<Class extends abstract new (...given: never[]) => object>(
+  source: SqlSource | SqlClient,
+  SqliteClient: Class,
+  options: { readonly holdMs?: number } = {},
+): Class {
+  if (typeof SqliteClient !== 'function' || SqliteClient.prototype?.dialect !== 'sqlite3')
+    throw invalid(
+      "knexClient(node, SqliteClient) needs the class that 'knex/lib/dialects/sqlite3/index.js' exports.",
+    );
+  const driver = sqlite3Driver(source, options);
+  const client = clientOf(source);
+  const Base = SqliteClient as unknown as new () => KnexClient;
+  // Knex copies a client with Object.create(), so the class can't have fields.
+  return class extends Base {
+    _driver() {
+      return driver;
+    }
+
+    override transaction(container: (trx: Transactor) => unknown, ...rest: unknown[]) {
+      // After a failed BEGIN, Knex would still hand out the transaction, and lose the error.
+      const run = (trx: Transactor) =>
+        trx.isCompleted() ? trx.executionPromise : container(withCheckedCommit(trx));
+      return super.transaction(run, ...rest);
+    }
+
+    override runner(builder: Builder) {
+      const runner = super.runner(builder);
+      const keepsConnection =
+        this.transacting || this.pool?.max === 1 || builder._connection || builder._sequence;
+      return keepsConnection ? runner : refusingState(runner, client);
+    }
+  } as unknown as Class;
+}
+
+function withCheckedCommit(trx: Transactor): Transactor {
+  const { commit } = trx;
+  trx.commit = value => {
+    const committed = commit(value).then(result => trx.executionPromise.then(() => result));
+    // Many callbacks do not await commit(), because the transaction's own promise has its error.
+    committed.catch(() => {});
+    return committed;
+  };
+  return trx;
+}
+
+/** A migrator is the pool's only caller, so it gets the same connection again. */
+function refusingState(runner: Runner, client: Client): Runner {
+  const query = runner.query.bind(runner);
+  runner.query = statement => {
+    const { sql } = statement;
+    const needsConnection = typeof sql === 'string' && (setsState(sql) || readsCounters(sql));
+    if (!needsConnection || client.migrator !== null || client.hasKeysOff) return query(statement);
+    return Promise.reject(
+      invalid(
+        `${excerptOf(sql)} has not run, because each query of Knex's pool may get another connection. Use transaction(), with { enforceForeignCheck: false } for foreign keys off, or a pool with max: 1.`,
+      ),
+    );
+  };
+  return runner;
+}

@@ -1,0 +1,151 @@
+// Programs that work on a file, or are wrong there too. Each runs on one node, with the guide's files for its ORM.
+
+import type { Project } from './project.ts';
+
+interface Check {
+  readonly orm: string;
+  readonly title: string;
+  prepare?(project: Project): void;
+  readonly code: string;
+}
+
+const FAMILY =
+  "INSERT INTO users (id) VALUES (1); INSERT INTO posts (userId, title) VALUES (1, 'a')";
+const STATEFUL = JSON.stringify([
+  'BEGIN',
+  'SAVEPOINT a',
+  'PRAGMA foreign_keys = OFF',
+  'SELECT last_insert_rowid()',
+  'INSERT INTO posts (title) VALUES (changes())',
+]);
+
+export const CHECKS: readonly Check[] = [
+  {
+    orm: 'Knex',
+    title: 'Knex refuses a statement whose state its pool would forget, and no other',
+    code: `
+      import knex from 'knex';
+      import { runMigrations } from './cluster.js';
+      for (const sql of ${STATEFUL}) await assert.rejects(db.raw(sql), /Use transaction\\(\\)/);
+      await assert.rejects(db.select(db.raw('last_insert_rowid()')), { code: 'INVALID_OPTION' });
+      await database(node).exec("${FAMILY}");
+      const RELOAD = ['PRAGMA foreign_keys = OFF', 'BEGIN', 'DELETE FROM users', 'INSERT INTO users (id) VALUES (1)', 'COMMIT', 'PRAGMA foreign_keys = ON'];
+      const reload = async run => {
+        for (const sql of RELOAD) await run(sql);
+        assert.deepEqual(await run('SELECT last_insert_rowid() AS id'), [{ id: 1 }]);
+      };
+      const single = knex({ ...db.client.config, pool: { min: 1, max: 1 } });
+      await reload(sql => single.raw(sql));
+      await runMigrations(() => reload(sql => db.raw(sql)));
+      const connection = await db.client.acquireConnection();
+      await reload(sql => db.raw(sql).connection(connection));
+      await db.client.releaseConnection(connection);
+      await db.transaction(trx => trx('users').del().then(() => trx('users').insert({ id: 1 })), { enforceForeignCheck: false });
+      await db.transaction(trx => trx.raw('SELECT changes()'));
+      await db.schema.alterTable('users', table => table.integer('email').alter());
+      assert.deepEqual(await column('SELECT title FROM posts'), ['a']);
+      await Promise.all([db.destroy(), single.destroy()]);`,
+  },
+  {
+    orm: 'Sequelize',
+    title: "Sequelize's usual migrations, sync() and a password work",
+    prepare(project) {
+      const migrations = [
+        `await context.sequelize.query('INSERT INTO users (id) VALUES (1)');
+        await context.bulkInsert('posts', [{ userId: 1, title: 'a' }]);
+        await context.addConstraint('users', { type: 'unique', name: 'one', fields: ['id', 'email'] });`,
+        `await context.sequelize.transaction(transaction => context.removeConstraint('users', 'one', { transaction }));`,
+        `await context.sequelize.query('PRAGMA foreign_keys = OFF');
+        await context.changeColumn('users', 'email', { type: 'VARCHAR(9)' });
+        await context.sequelize.query('PRAGMA foreign_keys = ON');`,
+        `await context.changeColumn('users', 'email', { type: 'VARCHAR(10)' });`,
+      ];
+      for (const [at, body] of migrations.entries())
+        project.write(`migrations/10${at}.js`, `export async function up({ context }) { ${body} }`);
+    },
+    code: `
+      import { sqlite3Driver } from 'kontiki/sqlite';
+      import { DataTypes, Sequelize } from 'sequelize';
+      import { runMigrations } from './cluster.js';
+      assert.equal((await column('SELECT name FROM SequelizeMeta')).length, 5);
+      for (let start = 0; start < 2; start++) {
+        const own = new Sequelize('blog', 'user', 'secret', { ...db.options, dialectModule: sqlite3Driver(node) });
+        own.define('user', { email: DataTypes.TEXT }, { timestamps: false });
+        await runMigrations(() => own.sync({ alter: true }));
+      }
+      assert.deepEqual(await column("SELECT type FROM pragma_table_info('users')"), ['INTEGER', 'TEXT']);
+      assert.deepEqual(await column('SELECT title FROM posts'), ['a']);`,
+  },
+  {
+    orm: 'TypeORM',
+    title: 'TypeORM refuses a statement whose state would be forgotten, and no other',
+    code: `
+      import { runMigrations } from './cluster.js';
+      await runMigrations(() => db.synchronize());
+      await database(node).exec("${FAMILY}");
+      for (const sql of ${STATEFUL})
+        for (const on of [db, db.manager]) await assert.rejects(on.query(sql), /Use transaction\\(\\), or run them all on one/);
+      await assert.rejects(db.manager.insert('posts', { title: () => 'last_insert_rowid()' }), { code: 'INVALID_OPTION' });
+      const RELOAD = ['PRAGMA foreign_keys = OFF', 'DELETE FROM users', 'INSERT INTO users (id) VALUES (1)', 'PRAGMA foreign_keys = ON'];
+      await runMigrations(async () => {
+        for (const sql of RELOAD) await db.query(sql);
+      });
+      const runner = db.createQueryRunner();
+      for (const sql of [...RELOAD, 'BEGIN', 'DELETE FROM posts', 'ROLLBACK']) await runner.manager.query(sql);
+      assert.deepEqual(await runner.query('SELECT last_insert_rowid() AS id'), [{ id: 1 }]);
+      await runner.release();
+      assert.deepEqual(await column('SELECT title FROM posts'), ['a']);`,
+  },
+  {
+    orm: 'TypeORM',
+    title: "the guide's subscriber of TypeORM writes within the transaction of save()",
+    prepare(project) {
+      project.addSection('Write through the transaction');
+      project.edit(
+        'db.js',
+        'DataSource, options',
+        'DataSource, { ...options, subscribers: [Welcome] }',
+      );
+      project.edit('db.js', /^/, "import { Welcome } from './welcome.js';\n");
+    },
+    code: `
+      await db.synchronize();
+      const { id } = await db.manager.save('users', { email: 'a' });
+      assert.deepEqual(await column('SELECT userId FROM posts'), [id]);`,
+  },
+  {
+    orm: 'TypeORM',
+    title: 'TypeORM gets the id of each row of an upsert, and stores a Buffer',
+    prepare: project =>
+      project.edit(
+        'schema.js',
+        'entities: [',
+        `entities: [new EntitySchema({ name: 'files', columns: { id, name: { type: 'text', unique: true, nullable: true },
+          data: { type: Buffer, nullable: true }, createdAt: { type: 'datetime', createDate: true } } }), `,
+      ),
+    code: `
+      await db.synchronize();
+      const files = db.getRepository('files');
+      const data = Buffer.of(0, 255);
+      const check = async (write, ...names) => {
+        const rows = names.map(name => ({ name, data }));
+        const { identifiers } = await write(rows);
+        assert.deepEqual(identifiers, rows.map(({ id }) => ({ id })));
+        for (const row of rows) assert.deepEqual(row, await files.findOneByOrFail({ id: row.id }));
+      };
+      const upsert = rows => files.upsert(rows, ['name']);
+      const ifChanged = rows => files.upsert(rows, { conflictPaths: ['name'], skipUpdateIfNoValuesChanged: true });
+      const orIgnore = (table, rows) => db.createQueryBuilder().insert().into(table).values(rows).orIgnore().execute();
+      await check(upsert, 'a', 'b');
+      for (const [at, write] of [upsert, ifChanged, rows => orIgnore('files', rows)].entries()) {
+        await check(write, 'a');
+        await check(write, 'new ' + at, 'b', null, 'a');
+      }
+      assert.equal((await upsert({ name: 'b' })).raw, 2);
+      // Programs recognize a skipped row by its missing id.
+      await db.manager.insert('users', { email: 'a' });
+      assert.deepEqual((await orIgnore('users', { email: 'a' })).identifiers, [undefined]);
+      const { identifiers } = await orIgnore('users', [{ email: 'b' }, { email: 'a' }]);
+      assert.deepEqual(identifiers, [{ id: (await column("SELECT id FROM users WHERE email = 'b'"))[0] }, undefined]);`,
+  },
+];

@@ -5,11 +5,14 @@ import { RECORDS_TABLE } from '../sql/allowed-sql.ts';
 import { pragmaOf } from '../sql/control-statements.ts';
 import { outlineOf, type Token, tokensOf, trimStart, unquoted } from '../sql/tokens.ts';
 
-/** For each list, the column that has the table's name. */
+const inSchema = (alias: string) => `${alias}.tbl_name IS NOT '${RECORDS_TABLE}'`;
+/** This list also has the node's temporary tables. */
+const inTableList = (alias: string) => `(${alias}.name GLOB '${RECORDS_TABLE}*') IS NOT 1`;
+/** The condition for the visible rows of each list. It also holds for the NULLs of an outer join. */
 const LISTS = new Map([
-  ['sqlite_master', 'tbl_name'],
-  ['sqlite_schema', 'tbl_name'],
-  ['pragma_table_list', 'name'],
+  ['sqlite_master', inSchema],
+  ['sqlite_schema', inSchema],
+  ['pragma_table_list', inTableList],
 ]);
 const MAY_READ_LIST = /sqlite_(master|schema)|table_list/i;
 const ADDED_TEXT = /\/\*\+\*\/.*?\/\*-\*\//gs;
@@ -89,8 +92,7 @@ function filtersFor(levels: readonly Token[][]): Filter[] {
     const found = filterAfter(level, start);
     const place = found.keyword ?? found.last;
     if (!filters.has(place)) filters.set(place, found);
-    const column = `${aliasOf(level, at).text}.${LISTS.get(name)}`;
-    filters.get(place)!.conditions.push(`${column} IS NOT '${RECORDS_TABLE}'`);
+    filters.get(place)!.conditions.push(LISTS.get(name)!(aliasOf(level, at).text));
   }
   return [...filters.values()];
 }

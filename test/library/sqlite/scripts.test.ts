@@ -3,6 +3,7 @@
 import { readdirSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { bootstrapInFormat } from '../../support/older-format.ts';
 import { HAS_SQLITE } from './bank.ts';
 import { fileCluster, memoryCluster } from './database.ts';
 
@@ -30,6 +31,7 @@ describe.runIf(HAS_SQLITE)('a script', () => {
   test.each([true, false])(
     'may write by a column named rollback once the upgrade is finished (%s)',
     async finishUpgrade => {
+      if (!finishUpgrade) bootstrapInFormat(9);
       const db = (await fileCluster({ finishUpgrade }, [1])).db(1);
       await db.exec('CREATE TABLE deploys AS SELECT 0 AS failed, 1 AS rollback');
       expect(await db.all('SELECT * FROM deploys WHERE failed OR rollback')).toHaveLength(1);

@@ -41,7 +41,7 @@ export const SQLITE_MUTANTS: readonly DirectedMutant[] = [
   ]),
   planted('reader-keeps-statistics', 'reads plan with the statistics of their first run', [
     'sqlite/storage/file-storage',
-    'if (hasNewSchema) this.#reader.resetSchema();',
+    'this.#reader.resetSchema();',
   ]),
   planted('read-misses-applied-rows', 'a read during a draft lacks the batches below it', [
     'sqlite/machine/write-connection',

@@ -105,7 +105,7 @@ test('of large values that are sorted, those beyond the limit are let go', () =>
   let held = 0;
   let most = 0;
   for (let i = 0; i < 100; i++) {
-    held += 1_000_000 - sorted.add(new Uint8Array(1_000_000).fill(i));
+    held += 1_000_000 * (1 - sorted.add(new Uint8Array(1_000_000).fill(i)).length);
     most = Math.max(most, held);
   }
   expect(most).toBeLessThan(6_000_000);

@@ -7,8 +7,9 @@ import type { RangeResult, TxnResult } from '../api/results.ts';
 import { type Backend, BackendError, type Position, Table, type View } from './backend/backend.ts';
 import { copyOf, prefixEnd } from './bytes.ts';
 import { applyCommand, type CommandResult, LongCommand } from './commands/command.ts';
-import type { Job } from './commands/removal-jobs.ts';
+import { CACHED_BYTES_MAX } from './commands/session-responses.ts';
 import { TxnJob } from './commands/txn.ts';
+import { type Job, type JobPosition, runSlice } from './job.ts';
 import {
   type Change,
   type ChangeListener,
@@ -19,11 +20,17 @@ import {
 import { HashJob, type HashResult } from './mvcc/hash.ts';
 import type { RangeJob } from './mvcc/range.ts';
 import type { Revision } from './mvcc/record.ts';
-import { ANSWER_BYTES_MAX, NO_RESPONSE, ResponseBudget } from './mvcc/response-budget.ts';
+import {
+  ANSWER_BYTES_MAX,
+  ANSWER_TOO_LARGE,
+  HEAP_SHARE,
+  NO_RESPONSE,
+  ResponseBudget,
+} from './mvcc/response-budget.ts';
 import { readImage, writeImage } from './mvcc/snapshot-stream.ts';
 import { Store } from './mvcc/store.ts';
 import { FrozenStore, type StoreReads } from './mvcc/store-reads.ts';
-import { isSwept, sweep } from './mvcc/sweep.ts';
+import { isSwept, sweep, sweepJob } from './mvcc/sweep.ts';
 
 /** Keys that a long command changes in one turn: about a millisecond. */
 const KEYS_PER_SLICE = 128;
@@ -38,6 +45,7 @@ const utf8 = new TextEncoder();
 const text = new TextDecoder();
 
 interface Command {
+  readonly index?: number;
   readonly data: Uint8Array;
 }
 
@@ -62,6 +70,7 @@ interface SuspendedBatch {
   readonly awaited: AwaitedResults;
   readonly results: CommandResult[];
   readonly command: LongCommand;
+  readonly responseBudget: ResponseBudget;
   /** The view that readers see until the command is fully applied. */
   readonly before: FrozenStore;
 }
@@ -73,6 +82,9 @@ export class KvMachine {
   readonly #sweepPerBatch: number;
   readonly #longKeysATurn: number;
   readonly #answerBytesMax: number;
+  readonly #heapBytes: number;
+  /** The memory of the large results of the current batch. */
+  #resultBytes = 0;
   #applied: Position;
   #restored: (() => void) | null = null;
   #suspended: SuspendedBatch | null = null;
@@ -85,10 +97,13 @@ export class KvMachine {
       readonly longKeysATurn?: number;
       /** Must be equal on all nodes where commands come from sessions, whose replies are replicated. */
       readonly answerBytesMax?: number;
+      /** The size of the heap, which limits the results of a batch. */
+      readonly heapBytes?: number;
     } = {},
   ) {
     this.#backend = backend;
     this.#answerBytesMax = options.answerBytesMax ?? ANSWER_BYTES_MAX;
+    this.#heapBytes = options.heapBytes ?? Infinity;
     this.#longKeysATurn = options.longKeysATurn ?? KEYS_PER_SLICE;
     this.#sweepPerBatch = options.sweepPerBatch ?? SWEEP_RECORDS_PER_BATCH;
     this.store = new Store(backend);
@@ -116,16 +131,22 @@ export class KvMachine {
    * until it returns the results. Until then, reads see the state before that command.
    */
   apply(commands: readonly Command[], awaited = ALL): CommandResult[] | null {
+    this.#resultBytes = 0;
     return this.#applyRemaining(commands, awaited, []);
   }
 
+  /** The log index of the command that resume() continues. */
+  get unfinishedIndex(): number | undefined {
+    return this.#suspended?.commands[this.#suspended.results.length]?.index;
+  }
+
   resume(): CommandResult[] | null {
-    const { commands, awaited, results, command, before } = this.#suspended!;
-    const result = command.step(this.#longKeysATurn);
+    const { commands, awaited, results, command, responseBudget, before } = this.#suspended!;
+    const result = command.step(this.#longKeysATurn, this.unfinishedIndex);
     if (result === null) return null;
     this.#suspended = null;
     before.release();
-    results.push(result);
+    results.push(this.#withinBatchLimit(result, responseBudget));
     return this.#applyRemaining(commands, awaited, results);
   }
 
@@ -274,7 +295,7 @@ export class KvMachine {
   sweep(budget: number): boolean {
     if (this.#suspended !== null) return false;
     if (isSwept(this.store)) return true;
-    const isDone = sweep(this.store, budget);
+    const isDone = runSlice(sweepJob(this.store), budget) ?? false;
     this.#endBatch();
     return isDone;
   }
@@ -302,7 +323,7 @@ export class KvMachine {
     for (let i = results.length; i < commands.length; i++) {
       const command = commands[i]!;
       const responseBudget = awaited.has(command)
-        ? new ResponseBudget(this.#answerBytesMax)
+        ? new ResponseBudget(this.#answerBytesMax, this.#heapBytes)
         : NO_RESPONSE;
       const data = this.gate === null ? command.data : this.gate.admit(command.data);
       const result =
@@ -311,12 +332,24 @@ export class KvMachine {
           : data;
       if (result instanceof LongCommand) {
         const before = new FrozenStore(store);
-        this.#suspended = { commands, awaited, results, command: result, before };
+        this.#suspended = { commands, awaited, results, command: result, responseBudget, before };
         return null;
       }
-      results.push(result);
+      results.push(this.#withinBatchLimit(result, responseBudget));
     }
     return results;
+  }
+
+  /**
+   * Drops a large result if the batch holds too many, because all of them stay in memory until the batch ends. A result
+   * that a session could cache is always kept, so that the caches of all members are equal.
+   */
+  #withinBatchLimit(result: CommandResult, { bytes, memoryBytes }: ResponseBudget): CommandResult {
+    if (bytes <= CACHED_BYTES_MAX || result === ANSWER_TOO_LARGE) return result;
+    const total = this.#resultBytes + memoryBytes;
+    if (this.#resultBytes > 0 && total > this.#heapBytes * HEAP_SHARE) return ANSWER_TOO_LARGE;
+    this.#resultBytes = total;
+    return result;
   }
 
   /** Sweeps more records than the batch wrote, so that the sweep keeps up with any load. */
@@ -357,6 +390,10 @@ export class ReadTxnJob implements Job<TxnResult | ErrorStatus> {
     this.#responseBudget = responseBudget;
     this.#reads = reads;
     this.#isAtSnapshotLimit = isAtSnapshotLimit;
+  }
+
+  get position(): JobPosition {
+    return this.#job?.position ?? [];
   }
 
   /** The first call must come before anything is applied. */

@@ -224,9 +224,9 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     impact: 'impaired',
     meaning: 'The leader has completed none of its pending writes for five seconds.',
     advice: {
-      server: "Check the members' disks and links, and the leader's log.",
-      library:
-        "Check the nodes' disks and links, and whether apply(), snapshot() or a blocked event loop holds up the leader.",
+      server:
+        "Read the leader's log. An entry that reads or deletes very many keys takes long, and writes continue when it is applied.",
+      library: 'Check whether apply(), snapshot() or a blocked event loop holds up the leader.',
     },
     command: plain('kontiki status'),
   },

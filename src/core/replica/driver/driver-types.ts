@@ -203,6 +203,8 @@ export interface DriverReport {
   /** True once a write has had no answer from the disk for an election timeout, not counting pauses of the event loop. */
   readonly stalled: boolean;
   readonly applyBacklog: number;
+  /** @internal The entry in the middle of which the state machine is, if it takes several turns. */
+  readonly unfinishedIndex?: LogIndex | undefined;
   readonly sessions: number;
   readonly newestSnapshot: SnapshotMeta | null;
   readonly logBytes: number;

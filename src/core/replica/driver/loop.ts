@@ -263,6 +263,7 @@ export class Loop implements TransportEvents {
       persistOldestMs: this.#persister.oldestMs(clock.now()),
       stalled: this.#persister.oldestTicks(this.#ticks.stepped) > raft.electionTicks,
       applyBacklog: this.#applier.backlog,
+      unfinishedIndex: this.#options.machine.unfinishedIndex,
       sessions: this.#applier.sessions,
       newestSnapshot: store.newestSnapshot,
       logBytes: store.logBytes,

@@ -64,6 +64,8 @@ export interface Machine {
   readonly hasWaiters?: boolean;
   /** Only a machine whose apply() may return null needs it. */
   resume?(): unknown[] | null;
+  /** The command that resume() continues, if the machine knows it. The verdict names it when applying stalls. */
+  readonly unfinishedIndex?: LogIndex | undefined;
   /**
    * For a machine in another thread, or one that has paused: resolves when resume() can give the results; null when no batch is in flight. No
    * command is refused because that thread is blocked for a while.

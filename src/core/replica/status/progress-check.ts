@@ -10,7 +10,7 @@ export class ProgressCheck {
   /** The first observation of the present wait. */
   #wait: { readonly term: number; readonly index: number; readonly since: number } | null = null;
 
-  problems({ state, raft, stalled }: NodeReport, now: number): LocalProblem[] {
+  problems({ state, raft, stalled, unfinishedIndex }: NodeReport, now: number): LocalProblem[] {
     const { role, currentTerm: term, appliedIndex: index, commitIndex, last } = raft;
     const isWaiting = state === 'running' && index < (role === 'leader' ? last.index : commitIndex);
     if (!isWaiting) this.#wait = null;
@@ -19,8 +19,8 @@ export class ProgressCheck {
     if (this.#wait === null || now - this.#wait.since < STALLED_MS) return [];
     const detail =
       index < commitIndex
-        ? 'It does not apply the committed entries.'
-        : 'No majority of the voters stores its entries.';
+        ? `It has not finished applying the committed entry ${unfinishedIndex ?? index + 1}.`
+        : 'No majority of the voters stores its entries. Check their disks and links.';
     if (role === 'leader') return [{ name: 'WRITES_STALLED', detail }];
     // A stalled disk is reported under its own name.
     return stalled ? [] : [{ name: 'MEMBER_LAGGING', detail, impact: 'degraded' }];

@@ -8,7 +8,7 @@ import { ErrorCode, Flag, FRAME_HEADER_BYTES, FrameType, writeFrameHeader } from
 import { checkMessageBytes, MESSAGE_PREFIX_BYTES, MessageReader } from './message-reader.ts';
 
 /** The memory that an undelivered message takes in addition to its bytes. */
-const MESSAGE_OVERHEAD_BYTES = 64;
+const MESSAGE_OVERHEAD_BYTES = 200;
 /** Smaller messages are joined with their prefix when queued, so that they need one frame, not two. */
 const JOIN_BYTES_MAX = 4096;
 /** The stream is reset if a sender ignores backpressure until its queue reaches this multiple of the limit. */

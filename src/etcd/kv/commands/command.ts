@@ -16,12 +16,13 @@ import type { DeleteRangeResult, PutResult, TxnResult } from '../../api/results.
 import { decodeTxnRequest } from '../../api/txn-codec.ts';
 import { BackendError } from '../backend/backend.ts';
 import { EMPTY } from '../bytes.ts';
+import { type Job, runSlice } from '../job.ts';
 import { ANSWER_TOO_LARGE, NO_RESPONSE, type ResponseBudget } from '../mvcc/response-budget.ts';
 import type { RevisionResult, Store } from '../mvcc/store.ts';
 import { type AppendResult, applyAppend } from './append.ts';
 import { CommandTag } from './command-tag.ts';
 import { applyClock, applyRenewal, itemsOf, type RenewResult } from './lease-commands.ts';
-import { DeleteJob, deleteOne, type Job, RevokeJob } from './removal-jobs.ts';
+import { DeleteJob, deleteOne, RevokeJob } from './removal-jobs.ts';
 import { isLongTxn, TxnJob } from './txn.ts';
 import { checkDelete, checkPut } from './validate.ts';
 
@@ -72,9 +73,9 @@ export class LongCommand {
     this.#responseBudget = responseBudget;
   }
 
-  /** Applies one slice. Returns the result after the last slice, and null before. */
-  step(budget: number): CommandResult | null {
-    const result = this.#job.step(budget);
+  /** Applies one slice of the entry at `index`. Returns the result after the last slice, and null before. */
+  step(budget: number, index?: number): CommandResult | null {
+    const result = runSlice(this.#job, budget, `the command of entry ${index}`);
     if (result === null) return null;
     this.#store.endCommand();
     return answerOf(result, this.#responseBudget);

@@ -5,15 +5,11 @@ import type { DeleteRangeRequest } from '../../api/kv.ts';
 import type { DeleteRangeResult } from '../../api/results.ts';
 import { Table, type View } from '../backend/backend.ts';
 import { compareBytes, EMPTY, prefixEnd, successor } from '../bytes.ts';
+import type { Job, JobPosition } from '../job.ts';
 import { leaseKey, readLeaseKey } from '../mvcc/record.ts';
 import type { ResponseBudget } from '../mvcc/response-budget.ts';
 import type { RevisionResult, Store } from '../mvcc/store.ts';
 import { currentKv, rangeBound } from '../mvcc/version-reader.ts';
-
-/** Work done in slices of about `budget` keys. step() returns the result after the last slice, and null before. */
-export interface Job<T> {
-  step(budget: number): T | null;
-}
 
 interface Keys {
   readonly keys: Uint8Array[];
@@ -39,6 +35,10 @@ export class DeleteJob implements Job<DeleteRangeResult> {
     this.#to = rangeBound(request.key, request.rangeEnd);
     const isEmpty = this.#to !== null && compareBytes(request.key, this.#to) >= 0;
     this.#next = isEmpty ? null : request.key;
+  }
+
+  get position(): JobPosition {
+    return [this.#next];
   }
 
   /** Whether the deletion needs more than one step of this budget. Writes nothing. */
@@ -83,6 +83,10 @@ export class RevokeJob implements Job<RevisionResult> {
     this.#lease = lease;
     this.#next = leaseKey(lease);
     this.#to = prefixEnd(this.#next);
+  }
+
+  get position(): JobPosition {
+    return [this.#next];
   }
 
   isLong(budget: number): boolean {

@@ -12,13 +12,14 @@ import {
   encodeTxnResult,
 } from '../../api/results-codec.ts';
 import { encodeAppendResponse } from '../../api/store-codec.ts';
+import { ANSWER_TOO_LARGE } from '../mvcc/response-budget.ts';
 import { isRefusal } from '../mvcc/store.ts';
 import type { CommandResult } from './command.ts';
 
 /** The maximum number of sessions. Opening another evicts the least recently used. Must be equal on all members. */
 export const SESSIONS_MAX = 10_000;
 /** The maximum size of a cached response. Each session keeps eight, also in memory. Must be equal on all members. */
-const CACHED_BYTES_MAX = 1024;
+export const CACHED_BYTES_MAX = 1024;
 
 const writer = new ProtoWriter();
 
@@ -62,6 +63,8 @@ export const responseCacheCodec = {
 };
 
 function encodeCached(result: CommandResult, w: ProtoWriter): void {
+  // A member with a larger heap may have built this answer, and then caches the same error.
+  if (result === ANSWER_TOO_LARGE) return encodeRefusal(kontikiErrors.answerTooLong, w);
   if (isRefusal(result)) return encodeRefusal(result, w);
   // Store only the count of plain puts, so that a transaction with thousands of them still fits.
   const puts = 'responses' in result && result.responses.every(isPlainPut);

@@ -14,17 +14,20 @@ import type { OpResult, RangeResult, TxnResult } from '../../api/results.ts';
 import { readValue } from '../../api/stored-key-value.ts';
 import { Table, type View } from '../backend/backend.ts';
 import { compareBytes, EMPTY } from '../bytes.ts';
+import type { Job, JobPosition } from '../job.ts';
 import { RangeJob } from '../mvcc/range.ts';
 import { decodeEntry, IndexEntry } from '../mvcc/record.ts';
 import type { ResponseBudget } from '../mvcc/response-budget.ts';
 import type { Store } from '../mvcc/store.ts';
 import type { StoreReads } from '../mvcc/store-reads.ts';
 import { newestKv, rangeBound } from '../mvcc/version-reader.ts';
-import { countKeys, DeleteJob, deleteOne, type Job } from './removal-jobs.ts';
+import { countKeys, DeleteJob, deleteOne } from './removal-jobs.ts';
 import { checkTxnShape } from './validate.ts';
 
 /** The fixed cost of a range operation, measured in keys. */
 const RANGE_COST = 4;
+/** The cost of a put with ignoreValue, measured in keys. A few bytes of it copy a stored value of any size. */
+const REWRITE_COST = 8;
 
 // A shared scratch entry. It is never held across a call.
 const entry = new IndexEntry();
@@ -43,19 +46,31 @@ type Leaf =
   | { readonly op: PlainOp; readonly into: TxnResult; readonly at: number }
   | { readonly op: null; readonly into: TxnResult };
 
-/** Whether all ranges that a transaction looks at hold more than `max` keys, in both branches. */
+/** Whether the ranges and the copied values of both branches together cost more than `max` keys. */
 export function isLongTxn(
   { view }: StoreReads,
   request: TxnRequest,
   max: number,
   responseBudget: ResponseBudget,
 ): boolean {
-  let left = max;
+  let left = max - REWRITE_COST * rewritesIn(request);
+  if (left < 0) return true;
   for (const range of rangesOf(request, responseBudget.isWanted, [])) {
     left -= countKeys(view, range, left + 1);
     if (left < 0) return true;
   }
   return false;
+}
+
+function rewritesIn({ success, failure }: TxnRequest): number {
+  let count = 0;
+  for (const ops of [success, failure]) {
+    for (const op of ops) {
+      if (op?.kind === 'put' && op.put.ignoreValue) count += 1;
+      if (op?.kind === 'txn') count += rewritesIn(op.txn);
+    }
+  }
+  return count;
 }
 
 interface KeyRange {
@@ -108,6 +123,11 @@ export class TxnJob implements Job<TxnResult | ErrorStatus> {
     this.#responseBudget = responseBudget;
   }
 
+  get position(): JobPosition {
+    const current = this.#comparisons?.at(-1) ?? this.#open;
+    return [this.#comparisons?.length ?? null, this.#at, ...(current?.position ?? [])];
+  }
+
   step(budget: number): TxnResult | ErrorStatus | null {
     if (this.#result === null) {
       const malformed = checkTxnShape(this.#request, Infinity);
@@ -153,7 +173,8 @@ export class TxnJob implements Job<TxnResult | ErrorStatus> {
       else {
         const isRange = this.#runOp(leaf.op, leaf.into, leaf.at, left);
         if (this.#open !== null) return false;
-        left -= isRange ? RANGE_COST + keysIn(leaf.into.responses[leaf.at]) : 1;
+        if (isRange) left -= RANGE_COST + keysIn(leaf.into.responses[leaf.at]);
+        else left -= leaf.op.kind === 'put' && leaf.op.put.ignoreValue ? REWRITE_COST : 1;
       }
       this.#at++;
     }
@@ -178,7 +199,9 @@ export class TxnJob implements Job<TxnResult | ErrorStatus> {
       case 'range': {
         const { range: request } = op;
         // Skip the read if no client on this replica waits for the result. Reads have no effect on the store.
-        if (!this.#responseBudget.isWanted || this.#responseBudget.isExceeded) return false;
+        // A read that has begun must still end, because it holds a snapshot and the next operation waits for it.
+        const isUseless = !this.#responseBudget.isWanted || this.#responseBudget.isExceeded;
+        if (isUseless && this.#open === null) return false;
         const isRange = request.rangeEnd.length > 0;
         // The revision was already checked, and the transaction can't make it unreadable.
         const answer = isRange
@@ -287,6 +310,10 @@ class RangedCompare implements Job<boolean> {
     this.#to = rangeBound(compare.key, compare.rangeEnd);
     const isEmpty = this.#to !== null && compareBytes(compare.key, this.#to) >= 0;
     this.#next = isEmpty ? null : compare.key;
+  }
+
+  get position(): JobPosition {
+    return [this.#next];
   }
 
   step(budget: number): boolean | null {

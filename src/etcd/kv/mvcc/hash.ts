@@ -4,6 +4,7 @@
 
 import { type Snapshot, Table } from '../backend/backend.ts';
 import { EMPTY, successor } from '../bytes.ts';
+import type { Job, JobPosition } from '../job.ts';
 import {
   decodeRecord,
   type LogRecord,
@@ -22,7 +23,7 @@ export interface HashResult {
 }
 
 /** Hashes in slices, over a snapshot that it releases at the end. */
-export class HashJob {
+export class HashJob implements Job<HashResult> {
   readonly #snapshot: Snapshot;
   readonly #state: StoreState;
   readonly #revision: number;
@@ -34,6 +35,10 @@ export class HashJob {
     this.#snapshot = snapshot;
     this.#state = state;
     this.#revision = revision;
+  }
+
+  get position(): JobPosition {
+    return [this.#next];
   }
 
   /** Hashes about `budget` records; the result when all are done, null before. */

@@ -7,6 +7,7 @@ import { withoutValue } from '../../api/stored-key-value.ts';
 import { type Snapshot, Table, type View } from '../backend/backend.ts';
 import { type Cursor, withoutRemovals } from '../backend/cursor.ts';
 import { compareBytes, copyOf } from '../bytes.ts';
+import type { Job, JobPosition } from '../job.ts';
 import type { Block, RangeCache } from './range-cache.ts';
 import {
   isDescendingByKey,
@@ -15,7 +16,7 @@ import {
   sorted,
   wantsStoredKvs,
 } from './range-options.ts';
-import type { ResponseBudget } from './response-budget.ts';
+import type { Collected, ResponseBudget } from './response-budget.ts';
 import type { SortedKvs } from './sorted-kvs.ts';
 import {
   currentKv,
@@ -64,7 +65,7 @@ export interface RangeSource {
   pin(): Snapshot;
 }
 
-export class RangeJob {
+export class RangeJob implements Job<RangeResult> {
   readonly #plan: RangePlan;
   readonly #to: Uint8Array | null;
   readonly #source: RangeSource;
@@ -86,6 +87,8 @@ export class RangeJob {
   /** Null unless the sink takes the stored versions as they are. */
   #cache: RangeCache | null = null;
   #result: RangeResult | null = null;
+  /** What the budget held for the earlier operations of a transaction. */
+  readonly #before: Collected;
 
   constructor(plan: RangePlan, source: RangeSource, responseBudget: ResponseBudget) {
     const { request } = plan;
@@ -93,6 +96,7 @@ export class RangeJob {
     this.#view = source.view;
     this.#source = source;
     this.#responseBudget = responseBudget;
+    this.#before = responseBudget.collected;
     this.#to = rangeBound(request.key, request.rangeEnd);
     this.#wanted = resultsWanted(request);
     this.#sorted = sorted(request) as SortedKvs<never> | null;
@@ -111,6 +115,10 @@ export class RangeJob {
     this.#sink = sink;
     if (wantsStoredKvs(request) && !isPage) this.#cache = this.#source.rangeCache;
     return this;
+  }
+
+  get position(): JobPosition {
+    return [this.#next, this.#sorted?.moved ?? null];
   }
 
   /** Works on about `budget` keys; the answer when it is complete, null when it is not. */
@@ -174,7 +182,7 @@ export class RangeJob {
     this.#count += count;
     this.#found += count;
     this.#next = this.#inRange(block.to);
-    if (this.#responseBudget.take(kvs.length)) this.#sink!.addEncoded(kvs);
+    if (this.#responseBudget.take(kvs.length, 0)) this.#sink!.addEncoded(kvs);
     else this.#abortTooLarge();
     return 1 + Math.floor(kvs.length / CACHED_BYTES_PER_READ);
   }
@@ -224,7 +232,7 @@ export class RangeJob {
     const kept = this.#sorted === null && request.keysOnly ? withoutValue(kv) : kv;
     this.#found++;
     if (sink !== null && request.limit > 0 && this.#found > request.limit) return cost;
-    if (!this.#responseBudget.take(kept.length)) return cost;
+    if (!this.#responseBudget.take(kept.length, sink === null ? 1 : 0)) return cost;
     if (sink !== null) sink.add(kept);
     else if (this.#sorted !== null) this.#responseBudget.giveBack(this.#sorted.add(kept));
     else this.#keep(kept);
@@ -244,11 +252,9 @@ export class RangeJob {
     kvs.push(kv);
     if (request.limit <= 0 || this.#wanted !== Infinity) return;
     if (!isDescendingByKey(request)) {
-      if (kvs.length > request.limit) this.#responseBudget.giveBack(kvs.pop()!.length);
+      if (kvs.length > request.limit) this.#responseBudget.giveBack(kvs.splice(-1));
     } else if (kvs.length >= 2 * request.limit) {
-      for (const dropped of kvs.splice(0, kvs.length - request.limit)) {
-        this.#responseBudget.giveBack(dropped.length);
-      }
+      this.#responseBudget.giveBack(kvs.splice(0, kvs.length - request.limit));
     }
   }
 
@@ -290,6 +296,8 @@ export class RangeJob {
     if (kvs === null) return null;
     const more = request.limit > 0 && this.#found > request.limit;
     const encodedKvs = this.#cut(kvs, more);
+    if (this.#sink === null && (sorted !== null || more))
+      this.#responseBudget.keepOnly(this.#before, encodedKvs);
     return { revision: headerRevision, encodedKvs, more, count: this.#count };
   }
 

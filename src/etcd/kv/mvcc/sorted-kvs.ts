@@ -10,6 +10,7 @@ const RUN_PAIRS = 1024;
 /** Up to this limit one run is kept, and cut to the limit now and then. */
 const SHORT_LIMIT_MAX = 4096;
 const CUT_BYTES = 4 * 1024 * 1024;
+const NONE: readonly Uint8Array[] = [];
 
 export class SortedKvs<K> {
   readonly #keyOf: (kv: Uint8Array) => K;
@@ -23,6 +24,7 @@ export class SortedKvs<K> {
   readonly #out: Uint8Array[] = [];
   /** Bytes added since the run was cut. */
   #uncutBytes = 0;
+  #mergedPairs = 0;
 
   /** The sort is stable. A `limit` of Infinity keeps all entries. */
   constructor(keyOf: (kv: Uint8Array) => K, order: (a: K, b: K) => number, limit: number) {
@@ -31,21 +33,26 @@ export class SortedKvs<K> {
     this.#limit = limit;
   }
 
-  /** Returns how many bytes were dropped, because other KeyValues come before them. */
-  add(kv: Uint8Array): number {
+  /** The number of entries that finish() has merged or returned so far. */
+  get moved(): number {
+    return this.#mergedPairs + this.#out.length;
+  }
+
+  /** Returns the KeyValues that were dropped, because others come before them. */
+  add(kv: Uint8Array): readonly Uint8Array[] {
     this.#run.push({ kv, key: this.#keyOf(kv) });
     if (this.#limit <= SHORT_LIMIT_MAX) return this.#cut(kv.length);
     if (this.#run.length === RUN_PAIRS) this.#endRun();
-    return 0;
+    return NONE;
   }
 
-  #cut(addedBytes: number): number {
+  #cut(addedBytes: number): readonly Uint8Array[] {
     this.#uncutBytes += addedBytes;
     const run = this.#run;
-    if (run.length < 2 * this.#limit + RUN_PAIRS && this.#uncutBytes < CUT_BYTES) return 0;
+    if (run.length < 2 * this.#limit + RUN_PAIRS && this.#uncutBytes < CUT_BYTES) return NONE;
     this.#uncutBytes = 0;
     run.sort(this.compare);
-    return run.splice(this.#limit).reduce((bytes, { kv }) => bytes + kv.length, 0);
+    return run.splice(this.#limit).map(({ kv }) => kv);
   }
 
   /**
@@ -56,7 +63,9 @@ export class SortedKvs<K> {
     for (let left = budget; left > 0; ) {
       this.#merge ??= this.#nextMerge();
       if (this.#merge === null) return this.#handOut(left, leave);
-      left -= this.#merge.step(left);
+      const merged = this.#merge.step(left);
+      this.#mergedPairs += merged;
+      left -= merged;
       if (!this.#merge.isDone) return null;
       this.#merged.push(this.#merge.out);
       this.#merge = null;

@@ -30,6 +30,8 @@ import { currentKv } from './version-reader.ts';
 
 /** The most changes buffered per batch for watchers. Beyond that they read from the history. */
 const GATHERED_CHANGES_MAX = 16_384;
+/** The same in bytes, because a small command can rewrite large values. */
+const GATHERED_BYTES_MAX = 64 * 1024 * 1024;
 
 /** The answer to a command that changes nothing but the store's own counters. */
 export interface RevisionResult {
@@ -57,6 +59,7 @@ export class Store extends StoreReads {
   #listener: ChangeListener | null = null;
   /** Changes for the listener; null when they are too many. */
   #changes: Change[] | null = [];
+  #changeBytes = 0;
   /** A scratch entry for the key being changed, reused for every change. */
   readonly #entry = new IndexEntry();
   readonly #stateWriter = new RecordWriter();
@@ -277,7 +280,10 @@ export class Store extends StoreReads {
   #gather(main: number, sub: number, logValue: Uint8Array): void {
     this.onChange?.(new Change({ main, sub }, logValue));
     if (this.#listener === null || this.#changes === null) return;
-    if (this.#changes.length >= GATHERED_CHANGES_MAX) this.#changes = null;
+    this.#changeBytes = (this.#changes.length === 0 ? 0 : this.#changeBytes) + logValue.length;
+    const isFull =
+      this.#changes.length >= GATHERED_CHANGES_MAX || this.#changeBytes > GATHERED_BYTES_MAX;
+    if (isFull) this.#changes = null;
     else this.#changes.push(new Change({ main, sub }, logValue));
   }
 

@@ -8,6 +8,7 @@
 import { readKey } from '../../api/stored-key-value.ts';
 import { Table } from '../backend/backend.ts';
 import { copyOf } from '../bytes.ts';
+import type { Job } from '../job.ts';
 import {
   decodeEntry,
   decodeRecord,
@@ -48,6 +49,16 @@ export function sweep(store: Store, budget: number): boolean {
     deadCount,
   });
   return isLast;
+}
+
+/** The sweep as a job. Its position is part of the store's state. */
+export function sweepJob(store: Store): Job<true> {
+  return {
+    get position() {
+      return [store.state.sweptTo.main, store.state.sweptTo.sub];
+    },
+    step: budget => sweep(store, budget) || null,
+  };
 }
 
 interface Found {

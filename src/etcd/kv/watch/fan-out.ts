@@ -2,6 +2,7 @@
 // key, so work is measured in watchers, and the caller yields between runs.
 
 import { EventType } from '../../api/common.ts';
+import type { JobPosition } from '../job.ts';
 import type { Change } from '../mvcc/changes.ts';
 import type { WatcherGroup, WatchIndex } from './key-index.ts';
 import { Share, WatchedRevision } from './shared-events.ts';
@@ -30,6 +31,8 @@ export class FanOut {
   #watchers = NO_WATCHERS;
   #share: Share | null = null;
   #lastDelivered = 0;
+  /** The number of changes matched, and of groups and watchers served. */
+  #served = 0;
 
   /** `filled` is called for each watcher whose queue is full. That watcher does not get the revision. */
   constructor(
@@ -50,6 +53,10 @@ export class FanOut {
   /** The last revision that was delivered, perhaps only to some watchers. */
   get lastDelivered(): number {
     return this.#lastDelivered;
+  }
+
+  get position(): JobPosition {
+    return [this.#revision, this.#served];
   }
 
   /** The number of changes not yet matched against watchers. */
@@ -78,6 +85,7 @@ export class FanOut {
         left -= groups;
       }
       left -= 1;
+      this.#served += 1;
     }
     return 0;
   }

@@ -12,6 +12,7 @@
 // spread over several turns. The owner drives both by calling step().
 
 import { compareBytes } from '../bytes.ts';
+import { type Job, type JobPosition, runSlice } from '../job.ts';
 import type { KvMachine } from '../kv-machine.ts';
 import type { Change } from '../mvcc/changes.ts';
 import type { Revision } from '../mvcc/record.ts';
@@ -87,6 +88,7 @@ export class WatchHub {
   /** The watchers that have to catch up, in round-robin order. */
   readonly #behind = new Set<Watcher>();
   #reading: CatchUp | null = null;
+  #catchUpsEnded = 0;
   readonly #toReading: FanOut;
   readonly #toLive: FanOut;
   /** If set, changes after this revision were not queued, and live watchers must read them from the history. */
@@ -206,11 +208,27 @@ export class WatchHub {
    * there is more to do.
    */
   step(changesMax: number = STEP_CHANGES): boolean {
+    const position = (): JobPosition => this.#position;
+    const job: Job<'done'> = {
+      get position() {
+        return position();
+      },
+      step: budget => this.#deliverSome(budget),
+    };
+    return runSlice(job, changesMax) === null;
+  }
+
+  #deliverSome(changesMax: number): 'done' | null {
     this.#deliverLive();
     this.#reading ??= this.#begin();
     if (this.#reading !== null) this.#continueCatchUp(this.#reading, changesMax);
     this.#hasWork = this.#toLive.revision !== null || this.#behind.size > 0;
-    return this.#hasWork;
+    return this.#hasWork ? null : 'done';
+  }
+
+  get #position(): JobPosition {
+    const { main = null, sub = null } = this.#reading?.from ?? {};
+    return [...this.#toLive.position, ...this.#toReading.position, main, sub, this.#catchUpsEnded];
   }
 
   /** Stops all delivery, so that the store can be closed. */
@@ -358,6 +376,7 @@ export class WatchHub {
   /** Ends a catch-up that delivered everything through `upTo`. Watchers whose queue filled up are skipped. */
   #finish(watchers: readonly Watcher[], upTo: number): void {
     this.#reading = null;
+    this.#catchUpsEnded += 1;
     for (const watcher of watchers) {
       if (watcher.state !== 'reading') continue;
       watcher.next = Math.max(watcher.next, upTo + 1);

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { memoryBudget } from './memory-budget.ts';
+import { memoryBudget, oldSpaceBytes } from './memory-budget.ts';
 
 const MIB = 1024 * 1024;
 
@@ -19,4 +19,12 @@ test.each([384, 512, 1024, 2048])('all buffers together fit a container of %i Mi
 test('a tiny container still has room for the largest default request', () => {
   for (const bytes of Object.values(memoryBudget(256 * MIB, 64 * MIB)))
     expect(bytes).toBeGreaterThan(1.5 * MIB);
+});
+
+test.each([
+  ['', 448],
+  ['--max-old-space-size=256', 256],
+  ['--max-old-space-size=64 --expose-gc --max_old_space_size=128', 128],
+])('with the options "%s", the old space has %i MiB', (options, mib) => {
+  expect(oldSpaceBytes(448 * MIB, options)).toBe(mib * MIB);
 });

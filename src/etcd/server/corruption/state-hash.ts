@@ -3,6 +3,7 @@
 
 import { type Snapshot, Table } from '../../kv/backend/backend.ts';
 import { EMPTY, prefixEnd, successor } from '../../kv/bytes.ts';
+import type { Job, JobPosition } from '../../kv/job.ts';
 import { type HashJob, type HashResult, hashBytes } from '../../kv/mvcc/hash.ts';
 import { recordKey } from '../access/records.ts';
 
@@ -12,7 +13,7 @@ interface Part {
   readonly to: Uint8Array | null;
 }
 
-export class StateHash {
+export class StateHash implements Job<HashResult> {
   readonly #history: HashJob;
   readonly #state: Snapshot;
   readonly #parts: Part[] = [
@@ -25,6 +26,10 @@ export class StateHash {
   constructor(history: HashJob, state: Snapshot) {
     this.#history = history;
     this.#state = state;
+  }
+
+  get position(): JobPosition {
+    return [this.#parts.length, this.#parts[0]?.from ?? null, ...this.#history.position];
   }
 
   step(budget: number): HashResult | null {

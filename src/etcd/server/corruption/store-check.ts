@@ -12,6 +12,7 @@ import { internalError } from '../../../core/replica/driver/errors.ts';
 import { COMPARE_MS } from '../../../core/replica/settings.ts';
 import type { Snapshot } from '../../kv/backend/backend.ts';
 import { CommandTag } from '../../kv/commands/command-tag.ts';
+import { runSlice } from '../../kv/job.ts';
 import type { KvMachine } from '../../kv/kv-machine.ts';
 import { HashJob } from '../../kv/mvcc/hash.ts';
 import { Quarantine, type QuarantineParts } from './quarantine.ts';
@@ -206,8 +207,8 @@ export class StoreCheck {
   #hashSome(job: StateHash): void {
     const { clock } = this.#parts;
     const from = clock.now();
-    let result = job.step(RECORDS_A_STEP);
-    while (result === null && clock.now() - from < SLICE_MS) result = job.step(RECORDS_A_STEP);
+    let result = runSlice(job, RECORDS_A_STEP);
+    while (result === null && clock.now() - from < SLICE_MS) result = runSlice(job, RECORDS_A_STEP);
     this.#spentMs += clock.now() - from;
     if (result === null) return this.#hashLater(job);
     this.#job = null;

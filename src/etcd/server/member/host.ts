@@ -21,6 +21,8 @@ export interface MemberHost extends Host {
   readonly budget: MemoryBudget;
   /** The limit of the JavaScript heap. */
   readonly heapBytes: number;
+  /** The part of the heap for objects that live longer than a moment. */
+  readonly oldSpaceBytes: number;
   /** The clock for time-sliced work. Unlike virtual time, it must advance within a turn. */
   readonly workClock: SchedulerClock;
   readonly jwt: JwtCodec;

@@ -76,6 +76,10 @@ export class ServerMachine implements Machine {
     return this.#withMembers(this.kv.apply(inner, awaited));
   }
 
+  get unfinishedIndex() {
+    return this.kv.unfinishedIndex;
+  }
+
   resume(): unknown[] | null {
     return this.#withMembers(this.kv.resume());
   }

@@ -7,7 +7,7 @@ import { memoryLimitBytes, processFacts } from '../../../core/base/system-memory
 import { BcryptThread } from '../access/system-bcrypt.ts';
 import { systemJwt } from '../access/system-jwt.ts';
 import { AuditFile } from '../audit/system-audit-file.ts';
-import { memoryBudget } from '../config/memory-budget.ts';
+import { memoryBudget, oldSpaceBytes } from '../config/memory-budget.ts';
 import { descriptorsMax, openDescriptors } from '../descriptors.ts';
 import type { MemberHost } from './host.ts';
 
@@ -17,6 +17,10 @@ export const systemMemberHost: MemberHost = {
   ...systemHost,
   budget: memoryBudget(heapBytes, memoryLimitBytes()),
   heapBytes,
+  oldSpaceBytes: oldSpaceBytes(
+    heapBytes,
+    [process.env['NODE_OPTIONS'], ...process.execArgv].join(' '),
+  ),
   workClock: {
     now: () => performance.now(),
     nextTurn: run => void setImmediate(run),

@@ -1,6 +1,7 @@
 // The number of keys in the store. It is counted once, in steps, and follows the store's counters from then on.
 
 import { emptyRangeRequest } from '../../api/kv-codec.ts';
+import { runSlice } from '../../kv/job.ts';
 import type { KvMachine } from '../../kv/kv-machine.ts';
 import { isRefusal } from '../../kv/mvcc/store.ts';
 import type { Caller, RequestScheduler, Step } from '../scheduling/request-scheduler.ts';
@@ -47,7 +48,7 @@ export class KeyCount {
         job.abandon();
         return null;
       }
-      const result = job.step(STEP_BUDGET);
+      const result = runSlice(job, STEP_BUDGET);
       if (result === null) return step;
       this.#base = result.count - keysGained;
       return null;

@@ -4,6 +4,7 @@
 import type { ErrorStatus } from '../../api/errors.ts';
 import type { ServerCall } from '../../grpc/calls.ts';
 import { Status, type StatusCode } from '../../grpc/status.ts';
+import { type Job, runSlice } from '../../kv/job.ts';
 import { ResponseBudget } from '../../kv/mvcc/response-budget.ts';
 import type { MemberHost } from '../member/host.ts';
 import type { Member } from '../member/member.ts';
@@ -21,9 +22,7 @@ export function responseBytesMax({ heapBytes }: MemberHost): number {
 const TOO_LARGE = 'the answer is too large to be sent; read fewer keys at a time, with a limit';
 
 /** A job that runs in steps and can be abandoned. */
-export interface SlicedJob<T> {
-  /** Works on about `budget` keys; the result when it is complete, null when it is not. */
-  step(budget: number): T | null;
+export interface SlicedJob<T> extends Job<T> {
   abandon(): void;
 }
 
@@ -59,6 +58,7 @@ class AnswerSteps<T> {
     this.#answering = answering;
     this.#responseBudget = new ResponseBudget(
       Math.min(responseBytesMax(host), answering.bytesMax ?? Infinity),
+      host.oldSpaceBytes,
     );
   }
 
@@ -79,8 +79,8 @@ class AnswerSteps<T> {
   }
 
   #collect(): Step | null {
-    const result = this.#job!.step(STEP_KEYS);
-    this.#hold(this.#responseBudget.bytes);
+    const result = runSlice(this.#job!, STEP_KEYS);
+    this.#hold(this.#responseBudget.memoryBytes);
     if (this.#responseBudget.isExceeded) {
       this.#answering.call.fail(Status.RESOURCE_EXHAUSTED, TOO_LARGE);
       return null;

@@ -9,6 +9,18 @@ import { failKnown, guarded, refuse } from '../member/replies.ts';
 
 export type Handle<C, R = void> = (call: C, message: Uint8Array) => R;
 
+/** The heap that a waiting request takes beside its bytes. A request of a stream can have as few as five bytes. */
+export const REQUEST_HEAP_BYTES = 384;
+
+/** Charges a request that waits to its connection. A client with too many of them has to pause. */
+export function holdRequest({ connection }: ServerCall, message: Uint8Array): void {
+  connection.holdWaiting(message.length + REQUEST_HEAP_BYTES);
+}
+
+export function releaseRequest({ connection }: ServerCall, message: Uint8Array): void {
+  connection.holdWaiting(-message.length - REQUEST_HEAP_BYTES);
+}
+
 /** Runs a handler through the scheduler. The requests of one connection are handled in order, across all its calls. */
 export function scheduled<C extends ServerCall>(
   { work, logger, kv }: Member,
@@ -19,7 +31,7 @@ export function scheduled<C extends ServerCall>(
   const run: Handle<C> = (call, message) =>
     kv.isClosed ? refuse(call, etcdErrors.stopped) : serve(call, message);
   const runLater: Handle<C> = (call, message) => {
-    call.connection.holdUnsent(-message.length);
+    releaseRequest(call, message);
     try {
       if (!call.ended) run(call, message);
     } catch (error) {
@@ -29,7 +41,7 @@ export function scheduled<C extends ServerCall>(
   };
   return (call, message) => {
     if (work.hasTimeFor(call.connection)) return run(call, message);
-    call.connection.holdUnsent(message.length);
+    holdRequest(call, message);
     work.enqueue(call.connection, () => runLater(call, message));
   };
 }
@@ -40,10 +52,10 @@ export function asyncHandler<C extends ServerCall>(
   handle: Handle<C, Promise<void>>,
 ): Handle<C> {
   return (call, message) => {
-    call.connection.holdWaiting(message.length);
+    holdRequest(call, message);
     void handle(call, message)
       .catch(failCallOnError(member, call))
-      .finally(() => call.connection.holdWaiting(-message.length));
+      .finally(() => releaseRequest(call, message));
   };
 }
 

@@ -16,6 +16,7 @@ import { toBytes } from '../../api/proto-writer.ts';
 import type { StreamCall, UnaryCall } from '../../grpc/calls.ts';
 import { EMPTY } from '../../kv/bytes.ts';
 import { CommandTag, type LeaseGrantResult } from '../../kv/commands/command.ts';
+import type { JobPosition } from '../../kv/job.ts';
 import {
   clockOf,
   keysOfLease,
@@ -182,6 +183,10 @@ class KeysOfLease implements SlicedJob<Uint8Array[]> {
     this.#next = leaseKey(id ?? 0n);
   }
 
+  get position(): JobPosition {
+    return [this.#next];
+  }
+
   step(budget: number): Uint8Array[] | null {
     if (this.#id === null) return this.#keys;
     const { keys, next } = keysOfLease(this.#member.kv.view, this.#id, this.#next, budget);
@@ -209,12 +214,16 @@ class AllLeases implements SlicedJob<ReadonlySet<bigint> | ErrorStatus> {
     this.#responseBudget = responseBudget;
   }
 
+  get position(): JobPosition {
+    return [this.#next];
+  }
+
   step(budget: number): ReadonlySet<bigint> | ErrorStatus | null {
     const { ids, next } = leasesFrom(this.#member.kv.view, this.#next, budget);
     const isForeign = (id: bigint): boolean =>
       this.#rights?.read.hasKeysOf(id, this.#member.kv.view) === false;
     if (ids.some(isForeign)) return etcdErrors.permissionDenied;
-    for (const id of ids) if (this.#responseBudget.take(LISTED_BYTES)) this.#ids.add(id);
+    for (const id of ids) if (this.#responseBudget.take(LISTED_BYTES, 0)) this.#ids.add(id);
     if (next === null) return this.#ids;
     this.#next = next;
     return null;

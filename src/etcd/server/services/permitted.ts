@@ -7,20 +7,23 @@ import { tokenOf } from '../access/callers.ts';
 import { type PermissionCheck, requires } from '../access/permission-checks.ts';
 import type { Member } from '../member/member.ts';
 import { failWith, refuse } from '../member/replies.ts';
-import { failCallOnError, type Handle, scheduled } from './handlers.ts';
+import {
+  failCallOnError,
+  type Handle,
+  holdRequest,
+  releaseRequest,
+  scheduled,
+} from './handlers.ts';
 import { caughtUp, failIfNoLeader, readLinearizable } from './linearizable-reads.ts';
-
-/** The heap overhead of a queued message, in addition to its bytes. */
-const WAITING_BYTES = 256;
 
 /** Holds calls back until the member has caught up once: before that, even its authentication settings are old. */
 export function afterCatchUp<C extends ServerCall>(member: Member, handle: Handle<C>): Handle<C> {
   const later = scheduled(member, handle);
   return (call, message) => {
     if (member.barrier.isOpen) return handle(call, message);
-    call.connection.holdWaiting(message.length);
+    holdRequest(call, message);
     passesBarrier(member, call)
-      .finally(() => call.connection.holdWaiting(-message.length))
+      .finally(() => releaseRequest(call, message))
       .then(hasPassed => hasPassed && !call.ended && later(call, message))
       .catch(failCallOnError(member, call));
   };
@@ -78,9 +81,9 @@ function decideLater<C extends ServerCall>(
   message: Uint8Array,
   decide: Handle<C>,
 ): void {
-  call.connection.holdWaiting(message.length);
+  holdRequest(call, message);
   refreshAuthState(member, call)
-    .finally(() => call.connection.holdWaiting(-message.length))
+    .finally(() => releaseRequest(call, message))
     .then(() => call.ended || decide(call, message))
     .catch(failCallOnError(member, call));
 }
@@ -117,7 +120,7 @@ export function permittedMessages(
       if (await passesBarrier(member, call)) await refreshAuthState(member, call);
       else call.onCancel?.(call);
       for (const message of waiting.splice(0, count)) {
-        call.connection.holdWaiting(-message.length - WAITING_BYTES);
+        releaseRequest(call, message);
         decide(message);
       }
     }
@@ -126,7 +129,7 @@ export function permittedMessages(
     if (undecided === 0 && member.barrier.isOpen && callers.admit(call, need, message) === null)
       return verdict(message, null);
     undecided += 1;
-    call.connection.holdWaiting(message.length + WAITING_BYTES);
+    holdRequest(call, message);
     if (waiting.push(message) === 1) decideWaiting().catch(failCallOnError(member, call));
   });
 }

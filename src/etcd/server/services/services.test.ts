@@ -4,6 +4,7 @@ import type { StreamCall, UnaryCall } from '../../grpc/calls.ts';
 import { Status } from '../../grpc/status.ts';
 import type { Member } from '../member/member.ts';
 import { systemMemberHost } from '../member/system-host.ts';
+import { REQUEST_HEAP_BYTES } from './handlers.ts';
 import { createServices } from './services.ts';
 
 // Thousands of requests may come in one packet: a service that does not wait for its turn holds up the
@@ -20,7 +21,7 @@ test('every request waits when the turn has had its time, on the account of its 
     {} as ClusterMonitor,
   );
   let held = 0;
-  const connection = { isHeldUp: false, holdUnsent: (bytes: number) => (held += bytes) };
+  const connection = { isHeldUp: false, holdWaiting: (bytes: number) => (held += bytes) };
   const call = { connection } as unknown as UnaryCall & StreamCall;
   const message = new Uint8Array(100);
   const streams: string[] = [];
@@ -32,7 +33,11 @@ test('every request waits when the turn has had its time, on the account of its 
     }
     handler.handle(call, message);
     expected += 1;
-    expect([path, waiting.length, held]).toEqual([path, expected, expected * message.length]);
+    expect([path, waiting.length, held]).toEqual([
+      path,
+      expected,
+      expected * (message.length + REQUEST_HEAP_BYTES),
+    ]);
   }
   close();
   // Streams are asked for once and served for long. What they do for each message or change has to go

@@ -36,6 +36,8 @@ const SMALL_BATCH_WEIGHT = 0.25;
 const WHOLE_STREAM = -1;
 /** The memory of an idle watch. All watches together may use a quarter of the heap. */
 const WATCH_BYTES = 2048;
+/** With this many requests that wait to be handled, the stream is paused until half of them are done. */
+const UNHANDLED_MAX = 2000;
 
 interface Watch {
   readonly id: number;
@@ -70,6 +72,8 @@ export class WatchStream implements Caller {
   /** True while the client is not reading fast enough. */
   #isBlocked = false;
   #isProgressAsked = false;
+  #unhandled = 0;
+  #isPaused = false;
 
   constructor(
     member: Member,
@@ -80,9 +84,16 @@ export class WatchStream implements Caller {
     this.#call = call;
     this.asksForLeader = how.asksForLeader;
     this.#ended = how.ended;
-    call.onMessage = permittedMessages(member, call, requires.watch, (message, refusal) =>
-      this.#received(message, refusal),
-    );
+    const handle = permittedMessages(member, call, requires.watch, (message, refusal) => {
+      this.#unhandled -= 1;
+      this.#received(message, refusal);
+      this.#updateFlow();
+    });
+    call.onMessage = message => {
+      this.#unhandled += 1;
+      handle(message);
+      this.#updateFlow();
+    };
     call.onDrain = () => this.#drained();
     call.onCancel = () => this.#release();
     call.sendHeaders();
@@ -155,6 +166,7 @@ export class WatchStream implements Caller {
     const idField = toBytes(encodeWatchResult, resultOf(id)).slice();
     watch = { id, idField, request, watcher, hasSentEvents: false, isOver: false };
     this.#watches.set(id, watch);
+    this.#call.connection.holdPending(keyBytesOf(request));
     this.#send(watcher.createdAt, { watchId: id, created: true });
     if (watcher.state === 'ended') this.#onEvents(watch);
   }
@@ -193,7 +205,12 @@ export class WatchStream implements Caller {
     if (watch === first) this.#endLargeBatch();
     this.#watches.delete(watch.id);
     this.#waiting.delete(watch);
-    this.#member.watches.cancel(watch.watcher);
+    this.#endWatch(watch);
+  }
+
+  #endWatch({ watcher, request }: Watch): void {
+    this.#member.watches.cancel(watcher);
+    this.#call.connection.holdPending(-keyBytesOf(request));
   }
 
   /** Handles a progress request. It is answered after all pending events are sent. */
@@ -337,26 +354,39 @@ export class WatchStream implements Caller {
   }
 
   #block(): void {
-    if (this.#isBlocked) return;
     this.#isBlocked = true;
-    // Every request produces a response, so stop reading requests from a client that reads no responses.
-    this.#call.pause();
+    this.#updateFlow();
+  }
+
+  /** Stops reading requests while too many wait, and while the client reads no responses, because each request gets one. */
+  #updateFlow(): void {
+    const max = this.#isPaused ? UNHANDLED_MAX / 2 : UNHANDLED_MAX;
+    const isTooMuch = this.#isBlocked || this.#unhandled >= max;
+    if (isTooMuch === this.#isPaused) return;
+    this.#isPaused = isTooMuch;
+    if (isTooMuch) this.#call.pause();
+    else this.#call.resume();
   }
 
   #drained(): void {
     if (!this.#isBlocked) return;
     this.#isBlocked = false;
-    this.#call.resume();
+    this.#updateFlow();
     if (this.#waiting.size > 0 || this.#isProgressAsked) this.#schedule();
   }
 
   #release(): void {
     this.#endLargeBatch();
-    for (const { watcher } of this.#watches.values()) this.#member.watches.cancel(watcher);
+    for (const watch of this.#watches.values()) this.#endWatch(watch);
     this.#watches.clear();
     this.#waiting.clear();
     this.#ended(this);
   }
+}
+
+/** The memory of a watch's keys, which can be as large as a request. The index of watches has a copy of them. */
+function keyBytesOf({ key, rangeEnd }: WatchCreateRequest): number {
+  return 2 * (key.length + rangeEnd.length);
 }
 
 /** As Go prints an error of gRPC: its client signs in again when it reads such a text. */

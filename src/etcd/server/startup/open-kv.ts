@@ -20,8 +20,10 @@ interface RaftState {
   readonly newestSnapshot: SnapshotMeta | null;
 }
 
+type KvHost = DatabaseHost & { readonly oldSpaceBytes: number };
+
 export async function openKv(
-  host: DatabaseHost,
+  host: KvHost,
   directory: string,
   log: RaftState,
   logger: Logger,
@@ -41,14 +43,10 @@ export async function openKv(
 }
 
 /** The start goes on to read members, users and sessions. Damage there has to show while the database can be replaced. */
-async function openVerified(
-  host: DatabaseHost,
-  directory: string,
-  logger: Logger,
-): Promise<KvMachine> {
+async function openVerified(host: KvHost, directory: string, logger: Logger): Promise<KvMachine> {
   const backend = await openDatabase(host, directory, text => logger.info(text));
   try {
-    const kv = new KvMachine(backend);
+    const kv = new KvMachine(backend, { heapBytes: host.oldSpaceBytes });
     verifyTable(backend, Table.META);
     return kv;
   } catch (error) {

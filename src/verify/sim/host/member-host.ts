@@ -44,6 +44,7 @@ export function simMemberHost(
       ...(boundsOutages && { unflushed: memoryBudget(HEAP_BYTES, 0).unflushed }),
     },
     heapBytes: HEAP_BYTES,
+    oldSpaceBytes: HEAP_BYTES,
     workClock: workClock(base, process, random),
     jwt: jwtCodec(base),
     passwordHasher: () => passwordHasher(base, random),

@@ -321,8 +321,9 @@ class Recovery {
       for (let i = 0; i < bytes.length; i += SECTOR_BYTES) {
         const head = readBatchHeader(bytes, i);
         if (head === null || head.sequence <= this.#sequence) continue;
-        if (segmentCrc !== null && head.segmentCrc !== segmentCrc) continue;
-        return `batch ${head.sequence} at offset ${at + i} is intact`;
+        // The body must not end with `return`. Turbopack then takes `i += SECTOR_BYTES` for dead code, and drops its import.
+        if (segmentCrc === null || head.segmentCrc === segmentCrc)
+          return `batch ${head.sequence} at offset ${at + i} is intact`;
       }
       at += bytes.length;
     }

@@ -223,6 +223,16 @@ test
         1001,
         expect.stringContaining('first 1000 rows'),
       ]);
+      // These rows have 100 GB, so they must be cut off before the service loads them.
+      const large = await sql(
+        'WITH RECURSIVE n(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM n) SELECT zeroblob(iif(i < 3, 1, 1e8)) FROM n',
+        '-o',
+        'json',
+      );
+      expect(JSON.parse(large.stdout)).toMatchObject({
+        rows: [[{ hex: '00' }], [{ hex: '00' }]],
+        isCutOff: true,
+      });
       for (const [statement, text] of [
         ['DELETE FROM users', 'only reads'],
         ['SELECT 1; DELETE FROM users', 'only reads'],

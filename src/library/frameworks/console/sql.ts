@@ -23,9 +23,11 @@ export async function readSql(node: KontikiNode<AnyStateMachine>, text: string):
       'BAD_REQUEST',
       'Give one statement that only reads, such as a SELECT. To change rows, use kontiki sql --write.',
     );
+  // The budget keeps large rows out of the service. No value has a shorter JSON text than the budget counts for it.
+  const budget = { bytes: ANSWER_CHARS_MAX, cellBytes: 1, cutsOff: true };
   // An object would put the columns whose names are numbers first.
   const result = await clientOf(reports(node as unknown as SqlNode))
-    .execute({ ...queryOf(limited(statement), [], 'arrays'), hasHeader: true })
+    .execute({ ...queryOf(limited(statement), [], 'arrays'), hasHeader: true, budget })
     .catch(error => {
       throw error instanceof KontikiError ? error : new ApiError('BAD_REQUEST', messageOf(error));
     });
@@ -38,7 +40,7 @@ export async function readSql(node: KontikiNode<AnyStateMachine>, text: string):
     if (chars > ANSWER_CHARS_MAX) break;
     rows.push(cells);
   }
-  return { columns, rows, isCutOff: rows.length < found.length };
+  return { columns, rows, isCutOff: budget.bytes < 0 || rows.length < found.length };
 }
 
 /** Keeps a whole table from being loaded into the service. The line breaks end a trailing comment. */

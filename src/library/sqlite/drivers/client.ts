@@ -34,6 +34,14 @@ export interface ClientSettings {
   readonly signal?: AbortSignal;
   /** The caller is on a socket, so a read that may take long runs as a report. */
   readonly isRemote?: boolean;
+  /** For such a caller: the reads of the transaction that it is beginning, as far as they are known. */
+  readonly upcomingReads?: () => UpcomingReads | null;
+}
+
+export interface UpcomingReads {
+  readonly queries: readonly Query[];
+  /** Whether the request also ends the transaction. */
+  readonly isWhole: boolean;
 }
 
 export abstract class Client implements SqlClient {

@@ -6,6 +6,7 @@ import type { TransactionOptions } from '../../node/transactions/request.ts';
 import { type Writer, writerOf } from '../../node/transactions/writer.ts';
 import { NO_RESULT, type Query, type Result } from '../engine/query.ts';
 import { boundaryError, type SqlDraft } from '../machine/drafts.ts';
+import type { OpenDatabase } from '../machine/open-database.ts';
 import { resultCodeOf, SQLITE_CONSTRAINT } from '../native.ts';
 import { excerptOf } from '../sql/excerpt.ts';
 import { keywordsIn } from '../sql/tokens.ts';
@@ -16,12 +17,13 @@ import { type Migrator, migratorOf } from './migrator.ts';
 import { Level } from './nesting.ts';
 import { read } from './read.ts';
 import { ReadTransaction } from './read-transaction.ts';
-import { REPORT_TIMEOUT_MS, withinLimits } from './report-limits.ts';
+import { REPORT_TIMEOUT_MS, type ReportLimits, withinLimits } from './report-limits.ts';
 import { runningTask } from './running-task.ts';
 import { nodeOf, type Scope, type SqlClient, type SqlNode, type SqlSource } from './sql-client.ts';
 import { requestScopeOf } from './with-request.ts';
 
 const RETRY_MS = 50;
+const BEGIN = { sql: 'BEGIN' };
 
 /** Returns the database of a node whose `machine` is sqliteDatabase(). Reads are linearizable, and a single write is a transaction. */
 export function database(source: SqlSource): SqlClient {
@@ -68,12 +70,25 @@ class NodeClient extends Client {
   }
 
   async #remoteRead(query: Query): Promise<Result> {
+    const result = await this.#inProcess(query, (database, ended) =>
+      database.remoteRead(query, ended),
+    );
+    return result ?? this.#read(query);
+  }
+
+  get #processLimits(): ReportLimits {
     const { holdMs = 0, signal } = this.settings;
-    const limits = { clock: this.clock!, timeoutMs: Math.max(REPORT_TIMEOUT_MS, holdMs), signal };
-    const result = await withinLimits(query.sql, limits, ended => {
+    return { clock: this.clock!, timeoutMs: Math.max(REPORT_TIMEOUT_MS, holdMs), signal };
+  }
+
+  #inProcess<T>(
+    query: Pick<Query, 'sql'>,
+    run: (database: OpenDatabase, ended: AbortSignal) => Promise<T>,
+  ): Promise<T> {
+    return withinLimits(query.sql, this.#processLimits, ended => {
       const attempt = () =>
         read(this.#source, query, ({ database }) => {
-          const running = database.remoteRead(query, ended);
+          const running = run(database, ended);
           // It may fail while it waits in the queue of results.
           running.catch(() => {});
           return running;
@@ -83,7 +98,6 @@ class NodeClient extends Client {
         error.code === 'STOPPED' ? attempt() : Promise.reject(error),
       );
     });
-    return result ?? this.#read(query);
   }
 
   #read(query: Query): Promise<Result> {
@@ -174,12 +188,25 @@ class NodeClient extends Client {
     const { source, clock } = this;
     if (this.isInCallback || taskOfLastWrite === runningTask())
       return this.transaction(callback, options);
-    const transaction = await read(source, { sql: 'BEGIN' }, ({ database }) => {
-      const snapshot = database.reads.openSnapshot();
-      return (
-        snapshot &&
-        new ReadTransaction(database, snapshot, clock!, writerOf(nodeOf(source))!.results)
+    const upcoming = this.settings.upcomingReads?.();
+    const process = upcoming
+      ? await this.#inProcess(BEGIN, (database, ended) =>
+          database.openProcessSnapshot(upcoming.queries, upcoming.isWhole, ended),
+        )
+      : null;
+    const transaction = await read(source, BEGIN, ({ database }) => {
+      const local = database.reads.openSnapshot();
+      const remote = process && { snapshot: process, limits: this.#processLimits };
+      if (local === null && remote === null) return null;
+      return new ReadTransaction(
+        database,
+        { local, remote },
+        clock!,
+        writerOf(nodeOf(source))!.results,
       );
+    }).catch(error => {
+      process?.release();
+      throw error;
     });
     return transaction?.run(callback, options.holdMs) ?? this.transaction(callback, options);
   }

@@ -1,31 +1,43 @@
 // A transaction that only reads. It runs on a snapshot, without the write lock.
 
-import type { Clock } from '../../../core/base/clock.ts';
+import type { Clock, Timer } from '../../../core/base/clock.ts';
 import { KontikiError } from '../../../core/base/errors.ts';
 import { HOLD_MS } from '../../node/transactions/request.ts';
 import type { ResultQueue } from '../../node/transactions/result-queue.ts';
 import { NO_RESULT, type Query, type Result } from '../engine/query.ts';
 import type { OpenDatabase } from '../machine/open-database.ts';
+import type { ProcessSnapshot } from '../storage/process-snapshots.ts';
 import type { ReadSnapshot } from '../storage/read-snapshots.ts';
+import { type ReportLimits, withinLimits } from './report-limits.ts';
 
 /** Statements resolve at once, so a loop over them would keep the node from its timers and messages. */
 const TURN_MS = 20;
+const PROCESS_ENDED: ReadonlySet<string> = new Set(['STOPPED', 'TIMEOUT', 'ABORTED']);
+
+/** At least one of them. With `remote`, all rows are read in that child process, and `local` only gives the schema. */
+export interface Snapshots {
+  readonly local: ReadSnapshot | null;
+  readonly remote: { readonly snapshot: ProcessSnapshot; readonly limits: ReportLimits } | null;
+}
 
 export class ReadTransaction {
   /** Only the holder of the write lock has a scope. */
   readonly scope = null;
   readonly #database: OpenDatabase;
-  readonly #snapshot: ReadSnapshot;
+  readonly #snapshots: Snapshots;
   readonly #clock: Clock;
   readonly #results: ResultQueue;
   #turnAt: number;
+  #limitMs = 0;
+  #endsAt = 0;
+  #timer: Timer | null = null;
   #failure: unknown = null;
   #reject: (error: unknown) => void = () => {};
 
-  constructor(database: OpenDatabase, snapshot: ReadSnapshot, clock: Clock, results: ResultQueue) {
+  constructor(database: OpenDatabase, snapshots: Snapshots, clock: Clock, results: ResultQueue) {
     this.#results = results;
     this.#database = database;
-    this.#snapshot = snapshot;
+    this.#snapshots = snapshots;
     this.#clock = clock;
     this.#turnAt = clock.now();
   }
@@ -35,18 +47,18 @@ export class ReadTransaction {
     callback: (transaction: this) => Promise<void>,
     limitMs: number = HOLD_MS,
   ): Promise<void> {
-    const timer = this.#clock.after(limitMs, () => {
-      const text = `the read transaction has ended, because it was open for more than ${limitMs} ms. Give its client or handler a longer holdMs.`;
-      this.#fail(new KontikiError('TIMEOUT', 'not-applied', text));
-    });
+    this.#limitMs = limitMs;
+    this.#endAfter(limitMs);
     try {
       await new Promise<void>((resolve, reject) => {
         this.#reject = reject;
         callback(this).then(resolve, reject);
       });
     } finally {
-      timer.cancel();
-      this.#snapshot.release();
+      this.#timer!.cancel();
+      this.#timer = null;
+      this.#snapshots.local?.release();
+      this.#snapshots.remote?.snapshot.release();
     }
   }
 
@@ -57,14 +69,44 @@ export class ReadTransaction {
       this.#turnAt = this.#clock.now();
     }
     if (this.#failure !== null) throw this.#failure;
+    if (query.kind !== 'read') return NO_RESULT;
+    const { local, remote } = this.#snapshots;
     try {
-      return query.kind === 'read' ? this.#database.query(query, this.#snapshot) : NO_RESULT;
+      return remote === null
+        ? this.#database.query(query, local!)
+        : await this.#inProcess(query, remote);
     } catch (error) {
-      // After some errors SQLite rolls back, and further reads would see newer rows.
-      const { native } = this.#snapshot.connection;
-      if (!native.isOpen || !native.isTransaction) this.#fail(error);
+      // After some errors SQLite rolls back or the process ends, and further reads would see newer rows.
+      const native = local?.connection.native;
+      const isLocalLost = native !== undefined && !(native.isOpen && native.isTransaction);
+      if (isLocalLost || PROCESS_ENDED.has((error as KontikiError).code)) this.#fail(error);
       throw error;
     }
+  }
+
+  /** A statement in the process has its own time limit, so its time does not count towards that of the transaction. */
+  async #inProcess(
+    query: Query,
+    { snapshot, limits }: NonNullable<Snapshots['remote']>,
+  ): Promise<Result> {
+    const local = this.#snapshots.local ?? undefined;
+    const leftMs = this.#endsAt - this.#clock.now();
+    this.#timer?.cancel();
+    try {
+      return await withinLimits(query.sql, limits, ended =>
+        this.#database.queryInProcess(query, snapshot, local, ended),
+      );
+    } finally {
+      if (this.#timer !== null) this.#endAfter(Math.max(0, leftMs));
+    }
+  }
+
+  #endAfter(ms: number): void {
+    this.#endsAt = this.#clock.now() + ms;
+    this.#timer = this.#clock.after(ms, () => {
+      const text = `the read transaction has ended, because it was open for more than ${this.#limitMs} ms. Give its client or handler a longer holdMs.`;
+      this.#fail(new KontikiError('TIMEOUT', 'not-applied', text));
+    });
   }
 
   #fail(error: unknown): void {

@@ -11,12 +11,20 @@ const CHECKS = new Set<unknown>(['integrity_check', 'quick_check', 'foreign_key_
 /** A recursive query has only `Rewind`, and `Count` visits a whole table. */
 const LOOPS = new Set<unknown>(['Next', 'Prev', 'Rewind', 'SorterNext', 'VFilter', 'Count']);
 
+/** False for a statement whose result depends only on the schema and the connection. */
+export function readsRows({ sql, isDescription }: Query): boolean {
+  return !isDescription && (QUERIES.includes(verbOf(sql)) || CHECKS.has(pragmaOf(sql)?.name));
+}
+
+export function callsPragma({ sql }: Query): boolean {
+  return /\bpragma_/i.test(sql);
+}
+
 /** Throws if the statement is not allowed. False for most PRAGMAs, which only the node's connections check when they run. */
 export function mayTakeLong(connection: Connection, query: Query): boolean {
   const { sql } = query;
-  if (query.isDescription) return false;
+  if (!readsRows(query) || callsPragma(query)) return false;
   if (CHECKS.has(pragmaOf(sql)?.name)) return true;
-  if (!QUERIES.includes(verbOf(sql)) || /\bpragma_/i.test(sql)) return false;
   const explain: Query = {
     ...query,
     sql: `EXPLAIN ${trimStart(sql)}`,

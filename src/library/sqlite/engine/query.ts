@@ -21,12 +21,21 @@ export interface Query {
   readonly isTyped?: boolean;
   /** For the kind `read`: the statement does not run, and the result has only its `columns`. */
   readonly isDescription?: boolean | undefined;
-  /** The size that rows of arrays may still have. The statement lowers it, or fails. */
-  readonly budget?: { bytes: number } | undefined;
+  /** Only for rows of arrays. */
+  readonly budget?: Budget | undefined;
   /** A session's foreign_keys. `off` allows rows without a parent, and `on` refuses a DROP TABLE that cascades. */
   readonly keys?: 'on' | 'off' | undefined;
   /** For a statement that is repeated: its count at the first run. Only `changes` of the result is then needed. */
   readonly expected?: number;
+}
+
+export interface Budget {
+  /** The size that the rows may still have. A statement lowers it, or fails. */
+  bytes: number;
+  /** The size of a value, without its text or bytes. */
+  readonly cellBytes: number;
+  /** A statement does not fail, but returns the rows that fit and leaves `bytes` negative. */
+  readonly cutsOff?: boolean;
 }
 
 export interface Column {
@@ -120,13 +129,14 @@ function rowsOf(statement: NativeStatement, query: Query): Row[] {
   return row === undefined ? [] : [row];
 }
 
-function rowsWithin(budget: { bytes: number }, source: IterableIterator<Row>): Row[] {
+function rowsWithin(budget: Budget, source: IterableIterator<Row>): Row[] {
   const rows: Row[] = [];
   let left = budget.bytes;
   try {
     for (const row of source) {
       for (const cell of Object.values(row))
-        left -= CELL_BYTES + ((cell as string | null)?.length ?? 0);
+        left -= budget.cellBytes + ((cell as string | null)?.length ?? 0);
+      if (left < 0 && budget.cutsOff) break;
       if (left < 0) throw overBudgetError(budget.bytes);
       rows.push(row);
     }

@@ -11,13 +11,14 @@ import { DeferredKeys } from '../engine/deferred-keys.ts';
 import { failureOf, isLocalError, lacksRoom, noRoomError } from '../engine/failures.ts';
 import type { FunctionContext } from '../engine/functions.ts';
 import { guardedDatabase } from '../engine/guarded-database.ts';
-import { mayTakeLong } from '../engine/long-reads.ts';
+import { callsPragma, mayTakeLong, readsRows } from '../engine/long-reads.ts';
 import { type Query, type Result, runQuery } from '../engine/query.ts';
 import { StatementCosts } from '../engine/statement-costs.ts';
 import { RowIdError } from '../engine/user-statement.ts';
 import { checkForFormat9 } from '../sql/allowed-sql.ts';
 import { DATABASE_FILE, FileStorage } from '../storage/file-storage.ts';
 import { MemoryStorage } from '../storage/memory-storage.ts';
+import type { ProcessSnapshot } from '../storage/process-snapshots.ts';
 import type { ReadSnapshot } from '../storage/read-snapshots.ts';
 import { ALL_RECORDS, type DatabaseStorage, type StorageEvents } from '../storage/storage.ts';
 import { Reads } from './reads.ts';
@@ -144,6 +145,39 @@ export class OpenDatabase {
       return this.query(query);
     this.writes.commitForReader();
     return storage.remoteRead(query, ended, ms => this.costs.add(sql, ms));
+  }
+
+  /** For a client on a socket. Resolves to null if none of the queries needs a process, or if there is no process for them. */
+  async openProcessSnapshot(
+    queries: readonly Query[],
+    isWhole: boolean,
+    ended: AbortSignal,
+  ): Promise<ProcessSnapshot | null> {
+    const isLong = (query: Query): boolean => {
+      try {
+        return this.reads.run(query.sql, connection => mayTakeLong(connection, query));
+      } catch {
+        // The query fails when it runs.
+        return false;
+      }
+    };
+    if (!this.storage.openProcessSnapshot || !queries.some(isLong)) return null;
+    this.writes.commitForReader();
+    return this.storage.openProcessSnapshot(isWhole, ended);
+  }
+
+  /** The process knows no rules, so the query is first checked here, on `local` if the transaction has such a snapshot. */
+  async queryInProcess(
+    query: Query,
+    process: ProcessSnapshot,
+    local: ReadSnapshot | undefined,
+    ended: AbortSignal,
+  ): Promise<Result> {
+    const { sql } = query;
+    if (!readsRows(query)) return this.query(query, local);
+    if (callsPragma(query)) this.query({ ...query, shape: 'none' }, local);
+    else this.#read(sql, connection => connection.asRead(() => connection.compile(sql)), local);
+    return process.run(query, ended, ms => this.costs.add(sql, ms));
   }
 
   /** Call it last in a command. */

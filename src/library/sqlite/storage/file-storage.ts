@@ -19,6 +19,7 @@ import { sqlite } from '../native.ts';
 import { Background } from './background.ts';
 import { Checkpoints, WAL_BYTES_KEPT } from './checkpoints.ts';
 import { FileExport } from './file-export.ts';
+import { type ProcessSnapshot, ProcessSnapshots } from './process-snapshots.ts';
 import { type ReadSnapshot, ReadSnapshots } from './read-snapshots.ts';
 import { NoProcessError, ReportProcesses } from './report-processes.ts';
 import { BUSY_MS, type DatabaseStorage, replaceRecords, type StorageEvents } from './storage.ts';
@@ -56,6 +57,9 @@ export class FileStorage implements DatabaseStorage {
   readonly #reports: ReportProcesses;
   /** Apart, so that tools and the service's own reports do not wait for each other. */
   readonly #remoteReads: ReportProcesses;
+  /** For transactions that come in one request, and for those that stay open between requests. */
+  readonly #batchSnapshots: ProcessSnapshots;
+  readonly #openSnapshots: ProcessSnapshots;
   #spawnAgainAt = 0;
   readonly #snapshots = new ReadSnapshots(
     () => this.#openReader(),
@@ -78,6 +82,8 @@ export class FileStorage implements DatabaseStorage {
     this.name = join(directory, DATABASE_FILE);
     this.#reports = new ReportProcesses(this.name);
     this.#remoteReads = new ReportProcesses(this.name);
+    this.#batchSnapshots = new ProcessSnapshots(this.name);
+    this.#openSnapshots = new ProcessSnapshots(this.name);
     this.#directory = resolve(directory);
     this.#events = events;
     fs.mkdirSync(directory, { recursive: true, mode: 0o700 });
@@ -118,13 +124,27 @@ export class FileStorage implements DatabaseStorage {
     return this.#reports.run(query, ended);
   }
 
-  async remoteRead(
+  remoteRead(
     query: Query,
     ended: AbortSignal,
     onRan: (ms: number) => void,
   ): Promise<Result | null> {
+    return this.#ifProcessStarts(() => this.#remoteReads.run(query, ended, onRan));
+  }
+
+  async openProcessSnapshot(isWhole: boolean, ended: AbortSignal): Promise<ProcessSnapshot | null> {
+    const snapshots = isWhole ? this.#batchSnapshots : this.#openSnapshots;
+    if (!isWhole && snapshots.isFull) return null;
+    return this.#ifProcessStarts(() => snapshots.open(ended));
+  }
+
+  get #processes(): readonly (ReportProcesses | ProcessSnapshots)[] {
+    return [this.#reports, this.#remoteReads, this.#batchSnapshots, this.#openSnapshots];
+  }
+
+  async #ifProcessStarts<T>(run: () => Promise<T>): Promise<T | null> {
     if (performance.now() < this.#spawnAgainAt) return null;
-    return this.#remoteReads.run(query, ended, onRan).catch(error => {
+    return run().catch(error => {
       if (!(error instanceof NoProcessError)) throw error;
       this.#spawnAgainAt = performance.now() + SPAWN_PAUSE_MS;
       return null;
@@ -139,8 +159,7 @@ export class FileStorage implements DatabaseStorage {
     if (hasNewSchema) {
       // SQLite does not tell other connections of new statistics.
       this.#reader.resetSchema();
-      for (const readers of [this.#snapshots, this.#reports, this.#remoteReads])
-        readers.schemaChanged();
+      for (const readers of [this.#snapshots, ...this.#processes]) readers.schemaChanged();
     }
     if (this.#hasDroppedDraft) this.#trimWal(WAL_BYTES_KEPT);
     const pages = Math.max(0, Number(this.writer.own(WAL_PAGES).get()!['log']));
@@ -245,7 +264,7 @@ export class FileStorage implements DatabaseStorage {
   async #whenIdle(run: () => void): Promise<void> {
     for (;;) {
       const copies = [...this.#exports].map(({ copied }) => copied);
-      const reports = [this.#reports, this.#remoteReads].flatMap(one => one.stop() ?? []);
+      const reports = this.#processes.flatMap(one => one.stop() ?? []);
       const busy = [this.#checkpoints.running ?? [], copies, [...this.#flushes], reports].flat();
       if (busy.length === 0) return run();
       await Promise.all(busy);

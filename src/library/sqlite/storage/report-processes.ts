@@ -7,7 +7,6 @@ import { KontikiError, messageOf, stoppedError } from '../../../core/base/errors
 import type { Row } from '../database.ts';
 import { checksIntegrity } from '../engine/full-text.ts';
 import {
-  CELL_BYTES,
   type Column,
   exactRow,
   overBudgetError,
@@ -36,16 +35,26 @@ new Worker(${JSON.stringify(WATCHDOG)}, { eval: true, workerData: process.ppid }
 process.send({ isReady: true });
 let db;
 let reads = 0;
-function disconnect() {
+let isOutdated = false;
+function disconnectIfOutdated() {
+  if (!isOutdated || db?.isTransaction) return;
   db?.close();
   db = undefined;
   reads = 0;
+  isOutdated = false;
 }
-process.on('message', ({ path, query, needsNewConnection }) => {
+process.on('message', ({ path, query, needsNewConnection, transaction }) => {
+  if (transaction === 'end') {
+    if (db?.isTransaction) db.exec('ROLLBACK');
+    return disconnectIfOutdated();
+  }
   let bytesLeft = query.budget?.bytes ?? Infinity;
   try {
-    if (needsNewConnection) disconnect();
+    isOutdated ||= needsNewConnection;
+    disconnectIfOutdated();
     db ??= new DatabaseSync(path, { readOnly: true, timeout: ${BUSY_MS} });
+    if (transaction === 'begin') db.exec('BEGIN');
+    if (transaction === 'continue' && !db.isTransaction) return process.send({ isSnapshotLost: true });
     // Loads a schema that has changed since the message was sent, so that the header fits the rows.
     if (query.hasHeader) db.exec('SELECT 1 FROM sqlite_schema LIMIT 1');
     const statement = db.prepare(query.sql);
@@ -54,17 +63,19 @@ process.on('message', ({ path, query, needsNewConnection }) => {
     const rows = query.hasHeader ? [statement.columns().map(({ name }) => name)] : [];
     for (const row of statement.iterate(...query.parameters)) {
       if (query.shape === 'none') continue;
-      if (query.budget) for (const cell of row) bytesLeft -= ${CELL_BYTES} + (cell?.length ?? 0);
+      if (query.budget) for (const cell of row) bytesLeft -= query.budget.cellBytes + (cell?.length ?? 0);
       if (bytesLeft < 0) break;
       if (rows.push(row) === ${ROWS_PER_MESSAGE}) process.send({ rows: rows.splice(0) });
       if (query.isFirstOnly) break;
     }
     process.send({ rows, bytesLeft, isLast: true, columns: statement.columns() });
     statement.close?.();
-    if (++reads === ${READS_PER_CONNECTION}) disconnect();
+    isOutdated ||= ++reads >= ${READS_PER_CONNECTION};
+    disconnectIfOutdated();
   } catch ({ message, code, errcode, errstr }) {
     // The statement may still hold its snapshot, which would keep the WAL from being emptied.
-    disconnect();
+    isOutdated = true;
+    disconnectIfOutdated();
     process.send({ failure: { message, code, errcode, errstr } });
   }
 });`;
@@ -78,11 +89,16 @@ interface Answer {
   readonly rows?: Row[];
   readonly columns?: Column[];
   readonly isLast?: true;
+  readonly isSnapshotLost?: true;
   readonly failure?: { readonly message: string };
 }
 
+/** A statement that begins a transaction of the process, or runs within it. */
+type TransactionStep = 'begin' | 'continue';
+
 interface Report {
   readonly query: Query;
+  readonly transaction: TransactionStep | undefined;
   readonly rows: NonNullable<Result['rows']>;
   startedAt?: number;
   end(error: unknown, columns?: Column[]): void;
@@ -110,8 +126,14 @@ export class ReportProcesses {
   /**
    * @param ended Ends the report with its reason.
    * @param onRan Gets the time for which a process has run the statement.
+   * @param transaction Only for an owner that runs one statement at a time, so that all reach the same process.
    */
-  run(query: Query, ended: AbortSignal, onRan?: (ms: number) => void): Promise<Result> {
+  run(
+    query: Query,
+    ended: AbortSignal,
+    onRan?: (ms: number) => void,
+    transaction?: TransactionStep,
+  ): Promise<Result> {
     return new Promise((resolve, reject) => {
       if (process.getBuiltinModule('node:sea').isSea())
         throw new NoProcessError(
@@ -125,6 +147,7 @@ export class ReportProcesses {
       };
       const report: Report = {
         query,
+        transaction,
         rows: [],
         end: (error, columns = []) => {
           ended.removeEventListener('abort', abort);
@@ -141,6 +164,13 @@ export class ReportProcesses {
       this.#waiting.add(report);
       this.#startNext();
     });
+  }
+
+  endTransaction(): void {
+    for (const runner of this.#runners) {
+      if (runner.child.connected) runner.child.send({ transaction: 'end' });
+      this.#killWhenIdle(runner);
+    }
   }
 
   /** Call it after the commit. SQLite does not tell other connections of new statistics. */
@@ -172,10 +202,11 @@ export class ReportProcesses {
     this.#waiting.delete(report);
     clearTimeout(runner.idleTimer);
     runner.report = report;
-    const { query } = report;
+    const { query, transaction } = report;
     const needsNewConnection = runner.hasOldSchema || checksIntegrity(query.sql);
     runner.hasOldSchema = false;
-    if (runner.child.connected) runner.child.send({ path: this.#path, query, needsNewConnection });
+    if (runner.child.connected)
+      runner.child.send({ path: this.#path, query, needsNewConnection, transaction });
   }
 
   #spawn(): Runner {
@@ -203,23 +234,29 @@ export class ReportProcesses {
   }
 
   #receive(runner: Runner, answer: Answer): void {
-    const { rows = [], columns, isLast, failure, bytesLeft } = answer;
+    const { rows = [], columns, isLast, isSnapshotLost, failure, bytesLeft } = answer;
     const { report } = runner;
     runner.isReady = true;
     if (answer.isReady && report !== null) report.startedAt = performance.now();
     report?.rows.push(...(report.query.isTyped ? rows : rows.map(exactRow)));
-    if (report === null || (!isLast && failure === undefined)) return;
+    if (report === null || (!isLast && !isSnapshotLost && failure === undefined)) return;
     runner.report = null;
-    runner.idleTimer = setTimeout(() => this.#kill(runner), IDLE_MS);
+    if (report.transaction === undefined) this.#killWhenIdle(runner);
+    if (isSnapshotLost) return report.end(endedError('its snapshot is lost', true));
     const { budget } = report.query;
     if (budget !== undefined && bytesLeft !== undefined) {
-      if (bytesLeft < 0) return report.end(overBudgetError(budget.bytes));
+      if (bytesLeft < 0 && !budget.cutsOff) return report.end(overBudgetError(budget.bytes));
       budget.bytes = bytesLeft;
     }
     report.end(
       failure === undefined ? null : Object.assign(new Error(failure.message), failure),
       columns,
     );
+  }
+
+  #killWhenIdle(runner: Runner): void {
+    clearTimeout(runner.idleTimer);
+    runner.idleTimer = setTimeout(() => this.#kill(runner), IDLE_MS);
   }
 
   #kill(runner: Runner): void {

@@ -4,6 +4,7 @@ import type { SqlValue } from '../database.ts';
 import type { Connection } from '../engine/connection.ts';
 import type { Query, Result } from '../engine/query.ts';
 import { RECORDS_TABLE } from '../sql/allowed-sql.ts';
+import type { ProcessSnapshot } from './process-snapshots.ts';
 import type { ReadSnapshot } from './read-snapshots.ts';
 
 /** Both connections are replaced by importState(). */
@@ -30,6 +31,11 @@ export interface DatabaseStorage {
     ended: AbortSignal,
     onRan: (ms: number) => void,
   ): Promise<Result | null>;
+  /**
+   * Begins a read transaction in a child process, for a client on a socket. Resolves to null if no process can start. A
+   * transaction that `isWhole` waits for a free process. Others get null then, because their client may hold the processes.
+   */
+  openProcessSnapshot?(isWhole: boolean, ended: AbortSignal): Promise<ProcessSnapshot | null>;
   /** A path for a file that the next start deletes; null in memory. */
   temporaryFile(): string | null;
   /** Called after each transaction. Returns about how many bytes it has written. */

@@ -1,6 +1,6 @@
 // Reads that reach the handler of a node with files over a socket.
 
-import { createClient } from '@libsql/client';
+import { type Client, createClient } from '@libsql/client';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { libsqlHandler } from '../../../../src/library/sqlite/index.ts';
 import { ReportProcesses } from '../../../../src/library/sqlite/storage/report-processes.ts';
@@ -14,7 +14,7 @@ const ENDLESS = 'WITH n AS (SELECT 1 UNION ALL SELECT 1 FROM n)';
 async function setUp() {
   const cluster = await fileCluster({}, [1]);
   await cluster.db(1).exec(SCHEMA);
-  const handler = libsqlHandler(cluster.sql(1), { token: TOKEN });
+  const handler = libsqlHandler(cluster.sql(1), { token: TOKEN, holdMs: 60_000 });
   const config = { url: await serve(handler), authToken: TOKEN };
   const reports = vi.spyOn(ReportProcesses.prototype, 'run');
   onTestFinished(() => reports.mockRestore());
@@ -69,5 +69,81 @@ describe.runIf(HAS_SQLITE)('a read over a socket', { timeout: 60_000 }, () => {
     expect((await client.execute('SELECT * FROM posts')).rows).toEqual([]);
     left.abort();
     await expect(reports.mock.results[0]!.value).rejects.toMatchObject({ code: 'ABORTED' });
+  });
+});
+
+describe.runIf(HAS_SQLITE)('a read transaction over a socket', { timeout: 60_000 }, () => {
+  const SLOW = `${ENDLESS} SELECT count(*) FROM n`;
+  const COUNT = 'SELECT count(*) AS n FROM posts';
+
+  test.each([
+    ['a read batch', (tool: Client) => tool.batch(['SELECT 1', SLOW], 'read')],
+    ['a batch of reads in the default mode', (tool: Client) => tool.batch(['SELECT 1', SLOW])],
+    [
+      'an interactive transaction',
+      async (tool: Client) => (await tool.transaction('read')).execute(SLOW),
+    ],
+  ])('%s leaves its node free, and ends with its client', async (_, send) => {
+    const { config, client, reports } = await setUp();
+    // More clients leave than there are processes.
+    for (let i = 0; i < 3; i++) {
+      const left = new AbortController();
+      const tool = createClient({
+        ...config,
+        fetch: (request: Request) => fetch(request, { signal: left.signal }),
+      });
+      reports.mockClear();
+      send(tool).catch(() => {});
+      const slowCall = () => reports.mock.calls.findIndex(([{ sql }]) => sql === SLOW);
+      await until('the read runs', () => slowCall() >= 0);
+      await client.execute('INSERT INTO posts (author) VALUES (1)');
+      left.abort();
+      await expect(reports.mock.results[slowCall()]!.value).rejects.toMatchObject({
+        code: 'ABORTED',
+      });
+    }
+    expect((await client.batch([COUNT], 'read'))[0]!.rows).toEqual([{ n: 5 }]);
+  });
+
+  test('a batch has the results and errors of a batch in the process', async () => {
+    const { config, handler, client } = await setUp();
+    const local = createClient({ ...config, fetch: handler.fetch });
+    for (const statement of [
+      { sql: 'SELECT *, ? FROM users WHERE id = 1', args: [1.5] },
+      'PRAGMA table_info(users)',
+      "SELECT name FROM users, pragma_table_info('posts')",
+      'SELECT * FROM pragma_secure_delete',
+      'SELECT * FROM _kontiki',
+      'SELECT json(email) FROM users',
+      'DELETE FROM posts',
+    ]) {
+      const run = (one: Client) => one.batch([COUNT, statement], 'read').catch(String);
+      expect(await run(client)).toEqual(await run(local));
+    }
+  });
+
+  test('a batch of lookups needs no process, and more batches than processes all get their rows', async () => {
+    const { client, reports } = await setUp();
+    await client.batch(['SELECT * FROM users WHERE id = 1'], 'read');
+    expect(reports).not.toHaveBeenCalled();
+    const batches = await Promise.all(Array.from({ length: 20 }, () => client.batch([COUNT])));
+    expect(batches.map(([result]) => result!.rows)).toEqual(Array(20).fill([{ n: 2 }]));
+  });
+
+  test('each transaction keeps its snapshot after errors, many reads and a migration', async () => {
+    const { client } = await setUp();
+    // The third transaction gets no process.
+    const open = await Promise.all([1, 2, 3].map(() => client.transaction('read')));
+    for (const transaction of open) await transaction.execute(COUNT);
+    await client.execute('DROP TABLE posts');
+    for (const transaction of open) {
+      await expect(transaction.execute('SELECT json(email) FROM users')).rejects.toThrow('JSON');
+      const results = await transaction.batch(Array(110).fill(COUNT));
+      expect(results.at(-1)!.rows).toEqual([{ n: 2 }]);
+      await transaction.commit();
+    }
+    await expect(client.batch(['SELECT * FROM users', COUNT], 'read')).rejects.toThrow(
+      'no such table',
+    );
   });
 });

@@ -11,6 +11,7 @@ import type { Client } from '../client.ts';
 import { clientOf, database } from '../node-client.ts';
 import { nodeOf, type SqlNode } from '../sql-client.ts';
 import { HttpError, pipelineOf, requestsOf, type StreamRequest } from './hrana-requests.ts';
+import { cursorJson, pipelineJson } from './hrana-results.ts';
 import { Stream } from './hrana-stream.ts';
 
 const BODY_BYTES_MAX = 16 * 1024 * 1024;
@@ -58,7 +59,9 @@ export function libsqlHandler(
       })
       .then(([status, body]) => {
         request.resume();
-        response.writeHead(status, HEADERS).end(body);
+        response.writeHead(status, HEADERS);
+        for (const piece of body.slice(0, -1)) response.write(piece);
+        response.end(body.at(-1));
       })
       .catch(() => response.destroy());
   };
@@ -74,7 +77,7 @@ export function libsqlHandler(
       if (request.bodyUsed) throw bodyReadError();
       return (body ?? []) as Chunks;
     };
-    const [status, text] = await server.answer({
+    const [status, pieces] = await server.answer({
       method,
       url,
       header: name => headers.get(name),
@@ -82,7 +85,7 @@ export function libsqlHandler(
       isRemote: false,
       onLeft: left => onAbort(request.signal ?? undefined, left),
     });
-    return new Response(text, { status, headers: HEADERS });
+    return new Response(Buffer.concat(pieces), { status, headers: HEADERS });
   };
   return Object.assign(listener, { fetch });
 }
@@ -114,23 +117,23 @@ class HranaServer {
     this.#tokenHash = hashOf(token);
   }
 
-  async answer(call: Call): Promise<[status: number, body: string]> {
+  async answer(call: Call): Promise<[status: number, body: Buffer[]]> {
     try {
       return [200, await this.#route(call)];
     } catch (error) {
       const { status, code } =
         error instanceof HttpError ? error : { status: 500, code: 'INTERNAL' };
       const outcome = status === 500 ? 'unknown' : 'not-applied';
-      return [status, JSON.stringify({ code, message: messageOf(error), outcome })];
+      return [status, pipelineJson({ code, message: messageOf(error), outcome })];
     }
   }
 
-  async #route(call: Call): Promise<string> {
+  async #route(call: Call): Promise<Buffer[]> {
     const token = /^Bearer (.+)$/i.exec(String(call.header('authorization')))?.[1] ?? '';
     if (!timingSafeEqual(hashOf(token), this.#tokenHash))
       throw new HttpError(401, 'UNAUTHORIZED', 'the token of libsqlHandler() is missing or wrong.');
     const path = call.url.split('?', 1)[0]!;
-    if (call.method === 'GET' && /\/v[23]$/.test(path)) return '{}';
+    if (call.method === 'GET' && /\/v[23]$/.test(path)) return pipelineJson({});
     if (call.method === 'POST' && /\/(v[23]\/pipeline|v3\/cursor)$/.test(path))
       return this.#pipeline(call, path.endsWith('cursor'));
     throw new HttpError(
@@ -140,7 +143,7 @@ class HranaServer {
     );
   }
 
-  async #pipeline(call: Call, isCursor: boolean): Promise<string> {
+  async #pipeline(call: Call, isCursor: boolean): Promise<Buffer[]> {
     const pipeline = pipelineOf(await textOf(call.body()), isCursor);
     const stream = this.#take(pipeline.baton) ?? this.#open(call, pipeline.baton);
     const forget = call.onLeft(() => stream.abort());
@@ -156,8 +159,7 @@ class HranaServer {
         baton: stream.isClosed ? null : (stream.state ?? this.#keep(stream)),
         base_url: null,
       };
-      if (!isCursor) return JSON.stringify({ ...head, results });
-      return [head, ...results].map(line => `${JSON.stringify(line)}\n`).join('');
+      return isCursor ? cursorJson([head, ...results]) : pipelineJson({ ...head, results });
     } catch (error) {
       await stream.close();
       throw error;

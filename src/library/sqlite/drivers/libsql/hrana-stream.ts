@@ -1,13 +1,14 @@
 // A stream of Hrana: runs requests on a session, and returns their results as JSON values.
 
 import { KontikiError } from '../../../../core/base/errors.ts';
-import type { SqlValue } from '../../database.ts';
-import { type Column, queryOf } from '../../engine/query.ts';
+import { type Budget, CELL_BYTES, type Column, type Query, queryOf } from '../../engine/query.ts';
 import { kindOf } from '../../sql/statements.ts';
 import { parametersIn, verbOf } from '../../sql/tokens.ts';
-import type { Client } from '../client.ts';
+import type { Client, UpcomingReads } from '../client.ts';
 import { LibsqlError, libsqlErrorOf } from './errors.ts';
 import type { Statement, Step, StepOutcome, StreamRequest, Text } from './hrana-requests.ts';
+import { Rows } from './hrana-results.ts';
+import { BEGIN_READ_ONLY, upcomingReads } from './read-batch.ts';
 import { Session } from './session.ts';
 import { parameterNamesOf, parametersFor } from './sql-text.ts';
 
@@ -20,7 +21,7 @@ const STATE = /^(-?\d{1,19}):(\d{1,15}):([01])([01])$/;
 
 interface StatementJson {
   readonly cols: object[];
-  readonly rows: object[][];
+  readonly rows: Rows;
   readonly affected_row_count: number;
   readonly last_insert_rowid: string | null;
 }
@@ -34,15 +35,22 @@ export class Stream {
   isClosed = false;
   readonly #session: Session;
   readonly #isVersion3: boolean;
+  readonly #isRemote: boolean;
   readonly #texts = new Map<number, string>();
   readonly #aborted = new AbortController();
-  #budget = { bytes: 0 };
+  #budget = budgetOf(0);
+  /** Set while the first statement of a batch begins a transaction that only reads. */
+  #upcoming: UpcomingReads | null = null;
 
   constructor(client: Client, isVersion3: boolean) {
     this.#isVersion3 = isVersion3;
-    this.#session = new Session(client.with({ signal: this.#aborted.signal }), {
-      isPipelined: true,
-    });
+    this.#isRemote = client.settings.isRemote === true;
+    this.#session = new Session(
+      client.with({ signal: this.#aborted.signal, upcomingReads: () => this.#upcoming }),
+      {
+        isPipelined: true,
+      },
+    );
   }
 
   /** All that restore() needs to continue this stream. Null while it has a transaction or stored texts. */
@@ -64,23 +72,19 @@ export class Stream {
 
   /** Returns the entries of a cursor. The batch runs to its end first, so a slow reader holds no lock. */
   async cursor(steps: readonly Step[]): Promise<object[]> {
-    this.#budget = { bytes: RESULT_BYTES_MAX };
+    this.#budget = budgetOf(RESULT_BYTES_MAX);
     const { step_results: results, step_errors: errors } = await this.#batch(steps);
     return results.flatMap((result, step): object[] => {
       if (result === null)
         return errors[step] ? [{ type: 'step_error', step, error: errors[step] }] : [];
       const { cols, rows, ...counts } = result;
-      return [
-        { type: 'step_begin', step, cols },
-        ...rows.map(row => ({ type: 'row', row })),
-        { type: 'step_end', ...counts },
-      ];
+      return [{ type: 'step_begin', step, cols }, rows, { type: 'step_end', ...counts }];
     });
   }
 
   /** Runs all requests, also after an error. */
   async run(requests: readonly StreamRequest[]): Promise<object[]> {
-    this.#budget = { bytes: RESULT_BYTES_MAX };
+    this.#budget = budgetOf(RESULT_BYTES_MAX);
     const results: object[] = [];
     for (const [at, request] of requests.entries()) {
       try {
@@ -148,22 +152,26 @@ export class Stream {
     };
   }
 
-  async #execute({ text, values, named, wantsRows }: Statement): Promise<StatementJson> {
+  #queryOf({ text, values, named, wantsRows }: Statement): Query {
     const sql = this.#sqlOf(text);
     if (this.#isVersion3 && values.length + named.size === 0 && parametersIn(sql).length > 0)
       throw new LibsqlError(
         'ARGS_INVALID',
         "the statement has parameters, but no arguments. libSQL's native client sends only those that are given by position.",
       );
-    const query = queryOf(
+    return queryOf(
       sql,
       parametersFor(sql, values, named, kindOf(sql) !== 'read'),
       wantsRows ? 'arrays' : 'none',
     );
+  }
+
+  async #execute(statement: Statement): Promise<StatementJson> {
+    const query = this.#queryOf(statement);
     const answer = await this.#session.execute({ ...query, budget: this.#budget });
     return {
       cols: answer.columns.map(columnJson),
-      rows: answer.rows.map(row => row.map(valueJson)),
+      rows: new Rows(answer.rows),
       affected_row_count: answer.changes,
       last_insert_rowid: answer.rowId?.toString() ?? null,
     };
@@ -172,7 +180,7 @@ export class Stream {
   #batch(steps: readonly Step[]): Promise<BatchJson> {
     const { bytes } = this.#budget;
     return this.#session.withRetry(() => {
-      this.#budget = { bytes };
+      this.#budget = budgetOf(bytes);
       return this.#runSteps(steps);
     });
   }
@@ -184,7 +192,7 @@ export class Stream {
     for (const [at, { condition, statement }] of steps.entries()) {
       if (!condition(outcomes, !this.#session.isInTransaction)) continue;
       try {
-        results[at] = await this.#execute(statement);
+        results[at] = await (at === 0 ? this.#executeFirst(steps) : this.#execute(statement));
         outcomes[at] = 'ok';
       } catch (error) {
         errors[at] = errorJson(error);
@@ -192,6 +200,28 @@ export class Stream {
       }
     }
     return { step_results: results, step_errors: errors };
+  }
+
+  async #executeFirst([first, ...later]: readonly Step[]): Promise<StatementJson> {
+    const { statement } = first!;
+    if (!this.#isRemote || this.#session.isInTransaction) return this.#execute(statement);
+    this.#upcoming = upcomingReads(this.#queryOf(statement), this.#validQueries(later));
+    if (this.#upcoming === null) return this.#execute(statement);
+    try {
+      return await this.#execute({ ...statement, text: BEGIN_READ_ONLY });
+    } finally {
+      this.#upcoming = null;
+    }
+  }
+
+  *#validQueries(steps: readonly Step[]): Iterable<Query> {
+    for (const { statement } of steps) {
+      try {
+        yield this.#queryOf(statement);
+      } catch {
+        // The step fails when it runs.
+      }
+    }
   }
 
   #store(id: number, sql: string): void {
@@ -229,19 +259,10 @@ function errorJson(caught: unknown): object {
   return { code, message: `${message} (outcome: ${error.outcome})`, outcome: error.outcome };
 }
 
-function columnJson({ name, type }: Column): object {
-  return { name, decltype: type };
+function budgetOf(bytes: number): Budget {
+  return { bytes, cellBytes: CELL_BYTES };
 }
 
-function valueJson(value: SqlValue): object {
-  if (value === null) return { type: 'null' };
-  if (typeof value === 'string') return { type: 'text', value };
-  if (typeof value === 'bigint') return { type: 'integer', value: String(value) };
-  // libSQL's Go client reads a padded value as NULL.
-  if (typeof value !== 'number')
-    return { type: 'blob', base64: Buffer.from(value).toString('base64').replaceAll('=', '') };
-  if (Number.isFinite(value)) return { type: 'float', value };
-  // JSON has no infinity, but parsers round to it.
-  const { rawJSON } = JSON as unknown as { rawJSON(text: string): object };
-  return { type: 'float', value: rawJSON(`${Math.sign(value)}e999`) };
+function columnJson({ name, type }: Column): object {
+  return { name, decltype: type };
 }

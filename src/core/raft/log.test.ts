@@ -175,3 +175,10 @@ describe('the entries before a snapshot', () => {
     assert.deepEqual([log.lastIndex, log.entry(all.length)], [all.length + 10, undefined]);
   });
 });
+
+test('IS6: a configuration in the suffix that a snapshot keeps stays in force', () => {
+  const larger = { ...config, voters: [1, 2] };
+  const log = logWith([entry(1, 1), entry(2, 1), entry(3, 1, { config: larger })]);
+  log.restore(snapshot(1, 2));
+  assert.deepEqual(log.config, larger);
+});

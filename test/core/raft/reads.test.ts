@@ -103,6 +103,14 @@ describe('§6.4.1: a lease', () => {
     expect(holdsLease(r)).toBe(false);
   });
 
+  test('is not renewed by a rejection, which confirms a round but promises nothing', () => {
+    const r = leased();
+    r.ticksUntil(() => !holdsLease(r));
+    r.hear('appendRejected', 3);
+    expect(r.raft.leadsNow(9)).toBe(true);
+    expect(holdsLease(r)).toBe(false);
+  });
+
   test('is not used by a leader that has it turned off', () => {
     expect(holdsLease(leased({ leaseReads: false }))).toBe(false);
   });

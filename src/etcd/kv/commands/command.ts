@@ -74,7 +74,7 @@ export class LongCommand {
   }
 
   /** Applies one slice of the entry at `index`. Returns the result after the last slice, and null before. */
-  step(budget: number, index?: number): CommandResult | null {
+  step(budget: number, index = 0): CommandResult | null {
     const result = runSlice(this.#job, budget, `the command of entry ${index}`);
     if (result === null) return null;
     this.#store.endCommand();

@@ -100,6 +100,14 @@ const QUERIES = [
   'SELECT name FROM sqlite_master UNION SELECT name FROM temp.sqlite_master WHERE 0 UNION SELECT name FROM sqlite_schema',
   "SELECT name FROM plans WHERE EXISTS (SELECT 1 FROM sqlite_master WHERE name = '_kontiki')",
   "SELECT name, arg FROM pragma_table_list WHERE schema = 'main' ORDER BY name",
+  'SELECT name FROM (sqlite_master) ORDER BY rowid',
+  "WITH RECURSIVE a AS (SELECT 1) SELECT m.name FROM a, ((main.sqlite_schema)) m WHERE type = 'table'",
+  'SELECT id, sqlite_master.name FROM plans LEFT JOIN (sqlite_master) ON id = 1 ORDER BY 1, 2',
+  'SELECT m.name, (SELECT count(*) FROM (sqlite_master)) FROM (plans JOIN sqlite_master m) ORDER BY 1',
+  "SELECT name FROM (pragma_table_list) WHERE schema = 'main' ORDER BY name",
+  'SELECT count(*) FROM sqlite_master, sqlite_master',
+  'SELECT window.name, count(*) OVER w FROM sqlite_master window WINDOW w AS (ORDER BY name)',
+  "SELECT name FROM (SELECT 1 AS window, 'a' AS left) LEFT JOIN sqlite_master ON name < left OR 0 WHERE window",
 ];
 
 describe.runIf(hasSqlite())("hiding the node's table changes nothing else", () => {

@@ -83,7 +83,7 @@ export const CHECKS: readonly Check[] = [
       import { runMigrations } from './cluster.js';
       await runMigrations(() => db.synchronize());
       await database(node).exec("${FAMILY}");
-      for (const sql of ${STATEFUL})
+      for (const sql of ${STATEFUL}.filter(sql => !sql.startsWith('PRAGMA')))
         for (const on of [db, db.manager]) await assert.rejects(on.query(sql), /Use transaction\\(\\), or run them all on one/);
       await assert.rejects(db.manager.insert('posts', { title: () => 'last_insert_rowid()' }), { code: 'INVALID_OPTION' });
       const RELOAD = ['PRAGMA foreign_keys = OFF', 'DELETE FROM users', 'INSERT INTO users (id) VALUES (1)', 'PRAGMA foreign_keys = ON'];
@@ -91,10 +91,51 @@ export const CHECKS: readonly Check[] = [
         for (const sql of RELOAD) await db.query(sql);
       });
       const runner = db.createQueryRunner();
+      assert.deepEqual(await runner.query('SELECT last_insert_rowid() AS id'), [{ id: 0 }]);
       for (const sql of [...RELOAD, 'BEGIN', 'DELETE FROM posts', 'ROLLBACK']) await runner.manager.query(sql);
       assert.deepEqual(await runner.query('SELECT last_insert_rowid() AS id'), [{ id: 1 }]);
       await runner.release();
       assert.deepEqual(await column('SELECT title FROM posts'), ['a']);`,
+  },
+  {
+    orm: 'TypeORM',
+    title: 'TypeORM keeps the foreign keys of a DataSource off until the next ON, as on a file',
+    code: `
+      import { typeormDataSource } from 'kontiki/sqlite';
+      import { DataSource } from 'typeorm';
+      import { runMigrations } from './cluster.js';
+      const [OFF, ON] = ['PRAGMA foreign_keys = OFF', 'PRAGMA foreign_keys = ON'];
+      await runMigrations(() => db.synchronize());
+      const cascades = async remove => {
+        await database(node).exec("DELETE FROM posts; DELETE FROM users; ${FAMILY}");
+        await remove('DELETE FROM users');
+        assert.deepEqual(await column('SELECT id FROM users'), []);
+        return (await column('SELECT id FROM posts')).length === 0;
+      };
+      const [plain, own] = [db.createQueryRunner(), db.createQueryRunner()];
+      const ways = [sql => db.query(sql), () => db.manager.delete('users', 1), sql => db.transaction(tx => tx.query(sql)), sql => plain.query(sql)];
+      const expectAll = async expected => {
+        for (const way of ways) assert.equal(await cascades(way), expected, String(way));
+      };
+      await own.query(OFF);
+      await expectAll(true);
+      await db.query(OFF);
+      await db.transaction(tx => tx.query(ON));
+      await expectAll(false);
+      await own.query('SELECT 1');
+      assert.equal(await cascades(sql => database(node).run(sql)), true);
+      await db.query(ON);
+      await expectAll(true);
+      assert.equal(await cascades(sql => own.query(sql)), false);
+      assert.equal(await cascades(sql => Promise.all([ON, OFF, sql, ON].map(one => db.query(one)))), false);
+      await db.query(OFF);
+      await db.synchronize();
+      await runMigrations(() => db.query(OFF));
+      await expectAll(true);
+      assert.equal(await cascades(sql => database(node).transaction(async tx => {
+        const inner = await typeormDataSource(tx, DataSource, {}).initialize();
+        for (const one of [OFF, sql]) await inner.query(one);
+      })), true);`,
   },
   {
     orm: 'TypeORM',
@@ -141,7 +182,11 @@ export const CHECKS: readonly Check[] = [
         await check(write, 'a');
         await check(write, 'new ' + at, 'b', null, 'a');
       }
-      assert.equal((await upsert({ name: 'b' })).raw, 2);
+      // As for any INSERT, raw is the last row id. Programs read 0 as "no new row".
+      assert.equal((await upsert({ name: 'b' })).raw, 0);
+      const mixed = await upsert([{ name: 'c' }, { name: 'a' }]);
+      assert.equal(mixed.raw, mixed.identifiers[0].id);
+      assert.equal((await files.createQueryBuilder().insert().values({ name: 'a' }).orIgnore().updateEntity(false).clone().execute()).raw, 0);
       // Programs recognize a skipped row by its missing id.
       await db.manager.insert('users', { email: 'a' });
       assert.deepEqual((await orIgnore('users', { email: 'a' })).identifiers, [undefined]);

@@ -41,6 +41,27 @@ interface Upsert {
   readonly target: readonly string[];
 }
 
+/** The last row id of each upsert, by the list of ids that TypeORM gets in its place. */
+const lastRowIds = new WeakMap<object, unknown>();
+const wrappedBuilders = new WeakSet<object>();
+
+/**
+ * Gives the caller of an upsert the last row id as `raw`, as for any other INSERT. TypeORM creates and clones its builders
+ * by itself, so this wraps the method of their class. The results of other drivers pass unchanged.
+ */
+export function keepRawOfUpserts(insertBuilder: object): void {
+  const prototype: { execute(): Promise<{ raw: object }> } = Object.getPrototypeOf(insertBuilder);
+  if (wrappedBuilders.has(prototype)) return;
+  wrappedBuilders.add(prototype);
+  const { execute } = prototype;
+  prototype.execute = async function () {
+    const result = await execute.call(this);
+    return lastRowIds.has(result.raw)
+      ? Object.assign(result, { raw: lastRowIds.get(result.raw) })
+      : result;
+  };
+}
+
 /** Runs the statements of the query builders on one query runner. */
 export class Upserts {
   readonly #run: Run;
@@ -82,7 +103,9 @@ export class Upserts {
       .filter(({ tableName }) => tableName === entity.tableName)
       .map(({ targetName }) => `${targetName}_${idColumn}`);
     if (rowCount > 1) this.#last = { aliases, ids };
-    return Object.assign(result, { records: [], raw: rawOf(ids, idColumn) });
+    const raw = Array.from({ length: rowCount }, (_, at) => ({ id: ids[at] }));
+    lastRowIds.set(raw, result.raw);
+    return Object.assign(result, { records: [], raw });
   }
 
   /** A skipped row has no id, as with PostgreSQL, unless TypeORM needs the id to read the row's default values. */
@@ -107,13 +130,6 @@ export class Upserts {
       return needsAll || wasWritten.delete(id) ? id : undefined;
     });
   }
-}
-
-/** The last row id, as for any other INSERT, if TypeORM can compute the ids from that. */
-function rawOf(ids: readonly (Id | undefined)[], idColumn: string): unknown {
-  if (ids.every(id => id === undefined)) return 0;
-  const isRange = ids.every((id, at) => Number(id) === Number(ids[0]) + at);
-  return isRange ? ids.at(-1) : ids.map(id => ({ [idColumn]: id }));
 }
 
 /** Selects for each row of the VALUES the id of the stored row that has the same unique key. */

@@ -2,21 +2,15 @@
 // for SQLite share one query runner, in which the transactions of concurrent requests would become each other's savepoints.
 
 import { invalid } from '../../../../core/base/check-options.ts';
-import { excerptOf } from '../../sql/excerpt.ts';
-import { kindOf } from '../../sql/statements.ts';
-import type { Client } from '../client.ts';
 import { clientOf } from '../node-client.ts';
 import type { SqlClient, SqlSource } from '../sql-client.ts';
-import { Sqlite3Connection } from './connection.ts';
-import { readsCounters, setsState } from './connection-state.ts';
-import { type EntityMetadata, type QueryResult, Upserts } from './typeorm-upsert.ts';
-
-interface QueryRunner {
-  connect(): Promise<unknown>;
-  release(): Promise<void>;
-  /** The query builders ask for a structured result. */
-  query(sql: string, parameters?: readonly unknown[], isStructured?: boolean): Promise<unknown>;
-}
+import { Connections, type QueryRunner, type RunsQueries } from './typeorm-connections.ts';
+import {
+  type EntityMetadata,
+  keepRawOfUpserts,
+  type QueryResult,
+  Upserts,
+} from './typeorm-upsert.ts';
 
 interface Driver {
   createQueryRunner(mode: 'master'): QueryRunner;
@@ -24,9 +18,9 @@ interface Driver {
   createGeneratedMap(entity: EntityMetadata, raw: unknown, index: number, count: number): unknown;
 }
 
-interface TypeormSource {
+interface TypeormSource extends RunsQueries {
   readonly entityMetadatas: readonly EntityMetadata[];
-  query(sql: string, parameters?: unknown, runner?: QueryRunner): Promise<unknown>;
+  createQueryBuilder(): { insert(): object };
 }
 
 const nothing = async (): Promise<void> => {};
@@ -62,10 +56,12 @@ export function typeormDataSource<Options, Source extends { readonly driver: obj
     driver: Driver,
   ) => QueryRunner;
   const own = dataSource as unknown as TypeormSource;
-  driver.createQueryRunner = () => withUpserts(withOwnConnection(new Runner(driver), client), own);
+  const connections = new Connections(client);
+  driver.createQueryRunner = () => withUpserts(connections.connect(new Runner(driver)), own);
   acceptBuffers(driver);
   acceptIdsOfUpserts(driver);
-  refuseForgottenState(own, client);
+  keepRawOfUpserts(own.createQueryBuilder().insert());
+  connections.guardQueries(own);
   return dataSource;
 }
 
@@ -87,22 +83,6 @@ function acceptIdsOfUpserts(driver: Driver): void {
       : create(entity, raw, index, count);
 }
 
-/** Without a runner, query() has a connection for one statement. Within withMigrationLock(), all share their foreign keys. */
-function refuseForgottenState(dataSource: TypeormSource, client: Client): void {
-  const query = dataSource.query.bind(dataSource);
-  dataSource.query = (sql, parameters, runner) => {
-    if (runner || typeof sql !== 'string' || !setsState(sql)) return query(sql, parameters, runner);
-    const isKept = kindOf(sql) === 'keysOff' && (client.migrator !== null || client.hasKeysOff);
-    return isKept ? query(sql, parameters) : Promise.reject(ownConnectionError(sql));
-  };
-}
-
-function ownConnectionError(sql: string): Error {
-  return invalid(
-    `${excerptOf(sql)} has not run, because it works only together with other statements, and each call of a DataSource has a new connection. Use transaction(), or run them all on one createQueryRunner().`,
-  );
-}
-
 function withUpserts(runner: QueryRunner, dataSource: TypeormSource): QueryRunner {
   const query = runner.query.bind(runner);
   const upserts = new Upserts(
@@ -111,24 +91,5 @@ function withUpserts(runner: QueryRunner, dataSource: TypeormSource): QueryRunne
   );
   runner.query = (sql, parameters, isStructured) =>
     isStructured ? upserts.query(sql, parameters ?? []) : query(sql, parameters);
-  return runner;
-}
-
-function withOwnConnection(runner: QueryRunner, client: Client): QueryRunner {
-  const connection = new Sqlite3Connection(client);
-  let hasWritten = false;
-  const prepareAsync = async (sql: string) => ({
-    async executeAsync(parameters?: unknown) {
-      // The query builders have a new connection too, on which last_insert_rowid() would be 0.
-      if (!hasWritten && readsCounters(sql)) throw ownConnectionError(sql);
-      hasWritten ||= kindOf(sql) !== 'read';
-      const { rows, changes, lastID } = await connection.query(sql, [parameters]);
-      return { changes, lastInsertRowId: lastID, getAllAsync: async () => rows };
-    },
-    finalizeAsync: nothing,
-  });
-  const release = runner.release.bind(runner);
-  runner.connect = async () => ({ prepareAsync });
-  runner.release = () => connection.session.rollBackIfOpen().then(release, release);
   return runner;
 }

@@ -384,10 +384,29 @@ export class InstanceCore {
     const self = this.#self;
     if (this.#isRemoved) return true;
     if (copy.index > 0 && this.#mayHaveLastCopy) return false;
-    if (self.isLeaderOverdue) return true;
+    if (self.isLeaderOverdue) return !this.#isVoteNeeded(membership);
     if (firstIndex === 0) return !self.knownVoters.some(voter => self.isSelf(voter));
     if (copy.index === 0 && !membership.members.has(self.settings.id)) return !this.#hasLeader;
     return this.#aloneMs >= LINGER_MS && !this.#expectsSuccessor;
+  }
+
+  /**
+   * On a starved machine an election can take long, and the instances that stay can't win it without the leaving voters.
+   * The wait ends with the election, with the loss of the cluster, or after `handOverMs`.
+   */
+  #isVoteNeeded(membership: MembershipVersion): boolean {
+    const self = this.#self;
+    const { peers, settings } = self;
+    const voterSet = voterSetOf(membership);
+    const stays = (address: string) =>
+      address !== settings.address && peers.lastStatusAt(address)?.isLeaving === false;
+    const hasEnded = (voter: KnownMember) => self.isGone(voter) || peers.hasRefusedFor(voter);
+    return (
+      this.#isMember &&
+      votersOf(voterSet).some(voter => self.isSelf(voter)) &&
+      peers.list.some(stays) &&
+      !self.isLost(voterSet, hasEnded)
+    );
   }
 
   /** Without this instance, those that stay or were just listed would bootstrap an empty cluster. */

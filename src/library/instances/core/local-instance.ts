@@ -141,8 +141,8 @@ export class LocalInstance {
     });
   }
 
-  isLost({ halves }: VoterSet): boolean {
-    const left = (half: readonly KnownMember[]) => half.filter(voter => !this.isGone(voter));
+  isLost({ halves }: VoterSet, isGone = (voter: KnownMember) => this.isGone(voter)): boolean {
+    const left = (half: readonly KnownMember[]) => half.filter(voter => !isGone(voter));
     return halves.some(half => left(half).length < majority(half.length));
   }
 

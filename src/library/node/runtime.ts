@@ -8,6 +8,7 @@ import type { KontikiError } from '../../core/base/errors.ts';
 import type { Codec } from '../../core/base/json-codec.ts';
 import type { ServiceStatus } from '../../core/base/member-status.ts';
 import { type Feature, supports } from '../../core/members/features.ts';
+import { isMember } from '../../core/raft/quorum.ts';
 import type { LogIndex } from '../../core/raft/types.ts';
 import type { Driver } from '../../core/replica/driver/driver.ts';
 import { startError } from '../../core/replica/driver/errors.ts';
@@ -183,6 +184,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
           keys: () => this.machine.tables.keys,
           stamp: () => this.stamp(),
           hasLeader: () => this.driver.leader !== 0,
+          isMember: node => isMember(this.replica.report().raft.config, node),
           catchUp: () => this.access.read(() => null),
           isSupported: () => allows('transactions'),
           hasUnlockedCommits: () => allows('unlockedCommits'),

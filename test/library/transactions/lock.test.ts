@@ -39,6 +39,17 @@ describe('a writer', () => {
     },
   );
 
+  test('takes over from a removed member at once, whatever its hold', async () => {
+    const w = new LoneWriter();
+    w.heldElsewhere(600_000);
+    const call = w.add('a');
+    await w.clock.advance(5000);
+    expect(w.sent).toEqual(['acquire']);
+    w.cluster.removed = 2;
+    expect(await w.msOf(call)).toBeLessThan(100);
+    expect(w.sent).toEqual(['acquire', 'takeOver', 'free a']);
+  });
+
   test.each(['a renewal', 'a new leader', 'a time without a leader'])(
     'counts the silence again after %s',
     async event => {

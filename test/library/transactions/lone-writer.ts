@@ -60,6 +60,8 @@ export class LoneWriter {
     isSupported: true,
     hasUnlockedCommits: true,
     lockRequests: 0,
+    /** A node that is no longer a member. */
+    removed: 0,
     delayMs: 1,
     /** The time between the application of a command and its answer. */
     answerMs: 0,
@@ -131,6 +133,7 @@ export class LoneWriter {
         if (cluster.outage) throw cluster.outage;
       },
       hasLeader: () => cluster.hasLeader,
+      isMember: node => node !== cluster.removed,
       isSupported: () => cluster.isSupported,
       hasUnlockedCommits: () => cluster.hasUnlockedCommits,
       lockRequests: () => cluster.lockRequests,

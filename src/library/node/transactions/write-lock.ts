@@ -139,6 +139,8 @@ export interface WriterFacts {
   /** The time for which this node has seen one version, under one leader. */
   readonly silentMs: number;
   readonly takeoverMs: number;
+  /** The holder is no longer a member, so it can never commit or release. */
+  readonly isHolderRemoved?: boolean;
 }
 
 /** `wait` needs a timer, and `none` does not. */
@@ -158,5 +160,6 @@ export function nextAction(facts: WriterFacts): WriterAction {
   if (lock.holder === null && facts.mayRunUnlocked && facts.failedBase !== lock.version)
     return 'run';
   if (!isWaiting(lock, self)) return 'acquire';
+  if (facts.isHolderRemoved) return 'takeOver';
   return facts.silentMs > facts.takeoverMs + lock.holdMs ? 'takeOver' : 'wait';
 }

@@ -61,6 +61,8 @@ export interface WriterHost extends Pick<BatchHost<Draft>, 'keys' | 'stamp' | 'w
   readonly commands: TypedDriver;
   machine(): unknown;
   hasLeader(): boolean;
+  /** Too slow to be called for each transaction. */
+  isMember(node: NodeId): boolean;
   /** A linearizable read, after which the cluster's format is known. */
   catchUp(): Promise<unknown>;
   isSupported(): boolean;
@@ -323,6 +325,8 @@ export class Writer<D extends Draft = Draft> {
     const [first] = this.#queue;
     this.#noteProgress();
     const [{ lock }, self, now] = [this.#table, this.#self, clock.now()];
+    const silentMs = now - this.#seen.at;
+    const isAwaited = this.#queue.size > 0 && lock.holder !== null && silentMs >= TICK_MS;
     return nextAction({
       lock,
       self,
@@ -332,8 +336,9 @@ export class Writer<D extends Draft = Draft> {
         first?.mayRunUnlocked === true && this.#hasCaughtUp && hasLeader() && hasUnlockedCommits(),
       isClosing: this.#onDrained !== null,
       idleMs: now - this.#ranAt,
-      silentMs: now - this.#seen.at,
+      silentMs,
       takeoverMs: this.#takeoverMs,
+      isHolderRemoved: isAwaited && !this.#host.isMember(lock.holder[0]),
     });
   }
 

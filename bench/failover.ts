@@ -1,12 +1,13 @@
 // The pause that callers notice when one process fails, with the default timeouts. Needs a Node with node:sqlite.
 //
-//   npm run bench -- failover [--rounds 5] [--setups three,five,tls] [--rows sqlite,instances,server,etcd] [--etcd PROGRAM]
+//   npm run bench -- failover [--rounds 5] [--setups three,five,tls] [--rows sqlite,hidden,instances,server,etcd] [--etcd PROGRAM]
 
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { Authority } from '../test/support/certificates.ts';
 import { freePorts } from '../test/support/process-ports.ts';
+import { Relay } from '../test/support/process-relay.ts';
 import { until } from '../test/support/process-wait.ts';
 import { ProcessCluster } from '../test/support/processes.ts';
 import { type Role, workerWith } from './peers/clusters.ts';
@@ -45,18 +46,19 @@ const { values } = parseArgs({
   options: {
     rounds: { type: 'string', default: '5' },
     setups: { type: 'string', default: 'three,five,tls' },
-    rows: { type: 'string', default: 'sqlite,instances,server,etcd' },
+    rows: { type: 'string', default: 'sqlite,hidden,instances,server,etcd' },
     etcd: { type: 'string', default: 'etcd' },
   },
 });
 const rounds = positive('rounds', values.rounds);
 const setups = chosen('setups', values.setups, ['three', 'five', 'tls']).map(name => SETUPS[name]);
-const rows = chosen('rows', values.rows, ['sqlite', 'instances', 'server', 'etcd']);
+const rows = chosen('rows', values.rows, ['sqlite', 'hidden', 'instances', 'server', 'etcd']);
 const etcd = rows.includes('etcd') && `etcd ${programVersion(values.etcd, 'etcd-server')}`;
 const table = new Map<string, string[]>();
 
 for (const setup of setups) {
   if (rows.includes('sqlite')) await measureLibrary(setup, true, SQLITE_FAULTS);
+  if (rows.includes('hidden')) await measureBehindProxies(setup);
   if (rows.includes('instances'))
     await measureLibrary(setup, false, { 'without disks: the leader crashes': { role: 'leader' } });
   if (rows.includes('server')) await measureServers(setup, 'server');
@@ -108,18 +110,71 @@ async function measureLibrary(
       const victim = await workerWith(role, workers);
       const survivors = workers.filter(worker => worker !== victim);
       for (const task of before) await victim.call(task);
-      await callAll(survivors, 'begin');
-      process.kill(victim.pid, freezes ? 'SIGSTOP' : 'SIGKILL');
-      await pause(AFTER_MS);
-      const seen = await callAll<{ ms: number; failed: number }>(survivors, 'end').finally(() =>
-        victim.stop('SIGKILL'),
-      );
+      const fault = () => process.kill(victim.pid, freezes ? 'SIGSTOP' : 'SIGKILL');
+      const seen = await observe(survivors, fault).finally(() => victim.stop('SIGKILL'));
       const at = workers.indexOf(victim);
       workers[at] = await start(at);
-      const failed = seen.reduce((sum, one) => sum + one.failed, 0);
-      return { ms: Math.max(...seen.map(({ ms }) => ms)), failed };
+      return seen;
     });
   }
+}
+
+/** The peers reach each node through a proxy on loopback, so no dial to a crashed node is refused. */
+async function measureBehindProxies({ size, hasTls }: Setup) {
+  await using testbed = new Testbed();
+  using cleanUp = new DisposableStack();
+  const listens = (await freePorts(size)).map(port => `127.0.0.1:${port}`);
+  const proxies = await Promise.all(listens.map(listen => Relay.to(listen)));
+  for (const proxy of proxies) cleanUp.defer(() => proxy.close());
+  const peers = Object.fromEntries(proxies.map(({ endpoint }, i) => [i + 1, endpoint]));
+  const tls = hasTls && { tls: certificatesIn(testbed.directory) };
+  const start = (i: number) =>
+    testbed.startWorker('./failover.mjs', {
+      ...{ id: i + 1, peers, dataDir: join(testbed.directory, `${i}`) },
+      link: { listen: listens[i], ...tls },
+    });
+  const workers = await Promise.all(listens.map((_, i) => start(i)));
+  const settle = async () => {
+    const isSettled = async () => (await callAll(workers, 'isSettled', size)).every(Boolean);
+    await until('all nodes vote and are connected', isSettled, 60_000);
+    await pause(BEFORE_MS);
+  };
+  for (const vanishes of [false, true]) {
+    const title = vanishes ? 'and its address vanishes' : 'behind a proxy';
+    await addCell(`SQLite: the leader crashes ${title}`, async () => {
+      await settle();
+      const victim = await workerWith('leader', workers);
+      const at = workers.indexOf(victim);
+      proxies[at]!.isSilent = vanishes;
+      const survivors = workers.filter(worker => worker !== victim);
+      const seen = await observe(survivors, () => process.kill(victim.pid, 'SIGKILL'));
+      await victim.stop('SIGKILL');
+      proxies[at]!.isSilent = false;
+      workers[at] = await start(at);
+      return seen;
+    });
+  }
+  await settle();
+  const newestTerm = async () => Math.max(...(await callAll<number>(workers, 'term')));
+  const term = await newestTerm();
+  await addCell('all proxies are reloaded', async () => {
+    await settle();
+    return observe(workers, () => {
+      for (const proxy of proxies) proxy.cut();
+    });
+  });
+  const elections = 'elections in those reloads';
+  table.set(elections, [...(table.get(elections) ?? []), `${(await newestTerm()) - term}`]);
+}
+
+/** Resolves to the longest call of these workers around the fault, and the number of their failed calls. */
+async function observe(workers: readonly Worker[], fault: () => void) {
+  await callAll(workers, 'begin');
+  fault();
+  await pause(AFTER_MS);
+  const seen = await callAll<{ ms: number; failed: number }>(workers, 'end');
+  const failed = seen.reduce((sum, one) => sum + one.failed, 0);
+  return { ms: Math.max(...seen.map(({ ms }) => ms)), failed };
 }
 
 function callAll<T>(workers: readonly Worker[], task: string, ...args: unknown[]): Promise<T[]> {

@@ -1,20 +1,28 @@
 // One replica of bench/failover.ts. It makes about a hundred calls a second, and keeps the time of the longest.
 
 import { setTimeout as pause } from 'node:timers/promises';
-import { joinCluster } from '../../dist/node/index.js';
+import { createNode, fileStorage, joinCluster, tcpTransport } from '../../dist/node/index.js';
 import { database, sqliteDatabase, withMigrationLock } from '../../dist/sqlite/index.js';
 
 const INSERT = 'INSERT INTO events VALUES (1)';
 
+/** joinCluster() listens on the port that its peers dial, which a proxy on the same machine has taken. */
+function openNode({ link, ...options }) {
+  const logger = { warn() {} };
+  if (link === undefined) return joinCluster({ name: 'failover', logger, ...options });
+  const { dataDir, ...rest } = options;
+  return createNode({
+    ...rest,
+    logger,
+    storage: fileStorage(dataDir),
+    transport: tcpTransport(link),
+  });
+}
+
 export async function open(options) {
   const hasDisk = options.dataDir !== undefined;
   const machine = hasDisk && { machine: sqliteDatabase() };
-  const node = await joinCluster({
-    name: 'failover',
-    logger: { warn() {} },
-    ...options,
-    ...machine,
-  });
+  const node = await openNode({ ...options, ...machine });
   await node.ready;
   const db = hasDisk ? database(node) : node.map('counts');
   if (hasDisk) await db.run('CREATE TABLE IF NOT EXISTS events (n)');
@@ -47,6 +55,7 @@ export async function open(options) {
     });
   return {
     role: () => (node.isLeader ? 'leader' : 'follower'),
+    term: () => node.report().raft.currentTerm,
     isSettled(size) {
       const { raft, links } = node.report();
       const isUp = id =>

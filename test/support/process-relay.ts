@@ -6,6 +6,8 @@ import { freePorts } from './process-ports.ts';
 export class Relay {
   /** host:port */
   readonly endpoint: string;
+  /** While set, new connections get no answer and stay open, as dials to an address that has vanished do. */
+  isSilent = false;
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
   readonly #answers = new Set<Socket>();
@@ -18,9 +20,12 @@ export class Relay {
   static async to(endpoint: string): Promise<Relay> {
     const [host, targetPort] = endpoint.split(':') as [string, string];
     const [port] = await freePorts(1);
-    const server = createServer();
+    const server = createServer({ noDelay: true });
     const relay = new Relay(server, port!);
-    server.on('connection', socket => relay.#join(socket, connect(Number(targetPort), host)));
+    server.on('connection', socket => {
+      if (relay.isSilent) relay.#ignore(socket);
+      else relay.#join(socket, connect({ port: Number(targetPort), host, noDelay: true }));
+    });
     await new Promise<void>(resolve => server.listen(port, '127.0.0.1', resolve));
     return relay;
   }
@@ -37,6 +42,12 @@ export class Relay {
   close(): void {
     this.#server.close();
     this.cut();
+  }
+
+  #ignore(client: Socket): void {
+    this.#sockets.add(client);
+    client.on('error', () => {}).on('close', () => this.#sockets.delete(client));
+    client.resume();
   }
 
   #join(client: Socket, server: Socket): void {

@@ -49,10 +49,10 @@ const ALSO_WITH_HINTS = [
 export const ALL_PLANS: Mix = [
   ...STACKS.map(stack => ({ stack })),
   ...Object.keys(NAMED_PLANS).flatMap(variantsOf),
-  ...ALSO_WITH_HINTS.flatMap(variantsOf).map(({ plan, ...rest }) => ({
-    ...rest,
-    plan: { ...plan, crashHints: true },
-  })),
+  ...ALSO_WITH_HINTS.flatMap(variantsOf).flatMap(({ plan, ...rest }) => [
+    { ...rest, plan: { ...plan, crashHints: true } },
+    { ...rest, plan: { ...plan, crashHints: true, noRefusals: true } },
+  ]),
 ];
 
 /** Depends only on the seed, and not on the range or the number of workers. */

@@ -33,6 +33,7 @@ const OPTIONAL = {
   servers: true,
   singleFault: true,
   crashHints: true,
+  noRefusals: true,
 };
 const LESS_THAN_ONE: Readonly<Record<string, number>> = { operationsPerSecond: 0.01 };
 

@@ -24,8 +24,11 @@ export interface TransportEvents {
   presence?(peer: NodeId, presence: Presence): void;
 }
 
-/** @internal `gone` is a hint that the peer's process has ended: its host refuses connections, and none is left. */
-export type Presence = 'connected' | 'disconnected' | 'gone';
+/**
+ * @internal `closed`: the peer has closed its connection, and none is left. `gone` is a hint that the peer's process has
+ * ended: its address refuses connections too, or another process answers there.
+ */
+export type Presence = 'connected' | 'disconnected' | 'closed' | 'gone';
 
 export type PeerState = 'connecting' | 'connected' | 'refused';
 

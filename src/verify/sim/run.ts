@@ -231,6 +231,7 @@ class Simulation {
       takesChanges: true,
       encode: plan.encode,
       crashHints: plan.crashHints === true,
+      noRefusals: plan.noRefusals === true,
       singleFault: plan.singleFault === true,
     };
     return new SimNetwork(this.#world, Prng.stream(seed, 'network'), mood, {

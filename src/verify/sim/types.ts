@@ -221,6 +221,8 @@ export interface Plan {
   readonly declared?: boolean;
   /** Links tell a crashed process from a silent machine, as TCP does, and are sometimes wrong about it. No seed draws this. */
   readonly crashHints?: boolean;
+  /** With `crashHints`: no dial to a crashed process is refused, because its address vanishes or a proxy accepts the dial. */
+  readonly noRefusals?: boolean;
   /** Runs whole servers on a simulated platform, whatever the stack. */
   readonly servers?: boolean;
   /**

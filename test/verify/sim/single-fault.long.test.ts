@@ -33,6 +33,25 @@ test.each(KINDS)(
   },
 );
 
+test.each([
+  ['nodes', 5],
+  ['servers', 2],
+] as const)(
+  'a crashed leader of %s is replaced early, although no dial is refused',
+  { timeout: 120_000 },
+  async (kind, seed) => {
+    const plan = {
+      ...PLANS[kind],
+      classes: ['crash'],
+      crashHints: true,
+      noRefusals: true,
+    } as const;
+    const result = await simulate({ seed, plan });
+    expect(result.ok, failureReport(result)).toBe(true);
+    expect(result.stats.marks['outage.crash']).toBeGreaterThan(0);
+  },
+);
+
 test('the rollout that repairs a member is no outage', { timeout: 120_000 }, async () => {
   const result = await simulate({ seed: 798730071, plan: PLANS.servers });
   expect(result.ok, failureReport(result)).toBe(true);

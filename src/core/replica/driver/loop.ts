@@ -175,7 +175,10 @@ export class Loop implements TransportEvents {
       isIdle: () => tracker.count === 0 && this.#reads.count === 0 && !this.#intake.hasWork,
       batchesTicks: () => options.batchesTicks?.() ?? false,
     });
-    this.#presence = new PeerPresence(core, options, () => this.#ticks.stepped);
+    this.#presence = new PeerPresence(core, options, {
+      tick: () => this.#ticks.stepped,
+      stayedClosed: peer => this.presence(peer, 'gone'),
+    });
     this.#commitNotifier = new CommitNotifier(core, clock, () => {
       if (this.#hasWork()) this.#schedule();
     });
@@ -202,6 +205,7 @@ export class Loop implements TransportEvents {
   halt(reason: (outcome: Outcome) => KontikiError): void {
     this.#halted = true;
     this.#ticks.stop();
+    this.#presence.stop();
     this.#commitNotifier.stop();
     this.#outgoing.drop();
     this.#persister.stop();

@@ -1,21 +1,33 @@
 // The peers' presence as the transport reports it, and the peers that a leader finds absent. These are hints: they may be
 // false or late, and decide only who has to wait (docs/adr/0041).
 
+import { every, type Timer } from '../../base/clock.ts';
 import { isMember, membersOf, quorumHolds } from '../../raft/quorum.ts';
 import { type Configuration, NO_NODE, type NodeId } from '../../raft/types.ts';
 import type { Presence } from '../../transport/transport.ts';
 import type { AbsentPeers, LoopOptions, RaftCore } from './driver-types.ts';
 
-/** The time that each peer gets to answer a new leader. */
+/** The time that each peer gets to answer a new leader, or to connect again after it has closed its connection. */
 const GRACE_HEARTBEATS = 2;
+/** The wait for a new connection has this many timers, so that a busy event loop gets enough turns for a handshake. */
+const RECONNECT_STEPS = 8;
+
+interface PresenceHost {
+  /** A count of ticks that leaves out the pauses of this process. */
+  tick(): number;
+  /** A peer that has closed its connection has not opened a new one in time. */
+  stayedClosed(peer: NodeId): void;
+}
 
 export class PeerPresence {
   /** False until the first hint. With a transport that gives none, only timers act. */
   isReported = false;
   readonly #core: RaftCore;
   readonly #options: LoopOptions;
-  readonly #tick: () => number;
+  readonly #host: PresenceHost;
   readonly #lost = new Map<NodeId, Exclude<Presence, 'connected'>>();
+  /** A timer for each peer that is `closed`. */
+  readonly #closed = new Map<NodeId, Timer>();
   /** The members that have sent nothing since this node became the leader. */
   #unheard = new Set<NodeId>();
   #electedTick = 0;
@@ -23,11 +35,10 @@ export class PeerPresence {
   #ledTick = 0;
   #wasLeader = false;
 
-  /** @param tick A count of ticks that leaves out the pauses of this process. */
-  constructor(core: RaftCore, options: LoopOptions, tick: () => number) {
+  constructor(core: RaftCore, options: LoopOptions, host: PresenceHost) {
     this.#core = core;
     this.#options = options;
-    this.#tick = tick;
+    this.#host = host;
   }
 
   /** Whether this node has lost its connections to a quorum, which may then elect a leader without a timeout. */
@@ -44,11 +55,17 @@ export class PeerPresence {
     for (const id of this.#lost.keys()) if (!isMember(this.#membership, id)) this.#lost.delete(id);
     if (presence === 'connected') this.#lost.delete(peer);
     else this.#lost.set(peer, presence);
+    this.#endWait(peer);
+    if (presence === 'closed') this.#waitForReconnect(peer);
     this.#announce();
   }
 
+  stop(): void {
+    for (const peer of this.#closed.keys()) this.#endWait(peer);
+  }
+
   heardFrom(peer: NodeId): void {
-    if (peer === this.#core.leader) this.#ledTick = this.#tick();
+    if (peer === this.#core.leader) this.#ledTick = this.#host.tick();
     if (this.#isComplete) return;
     const wasGone = this.#lost.get(peer) === 'gone';
     if (wasGone) this.#lost.set(peer, 'disconnected');
@@ -58,9 +75,9 @@ export class PeerPresence {
   leaderChanged(): void {
     if (!this.isReported) return;
     const { isLeader, leader } = this.#core;
-    if (this.#wasLeader || (!isLeader && leader !== NO_NODE)) this.#ledTick = this.#tick();
+    if (this.#wasLeader || (!isLeader && leader !== NO_NODE)) this.#ledTick = this.#host.tick();
     this.#wasLeader = isLeader;
-    this.#electedTick = this.#tick();
+    this.#electedTick = this.#host.tick();
     this.#unheard = new Set(isLeader ? membersOf(this.#membership) : []);
     this.#unheard.delete(leader);
     this.#announce();
@@ -69,6 +86,21 @@ export class PeerPresence {
   /** Call this periodically. */
   sweep(): void {
     if (!this.#isComplete && this.#core.isLeader) this.#announce();
+  }
+
+  #waitForReconnect(peer: NodeId): void {
+    const { clock, raft, tickMs } = this.#options;
+    const stepMs = (GRACE_HEARTBEATS * raft.heartbeatTicks * tickMs) / RECONNECT_STEPS;
+    let steps = 0;
+    const timer = every(clock, stepMs, () => {
+      if (++steps === RECONNECT_STEPS) this.#host.stayedClosed(peer);
+    });
+    this.#closed.set(peer, timer);
+  }
+
+  #endWait(peer: NodeId): void {
+    this.#closed.get(peer)?.cancel();
+    this.#closed.delete(peer);
   }
 
   get #isComplete(): boolean {
@@ -82,7 +114,7 @@ export class PeerPresence {
   #absent(): AbsentPeers {
     const absent = new Map<NodeId, number>();
     if (!this.#core.isLeader || this.isCutOff) return absent;
-    const [{ raft, tickMs }, tick] = [this.#options, this.#tick()];
+    const [{ raft, tickMs }, tick] = [this.#options, this.#host.tick()];
     if (tick - this.#electedTick >= GRACE_HEARTBEATS * raft.heartbeatTicks)
       for (const id of this.#unheard) absent.set(id, (tick - this.#ledTick) * tickMs);
     for (const [id, presence] of this.#lost) if (presence === 'gone') absent.set(id, Infinity);

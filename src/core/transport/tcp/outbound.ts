@@ -35,6 +35,8 @@ export interface OutboundEvents {
   /** The link went down, or messages that waited for it were lost. */
   down(link: OutboundLink): void;
   presence(link: OutboundLink, presence: Presence): void;
+  /** The link is about to come up with another process of the peer. */
+  restarted(link: OutboundLink): void;
 }
 
 export class OutboundLink {
@@ -70,10 +72,12 @@ export class OutboundLink {
   #theirs: Hello | null = null;
   /** Set while the open connection is a reverse one. It is kept even if dialing works again: a switch loses messages. */
   #reverse: { probe: 'due' | 'sent' | 'passed'; problem: string | null } | null = null;
-  /** The dials in a row that the peer's host has refused. */
-  #refusals = 0;
-  /** False while the peer has last been seen running although no dial reached it. A refusal then says nothing. */
-  #isDialable = true;
+  /** The address at which a dial has last reached the peer; null if none does. A refusal elsewhere says nothing. */
+  #workingRoute: string | null;
+  /** Whether the peer has closed the last open connection, and has not dialed this node since. */
+  #isClosedByPeer = false;
+  /** The `run` of the peer's process on the last open connection. */
+  #lastRun: number | undefined;
   roundTripMs: number | null = null;
   receivedBytes = 0;
   droppedMessages = 0;
@@ -96,7 +100,7 @@ export class OutboundLink {
       },
       unencodable: error => this.#report('WIRE_ERROR', `a message was left out: ${error.message}`),
     });
-    this.#route = to.address;
+    this.#route = this.#workingRoute = to.address;
     this.#target = this.#parseTarget();
   }
 
@@ -180,8 +184,15 @@ export class OutboundLink {
     probeRoute(this.#host, this.#route, answered, ip);
   }
 
+  /** Reports a connection that the peer has closed. Call it again when the peer's own connection ends. */
+  reportIfClosed(): void {
+    if (this.#isClosedByPeer && this.#phase !== 'closed') this.#events.presence(this, 'closed');
+  }
+
   /** Skips the backoff, because the peer has just dialed this node and so is running. */
   dialSoon(): void {
+    if (this.#isClosedByPeer) this.#events.presence(this, 'disconnected');
+    this.#isClosedByPeer = false;
     if (this.#phase !== 'waiting' || this.purpose !== 'messages') return;
     this.#backoff.reset();
     // Two sides that accept each other and fail at once must not wake each other in a busy loop.
@@ -268,7 +279,7 @@ export class OutboundLink {
       if (answer.problem !== null) reverse.problem = answer.problem;
       else reverse.problem = answer.node === this.peer ? null : `that is node ${answer.node}`;
       reverse.probe = reverse.problem === null ? 'passed' : 'due';
-      this.#isDialable = reverse.problem === null;
+      this.#workingRoute = reverse.problem === null ? this.address : null;
       if (isFirst && reverse.problem !== null) this.#report('PEER_UNREACHABLE', reverse.problem);
     });
   }
@@ -316,13 +327,14 @@ export class OutboundLink {
     });
     socket.on('error', error => {
       if (socket !== this.#socket) return;
-      if (isRefusal(error)) this.#refused(error);
-      else this.#fail(socketProblem(error));
+      const isGone = isRefusal(error) && this.#route === this.#workingRoute;
+      this.#socketEnded(socketProblem(error));
+      if (isGone) this.#events.presence(this, 'gone');
     });
     socket.on('close', () => {
       if (socket !== this.#socket) return;
       const hungUp = this.#isOfFirstRelease ? FIRST_RELEASE : HUNG_UP;
-      this.#fail(this.#phase === 'dialing' ? hungUp : 'the peer closed the connection');
+      this.#socketEnded(this.#phase === 'dialing' ? hungUp : 'the peer closed the connection');
     });
   }
 
@@ -356,19 +368,23 @@ export class OutboundLink {
     this.#idleIntervals = 0;
     this.#setState('connected');
     this.droppedMessages += this.#buffer.attach(socket, versionOfLink(theirs));
-    this.#refusals = 0;
-    this.#isDialable = this.#reverse === null;
+    this.#workingRoute = this.#reverse === null ? this.#route : null;
+    this.#isClosedByPeer = false;
+    const run = theirs.introduction?.run;
+    // Behind a proxy, a process that restarts at once is never missed for long enough.
+    if (run !== (this.#lastRun ?? run)) this.#events.restarted(this);
+    this.#lastRun = run;
     this.#events.up(this);
     this.#events.presence(this, 'connected');
   }
 
-  /** Only refusals at all its addresses make a peer `gone`. A reset may come from a proxy, and silence from a busy peer. */
-  #refused(error: Error): void {
-    const refusals = this.#refusals + 1;
-    this.#fail(socketProblem(error));
-    this.#refusals = refusals;
-    if (this.#isDialable && refusals >= this.#host.routesTo(this.address).length)
-      this.#events.presence(this, 'gone');
+  /** The other side has ended the connection or the dial. A link that this node gives up is no hint: the peer may be busy. */
+  #socketEnded(why: Problem | string): void {
+    const wasOpen = this.#phase === 'open';
+    this.#fail(why);
+    if (!wasOpen) return;
+    this.#isClosedByPeer = true;
+    this.reportIfClosed();
   }
 
   #pong(): void {
@@ -376,8 +392,6 @@ export class OutboundLink {
     if (this.#pingedAtMs === null) return this.#host.moving(this.peer);
     this.roundTripMs = this.#host.clock.now() - this.#pingedAtMs;
     this.#pingedAtMs = null;
-    // Reset the backoff only after a pong: a link that has merely connected may fail again at once.
-    this.#backoff.reset();
   }
 
   #isUnused(): boolean {
@@ -414,7 +428,9 @@ export class OutboundLink {
     const lost = this.#buffer.detach();
     this.droppedMessages += lost;
     this.#problem = problem;
-    this.#refusals = 0;
+    // A link that fails as soon as it has connected keeps its backoff, or it would be dialed in a busy loop.
+    if (wasOpen && this.#host.clock.now() - this.#since >= this.#host.limits.redialMinMs)
+      this.#backoff.reset();
     this.#setState(state);
     this.#phase = 'waiting';
     this.#dialAfter(this.#backoff.next());

@@ -81,6 +81,9 @@ export class SocketTransport implements GuardedTransport {
     up: (link: OutboundLink) => this.#linkUp(link),
     down: (link: OutboundLink) => this.#eventQueue.add('unreachable', link.peer),
     presence: (link: OutboundLink, presence: Presence) => this.#reportPresence(link, presence),
+    restarted: ({ peer, purpose }: OutboundLink) => {
+      if (purpose === 'messages') this.#events?.presence?.(peer, 'gone');
+    },
   };
   readonly #inboundEvents = {
     accepted: (link: InboundLink) => this.#accepted(link),
@@ -419,6 +422,7 @@ export class SocketTransport implements GuardedTransport {
     if (peer === undefined) return;
     peer.inboundBytes += link.receivedBytes;
     peer.offers.checkSoon();
+    if (link.purpose === 'messages') peer.messages.reportIfClosed();
   }
 
   #linkUp(link: OutboundLink): void {
@@ -430,7 +434,8 @@ export class SocketTransport implements GuardedTransport {
 
   #reportPresence({ peer, purpose }: OutboundLink, presence: Presence): void {
     if (purpose === 'snapshot') return;
-    if (presence === 'gone' && this.#inboundFrom(peer, 'messages') !== undefined) return;
+    const isHint = presence === 'gone' || presence === 'closed';
+    if (isHint && this.#inboundFrom(peer, 'messages') !== undefined) return;
     this.#events?.presence?.(peer, presence);
   }
 

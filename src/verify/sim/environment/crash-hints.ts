@@ -1,6 +1,7 @@
 // What simulated transports report about their peers' presence. The peers of a killed process find it gone after a redial,
-// and those of a machine without power notice nothing. Unless the run has a single fault, hints are also late, missing at
-// some peers, or false, and nodes of an older release get none.
+// or only see its connections close. Those of a machine without power notice nothing.
+// Unless the run has a single fault, hints are also late, missing at some peers,
+// or false, and nodes of an older release get none.
 
 import type { NodeId } from '../../../core/raft/types.ts';
 import { WIRE_VERSION } from '../../../core/wire/message.ts';
@@ -17,6 +18,8 @@ interface HintParts {
   readonly world: World;
   readonly chance: Prng;
   readonly areReliable: boolean;
+  /** `closed` if no dial is refused. */
+  readonly hint: 'closed' | 'gone';
   /** The transports of the running processes. */
   readonly transports: ReadonlyMap<NodeId, SimTransport>;
   isCut(from: NodeId, to: NodeId): boolean;
@@ -24,20 +27,25 @@ interface HintParts {
 
 export class CrashHints {
   readonly #parts: HintParts;
+  readonly #ended = new Set<NodeId>();
 
   constructor(parts: HintParts) {
     this.#parts = parts;
   }
 
   started({ node }: Process): void {
+    const showsRestart = this.#parts.hint === 'closed' && this.#ended.has(node);
     for (const other of this.#parts.transports.keys()) {
       if (other === node) continue;
+      // Over TCP, the handshake shows the restart before any message reaches the new process.
+      if (showsRestart) this.#after(0, other, observer => observer.noticePresence(node, 'gone'));
       this.#after(REDIAL_US, other, observer => observer.noticePresence(node, 'connected'));
       this.#after(REDIAL_US, node, observer => observer.noticePresence(other, 'connected'));
     }
   }
 
   ended({ node, hasLostPower }: Process): void {
+    this.#ended.add(node);
     if (hasLostPower) return;
     for (const other of this.#parts.transports.keys())
       if (!this.#parts.isCut(node, other)) this.#refuse(other, node);
@@ -56,16 +64,16 @@ export class CrashHints {
     const us = isLate ? chance.heavyTail(LATE_US) : chance.between(REDIAL_US / 2, REDIAL_US);
     this.#after(us, node, observer => {
       observer.noticeLoss(peer, 0);
-      observer.noticePresence(peer, 'gone');
+      observer.noticePresence(peer, this.#parts.hint);
       this.#redial(node, peer, 2 * REDIAL_US);
     });
   }
 
   #redial(node: NodeId, peer: NodeId, us: number): void {
-    const { transports, isCut } = this.#parts;
+    const { transports, isCut, hint } = this.#parts;
     this.#after(Math.min(us, REDIAL_US_MAX), node, observer => {
       const isBack = transports.has(peer) && !isCut(peer, node);
-      observer.noticePresence(peer, isBack ? 'connected' : 'gone');
+      if (isBack || hint === 'gone') observer.noticePresence(peer, isBack ? 'connected' : 'gone');
       // A process that never returns would otherwise cost events for the rest of the run.
       if (!isBack && (transports.has(peer) || us < REDIAL_US_MAX)) this.#redial(node, peer, 2 * us);
     });

@@ -17,7 +17,7 @@ import { CrashHints } from './crash-hints.ts';
 import { SimTransport } from './sim-transport.ts';
 
 /** How all links behave now. */
-export interface NetworkBehaviour extends Pick<Plan, 'crashHints' | 'singleFault'> {
+export interface NetworkBehaviour extends Pick<Plan, 'crashHints' | 'noRefusals' | 'singleFault'> {
   /** Mean of the one-way delay, with a heavy tail. */
   delayUs: number;
   /** Bandwidth of each lane of a link, in bytes per millisecond; 0 for unlimited. */
@@ -96,6 +96,7 @@ export class SimNetwork {
     this.#hints = new CrashHints({
       world,
       chance: chance.substream('hints'),
+      hint: behaviour.noRefusals ? 'closed' : 'gone',
       areReliable: behaviour.singleFault === true,
       transports: this.#transports,
       isCut: (from, to) => this.isCut(from, to),

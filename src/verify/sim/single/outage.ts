@@ -71,6 +71,8 @@ export class OutageOracle {
   readonly #world: World;
   readonly #judge: Judge;
   readonly #electionMs: number;
+  /** The time in which a crash is noticed although no dial is refused. */
+  readonly #noticeMs: number;
   readonly #calls: string;
   readonly #gaps = new Map<number, Gap>();
 
@@ -83,6 +85,7 @@ export class OutageOracle {
     this.#world = world;
     this.#judge = judge;
     this.#electionMs = plan.tickMs * plan.electionTicks;
+    this.#noticeMs = plan.noRefusals ? 2 * plan.tickMs * plan.heartbeatTicks : 0;
     this.#calls = calls;
     for (const id of members)
       this.#gaps.set(id, { lastMs: world.nowMs, longestMs: 0, endedAtMs: 0 });
@@ -105,7 +108,11 @@ export class OutageOracle {
     const outage = outageOf(fault);
     const [row, timeouts] = OUTAGES[outage];
     const retries = timeouts === 0 ? 0 : Math.min(RETRIES_MAX, Math.max(0, terms - 1));
-    const boundMs = (timeouts + RETRY_TIMEOUTS * retries) * this.#electionMs + extraMs + SLACK_MS;
+    const waitMs =
+      outage === 'crash'
+        ? this.#noticeMs
+        : (timeouts + RETRY_TIMEOUTS * retries) * this.#electionMs;
+    const boundMs = waitMs + extraMs + SLACK_MS;
     this.#judge.mark(`outage.${outage}`);
     for (const [id, gap] of this.#gaps) {
       if (id === fault.victim) continue;

@@ -39,6 +39,8 @@ export class PeerNetwork {
   readonly #plan: NetworkPlan;
   /** The last process of each pod whose machine is down. */
   readonly #unpowered = new Map<number, Process>();
+  /** The pods whose process has crashed, and at which no dial is refused. */
+  readonly #unrefusing = new Map<number, 'vanished' | 'proxied'>();
   /** The cut routes on which a firewall refuses connections. */
   readonly #rejecting = new Set<string>();
 
@@ -78,9 +80,13 @@ export class PeerNetwork {
     process.hasLostPower = losesPower;
     if (losesPower) this.#unpowered.set(process.node, process);
     else for (const socket of this.#sockets) if (socket.process === process) socket.destroy();
+    if (losesPower || !this.#plan.noRefusals) return;
+    const random = this.#random.substream(process.node, this.#world.now, 'crash');
+    this.#unrefusing.set(process.node, random.pick(['vanished', 'proxied'] as const));
   }
 
   #powerOn(pod: number): void {
+    this.#unrefusing.delete(pod);
     const process = this.#unpowered.get(pod);
     if (process !== undefined) process.hasLostPower = false;
     this.#unpowered.delete(pod);
@@ -142,10 +148,14 @@ export class PeerNetwork {
     this.#routes.send(new Stream(process.node, pod), 0, () => {
       if (socket.isClosed || process.isDead) return socket.destroy();
       const server = isRejected ? undefined : this.#servers.get(address);
-      if (server?.acceptor.process.hasLostPower) return;
+      const unrefusing = isRejected ? undefined : this.#unrefusing.get(pod);
+      if (server?.acceptor.process.hasLostPower || unrefusing === 'vanished') return;
       if (server?.isListening) return this.#connect(socket, server, secret, ready);
       this.#routes.send(new Stream(pod, process.node), 0, () =>
-        socket.receive(() => socket.fail('ECONNREFUSED')),
+        socket.receive(() => {
+          if (unrefusing === 'proxied') socket.emit('connect');
+          socket.fail(unrefusing === 'proxied' ? 'ECONNRESET' : 'ECONNREFUSED');
+        }),
       );
     });
     return socket;

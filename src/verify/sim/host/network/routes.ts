@@ -14,6 +14,7 @@ export type NetworkPlan = Pick<
   | 'reorderRate'
   | 'corruptRate'
   | 'crashHints'
+  | 'noRefusals'
   | 'singleFault'
 >;
 

@@ -368,6 +368,11 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
     return this.#runtime.schedules.drain();
   }
 
+  /** @internal Ends the elections, and lets the work under locks finish. See Locks.drain(). */
+  drainLocks(others: Promise<unknown>): Promise<void> {
+    return this.#runtime.drainLocks(others);
+  }
+
   /** @internal Lets a module that is loaded again replace the jobs that it registered before. */
   allowReloads(onReplaced: (what: string) => void): void {
     this.#runtime.schedules.onReplaced = onReplaced;

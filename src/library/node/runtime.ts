@@ -87,6 +87,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
   readonly #logError: (text: string) => void;
   /** Logs a warning, or emits it as a process warning if there is no logger. */
   readonly warn: (text: string) => void;
+  readonly #drainMs: number;
   readonly #random: Random;
   readonly consistency: Consistency;
   readonly forgottenKeys: ForgottenKeys;
@@ -197,6 +198,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
     const { replica } = this;
     const delay = replica.kind === 'disk' ? undefined : replica.lockDelay.bind(replica);
     const { locks, schedules: table } = this.machine;
+    this.#drainMs = parts.drainMs ?? 0;
     this.locks = new Locks({ ...parts, propose, supports: allows, host, delay, table: locks });
     this.scheduleMeter = new ScheduleMeter(parts, table);
     const read = <R>(query: () => R) => this.access.readOn(this.tableReader, query, {});
@@ -319,6 +321,10 @@ export class NodeRuntime<M extends AnyStateMachine> {
 
   get isClosing(): boolean {
     return this.#closing !== null || this.#hasEnded;
+  }
+
+  drainLocks(others: Promise<unknown>): Promise<void> {
+    return this.locks.drain(this.#drainMs, others);
   }
 
   async close(): Promise<void> {

@@ -65,6 +65,16 @@ test('a time that is a text, and a lock with the name of an election, are refuse
   await expect(here.lock('boss')).rejects.toMatchObject(invalid);
 });
 
+test('with onError, a client campaigns again after an error of its work', async () => {
+  const errors: unknown[] = [];
+  const work = () => (errors.length === 0 ? Promise.reject('no database') : 'sent');
+  expect(await here.elect('mail', work, { onError: error => errors.push(error) })).toBe('sent');
+  expect(errors).toEqual(['no database']);
+  await expect(here.elect('mail', work, { onError: 1 as never })).rejects.toMatchObject({
+    code: 'INVALID_OPTION',
+  });
+});
+
 test('a wait for a lock ends when its signal says so, and leaves the line', async () => {
   await using lock = await here.lock('gate');
   const signal = AbortSignal.abort('enough');

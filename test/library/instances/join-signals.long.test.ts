@@ -63,6 +63,29 @@ test.concurrent.each([
   expect(await outputAfter(signal, setUp)).toEqual(['began', 'finished', 'closed']);
 });
 
+test.concurrent('SIGTERM ends an election, and waits for the work under a lock', async () => {
+  const work = `const lock = await node.lock('order');
+    await new Promise(elected => node.elect('mail', ({ signal }) => (elected(), once(signal, 'abort'))).then(async () => {
+      console.log('election ended');
+      // Longer than close() waits for a holder.
+      await new Promise(resolve => setTimeout(resolve, 3000));
+      console.error(lock.signal.aborted ? 'lock aborted' : 'lock held');
+      await lock.release();
+    }));`;
+  const program = await start(`${JOIN} ${work}`);
+  const ended = program.kill('SIGTERM');
+  await program.says('election ended');
+  program.type('\n');
+  await program.says('lock held');
+  await ended;
+  expect(program.output.trim().split('\n')).toEqual([
+    'began',
+    'election ended',
+    'finished',
+    'closed',
+  ]);
+});
+
 test.concurrent('with a handler of the application, the node works until that closes it', async () => {
   const handler = `process.once('SIGTERM', async () => {
     await node.drainJobs();

@@ -1,14 +1,17 @@
 // Leader election through the etcd API: running work as the leader, and observing the current leader.
 
-import { runElected } from '../../../shared/coordination/locks/election.ts';
+import { systemClock } from '../../../core/base/system-clock.ts';
+import { type Candidacy, runElected } from '../../../shared/coordination/locks/election.ts';
 import type { KeyValue } from '../../api/common.ts';
 import { type RangeResponse, SortOrder, SortTarget } from '../../api/kv.ts';
 import { ClientError } from '../client-error.ts';
 import { type Bytes, type KeyRange, prefixRange, type RangeOptions } from '../operations.ts';
+import { warn } from '../options.ts';
 import { pause } from '../pause.ts';
 import { CLOSED } from '../rpc/failure.ts';
 import type { Watch, WatchOptions } from '../watch/watch.ts';
 import type { Lock, Locks } from './lock.ts';
+import { invalid } from './lock-error.ts';
 import { isUnanswered } from './wait.ts';
 
 const RETRY_MS = 100;
@@ -20,6 +23,11 @@ export interface ElectOptions {
   readonly signal?: AbortSignal;
   /** The value that observers see while this process leads. Default: its host and process. */
   readonly value?: Bytes;
+  /**
+   * Called with each error of the work. The process then campaigns again, after a delay that grows from 1 to 30 seconds.
+   * Without it, the call rejects, and this process is no longer a candidate.
+   */
+  readonly onError?: (error: unknown) => void;
 }
 
 /** The elected process. */
@@ -35,12 +43,24 @@ export async function elect<T>(
   locks: Locks,
   name: string,
   run: (leadership: Lock) => T | Promise<T>,
-  { value, ...wait }: ElectOptions,
+  { value, onError, ...wait }: ElectOptions,
   call: 'campaign' | 'campaignForKey' = 'campaign',
 ): Promise<T | undefined> {
-  const campaign = () => locks[call](name, { ...wait, waitMs: Number.POSITIVE_INFINITY }, value);
-  const isLost = (lock: Lock) => lock.signal.aborted;
-  return runElected({ signal: wait.signal, campaign, isLost, isClosed: () => locks.isClosed }, run);
+  if (onError !== undefined && typeof onError !== 'function')
+    throw invalid('onError must be a function.');
+  const candidacy: Candidacy<Lock> = {
+    name,
+    onError,
+    // A schedule handles the errors of its own election.
+    warn: call === 'campaign' ? warn : () => {},
+    clock: systemClock,
+    signal: wait.signal,
+    ended: locks.closed,
+    campaign: () => locks[call](name, { ...wait, waitMs: Number.POSITIVE_INFINITY }, value),
+    isLost: lock => lock.signal.aborted,
+    isClosed: () => locks.isClosed,
+  };
+  return runElected(candidacy, run);
 }
 
 /** The client calls needed to observe an election. */

@@ -41,6 +41,9 @@ export class Leases {
   readonly #renewals: Renewals;
   readonly #held = new OpenGrants<bigint, HeldLease>();
   readonly #host: LeaseHost;
+  readonly #closing = new AbortController();
+  /** @internal Aborted by close(). */
+  readonly closed: AbortSignal = this.#closing.signal;
   isClosed = false;
 
   constructor({ caller, sessions, renewals, clock }: LeasesParts) {
@@ -133,6 +136,7 @@ export class Leases {
    */
   close(): Promise<void> | null {
     this.isClosed = true;
+    this.#closing.abort();
     this.#held.failAll(stopped());
     return this.#held.whenReleased(this.#clock);
   }

@@ -97,6 +97,11 @@ export class Locks {
     this.#host = host;
   }
 
+  /** Aborted when the client is closed. */
+  get closed(): AbortSignal {
+    return this.#host.leases.closed;
+  }
+
   get isClosed(): boolean {
     return this.#host.leases.isClosed;
   }

@@ -118,8 +118,14 @@ async function close(joined: Joined): Promise<void> {
   const node = await joined.node;
   const done = new AbortController();
   const { requestsMs = REQUESTS_MS_MAX } = joined;
-  const limit = node.drainJobs().then(() => pause(requestsMs, null, { signal: done.signal }));
-  await Promise.race([Promise.allSettled(joined.closers.map(async run => run())), limit]);
+  const jobs = node.drainJobs();
+  const limit = jobs.then(() => pause(requestsMs, null, { signal: done.signal }));
+  const requests = Promise.race([
+    Promise.allSettled(joined.closers.map(async run => run())),
+    limit,
+  ]);
+  // The node may belong to a copy of the package before 0.10, which drains no locks.
+  await (node.drainLocks?.(Promise.all([jobs, requests])) ?? requests);
   // A disconnected worker ends only when it has no timers.
   done.abort();
   await node.close();

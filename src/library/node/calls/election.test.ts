@@ -64,6 +64,7 @@ test('an election ends with what the work returns or throws, and the next one is
     throw new Error('no mail server');
   };
   await expect(elect(2, fail)).rejects.toThrow('no mail server');
+  expect(cluster.log.join()).toContain('2 warn this process has left the election "mail"');
   const count = await elect(3, lock => cluster.node(3).propose(5, { lock }));
   expect(count).toBe(5);
   await cluster.close();
@@ -80,5 +81,67 @@ test('a node whose work fails because it was suspended, and has lost the electio
   };
   expect(await cluster.run(cluster.node(1).elect('mail', work, { ttlMs: TTL_MS }))).toBe('done');
   expect(tokens[1]).toBeGreaterThan(tokens[0]!);
+  await cluster.close();
+});
+
+test('with onError, a node campaigns again after a growing delay, which close() ends', async () => {
+  const cluster = new NodeCluster();
+  await cluster.found(1, 2, 3);
+  const failedAt: number[] = [];
+  const onError = () => {
+    failedAt.push(cluster.clock.now());
+    throw new Error('the handler fails too');
+  };
+  const ended = cluster.node(1).elect('mail', () => Promise.reject('no database'), { onError });
+  await cluster.clock.until(() => failedAt.length === 4);
+  const seconds = failedAt.slice(1).map((at, i) => Math.round((at - failedAt[i]!) / 1000));
+  expect(seconds).toEqual([1, 2, 4]);
+  expect(await cluster.run(cluster.node(2).elect('mail', () => 'won'))).toBe('won');
+
+  await cluster.stop(1);
+  expect(await cluster.run(ended)).toBeUndefined();
+  expect(cluster.clock.now() - failedAt[3]!).toBeLessThan(4000);
+  await cluster.close();
+});
+
+async function clusterWith(drainMs: number): Promise<NodeCluster> {
+  const cluster = new NodeCluster();
+  for (const id of [1, 2, 3]) await cluster.start(id, { with: [1, 2, 3], options: { drainMs } });
+  await cluster.leader();
+  return cluster;
+}
+
+test('a drain ends elections at once, and renews locks until their release', async () => {
+  const cluster = await clusterWith(20_000);
+  const [node, book] = [cluster.node(1), [] as string[]];
+  const elected = node.elect('mail', workOf(1, book));
+  await cluster.clock.until(() => book.length === 1);
+  void cluster.node(2).elect('mail', workOf(2, book));
+  const lock = await cluster.run(node.lock('order', { ttlMs: TTL_MS }));
+
+  let isDrained = false;
+  void node.drainLocks(Promise.resolve()).then(() => (isDrained = true));
+  await cluster.clock.advance(5 * TTL_MS);
+  expect(await elected).toBeUndefined();
+  expect(book).toEqual(['1 begins', '1 ends', '2 begins']);
+  expect([isDrained, lock.signal.aborted]).toEqual([false, false]);
+  await cluster.run(lock.release());
+  expect(isDrained).toBe(true);
+  await cluster.close();
+});
+
+test.each([
+  ['is never released', 5000, 5000],
+  ['is lost', 0, 2 * TTL_MS],
+])('a drain ends although a lock %s', async (what, fromMs, untilMs) => {
+  const cluster = await clusterWith(5000);
+  await cluster.run(cluster.node(1).lock('order', { ttlMs: TTL_MS }));
+  if (what === 'is lost') cluster.network.isolate(1);
+  const { clock } = cluster;
+  const from = clock.now();
+  const drained = cluster.node(1).drainLocks(Promise.resolve());
+  const tookMs = await cluster.run(drained.then(() => clock.now() - from));
+  expect(tookMs).toBeGreaterThanOrEqual(fromMs);
+  expect(tookMs).toBeLessThanOrEqual(untilMs);
   await cluster.close();
 });

@@ -1,17 +1,33 @@
 // Leader election on top of a lock: one process at a time runs the work, for as long as it holds the lock.
 
-import { eitherSignal, type Signal } from '../../../core/base/abort.ts';
+import { eitherSignal, onAbort, type Signal } from '../../../core/base/abort.ts';
+import type { Clock } from '../../../core/base/clock.ts';
+import { messageOf } from '../../../core/base/errors.ts';
 import type { Lock } from './lock.ts';
+
+/** The delay before the next campaign doubles with each error. Work that has run for the longest delay resets it. */
+const RETRY_MS = { first: 1000, max: 30_000 };
 
 export interface ElectOptions {
   /** How soon another process takes over after this one dies. Default 10,000; at least 1000. */
   readonly ttlMs?: number;
   /** Stops the work in this process and withdraws from the election, so that another process takes over. */
   readonly signal?: Signal;
+  /**
+   * Called with each error of the work. The process then campaigns again, after a delay that grows from 1 to 30 seconds.
+   * Without it, the call rejects, and this process is no longer a candidate.
+   */
+  readonly onError?: (error: unknown) => void;
 }
 
 export interface Candidacy<L extends Lock> {
+  readonly name: string;
+  readonly clock: Clock;
   readonly signal: Signal | undefined;
+  readonly onError: ((error: unknown) => unknown) | undefined;
+  /** Aborted when no campaign can succeed any more, as after close(). */
+  readonly ended: AbortSignal;
+  warn(text: string): void;
   /** Waits for the election's lock, without a time limit. */
   campaign(): Promise<L>;
   /** Whether leadership was lost, so that work ending now counts as interrupted and the process campaigns again. */
@@ -22,17 +38,58 @@ export interface Candidacy<L extends Lock> {
 
 /**
  * Runs `run` whenever this process is elected. Resolves to its result, or to undefined when the signal or close() has
- * ended it; rejects with what it throws while it is elected.
+ * ended it; without `onError`, rejects with what it throws while it is elected.
  */
 export async function runElected<L extends Lock, T>(
   candidacy: Candidacy<L>,
   run: (leadership: L) => T | Promise<T>,
 ): Promise<T | undefined> {
+  const { clock } = candidacy;
+  let delayMs = RETRY_MS.first;
   for (let lock = await campaign(candidacy); lock !== null; lock = await campaign(candidacy)) {
-    const done = await withLock(lock, candidacy.signal, held => lead(candidacy, held, run));
-    if (done !== null) return done.result;
+    const electedAt = clock.now();
+    try {
+      const done = await withLock(lock, candidacy.signal, held => lead(candidacy, held, run));
+      if (done !== null) return done.result;
+    } catch (error) {
+      report(candidacy, error);
+      if (clock.now() - electedAt >= RETRY_MS.max) delayMs = RETRY_MS.first;
+      await waitToCampaign(candidacy, delayMs);
+      delayMs = Math.min(2 * delayMs, RETRY_MS.max);
+    }
   }
   return undefined;
+}
+
+/** Passes an error of the work to `onError`, or throws it. */
+function report({ name, onError, warn }: Candidacy<Lock>, error: unknown): void {
+  const election = JSON.stringify(name);
+  if (onError === undefined) {
+    warn(
+      `this process has left the election ${election}, because its work threw: ${messageOf(error)}. Pass onError to elect() to campaign again after an error.`,
+    );
+    throw error;
+  }
+  (async () => onError(error))().catch(why =>
+    warn(
+      `onError of the election ${election} threw: ${messageOf(why)}. The work had failed with: ${messageOf(error)}`,
+    ),
+  );
+}
+
+async function waitToCampaign(
+  { clock, signal, ended }: Candidacy<Lock>,
+  ms: number,
+): Promise<void> {
+  const stopped = eitherSignal(ended, signal);
+  await new Promise<void>(resolve => {
+    const timer = clock.after(ms, resolve);
+    onAbort(stopped.signal, () => {
+      timer.cancel();
+      resolve();
+    });
+  });
+  stopped.forget();
 }
 
 /** Runs `work` with the lock, whose signal is also aborted by `stop`, and releases the lock afterwards. */

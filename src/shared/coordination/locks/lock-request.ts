@@ -31,6 +31,8 @@ export interface LockRequestHost {
   propose(command: LockCommand, timeoutMs: number): Promise<number>;
   /** Resolves to whether the lock request is still queued or granted. */
   renew(request: Renewable): Promise<boolean>;
+  /** Called when a release begins. */
+  releasing?(): void;
   ended(id: string): void;
 }
 
@@ -130,7 +132,10 @@ export class LockRequest {
     return {
       clock: this.#host.clock,
       renew: () => this.#renew(),
-      release: () => this.#dequeue().then(() => this.#host.ended(this.id)),
+      release: () => {
+        this.#host.releasing?.();
+        return this.#dequeue().then(() => this.#host.ended(this.id));
+      },
       lostError: why => this.#lostError(why),
       changed: () => this.#wake(),
     };

@@ -1,13 +1,13 @@
 // The locks and elections of one node, kept in its cluster's log.
 
-import { onAbort, type Signal } from '../../../core/base/abort.ts';
+import { eitherSignal, onAbort, type Signal } from '../../../core/base/abort.ts';
 import { checkSignal } from '../../../core/base/call.ts';
-import { checkNames, invalid } from '../../../core/base/check-options.ts';
+import { checkNames, invalid, wrongValue } from '../../../core/base/check-options.ts';
 import type { Clock, Random } from '../../../core/base/clock.ts';
 import { endedError, KontikiError, stoppedError } from '../../../core/base/errors.ts';
 import { nodeLabel } from '../../../core/base/node-label.ts';
 import type { LeaderProposer } from '../host.ts';
-import { type ElectOptions, runElected } from './election.ts';
+import { type Candidacy, type ElectOptions, runElected } from './election.ts';
 import {
   checkLockName,
   checkLockTimes,
@@ -32,6 +32,7 @@ interface LocksParts extends RenewalParts, Pick<LockRequestHost, 'delay'> {
   readonly table: LockTable;
   /** The node's name; undefined while the cluster's format can't store it. */
   host(): string | undefined;
+  warn(text: string): void;
 }
 
 /** The result of take(). Its signal is aborted if the lock was not granted, and it must be released even then. */
@@ -59,6 +60,11 @@ export class Locks {
   readonly #host: LockRequestHost;
   /** The error with which new lock requests fail; null while the node runs. */
   #end: KontikiError | null = null;
+  readonly #ended = new AbortController();
+  /** Ends all elections at the start of a shutdown. */
+  readonly #draining = new AbortController();
+  /** Called when a lock of the user is released or lost. */
+  #onUnused: () => void = () => {};
   readonly #counts = { locksAcquired: 0, locksRefused: 0, locksLost: 0, lockWaitSeconds: 0 };
 
   constructor(parts: LocksParts) {
@@ -129,16 +135,49 @@ export class Locks {
     run: (leadership: Lock) => T | Promise<T>,
     options: ElectOptions,
   ): Promise<T | undefined> {
-    checkNames(options, ['ttlMs', 'signal']);
+    checkNames(options, ['ttlMs', 'signal', 'onError']);
     if (typeof name !== 'string' || name === '') throw invalid('an election needs a name.');
     if (typeof run !== 'function') throw invalid('an election needs a function to run.');
-    const wait = { ...options, waitMs: Number.POSITIVE_INFINITY };
-    const campaign = () => this.lock(ELECTION_PREFIX + name, wait);
-    const isClosed = () => this.isClosed;
-    return runElected(
-      { signal: options.signal, campaign, isClosed, isLost: lock => !isHeld(lock) },
-      run,
-    );
+    const { onError, ...given } = options;
+    if (onError !== undefined && typeof onError !== 'function')
+      throw wrongValue('onError', onError, 'a function');
+    checkSignal(given.signal);
+    const { signal, forget } = eitherSignal(this.#draining.signal, given.signal);
+    const wait = { ...given, signal, waitMs: Number.POSITIVE_INFINITY };
+    const candidacy: Candidacy<Lock> = {
+      name,
+      signal,
+      onError,
+      clock: this.#parts.clock,
+      warn: this.#parts.warn,
+      ended: this.#ended.signal,
+      campaign: () => this.lock(ELECTION_PREFIX + name, wait),
+      isClosed: () => this.isClosed,
+      isLost: lock => !isHeld(lock),
+    };
+    try {
+      return await runElected(candidacy, run);
+    } finally {
+      forget();
+    }
+  }
+
+  /**
+   * Ends the elections at once. Once `others` has settled, waits until the user holds no lock, but only until `drainMs`
+   * after this call. Locks are still granted and renewed meanwhile, because the work that drains may need them.
+   */
+  async drain(drainMs: number, others: Promise<unknown>): Promise<void> {
+    this.#draining.abort(stoppedError('not-applied'));
+    let isOver = false;
+    const timer = this.#parts.clock.after(drainMs, () => {
+      isOver = true;
+      this.#onUnused();
+    });
+    await Promise.allSettled([others]);
+    const isInUse = ({ name, grant }: LockRequest) => grant.isInUse && publicLock(name) !== null;
+    while (!isOver && [...this.#requests.values()].some(isInUse))
+      await new Promise<void>(resolve => (this.#onUnused = resolve));
+    timer.cancel();
   }
 
   /** Fails the lock requests, because this instance has left its cluster and may join another one. */
@@ -175,6 +214,7 @@ export class Locks {
     this.#counts.lockWaitSeconds += (this.#parts.clock.now() - askedAt) / 1000;
     request.grant.whenFailed(() => {
       if (this.#end === null) this.#counts.locksLost += 1;
+      this.#onUnused();
     });
     return handleOf(request);
   }
@@ -183,6 +223,7 @@ export class Locks {
     this.#end ??= error;
     this.#renewals.stop();
     this.#requests.failAll(error);
+    this.#ended.abort();
   }
 
   #requestHost(): LockRequestHost {
@@ -194,6 +235,7 @@ export class Locks {
       nodeName: () => this.#parts.host(),
       propose: (order, timeoutMs) => propose({ kind: 'lock', order }, { timeoutMs }),
       renew: request => this.#renewals.renew(request),
+      releasing: () => this.#onUnused(),
       ended: id => this.#requests.ended(id),
     };
   }

@@ -55,6 +55,11 @@ export class RenewedGrant {
     return this.#isHeld;
   }
 
+  /** Whether the grant is held, and neither lost nor released. */
+  get isInUse(): boolean {
+    return this.#isHeld && !this.#hasEnded;
+  }
+
   get signal(): AbortSignal {
     this.checkExpiry();
     return this.#lost.signal;

@@ -73,7 +73,10 @@ describe.runIf(hasSqlite())('a Next.js application with a disk', { timeout: 300_
 
   const configs = [
     ['bundled', 'export default {};'],
-    ['external, as the guide recommends', guide('next.config.js')],
+    [
+      'external, as the guide recommends',
+      "export default { serverExternalPackages: ['kontiki'] };",
+    ],
   ];
 
   test.each(sampledInCi(configs, (_, i) => i === 0))(

@@ -3,24 +3,33 @@
 
 import { deepStrictEqual } from 'node:assert';
 import { expect, test } from 'vitest';
-import { seedsIn } from '../../../test/support/storm-seeds.ts';
-import { Prng } from '../../verify/sim/time/prng.ts';
-import { type RequestOp, SortOrder, SortTarget } from '../api/kv.ts';
-import { encodeCompactionRequest, encodeDeleteRangeRequest } from '../api/kv-codec.ts';
-import { encodeLeaseGrantRequest, encodeLeaseRevokeRequest } from '../api/lease-codec.ts';
-import { toBytes } from '../api/proto-writer.ts';
-import { emptyTxnRequest, encodeTxnRequest } from '../api/txn-codec.ts';
-import { deleteRequest, keyRange, op, rangeRequest, when } from '../client/operations.ts';
-import { MemoryBackend } from './backend/memory.ts';
-import { CommandTag, encodeCommand } from './commands/command.ts';
-import { responseCacheCodec } from './commands/session-responses.ts';
-import { checkTxn } from './commands/validate.ts';
-import { type Job, runSlice } from './job.ts';
-import { KvMachine } from './kv-machine.ts';
-import type { HashJob } from './mvcc/hash.ts';
-import type { RangeJob } from './mvcc/range.ts';
-import { ANSWER_TOO_LARGE, ResponseBudget } from './mvcc/response-budget.ts';
-import { WatchHub } from './watch/hub.ts';
+import { type RequestOp, SortOrder, SortTarget } from '../../src/etcd/api/kv.ts';
+import { encodeCompactionRequest, encodeDeleteRangeRequest } from '../../src/etcd/api/kv-codec.ts';
+import {
+  encodeLeaseGrantRequest,
+  encodeLeaseRevokeRequest,
+} from '../../src/etcd/api/lease-codec.ts';
+import { toBytes } from '../../src/etcd/api/proto-writer.ts';
+import { emptyTxnRequest, encodeTxnRequest } from '../../src/etcd/api/txn-codec.ts';
+import {
+  deleteRequest,
+  keyRange,
+  op,
+  rangeRequest,
+  when,
+} from '../../src/etcd/client/operations.ts';
+import { MemoryBackend } from '../../src/etcd/kv/backend/memory.ts';
+import { CommandTag, encodeCommand } from '../../src/etcd/kv/commands/command.ts';
+import { responseCacheCodec } from '../../src/etcd/kv/commands/session-responses.ts';
+import { checkTxn } from '../../src/etcd/kv/commands/validate.ts';
+import { type Job, runSlice } from '../../src/etcd/kv/job.ts';
+import { KvMachine } from '../../src/etcd/kv/kv-machine.ts';
+import type { HashJob } from '../../src/etcd/kv/mvcc/hash.ts';
+import type { RangeJob } from '../../src/etcd/kv/mvcc/range.ts';
+import { ANSWER_TOO_LARGE, ResponseBudget } from '../../src/etcd/kv/mvcc/response-budget.ts';
+import { WatchHub } from '../../src/etcd/kv/watch/hub.ts';
+import { Prng } from '../../src/verify/sim/time/prng.ts';
+import { seedsIn } from '../support/storm-seeds.ts';
 
 const KEYS = 60;
 const ROUNDS = 12;

@@ -154,7 +154,7 @@ test('a missing or empty directory, foreign files and malformed flags are explai
   const dir = directory();
   const says = (code: number, text: string) => ({ code, stderr: expect.stringContaining(text) });
   expect(await run(join(dir, 'missing'))).toMatchObject(says(1, 'does not exist'));
-  expect(await run('s3://backups/seats')).toMatchObject(says(64, 'kontiki backup log'));
+  expect(await run('s3://')).toMatchObject(says(64, 's3://BUCKET/PREFIX'));
   expect(await run(dir)).toMatchObject(says(0, 'holds no backups'));
   writeFileSync(join(dir, 'empty.db'), '');
   mkdirSync(join(dir, 'folder.kbackup'));

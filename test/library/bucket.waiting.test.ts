@@ -11,6 +11,7 @@ import { systemClock } from '../../src/core/base/system-clock.ts';
 import { type Backup, joinCluster } from '../../src/library/entry/index.ts';
 import { verifyBackup, writeBackup } from '../../src/library/node/backups/format.ts';
 import { StoredLog } from '../../src/library/node/backups/log/stored-log.ts';
+import { pruneChains } from '../../src/library/node/backups/pruner.ts';
 import { TimeLimit } from '../../src/library/node/backups/time-limit.ts';
 import { backupBucket } from '../../src/library/stores/s3.ts';
 import { Bucket } from '../../src/library/stores/system-bucket.ts';
@@ -118,9 +119,11 @@ describe.skipIf(!hasProgram('minio'))('on MinIO', { timeout: 120_000 }, () => {
         await log.write(chain, segment, { engine: '', storedAt: 0, entries: [] });
       }
     for (const index of [7, 8]) await store.save(backupOf(index, { chain: 'log-1-1-current' }));
-    await expect(log.prune(1)).rejects.toThrow('AccessDenied');
+    const backups = await log.backups();
+    const prune = () => pruneChains(log, backups, backups.slice(-1));
+    await expect(prune()).rejects.toThrow('AccessDenied');
     mayDelete = true;
-    await log.prune(1);
+    await prune();
     const left = await Promise.all(chains.map(chain => log.list(chain, 0)));
     const ends = left.map(segments => segments.map(({ last }) => last.index).join());
     expect(ends).toEqual(['', '8', '2,4,6,8', '2,4,6,8']);

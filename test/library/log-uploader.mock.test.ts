@@ -31,6 +31,7 @@ async function leader(skipCommands: number[] = []) {
   const [log, applied] = [new Map<number, Entry>(), { index: 0 }];
   const chains = new Map<string, string[]>();
   const backups: CatalogBackup[] = [];
+  const listed: string[] = [];
   let chain = '';
   const write = (data = Uint8Array.of(0)) => {
     const index = ++applied.index;
@@ -48,9 +49,11 @@ async function leader(skipCommands: number[] = []) {
   const files = {
     folders: async () => [],
     read: async () => new Uint8Array(0),
-    async *list(folder: string) {
+    async *list(folder: string, after: string) {
       await request();
-      yield chains.get(folder)!;
+      const names = chains.get(folder)!.filter(name => name > after);
+      listed.push(...names);
+      yield names;
     },
     async write(folder: string, name: string) {
       await request();
@@ -76,7 +79,7 @@ async function leader(skipCommands: number[] = []) {
     },
     replica: {
       driver: { isLeader: true, entryAt: (index: number) => log.get(index) },
-      membership: { cluster: 1, lineage: { cluster: 1 } },
+      membership: { cluster: 1, lineage: { cluster: 1, predecessors: [] } },
     },
     log() {},
     failed() {},
@@ -93,6 +96,8 @@ async function leader(skipCommands: number[] = []) {
     clock,
     uploader,
     request,
+    listed,
+    driver: host.replica.driver,
     write,
     segments: () => chains.get(chain)!,
     compact() {
@@ -193,4 +198,21 @@ test('a skipped entry is not stored, and causes one full backup', async () => {
   await node.clock.advance(4000);
   expect(parseSegment(before.at(-1)!)!.last.index).toBe(2);
   await node.expectNewBackup();
+});
+
+test('a new leader lists only the last segments', async () => {
+  const node = await leader();
+  for (let i = 0; i < 40; i++) {
+    for (let entry = 0; entry < 100; entry++) node.write();
+    await node.clock.advance(3000);
+  }
+  node.driver.isLeader = false;
+  await node.clock.advance(1000);
+  node.listed.length = 0;
+  node.driver.isLeader = true;
+  node.write();
+  await node.clock.advance(4000);
+  expect([node.lost(), node.uploader.needsBackup]).toEqual([0, false]);
+  expect(node.segments().length).toBeGreaterThan(35);
+  expect(node.listed.length).toBeLessThan(6);
 });

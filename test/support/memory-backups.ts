@@ -45,7 +45,10 @@ export class MemoryDirectory extends MemoryBackups {
     CATALOGS.set(this.load, {
       list: () => reach().then(() => Promise.all(this.saved.map(describe))),
       newestFirst: noLog,
-      segments: noLog,
+      segments: () => ({ ...NO_SEGMENTS, folders: async () => [] }),
+      removeRecord: async cluster => {
+        this.records = this.records.filter(one => one.cluster !== cluster);
+      },
       only: id => ({ load: async () => this.saved[Number(id)]! }),
       readRecords: () => reach().then(() => [...this.records]),
       writeRecord: async lineage => {
@@ -55,6 +58,8 @@ export class MemoryDirectory extends MemoryBackups {
     });
   }
 }
+
+const NO_SEGMENTS = { list: noLog, read: noLog, write: noLog, remove: noLog, removeFolder: noLog };
 
 function noLog(): never {
   throw new Error('this store is not for continuous backups');

@@ -9,12 +9,16 @@ import { parseCount } from '../terminal/values.ts';
 import type { ListFlags } from './list.ts';
 import type { LogFlags } from './stored-log.ts';
 
+const location = argument(String, 'LOCATION', 'A backup directory, or s3://BUCKET/PREFIX');
+const BUCKETS =
+  'A bucket needs the package @aws-sdk/client-s3, and its variables, such as AWS_REGION and AWS_ENDPOINT_URL.';
+
 const list = buildCommand<ListFlags, [string], CliContext>({
   loader: async () => (await import('./list.ts')).list,
   parameters: {
     positional: {
       kind: 'tuple',
-      parameters: [argument(String, 'DIR', 'The directory of --backup-dir or backupDirectory()')],
+      parameters: [argument(String, 'DIR', 'A backup directory, or s3://BUCKET/PREFIX')],
     },
     flags: {
       output: clientFlags.output,
@@ -38,15 +42,11 @@ const list = buildCommand<ListFlags, [string], CliContext>({
     aliases: clientAliases,
   },
   docs: {
-    brief: 'List and verify the backups in a directory, and show which one would be restored',
-    fullDescription:
-      'Lists the backups of servers and of the library with their lineage, and reads each to its end. Shows what\nmembers with the given settings restore if all of them start empty. Changes nothing, and needs no server.\nExits with 1 if a file is damaged or unreadable, or if the members would wait.',
+    brief:
+      'List and verify the backups in a directory or bucket, and show which one would be restored',
+    fullDescription: `Lists the backups of servers and of the library with their lineage, and reads each to its end. Shows the\npresent cluster, and what members with the given settings restore if all of them start empty.\nChanges nothing, and needs no server. Exits with 1 if a file is damaged or unreadable, or if the members would wait.\n${BUCKETS}`,
   },
 });
-
-const location = argument(String, 'LOCATION', 'A backup directory, or s3://BUCKET/PREFIX');
-const BUCKETS =
-  'A bucket needs the package @aws-sdk/client-s3, and its variables, such as AWS_REGION and AWS_ENDPOINT_URL.';
 
 const log = buildCommand<LogFlags, [string], CliContext>({
   loader: async () => (await import('./stored-log.ts')).showLog,

@@ -1,6 +1,7 @@
 // The differences between the backups of the server and of the library: their files, ids and settings.
 
 import { createReadStream } from 'node:fs';
+import { stat } from 'node:fs/promises';
 import { setImmediate } from 'node:timers/promises';
 import { LIBRARY_WORDING, type Wording } from '../../core/base/advice/wording.ts';
 import { systemClock } from '../../core/base/system-clock.ts';
@@ -26,9 +27,10 @@ import {
 import { silentLogger } from '../../etcd/server/config/logger.ts';
 import { wordsFor } from '../../etcd/server/config/wording.ts';
 import { systemServerHost } from '../../etcd/server/system-host.ts';
-import { describeBackup } from '../../library/node/backups/catalog.ts';
+import { CATALOGS, describeBackup } from '../../library/node/backups/catalog.ts';
 import { verifyBackup } from '../../library/node/backups/format.ts';
 import { backupPartsOf } from '../../library/node/backups/location.ts';
+import type { BackupStore } from '../../library/node/backups/options.ts';
 import { sqliteReplay } from '../../library/sqlite/machine/sqlite-database.ts';
 import { backupDirectory } from '../../library/stores/system-backup-directory.ts';
 import { parseCount, parseId } from '../terminal/values.ts';
@@ -50,8 +52,10 @@ export interface BackupFormat {
   locationOf(dir: string): BackupLocation;
   /** Reads the facts that a file itself records. */
   describe(path: string): Promise<Partial<StoredBackup>>;
-  /** Reads the whole file, and resolves to its position. */
-  verify(path: string): Promise<number>;
+  /** Null for an object of a bucket, whose size shows only when it is read. Rejects if the file is missing. */
+  sizeOf(path: string): Promise<number | null>;
+  /** Reads the whole file. */
+  verify(path: string): Promise<{ position: number; bytes?: number }>;
   clusterName(cluster: number): string;
   parseCluster(text: string): number;
   /** The token and members that the flags give. Throws for a malformed flag. */
@@ -71,6 +75,7 @@ const server: BackupFormat = {
       dataDir: '',
       logger: silentLogger,
     }),
+  sizeOf,
   async describe(path) {
     const { lineage } = await readLineage(systemServerHost, path);
     return lineage === null ? {} : { lineage, cluster: lineage.cluster };
@@ -79,7 +84,7 @@ const server: BackupFormat = {
     const summary = await withSnapshot(systemServerHost, path, file =>
       file.check({ skipHashCheck: false }, () => setImmediate()),
     );
-    return summary.revision;
+    return { position: summary.revision };
   },
   clusterName,
   parseCluster: text => innerId(parseId(text)),
@@ -99,13 +104,10 @@ const library: BackupFormat = {
   positionTitle: 'INDEX',
   memberFlags: '--peers and --cluster-id',
   words: LIBRARY_WORDING,
-  locationOf: dir =>
-    backupPartsOf({ store: backupDirectory(dir) }, systemClock, {
-      replayable: sqliteReplay(),
-      log() {},
-    }).backupLocation!,
+  locationOf: dir => locationIn(backupDirectory(dir)),
   describe: path => describeBackup(createReadStream(path)),
-  verify: async path => (await verifyBackup(createReadStream(path))).index,
+  sizeOf,
+  verify: async path => ({ position: (await verifyBackup(createReadStream(path))).index }),
   clusterName: String,
   parseCluster: parseCount,
   declared({ peers, clusterId }) {
@@ -113,6 +115,33 @@ const library: BackupFormat = {
     return { token: clusterId ?? 1, members: splitList(peers).map(parsePeer) };
   },
 };
+
+/** The library's format in a bucket. A path is the name of an object below the prefix. */
+export function bucketFormat(store: BackupStore, signal: AbortSignal): BackupFormat {
+  const open = async (name: string) =>
+    (await CATALOGS.get(store.load)!.only(name).load({ signal }))!;
+  return {
+    ...library,
+    locationOf: () => locationIn(store),
+    describe: async name => describeBackup(await open(name)),
+    sizeOf: async () => null,
+    async verify(name) {
+      const { index, bytes } = await verifyBackup(await open(name));
+      return { position: index, bytes };
+    },
+  };
+}
+
+function locationIn(store: BackupStore): BackupLocation {
+  const replay = { replayable: sqliteReplay(), verifiesAll: true, log() {} };
+  return backupPartsOf({ store }, systemClock, replay).backupLocation!;
+}
+
+async function sizeOf(path: string): Promise<number> {
+  const found = await stat(path);
+  if (!found.isFile()) throw new Error('it is not a regular file');
+  return found.size;
+}
 
 function parsePeer(text: string): Voter {
   const [, id, address] = /^(\d+)=(.+)$/.exec(text) ?? [];

@@ -11,9 +11,10 @@ import { Progress } from '../terminal/progress.ts';
 import { reporting, usageError } from '../terminal/report.ts';
 import type { OutputFormat } from '../terminal/session.ts';
 import { printable } from '../terminal/table.ts';
-import { type BackupFormat, FORMATS, type MemberFlags } from './formats.ts';
+import { type BackupFormat, bucketFormat, FORMATS, type MemberFlags } from './formats.ts';
 import { type Listing, type ListRequest, readListing } from './listing.ts';
 import { backupsTable, plainBackups, summary } from './listing-text.ts';
+import { withStore } from './open-store.ts';
 
 const SCHEMA = 'kontiki.backups/1';
 
@@ -25,40 +26,61 @@ export interface ListFlags extends MemberFlags {
   readonly rehearsal: boolean;
 }
 
+/** A format whose backups the location may have. */
+type Source = Pick<ListRequest, 'dir' | 'format' | 'files' | 'signal'>;
+
 export function list(this: CliContext, flags: ListFlags, dir: string): Promise<void> {
-  const { stdout, stderr } = this.process;
+  if (dir.startsWith('s3://'))
+    return withStore(this, dir, async (store, signal) => {
+      const format = bucketFormat(store, signal);
+      // A bucket that can't be listed is an error, like a missing directory.
+      const isEmpty = (await format.locationOf('').list(signal)).length === 0;
+      return show(
+        this.process,
+        flags,
+        dir,
+        isEmpty ? [] : [{ dir: '', format, files: [], signal }],
+      );
+    });
+  return reporting(this, async () => {
+    const names = (await readdir(dir)).sort();
+    const sources = FORMATS.map(format => ({
+      dir,
+      format,
+      files: names.filter(name => name.endsWith(format.extension)),
+    }));
+    return show(
+      this.process,
+      flags,
+      dir,
+      sources.filter(({ files }) => files.length > 0),
+    );
+  });
+}
+
+async function show(
+  process: CliProcess,
+  flags: ListFlags,
+  dir: string,
+  sources: readonly Source[],
+): Promise<number> {
+  const { stdout, stderr } = process;
   const output = flags.output ?? (stdout.isTTY === true ? 'table' : 'plain');
   const remarks = output === 'table' ? stdout : stderr;
-  return reporting(this, async () => {
-    if (dir.startsWith('s3://'))
-      throw usageError('this command verifies a directory, such as a download of the bucket.', [
-        'kontiki backup log s3://BUCKET/PREFIX',
-      ]);
-    const names = (await readdir(dir)).sort();
-    const found: Record<BackupFormat['kind'], Listing | null> = { server: null, library: null };
-    for (const format of FORMATS) {
-      const files = names.filter(name => name.endsWith(format.extension));
-      if (files.length === 0) continue;
-      const declared = declaredBy(flags, format);
-      const listing = await readWithProgress(this.process, {
-        dir,
-        format,
-        files,
-        declared,
-        isQuick: flags.quick,
-      });
-      found[format.kind] = listing;
-      if (output === 'json') continue;
-      stdout.write(
-        output === 'table' ? `${backupsTable(listing, format)}\n` : plainBackups(listing),
-      );
-      remarks.write(summary(listing, format));
-    }
-    const listings = Object.values(found).filter(listing => listing !== null);
-    if (output === 'json') stdout.write(`${JSON.stringify({ schema: SCHEMA, dir, ...found })}\n`);
-    else if (listings.length === 0) remarks.write(`${printable(dir)} holds no backups.\n`);
-    return listings.some(hasProblem) ? ExitCode.FAILED : ExitCode.OK;
-  });
+  const found: Record<BackupFormat['kind'], Listing | null> = { server: null, library: null };
+  for (const source of sources) {
+    const { format } = source;
+    const declared = declaredBy(flags, format);
+    const listing = await readWithProgress(process, { ...source, declared, isQuick: flags.quick });
+    found[format.kind] = listing;
+    if (output === 'json') continue;
+    stdout.write(output === 'table' ? `${backupsTable(listing, format)}\n` : plainBackups(listing));
+    remarks.write(summary(listing, format));
+  }
+  const listings = Object.values(found).filter(listing => listing !== null);
+  if (output === 'json') stdout.write(`${JSON.stringify({ schema: SCHEMA, dir, ...found })}\n`);
+  else if (listings.length === 0) remarks.write(`${printable(dir)} holds no backups.\n`);
+  return listings.some(hasProblem) ? ExitCode.FAILED : ExitCode.OK;
 }
 
 function declaredBy(flags: ListFlags, format: BackupFormat): Partial<DeclaredCluster> {

@@ -35,7 +35,7 @@ function cells(
   return [
     printable(file),
     time?.replace(/T(.*)\..*/, ' $1 UTC') ?? UNKNOWN,
-    cluster ?? UNKNOWN,
+    backup.history ?? cluster ?? UNKNOWN,
     predecessors === null ? UNKNOWN : (predecessors[0]?.cluster ?? 'none'),
     String(position ?? UNKNOWN),
     bytes === null ? UNKNOWN : size(bytes),
@@ -44,7 +44,10 @@ function cells(
 }
 
 /** The problems of files, and the forecast of a restore. */
-export function summary({ backups, restore }: Listing, { memberFlags }: BackupFormat): string {
+export function summary(
+  { backups, restore, present }: Listing,
+  { memberFlags }: BackupFormat,
+): string {
   const outcome = {
     restores: `restore ${restore.file}`,
     waits: 'wait',
@@ -52,6 +55,7 @@ export function summary({ backups, restore }: Listing, { memberFlags }: BackupFo
   };
   const lines = [
     ...backups.flatMap(({ file, problem }) => (problem === null ? [] : `✗ ${file}: ${problem}`)),
+    ...(present === null ? [] : [`The present cluster is ${present}`]),
     `If all members start empty, they ${outcome[restore.outcome]}`,
     ...restore.notes.map(note => `  ${note}`),
   ];

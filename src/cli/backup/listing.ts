@@ -1,9 +1,9 @@
-// Reads and verifies the backups of one format in a directory. A Listing is also the command's JSON output.
+// Reads and verifies the backups of one format in a directory or bucket. A Listing is also the command's JSON output.
 
-import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { messageOf } from '../../core/base/errors.ts';
-import { hasCode } from '../../core/base/files.ts';
+import { isMissing } from '../../core/base/files.ts';
+import { sourceOf } from '../../core/members/histories.ts';
 import type { DeclaredCluster, StoredBackup } from '../../core/members/start/choose-backup.ts';
 import type { BackupLocation } from '../../core/replica/backup-location.ts';
 import { backupFor } from '../../library/node/backups/log/replay-plan.ts';
@@ -25,6 +25,8 @@ interface BackupFacts {
 
 export interface ListedBackup extends BackupFacts {
   readonly file: string;
+  /** The id of its history, if the disks of its cluster were cloned or rolled back. */
+  readonly history?: string;
   readonly bytes: number | null;
   /** False if a restore does not see the file, because of its name or of a newer checkpoint. */
   readonly isCandidate: boolean;
@@ -36,6 +38,8 @@ export interface ListedBackup extends BackupFacts {
 export interface Listing {
   readonly backups: readonly ListedBackup[];
   readonly restore: Forecast;
+  /** The cluster or history whose data the members have now, as far as the location shows it. Null if that is open. */
+  readonly present: string | null;
 }
 
 export interface ListRequest {
@@ -45,6 +49,7 @@ export interface ListRequest {
   readonly files: readonly string[];
   readonly declared: Partial<DeclaredCluster>;
   readonly isQuick: boolean;
+  readonly signal?: AbortSignal;
   onFile(file: string): void;
 }
 
@@ -52,46 +57,60 @@ export interface ListRequest {
 const NEVER_ABORTED = new AbortController().signal;
 
 export async function readListing(request: ListRequest): Promise<Listing> {
-  const { candidates, restore } = await readLocation(request);
+  const { candidates, restore, present } = await readLocation(request);
   const stored = new Map(candidates.map(backup => [backup.id, backup]));
   const backups: ListedBackup[] = [];
   for (const file of [...request.files.filter(name => !stored.has(name)), ...stored.keys()]) {
+    request.signal?.throwIfAborted();
     request.onFile(file);
     const isChosen = file === restore.file;
-    const backup = await inspect(
+    const { isGone, ...backup } = await inspect(
       { ...request, isQuick: request.isQuick && !isChosen },
       file,
       stored.get(file),
     );
-    if (backup.state !== 'unusable' || isChosen || !(await isPruned(join(request.dir, file))))
-      backups.push(backup);
+    const one = stored.get(file);
+    const source = one && sourceOf(one, candidates);
+    const history = source !== one?.cluster && { history: request.format.clusterName(source!) };
+    // A running cluster removes its oldest backups while they are listed.
+    if (isChosen || !isGone) backups.push({ ...backup, ...history });
   }
   if (backups.find(({ file }) => file === restore.file)?.state !== 'unusable')
-    return { backups, restore };
+    return { backups, restore, present };
   const notes = [
     ...restore.notes,
     `they choose ${restore.file}, which is unusable: replace it with a good copy, move it away, or choose another backup`,
   ];
-  return { backups, restore: { ...restore, outcome: 'waits', notes } };
+  return { backups, restore: { ...restore, outcome: 'waits', notes }, present };
 }
 
 async function readLocation({
   dir,
   format,
   declared,
-}: ListRequest): Promise<{ candidates: StoredBackup[]; restore: Forecast }> {
+  signal = NEVER_ABORTED,
+}: ListRequest): Promise<Omit<Listing, 'backups'> & { candidates: StoredBackup[] }> {
   const location = format.locationOf(dir);
   let candidates: StoredBackup[] = [];
+  let present: string | null = null;
   try {
-    const backups = await location.list(NEVER_ABORTED, declared.restoreFrom);
+    const backups = await location.list(signal, declared.restoreFrom);
     candidates = backups.filter(({ id }) => parseTarget(id) === null);
-    const records = await location.readRecords(NEVER_ABORTED);
+    const records = await location.readRecords(signal);
     const restore = forecast({ backups, records }, declared, format.words);
-    return { candidates, restore: await withLog(restore, candidates, location) };
+    const { file } = forecast(
+      { backups, records },
+      { ...declared, restoreFrom: undefined },
+      format.words,
+    );
+    const newest = backups.find(({ id }) => id === file);
+    if (newest?.cluster) present = format.clusterName(sourceOf(newest, backups));
+    return { candidates, present, restore: await withLog(restore, candidates, location, signal) };
   } catch (error) {
     const notes = [messageOf(error)];
     return {
       candidates,
+      present,
       restore: { outcome: 'waits', file: null, members: [], isAssumed: false, notes },
     };
   }
@@ -102,10 +121,11 @@ async function withLog(
   restore: Forecast,
   backups: readonly StoredBackup[],
   location: BackupLocation,
+  signal: AbortSignal,
 ): Promise<Forecast> {
   const target = parseTarget(restore.file ?? '');
   if (target === null) return restore;
-  const { name } = await location.verify(restore.file!, NEVER_ABORTED);
+  const { name } = await location.verify(restore.file!, signal);
   return {
     ...restore,
     file: backupFor(target, backups)!.id,
@@ -117,20 +137,24 @@ async function inspect(
   { dir, format, isQuick }: ListRequest,
   file: string,
   stored: StoredBackup | undefined,
-): Promise<ListedBackup> {
+): Promise<ListedBackup & { isGone: boolean }> {
   const path = join(dir, file);
   let facts: Partial<StoredBackup> = stored ?? {};
   let bytes: number | null = null;
   let problem: string | null = null;
+  let isGone = false;
   try {
-    const found = await stat(path);
-    if (!found.isFile()) throw new Error('it is not a regular file');
-    bytes = found.size;
+    bytes = await format.sizeOf(path);
     // The name of a checkpoint has no time.
     if (!stored?.time) facts = { ...facts, ...(await format.describe(path)) };
-    if (!isQuick) facts = { ...facts, position: await format.verify(path) };
+    if (!isQuick) {
+      const verified = await format.verify(path);
+      facts = { ...facts, position: verified.position };
+      bytes ??= verified.bytes ?? null;
+    }
   } catch (error) {
     problem = messageOf(error);
+    isGone = isMissing(error);
   }
   const passed = isQuick ? 'unchecked' : 'ok';
   const state = problem === null ? passed : 'unusable';
@@ -141,15 +165,8 @@ async function inspect(
     isCandidate: stored !== undefined,
     state,
     problem,
+    isGone,
   };
-}
-
-/** A running cluster removes its oldest backups while they are listed. */
-function isPruned(path: string): Promise<boolean> {
-  return stat(path).then(
-    () => false,
-    error => hasCode(error, 'ENOENT'),
-  );
 }
 
 function factsOf(

@@ -63,7 +63,10 @@ export function showLog(this: CliContext, flags: LogFlags, location: string): Pr
     const limit = new TimeLimit(systemClock, NO_LIMIT_MS, signal);
     const progress = new Progress(stderr, env);
     try {
-      const stored = new StoredLog(store, limit);
+      const stored = new StoredLog(store, limit, {
+        clock: systemClock,
+        log: (_, text) => void stderr.write(`${printable(text)}\n`),
+      });
       let doing = 'listing the segments';
       progress.start(() => doing);
       const ranges = await rangesIn(stored, since);
@@ -74,6 +77,7 @@ export function showLog(this: CliContext, flags: LogFlags, location: string): Pr
         find === undefined ? undefined : await search(stored, ranges, { find, since, onProgress });
       progress.end();
       print(this.process, output, ranges, matches);
+      stderr.write(forkNotes(ranges));
       return ranges.some(({ problem }) => problem !== null) ? ExitCode.FAILED : ExitCode.OK;
     } finally {
       progress.end();
@@ -95,7 +99,7 @@ async function search(
     for await (const statements of statementsIn(range, stored, sqliteReplay().unpack)) {
       for (const one of statements) {
         if (one.time < since || !searchable(one.sql).includes(wanted)) continue;
-        const before = targetName(range.backup.cluster, one.index - 1, one.earlierInEntry);
+        const before = targetName(range.source, one.index - 1, one.earlierInEntry);
         const sql = one.sql.replace(/\s+/g, ' ').trim().slice(0, SQL_CHARS_MAX);
         if (matches.push({ before, ...one, time: isoOf(one.time), sql }) === MATCHES_MAX)
           return matches;
@@ -111,9 +115,9 @@ function searchable(sql: string): string {
   return sql.toLowerCase().replace(/["`]/g, '').replace(/\s+/g, ' ');
 }
 
-function describeRange({ backup, segments, end, problem }: Range) {
+function describeRange({ source, backup, segments, end, problem }: Range) {
   return {
-    cluster: String(backup.cluster),
+    cluster: String(source),
     from: { index: backup.position, time: isoOf(backup.time) },
     to: { index: end.index, time: isoOf(Math.max(backup.time, segments.at(-1)?.time ?? 0)) },
     problem,
@@ -160,6 +164,17 @@ function print(
     stderr.write(
       `Only the first ${MATCHES_MAX} matches are shown. Use --since, or a longer text.\n`,
     );
+}
+
+function forkNotes(ranges: readonly Range[]): string {
+  const forked = ranges.filter(({ source, backup }) => source !== backup.cluster);
+  const notes = [...new Set(forked.map(({ backup }) => backup.cluster))].map(cluster => {
+    const ids = new Set(
+      forked.filter(({ backup }) => backup.cluster === cluster).map(({ source }) => source),
+    );
+    return `The disks of the cluster ${cluster} were cloned or rolled back. These ids name its histories: ${[...ids].join(', ')}.\n`;
+  });
+  return notes.join('');
 }
 
 function isoOf(time: number): string {

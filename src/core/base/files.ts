@@ -84,3 +84,8 @@ export interface FileError extends Error {
 export function hasCode(error: unknown, ...codes: string[]): error is FileError {
   return codes.includes((error as FileError | null)?.code ?? '');
 }
+
+/** Whether a read has failed because the file, or the object of a bucket, does not exist. */
+export function isMissing(error: unknown): boolean {
+  return hasCode(error, 'ENOENT') || Object(error).cause?.name === 'NoSuchKey';
+}

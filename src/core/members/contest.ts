@@ -95,7 +95,8 @@ export function contestsOf(
 ): Record<'copies' | 'originals', LineageRecord[]> {
   const own = records.find(one => one.cluster === cluster);
   const others = records.filter(
-    one => isRehearsal !== true && !ignoredClusters.includes(one.cluster),
+    one =>
+      isRehearsal !== true && one.forkOf === undefined && !ignoredClusters.includes(one.cluster),
   );
   return {
     copies: others.filter(one => own?.contests?.includes(one.cluster)),
@@ -120,7 +121,7 @@ export function hasOpenContest(
     if (copy === undefined || hasYielded(original, copy)) return false;
     return !backedUp.some(later => lists(later, original.cluster) && lists(later, id));
   };
-  return records.some(original => original.contests?.some(id => isOpen(original, id)));
+  return records.some(one => one.forkOf === undefined && one.contests?.some(id => isOpen(one, id)));
 }
 
 /** Whether the backup has no write that a copy lacks, although it was made after the copy's restore. */

@@ -41,6 +41,8 @@ export interface MembersSettings {
   /** The location stores no records, and loads its newest backup in their place. So it is not watched. Default false. */
   readonly storesNoRecords?: boolean | undefined;
   readonly choices?: LineageChoices | undefined;
+  /** The history id in the applied state, if the cluster has taken a new one (histories.ts). */
+  readonly historyId?: ((cluster: number) => number | undefined) | undefined;
   /** The log holds a restored backup and nothing else. Default false. */
   readonly holdsOnlyBackup?: boolean;
   /** A new cluster starts from a backup in that location (restore.ts). Default false. */

@@ -59,6 +59,8 @@ export interface LineageRecord extends Lineage {
   readonly contests?: readonly number[];
   /** Set once a member of a contesting cluster has stopped in order. Absent before 0.10. */
   readonly stop?: OrderlyStop;
+  /** The record is that of a history of this cluster, and `cluster` is the history's id (histories.ts). Absent before 0.10. */
+  readonly forkOf?: number;
 }
 
 /** The progress of a cluster's shutdown, as its members have recorded it one by one. */
@@ -275,6 +277,7 @@ export function parseLineage(value: unknown): LineageRecord | null {
     ...(isCount(rest.sequence) && { sequence: rest.sequence }),
     ...(rest.isAutomatic === true && { isAutomatic: true }),
     ...(Array.isArray(rest.contests) && { contests: rest.contests.filter(isCount) }),
+    ...(isCount(rest.forkOf) && { forkOf: rest.forkOf }),
     ...(isOrderlyStop(rest.stop) && { stop: rest.stop }),
   };
 }

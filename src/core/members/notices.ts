@@ -89,6 +89,13 @@ export type Alarm =
   | MembersElsewhere
   | { readonly code: 'runsSuperseded'; readonly successors: readonly LineageRecord[] }
   | { readonly code: 'hasCopies' | 'isCopy'; readonly others: readonly LineageRecord[] }
+  | {
+      readonly code: 'forked';
+      readonly history: number;
+      readonly rivals: readonly number[];
+      /** The records of the histories that began at a fork. */
+      readonly forks: readonly LineageRecord[];
+    }
   | { readonly code: 'lineageUnrecorded'; readonly problem: string };
 
 /** The reason why a node without an address book probes its peers. */

@@ -8,6 +8,7 @@
 import { NO_NODE } from '../raft/types.ts';
 import { clustersToContest, contestsOf, countsAsStopped } from './contest.ts';
 import type { Context } from './context.ts';
+import { historyOf, rivalHistories } from './histories.ts';
 import type { RecordsResult } from './io.ts';
 import { type LineageRecord, lists, needsRecord, successorsOf } from './lineage.ts';
 import type { Alarm, WaitReason } from './notices.ts';
@@ -28,6 +29,7 @@ export class SuccessorCheck {
   /** Null until the location has been read. */
   #foundAtStart: readonly number[] | null = null;
   #contestAlarms: readonly Alarm[] = [];
+  #forks: readonly LineageRecord[] = [];
   #isContesting = false;
   #isReopening = false;
   #ownRecord: LineageRecord | undefined;
@@ -56,6 +58,7 @@ export class SuccessorCheck {
     return [
       ...(successors.length > 0 ? [{ code: 'runsSuperseded', successors } as const] : []),
       ...this.#contestAlarms,
+      ...this.#forkAlarms,
       ...(this.#unrecorded === null
         ? []
         : [{ code: 'lineageUnrecorded', problem: this.#unrecorded } as const]),
@@ -157,11 +160,22 @@ export class SuccessorCheck {
     const { book, settings } = this.#node;
     this.#foundAtStart ??= records.map(({ cluster }) => cluster);
     const { copies, originals } = contestsOf(book.newest.cluster, records, settings.choices ?? {});
+    this.#forks = records.filter(({ forkOf }) => forkOf === book.newest.cluster);
     const alarms = [
       { code: 'hasCopies', others: copies },
       { code: 'isCopy', others: originals },
     ] as const;
     this.#contestAlarms = alarms.filter(({ others }) => others.length > 0);
+  }
+
+  get #forkAlarms(): Alarm[] {
+    if (this.#forks.length === 0 || !this.#watches) return [];
+    const { book, settings } = this.#node;
+    const { cluster } = book.newest;
+    const own = { cluster, history: settings.historyId?.(cluster) };
+    const rivals = rivalHistories(own, this.#forks, settings.choices?.ignoredClusters);
+    if (rivals.length === 0) return [];
+    return [{ code: 'forked', history: historyOf(own), rivals, forks: this.#forks }];
   }
 
   get #watches(): boolean {

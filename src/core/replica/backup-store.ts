@@ -40,6 +40,10 @@ export interface Retention {
   readonly isBackup: NameFilter;
   /** Only the backups of this cluster are removed. Those of a lost cluster may be its last copy. */
   isOwn(name: string): boolean | Promise<boolean>;
+  /** Whether nothing may be removed, given the names of all backups, oldest first. Default: no. */
+  isHeld?(names: readonly string[]): Promise<boolean>;
+  /** Chooses among all backups those to remove after the save, in place of `keep` and isOwn(). */
+  expired?(names: readonly string[]): Promise<string[]>;
   /** The new backup is stored and counts, so the save does not reject. */
   readonly onPruneError: (error: unknown) => void;
 }
@@ -105,9 +109,9 @@ export async function storeAsNewest(
 ): Promise<void> {
   // Chosen before the write, so that a slow save does not pass a newer backup.
   await write(nextMarker(sequenceOf(await folder.list(), backup.isBackup), backup.name));
-  await prune(folder, backup, async own => expiredBackups(own, backup.name, backup.keep)).catch(
-    backup.onPruneError,
-  );
+  const choose = async (own: string[], all: string[]) =>
+    backup.expired?.(all) ?? expiredBackups(own, backup.name, backup.keep);
+  await prune(folder, backup, choose).catch(backup.onPruneError);
 }
 
 /** storeAsNewest() in a directory. On a full volume it makes room for the retry, and rejects. */
@@ -141,13 +145,15 @@ export function saveBackup(host: Host, dir: string, backup: NewBackup): Promise<
 async function prune(
   folder: Folder,
   backup: Retention,
-  choose: (own: string[]) => Promise<string[]>,
+  choose: (own: string[], all: string[]) => Promise<string[]>,
 ): Promise<string[]> {
   if (backup.keep === Number.POSITIVE_INFINITY) return [];
   const sequence = sequenceOf(await folder.list(), backup.isBackup);
+  const all = [...sequence.keys()];
+  if (await backup.isHeld?.(all)) return [];
   const own: string[] = [];
-  for (const name of sequence.keys()) if (await backup.isOwn(name)) own.push(name);
-  const expired = await choose(own);
+  for (const name of all) if (await backup.isOwn(name)) own.push(name);
+  const expired = await choose(own, all);
   for (const name of [...expired, ...obsoleteMarkers(sequence, expired)]) await folder.remove(name);
   return expired;
 }

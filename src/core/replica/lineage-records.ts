@@ -2,6 +2,7 @@
 // The names are hidden, so that scripts that pick the newest file of the directory still get a backup.
 
 import { hexOf } from '../base/bytes.ts';
+import { isMissing } from '../base/files.ts';
 import type { Host } from '../base/host.ts';
 import { join } from '../base/path.ts';
 import { decodeLineage, type LineageRecord } from '../members/lineage.ts';
@@ -30,7 +31,11 @@ export async function readRecordFiles(
   const records = new Map<number, LineageRecord>();
   // One at a time: each read that hangs takes a thread of the pool that also writes the log.
   for (const name of names.filter(name => NAME.test(name))) {
-    const record = decodeLineage(await read(name));
+    // The record of an expired predecessor may have been removed since the listing.
+    const bytes = await read(name).catch(error =>
+      isMissing(error) ? null : Promise.reject(error),
+    );
+    const record = bytes && decodeLineage(bytes);
     // 0.5 has named its files by another form of the id, so a repeated restore or a contest can leave two.
     if (record !== null && !isOutdated(record, records.get(record.cluster)))
       records.set(record.cluster, record);
@@ -44,7 +49,11 @@ function isOutdated(record: LineageRecord, other: LineageRecord | undefined): bo
 }
 
 export function recordFile(id: string, record: LineageRecord): { name: string; text: string } {
-  return { name: `.lineage-${id}.json`, text: `${JSON.stringify(record)}\n` };
+  return { name: recordName(id), text: `${JSON.stringify(record)}\n` };
+}
+
+export function recordName(id: string): string {
+  return `.lineage-${id}.json`;
 }
 
 /** The record holds no secret, and clusters of other users may share the directory, so all may read it. */

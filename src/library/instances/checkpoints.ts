@@ -51,7 +51,10 @@ export interface CapturedState {
 
 export type AsideOutcome = 'saved' | 'failed' | 'unsupported';
 
-type Header = Omit<Required<BackupHeader>, 'time' | 'service' | 'lineage' | 'log'> &
+type Header = Omit<
+  Required<BackupHeader>,
+  'time' | 'service' | 'lineage' | 'log' | 'history' | 'keepMs' | 'isTimed'
+> &
   Pick<Checkpoint, 'journal'>;
 
 /** A platform may kill a leaving instance at any moment, so it saves more often. */

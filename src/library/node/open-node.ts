@@ -31,6 +31,7 @@ import type { PeerAddress } from '../../core/wire/introduction.ts';
 import type { CreateCalendar } from '../../shared/coordination/schedules/calendar.ts';
 import { importPartsOf } from './backups/import-source.ts';
 import { backupPartsOf } from './backups/location.ts';
+import { historyIn } from './backups/log/current-chain.ts';
 import { type BackupSettings, runsJobs } from './backups/options.ts';
 import { checkNodeOptions, needsDiskError } from './check-node-options.ts';
 import { type OpenedState, openState } from './durable/open-state.ts';
@@ -224,7 +225,9 @@ export async function openNode<M extends AnyStateMachine>(
       createNodeOn({ ...options, durableState }, surroundings, (machine, events) => {
         surroundings.observeMachine?.(machine);
         // In development, a failure should end the test at once.
-        return new Replica({ ...parts, stalls: !surroundings.devChecks }, machine, events);
+        const stalls = !surroundings.devChecks;
+        const historyId = (cluster: number) => historyIn(machine, cluster);
+        return new Replica({ ...parts, stalls, historyId }, machine, events);
       }),
     );
   } catch (error) {

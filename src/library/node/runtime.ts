@@ -18,7 +18,9 @@ import { listLocks } from '../../shared/coordination/locks/lock-list.ts';
 import { Locks } from '../../shared/coordination/locks/log-locks.ts';
 import { CronWarnings } from '../../shared/coordination/schedules/cron-warnings.ts';
 import { Schedules } from '../../shared/coordination/schedules/log-schedules.ts';
+import type { ScheduleStamp } from './backups/format.ts';
 import { LAST_BACKUP } from './backups/last-backup.ts';
+import { OwnHistory } from './backups/log/own-history.ts';
 import { LogUploader } from './backups/log/uploader.ts';
 import {
   type Backup,
@@ -281,11 +283,14 @@ export class NodeRuntime<M extends AnyStateMachine> {
     return { time, seed: Math.floor(this.#random() * 2 ** 32) };
   }
 
-  async backup(options: BackupCallOptions = {}): Promise<Backup> {
+  async backup(
+    options: BackupCallOptions = {},
+    stamp: ScheduleStamp | undefined = this.timedBackups?.stamp,
+  ): Promise<Backup> {
     this.consistency.checkGivesCopies();
     const read = <R>(query: () => R, options: CallOptions) => this.access.read(query, options);
     const parts = { machine: this.machine, replica: this.replica, clock: this.clock };
-    return takeBackup({ ...parts, read, warn: this.#logError }, options);
+    return takeBackup({ ...parts, read, stamp, warn: this.#logError }, options);
   }
 
   health(): HealthWithVerdict {
@@ -390,7 +395,8 @@ export class NodeRuntime<M extends AnyStateMachine> {
       ...{ clock, log, failed, maps: this.machine.maps },
       isLeader: () => this.driver.isLeader,
       catchUp: () => this.access.read(() => null),
-      backup: () => this.backup(),
+      backup: (stamp: ScheduleStamp) => this.backup({}, stamp),
+      own: () => new OwnHistory(this.machine, this.replica),
       uploader: () => this.#uploader,
       lineage: () => this.replica.membership.lineage,
       record: (key: string, value: number) => this.access.map(LAST_BACKUP.map).set(key, value),

@@ -6,7 +6,7 @@ import type { S3Client } from '@aws-sdk/client-s3';
 import { checkNames, invalid, wrongValue } from '../../core/base/check-options.ts';
 import { KontikiError } from '../../core/base/errors.ts';
 import { storeAsNewest } from '../../core/replica/backup-store.ts';
-import { readRecordFiles, recordFile } from '../../core/replica/lineage-records.ts';
+import { readRecordFiles, recordFile, recordName } from '../../core/replica/lineage-records.ts';
 import {
   CATALOGS,
   type Catalog,
@@ -84,10 +84,10 @@ function placeOf(options: BackupBucketOptions): BucketPlace {
 async function save(
   bucket: Bucket,
   backup: Backup,
-  { keep = Number.POSITIVE_INFINITY, onPruneError }: Partial<BackupSaveOptions>,
+  options: Partial<BackupSaveOptions>,
 ): Promise<void> {
-  checkKeep(keep);
-  const retention = await retentionOf(bucket, backup, keep, onPruneError);
+  checkKeep(options.keep ?? Number.POSITIVE_INFINITY);
+  const retention = await retentionOf(bucket, backup, options);
   const { name } = retention;
   await storeAsNewest(bucket, retention, async marker => {
     if (marker !== null) await bucket.put(marker, new Uint8Array(0));
@@ -116,6 +116,8 @@ function catalogOf(place: BucketPlace): Catalog {
       const bucket = new Bucket(place, signal);
       return readRecordFiles(await bucket.list(), name => buffer(bucket.read(name)));
     },
+    removeRecord: (cluster, signal) =>
+      new Bucket(place, signal).remove(recordName(String(cluster))),
     writeRecord(record) {
       const { name, text } = recordFile(String(record.cluster), record);
       return new Bucket(place).put(name, Buffer.from(text));

@@ -16,7 +16,7 @@ import {
   saveBackup,
   writeAtomically,
 } from '../../core/replica/backup-store.ts';
-import { lineageRecordsIn } from '../../core/replica/lineage-records.ts';
+import { lineageRecordsIn, recordName } from '../../core/replica/lineage-records.ts';
 import { CATALOGS } from '../node/backups/catalog.ts';
 import { type BackupHeader, BackupReader, verifyBackup } from '../node/backups/format.ts';
 import type { Backup, BackupStore } from '../node/backups/options.ts';
@@ -108,6 +108,7 @@ export function backupDirectory(path: string): DirectoryStore {
     list: (_, chosen) => listBackups(files, chosen),
     newestFirst: () => newestFirst(files),
     segments: signal => segmentFilesIn(dir, signal),
+    removeRecord: cluster => rm(join(dir, recordName(String(cluster))), { force: true }),
     only,
   });
   return withIdentity(store, () => (existsSync(dir) ? realpathSync(dir) : dir));
@@ -129,19 +130,15 @@ export async function probeHardLinks(store: CheckpointStore): Promise<void> {
 async function save(
   dir: string,
   backup: Backup,
-  {
-    keep = Number.POSITIVE_INFINITY,
-    signal,
-    replacesUpTo,
-    onPruneError,
-  }: Partial<CheckpointSaveOptions>,
+  options: Partial<CheckpointSaveOptions>,
 ): Promise<boolean> {
+  const { keep = Number.POSITIVE_INFINITY, signal, replacesUpTo } = options;
   checkKeep(keep);
   await prepare(dir);
   const file = { temporary: temporaryName(), content: backup, signal };
   const verify = (path: string) => verifyBackup(contentOf(path));
   if (replacesUpTo === undefined) {
-    const retention = await retentionOf(filesOf(dir), backup, keep, onPruneError);
+    const retention = await retentionOf(filesOf(dir), backup, options);
     await saveBackup(systemHost, dir, { ...file, ...retention, verify });
     return true;
   }

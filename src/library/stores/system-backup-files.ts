@@ -5,11 +5,12 @@ import { checkNumber } from '../../core/base/check-options.ts';
 import { KontikiError } from '../../core/base/errors.ts';
 import { hasCode } from '../../core/base/files.ts';
 import { systemHost } from '../../core/base/system-host.ts';
+import type { OfHistory } from '../../core/members/histories.ts';
 import { isFromElsewhere } from '../../core/members/lineage.ts';
 import { UNKNOWN_CLUSTER } from '../../core/members/start/choose-backup.ts';
 import { sequenceOf } from '../../core/replica/backup-order.ts';
 import { describeBackups, type Retention } from '../../core/replica/backup-store.ts';
-import { type CatalogBackup, describeBackup } from '../node/backups/catalog.ts';
+import { type CatalogBackup, describeBackup, type PruneOptions } from '../node/backups/catalog.ts';
 import type { Backup } from '../node/backups/options.ts';
 import { pruneWarning } from '../node/backups/store-calls.ts';
 
@@ -36,26 +37,63 @@ export function checkKeep(keep: number): void {
 /** Chooses the name of a new backup, and says which older ones it may replace. */
 export async function retentionOf(
   files: BackupFiles,
-  backup: Backup,
-  keep: number,
-  onPruneError = (error: unknown) => process.emitWarning(pruneWarning(error)),
+  backup: Backup & OfHistory,
+  { keep = Number.POSITIVE_INFINITY, onPruneError = warnOfPruning, policy }: PruneOptions,
 ): Promise<Retention> {
   const name = freeName(await files.list(), backup.createdAt.getTime());
-  let hasWarned = false;
+  const describe = headerCache(files, onPruneError);
   const isOwn = async (id: string) => {
-    const found = await describeBackup(files.readHeader(id)).catch(error => {
-      // In a shared directory, the files of other users are forbidden or vanish.
-      if (hasWarned || error instanceof KontikiError || hasCode(error, 'EACCES', 'EPERM', 'ENOENT'))
-        return null;
-      hasWarned = true;
-      onPruneError(error);
-      return null;
-    });
-    return (
-      found?.cluster === backup.cluster && !isFromElsewhere(found.lineage, backup.lineage ?? null)
-    );
+    const found = await describe(id);
+    if (found?.cluster !== backup.cluster || found.history !== backup.history) return false;
+    return !isFromElsewhere(found.lineage, backup.lineage ?? null);
   };
-  return { name, keep, isBackup, isOwn, onPruneError };
+  const retention = { name, keep, isBackup, isOwn, onPruneError };
+  if (policy === undefined) return retention;
+  const describeAll = async (names: readonly string[]) => {
+    const all: CatalogBackup[] = [];
+    for (const id of names) all.push((await describe(id)) ?? unreadable(id));
+    return all;
+  };
+  return {
+    ...retention,
+    // No count says which backups are surplus, so a full volume loses only the oldest.
+    keep: Number.MAX_SAFE_INTEGER,
+    isHeld: async names => policy.isHeld(await describeAll(names)),
+    expired: async names =>
+      policy.expired(await describeAll(names.slice(0, names.indexOf(name) + 1))),
+  };
+}
+
+function warnOfPruning(error: unknown): void {
+  process.emitWarning(pruneWarning(error));
+}
+
+/** Reads each header once. Gives null for a file that can't be read, and reports the first unexpected reason. */
+function headerCache(
+  files: BackupFiles,
+  report: (error: unknown) => void,
+): (id: string) => Promise<CatalogBackup | null> {
+  const read = new Map<string, CatalogBackup | null>();
+  let hasReported = false;
+  const failed = (error: unknown) => {
+    // In a shared directory, the files of other users are forbidden or vanish.
+    const isExpected = error instanceof KontikiError || hasCode(error, 'EACCES', 'EPERM', 'ENOENT');
+    if (!hasReported && !isExpected) report(error);
+    hasReported ||= !isExpected;
+    return null;
+  };
+  return async id => {
+    if (!read.has(id))
+      read.set(
+        id,
+        await describeBackup(files.readHeader(id)).then(one => ({ ...one, id }), failed),
+      );
+    return read.get(id)!;
+  };
+}
+
+function unreadable(id: string): CatalogBackup {
+  return { id, cluster: UNKNOWN_CLUSTER, position: 0, time: 0, lineage: null };
 }
 
 export async function loadNewest(files: BackupFiles): Promise<AsyncIterable<Uint8Array> | null> {
@@ -80,7 +118,7 @@ export async function* newestFirst(files: BackupFiles): AsyncGenerator<CatalogBa
 async function describeFile(files: BackupFiles, id: string): Promise<CatalogBackup> {
   const found = await describeBackup(files.readHeader(id)).catch(error => {
     if (!(error instanceof KontikiError || files.isRefusal(error))) throw error;
-    return { cluster: UNKNOWN_CLUSTER, position: 0, lineage: null };
+    return unreadable(id);
   });
   return { ...found, id, time: timeOf(id) || 0 };
 }

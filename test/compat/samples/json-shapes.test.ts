@@ -452,6 +452,7 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
     JSON.stringify({
       log: { chain: 'log-1-2-a', mark: '3.b', changed: 4 },
     } satisfies Partial<BackupHeader>),
+    JSON.stringify({ history: 1, keepMs: 2, isTimed: true } satisfies Partial<BackupHeader>),
   ],
   'card of a named node': RESTORE_STATUSES.map(restore => encodeEmptyNodeStatus({ restore })),
   'automatic membership': [
@@ -492,6 +493,7 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
     JSON.stringify(parseLineage({ ...LINEAGE, time: 7, sequence: 8 })),
     JSON.stringify(parseLineage({ ...LINEAGE, isAutomatic: true, contests: [9] })),
     JSON.stringify(parseLineage({ ...LINEAGE, stop: { running: [1], applied: 9, lastWrite: 8 } })),
+    JSON.stringify(parseLineage({ ...LINEAGE, contests: [9], forkOf: 9 })),
   ],
   clients: [
     JSON.stringify({

@@ -26,6 +26,8 @@ const PHRASES = {
   shareBackups: ({ backups }) =>
     `set ${backups} on all of them, to a shared location or to copies with the same newest backup`,
   chooseBackup: words => `start all members with ${words.restoreFrom('NAME')}`,
+  restoreOtherHistory: words =>
+    `to keep another history, stop all members, move their data directories away, and start them with ${words.restoreFrom('HISTORY@LAST_INDEX')}`,
   allowEmptyOnce: ({ refuseEmpty }) => `start it once without ${refuseEmpty}`,
   markRehearsal: ({ rehearsal }) => `set ${rehearsal}`,
 } satisfies Record<string, Phrase>;
@@ -43,7 +45,7 @@ export type WordedAction =
       readonly node: number;
     }
   | {
-      readonly action: 'ignoreSuccessors' | 'ignoreOriginals' | 'ignoreForeign';
+      readonly action: 'ignoreSuccessors' | 'ignoreOriginals' | 'ignoreForeign' | 'ignoreHistories';
       readonly clusters: readonly number[];
     }
   /** `clusters`: all that have to be ignored; empty if that setting needs no change. */
@@ -73,6 +75,8 @@ export function wordedPhrase(one: WordedAction, words: Wording): string {
     case 'ignoreSuccessors':
     case 'ignoreOriginals':
       return `stop the ${one.action === 'ignoreSuccessors' ? 'newer' : 'older'} cluster, move its data directories away, and start all members with ${words.ignoreClusters(one.clusters)} in addition to any clusters that they ignore already`;
+    case 'ignoreHistories':
+      return `stop any clone, and restart the members one at a time with ${words.ignoreClusters(one.clusters)} in addition to any clusters that they ignore already`;
     case 'ignoreForeign':
       if (one.clusters.length === 0) return 'give it a backup location of its own';
       // A choice acts again once the cluster that was restored from it is ignored.

@@ -3,6 +3,7 @@
 
 import { majority } from '../../raft/quorum.ts';
 import { hasOpenContest, isIdleSinceRestore } from '../contest.ts';
+import { historyOf, type OfHistory } from '../histories.ts';
 import {
   addressesOf,
   boundedPredecessors,
@@ -21,10 +22,9 @@ import {
 /** The cluster of a backup that an operator has put there, or whose header is unreadable. */
 export const UNKNOWN_CLUSTER = 0;
 
-export interface StoredBackup {
+export interface StoredBackup extends OfHistory {
   /** The file name, or another name by which the operator chooses the backup. */
   readonly id: string;
-  readonly cluster: number;
   readonly position: number;
   /** Milliseconds since 1970. */
   readonly time: number;
@@ -66,7 +66,7 @@ export interface Candidate extends StoredBackup {
 
 /** `missing`: the backup that the operator has chosen is not there. `candidates` has each cluster's newest backup. */
 export interface NoChoice {
-  readonly why: 'foreign' | 'ambiguous' | 'contested' | 'missing';
+  readonly why: 'foreign' | 'ambiguous' | 'contested' | 'forked' | 'missing';
   readonly candidates: readonly Candidate[];
   /** The clusters to ignore for an empty start. None if that needs another location. */
   readonly toIgnore: readonly number[];
@@ -115,6 +115,9 @@ export function chooseBackup(content: LocationContent, declared: DeclaredCluster
     )
   )
     return undecided('contested', own);
+  const forks = content.records.filter(one => !ignoredClusters.includes(one.cluster));
+  const forked = own.flatMap(({ cluster }) => openFork(cluster, { backups, records: forks }, own));
+  if (forked.length > 0) return undecided('forked', forked);
   const last = withBackupWithoutLineage(lastClusters(own, declared), newest);
   if (last.length === 0)
     return own.length === 0
@@ -134,9 +137,27 @@ function backupsThatCount(
   { backups, records }: LocationContent,
   ignored: readonly number[],
 ): StoredBackup[] {
-  const left = backups.filter(one => !ignored.includes(one.cluster));
+  const left = backups.filter(
+    one => !ignored.includes(one.cluster) && !ignored.includes(historyOf(one)),
+  );
   const lineages = left.flatMap(one => one.lineage ?? []);
   return left.filter(one => !isIdleSinceRestore(one, records, lineages));
+}
+
+/** The newest backup of each history of the cluster, if it has several and no restore has chosen among them. */
+function openFork(
+  cluster: number,
+  { backups, records }: LocationContent,
+  own: readonly StoredBackup[],
+): StoredBackup[] {
+  const newest = newestOfEachHistory(backups.filter(one => one.cluster === cluster));
+  const recorded = records.filter(({ forkOf }) => forkOf === cluster).map(one => one.cluster);
+  if (new Set([...newest.map(historyOf), ...recorded]).size < 2) return [];
+  return own.some(next => newest.every(one => follows(next, one))) ? [] : newest;
+}
+
+export function newestOfEachHistory<B extends OfHistory>(backups: readonly B[]): B[] {
+  return [...new Map(backups.map(one => [historyOf(one), one])).values()];
 }
 
 /**
@@ -322,6 +343,11 @@ function predecessorsOf({ lineage }: StoredBackup): readonly Predecessor[] {
   return lineage?.predecessors ?? [];
 }
 
+function highestPosition(cluster: number, backups: readonly StoredBackup[]): number | undefined {
+  const newest = newestOfEachHistory(backups.filter(one => one.cluster === cluster));
+  return newest.length === 0 ? undefined : Math.max(...newest.map(({ position }) => position));
+}
+
 function chosen(
   backup: StoredBackup,
   { backups, records }: LocationContent,
@@ -329,8 +355,8 @@ function chosen(
 ): Extract<BackupChoice, ChosenBackup> {
   const { id, cluster, position, lineage } = backup;
   const newest = newestOfEachCluster(backups);
-  const replaced = [...newest.flatMap(one => one.lineage ?? []), ...records].filter(one =>
-    isOwn(one, declared),
+  const replaced = [...newest.flatMap(one => one.lineage ?? []), ...records].filter(
+    one => isOwn(one, declared) && !('forkOf' in one),
   );
   const all = [
     { cluster, position, addresses: addressesOf(lineage?.voters ?? []), backup: id },
@@ -341,7 +367,7 @@ function chosen(
     all.toSpliced(1, 0, ...unknown.map(one => ({ cluster: one.cluster }))),
   ).map(one => ({
     ...one,
-    newest: newest.find(other => other.cluster === one.cluster)?.position ?? one.newest ?? 0,
+    newest: highestPosition(one.cluster, backups) ?? one.newest ?? 0,
   }));
   // A rehearsal asks nobody: the running cluster would take its probes for requests to join.
   const replaces =

@@ -62,6 +62,8 @@ export function explainAlarm(alarm: Alarm, words: Wording): Explanation {
         ],
         words,
       );
+    case 'forked':
+      return explainFork(alarm, words);
     case 'lineageUnrecorded':
       return explain(
         `the backup location has no record that this cluster replaces an older one, so the old data would serve again if it came back: ${alarm.problem.replace(/\.$/, '')}`,
@@ -77,6 +79,25 @@ export function explainAlarm(alarm: Alarm, words: Wording): Explanation {
     default:
       return unreachable(alarm);
   }
+}
+
+function explainFork(
+  { history, rivals, forks }: Extract<Alarm, { code: 'forked' }>,
+  words: Wording,
+): Explanation {
+  const describe = (id: number) => {
+    const time = forks.find(({ cluster }) => cluster === id)?.time;
+    const origin = time === undefined ? 'the earlier one' : `since ${new Date(time).toISOString()}`;
+    return `${words.clusterName(id)} (${origin})`;
+  };
+  return explain(
+    `the backup location has several histories of this cluster, because its disks were cloned or rolled back. This node has the history ${describe(history)}, and may lack writes of ${rivals.map(describe).join(' and ')}. No backup is deleted or restored until you choose one; \`kontiki backup log\` shows their ranges`,
+    [
+      { when: 'keepThisData', action: 'ignoreHistories', clusters: rivals },
+      { action: 'restoreOtherHistory' },
+    ],
+    words,
+  );
 }
 
 export function recoveredAgainText(peer: NodeId, words: Wording): string {

@@ -4,6 +4,7 @@ import { type Advice, type Explanation, explain } from '../../base/advice/advice
 import type { Wording } from '../../base/advice/wording.ts';
 import { escapeControls } from '../../base/escape.ts';
 import { IMPORT } from '../../members/empty-node-status.ts';
+import { historyOf } from '../../members/histories.ts';
 import type { Lineage } from '../../members/lineage.ts';
 import type { RestoreWait } from '../../members/notices.ts';
 import type { NoChoice, StoredBackup } from '../../members/start/choose-backup.ts';
@@ -70,6 +71,8 @@ const UNDECIDED = {
     'the backup location holds backups of several clusters that could be this one, or of a copy of it',
   contested:
     'the backup location records that a copy of this cluster was restored while the original was running',
+  forked:
+    'the backup location has several histories of this cluster, because its disks were cloned or rolled back',
   missing: 'the chosen backup is not in the backup location',
 };
 
@@ -81,6 +84,7 @@ function explainUndecided({ why, candidates, toIgnore }: NoChoice, words: Wordin
     describeBackup(one, [
       ...(one.hasOtherToken ? [`with another ${words.token}`] : []),
       ...(why === 'contested' ? [originOf(one, words)] : []),
+      ...(why === 'forked' ? [`history ${words.clusterName(historyOf(one))}`] : []),
       ...(one.toIgnore.length > 0
         ? [`restored before, so it also needs ${words.ignoreClusters(one.toIgnore)}`]
         : []),
@@ -93,7 +97,7 @@ function explainUndecided({ why, candidates, toIgnore }: NoChoice, words: Wordin
   const isHidden = why === 'missing' && candidates.some(one => one.hidesOlder);
   const problem = isHidden ? `the ${ONLY_NEWEST}` : UNDECIDED[why];
   return explain(
-    `all initial members are empty, and ${problem}. The newest backup of each cluster: ${listed.join('; ') || 'none'}`,
+    `all initial members are empty, and ${problem}. The newest backup of each ${why === 'forked' ? 'history' : 'cluster'}: ${listed.join('; ') || 'none'}`,
     advice,
     words,
   );

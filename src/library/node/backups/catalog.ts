@@ -3,12 +3,26 @@
 
 import type { StoredBackup } from '../../../core/members/start/choose-backup.ts';
 import type { LineageRecords } from '../../../core/replica/backup-location.ts';
-import { type BackupBytes, type BackupHeader, BackupReader } from './format.ts';
+import { type BackupBytes, type BackupHeader, BackupReader, type ScheduleStamp } from './format.ts';
 import type { ChainLink } from './log/chain.ts';
-import type { BackupStore } from './options.ts';
+import type { BackupSaveOptions, BackupStore } from './options.ts';
 
-export interface CatalogBackup extends StoredBackup {
+export interface CatalogBackup extends StoredBackup, ScheduleStamp {
   readonly log?: ChainLink;
+}
+
+/** The backups come oldest first. */
+export interface RetentionPolicy {
+  /** Whether nothing may be removed, not even from a full volume. */
+  isHeld(backups: readonly CatalogBackup[]): Promise<boolean>;
+  /** The names of the backups to remove. The last one has just been saved. */
+  expired(backups: readonly CatalogBackup[]): Promise<string[]>;
+}
+
+/** The options of a save that only a directory or a bucket reads. They are not public. */
+export interface PruneOptions extends Partial<Pick<BackupSaveOptions, 'keep' | 'onPruneError'>> {
+  /** Takes the place of `keep`. */
+  readonly policy?: RetentionPolicy | undefined;
 }
 
 /** The files of the stored log (log/chain.ts). */
@@ -30,6 +44,7 @@ export interface Catalog extends LineageRecords {
   /** Reads only as many headers as the caller takes. */
   newestFirst(signal: AbortSignal): AsyncIterable<CatalogBackup>;
   segments(signal: AbortSignal): SegmentFiles;
+  removeRecord(cluster: number, signal: AbortSignal): Promise<void>;
   /** A store whose load() returns this backup. */
   only(id: string): Pick<BackupStore, 'load'>;
 }
@@ -45,7 +60,16 @@ export function backupId({ cluster, index }: Pick<BackupHeader, 'cluster' | 'ind
 /** Reads only the header. */
 export async function describeBackup(bytes: BackupBytes): Promise<CatalogBackup> {
   const reader = new BackupReader(bytes);
-  const { cluster, index, time, lineage = null, log } = await reader.header();
+  const {
+    cluster,
+    index,
+    time,
+    lineage = null,
+    log,
+    history,
+    keepMs,
+    isTimed,
+  } = await reader.header();
   await reader.close();
   return {
     id: backupId({ cluster, index }),
@@ -54,5 +78,8 @@ export async function describeBackup(bytes: BackupBytes): Promise<CatalogBackup>
     time,
     lineage,
     ...(log && { log }),
+    ...(history !== undefined && { history }),
+    ...(keepMs !== undefined && { keepMs }),
+    ...(isTimed && { isTimed }),
   };
 }

@@ -19,10 +19,18 @@ import { ByteWriter } from '../../../core/wire/bytes.ts';
 import { crc32c } from '../../../core/wire/crc32c.ts';
 import { ByteQueue } from '../machine/machine-image.ts';
 import { compress, decompress } from './compression.ts';
-import { type ChainLink, parseLink } from './log/chain.ts';
+import { type ChainLink, parseChain, parseLink } from './log/chain.ts';
+
+/** The schedule under which a backup was made. Absent without one, and before 0.10. The property names are stored. */
+export interface ScheduleStamp {
+  /** The length of `keep` periods. */
+  readonly keepMs?: number;
+  /** The backup was due, and so counts towards `keep`. */
+  readonly isTimed?: true;
+}
 
 /** The property names are stored. */
-export interface BackupHeader {
+export interface BackupHeader extends ScheduleStamp {
   readonly cluster: number;
   readonly index: LogIndex;
   /** No fencing token above this one had been given out. */
@@ -37,6 +45,8 @@ export interface BackupHeader {
   readonly lineage?: Lineage;
   /** The stored log that continues this backup. Only in version 2. */
   readonly log?: ChainLink;
+  /** The id that the cluster's history has taken at a fork (core/members/histories.ts). */
+  readonly history?: number;
 }
 
 /** The bytes of a backup, whole or as a stream. */
@@ -136,6 +146,11 @@ export class BackupReader {
     return `${this.#crc.toString(16).padStart(8, '0')}-${this.#bytes}`;
   }
 
+  /** The number of bytes that have been read. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
   async header(): Promise<BackupHeader> {
     try {
       await this.#readVersion();
@@ -229,12 +244,12 @@ export class BackupReader {
 /** Reads the whole backup, and throws if it is damaged. */
 export async function verifyBackup(
   content: BackupBytes,
-): Promise<BackupHeader & { readonly checksum: string }> {
+): Promise<BackupHeader & { readonly checksum: string; readonly bytes: number }> {
   const reader = new BackupReader(content);
   const header = await reader.header();
   if (reader.hasJournal) await reader.journal();
   for await (const _ of reader.image());
-  return { ...header, checksum: reader.checksum };
+  return { ...header, checksum: reader.checksum, bytes: reader.bytes };
 }
 
 async function* piecesOf(content: BackupBytes): AsyncGenerator<Uint8Array, void> {
@@ -260,6 +275,8 @@ function parseHeader(bytes: Uint8Array): BackupHeader & { readonly journalBytes:
     const { cluster, index, token, time, generation, formats, service, journalBytes = 0 } = fields;
     const lineage = parseLineage(fields.lineage);
     const log = parseLink(fields.log);
+    // A member of 0.9 records the history only in the name of the chain.
+    const history = fields.history ?? parseChain(log?.chain ?? '')?.history;
     const more = generation === undefined ? {} : { generation, formats };
     const header = { cluster, index, token, time, journalBytes, ...more };
     const isCount = (value: number) => Number.isSafeInteger(value) && value >= 0;
@@ -268,6 +285,9 @@ function parseHeader(bytes: Uint8Array): BackupHeader & { readonly journalBytes:
         ...header,
         ...(typeof service === 'string' && { service }),
         ...(lineage && { lineage }),
+        ...(isCount(history) && { history }),
+        ...(isCount(fields.keepMs) && { keepMs: fields.keepMs }),
+        ...(fields.isTimed === true && { isTimed: true }),
         ...(log && { log }),
       };
   } catch {

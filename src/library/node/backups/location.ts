@@ -32,7 +32,7 @@ const RESTORED_NAMES: readonly string[] = [
 ];
 
 /** Needed to restore a point of the stored log, but not to list it. */
-interface ReplayParts extends Pick<ReplayContext, 'log'> {
+interface ReplayParts extends Pick<ReplayContext, 'log' | 'verifiesAll'> {
   readonly replayable: Replayable | undefined;
 }
 
@@ -70,8 +70,14 @@ function locationOf(
     | undefined;
   const contextOf = (limit: TimeLimit): ReplayContext => {
     if (replay?.replayable === undefined) throw otherFormError(true);
-    const { replayable, log } = replay;
-    return { stored: new StoredLog(store, limit), replayable, log, clock };
+    const { replayable, log, verifiesAll } = replay;
+    return {
+      stored: new StoredLog(store, limit, { clock, log }),
+      replayable,
+      log,
+      verifiesAll,
+      clock,
+    };
   };
   const limited = async <T>(signal: AbortSignal, read: (limit: TimeLimit) => Promise<T>) => {
     const limit = new TimeLimit(clock, timeoutMs, signal);
@@ -99,14 +105,14 @@ function locationOf(
     });
   const verifyPoint = async (id: string, limit: TimeLimit) => {
     const plan = await planReplay({ ...parseTarget(id)!, extra: 0 }, contextOf(limit));
-    const { backup, index, time } = plan;
+    const { source, backup, index, time } = plan;
     const { checksum } = await verifyBackup(await load(backup.id, limit));
     planned = { id, plan, checksum };
     // The original of a rehearsal keeps writing, so its members would never agree on the end of the log.
     const isMoving = rehearsal === true && id !== restoreFrom;
     return {
       checksum: isMoving ? checksum : `${checksum}-${index}`,
-      name: `the backup ${backup.id} and its log up to ${describePoint(backup.cluster, index, time)}`,
+      name: `the backup ${backup.id} and its log up to ${describePoint(source, index, time)}`,
     };
   };
   return {

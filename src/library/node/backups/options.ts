@@ -57,7 +57,7 @@ export interface BackupSettings {
   readonly cron?: string;
   /** The time zone of `cron`. Default `UTC`. */
   readonly timeZone?: string;
-  /** The number of backups to keep. Default 7. */
+  /** The number of timed backups to keep. In a directory or bucket, other backups expire after as many periods. Default 7. */
   readonly keep?: number;
   /**
    * Also stores each write within seconds, so that a restore loses nearly nothing and can go to any time. Needs
@@ -70,7 +70,7 @@ export interface BackupSettings {
   readonly restore?: boolean;
   /** The backup to restore in place of the newest, by its file name, or a point of a continuous backup as `CLUSTER@TIME` or `CLUSTER@INDEX`. It acts once. With joinCluster(), `KONTIKI_RESTORE_FROM` overrides it. */
   readonly restoreFrom?: string | undefined;
-  /** The ids of clusters whose backups do not count, and which have replaced nothing. */
+  /** The ids of clusters, or of the histories of a cluster, whose backups do not count, and which have replaced nothing. */
   readonly ignoreClusters?: readonly number[];
   /** This cluster is a test of a restore or recovery, so it replaces nothing, makes no timed backups, and contacts only `peers`. It runs no jobs, unless `runJobs: true` is given. With joinCluster(), `KONTIKI_REHEARSAL=true` sets it too. Default false. */
   readonly rehearsal?: boolean;

@@ -2,6 +2,7 @@
 
 import { invalid } from '../../../core/base/check-options.ts';
 import type { Clock } from '../../../core/base/clock.ts';
+import type { PruneOptions } from './catalog.ts';
 import { BACKUP_TIMEOUT_MS, BACKUPS_KEPT, type Backup, type BackupSettings } from './options.ts';
 import { saveWhole } from './store-calls.ts';
 import { TimeLimit } from './time-limit.ts';
@@ -14,11 +15,11 @@ export async function saveToStore(
   { store, keep = BACKUPS_KEPT, timeoutMs = BACKUP_TIMEOUT_MS }: BackupSettings,
   clock: Clock,
   signal: AbortSignal,
-  onPruneError?: (error: unknown) => void,
+  pruning: Omit<PruneOptions, 'keep'> = {},
 ): Promise<void> {
   const limit = new TimeLimit(clock, timeoutMs, signal);
   try {
-    const options = { keep, signal: limit.signal, onPruneError };
+    const options = { keep, signal: limit.signal, ...pruning };
     await saveWhole(backup, limit, async watched => void (await store.save(watched, options)));
   } finally {
     limit.end();

@@ -9,8 +9,8 @@ import type { LogIndex } from '../../../core/raft/types.ts';
 import type { NodeReplica } from '../../../core/replica/replica.ts';
 import type { AnyStateMachine } from '../machine/state-machine.ts';
 import type { TypedMachine } from '../machine/typed-machine.ts';
-import { writeBackup, writeCompressedBackup } from './format.ts';
-import { linkOf } from './log/current-chain.ts';
+import { type ScheduleStamp, writeBackup, writeCompressedBackup } from './format.ts';
+import { historyIn, linkOf } from './log/current-chain.ts';
 import type { Backup, BackupCallOptions } from './options.ts';
 
 export interface BackupHost {
@@ -20,9 +20,10 @@ export interface BackupHost {
   /** A linearizable read. */
   read<T>(query: () => T, options: BackupCallOptions): Promise<T>;
   warn(text: string): void;
+  readonly stamp?: ScheduleStamp | undefined;
 }
 
-type CaptureHost = Pick<BackupHost, 'machine' | 'replica' | 'clock'>;
+type CaptureHost = Pick<BackupHost, 'machine' | 'replica' | 'clock' | 'stamp'>;
 
 /** The errors of a read that mean that no quorum answers. */
 const NO_QUORUM: readonly ErrorCode[] = ['NO_LEADER', 'NOT_LEADER', 'LEADER_CHANGED', 'TIMEOUT'];
@@ -79,12 +80,13 @@ function hasState({ machine, replica }: BackupHost): boolean {
   return machine.applied.index > 0 && !raft.lacksState && !isComing;
 }
 
-function capture({ machine, replica, clock }: CaptureHost, isCurrent: boolean): Backup {
+function capture({ machine, replica, clock, stamp }: CaptureHost, isCurrent: boolean): Backup {
   const image = machine.snapshot();
   const { index } = image.last;
   const { cluster, lineage } = replica.membership;
   const time = Math.floor(wallOf(clock));
   const log = linkOf(machine, cluster, replica.driver.id);
+  const history = historyIn(machine, cluster);
   // A database in memory may run in virtual time, which would not wait for the thread pool.
   const isSqliteFile = machine.state.description.sqlUsage !== null && machine.backend?.isOnDisk;
   const isCompressed = log !== null || (isSqliteFile && machine.tables.supports('logBackups'));
@@ -96,6 +98,8 @@ function capture({ machine, replica, clock }: CaptureHost, isCurrent: boolean): 
     time,
     ...(lineage && { lineage: { ...lineage, index } }),
     ...(log && { log }),
+    ...(history !== undefined && { history }),
+    ...stamp,
   };
   let isTaken = false;
   return {
@@ -104,6 +108,7 @@ function capture({ machine, replica, clock }: CaptureHost, isCurrent: boolean): 
     createdAt: new Date(time),
     isCurrent,
     lineage: header.lineage,
+    ...(history !== undefined && { history }),
     [Symbol.asyncIterator]() {
       if (isTaken) throw alreadyReadError();
       isTaken = true;

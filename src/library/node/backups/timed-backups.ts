@@ -1,7 +1,7 @@
 // Timed backups. The leader makes each one, and then writes its time to a replicated map, so that the schedule carries
 // on across restarts and leader changes, and a backup that was missed meanwhile is made up for.
 
-import { type Clock, type Timer, wallOf } from '../../../core/base/clock.ts';
+import { type Timer, wallOf } from '../../../core/base/clock.ts';
 import { messageOf } from '../../../core/base/errors.ts';
 import type { Log } from '../../../core/base/log.ts';
 import type { ServiceStatus } from '../../../core/base/member-status.ts';
@@ -14,32 +14,26 @@ import {
 } from '../../../core/replica/backup-policy.ts';
 import type { MapTable } from '../../../shared/coordination/maps/map-table.ts';
 import { localProblem } from '../../../shared/health/problems.ts';
+import type { ScheduleStamp } from './format.ts';
 import { LAST_BACKUP } from './last-backup.ts';
+import type { LogUploader } from './log/uploader.ts';
 import { BACKUP_TIMEOUT_MS, type Backup, type BackupSettings } from './options.ts';
+import { Pruner, type PrunerHost } from './pruner.ts';
 import { saveToStore } from './save.ts';
 import { pruneWarning } from './store-calls.ts';
 
 /** The key under which a restored or recovered cluster notes its id with its first backup. It inherits the time. */
 const BACKED_UP_CLUSTER = 'cluster';
 
-export interface TimedBackupsHost {
-  readonly clock: Clock;
+export interface TimedBackupsHost extends PrunerHost {
   readonly maps: Pick<MapTable, 'get'>;
   readonly log: Log;
-  /** Reports a failure, even when there is no logger. */
-  failed(text: string): void;
   isLeader(): boolean;
   /** Resolves once the local state has everything that was committed. */
   catchUp(): Promise<unknown>;
-  backup(): Promise<Backup>;
-  lineage(): Lineage | undefined;
+  backup(stamp: ScheduleStamp): Promise<Backup>;
   /** Null without continuous backup. */
-  uploader(): {
-    readonly needsBackup: boolean;
-    beforeBackup(): Promise<void>;
-    backupSaved(backup: Backup): void;
-    prune(): void;
-  } | null;
+  uploader(): LogUploader | null;
   /** Sets an entry of the map LAST_BACKUP. */
   record(key: string, value: number): Promise<void>;
 }
@@ -50,6 +44,8 @@ export interface BackupCounts {
   /** Seconds since 1970; 0 before the first timed backup. */
   readonly lastBackupTime: number;
   readonly backupOverdueSeconds: number;
+  /** Seconds since 1970; 0 before this node has stored or found a segment. */
+  readonly lastSegmentTime: number;
 }
 
 const CHECK_MS = 500;
@@ -60,6 +56,7 @@ export class TimedBackups {
   readonly #settings: BackupSettings;
   readonly #dueAfter: BackupTimes;
   readonly #stopped = new AbortController();
+  readonly #pruner: Pruner;
   #timer: Timer | null = null;
   /** Null in a rehearsal, and before begin(). */
   #beganAt: number | null = null;
@@ -76,6 +73,12 @@ export class TimedBackups {
     this.#host = host;
     this.#settings = settings;
     this.#dueAfter = dueAfter;
+    this.#pruner = new Pruner(host, settings, dueAfter, this.#stopped.signal);
+  }
+
+  /** For a backup that is not due. */
+  get stamp(): ScheduleStamp {
+    return { keepMs: this.#pruner.keepMs };
   }
 
   get counts(): BackupCounts {
@@ -84,6 +87,7 @@ export class TimedBackups {
       backupsFailed: this.#failed,
       lastBackupTime: this.#last / 1000,
       backupOverdueSeconds: Math.floor(this.#overdueMs / 1000),
+      lastSegmentTime: (this.#host.uploader()?.lastSegmentAt ?? 0) / 1000,
     };
   }
 
@@ -136,6 +140,10 @@ export class TimedBackups {
   get #isWanted(): boolean {
     if (this.#host.uploader()?.needsBackup) return true;
     if (this.#ownLast === 0 && this.#lacksFirstBackup) return true;
+    return this.#isScheduled;
+  }
+
+  get #isScheduled(): boolean {
     const last = this.#last;
     return last === 0 || isBackupDue(last, wallOf(this.#host.clock), this.#dueAfter);
   }
@@ -166,11 +174,16 @@ export class TimedBackups {
     if (!this.#isDue) return;
     const uploader = host.uploader();
     if (uploader !== null) await uploader.beforeBackup();
-    const backup = await host.backup();
-    await saveToStore(backup, this.#settings, host.clock, this.#stopped.signal, error =>
-      host.failed(pruneWarning(error)),
-    );
+    const backup = await host.backup({
+      ...this.stamp,
+      ...(this.#isScheduled && { isTimed: true }),
+    });
+    await saveToStore(backup, this.#settings, host.clock, this.#stopped.signal, {
+      onPruneError: error => host.failed(pruneWarning(error)),
+      policy: this.#pruner,
+    });
     uploader?.backupSaved(backup);
+    this.#pruner.pruneLog();
     this.#saved += 1;
     this.#retries = 0;
     this.#ownLast = backup.createdAt.getTime();
@@ -185,7 +198,7 @@ export class TimedBackups {
     if (this.#stopped.signal.aborted) return;
     const ms = retryDelayMs(this.#retries++, wallOf(this.#host.clock), this.#dueAfter);
     this.#failed += 1;
-    this.#host.uploader()?.prune();
+    this.#pruner.pruneLog();
     this.#failure = { detail: `a timed backup failed: ${messageOf(error)}`, after: this.#last };
     this.#host.failed(
       `a timed backup failed, and is retried in ${Math.ceil(ms / 1000)} s: ${messageOf(error)}`,

@@ -44,6 +44,11 @@ const METRICS = {
     'backup_overdue_seconds',
     'The time for which a timed backup has been due, once that is over half of `backups.timeoutMs`; otherwise 0.',
   ],
+  lastSegmentTime: [
+    'gauge',
+    'last_segment_timestamp_seconds',
+    'The time of the last segment of the continuous backup that this node has stored or found, in seconds since 1970; 0 if none is known. Take the highest of all nodes.',
+  ],
   lastBackupTime: [
     'gauge',
     'last_backup_timestamp_seconds',
@@ -119,6 +124,7 @@ const NO_BACKUPS: BackupCounts = {
   backups: 0,
   backupsFailed: 0,
   lastBackupTime: 0,
+  lastSegmentTime: 0,
   backupOverdueSeconds: 0,
 };
 

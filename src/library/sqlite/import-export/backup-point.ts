@@ -35,16 +35,14 @@ export async function* imageAt(
   const { store, at, logger = WARNINGS, signal = new AbortController().signal } = point;
   const limit = new TimeLimit(systemClock, NO_LIMIT_MS, signal);
   try {
-    const [stored, log] = [new StoredLog(store, limit), logTo(logger)];
+    const log = logTo(logger);
+    const stored = new StoredLog(store, limit, { clock: systemClock, log });
     const context = { stored, log, clock: systemClock, replayable: sqliteReplay(() => directory) };
     const target = await targetIn(stored, 'the target', at instanceof Date ? at.toJSON() : at);
     const plan = await planReplay(target, context);
-    const { backup, time, partOfLast } = plan;
+    const { source, backup, time, partOfLast } = plan;
     const index = partOfLast > 0 ? plan.index - 1 : plan.index;
-    log(
-      'info',
-      `exporting ${describePoint(backup.cluster, index, time, partOfLast)} from ${backup.id}`,
-    );
+    log('info', `exporting ${describePoint(source, index, time, partOfLast)} from ${backup.id}`);
     const reader = await stored.openBackup(backup.id);
     try {
       await reader.header();

@@ -1,8 +1,12 @@
 // A cluster with continuous backup into a directory, whose uploads can fail or hang.
 
-import { mkdirSync, readdirSync, rmSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { type BackupSettings, backupDirectory } from '../../../../src/library/entry/index.ts';
+import {
+  type BackupSettings,
+  backupDirectory,
+  type DirectoryStore,
+} from '../../../../src/library/entry/index.ts';
 import { CATALOGS } from '../../../../src/library/node/backups/catalog.ts';
 import { exportDatabase } from '../../../../src/library/sqlite/index.ts';
 import { sqlite } from '../../../../src/library/sqlite/native.ts';
@@ -10,17 +14,21 @@ import { until } from '../../../support/process-wait.ts';
 import { DatabaseCluster } from '../database.ts';
 
 export class BackedUpCluster extends DatabaseCluster {
-  readonly location = join(this.root, 'backups');
-  readonly store = backupDirectory(this.location);
+  readonly location: string;
+  readonly store: DirectoryStore;
   readonly ids: number[];
   settings: Partial<BackupSettings> = {};
+  /** The id with which point() names the history after a fork. */
+  history: string | undefined;
   /** `unanswered`: the segment is stored, and the call fails. */
   uploads: 'work' | 'fail' | 'unanswered' | 'hang' = 'work';
 
-  constructor(ids = [1], options = {}) {
+  constructor(ids = [1], options = {}, location?: string) {
     super(options, ids);
     this.ids = ids;
-    mkdirSync(this.location);
+    this.location = location ?? join(this.root, 'backups');
+    this.store = backupDirectory(this.location);
+    mkdirSync(this.location, { recursive: true });
     const catalog = CATALOGS.get(this.store.load)!;
     const { segments } = catalog;
     catalog.segments = signal => ({
@@ -66,7 +74,7 @@ export class BackedUpCluster extends DatabaseCluster {
   async point(id = 1): Promise<string> {
     const { appliedIndex } = this.node(id).report().raft;
     const backups = await CATALOGS.get(this.store.load)!.list(new AbortController().signal);
-    return `${backups.at(-1)?.cluster}@${appliedIndex}`;
+    return `${this.history ?? backups.at(-1)?.cluster}@${appliedIndex}`;
   }
 
   /** Waits until an export reaches the target. */
@@ -90,6 +98,48 @@ export class BackedUpCluster extends DatabaseCluster {
   async kill(...ids: number[]): Promise<void> {
     await Promise.all(ids.map(id => this.node(id).kill()));
     for (const id of ids) this.nodes.delete(id);
+  }
+
+  /** Another cluster with copies of the disks and the same location. The nodes must be stopped. */
+  clone(): BackedUpCluster {
+    const clone = new BackedUpCluster(this.ids, {}, this.location);
+    clone.settings = this.settings;
+    clone.copyDisksOf(this);
+    return clone;
+  }
+
+  copyDisksOf(other: BackedUpCluster): void {
+    for (const id of this.ids) {
+      rmSync(this.directory(id), { recursive: true, force: true });
+      cpSync(other.directory(id), this.directory(id), { recursive: true });
+    }
+  }
+
+  /** The alarms of all nodes that say that there are two clusters or histories. */
+  get alarm(): string {
+    const problems = [...this.nodes.values()].flatMap(node => node.report().problems ?? []);
+    return problems.flatMap(({ name, detail }) => (name === 'TWO_CLUSTERS' ? detail : [])).join();
+  }
+
+  /** Waits for the alarm of a fork, and reads the local history and the ids to ignore from it. */
+  async fork(): Promise<{ own: string; ignoreClusters: number[] }> {
+    const pattern = /has the history (\d+).*?ignoreClusters: (\[.*?\])/;
+    const [, own, ids] = await until(
+      'the alarm',
+      () => pattern.exec(this.alarm) ?? undefined,
+      90_000,
+    );
+    return { own: own!, ignoreClusters: JSON.parse(ids!) };
+  }
+
+  /** Starts all nodes empty, and resolves to the reason why they wait for a choice of a history. */
+  async waitForChoice(): Promise<string> {
+    this.loseDisks();
+    await Promise.all(this.ids.map(id => this.start(id)));
+    const reason = () => /several histories.*/.exec(this.node(1).report().waitsFor ?? '')?.[0];
+    const text = await until('the nodes wait', reason, 60_000);
+    await this.stop();
+    return text;
   }
 
   loseDisks(ids = this.ids): void {

@@ -12,6 +12,7 @@ import {
 import { dirname, join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import type * as present from '../../../../src/library/entry/index.ts';
+import { CATALOGS } from '../../../../src/library/node/backups/catalog.ts';
 import {
   decodeSegment,
   encodeSegment,
@@ -202,8 +203,11 @@ describe.skipIf(!hasSqlite())('continuous backup', { timeout: 120_000 }, () => {
     cluster.settings = {};
     await cluster.withBackup(() => cluster.restart(1));
     await cluster.logged(/has entries that this cluster lacks/);
+    const [, history] = /as the history (\d+)/.exec(await cluster.logged(/as the history/))!;
     await cluster.write(insert(4));
-    expect(await exported(cluster)).toEqual([1, ...Array(20).fill(3), 4]);
+    await expect(exported(cluster)).rejects.toThrow(/ambiguous/);
+    const rows = await cluster.exported(`${history}@${new Date().toISOString()}`, ROWS);
+    expect(rows).toEqual([1, ...Array(20).fill(3), 4]);
   });
 
   test('other row counts and another SQLite are reported, and repair() causes a full backup', async () => {
@@ -240,6 +244,47 @@ describe.skipIf(!hasSqlite())('continuous backup', { timeout: 120_000 }, () => {
     await cluster.stop();
     expect(await cluster.exported(new Date(base + 3000), ROWS)).toEqual([1]);
     expect(await cluster.exported(new Date(base + 5000), ROWS)).toEqual([1, 5, 2]);
+  });
+
+  test('an export warns how far before its time the log ends, and repeats a read that fails', async () => {
+    const cluster = await started();
+    await cluster.write(insert(1));
+    await cluster.stop();
+    const catalog = CATALOGS.get(cluster.store.load)!;
+    const { segments } = catalog;
+    let failures = 4;
+    catalog.segments = signal => ({
+      ...segments(signal),
+      read: (...file) =>
+        failures-- > 0 ? Promise.reject(new Error('SlowDown')) : segments(signal).read(...file),
+    });
+    expect(await cluster.exported(new Date(), ROWS)).toEqual([1]);
+    await cluster.logged(/SlowDown. The read is repeated/);
+    await cluster.logged(/the stored log ends at \d+@\d+ \(20.*, \d+ s before the target/);
+  });
+
+  test('a restore downloads each segment once, apart from those at its target', async () => {
+    const cluster = await started();
+    for (let n = 0; n < 8; n++) {
+      await cluster.write(insert(n));
+      await cluster.restart(1);
+    }
+    const metric = () => 1000 * cluster.node(1).metrics().lastSegmentTime;
+    expect(await until('the leader has found the log', metric)).toBeLessThanOrEqual(Date.now());
+    await cluster.stop();
+    const catalog = CATALOGS.get(cluster.store.load)!;
+    const { segments } = catalog;
+    const stored = cluster.files('.klog');
+    const read: string[] = [];
+    catalog.segments = signal => ({
+      ...segments(signal),
+      read(chain, name) {
+        read.push(`${chain}/${name}`);
+        return segments(signal).read(chain, name);
+      },
+    });
+    expect(await restored(cluster)).toHaveLength(8);
+    expect(read.filter(name => stored.includes(name))).toHaveLength(stored.length + 2);
   });
 
   test('segments expire with their backup, and free pages cost nothing', async () => {

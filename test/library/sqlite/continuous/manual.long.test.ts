@@ -70,7 +70,17 @@ test.skipIf(!hasSqlite() || !hasProgram('minio'))(
       onTestFinished(() => program.kill());
       return program;
     };
-    const [find, exportBefore, listRanges, moveAway, restore, ...untried] = commands;
+    const [
+      find,
+      exportBefore,
+      _backUpNow,
+      listRanges,
+      moveAway,
+      restore,
+      drill,
+      listBackups,
+      ...untried
+    ] = commands;
     expect(untried).toEqual([]);
     const values = async (sql: string) =>
       ((await ask(server, `db.values('${sql}')`)) as number[][]).flat();
@@ -110,6 +120,18 @@ test.skipIf(!hasSqlite() || !hasProgram('minio'))(
     server = start(restore, `${cluster}@${afterMistake}`);
     expect(await values('SELECT id FROM seats')).toEqual([4]);
     await server.says(new RegExp(`its log up to ${cluster}@\\d+ \\(20`));
+    await ask(server, 'node.backup().then(backup => store.save(backup))');
+    const present = await ask(server, 'node.cluster');
+    const listing = start(listBackups);
+    expect(await listing.ended()).toMatch(
+      new RegExp(`kbackup\\t.*\\t${present}\\t.*\\t\\d+\\tok,chosen`),
+    );
+    expect(listing.log).toContain(`The present cluster is ${present}`);
+    await server.kill();
+
+    rmSync(join(sandbox.folder, 'data'), { recursive: true });
+    server = start(drill, `${cluster}@${afterMistake}`);
+    expect(await values('SELECT id FROM seats')).toEqual([4]);
     await server.kill();
   },
   240_000,

@@ -1,5 +1,8 @@
-// Seeded writes and faults. Each restore and export must give the rows that a plain Map had at that point.
+// Seeded writes and faults. Each restore and export must give the rows that a plain Map had at that point, no
+// backup within the window may be deleted, and only a clone or a rollback of the disks may raise an alarm.
 
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { seededRandom } from '../../../../src/verify/testing/virtual-clock.ts';
@@ -24,10 +27,13 @@ class Run {
   readonly random: () => number;
   /** The points that must be restorable. */
   readonly points: Point[] = [];
+  /** Every full backup that the location has had. The run is shorter than a period, so all must stay. */
+  readonly backups = new Set<string>();
   rows = new Map<number, number>();
 
   constructor(seed: number) {
     this.random = seededRandom(seed);
+    this.cluster.settings = { keep: 2 };
   }
 
   pick<T>(items: readonly T[]): T {
@@ -73,11 +79,47 @@ class Run {
     const { cluster } = this;
     cluster.loseDisks();
     // An earlier target stays in the settings, and must not act again.
-    if (restoreFrom !== undefined) cluster.settings = { restoreFrom };
+    if (restoreFrom !== undefined) cluster.settings = { ...cluster.settings, restoreFrom };
+    cluster.history = undefined;
     await cluster.withBackup(() => cluster.startAll());
     const rows = await cluster.db(this.pick(cluster.ids)).values<[number, number]>(ROWS);
     expect(allowed.map(point => flat(point.rows))).toContainEqual(rows.flat());
     this.rows = new Map(rows);
+  }
+
+  /** Expects the alarm of a fork, and that empty nodes wait. Then keeps the cluster's history, by either setting. */
+  async chooseHistory(): Promise<void> {
+    const { cluster } = this;
+    const { own, ignoreClusters } = await cluster.fork();
+    cluster.history = own;
+    await this.write();
+    await cluster.stop();
+    const last = this.points.at(-1)!;
+    await cluster.waitForChoice();
+    if (this.random() < 0.5) return this.restore([last], this.pick(last.targets));
+    const ignored = [...(cluster.settings.ignoreClusters ?? []), ...ignoreClusters];
+    cluster.settings = { ...cluster.settings, ignoreClusters: ignored };
+    await this.restore([last]);
+  }
+
+  checkLocation(): void {
+    const files = this.cluster.files('.kbackup');
+    expect(files).toEqual(expect.arrayContaining([...this.backups]));
+    for (const name of files) this.backups.add(name);
+  }
+
+  /** A target from before a fork may be refused. It then means the earlier history, which the refusal names first. */
+  unambiguous(target: string): Promise<string> {
+    return this.cluster.exported(target, 'SELECT 1').then(
+      () => target,
+      error => /is ambiguous.*?history: (\S+)/.exec(error.message)?.[1] ?? Promise.reject(error),
+    );
+  }
+
+  async expectRows({ rows }: Point, target: string): Promise<void> {
+    expect(await this.cluster.exported(await this.unambiguous(target), ROWS), target).toEqual(
+      flat(rows),
+    );
   }
 }
 
@@ -120,9 +162,41 @@ const FAULTS: Record<string, (run: Run, cluster: BackedUpCluster) => Promise<unk
   async restoreToPoint(run, cluster) {
     await cluster.stop();
     const point = run.pick(run.points);
-    await run.restore([point], run.pick(point.targets));
+    await run.restore([point], await run.unambiguous(run.pick(point.targets)));
   },
 };
+
+const FORKS: typeof FAULTS = {
+  async cloneOfDisks(run, cluster) {
+    await cluster.stop();
+    const clone = cluster.clone();
+    await cluster.startAll();
+    await run.write();
+    await cluster.stored(run.points.at(-1)!.targets[0]);
+    await clone.withBackup(() => clone.startAll());
+    await clone.write('UPDATE t SET n = -1; INSERT INTO t VALUES (-1)');
+    await clone.stop();
+    await run.chooseHistory();
+  },
+  async rollbackOfDisks(run, cluster) {
+    await cluster.stop();
+    const snapshot = cluster.clone();
+    const rows = new Map(run.rows);
+    await cluster.startAll();
+    await run.write();
+    await cluster.stop();
+    cluster.copyDisksOf(snapshot);
+    run.rows = rows;
+    await cluster.withBackup(() => cluster.startAll());
+    await run.chooseHistory();
+  },
+};
+
+/** The alarm follows such a record within seconds, so the test need not wait to see that none will come. */
+function forkRecordsIn({ location }: BackedUpCluster): number {
+  const names = readdirSync(location).filter(name => /^\.lineage-\d+\.json$/.test(name));
+  return names.filter(name => readFileSync(join(location, name), 'utf8').includes('forkOf')).length;
+}
 
 const chosen = process.env['KONTIKI_SEED'];
 const seeds = chosen
@@ -136,19 +210,26 @@ test.skipIf(!hasSqlite()).each(seeds)(
     const { cluster } = run;
     await cluster.withBackup(() => cluster.startAll());
     await cluster.write('CREATE TABLE t (n)');
-    for (const faults = new Set(Object.values(FAULTS)); faults.size > 0; ) {
+    let forkCount = 0;
+    const forks = new Set(Object.values(FORKS));
+    for (const faults = new Set([...Object.values(FAULTS), ...forks]); faults.size > 0; ) {
       const fault = run.pick([...faults]);
       faults.delete(fault);
       await run.write();
+      run.checkLocation();
       await fault(run, cluster);
+      expect(cluster.alarm, fault.name).toBe('');
+      if (forks.has(fault)) forkCount += 1;
+      expect(forkRecordsIn(cluster), fault.name).toBe(forkCount);
     }
     await run.write();
     await cluster.stop();
+    run.checkLocation();
+    expect(forkRecordsIn(cluster)).toBe(forkCount);
     for (let i = 0; i < 16; i++) {
-      const { targets, rows } = run.pick(run.points);
-      const target = run.pick(targets);
-      expect(await cluster.exported(target, ROWS), target).toEqual(flat(rows));
+      const point = run.pick(run.points);
+      await run.expectRows(point, run.pick(point.targets));
     }
   },
-  240_000,
+  400_000,
 );

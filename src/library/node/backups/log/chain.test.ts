@@ -1,8 +1,10 @@
 import { expect, test } from 'vitest';
+import { historyOf } from '../../../../core/members/histories.ts';
 import {
   chainName,
   expiredUpTo,
   markName,
+  parseChain,
   parseLink,
   parseSegment,
   pathFrom,
@@ -92,4 +94,12 @@ test("a backup's link is a stored format, and can name no other folder", () => {
     { changed: '4' },
   ])
     expect(parseLink({ ...link, ...wrong })).toBeNull();
+});
+
+test('the id of a history, and its place in the name of a chain, are stored formats', () => {
+  const history = Number.MAX_SAFE_INTEGER;
+  expect(chainName(1, 2, 71, history)).toBe('log-1-2-2gosa7pa2gv0001z');
+  expect(parseChain('log-1-2-2gosa7pa2gv0001z')).toMatchObject({ cluster: 1, start: 2, history });
+  expect(parseChain(chainName(1, 2, history))?.history).toBeUndefined();
+  expect(historyOf({ cluster: 1 })).toBe(6004799503160660);
 });

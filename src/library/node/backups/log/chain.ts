@@ -2,7 +2,10 @@
 // backups that name it (docs/adr/0043). This file has the stored names, and the pure decisions that need only those.
 //
 //     log-CLUSTER-START-RANDOM/LAST-AFTER-PREVIOUS_MARK-MARK-TIME.klog
+//
+// After a fork, RANDOM has 16 characters, and begins with the id of the history. 0.9 reads such names too.
 
+import type { OfHistory } from '../../../../core/members/histories.ts';
 import type { LogIndex, Mark } from '../../../../core/raft/types.ts';
 
 /** An entry of one history: its index, and the leadership mark under which it was written. */
@@ -28,16 +31,43 @@ export interface Segment {
   readonly time: number;
 }
 
-const CHAIN = /^log-(\d{1,16})-(\d{1,16})-[0-9a-z]{1,16}$/;
+const CHAIN = /^log-(\d{1,16})-(\d{1,16})-([0-9a-z]{1,16})$/;
 const SEGMENT = /^(\d{16})-(\d{1,16})-([0-9a-z.]+)-([0-9a-z.]+)-(\d{1,15})\.klog$/;
 
-export function chainName(cluster: number, start: LogIndex, random: number): string {
-  return `log-${cluster}-${start}-${random.toString(36)}`;
+/** The digits of a 53-bit number in base 36. */
+const ID_CHARS = 11;
+const FORKED_CHARS = 16;
+
+export function chainName(
+  cluster: number,
+  start: LogIndex,
+  random: number,
+  history?: number,
+): string {
+  const digits = (id: number) => id.toString(36).padStart(ID_CHARS, '0');
+  const end =
+    history === undefined
+      ? random.toString(36)
+      : digits(history) + digits(random).slice(ID_CHARS - FORKED_CHARS);
+  return `log-${cluster}-${start}-${end}`;
 }
 
-export function parseChain(name: string): { cluster: number; start: LogIndex } | null {
-  const match = CHAIN.exec(name);
-  return match && { cluster: Number(match[1]), start: Number(match[2]) };
+export interface ParsedChain extends OfHistory {
+  readonly start: LogIndex;
+  /** Names the chain in a target, if 0.9 has stored two histories under one id. */
+  readonly id: number;
+}
+
+export function parseChain(name: string): ParsedChain | null {
+  const [, cluster, start, end] = CHAIN.exec(name) ?? [];
+  if (end === undefined) return null;
+  const isForked = end.length === FORKED_CHARS;
+  return {
+    cluster: Number(cluster),
+    start: Number(start),
+    id: Number.parseInt(end.slice(1 - ID_CHARS), 36),
+    history: isForked ? Number.parseInt(end.slice(0, ID_CHARS), 36) : undefined,
+  };
 }
 
 export function parseLink(value: unknown): ChainLink | null {
@@ -49,6 +79,8 @@ export function parseLink(value: unknown): ChainLink | null {
 export function markName(mark: Mark | undefined): string {
   return mark === undefined ? '0' : `${mark.term}.${mark.value.toString(36)}`;
 }
+
+export const NO_MARK: string = markName(undefined);
 
 /** Sorts directly before the names of the segments that end at this index. */
 export function sortKey(index: LogIndex): string {
@@ -102,6 +134,16 @@ export function pathFrom(start: LogPoint, stored: readonly Segment[]): Path {
     end = last;
   }
   return { segments, end, problem: null };
+}
+
+/** The mark of an entry in a backup or its segments; undefined if they lack the entry. */
+export function markAt(
+  index: LogIndex,
+  { position, log }: LinkedBackup,
+  segments: readonly Segment[],
+): string | undefined {
+  if (index <= position) return index === position ? log?.mark : undefined;
+  return segments.find(({ after, last }) => after.index < index && index <= last.index)?.last.mark;
 }
 
 export interface LinkedBackup {

@@ -13,13 +13,24 @@ export const CHAIN_KEY = 'log';
 
 type Machine = TypedMachine<AnyStateMachine>;
 
+export function recordedChain({ maps }: Pick<Machine, 'maps'>): string {
+  return maps.get(LAST_BACKUP.map, CHAIN_KEY)?.slice(1, -1) ?? '';
+}
+
+/** The id that the cluster's history has taken at its last fork; undefined if there was none. */
+export function historyIn(machine: Pick<Machine, 'maps'>, cluster: number): number | undefined {
+  const chain = parseChain(recordedChain(machine));
+  return chain?.cluster === cluster ? chain.history : undefined;
+}
+
 /** Null if there is none, or if a replay would not give this state: after a restore, recovery, repair or skipped entry. */
 export function currentChain(
-  { maps, tables, applied }: Machine,
+  machine: Machine,
   cluster: number,
   skipped: readonly LogIndex[] = [],
 ): string | null {
-  const name = maps.get(LAST_BACKUP.map, CHAIN_KEY)?.slice(1, -1) ?? '';
+  const { tables, applied } = machine;
+  const name = recordedChain(machine);
   const chain = parseChain(name);
   if (chain?.cluster !== cluster) return null;
   const breaks = [tables.comparison.repair?.index ?? 0, ...skipped];

@@ -2,6 +2,7 @@
 
 import { invalid } from '../../../../core/base/check-options.ts';
 import { jsonCodec } from '../../../../core/base/json-codec.ts';
+import { historyOf, sourceOf } from '../../../../core/members/histories.ts';
 import { UNKNOWN_CLUSTER } from '../../../../core/members/start/choose-backup.ts';
 import type { Entry, LogIndex } from '../../../../core/raft/types.ts';
 import { ApplyBatch } from '../../../../core/replica/driver/apply/apply-batch.ts';
@@ -13,7 +14,8 @@ import { REPLIES } from '../../machine/reply.ts';
 import { WRITE_LOCK } from '../../transactions/transaction-table.ts';
 import { FREE_LOCK, mayCommit, stepLock, type WriteLock } from '../../transactions/write-lock.ts';
 import type { CatalogBackup } from '../catalog.ts';
-import type { Path } from './chain.ts';
+import { markAt, type Path } from './chain.ts';
+import { chainIdOf } from './choose-history.ts';
 import { type Replayable, transactionCommandOf } from './replayable.ts';
 import type { StoredLog } from './stored-log.ts';
 import { checkTarget, parseTarget, type Target } from './target.ts';
@@ -21,6 +23,8 @@ import { checkTarget, parseTarget, type Target } from './target.ts';
 /** Every index from the backup to the end of the path can be restored. */
 export interface Range extends Path {
   readonly backup: CatalogBackup;
+  /** The id with which a target means this range, and no other history. */
+  readonly source: number;
 }
 
 export interface LoggedStatement {
@@ -38,16 +42,32 @@ export async function rangesIn(stored: StoredLog, since = 0): Promise<Range[]> {
   const backups = (await stored.backups()).filter(one => one.cluster !== UNKNOWN_CLUSTER);
   const ranges: Range[] = [];
   for (const [i, backup] of backups.entries()) {
-    const { cluster, position, log } = backup;
-    if (backups.slice(i + 1).some(one => one.cluster === cluster && one.time <= since)) continue;
+    const { position, log } = backup;
+    const later = backups.slice(i + 1).filter(one => historyOf(one) === historyOf(backup));
+    if (later.some(({ time }) => time <= since)) continue;
     const covers = (range: Range) =>
       range.backup.log?.chain === log?.chain &&
       range.backup.position <= position &&
       position <= range.end.index;
     if (log === undefined || !ranges.some(covers))
-      ranges.push({ backup, ...(await stored.pathAfter(backup)) });
+      ranges.push({
+        backup,
+        source: sourceOf(backup, backups),
+        ...(await stored.pathAfter(backup)),
+      });
   }
-  return ranges;
+  return ranges.map(range =>
+    ranges.some(other => conflicts(range, other))
+      ? { ...range, source: chainIdOf(range.backup)! }
+      : range,
+  );
+}
+
+/** Whether two ranges with one id have different entries at one index. */
+function conflicts(a: Range, b: Range): boolean {
+  const index = Math.min(a.end.index, b.end.index);
+  const [one, other] = [a, b].map(({ backup, segments }) => markAt(index, backup, segments));
+  return a.source === b.source && one !== undefined && other !== undefined && one !== other;
 }
 
 /** For an export, which replaces nothing: the cluster may be left out if the location has only one. */

@@ -1,10 +1,14 @@
-// Turns a target into a backup, verified segments and an index. A time becomes an index only here.
+// Turns a target into a backup, segments and an index. A time becomes an index only here. Only the segments near the
+// target are read, because the replay downloads and verifies all of them.
 
 import { type Clock, wallOf } from '../../../../core/base/clock.ts';
 import { KontikiError } from '../../../../core/base/errors.ts';
+import { historyOf, sourceOf } from '../../../../core/members/histories.ts';
 import type { LogIndex } from '../../../../core/raft/types.ts';
+import { SKEW_MS_MAX } from '../../../../core/replica/backup-policy.ts';
 import type { CatalogBackup } from '../catalog.ts';
 import type { Segment } from './chain.ts';
+import { backupsBefore, checkOneChain, checkOneHistory, isNamedBy } from './choose-history.ts';
 import { lastTimeIn, type Replayable, timesIn } from './replayable.ts';
 import type { SegmentContent } from './segment-format.ts';
 import type { StoredLog } from './stored-log.ts';
@@ -14,23 +18,31 @@ export interface ReplayContext {
   readonly stored: StoredLog;
   readonly replayable: Replayable;
   readonly clock: Clock;
+  /** The plan reads every segment, because no replay follows. */
+  readonly verifiesAll?: boolean | undefined;
   log(level: 'info' | 'warn', text: string): void;
 }
 
-interface Reached {
+export interface Reached {
   index: LogIndex;
   /** The time of the last transaction up to `index`, or of the backup. */
   time: number;
 }
 
 export interface ReplayPlan extends Readonly<Reached> {
+  /** The id by which a target names the plan's history. */
+  readonly source: number;
   readonly backup: CatalogBackup;
+  /** The next backup of that history. */
+  readonly next: CatalogBackup | undefined;
   readonly segments: readonly Segment[];
   /** The number of transactions to apply of the entry at `index`; 0 for all. */
   readonly partOfLast: number;
 }
 
 const PROGRESS_MS = 5000;
+/** The plan stops at the target, so segments that are read ahead are downloaded in vain. */
+const PLAN_READS_AT_ONCE = 2;
 
 /** Returns a function that logs its text at most every few seconds. */
 export function progressLog({ clock, log }: ReplayContext): (text: string) => void {
@@ -44,10 +56,10 @@ export function progressLog({ clock, log }: ReplayContext): (text: string) => vo
 
 /** The newest backup from before the target. */
 export function backupFor(
-  { cluster, by, value }: Target,
+  target: Target,
   backups: readonly CatalogBackup[],
 ): CatalogBackup | undefined {
-  return backups.findLast(one => one.cluster === cluster && one[by] <= value);
+  return backupsBefore(target, backups).at(-1);
 }
 
 /** Throws INVALID_STATE, with the point that can be reached, if the location lacks a part of the way. */
@@ -55,22 +67,22 @@ export async function planReplay(target: Target, context: ReplayContext): Promis
   const { cluster, by, value, extra } = target;
   if (by === 'time' && value > wallOf(context.clock))
     throw unreachable(`${new Date(value).toISOString()} is in the future. Check its time zone.`);
-  const backups = (await context.stored.backups()).filter(one => one.cluster === cluster);
-  const backup = backupFor(target, backups);
-  if (backup === undefined) throw noBackupError(cluster, backups[0]);
-  const next = backups[backups.indexOf(backup) + 1];
+  const backups = await context.stored.backups();
+  const before = backupsBefore(target, backups);
+  const backup = before.at(-1);
+  if (backup === undefined) throw noBackupError(cluster, backups);
+  checkOneHistory(target, before);
   const path = await context.stored.pathAfter(backup);
+  await checkOneChain(target, before, path, context.stored);
+  const source = cluster === backup.cluster ? sourceOf(backup, backups) : cluster;
+  const next = backups
+    .slice(backups.indexOf(backup) + 1)
+    .find(one => historyOf(one) === historyOf(backup));
   const reached = { index: backup.position, time: backup.time };
-  const stop = (why: string) => {
-    const later = next ? ` The next backup is ${next.id}.` : '';
-    return unreachable(
-      `${why.replace(/\.$/, '')}. The last point that can be reached is ${describePoint(cluster, reached.index, reached.time)}: choose it as the target to accept the loss of later writes.${later}`,
-    );
-  };
+  const stop = (why: string) => stoppedError(why, { source, next }, reached);
   const last = extra > 0 ? { ...target, value: value + 1 } : target;
   const isFound = await follow(last, { backup, ...path }, reached, context).catch(error => {
-    const isDamage = error instanceof KontikiError && error.code === 'STORAGE_CORRUPT';
-    throw isDamage ? stop(error.text) : error;
+    throw isDamage(error) ? stop(error.text) : error;
   });
   if (!isFound) {
     if (path.problem !== null) throw stop(`in ${backup.log!.chain}, ${path.problem}`);
@@ -78,24 +90,68 @@ export async function planReplay(target: Target, context: ReplayContext): Promis
     const hasGap = next !== undefined && (next.log?.changed ?? next.position) > path.end.index;
     if (by === 'position' || hasGap || backup.log === undefined)
       throw stop('the stored log ends before the target');
+    if (next === undefined) context.log('warn', endsEarlyText(source, reached, value));
   }
   const isNeeded = ({ after }: Segment) => Math.max(after.index, backup.position) < reached.index;
-  return { ...reached, backup, segments: path.segments.filter(isNeeded), partOfLast: extra };
+  return {
+    ...reached,
+    source,
+    backup,
+    next,
+    segments: path.segments.filter(isNeeded),
+    partOfLast: extra,
+  };
+}
+
+export function isDamage(error: unknown): error is KontikiError {
+  return error instanceof KontikiError && error.code === 'STORAGE_CORRUPT';
+}
+
+export function stoppedError(
+  why: string,
+  { source, next }: Pick<ReplayPlan, 'source' | 'next'>,
+  { index, time }: Reached,
+): KontikiError {
+  const later = next ? ` The next backup is ${next.id}.` : '';
+  return unreachable(
+    `${why.replace(/\.$/, '')}. The last point that can be reached is ${describePoint(source, index, time)}: choose it as the target to accept the loss of later writes.${later}`,
+  );
+}
+
+function endsEarlyText(source: number, { index, time }: Reached, target: number): string {
+  const seconds = Math.max(0, Math.ceil((target - time) / 1000));
+  return `the stored log ends at ${describePoint(source, index, time)}, ${seconds} s before the target. If the database was not idle in that time, its later writes are not backed up, and the result lacks them.`;
+}
+
+/** The number of segments that precede the target by their names. The clocks of the nodes may differ a little. */
+function skippedCount({ by, value }: Target, segments: readonly Segment[]): number {
+  const isNear = ({ last, time }: Segment) =>
+    by === 'time' ? time > value - SKEW_MS_MAX : last.index >= value;
+  const near = segments.findIndex(isNear);
+  return Math.max(0, (near < 0 ? segments.length : near) - 1);
 }
 
 /** Moves `reached` towards the target. Resolves to false if the segments end first. */
 async function follow(
-  { by, value }: Target,
+  target: Target,
   { backup, segments }: Pick<ReplayPlan, 'backup' | 'segments'>,
   reached: Reached,
   context: ReplayContext,
 ): Promise<boolean> {
+  const { by, value } = target;
   if (by === 'position' && value === reached.index) return true;
-  const { stored, replayable } = context;
+  const { stored, replayable, verifiesAll } = context;
+  const skipped = verifiesAll === true ? 0 : skippedCount(target, segments);
+  const before = segments[skipped - 1];
+  if (before !== undefined) Object.assign(reached, { index: before.last.index, time: before.time });
   const advance = by === 'time' ? advanceToTime : advanceToIndex;
   const progress = progressLog(context);
   let count = 0;
-  for await (const content of stored.read(backup.log?.chain ?? '', segments)) {
+  for await (const content of stored.read(
+    backup.log?.chain ?? '',
+    segments.slice(skipped),
+    verifiesAll ? undefined : PLAN_READS_AT_ONCE,
+  )) {
     const entries = content.entries.filter(({ index }) => index > reached.index);
     if (advance(reached, value, { ...content, entries }, replayable)) return true;
     progress(`verifying the stored log: ${++count} of at most ${segments.length} segments`);
@@ -131,11 +187,12 @@ function advanceToTime(
   return false;
 }
 
-function noBackupError(cluster: number, oldest: CatalogBackup | undefined): KontikiError {
+function noBackupError(cluster: number, backups: readonly CatalogBackup[]): KontikiError {
+  const oldest = backups.find(one => isNamedBy(cluster, one));
   return unreachable(
     oldest === undefined
       ? `the location has no backup of the cluster ${cluster}. \`kontiki backup log\` lists its clusters.`
-      : `the target precedes the oldest backup. The first point that can be reached is ${describePoint(cluster, oldest.position, oldest.time)}.`,
+      : `the target precedes the oldest backup. The first point that can be reached is ${describePoint(cluster === oldest.cluster ? sourceOf(oldest, backups) : cluster, oldest.position, oldest.time)}.`,
   );
 }
 

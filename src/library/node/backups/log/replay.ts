@@ -9,7 +9,13 @@ import { runsAlone } from '../../machine/envelope.ts';
 import { REPLIES } from '../../machine/reply.ts';
 import type { AnyStateMachine } from '../../machine/state-machine.ts';
 import { TypedMachine } from '../../machine/typed-machine.ts';
-import { progressLog, type ReplayContext, type ReplayPlan } from './replay-plan.ts';
+import {
+  isDamage,
+  progressLog,
+  type ReplayContext,
+  type ReplayPlan,
+  stoppedError,
+} from './replay-plan.ts';
 import { withFirstTransactions } from './replayable.ts';
 import { targetName } from './target.ts';
 
@@ -38,7 +44,12 @@ export async function* replayedImage(
     const failures: unknown[] = [];
     await machine.load(error => failures.push(error));
     await machine.restore({ term: 1, index: plan.backup.position }, image);
-    await applySegments(machine, plan, context);
+    await applySegments(machine, plan, context).catch(error => {
+      if (!isDamage(error)) throw error;
+      const { index } = machine.applied;
+      const { time } = plan.segments.find(({ last }) => last.index === index) ?? plan.backup;
+      throw stoppedError(error.text, plan, { index, time });
+    });
     if (failures.length > 0) throw failures[0];
     yield* machine.snapshot().content();
   } finally {
@@ -48,7 +59,7 @@ export async function* replayedImage(
 
 async function applySegments(
   machine: Machine,
-  { backup, segments, index, partOfLast }: ReplayPlan,
+  { source, backup, segments, index, partOfLast }: ReplayPlan,
   context: ReplayContext,
 ): Promise<void> {
   const { stored, replayable, log } = context;
@@ -68,7 +79,7 @@ async function applySegments(
       await applyBatch(machine, batch, context).catch(error => {
         if (!(error instanceof KontikiError) || error.code !== 'MACHINE_FAILED') throw error;
         const at = machine.changedIndex;
-        const text = `the entry ${at} can't be replayed: ${messageOf(error.cause ?? error).replace(/\.$/, '')}. Use a release of Node with ${engine}, or choose the target ${targetName(backup.cluster, at - 1)}.`;
+        const text = `the entry ${at} can't be replayed: ${messageOf(error.cause ?? error).replace(/\.$/, '')}. Use a release of Node with ${engine}, or choose the target ${targetName(source, at - 1)}.`;
         throw new KontikiError('MACHINE_FAILED', 'not-applied', text, { cause: error });
       });
       const done = machine.applied.index - backup.position;

@@ -4,6 +4,7 @@ import { wrongValue } from '../../../../core/base/check-options.ts';
 import type { LogIndex } from '../../../../core/raft/types.ts';
 
 export interface Target {
+  /** The id of a cluster, or of one of its histories (choose-history.ts). */
   readonly cluster: number;
   readonly by: 'position' | 'time';
   /** An index, or milliseconds since 1970. */
@@ -17,6 +18,12 @@ const TIME = /^(\d{4}-\d\d-\d\d)T\d\d:\d\d(:\d\d(\.\d{1,3})?)?(Z|[+-]\d\d:\d\d)$
 
 export function targetName(cluster: number, index: LogIndex, extra = 0): string {
   return `${cluster}@${index}${extra > 0 ? `+${extra}` : ''}`;
+}
+
+export function targetText({ cluster, by, value, extra }: Target): string {
+  return by === 'time'
+    ? `${cluster}@${new Date(value).toISOString()}`
+    : targetName(cluster, value, extra);
 }
 
 /** NaN for an invalid time. */

@@ -1,5 +1,6 @@
 // Continuous backup: the leader stores the applied entries as segments of the cluster's chain. If it can't continue that
 // chain without a gap, it begins another and requests a full backup. No write waits for any of this.
+// If the location has entries that the cluster lacks, the new chain also begins a new history (core/members/histories.ts).
 
 import {
   type Clock,
@@ -20,13 +21,15 @@ import { localProblem } from '../../../../shared/health/problems.ts';
 import { isSuspect } from '../../consistency/verdict/comparison-table.ts';
 import type { AnyStateMachine } from '../../machine/state-machine.ts';
 import type { TypedMachine } from '../../machine/typed-machine.ts';
-import { BACKUP_TIMEOUT_MS, type Backup, type BackupSettings } from '../options.ts';
-import { NO_LIMIT_MS, TimeLimit } from '../time-limit.ts';
-import { chainName, type LogPoint, markName } from './chain.ts';
-import { findChainEnd } from './chain-end.ts';
-import { CHAIN_KEY, currentChain } from './current-chain.ts';
+import type { Backup, BackupSettings } from '../options.ts';
+import { chainName, type LogPoint } from './chain.ts';
+import { ChainCheck } from './chain-check.ts';
+import { type Survey, surveyChain } from './chain-end.ts';
+import { CHAIN_KEY, currentChain, recordedChain } from './current-chain.ts';
+import { recordForks } from './fork-record.ts';
+import { OwnHistory } from './own-history.ts';
 import { lastTimeIn } from './replayable.ts';
-import { StoredLog } from './stored-log.ts';
+import { logUser, type StoredLog, type UseLog } from './stored-log.ts';
 import { UploadQueue } from './upload-queue.ts';
 
 export interface UploaderHost {
@@ -51,14 +54,18 @@ const RETRY_MS = { first: 1000, max: 15_000 };
 const SLOW_MS = 10_000;
 /** An upload is repeated if it takes SLOW_MS longer than at this rate. Each failure doubles that limit. */
 const BYTES_PER_MS_MIN = 64;
-const CHECK_EVERY_MS = 300_000;
 /** The longest delay of close(), and of a full backup. */
 const WAIT_MS = 5000;
 const BACKUP_UNFINISHED = 'the full backup that they need is not finished';
 
+const LACKS_ENTRIES = 'the stored log has entries that this cluster lacks';
+
 export class LogUploader {
+  /** The time of the last segment that this node has stored or found as the leader; 0 before that. */
+  lastSegmentAt = 0;
   readonly #host: UploaderHost;
-  readonly #settings: BackupSettings;
+  readonly #own: OwnHistory;
+  readonly #withLog: UseLog;
   readonly #stopped = new AbortController();
   #timer: Timer | null = null;
   #queue: UploadQueue | null = null;
@@ -69,8 +76,11 @@ export class LogUploader {
   #failure: { readonly text: string; readonly count: number } | null = null;
   #openedAt = 0;
   #dueAt = 0;
-  #checkAt = 0;
-  #isPruning = false;
+  #check: ChainCheck | null = null;
+  /** Set when the chain needs a closer look: the stored points that this node had not applied. */
+  #doubted: readonly LogPoint[] | null = null;
+  /** The history whose record this node has written or found. A cluster's first history has none. */
+  #recordedHistory: number | undefined;
   #hasReadBack = false;
   #hasLoggedFormat = false;
   /** The time at which close() gives up. */
@@ -78,7 +88,8 @@ export class LogUploader {
 
   constructor(host: UploaderHost, settings: BackupSettings) {
     this.#host = host;
-    this.#settings = settings;
+    this.#own = new OwnHistory(host.machine, host.replica);
+    this.#withLog = logUser(host.clock, settings, this.#stopped.signal);
   }
 
   get needsBackup(): boolean {
@@ -119,19 +130,13 @@ export class LogUploader {
   backupSaved({ index }: Backup): void {
     if (index < (this.#backupFrom ?? 0)) return;
     this.#backupFrom = null;
-    this.#checkAt = 0;
-    this.prune();
+    this.#check?.checkWholeSoon();
   }
 
-  /** Also called after a failed backup, which may have removed older ones to make room. */
-  prune(): void {
-    if (this.#isPruning || !this.#isSupported) return;
-    this.#isPruning = true;
-    this.#withLog(log => log.prune(this.#host.replica.membership.cluster))
-      .catch(error => this.#report(`expired segments could not be removed: ${messageOf(error)}`))
-      .finally(() => {
-        this.#isPruning = false;
-      });
+  /** Has the next step look at the chain again. `lacked` are stored points that this node has not applied. */
+  doubt(lacked: readonly LogPoint[]): void {
+    this.#doubted = lacked;
+    this.#queue = null;
   }
 
   /**
@@ -176,7 +181,7 @@ export class LogUploader {
   #tick(): void {
     const { clock, replica } = this.#host;
     if (!replica.driver.isLeader) {
-      this.#queue = this.#failure = null;
+      this.#queue = this.#failure = this.#doubted = null;
       return;
     }
     if (!this.#isSupported) return this.#logFormat();
@@ -185,8 +190,7 @@ export class LogUploader {
     const isDue = clock.now() >= this.#dueAt || (queue?.fillsSegment && this.#failure === null);
     const hasWork = queue === null || queue.hasChanges || queue.fillsSegment || this.#failure;
     if (isDue && hasWork) void this.#run();
-    if (queue !== null && !this.needsBackup && clock.now() >= this.#checkAt)
-      void this.#check(queue);
+    if (queue !== null && !this.needsBackup) this.#check?.tick();
   }
 
   #logFormat(): void {
@@ -205,6 +209,10 @@ export class LogUploader {
     const flush = async (signal: AbortSignal) => {
       await this.#step?.done;
       if (!signal.aborted) await this.#run();
+      if (replica.driver.isLeader && this.#queue !== null && this.#failure === null) {
+        await this.#check?.checkEnd();
+        if (this.#queue === null && !signal.aborted) await this.#run();
+      }
       while (this.needsBackup && !this.#failure && replica.driver.isLeader && !signal.aborted)
         await pause(clock, TICK_MS / 5);
       return true;
@@ -232,47 +240,95 @@ export class LogUploader {
   }
 
   async #advance(log: StoredLog): Promise<void> {
-    const { replica, catchUp } = this.#host;
     this.collect();
-    if (this.#queue === null && (await this.#resume(log)) !== null && replica.driver.isLeader) {
-      // The chain may only be ahead of a new leader's state.
-      await catchUp();
-      const why = await this.#resume(log);
-      if (why !== null) await this.#beginChain(why);
-    }
+    if (this.#queue === null) await this.#resumeOrBegin(log);
     const queue = this.#queue;
     if (queue?.hasChanges || queue?.fillsSegment) await this.#upload(queue);
+    const { history } = this.#own;
+    if (history === this.#recordedHistory || !this.#host.replica.driver.isLeader) return;
+    await this.#recordForks(log);
+    this.#recordedHistory = history;
   }
 
-  /** Creates the queue for the cluster's chain. Resolves to the reason if that chain can't be continued. */
-  async #resume(log: StoredLog): Promise<string | null> {
-    const [chain, { lineage }] = [this.#chain, this.#host.replica.membership];
-    if (chain === null || !lineage) return 'no stored log leads to the present state';
-    const end = await findChainEnd(log, chain, lineage);
+  async #resumeOrBegin(log: StoredLog): Promise<void> {
+    const { machine, replica, catchUp } = this.#host;
+    if (this.#resume(this.#chain, await this.#survey(log)) === null) return;
+    if (!replica.driver.isLeader) return;
+    // The chain may only be ahead of a new leader's state.
+    await catchUp();
+    const recorded = recordedChain(machine);
+    const survey = await this.#survey(log);
+    // Another node may have stored more meanwhile, which must not pass for a fork.
+    await catchUp();
+    if (recordedChain(machine) !== recorded) return;
+    const isFork = survey.points.some(point => this.#own.lacks(point));
+    const why = isFork ? LACKS_ENTRIES : this.#resume(this.#chain, survey);
+    if (why !== null) await this.#beginChain(why, isFork);
+  }
+
+  async #survey(log: StoredLog): Promise<Survey> {
+    const { machine, replica } = this.#host;
+    const { lineage } = replica.membership;
+    const chain = this.#chain;
+    if (!lineage || (chain === null && !replica.driver.isLeader))
+      return { end: 'no stored log leads to the present state', points: [] };
+    const near = this.#doubted === null ? machine.applied.index : 0;
+    const { end, points } = await surveyChain(log, { chain, own: this.#own, lineage, near });
+    return { end, points: [...points, ...(this.#doubted ?? [])] };
+  }
+
+  /** Creates the queue for the cluster's chain. Returns the reason if that chain can't be continued. */
+  #resume(chain: string | null, { end, points }: Survey): string | null {
     if (typeof end === 'string') return end;
-    if (!this.#hasApplied(end.backup) || !this.#hasApplied(end.last))
-      return 'the stored log has entries that this cluster lacks';
+    const own = this.#own;
+    const isOwn = own.hasApplied(end.backup) && own.hasApplied(end.last);
+    if (chain === null || !isOwn || points.some(point => own.lacks(point)))
+      return "the stored log can't be matched with this cluster's entries";
+    this.lastSegmentAt = Math.max(this.lastSegmentAt, end.time);
     this.#open(chain, end.last, null);
     return this.#queue === null ? `the entries after ${end.last.index} are compacted` : null;
   }
 
-  async #beginChain(why: string): Promise<void> {
+  async #beginChain(why: string, isFork: boolean): Promise<void> {
     const { machine, replica, random, record, log } = this.#host;
     if (isSuspect(machine.tables.comparison, replica.driver.id))
       throw new Error("the leader's state needs a repair");
     const { index } = machine.applied;
-    const chain = chainName(replica.membership.cluster, index, randomId(random));
+    const history = isFork ? randomId(random) : this.#own.history;
+    const chain = chainName(replica.membership.cluster, index, randomId(random), history);
     await record(CHAIN_KEY, chain);
-    this.#open(chain, { index, mark: this.#markAt(index) }, machine.applied.index);
+    this.#open(chain, { index, mark: this.#own.markAt(index) }, machine.applied.index);
     log('info', `continuous backup begins ${chain} with a full backup, because ${why}`);
+    if (isFork)
+      this.#report(
+        `the backup location has entries that this cluster lacks, so its disks were cloned or rolled back. It continues as the history ${history}, and reports TWO_CLUSTERS until you choose one.`,
+      );
   }
 
   #open(chain: string, stored: LogPoint, backupFrom: LogIndex | null): void {
-    this.#queue = new UploadQueue(chain, stored);
+    const { clock, replica } = this.#host;
+    const queue = new UploadQueue(chain, stored);
+    const host = {
+      clock,
+      own: this.#own,
+      useLog: this.#withLog,
+      lineage: () => replica.membership.lineage!,
+      recordForks: (log: StoredLog) => this.#recordForks(log),
+      doubt: (lacked: readonly LogPoint[]) => {
+        if (this.#queue === queue) this.doubt(lacked);
+      },
+    };
+    this.#queue = queue;
+    this.#check = new ChainCheck(host, queue);
     this.#backupFrom = backupFrom;
-    this.#openedAt = this.#host.clock.now();
-    this.#checkAt = this.#openedAt + CHECK_EVERY_MS;
+    this.#doubted = null;
+    this.#openedAt = clock.now();
     this.collect();
+  }
+
+  #recordForks(log: StoredLog): Promise<void> {
+    const { clock, replica } = this.#host;
+    return recordForks(log, replica.membership.lineage!, this.#own.history, wallOf(clock));
   }
 
   async #upload(queue: UploadQueue): Promise<void> {
@@ -289,6 +345,7 @@ export class LogUploader {
         if (!this.#hasReadBack) for await (const _ of log.read(queue.chain, [segment]));
       }, this.#uploadLimitMs(entries));
       this.#hasReadBack = true;
+      this.lastSegmentAt = storedAt;
       queue.removeUpTo(segment.last);
     }
   }
@@ -297,28 +354,6 @@ export class LogUploader {
   #uploadLimitMs(entries: readonly Entry[]): number {
     const bytes = entries.reduce((sum, { data }) => sum + data.length, 0);
     return (SLOW_MS + Math.floor(bytes / BYTES_PER_MS_MIN)) * 2 ** (this.#failure?.count ?? 0);
-  }
-
-  /** Notices files that were removed, or that a copy of the cluster has added. The next step then decides what to do. */
-  async #check(queue: UploadQueue): Promise<void> {
-    const { clock, replica } = this.#host;
-    const { chain, stored } = queue;
-    this.#checkAt = Number.POSITIVE_INFINITY;
-    const find = (log: StoredLog) => findChainEnd(log, chain, replica.membership.lineage!);
-    const end = await this.#withLog(find).catch(() => null);
-    this.#checkAt = clock.now() + CHECK_EVERY_MS;
-    if (end === null || this.#queue !== queue) return;
-    if (typeof end === 'string' || end.last.index < stored.index || !this.#hasApplied(end.last))
-      this.#queue = null;
-  }
-
-  #hasApplied({ index, mark }: LogPoint): boolean {
-    return index <= this.#host.machine.applied.index && mark === this.#markAt(index);
-  }
-
-  #markAt(index: LogIndex): string {
-    const marks = this.#host.replica.driver.history?.marks ?? [];
-    return markName(marks.findLast(mark => mark.index <= index));
   }
 
   #succeeded(): void {
@@ -336,21 +371,5 @@ export class LogUploader {
 
   #report(text: string): void {
     if (!this.#stopped.signal.aborted) this.#host.failed(text);
-  }
-
-  async #withLog<T>(use: (log: StoredLog) => Promise<T>, limitMs = NO_LIMIT_MS): Promise<T> {
-    const { store, timeoutMs = BACKUP_TIMEOUT_MS } = this.#settings;
-    const option = limitMs < timeoutMs ? null : 'backups';
-    const limit = new TimeLimit(
-      this.#host.clock,
-      Math.min(limitMs, timeoutMs),
-      this.#stopped.signal,
-      option,
-    );
-    try {
-      return await use(new StoredLog(store, limit));
-    } finally {
-      limit.end();
-    }
   }
 }

@@ -69,6 +69,7 @@ const CHOICES: Procedures = {
   recoverOldCluster: task => recoverByCommand(task, task.pods),
   stopNewCluster: task => keepThisCluster(task, () => {}),
   ignoreOriginals: (task, { clusters }) => keepThisCluster(task, () => ignore(task, clusters)),
+  ignoreHistories: (task, { clusters }) => keepThisCluster(task, () => ignore(task, clusters)),
   ignoreSuccessors: (task, { clusters }) => keepThisCluster(task, () => ignore(task, clusters)),
   stopIgnoring(task) {
     const ignoredClusters = ignoredBy(task.deployment).filter(one => one !== clusterOf(task.pod));

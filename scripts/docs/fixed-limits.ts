@@ -44,7 +44,7 @@ const SERVER_AND_TOOLS: readonly Row[] = [
   ['etcd/server/listen', 'server: pipelined HTTP/1.1 requests without an answer', '{HTTP_PIPELINED_MAX}', 'the connection is closed'],
   ['etcd/server/gateway/json-objects', 'server: a request to the JSON gateway', 'the largest gRPC message in base64, {VALUES_MAX} values, {DEPTH_MAX} levels', 'refused'],
   ['etcd/server/services/answer-steps', 'server: the answer to a read', '{READ_BYTES_MAX bytes}, or an eighth of the heap if that is less', '`RESOURCE_EXHAUSTED`'],
-  ['etcd/kv/mvcc/response-budget', 'server: key-value pairs in the answer to a transaction, a deletion or a sorted read, and in all answers of one batch of writes', 'a third of the heap, at {ITEM_HEAP_BYTES} bytes for each', '`RESOURCE_EXHAUSTED`; a write is applied'],
+  ['etcd/kv/mvcc/response-budget', 'server: key-value pairs in the answer to a transaction, a deletion or a sorted read, and in all answers of one batch of writes', 'a third of the heap, at {ITEM_HEAP_BYTES} bytes for each. The keys and values of a batch may be as large as the heap', '`RESOURCE_EXHAUSTED`; a write is applied'],
   ['etcd/server/services/watch-stream', 'server: watches', 'as many as fit in a quarter of the heap', 'a new watch is canceled'],
   ['etcd/server/config/config', 'server: data in the store (`--quota-backend-bytes`)', '2 GiB', 'the alarm `NOSPACE`'],
   ['etcd/kv/mvcc/lease-table', 'server: the TTL of a lease', '{TTL_MAX} s', 'refused'],

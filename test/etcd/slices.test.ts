@@ -226,10 +226,11 @@ test('a member with a small heap drops large results, and caches the same replie
   const sorted = txn([
     op.get(ALL, { limit: 1, sortOrder: SortOrder.DESCEND, sortTarget: SortTarget.MOD }),
   ]);
-  const batch = [reads(4), reads(1), reads(1), reads(1), sorted];
+  const batch = [reads(4), reads(1), reads(1), reads(1), reads(1), sorted];
   const results = apply(small, batch);
   expect(results.map(result => result === ANSWER_TOO_LARGE)).toEqual([
     true,
+    false,
     false,
     false,
     true,
@@ -239,4 +240,13 @@ test('a member with a small heap drops large results, and caches the same replie
     apply(large, batch).map(responseCacheCodec.encode),
   );
   expect(apply(small, [reads(1)])).not.toContain(ANSWER_TOO_LARGE);
+});
+
+test('a batch keeps large values up to the size of the heap, because they are outside it', () => {
+  const { kv, keys } = filled({ heapBytes: 105_000 }, 10_000);
+  const results = apply(
+    kv,
+    keys.slice(0, 11).map(key => txn([op.delete(key, { prevKv: true })])),
+  );
+  expect(results.indexOf(ANSWER_TOO_LARGE)).toBe(10);
 });

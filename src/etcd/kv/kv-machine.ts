@@ -23,8 +23,9 @@ import type { Revision } from './mvcc/record.ts';
 import {
   ANSWER_BYTES_MAX,
   ANSWER_TOO_LARGE,
-  HEAP_SHARE,
+  fitsInBatch,
   NO_RESPONSE,
+  NOTHING_COLLECTED,
   ResponseBudget,
 } from './mvcc/response-budget.ts';
 import { readImage, writeImage } from './mvcc/snapshot-stream.ts';
@@ -83,8 +84,8 @@ export class KvMachine {
   readonly #longKeysATurn: number;
   readonly #answerBytesMax: number;
   readonly #heapBytes: number;
-  /** The memory of the large results of the current batch. */
-  #resultBytes = 0;
+  /** What the large results of the current batch hold. */
+  #held = NOTHING_COLLECTED;
   #applied: Position;
   #restored: (() => void) | null = null;
   #suspended: SuspendedBatch | null = null;
@@ -131,7 +132,7 @@ export class KvMachine {
    * until it returns the results. Until then, reads see the state before that command.
    */
   apply(commands: readonly Command[], awaited = ALL): CommandResult[] | null {
-    this.#resultBytes = 0;
+    this.#held = NOTHING_COLLECTED;
     return this.#applyRemaining(commands, awaited, []);
   }
 
@@ -344,11 +345,12 @@ export class KvMachine {
    * Drops a large result if the batch holds too many, because all of them stay in memory until the batch ends. A result
    * that a session could cache is always kept, so that the caches of all members are equal.
    */
-  #withinBatchLimit(result: CommandResult, { bytes, memoryBytes }: ResponseBudget): CommandResult {
+  #withinBatchLimit(result: CommandResult, { collected }: ResponseBudget): CommandResult {
+    const { bytes, items } = collected;
     if (bytes <= CACHED_BYTES_MAX || result === ANSWER_TOO_LARGE) return result;
-    const total = this.#resultBytes + memoryBytes;
-    if (this.#resultBytes > 0 && total > this.#heapBytes * HEAP_SHARE) return ANSWER_TOO_LARGE;
-    this.#resultBytes = total;
+    const total = { bytes: this.#held.bytes + bytes, items: this.#held.items + items };
+    if (this.#held.bytes > 0 && !fitsInBatch(total, this.#heapBytes)) return ANSWER_TOO_LARGE;
+    this.#held = total;
     return result;
   }
 

@@ -18,12 +18,22 @@ export const ANSWER_TOO_LARGE: ErrorStatus = Object.freeze({
 /** The heap that one collected KeyValue takes beside its bytes. For small values it is most of the cost. */
 const ITEM_HEAP_BYTES = 200;
 /** The share of the heap for the collected KeyValues of one response. */
-export const HEAP_SHARE = 1 / 3;
+const HEAP_SHARE = 1 / 3;
 
 export interface Collected {
   readonly bytes: number;
   /** The number of KeyValues that are held as objects of their own. */
   readonly items: number;
+}
+
+export const NOTHING_COLLECTED: Collected = { bytes: 0, items: 0 };
+
+/**
+ * Whether the results of one batch may hold so much together. Their bytes are outside the heap, in the other half of a
+ * container's memory, which has the same size.
+ */
+export function fitsInBatch({ bytes, items }: Collected, heapBytes: number): boolean {
+  return bytes <= heapBytes && items * ITEM_HEAP_BYTES <= heapBytes * HEAP_SHARE;
 }
 
 export class ResponseBudget {

@@ -11,7 +11,13 @@ import { resultCodeOf, SQLITE_CONSTRAINT } from '../native.ts';
 import { excerptOf } from '../sql/excerpt.ts';
 import { keywordsIn } from '../sql/tokens.ts';
 import { originOf } from './call-origin.ts';
-import { Client, type ClientSettings, executeIn, TransactionClient } from './client.ts';
+import {
+  Client,
+  type ClientSettings,
+  executeIn,
+  TransactionClient,
+  type UpcomingReads,
+} from './client.ts';
 import { type Enclosing, enclosing } from './enclosing.ts';
 import { type Migrator, migratorOf } from './migrator.ts';
 import { Level } from './nesting.ts';
@@ -23,6 +29,7 @@ import { nodeOf, type Scope, type SqlClient, type SqlNode, type SqlSource } from
 import { requestScopeOf } from './with-request.ts';
 
 const RETRY_MS = 50;
+const PROCESS_ATTEMPTS = 5;
 const BEGIN = { sql: 'BEGIN' };
 
 /** Returns the database of a node whose `machine` is sqliteDatabase(). Reads are linearizable, and a single write is a transaction. */
@@ -185,30 +192,41 @@ class NodeClient extends Client {
     callback: (transaction: TransactionClient | ReadTransaction) => Promise<void>,
     options: TransactionOptions,
   ): Promise<void> {
-    const { source, clock } = this;
     if (this.isInCallback || taskOfLastWrite === runningTask())
       return this.transaction(callback, options);
-    const upcoming = this.settings.upcomingReads?.();
-    const process = upcoming
-      ? await this.#inProcess(BEGIN, (database, ended) =>
-          database.openProcessSnapshot(upcoming.queries, upcoming.isWhole, ended),
-        )
-      : null;
-    const transaction = await read(source, BEGIN, ({ database }) => {
-      const local = database.reads.openSnapshot();
+    const upcoming = this.settings.upcomingReads?.() ?? null;
+    let transaction = await this.#beginRead(upcoming);
+    for (let attempt = 2; transaction === 'schema changed'; attempt++)
+      transaction = await this.#beginRead(attempt <= PROCESS_ATTEMPTS ? upcoming : null);
+    return transaction?.run(callback, options.holdMs) ?? this.transaction(callback, options);
+  }
+
+  /** A child process takes its snapshot before this one does, so a migration may come between them. */
+  async #beginRead(
+    upcoming: UpcomingReads | null,
+  ): Promise<ReadTransaction | 'schema changed' | null> {
+    const { source, clock } = this;
+    const process =
+      upcoming &&
+      (await this.#inProcess(BEGIN, (database, ended) =>
+        database.openProcessSnapshot(upcoming.queries, upcoming.isWhole, ended),
+      ));
+    const begun = await read(source, BEGIN, ({ database }) => {
+      const local = database.reads.openSnapshot(process !== null);
+      if (local === null) return null;
+      if (process !== null && process.schema !== local.schema) {
+        local.release();
+        return 'schema changed' as const;
+      }
       const remote = process && { snapshot: process, limits: this.#processLimits };
-      if (local === null && remote === null) return null;
-      return new ReadTransaction(
-        database,
-        { local, remote },
-        clock!,
-        writerOf(nodeOf(source))!.results,
-      );
+      const { results } = writerOf(nodeOf(source))!;
+      return new ReadTransaction(database, { local, remote }, clock!, results);
     }).catch(error => {
       process?.release();
       throw error;
     });
-    return transaction?.run(callback, options.holdMs) ?? this.transaction(callback, options);
+    if (!(begun instanceof ReadTransaction)) process?.release();
+    return begun;
   }
 
   override async started(): Promise<void> {

@@ -14,9 +14,9 @@ import { type ReportLimits, withinLimits } from './report-limits.ts';
 const TURN_MS = 20;
 const PROCESS_ENDED: ReadonlySet<string> = new Set(['STOPPED', 'TIMEOUT', 'ABORTED']);
 
-/** At least one of them. With `remote`, all rows are read in that child process, and `local` only gives the schema. */
+/** With `remote`, all rows are read in that child process, and `local` only gives the schema. */
 export interface Snapshots {
-  readonly local: ReadSnapshot | null;
+  readonly local: ReadSnapshot;
   readonly remote: { readonly snapshot: ProcessSnapshot; readonly limits: ReportLimits } | null;
 }
 
@@ -57,7 +57,7 @@ export class ReadTransaction {
     } finally {
       this.#timer!.cancel();
       this.#timer = null;
-      this.#snapshots.local?.release();
+      this.#snapshots.local.release();
       this.#snapshots.remote?.snapshot.release();
     }
   }
@@ -73,12 +73,12 @@ export class ReadTransaction {
     const { local, remote } = this.#snapshots;
     try {
       return remote === null
-        ? this.#database.query(query, local!)
+        ? this.#database.query(query, local)
         : await this.#inProcess(query, remote);
     } catch (error) {
       // After some errors SQLite rolls back or the process ends, and further reads would see newer rows.
-      const native = local?.connection.native;
-      const isLocalLost = native !== undefined && !(native.isOpen && native.isTransaction);
+      const { native } = local.connection;
+      const isLocalLost = !(native.isOpen && native.isTransaction);
       if (isLocalLost || PROCESS_ENDED.has((error as KontikiError).code)) this.#fail(error);
       throw error;
     }
@@ -89,7 +89,7 @@ export class ReadTransaction {
     query: Query,
     { snapshot, limits }: NonNullable<Snapshots['remote']>,
   ): Promise<Result> {
-    const local = this.#snapshots.local ?? undefined;
+    const { local } = this.#snapshots;
     const leftMs = this.#endsAt - this.#clock.now();
     this.#timer?.cancel();
     try {

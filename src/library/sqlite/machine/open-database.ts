@@ -166,11 +166,11 @@ export class OpenDatabase {
     return this.storage.openProcessSnapshot(isWhole, ended);
   }
 
-  /** The process knows no rules, so the query is first checked here, on `local` if the transaction has such a snapshot. */
+  /** The process knows no rules, so the query is first checked here, on `local`. */
   async queryInProcess(
     query: Query,
     process: ProcessSnapshot,
-    local: ReadSnapshot | undefined,
+    local: ReadSnapshot,
     ended: AbortSignal,
   ): Promise<Result> {
     const { sql } = query;

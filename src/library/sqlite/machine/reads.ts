@@ -46,10 +46,10 @@ export class Reads {
     }
   }
 
-  openSnapshot(): ReadSnapshot | null {
+  openSnapshot(isBesideProcess = false): ReadSnapshot | null {
     if (this.#storage.isInMemory) return null;
     this.#writes.commitForReader();
-    return this.#storage.openSnapshot();
+    return this.#storage.openSnapshot(isBesideProcess);
   }
 
   /** The report's own connection knows no rules, so check the statement first. */

@@ -1,6 +1,7 @@
 // Moves SQLite's WAL into the database file, without blocking the event loop. Most of it is copied while commands go on.
 // The WAL can only begin again while nothing writes, so commands pause for the rest.
 
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Background } from './background.ts';
 import type { Script, StorageEvents } from './storage.ts';
 
@@ -11,6 +12,9 @@ const OVERDUE_BYTES = 3 * WAL_BYTES_TARGET;
 /** The pause begins when less than this is left to copy, or after the last round. */
 const REST_BYTES = 1024 * 1024;
 const ROUNDS = 3;
+/** The longest time for which an overdue checkpoint keeps new reads of child processes waiting. */
+const HOLD_READERS_MS = 2000;
+const POLL_MS = 10;
 
 /**
  * The next WAL overwrites the file, because freeing its blocks would take most of the pause. The write begins that WAL. SQLite
@@ -22,6 +26,12 @@ const RESTART_WAL: Script = [
   ['PRAGMA application_id = 0'],
 ];
 
+/** The child processes that read for clients on a socket. */
+interface Readers {
+  readonly isReading: boolean;
+  hold(isHeld: boolean): void;
+}
+
 export class Checkpoints {
   /** Set while the writer must not be used. Never rejects. */
   paused: Promise<void> | null = null;
@@ -30,11 +40,18 @@ export class Checkpoints {
   readonly #path: string;
   readonly #background: Background;
   readonly #events: StorageEvents;
+  readonly #readers: readonly Readers[];
   /** The used part of the WAL after the last commit. */
   #walBytes = 0;
   #dueAtBytes = WAL_BYTES_TARGET;
 
-  constructor(path: string, background: Background, events: StorageEvents) {
+  constructor(
+    path: string,
+    background: Background,
+    events: StorageEvents,
+    readers: readonly Readers[],
+  ) {
+    this.#readers = readers;
     this.#path = path;
     this.#background = background;
     this.#events = events;
@@ -78,6 +95,28 @@ export class Checkpoints {
       await this.#background.run(this.#path, [['PRAGMA wal_checkpoint(PASSIVE)']]);
       copied = bytes;
     }
+    await (this.isOverdue ? this.#restartBetweenReads() : this.#restart());
+  }
+
+  /** Reads that always overlap would never let the WAL begin again, so new ones wait for a short time. */
+  async #restartBetweenReads(): Promise<void> {
+    let isHeld = false;
+    const hold = (wanted: boolean): void => {
+      isHeld = wanted;
+      for (const readers of this.#readers) readers.hold(wanted);
+    };
+    hold(true);
+    const timer = setTimeout(hold, HOLD_READERS_MS, false);
+    try {
+      while (isHeld && this.#readers.some(({ isReading }) => isReading)) await sleep(POLL_MS);
+      await this.#restart();
+    } finally {
+      clearTimeout(timer);
+      hold(false);
+    }
+  }
+
+  async #restart(): Promise<void> {
     await this.#events.exclusiveDraftEnded();
     this.#events.commit();
     const restarted = this.#background.run(this.#path, RESTART_WAL).finally(() => {

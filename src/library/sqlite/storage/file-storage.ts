@@ -116,7 +116,8 @@ export class FileStorage implements DatabaseStorage {
   }
 
   /** Snapshots that always overlap would never let the WAL begin again. */
-  openSnapshot(): ReadSnapshot | null {
+  openSnapshot(isBesideProcess: boolean): ReadSnapshot | null {
+    if (isBesideProcess) return this.#snapshots.open(true);
     return this.#checkpoints.isOverdue ? null : this.#snapshots.open();
   }
 
@@ -287,7 +288,11 @@ export class FileStorage implements DatabaseStorage {
       this.#disconnect();
       throw error;
     }
-    this.#checkpoints = new Checkpoints(this.name, this.#background, this.#events);
+    this.#checkpoints = new Checkpoints(this.name, this.#background, this.#events, [
+      this.#remoteReads,
+      this.#batchSnapshots,
+      this.#openSnapshots,
+    ]);
   }
 
   #openReader(): Connection {

@@ -3,12 +3,16 @@
 
 import { onAbort } from '../../../core/base/abort.ts';
 import { stoppedError } from '../../../core/base/errors.ts';
+import type { Row } from '../database.ts';
 import { type Query, queryOf, type Result } from '../engine/query.ts';
+import { SCHEMA_VERSIONS } from './read-snapshots.ts';
 import { ReportProcesses } from './report-processes.ts';
 
 const OPEN_MAX = 2;
 
 export interface ProcessSnapshot {
+  /** The result of SCHEMA_VERSIONS. */
+  readonly schema: unknown;
   /** Runs one statement at a time. `ended` and `onRan` are those of ReportProcesses.run(). */
   run(query: Query, ended: AbortSignal, onRan?: (ms: number) => void): Promise<Result>;
   /** Call it once. It ends a statement that still runs. */
@@ -35,6 +39,14 @@ export class ProcessSnapshots {
     return this.#free.length === 0;
   }
 
+  get isReading(): boolean {
+    return this.#all.some(process => process.isReading);
+  }
+
+  hold(isHeld: boolean): void {
+    for (const process of this.#all) process.hold(isHeld);
+  }
+
   /** Waits for a free process, and begins a transaction there. */
   async open(ended: AbortSignal): Promise<ProcessSnapshot> {
     const process = this.#free.pop() ?? (await this.#nextFree(ended));
@@ -43,19 +55,18 @@ export class ProcessSnapshots {
       running += 1;
       return process.run(query, signal, onRan, 'continue').finally(() => (running -= 1));
     };
-    try {
-      // SQLite takes the snapshot at the first read.
-      const first = queryOf('SELECT 1 FROM sqlite_schema LIMIT 1', [], 'none');
-      await process.run(first, ended, undefined, 'begin');
-    } catch (error) {
-      this.#release(process);
-      throw error;
-    }
+    // SQLite takes the snapshot at the first read.
+    const { rows } = await process
+      .run(queryOf(SCHEMA_VERSIONS, [], 'objects'), ended, undefined, 'begin')
+      .catch(error => {
+        this.#release(process);
+        throw error;
+      });
     const release = (): void => {
       if (running > 0) void process.stop();
       this.#release(process);
     };
-    return { run, release };
+    return { schema: (rows![0] as Row)['versions'], run, release };
   }
 
   schemaChanged(): void {

@@ -6,7 +6,12 @@ const OPEN_MAX = 16;
 /** A new connection has to parse the schema. */
 const IDLE_MAX = 2;
 
+/** Two snapshots with the same result give the same answers to PRAGMAs and allow the same statements. */
+export const SCHEMA_VERSIONS = `SELECT schema_version || ' ' || user_version AS versions FROM pragma_schema_version, pragma_user_version`;
+
 export interface ReadSnapshot {
+  /** The result of SCHEMA_VERSIONS. */
+  readonly schema: unknown;
   /** It is closed when the database is replaced or closed. */
   readonly connection: Connection;
   /** Call it once. */
@@ -25,11 +30,12 @@ export class ReadSnapshots {
   }
 
   /** Null if too many are open, or the process can't open another connection. */
-  open(): ReadSnapshot | null {
-    if (this.#open.size >= OPEN_MAX) return null;
+  open(ignoresLimit = false): ReadSnapshot | null {
+    if (this.#open.size >= OPEN_MAX && !ignoresLimit) return null;
     const idle = this.#idle;
-    const connection = this.#begin();
-    if (connection === null) return null;
+    const begun = this.#begin();
+    if (begun === null) return null;
+    const { connection } = begun;
     this.#open.add(connection);
     const release = (): void => {
       if (!this.#open.delete(connection)) return;
@@ -39,7 +45,7 @@ export class ReadSnapshots {
       } else connection.close();
       if (this.#open.size === 0) this.#onAllReleased();
     };
-    return { connection, release };
+    return { ...begun, release };
   }
 
   /** No present connection is used for a later transaction, because it would keep its statistics. */
@@ -53,14 +59,14 @@ export class ReadSnapshots {
     this.#open.clear();
   }
 
-  #begin(): Connection | null {
+  #begin(): Omit<ReadSnapshot, 'release'> | null {
     let connection = this.#idle.pop();
     try {
       connection ??= this.#connect();
       connection.runOwn('BEGIN');
       // SQLite takes the snapshot at the first read.
       connection.runOwn('SELECT 1 FROM sqlite_schema');
-      return connection;
+      return { connection, schema: connection.own(SCHEMA_VERSIONS).get()!['versions'] };
     } catch {
       // The transaction then runs on the writer, which reports any damage.
       connection?.close();

@@ -118,6 +118,8 @@ export class ReportProcesses {
   readonly #path: string;
   readonly #runners = new Set<Runner>();
   readonly #waiting = new Set<Report>();
+  #isHeld = false;
+  #isInTransaction = false;
 
   constructor(path: string) {
     this.#path = path;
@@ -166,7 +168,19 @@ export class ReportProcesses {
     });
   }
 
+  /** Whether a process has a snapshot of the database. */
+  get isReading(): boolean {
+    return this.#isInTransaction || [...this.#runners].some(({ report }) => report !== null);
+  }
+
+  /** While they are held, only the statements of an open transaction start. */
+  hold(isHeld: boolean): void {
+    this.#isHeld = isHeld;
+    for (let i = 0; i < PROCESSES_MAX; i++) this.#startNext();
+  }
+
   endTransaction(): void {
+    this.#isInTransaction = false;
     for (const runner of this.#runners) {
       if (runner.child.connected) runner.child.send({ transaction: 'end' });
       this.#killWhenIdle(runner);
@@ -183,6 +197,7 @@ export class ReportProcesses {
     const runners = [...this.#runners];
     const reports = [...this.#waiting, ...runners.flatMap(({ report }) => report ?? [])];
     this.#waiting.clear();
+    this.#isInTransaction = false;
     for (const runner of runners) this.#kill(runner);
     for (const report of reports) report.end(stoppedError('not-applied'));
     return runners.length === 0 ? null : Promise.all(runners.map(({ exited }) => exited));
@@ -192,6 +207,7 @@ export class ReportProcesses {
     const [report] = this.#waiting;
     const idle = [...this.#runners].find(runner => runner.report === null);
     if (report === undefined || (idle === undefined && this.#runners.size >= PROCESSES_MAX)) return;
+    if (this.#isHeld && report.transaction !== 'continue') return;
     let runner: Runner;
     try {
       runner = idle ?? this.#spawn();
@@ -203,6 +219,7 @@ export class ReportProcesses {
     clearTimeout(runner.idleTimer);
     runner.report = report;
     const { query, transaction } = report;
+    if (transaction === 'begin') this.#isInTransaction = true;
     const needsNewConnection = runner.hasOldSchema || checksIntegrity(query.sql);
     runner.hasOldSchema = false;
     if (runner.child.connected)

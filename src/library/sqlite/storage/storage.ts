@@ -21,8 +21,11 @@ export interface DatabaseStorage {
   activate(): void;
   /** Calls `run` with a connection that can't write. `sql` is the user's statement, if it runs one. */
   read<T>(run: (connection: Connection) => T, sql?: string, snapshot?: ReadSnapshot): T;
-  /** The committed state, for several reads. Null if there is no file, or no room for another snapshot. */
-  openSnapshot(): ReadSnapshot | null;
+  /**
+   * The committed state, for several reads. Null if there is no file, or no room for another snapshot. There is always room
+   * beside the snapshot of a process, because those are few and hold the WAL already.
+   */
+  openSnapshot(isBesideProcess: boolean): ReadSnapshot | null;
   /** Runs a read off the event loop, if there is a file to read. */
   report(query: Query, ended: AbortSignal): Promise<Result>;
   /** As report(), for a client on a socket. Resolves to null if no process can start. */

@@ -1,8 +1,11 @@
 // Reads that reach the handler of a node with files over a socket.
 
+import { statSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { type Client, createClient } from '@libsql/client';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { libsqlHandler } from '../../../../src/library/sqlite/index.ts';
+import { ProcessSnapshots } from '../../../../src/library/sqlite/storage/process-snapshots.ts';
 import { ReportProcesses } from '../../../../src/library/sqlite/storage/report-processes.ts';
 import { until } from '../../../support/process-wait.ts';
 import { HAS_SQLITE } from '../bank.ts';
@@ -18,7 +21,7 @@ async function setUp() {
   const config = { url: await serve(handler), authToken: TOKEN };
   const reports = vi.spyOn(ReportProcesses.prototype, 'run');
   onTestFinished(() => reports.mockRestore());
-  return { config, handler, reports, client: createClient(config) };
+  return { cluster, config, handler, reports, client: createClient(config) };
 }
 
 describe.runIf(HAS_SQLITE)('a read over a socket', { timeout: 60_000 }, () => {
@@ -128,6 +131,74 @@ describe.runIf(HAS_SQLITE)('a read transaction over a socket', { timeout: 60_000
     expect(reports).not.toHaveBeenCalled();
     const batches = await Promise.all(Array.from({ length: 20 }, () => client.batch([COUNT])));
     expect(batches.map(([result]) => result!.rows)).toEqual(Array(20).fill([{ n: 2 }]));
+  });
+
+  test.each([
+    ['a new column', 'ALTER TABLE posts ADD COLUMN extra'],
+    ['a new user_version', 'PRAGMA user_version = 7'],
+  ])('a batch has one state if %s is committed while it begins', async (_, migration) => {
+    const { cluster, client } = await setUp();
+    const { open } = ProcessSnapshots.prototype;
+    const opening = vi.spyOn(ProcessSnapshots.prototype, 'open');
+    onTestFinished(() => opening.mockRestore());
+    opening.mockImplementationOnce(async function (this: ProcessSnapshots, ended) {
+      const snapshot = await open.call(this, ended);
+      await cluster.db(1).exec(`${migration}; DELETE FROM posts`);
+      return snapshot;
+    });
+    const read = () =>
+      client.batch([COUNT, 'PRAGMA table_info(posts)', 'PRAGMA user_version'], 'read');
+    expect(await read()).toEqual(await read());
+  });
+
+  test('a transaction in a process keeps its schema while the WAL is large', async () => {
+    const { cluster, client } = await setUp();
+    const first = await client.transaction('read');
+    await first.execute(COUNT);
+    await cluster.db(1).run('CREATE TABLE large AS SELECT zeroblob(52000000)');
+    const second = await client.transaction('read');
+    await second.execute(COUNT);
+    await cluster.db(1).run('DROP TABLE posts');
+    await client.batch(['SELECT * FROM users'], 'read');
+    expect((await second.execute('PRAGMA table_info(posts)')).rows).not.toEqual([]);
+    expect((await second.execute(COUNT)).rows).toEqual([{ n: 2 }]);
+  });
+
+  test('transactions that always overlap let a large WAL begin again', async () => {
+    const { cluster, client, reports } = await setUp();
+    await cluster.db(1).exec('CREATE TABLE small (n); INSERT INTO small VALUES (0)');
+    let isReading = true;
+    const begin = async () => {
+      const transaction = await client.transaction('read');
+      await transaction.execute(COUNT);
+      return transaction;
+    };
+    // Each ends after the next has begun, unless that has to wait. A checkpoint itself waits only for 250 ms.
+    const read = async () => {
+      let open = await begin();
+      while (isReading) {
+        const next = begin();
+        await sleep(500);
+        await open.commit();
+        open = await next;
+      }
+      await open.commit();
+    };
+    // A snapshot that has missed no write does not need the WAL.
+    const write = async () => {
+      for (; isReading; await sleep(50)) await cluster.db(1).run('UPDATE small SET n = n + 1');
+    };
+    const callers = [write(), read()];
+    await until('both processes read', () => reports.mock.calls.length >= 6);
+    await cluster.db(1).run('CREATE TABLE large AS SELECT zeroblob(52000000) AS data');
+    await client.execute(COUNT);
+    const isSmall = () => statSync(`${cluster.file(1)}-wal`).size < 40e6;
+    // On a busy machine a checkpoint may miss its time. The next one is due after 16 MiB.
+    for (let i = 0; i < 5 && !(await until('it shrinks', isSmall, 4000).catch(() => false)); i++)
+      await cluster.db(1).run('INSERT INTO large VALUES (zeroblob(17000000))');
+    isReading = false;
+    expect(isSmall()).toBe(true);
+    await Promise.all(callers);
   });
 
   test('each transaction keeps its snapshot after errors, many reads and a migration', async () => {

@@ -89,7 +89,11 @@ function attach(
     // the whole keep-alive timeout. 0 would mean no timeout.
     app.server.keepAliveTimeout = 1;
   });
-  app.addHook('onClose', () => node.close());
+  app.addHook('onClose', async () => {
+    // The node may belong to a copy of the package before 0.10, which drains no locks.
+    await node.finishLockDrain?.();
+    await node.close();
+  });
   // Fastify applies its register options only to encapsulated plugins.
   const base = prefix.replace(/^\/?/, '/').replace(/\/$/, '');
   const probe = (path: string | false, passes: () => boolean) => {

@@ -368,9 +368,14 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
     return this.#runtime.schedules.drain();
   }
 
-  /** @internal Ends the elections, and lets the work under locks finish. See Locks.drain(). */
-  drainLocks(others: Promise<unknown>): Promise<void> {
-    return this.#runtime.drainLocks(others);
+  /** @internal Ends the elections, and starts the `drainMs` that work under locks gets. */
+  beginLockDrain(): void {
+    this.#runtime.beginLockDrain();
+  }
+
+  /** @internal After beginLockDrain(), waits for the jobs and then for the held locks. Otherwise it does nothing. */
+  finishLockDrain(): Promise<void> {
+    return this.#runtime.finishLockDrain();
   }
 
   /** @internal Lets a module that is loaded again replace the jobs that it registered before. */

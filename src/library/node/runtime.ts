@@ -328,8 +328,14 @@ export class NodeRuntime<M extends AnyStateMachine> {
     return this.#closing !== null || this.#hasEnded;
   }
 
-  drainLocks(others: Promise<unknown>): Promise<void> {
-    return this.locks.drain(this.#drainMs, others);
+  beginLockDrain(): void {
+    this.locks.drain.begin(this.#drainMs);
+  }
+
+  async finishLockDrain(): Promise<void> {
+    if (!this.locks.drain.hasBegun) return;
+    await this.schedules.drain();
+    await this.locks.drain.finish();
   }
 
   async close(): Promise<void> {

@@ -63,16 +63,24 @@ test.concurrent.each([
   expect(await outputAfter(signal, setUp)).toEqual(['began', 'finished', 'closed']);
 });
 
-test.concurrent('SIGTERM ends an election, and waits for the work under a lock', async () => {
+const FASTIFY = `const app = require('fastify')();
+  await app.register((await import('kontiki/fastify')).fastifyKontiki, { name: 'orders' });
+  const node = app.kontiki;`;
+
+test.concurrent.each([
+  ['alone', JOIN],
+  ['with Fastify', FASTIFY],
+])('SIGTERM ends an election, and waits for the work under a lock, %s', async (_, setUp) => {
   const work = `const lock = await node.lock('order');
-    await new Promise(elected => node.elect('mail', ({ signal }) => (elected(), once(signal, 'abort'))).then(async () => {
+    const { signal } = await new Promise(elected => node.elect('mail', held => (elected(held), once(held.signal, 'abort'))));
+    signal.addEventListener('abort', async () => {
       console.log('election ended');
       // Longer than close() waits for a holder.
       await new Promise(resolve => setTimeout(resolve, 3000));
       console.error(lock.signal.aborted ? 'lock aborted' : 'lock held');
       await lock.release();
-    }));`;
-  const program = await start(`${JOIN} ${work}`);
+    });`;
+  const program = await start(`${setUp} ${work}`);
   const ended = program.kill('SIGTERM');
   await program.says('election ended');
   program.type('\n');

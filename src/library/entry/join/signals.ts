@@ -118,14 +118,11 @@ async function close(joined: Joined): Promise<void> {
   const node = await joined.node;
   const done = new AbortController();
   const { requestsMs = REQUESTS_MS_MAX } = joined;
-  const jobs = node.drainJobs();
-  const limit = jobs.then(() => pause(requestsMs, null, { signal: done.signal }));
-  const requests = Promise.race([
-    Promise.allSettled(joined.closers.map(async run => run())),
-    limit,
-  ]);
+  const limit = node.drainJobs().then(() => pause(requestsMs, null, { signal: done.signal }));
   // The node may belong to a copy of the package before 0.10, which drains no locks.
-  await (node.drainLocks?.(Promise.all([jobs, requests])) ?? requests);
+  node.beginLockDrain?.();
+  await Promise.race([Promise.allSettled(joined.closers.map(async run => run())), limit]);
+  await node.finishLockDrain?.();
   // A disconnected worker ends only when it has no timers.
   done.abort();
   await node.close();

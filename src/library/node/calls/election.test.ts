@@ -114,15 +114,15 @@ async function clusterWith(drainMs: number): Promise<NodeCluster> {
 test('a drain ends elections at once, and renews locks until their release', async () => {
   const cluster = await clusterWith(20_000);
   const [node, book] = [cluster.node(1), [] as string[]];
-  const elected = node.elect('mail', workOf(1, book));
+  void node.elect('mail', workOf(1, book));
   await cluster.clock.until(() => book.length === 1);
   void cluster.node(2).elect('mail', workOf(2, book));
   const lock = await cluster.run(node.lock('order', { ttlMs: TTL_MS }));
 
   let isDrained = false;
-  void node.drainLocks(Promise.resolve()).then(() => (isDrained = true));
+  node.beginLockDrain();
+  void node.finishLockDrain().then(() => (isDrained = true));
   await cluster.clock.advance(5 * TTL_MS);
-  expect(await elected).toBeUndefined();
   expect(book).toEqual(['1 begins', '1 ends', '2 begins']);
   expect([isDrained, lock.signal.aborted]).toEqual([false, false]);
   await cluster.run(lock.release());
@@ -139,9 +139,64 @@ test.each([
   if (what === 'is lost') cluster.network.isolate(1);
   const { clock } = cluster;
   const from = clock.now();
-  const drained = cluster.node(1).drainLocks(Promise.resolve());
+  cluster.node(1).beginLockDrain();
+  const drained = cluster.node(1).finishLockDrain();
   const tookMs = await cluster.run(drained.then(() => clock.now() - from));
   expect(tookMs).toBeGreaterThanOrEqual(fromMs);
   expect(tookMs).toBeLessThanOrEqual(untilMs);
+  const isLogged = cluster.log.join().includes('2 s more (drainMs) for the release of ["order"]');
+  expect(isLogged).toBe(what === 'is never released');
+  await cluster.close();
+});
+
+test('an election that a drain has ended resolves only at close(), or when its own signal is aborted', async () => {
+  const cluster = await clusterWith(20_000);
+  const [node, stop, resolved] = [cluster.node(1), new AbortController(), [] as string[]];
+  const elect = (name: string, options = {}) =>
+    void node.elect(name, workOf(1, []), options).then(() => resolved.push(name));
+  elect('mail');
+  elect('report', { signal: stop.signal });
+  await cluster.clock.advance(500);
+  node.beginLockDrain();
+  await cluster.run(node.finishLockDrain());
+  elect('late');
+  await cluster.clock.advance(500);
+  expect(resolved).toEqual([]);
+  stop.abort();
+  await cluster.clock.advance(1);
+  expect(resolved).toEqual(['report']);
+  await cluster.stop(1);
+  expect(resolved.sort()).toEqual(['late', 'mail', 'report']);
+  await cluster.close();
+});
+
+test('a job or request that is draining can still run work in a new election', async () => {
+  const cluster = await clusterWith(20_000);
+  cluster.node(1).beginLockDrain();
+  expect(await cluster.run(cluster.node(1).elect('report', () => 'sent'))).toBe('sent');
+  await cluster.close();
+});
+
+test('a drain cuts off no work of a process that always holds some lock', async () => {
+  const cluster = await clusterWith(20_000);
+  const [node, { clock }] = [cluster.node(1), cluster];
+  const sleep = (ms: number) => new Promise<void>(resolve => clock.after(ms, resolve));
+  const wasAborted: boolean[] = [];
+  const consume = async (name: string, delayMs: number) => {
+    await sleep(delayMs);
+    for (;;) {
+      const lock = await node.lock(name);
+      await sleep(3000);
+      wasAborted.push(lock.signal.aborted);
+      await lock.release();
+    }
+  };
+  const ends = [consume('a', 0), consume('b', 1500)].map(loop => loop.catch(error => error.code));
+  await clock.advance(2000);
+  node.beginLockDrain();
+  await cluster.run(node.finishLockDrain());
+  await cluster.stop(1);
+  expect(await cluster.run(Promise.all(ends))).toEqual(['STOPPED', 'STOPPED']);
+  expect(wasAborted).toEqual(Array(8).fill(false));
   await cluster.close();
 });

@@ -20,6 +20,7 @@ import {
   WAIT_MS,
 } from './lock.ts';
 import { LockClock } from './lock-clock.ts';
+import { LockDrain } from './lock-drain.ts';
 import { ELECTION_PREFIX, publicLock, requestInfo } from './lock-list.ts';
 import { LockRequest, type LockRequestHost, type ProposeClaim } from './lock-request.ts';
 import type { LockTable } from './lock-table.ts';
@@ -61,15 +62,13 @@ export class Locks {
   /** The error with which new lock requests fail; null while the node runs. */
   #end: KontikiError | null = null;
   readonly #ended = new AbortController();
-  /** Ends all elections at the start of a shutdown. */
-  readonly #draining = new AbortController();
-  /** Called when a lock of the user is released or lost. */
-  #onUnused: () => void = () => {};
+  readonly drain: LockDrain;
   readonly #counts = { locksAcquired: 0, locksRefused: 0, locksLost: 0, lockWaitSeconds: 0 };
 
   constructor(parts: LocksParts) {
     this.#parts = parts;
     this.#renewals = new Renewals(parts);
+    this.drain = new LockDrain({ clock: parts.clock, warn: parts.warn, held: () => this.#held() });
     this.#host = this.#requestHost();
     this.#time = new LockClock(parts.clock, parts.table);
     this.#time.ticked = () => {
@@ -97,6 +96,7 @@ export class Locks {
     checkLockName(name);
     checkLockTimes(ttlMs, waitMs);
     checkSignal(signal);
+    if (this.drain.holdsBackRequests && publicLock(name) !== null) await this.#untilEnded(signal);
     if (isAborted(signal)) throw aborted(signal);
     const request = this.#newRequest(name, ttlMs);
     const askedAt = this.#parts.clock.now();
@@ -142,7 +142,7 @@ export class Locks {
     if (onError !== undefined && typeof onError !== 'function')
       throw wrongValue('onError', onError, 'a function');
     checkSignal(given.signal);
-    const { signal, forget } = eitherSignal(this.#draining.signal, given.signal);
+    const { signal, forget } = eitherSignal(this.drain.electionSignal, given.signal);
     const wait = { ...given, signal, waitMs: Number.POSITIVE_INFINITY };
     const candidacy: Candidacy<Lock> = {
       name,
@@ -156,28 +156,13 @@ export class Locks {
       isLost: lock => !isHeld(lock),
     };
     try {
-      return await runElected(candidacy, run);
+      const result = await runElected(candidacy, run);
+      // The code after the call may exit the process or campaign again, so it must not run while other work drains.
+      if (signal.aborted) await this.#untilEnded(given.signal);
+      return result;
     } finally {
       forget();
     }
-  }
-
-  /**
-   * Ends the elections at once. Once `others` has settled, waits until the user holds no lock, but only until `drainMs`
-   * after this call. Locks are still granted and renewed meanwhile, because the work that drains may need them.
-   */
-  async drain(drainMs: number, others: Promise<unknown>): Promise<void> {
-    this.#draining.abort(stoppedError('not-applied'));
-    let isOver = false;
-    const timer = this.#parts.clock.after(drainMs, () => {
-      isOver = true;
-      this.#onUnused();
-    });
-    await Promise.allSettled([others]);
-    const isInUse = ({ name, grant }: LockRequest) => grant.isInUse && publicLock(name) !== null;
-    while (!isOver && [...this.#requests.values()].some(isInUse))
-      await new Promise<void>(resolve => (this.#onUnused = resolve));
-    timer.cancel();
   }
 
   /** Fails the lock requests, because this instance has left its cluster and may join another one. */
@@ -208,13 +193,25 @@ export class Locks {
     return this.#end !== null && this.#end.cause === undefined;
   }
 
+  #held(): string[] {
+    const inUse = [...this.#requests.values()].filter(({ grant }) => grant.isInUse);
+    return inUse.flatMap(({ name }) => publicLock(name)?.name ?? []);
+  }
+
+  /** Resolves when the node closes or fails, or when `signal` is aborted. */
+  async #untilEnded(signal: Signal | undefined): Promise<void> {
+    const ended = eitherSignal(this.#ended.signal, signal);
+    await new Promise<void>(resolve => onAbort(ended.signal, resolve));
+    ended.forget();
+  }
+
   #acquired(request: LockRequest, askedAt: number): Lock {
     if (publicLock(request.name) === null) return handleOf(request);
     this.#counts.locksAcquired += 1;
     this.#counts.lockWaitSeconds += (this.#parts.clock.now() - askedAt) / 1000;
     request.grant.whenFailed(() => {
       if (this.#end === null) this.#counts.locksLost += 1;
-      this.#onUnused();
+      this.drain.changed();
     });
     return handleOf(request);
   }
@@ -235,7 +232,7 @@ export class Locks {
       nodeName: () => this.#parts.host(),
       propose: (order, timeoutMs) => propose({ kind: 'lock', order }, { timeoutMs }),
       renew: request => this.#renewals.renew(request),
-      releasing: () => this.#onUnused(),
+      releasing: () => this.drain.changed(),
       ended: id => this.#requests.ended(id),
     };
   }

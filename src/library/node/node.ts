@@ -101,6 +101,8 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
     this.inspector = this.#runtime.inspector;
     this.closed = this.driver.closed.then(error => {
       if (error !== null) throw error;
+      // A program may exit when this resolves. close() reports a failure.
+      return this.#runtime.lastBackupWrites?.catch(() => {});
     });
     // A program need not await `closed`: a failure is also logged, and fails every call.
     this.closed.catch(() => {});

@@ -84,6 +84,8 @@ export class NodeRuntime<M extends AnyStateMachine> {
   readonly timedBackups: TimedBackups | null;
   readonly #uploader: LogUploader | null;
   readonly #backups: BackupSettings | undefined;
+  /** Set by close(), which still writes the last segment and the record of the stop after the replica has closed. */
+  lastBackupWrites: Promise<void> | undefined;
   readonly meter: Meter;
   readonly scheduleMeter: ScheduleMeter;
   readonly #logError: (text: string) => void;
@@ -354,7 +356,9 @@ export class NodeRuntime<M extends AnyStateMachine> {
     const parts = { machine: this.machine, replica: this.replica, clock: this.clock };
     this.#closing ??= this.schedules.close(closeLocks).then(() => {
       if (this.#backups === undefined || this.#hasEnded) return closeWithUploader();
-      return closeAndRecord({ ...parts, random: this.#random }, this.#backups, closeWithUploader);
+      const node = { ...parts, random: this.#random };
+      this.lastBackupWrites = closeAndRecord(node, this.#backups, closeWithUploader);
+      return this.lastBackupWrites;
     });
     await this.#closing;
   }

@@ -88,3 +88,15 @@ test('the original restarts with its data after later deploys, which reopens the
   expect(await alarmsOf(old)).toContain('a copy of this cluster');
   expect(await alarmsOf(last)).toContain('still running');
 });
+
+test('the stop is recorded before `closed` resolves, at which a program may exit', async () => {
+  const store = new MemoryDirectory();
+  const old = new Site(store);
+  await old.up([1], {}, [1]);
+  await old.add(1);
+  await old.save();
+  await overlap(old, [1], 8);
+  const isRecorded = old.node(1).closed.then(() => store.records.some(({ stop }) => stop));
+  await old.close();
+  expect(await isRecorded).toBe(true);
+});

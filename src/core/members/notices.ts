@@ -92,6 +92,8 @@ export type Alarm =
   | {
       readonly code: 'forked';
       readonly history: number;
+      /** The settings ignore this node's history, so its backups would not be restored. */
+      readonly isIgnored: boolean;
       readonly rivals: readonly number[];
       /** The records of the histories that began at a fork. */
       readonly forks: readonly LineageRecord[];

@@ -169,13 +169,17 @@ export class SuccessorCheck {
   }
 
   get #forkAlarms(): Alarm[] {
-    if (this.#forks.length === 0 || !this.#watches) return [];
     const { book, settings } = this.#node;
+    const ignored = settings.choices?.ignoredClusters ?? [];
+    const mayHaveFork = this.#forks.length > 0 || (ignored.length > 0 && this.#successors !== null);
+    if (!mayHaveFork || !this.#watches) return [];
     const { cluster } = book.newest;
     const own = { cluster, history: settings.historyId?.(cluster) };
-    const rivals = rivalHistories(own, this.#forks, settings.choices?.ignoredClusters);
-    if (rivals.length === 0) return [];
-    return [{ code: 'forked', history: historyOf(own), rivals, forks: this.#forks }];
+    const history = historyOf(own);
+    const isIgnored = ignored.includes(history);
+    const rivals = rivalHistories(own, this.#forks, ignored);
+    if (rivals.length === 0 && !isIgnored) return [];
+    return [{ code: 'forked', history, isIgnored, rivals, forks: this.#forks }];
   }
 
   get #watches(): boolean {

@@ -82,7 +82,7 @@ export function explainAlarm(alarm: Alarm, words: Wording): Explanation {
 }
 
 function explainFork(
-  { history, rivals, forks }: Extract<Alarm, { code: 'forked' }>,
+  { history, isIgnored, rivals, forks }: Extract<Alarm, { code: 'forked' }>,
   words: Wording,
 ): Explanation {
   const describe = (id: number) => {
@@ -90,6 +90,12 @@ function explainFork(
     const origin = time === undefined ? 'the earlier one' : `since ${new Date(time).toISOString()}`;
     return `${words.clusterName(id)} (${origin})`;
   };
+  if (isIgnored)
+    return explain(
+      `this node has the history ${describe(history)}, which its settings ignore, so its backups would not be restored. To keep this data, remove the id in ${words.ignoreClusters([history])} from that setting, and restart the members one at a time`,
+      [{ action: 'restoreOtherHistory' }],
+      words,
+    );
   return explain(
     `the backup location has several histories of this cluster, because its disks were cloned or rolled back. This node has the history ${describe(history)}, and may lack writes of ${rivals.map(describe).join(' and ')}. No backup is deleted or restored until you choose one; \`kontiki backup log\` shows their ranges`,
     [

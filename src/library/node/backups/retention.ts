@@ -46,10 +46,11 @@ export function lengthOfPeriods(keep: number, times: BackupTimes, now: number): 
   return Number.isSafeInteger(ms) ? ms : Number.MAX_SAFE_INTEGER;
 }
 
-/** Whether the cluster has another history that the operator has not decided against. Nothing is removed meanwhile. */
+/** Whether the cluster has another history that the operator has not decided against, or ignores its own. Nothing is removed meanwhile. */
 export function hasOpenFork({ own, ignored, backups, records }: RetentionFacts): boolean {
   const isRival = (one: CatalogBackup) =>
     one.cluster === own.cluster && one.history !== own.history && !ignored.includes(historyOf(one));
+  if (ignored.includes(historyOf(own))) return true;
   return backups.some(isRival) || rivalHistories(own, records, ignored).length > 0;
 }
 

@@ -134,6 +134,28 @@ describe.skipIf(!hasSqlite())('a backup location', { timeout: 120_000 }, () => {
       [1, ...Array(20).fill(2)],
       [1, 3],
     ]);
+    // Without a target, the newest backup and its log are restored, as in 0.9.
+    expect((await kontiki('list', cluster)).library.restore.outcome).toBe('restores');
+    cluster.loseDisks();
+    await cluster.startAll();
+    expect(await rowsOf(cluster)).toEqual([1, 3]);
+  });
+
+  test('keeps the alarm and all files while the nodes ignore their own history', async () => {
+    const { cluster, snapshot } = await withSnapshot();
+    await cluster.startAll();
+    await cluster.write(insert(2));
+    await cluster.stop();
+    cluster.copyDisksOf(snapshot);
+    await cluster.withBackup(() => cluster.startAll());
+    const { own, ignoreClusters } = await cluster.fork();
+    await cluster.stop();
+    const files = cluster.files('.kbackup');
+    cluster.settings = { everyMs: 1000, keep: 1, ignoreClusters: [...ignoreClusters, Number(own)] };
+    await cluster.startAll();
+    await nextBackups(cluster, 3);
+    expect(cluster.files('.kbackup')).toEqual(expect.arrayContaining(files));
+    expect(cluster.alarm).toMatch(new RegExp(`history ${own} .*which its settings ignore`));
   });
 
   test('loses the files of expired predecessors, and still keeps their data from serving', async () => {

@@ -5,7 +5,7 @@ import { KontikiError } from '../../../../core/base/errors.ts';
 import { historyOf } from '../../../../core/members/histories.ts';
 import { newestOfEachHistory } from '../../../../core/members/start/choose-backup.ts';
 import type { CatalogBackup } from '../catalog.ts';
-import { markAt, type Path, parseChain } from './chain.ts';
+import { type LogPoint, markAt, type Path, parseChain } from './chain.ts';
 import type { StoredLog } from './stored-log.ts';
 import { type Target, targetText } from './target.ts';
 
@@ -42,13 +42,24 @@ export async function checkOneChain(
   const index = target.by === 'position' ? target.value : backup.position;
   const mark = markAt(index, backup, path.segments);
   if (mark === undefined) return;
+  const rivals = await rivalChains({ index, mark }, before, stored);
+  if (rivals.length > 0) throw ambiguous(target, [...rivals, backup], one => chainIdOf(one)!);
+}
+
+/** The newest backup of each chain that has another entry at this point of the last backup's chain. */
+export async function rivalChains(
+  { index, mark }: LogPoint,
+  before: readonly CatalogBackup[],
+  stored: StoredLog,
+): Promise<CatalogBackup[]> {
+  const backup = before.at(-1)!;
   const rivals: CatalogBackup[] = [];
   for (const other of new Map(before.map(one => [one.log?.chain, one])).values()) {
     if (other.log === undefined || other.log.chain === backup.log?.chain) continue;
     const theirs = markAt(index, other, await stored.list(other.log.chain, index));
     if (theirs !== undefined && theirs !== mark) rivals.push(other);
   }
-  if (rivals.length > 0) throw ambiguous(target, [...rivals, backup], one => chainIdOf(one)!);
+  return rivals;
 }
 
 function ambiguous(

@@ -3,7 +3,7 @@
 import { sourceOf } from '../../../../core/members/histories.ts';
 import { newestOfEachHistory } from '../../../../core/members/start/choose-backup.ts';
 import type { CatalogBackup } from '../catalog.ts';
-import { isNamedBy } from './choose-history.ts';
+import { backupsBefore, chainIdOf, isNamedBy, rivalChains } from './choose-history.ts';
 import { backupFor } from './replay-plan.ts';
 import type { StoredLog } from './stored-log.ts';
 import { parseTarget, targetName } from './target.ts';
@@ -25,7 +25,14 @@ export async function withRestorePoints(
     if (end === undefined) continue;
     const { index } = end.last;
     const time = Math.max(backup.time, end.time);
-    const id = targetName(sourceOf(backup, backups), index);
+    const source = sourceOf(backup, backups);
+    const before = backupsBefore(
+      { cluster: source, by: 'position', value: index, extra: 0 },
+      backups,
+    );
+    // 0.9 has stored the histories of a fork under one id, which would make this target ambiguous.
+    const isShared = (await rivalChains(end.last, before, stored)).length > 0;
+    const id = targetName(isShared ? chainIdOf(backup)! : source, index);
     all.push({
       id,
       cluster,

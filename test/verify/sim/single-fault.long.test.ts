@@ -52,6 +52,12 @@ test.each([
   },
 );
 
+test('no client moves the leadership to the crashed member', { timeout: 120_000 }, async () => {
+  const plan = { ...PLANS.servers, classes: ['crash'], crashHints: true } as const;
+  const result = await simulate({ seed: 1390490, plan });
+  expect(result.ok, failureReport(result)).toBe(true);
+});
+
 test('the rollout that repairs a member is no outage', { timeout: 120_000 }, async () => {
   const result = await simulate({ seed: 798730071, plan: PLANS.servers });
   expect(result.ok, failureReport(result)).toBe(true);

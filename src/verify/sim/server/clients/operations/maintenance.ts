@@ -104,6 +104,8 @@ async function compareHashes(caller: Caller): Promise<void> {
 }
 
 async function moveLeader(caller: Caller): Promise<void> {
+  // A transfer would be a second fault: if its target is down, writes wait for an election timeout.
+  if (caller.context.plan.singleFault) return;
   const { response } = await caller.ask(calls.memberList, { linearizable: true }, ANY_USER);
   if (response !== null)
     await caller.ask(

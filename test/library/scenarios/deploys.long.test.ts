@@ -493,6 +493,7 @@ test('a first state machine waits for members of 0.8, which do not announce that
     vi.spyOn(TypeAnnouncer.prototype, 'tick').mockImplementation(TypeAnnouncer.prototype.check),
   ];
   for (const spy of spies) onTestFinished(() => spy.mockRestore());
+  bootstrapInFormat(9);
   const c = await (await start({ finishUpgrade: false }, { machine: noMachine })).deploy({}, 1);
   await expect(c.send(1, 'loud')).rejects.toMatchObject({ code: 'VERSION_AHEAD' });
   await (await c.deploy({}, 2, 3)).send(1, 'loud');

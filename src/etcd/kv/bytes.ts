@@ -211,3 +211,16 @@ export class RecordReader {
     return value;
   }
 }
+
+/** Bounds the number of arguments to String.fromCharCode(). */
+const CONVERT_BYTES_MAX = 4096;
+
+/** Converts bytes to a string for use as the key of a Map. A spread would take many times as long for a large key. */
+export function toMapKey(bytes: Uint8Array): string {
+  if (bytes.length <= CONVERT_BYTES_MAX) return Reflect.apply(String.fromCharCode, null, bytes);
+  let key = '';
+  for (let at = 0; at < bytes.length; at += CONVERT_BYTES_MAX) {
+    key += toMapKey(bytes.subarray(at, at + CONVERT_BYTES_MAX));
+  }
+  return key;
+}

@@ -207,10 +207,14 @@ test.each([
 ])('a loop that creates %s stops no member', { timeout: 240_000 }, (_, count, keyBytes) =>
   cluster.explain(async () => {
     await createWatches(count, keyBytes);
-    await until('the watches have ended', async () => {
-      const metrics = await fetch(`${cluster.member(0).clientUrl}/metrics`);
-      return /^etcd_debugging_mvcc_watcher_total 0$/m.test(await metrics.text());
-    });
+    await until(
+      'the watches have ended',
+      async () => {
+        const metrics = await fetch(`${cluster.member(0).clientUrl}/metrics`);
+        return /^etcd_debugging_mvcc_watcher_total 0$/m.test(await metrics.text());
+      },
+      DEADLINE_MS,
+    );
     await expectAllServe();
   }),
 );

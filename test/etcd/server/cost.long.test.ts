@@ -8,6 +8,7 @@ import { serveSettings } from '../../../src/cli/serve/serve-config.ts';
 import { SendBuffer } from '../../../src/core/transport/tcp/send-buffer.ts';
 import { EtcdClient } from '../../../src/etcd/client/index.ts';
 import { ServerConnection } from '../../../src/etcd/grpc/server/connection.ts';
+import { Table } from '../../../src/etcd/kv/backend/backend.ts';
 import { LmdbView } from '../../../src/etcd/kv/lmdb/view.ts';
 import { EtcdServer } from '../../../src/etcd/server/server.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
@@ -152,7 +153,8 @@ test('a range that was read before scans no table, and sees what has changed sin
   await client.getAll('keys/');
   const scan = vi.spyOn(LmdbView.prototype, 'peekScan');
   expect(await client.getAll('keys/')).toHaveLength(PUTS);
-  expect(scan).not.toHaveBeenCalled();
+  // Background work, such as the sweep after a compaction, scans other tables.
+  expect(scan.mock.calls.filter(([table]) => table === Table.LIVE)).toEqual([]);
   await client.put('keys/0', 'new');
   expect((await client.getAll('keys/')).map(({ value }) => value.length)).toEqual([
     3,

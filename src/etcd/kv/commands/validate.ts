@@ -9,6 +9,7 @@ import type {
   RequestOp,
   TxnRequest,
 } from '../../api/kv.ts';
+import { toMapKey } from '../bytes.ts';
 import { rangeBound } from '../mvcc/version-reader.ts';
 import { type Interval, IntervalSet } from './interval-set.ts';
 
@@ -167,17 +168,8 @@ function collectNested(request: TxnRequest, writes: Writes): boolean {
 }
 
 function addPut(key: Uint8Array, { puts, deletes }: Writes): boolean {
-  const name = nameOf(key);
+  const name = toMapKey(key);
   if (puts.has(name) || deletes.covers(key)) return false;
   puts.set(name, key);
   return true;
-}
-
-/** Converts bytes to a string for use as a Map key. */
-function nameOf(key: Uint8Array): string {
-  let name = '';
-  for (let i = 0; i < key.length; i += 4096) {
-    name += String.fromCharCode(...key.subarray(i, i + 4096));
-  }
-  return name;
 }

@@ -1,11 +1,8 @@
 // Finds the watchers of a key: single-key watchers in a map, and range watchers in an interval tree of distinct ranges.
 // A lookup costs little more than the number of matches.
 
-import { compareBytes, successor } from '../bytes.ts';
+import { compareBytes, successor, toMapKey } from '../bytes.ts';
 import type { Watcher } from './watcher.ts';
-
-/** Bounds the number of arguments to String.fromCharCode(). Longer keys are converted in pieces. */
-const CONVERT_BYTES_MAX = 4096;
 
 /** Watchers with the same keys and filters, which all receive the same events. */
 export interface WatcherGroup {
@@ -146,12 +143,4 @@ function isOneKey({ from, to }: Watcher): boolean {
 function rangeName({ from, to, options }: Watcher): string {
   const kind = (options.noPut ? 1 : 0) + (options.noDelete ? 2 : 0);
   return `${kind}${from.length}:${toMapKey(from)}${to === null ? '' : `:${toMapKey(to)}`}`;
-}
-
-/** Converts bytes to a string, one character per byte, for use as a Map key. */
-function toMapKey(bytes: Uint8Array): string {
-  if (bytes.length <= CONVERT_BYTES_MAX) return String.fromCharCode(...bytes);
-  return (
-    toMapKey(bytes.subarray(0, CONVERT_BYTES_MAX)) + toMapKey(bytes.subarray(CONVERT_BYTES_MAX))
-  );
 }

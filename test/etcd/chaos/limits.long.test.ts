@@ -38,7 +38,7 @@ beforeAll(async () => {
   cluster = await ProcessCluster.start({
     nodeFlags: () => [`--max-old-space-size=${HEAP_MB}`],
     // An election on a busy machine would leave the outcome of a request unknown.
-    flags: ['--election-timeout=5000', '--heartbeat-interval=200'],
+    flags: ['--election-timeout=20000', '--heartbeat-interval=200'],
   });
   clients = cluster.endpoints.map(endpoint => {
     const options = { endpoints: [endpoint], deadlineMs: DEADLINE_MS };
@@ -105,7 +105,7 @@ function outcomeOf(call: Promise<unknown>): Promise<string> {
 }
 
 async function expectAllServe(): Promise<void> {
-  for (const { without } of clients) await without.put('next', 'put');
+  for (const { withSession } of clients) await withSession.put('next', 'put');
   expect(cluster.members.map(({ isRunning }) => isRunning)).toEqual([true, true, true]);
 }
 

@@ -153,7 +153,7 @@ test('a range that was read before scans no table, and sees what has changed sin
   await client.getAll('keys/');
   const scan = vi.spyOn(LmdbView.prototype, 'peekScan');
   expect(await client.getAll('keys/')).toHaveLength(PUTS);
-  // Background work, such as the sweep after a compaction, scans other tables.
+  // Background work, such as the comparison of the members' stores, scans other tables.
   expect(scan.mock.calls.filter(([table]) => table === Table.LIVE)).toEqual([]);
   await client.put('keys/0', 'new');
   expect((await client.getAll('keys/')).map(({ value }) => value.length)).toEqual([

@@ -96,7 +96,7 @@ test("a backup's link is a stored format, and can name no other folder", () => {
     expect(parseLink({ ...link, ...wrong })).toBeNull();
 });
 
-test('the id of a history, and its place in the name of a chain, are stored formats', () => {
+test('the id of a history, and its position in the name of a chain, are stored formats', () => {
   const history = Number.MAX_SAFE_INTEGER;
   expect(chainName(1, 2, 71, history)).toBe('log-1-2-2gosa7pa2gv0001z');
   expect(parseChain('log-1-2-2gosa7pa2gv0001z')).toMatchObject({ cluster: 1, start: 2, history });

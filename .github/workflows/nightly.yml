@@ -11,6 +11,8 @@ permissions:
 jobs:
   proof:
     uses: ./.github/workflows/proof.yml
+    with:
+      night: true
 
   seeds:
     runs-on: ubuntu-latest

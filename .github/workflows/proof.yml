@@ -1,12 +1,19 @@
-# The whole proof, with one job for each part. The nightly workflow and a release call it.
+# The proof and the platforms, with one job for each part. A release calls it, and the nightly workflow with more parts.
 name: Proof
 
 on:
   workflow_call:
+    inputs:
+      night:
+        type: boolean
+        default: false
   workflow_dispatch:
 
 permissions:
   contents: read
+
+env:
+  NIGHT: ${{ inputs.night && '--night' || '' }}
 
 jobs:
   names:
@@ -20,8 +27,9 @@ jobs:
       - id: names
         run: |
           node --input-type=module >>"$GITHUB_OUTPUT" <<'END'
-          import { proofParts } from './scripts/proof/parts.mjs';
-          console.log('parts=' + JSON.stringify(Object.keys(proofParts(false))));
+          import { NIGHTLY_PARTS, proofParts } from './scripts/proof/parts.mjs';
+          const parts = { ...proofParts(false), ...(process.env.NIGHT && NIGHTLY_PARTS) };
+          console.log('parts=' + JSON.stringify(Object.keys(parts)));
           END
 
   part:
@@ -57,6 +65,6 @@ jobs:
           DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends \
             buildah debootstrap catatonit iproute2 nftables openssl containerd runc containernetworking-plugins \
             podman netavark aardvark-dns crun qemu-system-x86 e2fsprogs python3-venv strace
-      - run: npm run proof -- "$PART"
+      - run: npm run proof -- "$PART" ${NIGHT:+"$NIGHT"}
         env:
           PART: ${{ matrix.part }}

@@ -24,96 +24,128 @@ const TESTS = ['src', 'test']
   .flatMap(top => readdirSync(join(root, top), { recursive: true }).map(path => `${top}/${path}`))
   .filter(path => path.endsWith('.test.ts'));
 
-/** CI's files that import support/proof.ts check more in the proof. The console's pages do so through their browser. */
-const isForProof = path =>
-  /\.proof\.test\.ts$|console\/page-/.test(path) ||
-  readFileSync(join(root, path), 'utf8').includes('support/proof.ts');
+const textOf = path => readFileSync(join(root, path), 'utf8');
 
-/** The proof's tests in these folders of `src` and `test`. */
-const testsOf = (...folders) =>
-  oneByOne(...TESTS.filter(path => folders.includes(path.split('/')[1]) && isForProof(path)));
+/** These files bound real time, or load the machine on purpose. The console's pages do so through their browser. */
+const mustRunAlone = path =>
+  /console\/page-|chaos\/.*\.proof\./.test(path) || textOf(path).includes('onQuietMachine(');
+
+/** CI's files that import support/proof.ts check more in the proof. */
+const isForProof = path =>
+  path.endsWith('.proof.test.ts') ||
+  mustRunAlone(path) ||
+  textOf(path).includes('support/proof.ts');
+
+/** The commands for the proof's tests in these folders of `src` and `test`. */
+function testsOf(...folders) {
+  const files = TESTS.filter(path => folders.includes(path.split('/')[1]) && isForProof(path));
+  const alone = files.filter(mustRunAlone);
+  const others = files.filter(path => !alone.includes(path));
+  // Without a file name, Vitest would run all tests.
+  return [
+    ...(alone.length > 0 ? [oneByOne(...alone)] : []),
+    ...(others.length > 0 ? [vitest(...others)] : []),
+  ];
+}
 
 const STORMS = ['identity', 'recovery'].map(
   name => `test/core/scenarios/${name}-storm.long.test.ts`,
 );
 
-/** They continue the numbers that CI runs (../check.mjs). */
 const NUMBERED_SEEDS = [
-  '--stack core --seeds 101-6600',
-  '--stack kv --seeds 16-400',
-  '--stack node --seeds 7-300',
-  '--plan production --seeds 7-400',
-  '--plan yesterday --seeds 21-5000',
-  '--plan repair --stack kv --seeds 11-1000',
+  '--stack core --seeds 1-6600',
+  '--stack kv --seeds 1-400',
+  '--stack node --seeds 1-300',
+  '--plan production --seeds 1-400',
+  '--plan yesterday --seeds 1-5000',
+  '--plan repair --stack kv --seeds 1-1000',
   '--plan repair --stack node --seeds 1-1000',
-  '--plan durable --stack node --seeds 4-400',
-  '--plan migrations --stack node --seeds 4-200',
-  '--plan transactions --stack node --seeds 5-400',
-  '--plan careless --stack node --seeds 7-400',
-  '--plan careless-instances --seeds 5-1000',
-  '--plan stored --stack node --seeds 4-500',
-  '--plan crashes --seeds 21-1000',
+  '--plan durable --stack node --seeds 1-400',
+  '--plan migrations --stack node --seeds 1-200',
+  '--plan transactions --stack node --seeds 1-400',
+  '--plan careless --stack node --seeds 1-400',
+  '--plan careless-instances --seeds 1-1000',
+  '--plan stored --stack node --seeds 1-500',
+  '--plan crashes --seeds 1-1000',
   '--plan crashes --stack node --seeds 1-200',
-  '--plan single-crash --seeds 7-200',
-  '--plan single-node --seeds 7-500',
-  '--plan single-service --seeds 7-300',
-  '--plan single-server --seeds 5-300',
-  '--plan resize --seeds 2-300',
-  '--plan declared --stack node --seeds 5-500',
-  '--plan instances --seeds 3-2000',
+  '--plan single-crash --seeds 1-200',
+  '--plan single-node --seeds 1-500',
+  '--plan single-service --seeds 1-300',
+  '--plan single-server --seeds 1-300',
+  '--plan resize --seeds 1-300',
+  '--plan declared --stack node --seeds 1-500',
+  '--plan instances --seeds 1-2000',
 ];
 
+/** Long series of seeds, the tests of the tests, and further releases of Node. Only `--night` runs them unasked. */
+export const NIGHTLY_PARTS = {
+  'more-seeds': {
+    'numbered-seeds': step(300, ...NUMBERED_SEEDS.map(sim)),
+    storms: step(
+      60,
+      seeded('1-1000', ...STORMS, '-t', '3 (machines|members)'),
+      seeded('1001-2000', ...STORMS, '-t', '5 (machines|members)'),
+      seeded('1-500', 'test/core/scenarios/membership-storm.long.test.ts'),
+      seeded('4-300', 'test/library/scenarios/lineage.long.test.ts', '-t', 'seed'),
+    ),
+    'sqlite-model': step(40, seeded('1-1000', 'test/library/sqlite/model.long.test.ts')),
+    differential: step(
+      40,
+      ...['1-129', '131-200'].map(range => etcdTool('differential', '--seeds', range)),
+    ),
+  },
+  'planted-bugs': {
+    mutants: step(40, tsx('scripts/mutants.ts')),
+    'verify-tests': step(120, ...testsOf('verify')),
+    lab: step(
+      40,
+      node('scripts/lab.mjs', 'test/verify/lab-kit/fixture-raft.ts', '--seeds', '50'),
+      node('scripts/lab.mjs', '--seeds', '10'),
+    ),
+    'lab-mutants': step(60, tsx('test/verify/lab-kit/mutation/measure.ts')),
+    coverage: step(60, tsx('scripts/sim-coverage.ts', '--seeds', '1-200')),
+  },
+  'more-nodes': {
+    'oldest-node': step(45, node('test/platforms/oldest-node.mjs')),
+  },
+};
+
 /**
- * @param {boolean} isNight whether the steps without a natural end run for hours
+ * The parts before a release.
+ *
+ * @param {boolean} isNight whether the steps without a natural end run for longer, and with all installers and Nodes
  * @returns {Record<string, Record<string, Step>>}
  */
 export function proofParts(isNight) {
   const { minutes, clientSeconds, chaosRounds, fuzzRounds } = isNight
-    ? { minutes: 60, clientSeconds: 600, chaosRounds: 20, fuzzRounds: 500 }
-    : { minutes: 1, clientSeconds: 30, chaosRounds: 1, fuzzRounds: 20 };
+    ? { minutes: 30, clientSeconds: 600, chaosRounds: 20, fuzzRounds: 500 }
+    : { minutes: 2, clientSeconds: 30, chaosRounds: 1, fuzzRounds: 20 };
   const unexplored = ['--stack core', '--stack kv', '--stack node', '--plan all'];
+  const packageVariables = isNight
+    ? { KONTIKI_NIGHT: '1', KONTIKI_INSTALLERS: 'npm@10,npm@11,npm@12,pnpm@10,yarn@1' }
+    : {};
   return {
-    releases: { 'compat-tests': step(60, testsOf('compat')) },
+    releases: { 'compat-tests': step(60, ...testsOf('compat')) },
     seeds: {
-      'numbered-seeds': step(300, ...NUMBERED_SEEDS.map(sim)),
       'new-seeds': step(
         10 + 4 * minutes,
         ...unexplored.map(what => sim(`${what} --minutes ${minutes}`)),
       ),
-      storms: step(
-        60,
-        seeded('1-1000', ...STORMS, '-t', '3 (machines|members)'),
-        seeded('1001-2000', ...STORMS, '-t', '5 (machines|members)'),
-        seeded('1-500', 'test/core/scenarios/membership-storm.long.test.ts'),
-        seeded('4-300', 'test/library/scenarios/lineage.long.test.ts', '-t', 'seed'),
-      ),
-      'sqlite-model': step(40, seeded('17-1000', 'test/library/sqlite/model.long.test.ts')),
       fuzz: step(10 + fuzzRounds / 5, [
         ...vitest('test/verify/fuzz'),
         { KONTIKI_FUZZ_ROUNDS: `${fuzzRounds}`, NODE_OPTIONS: '--max-old-space-size=512' },
       ]),
-    },
-    'planted-bugs': {
-      mutants: step(40, tsx('scripts/mutants.ts')),
-      'verify-tests': step(120, testsOf('verify')),
-      lab: step(
-        40,
-        node('scripts/lab.mjs', 'test/verify/lab-kit/fixture-raft.ts', '--seeds', '50'),
-        node('scripts/lab.mjs', '--seeds', '10'),
-      ),
-      'lab-mutants': step(60, tsx('test/verify/lab-kit/mutation/measure.ts')),
       mutation: step(
         120,
         ...['core', 'library'].map(name => node('test/verify/mutation/measure.ts', name)),
       ),
-      coverage: step(60, tsx('scripts/sim-coverage.ts', '--seeds', '1-200')),
     },
     library: {
-      'library-tests': step(120, testsOf('core', 'shared', 'library')),
+      'library-tests': step(120, ...testsOf('core', 'shared', 'library')),
       instances: step(30, platform('instances', 'deployment', 'cluster', 'pm2')),
     },
     server: {
-      'server-tests': step(120, testsOf('etcd', 'cli')),
+      'server-tests': step(120, ...testsOf('etcd', 'cli')),
       audit: step(10 + minutes, tsx('test/etcd/server/audit-log.ts', '--minutes', `${minutes}`)),
       combinations: step(40, [...vitest('test/etcd/combination'), { KONTIKI_COMBINATIONS: 'all' }]),
       chaos: step(
@@ -137,9 +169,8 @@ export function proofParts(isNight) {
         etcdTool('kubernetes-suites', 'api'),
         etcdTool('kubernetes-control-plane'),
       ),
-      differential: step(
-        40,
-        ...['1-129', '131-200'].map(range => etcdTool('differential', '--seeds', range)),
+      'newest-etcd': step(
+        20,
         // In this seed etcd 3.4 leaves out a deletion at the revision where a watch starts. The newest etcd reports it.
         etcdTool('differential', '--seeds', '130', '--etcd', 'newest'),
         etcdTool('differential', '--access', '--etcd', 'newest'),
@@ -153,14 +184,13 @@ export function proofParts(isNight) {
       systemd: step(60, platform('systemd')),
     },
     packages: {
-      'package-tests': step(90, [
-        ...testsOf('platforms'),
-        { KONTIKI_INSTALLERS: 'npm@10,npm@11,npm@12,pnpm@10,yarn@1' },
-      ]),
+      'package-tests': step(
+        90,
+        ...testsOf('platforms').map(command => [...command, packageVariables]),
+      ),
       frameworks: step(45, platform('frameworks')),
       'node-versions': step(15, node('test/platforms/node-versions.mjs')),
-      'oldest-node': step(45, node('test/platforms/oldest-node.mjs')),
-      newcomer: step(45, node('test/platforms/newcomer.mjs')),
+      newcomer: step(45, node('test/platforms/newcomer.mjs', ...(isNight ? [] : ['20.19.0/10']))),
       site: step(15, node('scripts/site.mjs')),
     },
   };

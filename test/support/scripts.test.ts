@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { proofParts } from '../../scripts/proof/parts.mjs';
+import { NIGHTLY_PARTS, proofParts } from '../../scripts/proof/parts.mjs';
 import { removeDirectory, temporaryDirectory } from './process-ports.ts';
 
 const { scripts } = JSON.parse(readFileSync('package.json', 'utf8'));
@@ -36,7 +36,7 @@ test('each test file has a place and a name by which Vitest finds it', () => {
 });
 
 test('the proof runs each of its tests once, and each file that it names exists', () => {
-  const named = Object.values(proofParts(true))
+  const named = Object.values({ ...proofParts(true), ...NIGHTLY_PARTS })
     .flatMap(steps => Object.values(steps))
     .flatMap(({ commands }) => commands.flatMap(([, args]) => args))
     .filter(word => /^(src|test|scripts)\//.test(word));

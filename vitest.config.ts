@@ -1,4 +1,5 @@
 import { defineConfig } from 'vitest/config';
+import { FailuresOnly } from './test/support/failures-only.ts';
 import { MISSING } from './test/support/requirements.ts';
 import { RunSummary } from './test/support/run-summary.ts';
 import { SlowestFirst } from './test/support/slowest-first.ts';
@@ -27,7 +28,7 @@ export default defineConfig({
     sequence: { sequencer: SlowestFirst },
     setupFiles: ['test/support/file-times.ts'],
     reporters: [
-      'default',
+      process.env.KONTIKI_BRIEF === '1' ? new FailuresOnly() : 'default',
       ...(process.env.GITHUB_ACTIONS ? ['github-actions'] : []),
       new RunSummary(),
     ],
@@ -38,7 +39,7 @@ export default defineConfig({
       // These tests replace a module, so they share no modules with other files.
       { name: 'mock', include: named('mock'), isolate: true },
       { name: 'long', include: named('long'), testTimeout: 60_000 },
-      // Long tests that mostly wait for timers. CI runs them beside the others, in a third process.
+      // Long tests that mostly wait for timers. CI runs them beside the others, in processes of their own.
       { name: 'waiting', include: named('waiting'), testTimeout: 60_000 },
       // Their load would starve the processes of other tests, or they measure the heap of a new process.
       { name: 'alone', include: named('alone'), maxWorkers: 1, isolate: true },

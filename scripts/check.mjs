@@ -1,12 +1,11 @@
-// `npm run check`: the checks that CI runs after `npm test`. Stops at the first failure.
+// `npm run check`: the checks that CI runs after `npm test`. No further step starts after a failure.
 
 import { spawn } from 'node:child_process';
 import { setPriority } from 'node:os';
-import { join } from 'node:path';
-import { answerHelp, bin, ensureBuilt, ensureInstalled, refuseUnknown, root, run } from './lib.mjs';
+import { answerHelp, bin, ensureBuilt, ensureInstalled, refuseUnknown, root } from './lib.mjs';
 
-/** Not the lowest priority, because the simulator limits the real time of a seed. */
-const BACKGROUND_NICENESS = 5;
+/** The static checks have no time limits, so they yield to the tests, which have. */
+const BACKGROUND_NICENESS = 10;
 
 const USAGE = `npm run check -- [static | long]
 Runs what CI runs after npm test.
@@ -16,8 +15,6 @@ answerHelp(USAGE);
 refuseUnknown(['static', 'long'], USAGE);
 const given = process.argv.slice(2);
 
-const script = (name, ...args) => [process.execPath, [join(root, 'scripts', name), ...args]];
-const seeds = (range, ...what) => script('sim.mjs', ...what, '--seeds', range, '--workers', '1');
 const announce = name => console.error(`── ${name}, at ${Math.round(process.uptime())} s`);
 
 const STATIC_CHECKS = [
@@ -31,28 +28,6 @@ const STATIC_CHECKS = [
   ['dead code', bin('knip'), []],
 ];
 
-/** A hundredth of the seeds run twice. `npm run proof` goes on from these numbers. */
-const SEEDS = [
-  ['seeds of the core', ...seeds('1-100', '--stack', 'core')],
-  ['seeds with the store', ...seeds('1-15', '--stack', 'kv')],
-  ['seeds with embedded nodes', ...seeds('1-6', '--stack', 'node')],
-  ['seeds with durable machines', ...seeds('1-3', '--plan', 'durable', '--stack', 'node')],
-  ['seeds with careless releases', ...seeds('1-6', '--plan', 'careless', '--stack', 'node')],
-  ['seeds with careless releases on instances', ...seeds('1-4', '--plan', 'careless-instances')],
-  ['seeds with transactions', ...seeds('1-4', '--plan', 'transactions', '--stack', 'node')],
-  ['seeds with hints of crashes', ...seeds('1-20', '--plan', 'crashes')],
-  ['seeds with one crash', ...seeds('1-6', '--plan', 'single-crash')],
-  ['seeds with old disks', ...seeds('1-20', '--plan', 'yesterday')],
-  ['seeds with automatic repair', ...seeds('1-10', '--plan', 'repair', '--stack', 'kv')],
-  ['seeds with resizing', ...seeds('1-1', '--plan', 'resize')],
-  ['seeds with retired nodes', ...seeds('1-4', '--plan', 'declared', '--stack', 'node')],
-  ['seeds with whole servers', ...seeds('1-6', '--plan', 'production')],
-  ['seeds with one fault of a node', ...seeds('1-6', '--plan', 'single-node')],
-  ['seeds with one fault of a service', ...seeds('1-6', '--plan', 'single-service')],
-  ['seeds with one fault of a server', ...seeds('1-4', '--plan', 'single-server')],
-  ['seeds with instances', ...seeds('1-2', '--plan', 'instances')],
-];
-
 /** With SQLite's quick tests, which `npm test` has skipped if it ran on an older Node. */
 const LONG_TESTS = [
   'long tests',
@@ -60,48 +35,30 @@ const LONG_TESTS = [
   ['run', '--project', 'long', '--project', 'sqlite'],
 ];
 
-const WAITING_TESTS = [
-  'tests that mostly wait',
-  bin('vitest'),
-  ['run', '--project', 'waiting', '--no-file-parallelism'],
-];
+const WAITING_TESTS = ['tests that mostly wait', bin('vitest'), ['run', '--project', 'waiting']];
 
-const LAST_STEPS = [
-  ['tests that run alone', bin('vitest'), ['run', '--project', 'alone']],
-  [
-    'the oldest and the newest Node',
-    process.execPath,
-    ['test/platforms/node-versions.mjs', '20.19.0', '26'],
-  ],
-];
+const ALONE_TESTS = ['tests that run alone', bin('vitest'), ['run', '--project', 'alone']];
 
 ensureInstalled();
 ensureBuilt();
-if (given.includes('long')) {
-  run(LONG_TESTS[1], [...LONG_TESTS[2], '--project', 'waiting']);
-  process.exit(0);
-}
-const isStatic = given.includes('static');
-// Each of these steps computes on one core. They run beside the long tests, which spend much of their time waiting.
-const queue = isStatic ? [...STATIC_CHECKS] : [...STATIC_CHECKS, ...SEEDS];
+const queue = given.includes('long') ? [] : [...STATIC_CHECKS];
 const failed = [];
-await Promise.all(
-  isStatic ? [runQueue(), runQueue()] : [runStep(LONG_TESTS).then(runQueue), runInBackground()],
-);
+if (given.includes('static')) {
+  await Promise.all([runQueue(), runQueue()]);
+} else {
+  // The long tests often wait too, so the other checks use the time in which a core would be idle.
+  await Promise.all([
+    runStep(LONG_TESTS),
+    runStep(WAITING_TESTS, { isBackground: true }),
+    runQueue({ isBackground: true, niceness: BACKGROUND_NICENESS }),
+  ]);
+}
+if (given.length === 0 && failed.length === 0) await runStep(ALONE_TESTS);
 if (failed.length > 0) {
   console.error(`FAILED: ${failed.join(', ')}`);
   process.exit(1);
 }
-for (const [name, command, args] of isStatic ? [] : LAST_STEPS) {
-  announce(name);
-  run(command, args);
-}
 announce('done');
-
-async function runInBackground() {
-  await runQueue({ isBackground: true, niceness: BACKGROUND_NICENESS });
-  if (failed.length === 0) await runStep(WAITING_TESTS, { isBackground: true });
-}
 
 async function runQueue(options) {
   while (queue.length > 0 && failed.length === 0) await runStep(queue.shift(), options);

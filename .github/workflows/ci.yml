@@ -33,6 +33,12 @@ jobs:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
       - run: .ci/run
+      - uses: actions/upload-artifact@v7
+        if: always()
+        with:
+          name: test-times
+          path: .cache/test-times
+          include-hidden-files: true
 
   # The jobs below have not run yet, so a release skips them. Remove each `if` once its job has passed.
   macos:

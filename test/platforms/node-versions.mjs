@@ -12,10 +12,7 @@ import { ensureBuilt, ensureInstalled, root } from '../../scripts/lib.mjs';
 import { fetchNode } from '../support/fetch-tools.mjs';
 
 const RELEASES = ['20.19.0', '22', '24', '26'];
-const SEEDS =
-  process.env.KONTIKI_PROOF === '1'
-    ? { core: 24, kv: 8, node: 8, production: 6 }
-    : { core: 6, kv: 2, node: 2, production: 2 };
+const SEEDS = { core: 24, kv: 8, node: 8, production: 6 };
 const TUNING_TEST = ['run', '--root', root, 'src/cli/serve/gc-tuning.test.ts'];
 const BASE_PORT = 24790;
 const SERVE_MS = 30_000;

@@ -1,12 +1,18 @@
-// A Vitest reporter that ends a run with each file's duration, one line for each failure and one line for all that was
-// skipped, because CI systems may keep only the end of a log. In the proof, a skipped test fails the run.
+// A Vitest reporter that ends a run with the slowest files, one line for each failure and one line that says why tests
+// were skipped, because CI systems may keep only the end of a log. In the proof, a skipped test fails the run.
 
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import type { Reporter, TestModule, Vitest } from 'vitest/node';
 import { IS_PROOF } from './proof.ts';
 import { MISSING } from './requirements.ts';
 
 const MESSAGE_LENGTH_MAX = 200;
+const SLOWEST_SHOWN = 5;
+const SKIPPED_FILES_SHOWN = 3;
+const TIMES_FOLDER = '.cache/test-times';
+const TIMES_HEADER = '      wall processor';
 
 type Errors = readonly { readonly message: string }[];
 
@@ -25,16 +31,20 @@ export class RunSummary implements Reporter {
   }
 
   onTestRunEnd(modules: readonly TestModule[], unhandledErrors: Errors): void {
-    if (modules.length > 1) printDurations(modules);
+    if (modules.length > 1) reportDurations(modules);
     for (const module of modules) printFailures(module);
     print('outside of any test', unhandledErrors);
-    const skipped = modules.flatMap(module => {
-      const count = this.#countSkipped(module);
-      return count === 0 ? [] : [`${count} in ${module.relativeModuleId}`];
-    });
-    if (this.#missing.size > 0) skipped.push(`missing here: ${[...this.#missing].join(', ')}`);
-    if (skipped.length === 0) return;
-    console.error(`SKIPPED tests: ${skipped.join('; ')}`);
+    const skipped = modules
+      .map(module => ({ file: module.relativeModuleId, count: this.#countSkipped(module) }))
+      .filter(({ count }) => count > 0);
+    if (skipped.length === 0 && this.#missing.size === 0) return;
+    const total = skipped.reduce((sum, { count }) => sum + count, 0);
+    const where =
+      skipped.length > SKIPPED_FILES_SHOWN || skipped.length === 0
+        ? `${total} in ${skipped.length} files`
+        : skipped.map(({ file, count }) => `${count} in ${file}`).join(', ');
+    const why = this.#missing.size > 0 ? `; missing here: ${[...this.#missing].join(', ')}` : '';
+    console.error(`SKIPPED tests: ${where}${why}`);
     if (IS_PROOF) process.exitCode = 1;
   }
 
@@ -45,17 +55,23 @@ export class RunSummary implements Reporter {
   }
 }
 
-/** The slowest file comes last. */
-function printDurations(modules: readonly TestModule[]): void {
+/** Prints the slowest files, and writes the times of all files to a file. */
+function reportDurations(modules: readonly TestModule[]): void {
   const column = (ms: number): string => `${(ms / 1000).toFixed(1)} s`.padStart(10);
   const rows = modules.map(module => {
     const { duration, collectDuration } = module.diagnostic();
     const { processorMs = 0 } = module.meta();
     return { wallMs: duration + collectDuration, processorMs, file: module.relativeModuleId };
   });
-  console.log('      wall processor');
-  for (const { wallMs, processorMs, file } of rows.sort((a, b) => a.wallMs - b.wallMs))
-    console.log(`${column(wallMs)}${column(processorMs)}  ${file}`);
+  const lines = rows
+    .sort((a, b) => b.wallMs - a.wallMs)
+    .map(({ wallMs, processorMs, file }) => `${column(wallMs)}${column(processorMs)}  ${file}`);
+  const projects = [...new Set(modules.map(({ project }) => project.name))].sort();
+  const path = join(TIMES_FOLDER, `${projects.join('-')}.txt`);
+  mkdirSync(TIMES_FOLDER, { recursive: true });
+  writeFileSync(path, [TIMES_HEADER, ...lines, ''].join('\n'));
+  console.log(`${TIMES_HEADER}  the slowest files; all are in ${path}`);
+  console.log(lines.slice(0, SLOWEST_SHOWN).join('\n'));
 }
 
 function printFailures(module: TestModule): void {

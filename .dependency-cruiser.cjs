@@ -107,6 +107,24 @@ const MODULES = {
   ],
 };
 
+/** The folders of `library/node`, lowest first. A folder imports only those of earlier rows (ARCHITECTURE.md). */
+const NODE_LAYERS = [
+  ['formats'],
+  ['interfaces'],
+  ['tables'],
+  ['durable'],
+  ['machine'],
+  ['calls', 'backups'],
+  ['transactions', 'versions', 'observed'],
+  ['consistency'],
+  ['runtime'],
+  ['open'],
+  ['thread', 'dev'],
+];
+
+/** The folders of `library/sqlite/drivers`. They all stand on the loose files beside them. */
+const DRIVER_LAYERS = [['session'], ['libsql', 'sqlite3'], ['prisma']];
+
 /** The tests of `node` and `stores` use the whole library, and `testCluster()`. */
 const ABOVE_NODE = '^src/library/(node|stores)/.*\\.test\\.ts$';
 
@@ -127,6 +145,25 @@ const importsOnly = (path, allowed) => ({
   to: { path: '^src/', pathNot: `^src/(${[path, ...allowed].join('|')})/` },
 });
 
+/** Rules for the folders in `path`. A folder that is not listed may not import the others, and they may not import it. */
+function layered(path, layers) {
+  const folders = readdirSync(`${__dirname}/src/${path}`).filter(name => !name.includes('.'));
+  return folders.map(folder => {
+    const row = layers.findIndex(names => names.includes(folder));
+    const below = layers.slice(0, Math.max(0, row)).flat();
+    return {
+      name: `${path}/${folder}-layer`,
+      comment: `of the folders in src/${path}, ${folder} may import: ${below.join(', ') || 'none'}`,
+      severity: 'error',
+      from: { path: `^src/${path}/${folder}/`, pathNot: '\\.test\\.ts$' },
+      to: {
+        path: `^src/${path}/[^/]+/`,
+        pathNot: `^src/${path}/(${[folder, ...below].join('|')})/`,
+      },
+    };
+  });
+}
+
 const pure =
   'core/(raft|members|wire)|library/instances/(core|lease)|etcd/(api|kv)|verify/(sim|check)';
 
@@ -139,6 +176,8 @@ module.exports = {
         (MODULES[name] ?? []).map(other => PATHS[other]),
       ),
     ),
+    ...layered('library/node', NODE_LAYERS),
+    ...layered('library/sqlite/drivers', DRIVER_LAYERS),
     {
       name: 'the-core-of-instances-knows-no-host',
       severity: 'error',

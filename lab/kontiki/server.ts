@@ -9,7 +9,7 @@ import type { DriverLimits, ReplyCodec } from '../../src/core/replica/driver/dri
 import type { Machine } from '../../src/core/replica/driver/machine.ts';
 import type { Loss } from '../../src/core/storage/memory/inode.ts';
 import { openLogStore } from '../../src/core/storage/open.ts';
-import { jsonCodec } from '../../src/library/node/machine/state-machine.ts';
+import { jsonCodec } from '../../src/library/node/interfaces/state-machine.ts';
 import { SimDisk } from '../../src/verify/sim/environment/sim-disk.ts';
 import { tracked, WatchedCore, WatchedStore } from '../../src/verify/sim/oracles/watched.ts';
 import { Prng } from '../../src/verify/sim/time/prng.ts';

@@ -18,7 +18,7 @@ vi.mock('../../src/library/node/backups/log/segment-format.ts', () => ({
   encodeSegment: async () => new Uint8Array(0),
   decodeSegment: async () => ({}),
 }));
-vi.mock('../../src/library/node/consistency/verdict/comparison-table.ts', async original => ({
+vi.mock('../../src/library/node/tables/comparison-table.ts', async original => ({
   ...(await original()),
   isSuspect: () => false,
 }));

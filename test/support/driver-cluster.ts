@@ -12,7 +12,7 @@ import type {
   ReplyCodec,
 } from '../../src/core/replica/driver/driver-types.ts';
 import { MemoryNetwork, memoryAddress } from '../../src/core/transport/memory.ts';
-import { jsonCodec } from '../../src/library/node/machine/state-machine.ts';
+import { jsonCodec } from '../../src/library/node/interfaces/state-machine.ts';
 import { FakeDisk, FakeStore } from './fake-store.ts';
 import { JournalDisk, JournalMachine } from './journal-machine.ts';
 import { seededRandom, VirtualClock } from './virtual-clock.ts';

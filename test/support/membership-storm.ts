@@ -1,7 +1,7 @@
 // Members are removed, added, killed and cut off, with no wait for one change to end before the next begins.
 
 import type { NodeId } from '../../src/core/raft/types.ts';
-import type { KontikiNode } from '../../src/library/node/node.ts';
+import type { KontikiNode } from '../../src/library/node/runtime/node.ts';
 import { type Counter, NodeCluster, type Start } from './node-cluster.ts';
 import { stormClock } from './storm-seeds.ts';
 import { seededRandom } from './virtual-clock.ts';

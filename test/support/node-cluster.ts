@@ -6,8 +6,12 @@ import { storageOn } from '../../src/core/replica/system-storage.ts';
 import { memoryTransport } from '../../src/core/replica/system-transport.ts';
 import { MemoryDisk } from '../../src/core/storage/memory/disk.ts';
 import { MemoryNetwork } from '../../src/core/transport/memory.ts';
-import type { KontikiNode } from '../../src/library/node/node.ts';
-import { type OpenOptions, openNode, type Surroundings } from '../../src/library/node/open-node.ts';
+import {
+  type OpenOptions,
+  openNode,
+  type Surroundings,
+} from '../../src/library/node/open/open-node.ts';
+import type { KontikiNode } from '../../src/library/node/runtime/node.ts';
 import { systemCalendar } from '../../src/shared/coordination/system-calendar.ts';
 import { seededRandom, VirtualClock } from './virtual-clock.ts';
 

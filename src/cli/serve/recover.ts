@@ -11,7 +11,7 @@ import { describeLoss } from '../../etcd/server/startup/loss-report.ts';
 import { type NamedLoss, recoverData } from '../../etcd/server/startup/recover.ts';
 import { systemServerHost } from '../../etcd/server/system-host.ts';
 import { type DirectorySettings, recoverDirectory } from '../../library/entry/recover-directory.ts';
-import { describeNodeLoss, hasNodeFiles } from '../../library/node/recover-cluster.ts';
+import { describeNodeLoss, hasNodeFiles } from '../../library/node/open/recover-cluster.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { CliError, reporting, usageError } from '../terminal/report.ts';

@@ -4,12 +4,16 @@ import { checkSignal } from '../../core/base/call.ts';
 import { checkNames, wrongValue } from '../../core/base/check-options.ts';
 import type { InstanceOptions } from '../instances/options.ts';
 import { openSystemInstance } from '../instances/system-instances.ts';
-import { type NoMachine, noMachine } from '../node/machine/no-machine.ts';
-import type { AnyStateMachine, NotPromised, Synchronous } from '../node/machine/state-machine.ts';
-import type { KontikiNode } from '../node/node.ts';
-import { OPEN_OPTIONS, type OpenOptions, openNode } from '../node/open-node.ts';
-import { nodeSurroundings, systemSurroundings } from '../node/system-surroundings.ts';
-import { warnWithoutLogger } from '../node/without-logger.ts';
+import { type NoMachine, noMachine } from '../node/interfaces/no-machine.ts';
+import type {
+  AnyStateMachine,
+  NotPromised,
+  Synchronous,
+} from '../node/interfaces/state-machine.ts';
+import { OPEN_OPTIONS, type OpenOptions, openNode } from '../node/open/open-node.ts';
+import { nodeSurroundings, systemSurroundings } from '../node/open/system-surroundings.ts';
+import { warnWithoutLogger } from '../node/open/without-logger.ts';
+import type { KontikiNode } from '../node/runtime/node.ts';
 
 export interface NodeOptions<M extends AnyStateMachine> extends OpenOptions<M> {
   /** Closes the node when aborted; createNode() rejects with its reason when that comes first. */
@@ -82,6 +86,6 @@ async function openNamed(given: NamedNodeOptions): Promise<KontikiNode<AnyStateM
   const options: OpenOptions<AnyStateMachine> = { machine: noMachine(), ...rest };
   if (thread === false) return openNode(options, { ...nodeSurroundings(), signal });
   // Imported lazily: most nodes use no thread.
-  const { openNodeInThread } = await import('../node/system-thread.ts');
+  const { openNodeInThread } = await import('../node/thread/system-thread.ts');
   return openNodeInThread(options, thread === true ? undefined : thread);
 }

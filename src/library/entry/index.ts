@@ -75,17 +75,12 @@ export type { ChangesOptions } from '../node/calls/change-feed.ts';
 export type { Change } from '../node/calls/changes.ts';
 export type { SessionClient, SessionOptions } from '../node/calls/session-client.ts';
 export type { RepairOptions } from '../node/consistency/verdict/repair-state.ts';
-export { DevCluster, type DevClusterOptions, devCluster } from '../node/dev-cluster.ts';
-export type { CommandContext } from '../node/machine/command-context.ts';
-export { DurableStateMachine } from '../node/machine/durable-state-machine.ts';
-export type { TraceContext } from '../node/machine/envelope.ts';
-export { droppedMachine, type NoMachine } from '../node/machine/no-machine.ts';
-export {
-  type ObjectMachine,
-  type ObjectMachineOptions,
-  objectMachine,
-} from '../node/machine/object-machine.ts';
-export { RefusedError } from '../node/machine/reply.ts';
+export { DevCluster, type DevClusterOptions, devCluster } from '../node/dev/dev-cluster.ts';
+export type { TraceContext } from '../node/formats/envelope.ts';
+export { RefusedError } from '../node/formats/reply.ts';
+export type { CommandContext } from '../node/interfaces/command-context.ts';
+export { DurableStateMachine } from '../node/interfaces/durable-state-machine.ts';
+export { droppedMachine, type NoMachine } from '../node/interfaces/no-machine.ts';
 export {
   type AnyStateMachine,
   type ApplyContext,
@@ -97,19 +92,25 @@ export {
   type StateMachine,
   type StateMachineInParts,
   type StateOf,
-} from '../node/machine/state-machine.ts';
-export { KontikiNode, type ProposeOptions } from '../node/node.ts';
+} from '../node/interfaces/state-machine.ts';
+export {
+  type ObjectMachine,
+  type ObjectMachineOptions,
+  objectMachine,
+} from '../node/machine/object-machine.ts';
 export type { Health, HealthWithVerdict } from '../node/observed/health.ts';
 export type { LeaderChange } from '../node/observed/leader-listeners.ts';
 export type { LeaderEvent, ProposeEvent } from '../node/observed/meter.ts';
-export { type Metrics, OPEN_METRICS_TYPE, openMetrics } from '../node/observed/metrics.ts';
+export type { Metrics } from '../node/observed/metrics.ts';
 export type {
   RunEndEvent,
   RunStartEvent,
   ScheduleMetrics,
 } from '../node/observed/schedule-meter.ts';
-export type { RecoverOptions } from '../node/recover-cluster.ts';
-export { Readiness, type ReadinessOptions, readiness } from '../node/system-readiness.ts';
+export type { RecoverOptions } from '../node/open/recover-cluster.ts';
+export { Readiness, type ReadinessOptions, readiness } from '../node/open/system-readiness.ts';
+export { KontikiNode, type ProposeOptions } from '../node/runtime/node.ts';
+export { OPEN_METRICS_TYPE, openMetrics } from '../node/runtime/open-metrics.ts';
 export type {
   CheckpointSaveOptions,
   CheckpointSettings,

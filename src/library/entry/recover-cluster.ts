@@ -2,8 +2,8 @@
 
 import { invalid } from '../../core/base/check-options.ts';
 import type { AcceptLoss } from '../../core/replica/lost-quorum.ts';
-import type { AnyStateMachine } from '../node/machine/state-machine.ts';
-import { type RecoverOptions, recoverNode } from '../node/recover-cluster.ts';
+import type { AnyStateMachine } from '../node/interfaces/state-machine.ts';
+import { type RecoverOptions, recoverNode } from '../node/open/recover-cluster.ts';
 import { namedMembersOf } from './join/disk-settings.ts';
 import { diskSetUp } from './join/open-disk.ts';
 import { type AnyJoinOptions, checkJoinOptions, type JoinOptions } from './join/options.ts';

@@ -8,8 +8,8 @@ import { checkNames, wrongValue } from '../../core/base/check-options.ts';
 import { messageOf } from '../../core/base/errors.ts';
 import { createConsoleHandler } from '../../shared/console/handler.ts';
 import { ApiError } from '../../shared/console/source.ts';
-import type { AnyStateMachine } from '../node/machine/state-machine.ts';
-import type { KontikiNode } from '../node/node.ts';
+import type { AnyStateMachine } from '../node/interfaces/state-machine.ts';
+import type { KontikiNode } from '../node/runtime/node.ts';
 import { type HttpRequest, type HttpResponse, requestOf, send } from './console/http.ts';
 import { NodeSource } from './console/node-source.ts';
 

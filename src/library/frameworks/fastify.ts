@@ -6,9 +6,9 @@
 
 import type { FastifyInstance, FastifyPluginAsync, RegisterOptions } from 'fastify';
 import { checkNames, wrongValue } from '../../core/base/check-options.ts';
-import type { AnyStateMachine } from '../node/machine/state-machine.ts';
-import type { KontikiNode } from '../node/node.ts';
-import type { Readiness } from '../node/system-readiness.ts';
+import type { AnyStateMachine } from '../node/interfaces/state-machine.ts';
+import type { Readiness } from '../node/open/system-readiness.ts';
+import type { KontikiNode } from '../node/runtime/node.ts';
 import { openServiceNode, type ServiceNode, type ServiceOptions } from './service-node.ts';
 import { versionWarning } from './tested-versions.ts';
 

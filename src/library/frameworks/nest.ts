@@ -11,9 +11,9 @@ import {
   type ModuleMetadata,
 } from '@nestjs/common';
 import { wrongValue } from '../../core/base/check-options.ts';
-import type { AnyStateMachine } from '../node/machine/state-machine.ts';
-import { KontikiNode } from '../node/node.ts';
-import { Readiness } from '../node/system-readiness.ts';
+import type { AnyStateMachine } from '../node/interfaces/state-machine.ts';
+import { Readiness } from '../node/open/system-readiness.ts';
+import { KontikiNode } from '../node/runtime/node.ts';
 import { jobsModule } from './nest/jobs-module.ts';
 import { openServiceNode, type ServiceNode, type ServiceOptions } from './service-node.ts';
 import { installedVersion, versionWarning } from './tested-versions.ts';

@@ -5,14 +5,14 @@ import { type Logger, logTo } from '../../core/base/log.ts';
 import { createNode, type InstanceNodeOptions, type NodeOptions } from '../entry/create-node.ts';
 import { join } from '../entry/join/join-cluster.ts';
 import type { AnyJoinOptions, JoinOptions } from '../entry/join/options.ts';
-import type { AnyStateMachine } from '../node/machine/state-machine.ts';
-import type { KontikiNode } from '../node/node.ts';
+import type { AnyStateMachine } from '../node/interfaces/state-machine.ts';
 import {
   type Readiness,
   type ReadinessOptions,
   readiness,
   waitMsOf,
-} from '../node/system-readiness.ts';
+} from '../node/open/system-readiness.ts';
+import type { KontikiNode } from '../node/runtime/node.ts';
 
 /** The options of joinCluster() or of createNode(), and those of readiness(). */
 export type ServiceOptions<M extends AnyStateMachine = AnyStateMachine> = (

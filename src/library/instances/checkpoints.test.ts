@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { VirtualClock } from '../../../test/support/virtual-clock.ts';
 import { pause } from '../../core/base/clock.ts';
-import { noMachine } from '../node/machine/no-machine.ts';
+import { noMachine } from '../node/interfaces/no-machine.ts';
 import { TypedMachine } from '../node/machine/typed-machine.ts';
 import type { CheckpointStore } from '../stores/checkpoint-options.ts';
 import { Checkpoints } from './checkpoints.ts';

@@ -8,7 +8,7 @@ import {
   type ReadSink,
 } from '../../core/replica/driver/driver-types.ts';
 import type { NodeDriver } from '../../core/replica/replica.ts';
-import { isInternal, isVersionedCommand } from '../node/machine/envelope.ts';
+import { isInternal, isVersionedCommand } from '../node/formats/envelope.ts';
 import type { Caller } from './guests/requests.ts';
 import type { Incarnation } from './incarnation.ts';
 import type { LeaseGate } from './lease/gate.ts';

@@ -15,8 +15,8 @@ import type { CommitGate, DriverEvents } from '../../core/replica/driver/driver-
 import { type NodeReport, Replica, type ReplicaParts } from '../../core/replica/replica.ts';
 import { ELECTION_MS } from '../../core/replica/settings.ts';
 import type { Doorkeeper } from '../../core/transport/transport.ts';
-import { internalCommandData } from '../node/machine/envelope.ts';
-import { openReplica, type ReplicaOptions, type Surroundings } from '../node/open-node.ts';
+import { internalCommandData } from '../node/formats/envelope.ts';
+import { openReplica, type ReplicaOptions, type Surroundings } from '../node/open/open-node.ts';
 import type { RoutePolicy } from './agreement/call-router.ts';
 import { CallRouter } from './agreement/call-router.ts';
 import { ClientLinks } from './clients/client-links.ts';

@@ -18,7 +18,7 @@ import type { StorageKind } from '../../core/replica/kinds.ts';
 import type { LogStore } from '../../core/storage/log-store.ts';
 import { MemoryDisk } from '../../core/storage/memory/disk.ts';
 import { openLogStore } from '../../core/storage/open.ts';
-import type { AnyStateMachine } from '../node/machine/state-machine.ts';
+import type { AnyStateMachine } from '../node/interfaces/state-machine.ts';
 import type { TypedMachine } from '../node/machine/typed-machine.ts';
 import type { BootstrapPlan } from './core/io.ts';
 

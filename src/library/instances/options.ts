@@ -2,9 +2,9 @@
 
 import { checkNumber, invalid, wrongValue } from '../../core/base/check-options.ts';
 import { hostOf } from '../../core/transport/address.ts';
-import { checkNodeOptions } from '../node/check-node-options.ts';
-import type { AnyStateMachine } from '../node/machine/state-machine.ts';
-import { OPEN_OPTIONS, type OpenOptions } from '../node/open-node.ts';
+import type { AnyStateMachine } from '../node/interfaces/state-machine.ts';
+import { checkNodeOptions } from '../node/open/check-node-options.ts';
+import { OPEN_OPTIONS, type OpenOptions } from '../node/open/open-node.ts';
 import { type CheckpointSettings, checkCheckpointSettings } from '../stores/checkpoint-options.ts';
 
 /** Service discovery: returns the `host:port` of every running instance, ready or not, including this one. */

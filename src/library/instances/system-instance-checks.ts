@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { invalid } from '../../core/base/check-options.ts';
 import { systemClock } from '../../core/base/system-clock.ts';
 import { TimeLimit } from '../node/backups/time-limit.ts';
-import type { AnyStateMachine } from '../node/machine/state-machine.ts';
+import type { AnyStateMachine } from '../node/interfaces/state-machine.ts';
 import type { CheckpointStore } from '../stores/checkpoint-options.ts';
 import { probeHardLinks } from '../stores/system-backup-directory.ts';
 import { NoHardLinksError } from '../stores/system-hard-links.ts';

@@ -7,14 +7,14 @@ import { systemClock } from '../../core/base/system-clock.ts';
 import { startError } from '../../core/replica/driver/errors.ts';
 import { fileStorage } from '../../core/replica/system-storage.ts';
 import { tcpTransport } from '../../core/replica/system-transport.ts';
-import { openReplica } from './open-node.ts';
-import { systemSurroundings } from './system-surroundings.ts';
-import { sharedClocks, type ThreadData } from './system-thread-data.ts';
+import { openReplica } from './open/open-node.ts';
+import { systemSurroundings } from './open/system-surroundings.ts';
 import { backupLocationProxy } from './thread/backup-location.ts';
 import type { NodeCalls, SyncQueries } from './thread/calls.ts';
 import { ReplicaServer } from './thread/replica-server.ts';
 import { RpcChannel } from './thread/rpc.ts';
 import { SharedStatus } from './thread/shared-status.ts';
+import { sharedClocks, type ThreadData } from './thread/system-thread-data.ts';
 
 const port = parentPort!;
 // The first message tells the parent thread that this is the right program.

@@ -27,7 +27,7 @@ import {
   type SQLiteRemoteSessionOptions,
 } from 'drizzle-orm/sqlite-proxy';
 import { invalid } from '../../core/base/check-options.ts';
-import { isPromise } from '../node/machine/reply.ts';
+import { isPromise } from '../node/formats/reply.ts';
 import { LONG_HOLD_MS, type TransactionOptions } from '../node/transactions/request.ts';
 import { type Client, TransactionClient } from './drivers/client.ts';
 import { clientOf } from './drivers/node-client.ts';

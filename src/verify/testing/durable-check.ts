@@ -7,16 +7,16 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { checkNames, checkNumber, invalid } from '../../core/base/check-options.ts';
 import { messageOf } from '../../core/base/errors.ts';
-import { checkMachine } from '../../library/node/check-node-options.ts';
-import { isLocalFailure } from '../../library/node/durable/open-state.ts';
-import type { StampedContext } from '../../library/node/machine/command-context.ts';
-import { describeMachine } from '../../library/node/machine/description.ts';
+import { show } from '../../library/node/formats/reply.ts';
+import type { StampedContext } from '../../library/node/interfaces/command-context.ts';
+import { describeMachine } from '../../library/node/interfaces/description.ts';
 import {
   type DurableStateMachine,
   isDurable,
-} from '../../library/node/machine/durable-state-machine.ts';
-import { show } from '../../library/node/machine/reply.ts';
-import { type CommandOf, jsonCodec } from '../../library/node/machine/state-machine.ts';
+} from '../../library/node/interfaces/durable-state-machine.ts';
+import { isLocalFailure } from '../../library/node/interfaces/local-failure.ts';
+import { type CommandOf, jsonCodec } from '../../library/node/interfaces/state-machine.ts';
+import { checkMachine } from '../../library/node/open/check-node-options.ts';
 import { simulatedStamp } from '../sim/workloads/simulated-log.ts';
 import { forSeeds } from './seeds.ts';
 import { seededRandom } from './virtual-clock.ts';

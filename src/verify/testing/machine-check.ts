@@ -1,8 +1,11 @@
 // Tests a user's state machine under all the faults that the simulator can inject.
 
 import { warnOfUnknown } from '../../core/base/check-options.ts';
-import { isDurable, notInMemoryError } from '../../library/node/machine/durable-state-machine.ts';
-import type { AnyStateMachine } from '../../library/node/machine/state-machine.ts';
+import {
+  isDurable,
+  notInMemoryError,
+} from '../../library/node/interfaces/durable-state-machine.ts';
+import type { AnyStateMachine } from '../../library/node/interfaces/state-machine.ts';
 import { failureReport } from '../sim/report.ts';
 import type { Plan } from '../sim/types.ts';
 import { type OwnMachine, simulateMachine } from '../sim/workloads/own-machine.ts';

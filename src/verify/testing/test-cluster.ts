@@ -8,8 +8,8 @@ import {
   type DevClusterOptions,
   type WithoutMachine,
   withMachine,
-} from '../../library/node/dev-cluster.ts';
-import type { NoMachine } from '../../library/node/machine/no-machine.ts';
+} from '../../library/node/dev/dev-cluster.ts';
+import type { NoMachine } from '../../library/node/interfaces/no-machine.ts';
 import type {
   AnyStateMachine,
   CommandOf,
@@ -18,9 +18,9 @@ import type {
   ResultFor,
   ResultOf,
   Synchronous,
-} from '../../library/node/machine/state-machine.ts';
-import type { KontikiNode } from '../../library/node/node.ts';
-import { systemSurroundings } from '../../library/node/system-surroundings.ts';
+} from '../../library/node/interfaces/state-machine.ts';
+import { systemSurroundings } from '../../library/node/open/system-surroundings.ts';
+import type { KontikiNode } from '../../library/node/runtime/node.ts';
 import { seedOfRun } from './seeds.ts';
 import { seededRandom, VirtualClock } from './virtual-clock.ts';
 

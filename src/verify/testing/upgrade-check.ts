@@ -7,17 +7,20 @@ import { KontikiError, messageOf } from '../../core/base/errors.ts';
 import { type Codec, jsonCodec } from '../../core/base/json-codec.ts';
 import type { Entry } from '../../core/raft/types.ts';
 import { encodeCommand } from '../../library/node/calls/typed-driver.ts';
-import { checkMachine } from '../../library/node/check-node-options.ts';
-import { isDurable, notInMemoryError } from '../../library/node/machine/durable-state-machine.ts';
-import { commandData, stampedData } from '../../library/node/machine/envelope.ts';
-import { RefusedError, readReply, show } from '../../library/node/machine/reply.ts';
+import { commandData, stampedData } from '../../library/node/formats/envelope.ts';
+import { RefusedError, readReply, show } from '../../library/node/formats/reply.ts';
+import {
+  isDurable,
+  notInMemoryError,
+} from '../../library/node/interfaces/durable-state-machine.ts';
 import {
   type AnyStateMachine,
   type Codecs,
   type CommandOf,
   snapshotsInParts,
-} from '../../library/node/machine/state-machine.ts';
+} from '../../library/node/interfaces/state-machine.ts';
 import { TypedMachine } from '../../library/node/machine/typed-machine.ts';
+import { checkMachine } from '../../library/node/open/check-node-options.ts';
 import { simulatedBookkeeping, simulatedStamp } from '../sim/workloads/simulated-log.ts';
 import { forSeeds } from './seeds.ts';
 import { seededRandom } from './virtual-clock.ts';

@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest';
 import { Pace } from '../../../src/core/base/pace.ts';
 import { systemClock } from '../../../src/core/base/system-clock.ts';
-import { internalCommandOf } from '../../../src/library/node/machine/envelope.ts';
+import { internalCommandOf } from '../../../src/library/node/formats/envelope.ts';
 import { LockTable } from '../../../src/shared/coordination/locks/lock-table.ts';
 import { decodeMaps } from '../../../src/shared/coordination/maps/map-image.ts';
 

@@ -41,13 +41,6 @@ import type { BackupHeader } from '../../../src/library/node/backups/format.ts';
 import { writeBackup } from '../../../src/library/node/backups/format.ts';
 import { ChangeHistory } from '../../../src/library/node/calls/change-history.ts';
 import { encodeChecksumFile } from '../../../src/library/node/consistency/results/result-checksums.ts';
-import { scanObject } from '../../../src/library/node/consistency/scans/object-scanner.ts';
-import {
-  applyComparison,
-  type ComparisonCommand,
-  emptyComparison,
-} from '../../../src/library/node/consistency/verdict/comparison-table.ts';
-import type { SchemaCommand } from '../../../src/library/node/durable/schema.ts';
 import {
   binaryCommandData,
   fencedData,
@@ -56,19 +49,28 @@ import {
   keyedData,
   stampedData,
   tracedData,
-} from '../../../src/library/node/machine/envelope.ts';
-import { KeyTable } from '../../../src/library/node/machine/key-table.ts';
-import { objectMachine } from '../../../src/library/node/machine/object-machine.ts';
+} from '../../../src/library/node/formats/envelope.ts';
 import {
   notSharedReply,
   refusalReply,
   resultReply,
-} from '../../../src/library/node/machine/reply.ts';
-import { fieldNamesOf } from '../../../src/library/node/machine/state-shape.ts';
-import { encodeStateVersion } from '../../../src/library/node/machine/state-version.ts';
+} from '../../../src/library/node/formats/reply.ts';
+import type {
+  ComparisonCommand,
+  SchemaCommand,
+} from '../../../src/library/node/formats/table-commands.ts';
+import { fieldNamesOf } from '../../../src/library/node/interfaces/state-shape.ts';
+import { objectMachine } from '../../../src/library/node/machine/object-machine.ts';
+import { scanObject } from '../../../src/library/node/machine/object-scanner.ts';
 import { TypedMachine } from '../../../src/library/node/machine/typed-machine.ts';
-import type { TransactionCommand } from '../../../src/library/node/transactions/transaction-table.ts';
-import { CommandTypes } from '../../../src/library/node/versions/command-types.ts';
+import { CommandTypes } from '../../../src/library/node/tables/command-types.ts';
+import {
+  applyComparison,
+  emptyComparison,
+} from '../../../src/library/node/tables/comparison-table.ts';
+import { KeyTable } from '../../../src/library/node/tables/key-table.ts';
+import { encodeStateVersion } from '../../../src/library/node/tables/state-version.ts';
+import type { TransactionCommand } from '../../../src/library/node/tables/transaction-table.ts';
 import { LockTable } from '../../../src/shared/coordination/locks/lock-table.ts';
 import { MapTable } from '../../../src/shared/coordination/maps/map-table.ts';
 import type { CombinedCommand } from '../../../src/shared/coordination/schedules/combined-commands.ts';

@@ -4,7 +4,7 @@ import { describe, expect, test, vi } from 'vitest';
 import { droppedMachine, objectMachine } from '../../../src/library/entry/index.ts';
 import { InstanceCore } from '../../../src/library/instances/core/core.ts';
 import { BackupReader, verifyBackup } from '../../../src/library/node/backups/format.ts';
-import { noMachine } from '../../../src/library/node/machine/no-machine.ts';
+import { noMachine } from '../../../src/library/node/interfaces/no-machine.ts';
 import { bootstrapInFormat } from '../../support/older-format.ts';
 import { JournaledService, type Replica } from './leased-service.ts';
 import { Sum } from './virtual-service.ts';

@@ -7,7 +7,7 @@ import {
   type InstanceNodeOptions,
   tcpTransport,
 } from '../../../src/library/entry/index.ts';
-import type { NoMachine } from '../../../src/library/node/machine/no-machine.ts';
+import type { NoMachine } from '../../../src/library/node/interfaces/no-machine.ts';
 import { Authority, hasOpenssl } from '../../support/certificates.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { buildReleased, hasHistory } from '../../support/released.ts';

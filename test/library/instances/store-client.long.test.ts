@@ -1,7 +1,7 @@
 // A client that reaches no instance, and has the service's store. In virtual time.
 
 import { expect, test } from 'vitest';
-import { noMachine } from '../../../src/library/node/machine/no-machine.ts';
+import { noMachine } from '../../../src/library/node/interfaces/no-machine.ts';
 import { isHeld } from '../../../src/shared/coordination/locks/lock.ts';
 import { JournaledService } from './leased-service.ts';
 import { Sum } from './virtual-service.ts';

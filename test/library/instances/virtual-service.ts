@@ -7,7 +7,7 @@ import { openClient } from '../../../src/library/instances/clients/open-client.t
 import { openInstance } from '../../../src/library/instances/open-instance.ts';
 import type { InstanceOptions } from '../../../src/library/instances/options.ts';
 import { UserState } from '../../../src/library/node/machine/user-state.ts';
-import type { KontikiNode } from '../../../src/library/node/node.ts';
+import type { KontikiNode } from '../../../src/library/node/runtime/node.ts';
 import { systemCalendar } from '../../../src/shared/coordination/system-calendar.ts';
 import { seededRandom, VirtualClock } from '../../support/virtual-clock.ts';
 

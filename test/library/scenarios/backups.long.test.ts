@@ -5,7 +5,7 @@ import { describe, expect, test } from 'vitest';
 import { EMPTY_CONFIG } from '../../../src/core/members/address-book.ts';
 import type { BackupSettings } from '../../../src/library/entry/index.ts';
 import { verifyBackup } from '../../../src/library/node/backups/format.ts';
-import type { OpenOptions } from '../../../src/library/node/open-node.ts';
+import type { OpenOptions } from '../../../src/library/node/open/open-node.ts';
 import { bytesOf, MemoryBackups } from '../../support/memory-backups.ts';
 import { Counter, NodeCluster } from '../../support/node-cluster.ts';
 import { bootstrapInFormat } from '../../support/older-format.ts';

@@ -3,7 +3,7 @@
 import { describe, expect, test } from 'vitest';
 import { declaredMembers, idOfName } from '../../../src/library/entry/join/disk-members.ts';
 import { memberOptionsOf, namedMembersOf } from '../../../src/library/entry/join/disk-settings.ts';
-import type { OpenOptions } from '../../../src/library/node/open-node.ts';
+import type { OpenOptions } from '../../../src/library/node/open/open-node.ts';
 import { MemoryBackups } from '../../support/memory-backups.ts';
 import { type Counter, NodeCluster } from '../../support/node-cluster.ts';
 import { VirtualClock } from '../../support/virtual-clock.ts';

@@ -2,9 +2,9 @@
 
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { Membership } from '../../../src/core/replica/members/membership.ts';
-import { droppedMachine, noMachine } from '../../../src/library/node/machine/no-machine.ts';
+import { droppedMachine, noMachine } from '../../../src/library/node/interfaces/no-machine.ts';
 import { objectMachine } from '../../../src/library/node/machine/object-machine.ts';
-import type { KontikiNode } from '../../../src/library/node/node.ts';
+import type { KontikiNode } from '../../../src/library/node/runtime/node.ts';
 import { TypeAnnouncer } from '../../../src/library/node/versions/type-announcer.ts';
 import { NodeCluster } from '../../support/node-cluster.ts';
 import { bootstrapInFormat } from '../../support/older-format.ts';

@@ -3,7 +3,7 @@
 import { expect } from 'vitest';
 import type { MemoryDisk } from '../../../src/core/storage/memory/disk.ts';
 import type { BackupSettings } from '../../../src/library/entry/index.ts';
-import type { OpenOptions } from '../../../src/library/node/open-node.ts';
+import type { OpenOptions } from '../../../src/library/node/open/open-node.ts';
 import { type MemoryBackups, MemoryDirectory } from '../../support/memory-backups.ts';
 import { type Counter, NodeCluster } from '../../support/node-cluster.ts';
 import { VirtualClock } from '../../support/virtual-clock.ts';

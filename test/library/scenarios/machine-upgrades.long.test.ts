@@ -1,9 +1,9 @@
 // Rolling upgrades and rollbacks of a user's state machine, in virtual time.
 
 import { describe, expect, test } from 'vitest';
-import { STATE_VERSION } from '../../../src/library/node/machine/state-version.ts';
-import type { KontikiNode } from '../../../src/library/node/node.ts';
-import type { OpenOptions } from '../../../src/library/node/open-node.ts';
+import type { OpenOptions } from '../../../src/library/node/open/open-node.ts';
+import type { KontikiNode } from '../../../src/library/node/runtime/node.ts';
+import { STATE_VERSION } from '../../../src/library/node/tables/state-version.ts';
 import {
   DeclaredSameShape,
   DeclaredShape,

@@ -3,7 +3,7 @@
 import { rmSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { TransactionTable } from '../../../src/library/node/transactions/transaction-table.ts';
+import { TransactionTable } from '../../../src/library/node/tables/transaction-table.ts';
 import { type SqliteContext, sqliteMachine } from '../../../src/library/sqlite/index.ts';
 import type { BaseMachine } from '../../../src/library/sqlite/machine/base-machine.ts';
 import { bootstrapInFormat } from '../../support/older-format.ts';

@@ -1,7 +1,7 @@
 // The round trips of a web request: reads in a request scope, and the log entries of single statements.
 
 import { describe, expect, test, vi } from 'vitest';
-import { TransactionTable } from '../../../src/library/node/transactions/transaction-table.ts';
+import { TransactionTable } from '../../../src/library/node/tables/transaction-table.ts';
 import { database, withRequest } from '../../../src/library/sqlite/index.ts';
 import { hasSqlite } from '../../support/requirements.ts';
 import { memoryCluster } from './database.ts';

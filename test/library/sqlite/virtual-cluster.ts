@@ -1,8 +1,8 @@
 // Three nodes in virtual time, whose messages take a given time.
 
 import { onTestFinished } from 'vitest';
-import { DevCluster } from '../../../src/library/node/dev-cluster.ts';
-import { systemSurroundings } from '../../../src/library/node/system-surroundings.ts';
+import { DevCluster } from '../../../src/library/node/dev/dev-cluster.ts';
+import { systemSurroundings } from '../../../src/library/node/open/system-surroundings.ts';
 import { sqliteDatabase } from '../../../src/library/sqlite/index.ts';
 import { seededRandom, VirtualClock } from '../../../src/verify/testing/virtual-clock.ts';
 

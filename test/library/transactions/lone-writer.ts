@@ -4,20 +4,20 @@
 import { pause } from '../../../src/core/base/clock.ts';
 import { KontikiError } from '../../../src/core/base/errors.ts';
 import { jsonCodec } from '../../../src/core/base/json-codec.ts';
-import { contentOf, type UserCommand } from '../../../src/library/node/machine/envelope.ts';
-import { KeyTable } from '../../../src/library/node/machine/key-table.ts';
-import { coordinationReply } from '../../../src/library/node/machine/reply.ts';
+import { contentOf, type UserCommand } from '../../../src/library/node/formats/envelope.ts';
+import { coordinationReply } from '../../../src/library/node/formats/reply.ts';
 import type {
   Draft,
   TransactionEngine,
   Writes,
-} from '../../../src/library/node/transactions/engine.ts';
-import type { TransactionScope } from '../../../src/library/node/transactions/open-transaction.ts';
-import type { TransactionOptions } from '../../../src/library/node/transactions/request.ts';
+} from '../../../src/library/node/interfaces/transaction-engine.ts';
+import { KeyTable } from '../../../src/library/node/tables/key-table.ts';
 import {
   type TransactionCommand,
   TransactionTable,
-} from '../../../src/library/node/transactions/transaction-table.ts';
+} from '../../../src/library/node/tables/transaction-table.ts';
+import type { TransactionScope } from '../../../src/library/node/transactions/open-transaction.ts';
+import type { TransactionOptions } from '../../../src/library/node/transactions/request.ts';
 import { Writer } from '../../../src/library/node/transactions/writer.ts';
 import { VirtualClock } from '../../../src/verify/testing/virtual-clock.ts';
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { pause } from '../../../src/core/base/clock.ts';
-import { RequestScope } from '../../../src/library/node/transactions/request-scope.ts';
+import { RequestScope } from '../../../src/library/node/runtime/request-scope.ts';
 import { LoneWriter, outcomeOf } from './lone-writer.ts';
 
 const ownerOf = (group: Set<() => void>) => ({ group, timeoutMs: () => Infinity });

@@ -7,7 +7,7 @@ import { openPlanned } from '../../../src/library/entry/join/open-planned.ts';
 import type { AnyJoinOptions } from '../../../src/library/entry/join/options.ts';
 import { planJoin } from '../../../src/library/entry/join/plan.ts';
 import { type ConsoleOptions, createConsole } from '../../../src/library/frameworks/console.ts';
-import type { AnyStateMachine } from '../../../src/library/node/machine/state-machine.ts';
+import type { AnyStateMachine } from '../../../src/library/node/interfaces/state-machine.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { until } from '../../support/process-wait.ts';
 import { listen } from './service.ts';

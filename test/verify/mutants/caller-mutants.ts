@@ -5,7 +5,7 @@ import type { Scene } from './mutant.ts';
 
 const SCENE: Scene = ['test/library/sqlite/callers/concurrent.long.test.ts', 'in virtual time'];
 const LIBSQL = 'src/library/sqlite/drivers/libsql';
-const SCOPE = 'src/library/node/transactions/request-scope.ts';
+const SCOPE = 'src/library/node/runtime/request-scope.ts';
 
 function planted(name: string, trap: string, file: string, find: string): DirectedMutant {
   return { name, trap, edits: [{ file, find, replace: '' }], scene: SCENE };

@@ -46,7 +46,7 @@ export const CARELESS_MUTANTS: readonly Mutant[] = [
       'isOutvoted && 2 * out.length < voters.length',
       'isOutvoted',
     ),
-    scene: ['src/library/node/consistency/verdict/comparison-table.test.ts', 'at most a minority'],
+    scene: ['src/library/node/tables/comparison-table.test.ts', 'at most a minority'],
   },
   planted(
     'scan-ends-early',

@@ -156,7 +156,7 @@ export const DIRECTED_MUTANTS: readonly DirectedMutant[] = [
         replace: '',
       },
     ],
-    scene: ['src/library/node/user-code.long.test.ts', 'breaks half way'],
+    scene: ['src/library/node/runtime/user-code.long.test.ts', 'breaks half way'],
   },
   {
     name: 'told-and-silent',

@@ -55,7 +55,7 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     trap: 'a node that restores a snapshot forgets the idempotency keys',
     stack: 'node',
     edits: [
-      { file: 'src/library/node/machine/node-tables.ts', find: 'this.keys = keys;', replace: '' },
+      { file: 'src/library/node/tables/node-tables.ts', find: 'this.keys = keys;', replace: '' },
     ],
   },
   {
@@ -126,7 +126,7 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     stack: 'node',
     edits: [
       {
-        file: 'src/library/node/runtime.ts',
+        file: 'src/library/node/runtime/runtime.ts',
         find: 'this.changes.restored(meta.last.index, this.machine.tables.lastChangeIndex, past);',
         replace: 'void meta;',
       },

@@ -605,7 +605,7 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     broken: 'intime',
     undo: [
       {
-        file: 'src/library/node/durable/migrator.ts',
+        file: 'src/library/node/versions/migrator.ts',
         find: '      next = remaining();\n',
         replace: '',
       },

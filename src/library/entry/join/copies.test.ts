@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { KontikiError } from '../../../core/base/errors.ts';
-import { RefusedError } from '../../node/machine/reply.ts';
+import { RefusedError } from '../../node/formats/reply.ts';
 
 /** The query makes the module load again, as in a second bundle. */
 const copyOf = (path: string) => import(`${import.meta.dirname}/${path}?copy`);
@@ -8,7 +8,7 @@ const copyOf = (path: string) => import(`${import.meta.dirname}/${path}?copy`);
 test('instanceof recognises the errors of a node that another copy of the package opened', async () => {
   const copy = {
     ...(await copyOf('../../../core/base/errors.ts')),
-    ...(await copyOf('../../node/machine/reply.ts')),
+    ...(await copyOf('../../node/formats/reply.ts')),
   };
   expect(copy.KontikiError).not.toBe(KontikiError);
   class Own extends KontikiError {}

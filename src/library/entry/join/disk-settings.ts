@@ -2,7 +2,7 @@
 
 import { LIBRARY_WORDING, type Wording } from '../../../core/base/advice/wording.ts';
 import type { NodeId } from '../../../core/raft/types.ts';
-import type { NamedMembers } from '../../node/open-node.ts';
+import type { NamedMembers } from '../../node/open/open-node.ts';
 import { type DiskMembers, idOfName, memberAt } from './disk-members.ts';
 
 /** The options that say who the node is, and how it returns after a loss of its data. */

@@ -2,14 +2,14 @@
 
 import { invalid } from '../../../core/base/check-options.ts';
 import { type Logger, logTo } from '../../../core/base/log.ts';
-import { sourceOf } from '../../node/machine/description.ts';
-import type { NoMachine } from '../../node/machine/no-machine.ts';
+import { sourceOf } from '../../node/interfaces/description.ts';
+import type { NoMachine } from '../../node/interfaces/no-machine.ts';
 import type {
   AnyStateMachine,
   NotPromised,
   Synchronous,
-} from '../../node/machine/state-machine.ts';
-import type { KontikiNode } from '../../node/node.ts';
+} from '../../node/interfaces/state-machine.ts';
+import type { KontikiNode } from '../../node/runtime/node.ts';
 import { openPlanned } from './open-planned.ts';
 import { type AnyJoinOptions, checkJoinOptions, type JoinOptions } from './options.ts';
 import { diskMembersOf, planJoin } from './plan.ts';

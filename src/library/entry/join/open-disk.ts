@@ -16,13 +16,13 @@ import { DATABASE_DIR } from '../../../core/storage/set-aside.ts';
 import { NodeDisk } from '../../../core/storage/system/disk.ts';
 import { formatAddress, isLoopback, parseAddress } from '../../../core/transport/address.ts';
 import { MemoryNetwork } from '../../../core/transport/memory.ts';
-import { isDurable } from '../../node/machine/durable-state-machine.ts';
-import { noMachine } from '../../node/machine/no-machine.ts';
-import type { AnyStateMachine } from '../../node/machine/state-machine.ts';
-import type { KontikiNode } from '../../node/node.ts';
-import { type OpenOptions, openNode } from '../../node/open-node.ts';
-import { nodeSurroundings } from '../../node/system-surroundings.ts';
-import { TRANSACTION_ENGINE } from '../../node/transactions/engine.ts';
+import { isDurable } from '../../node/interfaces/durable-state-machine.ts';
+import { noMachine } from '../../node/interfaces/no-machine.ts';
+import type { AnyStateMachine } from '../../node/interfaces/state-machine.ts';
+import { TRANSACTION_ENGINE } from '../../node/interfaces/transaction-engine.ts';
+import { type OpenOptions, openNode } from '../../node/open/open-node.ts';
+import { nodeSurroundings } from '../../node/open/system-surroundings.ts';
+import type { KontikiNode } from '../../node/runtime/node.ts';
 import { identityOf } from '../../stores/store-identity.ts';
 import {
   DISK_GUIDE,

@@ -4,10 +4,10 @@ import { checkNames, invalid, wrongValue } from '../../../core/base/check-option
 import type { Logger } from '../../../core/base/log.ts';
 import type { MemberTls } from '../../../core/replica/peer-options.ts';
 import type { InstanceOptions, InstanceSource } from '../../instances/options.ts';
-import { needsDiskError } from '../../node/check-node-options.ts';
-import { isDurable } from '../../node/machine/durable-state-machine.ts';
-import type { NoMachine } from '../../node/machine/no-machine.ts';
-import type { AnyStateMachine } from '../../node/machine/state-machine.ts';
+import { isDurable } from '../../node/interfaces/durable-state-machine.ts';
+import type { NoMachine } from '../../node/interfaces/no-machine.ts';
+import type { AnyStateMachine } from '../../node/interfaces/state-machine.ts';
+import { needsDiskError } from '../../node/open/check-node-options.ts';
 import type { CheckpointSettings, CheckpointStore } from '../../stores/checkpoint-options.ts';
 
 /** The options that go to createNode() unchanged. */

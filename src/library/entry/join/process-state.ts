@@ -2,8 +2,8 @@
 // this module several times. Copies of different releases share it, so its fields keep their meaning.
 
 import type { Log } from '../../../core/base/log.ts';
-import type { AnyStateMachine } from '../../node/machine/state-machine.ts';
-import type { KontikiNode } from '../../node/node.ts';
+import type { AnyStateMachine } from '../../node/interfaces/state-machine.ts';
+import type { KontikiNode } from '../../node/runtime/node.ts';
 import type { AnyJoinOptions } from './options.ts';
 
 export interface Joined {

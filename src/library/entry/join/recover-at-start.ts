@@ -13,7 +13,7 @@ import {
   type NodeRecovery,
   openRecovery,
   type RecoverOptions,
-} from '../../node/recover-cluster.ts';
+} from '../../node/open/recover-cluster.ts';
 import type { DiskMembers } from './disk-members.ts';
 import { namedMembersOf } from './disk-settings.ts';
 

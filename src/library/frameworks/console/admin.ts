@@ -3,8 +3,8 @@
 import { KontikiError } from '../../../core/base/errors.ts';
 import type { MemberName } from '../../../shared/console/api.ts';
 import { ApiError, type ConsoleSource } from '../../../shared/console/source.ts';
-import type { AnyStateMachine } from '../../node/machine/state-machine.ts';
-import type { KontikiNode } from '../../node/node.ts';
+import type { AnyStateMachine } from '../../node/interfaces/state-machine.ts';
+import type { KontikiNode } from '../../node/runtime/node.ts';
 import { apiErrorOf } from './api-error.ts';
 import { readSql, withoutStrings } from './sql.ts';
 

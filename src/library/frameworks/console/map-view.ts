@@ -13,8 +13,8 @@ import type {
 } from '../../../shared/console/api.ts';
 import { VALUE_BYTES_MAX } from '../../../shared/console/arguments.ts';
 import { ApiError } from '../../../shared/console/source.ts';
-import type { AnyStateMachine } from '../../node/machine/state-machine.ts';
-import type { KontikiNode } from '../../node/node.ts';
+import type { AnyStateMachine } from '../../node/interfaces/state-machine.ts';
+import type { KontikiNode } from '../../node/runtime/node.ts';
 import { parseValue } from './map-value.ts';
 
 const ROWS_MAX = 200;

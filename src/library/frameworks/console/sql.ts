@@ -3,8 +3,8 @@
 import { KontikiError, messageOf } from '../../../core/base/errors.ts';
 import type { SqlCell, SqlRows } from '../../../shared/console/api.ts';
 import { ApiError } from '../../../shared/console/source.ts';
-import type { AnyStateMachine } from '../../node/machine/state-machine.ts';
-import type { KontikiNode } from '../../node/node.ts';
+import type { AnyStateMachine } from '../../node/interfaces/state-machine.ts';
+import type { KontikiNode } from '../../node/runtime/node.ts';
 import type { SqlValue } from '../../sqlite/database.ts';
 import { clientOf } from '../../sqlite/drivers/node-client.ts';
 import { reports } from '../../sqlite/drivers/report-client.ts';

@@ -7,7 +7,7 @@ import { NO_NODE } from '../../../core/raft/types.ts';
 import type { ProposalSink } from '../../../core/replica/driver/driver-types.ts';
 import { IGNORING_SINK } from '../../../core/replica/driver/driver-types.ts';
 import { outOfServiceError } from '../../../core/replica/driver/service.ts';
-import { isInternal } from '../../node/machine/envelope.ts';
+import { isInternal } from '../../node/formats/envelope.ts';
 import type { CallsParts } from '../guests/guest-calls.ts';
 import { GuestCalls } from '../guests/guest-calls.ts';
 import type { Caller, PendingCall } from '../guests/requests.ts';

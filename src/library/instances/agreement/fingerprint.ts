@@ -1,8 +1,8 @@
 // The summary of an instance's state at one index, and the rule by which two summaries count as equal. It is stored as
 // JSON.
 
-import { hashOfData } from '../../node/consistency/scans/object-scanner.ts';
-import { NO_SLICE } from '../../node/consistency/scans/state-scanner.ts';
+import { NO_SLICE } from '../../node/interfaces/state-scanner.ts';
+import { hashOfData } from '../../node/machine/object-scanner.ts';
 import type { KeptState } from '../kept-state.ts';
 
 /** Sums over the commands since a state was last found equal to the one that continues. */

@@ -11,7 +11,7 @@ import { KontikiError } from '../../../core/base/errors.ts';
 import type { NodeId } from '../../../core/raft/types.ts';
 import { NO_NODE } from '../../../core/raft/types.ts';
 import type { InstanceReplica } from '../../../core/replica/replica.ts';
-import { internalCommandData } from '../../node/machine/envelope.ts';
+import { internalCommandData } from '../../node/formats/envelope.ts';
 import type { StateRecord } from './state-record.ts';
 import type { AgreementCommand } from './table.ts';
 

@@ -15,7 +15,7 @@ import { NO_NODE, type NodeId, type Term } from '../../../core/raft/types.ts';
 import { internalError } from '../../../core/replica/driver/errors.ts';
 import type { ReplicaEvents } from '../../../core/replica/replica.ts';
 import type { GuardedTransport } from '../../../core/transport/transport.ts';
-import { isVersionedCommand } from '../../node/machine/envelope.ts';
+import { isVersionedCommand } from '../../node/formats/envelope.ts';
 import type { CheckpointSettings } from '../../stores/checkpoint-options.ts';
 import { promisedVoterSet, votersOf } from '../core/status.ts';
 import type { Discovery } from '../discovery.ts';

@@ -6,7 +6,7 @@ import type { LockDelay } from '../../../core/base/lock-delay.ts';
 import type { NodeId } from '../../../core/raft/types.ts';
 import type { ReplicaEvents } from '../../../core/replica/replica.ts';
 import { TimeLimit } from '../../node/backups/time-limit.ts';
-import type { AnyStateMachine } from '../../node/machine/state-machine.ts';
+import type { AnyStateMachine } from '../../node/interfaces/state-machine.ts';
 import { TypedMachine } from '../../node/machine/typed-machine.ts';
 import { CHECKPOINT_DEFAULTS, type CheckpointSettings } from '../../stores/checkpoint-options.ts';
 import { readCheckpoint } from '../checkpoint-format.ts';

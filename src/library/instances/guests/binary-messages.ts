@@ -12,8 +12,8 @@ import {
   binaryCommandData,
   internalCommandData,
   internalCommandOf,
-} from '../../node/machine/envelope.ts';
-import type { GuestCommand } from '../../node/machine/node-tables.ts';
+} from '../../node/formats/envelope.ts';
+import type { GuestCommand } from '../../node/tables/node-tables.ts';
 import type { GuestMessage } from './messages.ts';
 
 const CALL = 1;

@@ -8,7 +8,7 @@ import type { LogIndex, NodeId } from '../../../core/raft/types.ts';
 import type { Driver } from '../../../core/replica/driver/driver.ts';
 import type { ProposalSink } from '../../../core/replica/driver/driver-types.ts';
 import { isCombined } from '../../../shared/coordination/schedules/combined-commands.ts';
-import type { GuestCommand } from '../../node/machine/node-tables.ts';
+import type { GuestCommand } from '../../node/tables/node-tables.ts';
 import type { KeptState } from '../kept-state.ts';
 import {
   type Applied,

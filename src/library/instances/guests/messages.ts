@@ -7,7 +7,7 @@ import type { MembershipVersion } from '../../../core/members/address-book.ts';
 import type { ForwardProposals, Message } from '../../../core/raft/messages.ts';
 import { type LogIndex, NO_DATA, type NodeId, type Term } from '../../../core/raft/types.ts';
 import { isStatusMessage } from '../../../core/replica/status/status-message.ts';
-import type { GuestCommand } from '../../node/machine/node-tables.ts';
+import type { GuestCommand } from '../../node/tables/node-tables.ts';
 import type { LeaseMessage } from '../lease/io.ts';
 import { decodeBinary, encodeBinary } from './binary-messages.ts';
 import { isValidGuestMessage } from './message-shape.ts';

@@ -6,7 +6,7 @@ import {
   CLOCK_STEP_MS_MAX,
   type LockTable,
 } from '../../../shared/coordination/locks/lock-table.ts';
-import { internalCommandOf } from '../../node/machine/envelope.ts';
+import { internalCommandOf } from '../../node/formats/envelope.ts';
 
 /**
  * The end of the run of such entries above `applied`, at most `to`.

@@ -10,7 +10,7 @@ import type { Entry, LogIndex } from '../../../core/raft/types.ts';
 import { ByteReader, ByteWriter } from '../../../core/wire/bytes.ts';
 import { crc32c } from '../../../core/wire/crc32c.ts';
 import { decodeEntries, encodeEntries } from '../../../core/wire/entry.ts';
-import type { Outcomes } from '../../node/machine/outcomes.ts';
+import type { Outcomes } from '../../node/formats/outcomes.ts';
 import type { JournalRecord } from '../../stores/checkpoint-options.ts';
 
 export interface RecordHeader {

@@ -5,7 +5,7 @@ import { type Clock, pause, type Timer } from '../../../core/base/clock.ts';
 import { messageOf } from '../../../core/base/errors.ts';
 import { AssertionError, assert } from '../../../core/raft/assert.ts';
 import type { Entry, LogIndex } from '../../../core/raft/types.ts';
-import { isInternal } from '../../node/machine/envelope.ts';
+import { isInternal } from '../../node/formats/envelope.ts';
 import { PROBLEM_LENGTH_MAX } from '../core/status.ts';
 import type { KeptState } from '../kept-state.ts';
 import { afterRunning } from '../store-calls.ts';

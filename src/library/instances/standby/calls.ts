@@ -6,7 +6,7 @@ import { KontikiError, messageOf, type Outcome, stoppedError } from '../../../co
 import { type LogIndex, NO_DATA, NO_NODE, type NodeId } from '../../../core/raft/types.ts';
 import type { ProposalSink } from '../../../core/replica/driver/driver-types.ts';
 import { WIRE_VERSION } from '../../../core/wire/message.ts';
-import { internalCommandOf } from '../../node/machine/envelope.ts';
+import { internalCommandOf } from '../../node/formats/envelope.ts';
 import { wasNotPerformed } from '../../stores/not-performed.ts';
 import { type Caller, callerOf, type PendingCall } from '../guests/requests.ts';
 import { type Pending, PendingCalls } from '../pending-calls.ts';

@@ -8,7 +8,7 @@ import type { Entry, LogIndex } from '../../../core/raft/types.ts';
 import { CONFIG_DATA } from '../../../core/replica/driver/apply/apply-batch.ts';
 import { HalfAppliedError, machineError } from '../../../core/replica/driver/errors.ts';
 import type { BackupHeader } from '../../node/backups/format.ts';
-import { isInternal } from '../../node/machine/envelope.ts';
+import { isInternal } from '../../node/formats/envelope.ts';
 import type { RecordHeader } from '../journal/record.ts';
 import { entriesOf, outcomesOf, replay } from '../journal/replay.ts';
 import { continuationOf } from '../journal/rules.ts';

@@ -4,7 +4,7 @@ import { type Clock, wallOf } from '../../../core/base/clock.ts';
 import { KontikiError, messageOf } from '../../../core/base/errors.ts';
 import { type LogIndex, NO_DATA, type NodeId } from '../../../core/raft/types.ts';
 import type { ProposalSink } from '../../../core/replica/driver/driver-types.ts';
-import { contentOf, isVersionedCommand, type UserCommand } from '../../node/machine/envelope.ts';
+import { contentOf, isVersionedCommand, type UserCommand } from '../../node/formats/envelope.ts';
 import { type Caller, perform } from '../guests/requests.ts';
 import { HeardReleases } from './heard-releases.ts';
 import { type Mailboxes, Poller, takeBatch } from './mailboxes.ts';

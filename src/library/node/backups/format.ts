@@ -17,7 +17,7 @@ import { type Lineage, parseLineage } from '../../../core/members/lineage.ts';
 import type { LogIndex } from '../../../core/raft/types.ts';
 import { ByteWriter } from '../../../core/wire/bytes.ts';
 import { crc32c } from '../../../core/wire/crc32c.ts';
-import { ByteQueue } from '../machine/machine-image.ts';
+import { ByteQueue } from '../formats/machine-image.ts';
 import { compress, decompress } from './compression.ts';
 import { type ChainLink, parseChain, parseLink } from './log/chain.ts';
 

@@ -5,7 +5,7 @@ import { type Clock, pause, type Random } from '../../../core/base/clock.ts';
 import { type StoppedMember, withStoppedMember } from '../../../core/members/contest.ts';
 import { type LineageRecords, readBriefly } from '../../../core/replica/backup-location.ts';
 import type { NodeReplica } from '../../../core/replica/replica.ts';
-import type { AnyStateMachine } from '../machine/state-machine.ts';
+import type { AnyStateMachine } from '../interfaces/state-machine.ts';
 import type { TypedMachine } from '../machine/typed-machine.ts';
 import { CATALOGS } from './catalog.ts';
 import type { BackupSettings } from './options.ts';

@@ -7,7 +7,7 @@ import { type ErrorCode, endedError, KontikiError } from '../../../core/base/err
 import { paced } from '../../../core/base/pace.ts';
 import type { LogIndex } from '../../../core/raft/types.ts';
 import type { NodeReplica } from '../../../core/replica/replica.ts';
-import type { AnyStateMachine } from '../machine/state-machine.ts';
+import type { AnyStateMachine } from '../interfaces/state-machine.ts';
 import type { TypedMachine } from '../machine/typed-machine.ts';
 import { type ScheduleStamp, writeBackup, writeCompressedBackup } from './format.ts';
 import { historyIn, linkOf } from './log/current-chain.ts';

@@ -14,8 +14,8 @@ import {
 } from '../../../core/replica/backup-policy.ts';
 import type { MapTable } from '../../../shared/coordination/maps/map-table.ts';
 import { localProblem } from '../../../shared/health/problems.ts';
+import { LAST_BACKUP } from '../formats/last-backup.ts';
 import type { ScheduleStamp } from './format.ts';
-import { LAST_BACKUP } from './last-backup.ts';
 import type { LogUploader } from './log/uploader.ts';
 import { BACKUP_TIMEOUT_MS, type Backup, type BackupSettings } from './options.ts';
 import { Pruner, type PrunerHost } from './pruner.ts';

@@ -4,8 +4,8 @@ import { checkNumber } from '../../../core/base/check-options.ts';
 import { KontikiError, messageOf } from '../../../core/base/errors.ts';
 import type { Codec } from '../../../core/base/json-codec.ts';
 import type { Entry, LogIndex } from '../../../core/raft/types.ts';
-import { contentOf, type UserCommand } from '../machine/envelope.ts';
-import { resultOf, tookEffect } from '../machine/reply.ts';
+import { contentOf, type UserCommand } from '../formats/envelope.ts';
+import { resultOf, tookEffect } from '../formats/reply.ts';
 import { ChangeHistory } from './change-history.ts';
 import { type Change, ChangeStream } from './changes.ts';
 

@@ -3,7 +3,7 @@
 
 import { KontikiError } from '../../../core/base/errors.ts';
 import type { LogIndex, Term } from '../../../core/raft/types.ts';
-import type { TraceContext } from '../machine/envelope.ts';
+import type { TraceContext } from '../formats/envelope.ts';
 
 /** One applied command, in log order. */
 export interface Change<Command, Result> {

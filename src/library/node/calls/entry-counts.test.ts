@@ -3,7 +3,7 @@
 import { afterEach, expect, test } from 'vitest';
 import { NodeCluster } from '../../../../test/support/node-cluster.ts';
 import { bootstrapInFormat } from '../../../../test/support/older-format.ts';
-import { internalCommandOf } from '../machine/envelope.ts';
+import { internalCommandOf } from '../formats/envelope.ts';
 
 const IDS = [1, 2, 3];
 let cluster: NodeCluster;

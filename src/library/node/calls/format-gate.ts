@@ -6,7 +6,7 @@ import { KontikiError } from '../../../core/base/errors.ts';
 import type { NodeId } from '../../../core/raft/types.ts';
 import type { Driver } from '../../../core/replica/driver/driver.ts';
 import type { ProposalSink } from '../../../core/replica/driver/driver-types.ts';
-import { isStamped } from '../machine/envelope.ts';
+import { isStamped } from '../formats/envelope.ts';
 
 export interface FormatGateParts {
   readonly clock: Clock;

@@ -9,8 +9,8 @@ import type {
   ScheduledRun,
   ScheduleOptions,
 } from '../../../shared/coordination/schedules/definition.ts';
-import { internalCommandOf } from '../machine/envelope.ts';
-import type { OpenOptions } from '../open-node.ts';
+import { internalCommandOf } from '../formats/envelope.ts';
+import type { OpenOptions } from '../open/open-node.ts';
 
 /** Due at 5 s, and then not for an hour. */
 const ONCE = { cron: '5 0 * * * *', ttlMs: 1000 } as const;

@@ -7,7 +7,7 @@ import type {
   ScheduledRun,
   ScheduleOptions,
 } from '../../../shared/coordination/schedules/definition.ts';
-import type { OpenOptions, Surroundings } from '../open-node.ts';
+import type { OpenOptions, Surroundings } from '../open/open-node.ts';
 
 const TTL_MS = 1000;
 const EVERY_SECOND = { cron: '* * * * * *', ttlMs: TTL_MS } as const;

@@ -12,8 +12,8 @@ import { SessionNumbers } from '../../../core/base/session-numbers.ts';
 import type { SessionId } from '../../../core/raft/types.ts';
 import { SESSION_WINDOW } from '../../../core/replica/driver/apply/sessions.ts';
 import { IGNORING_SINK, type ProposalSink } from '../../../core/replica/driver/driver-types.ts';
-import { type TraceContext, tracedData } from '../machine/envelope.ts';
-import type { OfType, ResultFor } from '../machine/state-machine.ts';
+import { type TraceContext, tracedData } from '../formats/envelope.ts';
+import type { OfType, ResultFor } from '../interfaces/state-machine.ts';
 import { PendingBytes, pendingLimitError } from './pending-bytes.ts';
 import { SessionCall } from './session-call.ts';
 

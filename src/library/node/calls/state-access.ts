@@ -7,8 +7,7 @@ import type { NodeDriver, NodeReplica } from '../../../core/replica/replica.ts';
 import type { Propose } from '../../../shared/coordination/host.ts';
 import { logMap } from '../../../shared/coordination/maps/log-map.ts';
 import { SharedMap } from '../../../shared/coordination/maps/shared-map.ts';
-import type { Migrator } from '../durable/migrator.ts';
-import type { AnyStateMachine } from '../machine/state-machine.ts';
+import type { AnyStateMachine } from '../interfaces/state-machine.ts';
 import type { TypedMachine } from '../machine/typed-machine.ts';
 import { withRemoteReads } from './remote-map.ts';
 import { encodeMapValue } from './typed-driver.ts';
@@ -17,7 +16,10 @@ interface AccessParts<M extends AnyStateMachine> {
   readonly clock: Clock;
   readonly machine: TypedMachine<M>;
   readonly replica: NodeReplica;
-  readonly migrator: Migrator | null;
+  /** Holds a read back until the migrations that it needs are applied. */
+  readonly migrator: {
+    read<T>(read: (options: CallOptions) => Promise<T>, options: CallOptions): Promise<T>;
+  } | null;
   readonly propose: Propose;
   readonly logError: (text: string) => void;
   hasEnded(): boolean;

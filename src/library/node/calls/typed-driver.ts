@@ -20,9 +20,9 @@ import type {
   LeaderProposer,
   Propose,
 } from '../../../shared/coordination/host.ts';
-import { binaryCommandData, INTERNAL_PREFIX, internalCommandData } from '../machine/envelope.ts';
-import { readReply } from '../machine/reply.ts';
-import { jsonCodec } from '../machine/state-machine.ts';
+import { binaryCommandData, INTERNAL_PREFIX, internalCommandData } from '../formats/envelope.ts';
+import { readReply } from '../formats/reply.ts';
+import { jsonCodec } from '../interfaces/state-machine.ts';
 import type { Gate } from './format-gate.ts';
 import { PendingBytes, pendingLimitError } from './pending-bytes.ts';
 import type { SessionTarget } from './session-client.ts';

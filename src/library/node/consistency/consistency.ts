@@ -9,13 +9,13 @@ import { outOfServiceError } from '../../../core/replica/driver/service.ts';
 import type { NodeReplica } from '../../../core/replica/replica.ts';
 import { localProblem } from '../../../shared/health/problems.ts';
 import { captureBackup } from '../backups/take-backup.ts';
+import type { AnyStateMachine } from '../interfaces/state-machine.ts';
 import { ApplyProgress } from '../machine/apply-progress.ts';
 import type { MachineSettings } from '../machine/machine-settings.ts';
-import type { AnyStateMachine } from '../machine/state-machine.ts';
 import type { TypedMachine } from '../machine/typed-machine.ts';
-import type { NodeParts } from '../parts.ts';
 import { TypeAnnouncer } from '../versions/type-announcer.ts';
 import { VersionAnnouncer } from '../versions/version-announcer.ts';
+import type { ConsistencyParts } from './parts.ts';
 import { ResultReporter } from './results/result-reporter.ts';
 import { ScanRunner } from './scans/scan-runner.ts';
 import { FaultHandler } from './verdict/fault-handler.ts';
@@ -25,8 +25,6 @@ import { Verdict } from './verdict/verdict.ts';
 const TICK_MS = 1000;
 const REPAIR_ADVICE =
   'Its data is kept. Correct the program, call repair({ keep }) on a running node with the id of a node whose data is right, which may be this one, and start this node.';
-
-type Parts = Omit<NodeParts<AnyStateMachine>, 'machine' | 'codecs' | 'createReplica'>;
 
 interface Host {
   readonly machine: TypedMachine<AnyStateMachine>;
@@ -44,7 +42,7 @@ export class Consistency {
   types!: TypeAnnouncer;
   /** Null on an instance. */
   faults: FaultHandler | null = null;
-  readonly #parts: Parts;
+  readonly #parts: ConsistencyParts;
   readonly #progress: ApplyProgress | undefined;
   #host!: Host;
   #timer: Timer | null = null;
@@ -52,7 +50,7 @@ export class Consistency {
   #previousVersion = Number.POSITIVE_INFINITY;
   #encoded = { index: 0, at: 0 };
 
-  constructor(parts: Parts, version: number) {
+  constructor(parts: ConsistencyParts, version: number) {
     this.#parts = parts;
     this.versions = new VersionAnnouncer({ ...parts, version });
     this.results = new ResultReporter({

@@ -10,7 +10,7 @@
 import { jsonCodec } from '../../../core/base/json-codec.ts';
 import type { Entry } from '../../../core/raft/types.ts';
 import { ByteReader, ByteWriter, WireError } from '../../../core/wire/bytes.ts';
-import type { KeyObserver } from '../machine/key-table.ts';
+import type { KeyObserver } from '../tables/key-table.ts';
 
 const SET_NAME = 1;
 const DELETE_NAME = 2;

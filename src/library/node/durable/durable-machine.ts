@@ -10,10 +10,8 @@ import {
   ORIGIN,
 } from '../../../core/raft/types.ts';
 import type { BookkeepingChanges } from '../../../core/replica/driver/machine.ts';
-import { describeMachine } from '../machine/description.ts';
-import type { DurableStateMachine } from '../machine/durable-state-machine.ts';
-import { contentOf, type InternalCommand } from '../machine/envelope.ts';
-import { traitsOf } from '../machine/internal-commands.ts';
+import { contentOf, type InternalCommand } from '../formats/envelope.ts';
+import { traitsOf } from '../formats/internal-commands.ts';
 import {
   DURABLE_STATE,
   type Frame,
@@ -25,29 +23,24 @@ import {
   readImage,
   takeNames,
   writeImage,
-} from '../machine/machine-image.ts';
-import type { MachineSettings } from '../machine/machine-settings.ts';
+} from '../formats/machine-image.ts';
+import { applyBugMessage, isApplyBug, refusalReply } from '../formats/reply.ts';
+import { describeMachine } from '../interfaces/description.ts';
+import type { DurableStateMachine } from '../interfaces/durable-state-machine.ts';
+import { isLocalFailure } from '../interfaces/local-failure.ts';
+import type { Versioned } from '../interfaces/state-machine.ts';
 import {
   type CaptureNames,
   LAST_CHANGE,
   type Names,
   type NodeTables,
-} from '../machine/node-tables.ts';
-import { applyBugMessage, isApplyBug, refusalReply } from '../machine/reply.ts';
-import type { Versioned } from '../machine/state-machine.ts';
-import {
-  checkStateVersion,
-  encodeStateVersion,
-  type NewerState,
-} from '../machine/state-version.ts';
-
-import {
-  HAS_TRANSACTIONS,
-  otherFormError,
-  TransactionTable,
-} from '../transactions/transaction-table.ts';
+} from '../tables/node-tables.ts';
+import { SCHEMA, SchemaTable } from '../tables/schema-table.ts';
+import { checkStateVersion, encodeStateVersion, type NewerState } from '../tables/state-version.ts';
+import type { TableSettings } from '../tables/table-settings.ts';
+import { HAS_TRANSACTIONS, otherFormError, TransactionTable } from '../tables/transaction-table.ts';
 import { ChangeEncoder, decodeChanges } from './changes.ts';
-import { diskError, isLocalFailure, type OpenedState } from './open-state.ts';
+import { diskError, type OpenedState } from './open-state.ts';
 import {
   damagedRecordsError,
   parseRecords,
@@ -55,7 +48,6 @@ import {
   recordsOfImage,
   type StoredRecords,
 } from './records.ts';
-import { SCHEMA, SchemaTable } from './schema.ts';
 
 export class DurableBackend {
   /** The last entry that the machine has been given. */
@@ -66,7 +58,7 @@ export class DurableBackend {
   onSchemaChanged: () => void = () => {};
   readonly #disk: DurableStateMachine<never, unknown> & Versioned<never>;
   readonly #tables: NodeTables;
-  readonly #settings: MachineSettings;
+  readonly #settings: TableSettings;
   readonly #opened: OpenedState;
   readonly #changes = new ChangeEncoder();
   /** Null while the state is in memory only. */
@@ -80,7 +72,7 @@ export class DurableBackend {
   constructor(
     user: DurableStateMachine<never, unknown>,
     tables: NodeTables,
-    settings: MachineSettings,
+    settings: TableSettings,
     opened: OpenedState,
   ) {
     this.#disk = user;

@@ -1,8 +1,8 @@
 // Opens a durable state machine, and turns the errors of its disk into those of a node's storage.
 
-import { KontikiError } from '../../../core/base/errors.ts';
+import type { KontikiError } from '../../../core/base/errors.ts';
 import { startError, storageError } from '../../../core/replica/driver/errors.ts';
-import type { DurableStateMachine } from '../machine/durable-state-machine.ts';
+import type { DurableStateMachine } from '../interfaces/durable-state-machine.ts';
 import { parseRecords, type RecordLimits, type StoredRecords } from './records.ts';
 
 export interface OpenedState {
@@ -44,19 +44,6 @@ export async function openState(
     await machine.close();
     throw error;
   }
-}
-
-/** Whether an error of apply() may have hit this node alone, so that it can't count as a refusal. */
-export function isLocalFailure(error: unknown): boolean {
-  if (error instanceof KontikiError) return /^(STORAGE_|VERSION_AHEAD$)/.test(error.code);
-  return (
-    typeof error === 'object' && error !== null && ('syscall' in error || isOutOfMemory(error))
-  );
-}
-
-/** V8 gives its own error no code. */
-function isOutOfMemory({ code, message }: { code?: unknown; message?: unknown }): boolean {
-  return code === 'ERR_MEMORY_ALLOCATION_FAILED' || message === 'Array buffer allocation failed';
 }
 
 export function diskError(error: unknown): KontikiError {

@@ -14,7 +14,7 @@ import { jsonCodec } from '../../../core/base/json-codec.ts';
 import { newerData } from '../../../core/base/newer-data.ts';
 import { type LogId, type LogIndex, ORIGIN } from '../../../core/raft/types.ts';
 import { DAMAGE_ADVICE } from '../../../core/storage/log-store.ts';
-import type { RecordChanges } from '../machine/durable-state-machine.ts';
+import type { RecordChanges } from '../interfaces/durable-state-machine.ts';
 
 const FORMAT = 1;
 const APPLIED = 'applied';

@@ -3,8 +3,8 @@
 // next start logs each command of that range before it applies it.
 
 import type { LogIndex } from '../../../core/raft/types.ts';
-import { typeOf } from '../durable/schema.ts';
-import { show } from './reply.ts';
+import { show } from '../formats/reply.ts';
+import { typeOf } from '../interfaces/state-machine.ts';
 
 /** The length of a range grows with the load. It also bounds the warnings after an ordinary crash. */
 const RANGE_LENGTH = { min: 16, max: 256 };

@@ -6,8 +6,8 @@ import { KontikiError, messageOf } from '../../../core/base/errors.ts';
 import type { Codec } from '../../../core/base/json-codec.ts';
 import type { LogIndex } from '../../../core/raft/types.ts';
 import { crc32c } from '../../../core/wire/crc32c.ts';
-import type { Slice } from '../consistency/scans/state-scanner.ts';
-import type { AnyStateMachine, StateMachine } from './state-machine.ts';
+import type { Slice } from '../formats/table-commands.ts';
+import type { AnyStateMachine, StateMachine } from '../interfaces/state-machine.ts';
 import type { UserState } from './user-state.ts';
 
 /** Larger states are checked only after the 1st, 2nd, 4th, 8th, ... command. */

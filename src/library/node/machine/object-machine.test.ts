@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { checkMachine, checkUpgrade, testCluster } from '../../../verify/testing/index.ts';
-import { commandContext } from './command-context.ts';
+import { commandContext } from '../interfaces/command-context.ts';
 import { objectMachine } from './object-machine.ts';
 
 const INITIAL = { draws: [] as number[] };

@@ -3,12 +3,16 @@
 import { checkNames, invalid, wrongValue } from '../../../core/base/check-options.ts';
 import { messageOf } from '../../../core/base/errors.ts';
 import { jsonCodec } from '../../../core/base/json-codec.ts';
-import { scanObject } from '../consistency/scans/object-scanner.ts';
-import { SCANNER, type StateScanner } from '../consistency/scans/state-scanner.ts';
-import { type CommandContext, commandContext, NEEDS_STAMPS } from './command-context.ts';
-import { show } from './reply.ts';
-import type { ApplyContext, StateMachine, Versioned } from './state-machine.ts';
-import { COMMANDS, INITIAL_STATE, MIGRATES, TYPES } from './state-shape.ts';
+import { show } from '../formats/reply.ts';
+import {
+  type CommandContext,
+  commandContext,
+  NEEDS_STAMPS,
+} from '../interfaces/command-context.ts';
+import type { ApplyContext, StateMachine, Versioned } from '../interfaces/state-machine.ts';
+import { SCANNER, type StateScanner } from '../interfaces/state-scanner.ts';
+import { COMMANDS, INITIAL_STATE, MIGRATES, TYPES } from '../interfaces/state-shape.ts';
+import { scanObject } from './object-scanner.ts';
 
 /** The functions of the commands, by their `type`. Each gets the state, its command and the context. */
 export type CommandHandlers<State> = Record<

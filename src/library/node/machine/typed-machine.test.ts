@@ -2,8 +2,8 @@ import { describe, expect, test } from 'vitest';
 import { applyBatch } from '../../../../test/support/apply-batch.ts';
 import { command } from '../../../../test/support/scripted-core.ts';
 import { jsonCodec } from '../../../core/base/json-codec.ts';
-import { internalCommandData } from './envelope.ts';
-import { readReply } from './reply.ts';
+import { internalCommandData } from '../formats/envelope.ts';
+import { readReply } from '../formats/reply.ts';
 import { TypedMachine } from './typed-machine.ts';
 
 class Ledger {

@@ -7,13 +7,8 @@ import type { Entry, LogId, LogIndex } from '../../../core/raft/types.ts';
 import { ORIGIN } from '../../../core/raft/types.ts';
 import { HalfAppliedError } from '../../../core/replica/driver/errors.ts';
 import type { BookkeepingChanges, Machine } from '../../../core/replica/driver/machine.ts';
-import { ResultHasher } from '../consistency/results/result-hasher.ts';
 import { DurableBackend } from '../durable/durable-machine.ts';
 import type { OpenedState } from '../durable/open-state.ts';
-import { otherFormError } from '../transactions/transaction-table.ts';
-import type { StampedContext } from './command-context.ts';
-import { DevChecks } from './dev-checks.ts';
-import { isDurable } from './durable-state-machine.ts';
 import {
   type Content,
   contentOf,
@@ -21,8 +16,8 @@ import {
   isTransaction,
   runsAlone,
   type UserCommand,
-} from './envelope.ts';
-import { isUsersWrite, traitsOf } from './internal-commands.ts';
+} from '../formats/envelope.ts';
+import { isUsersWrite, traitsOf } from '../formats/internal-commands.ts';
 import {
   chain,
   DURABLE_STATE,
@@ -31,17 +26,8 @@ import {
   readImage,
   takeNames,
   writeImage,
-} from './machine-image.ts';
-import type { MachineSettings } from './machine-settings.ts';
-import { missingMachineError, NO_MACHINE } from './no-machine.ts';
-import {
-  type CaptureNames,
-  INITIAL_FIELDS,
-  type Names,
-  NodeTables,
-  RECENT_CHANGES,
-} from './node-tables.ts';
-import { RecentOutcomes } from './outcomes.ts';
+} from '../formats/machine-image.ts';
+import { RecentOutcomes } from '../formats/outcomes.ts';
 import {
   applyBugError,
   applyBugMessage,
@@ -64,8 +50,18 @@ import {
   tookEffect,
   tooNewError,
   undecodableError,
-} from './reply.ts';
-import { type AnyStateMachine, type Codecs, jsonCodec } from './state-machine.ts';
+} from '../formats/reply.ts';
+import type { StampedContext } from '../interfaces/command-context.ts';
+import { isDurable } from '../interfaces/durable-state-machine.ts';
+import { missingMachineError, NO_MACHINE } from '../interfaces/no-machine.ts';
+import { type AnyStateMachine, type Codecs, jsonCodec } from '../interfaces/state-machine.ts';
+import {
+  type CaptureNames,
+  INITIAL_FIELDS,
+  type Names,
+  NodeTables,
+  RECENT_CHANGES,
+} from '../tables/node-tables.ts';
 import {
   checkStateVersion,
   encodeStateVersion,
@@ -73,7 +69,11 @@ import {
   type NewerState,
   STATE_VERSION,
   writerVersion,
-} from './state-version.ts';
+} from '../tables/state-version.ts';
+import { otherFormError } from '../tables/transaction-table.ts';
+import { DevChecks } from './dev-checks.ts';
+import type { MachineSettings } from './machine-settings.ts';
+import { ResultHasher } from './result-hasher.ts';
 import { UserState } from './user-state.ts';
 
 const DEFAULT_SETTINGS: MachineSettings = { now: () => 0, log: () => {} };

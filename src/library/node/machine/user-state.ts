@@ -4,24 +4,35 @@ import { KontikiError, messageOf } from '../../../core/base/errors.ts';
 import { type Codec, jsonCodec, stateCodec } from '../../../core/base/json-codec.ts';
 import type { Log } from '../../../core/base/log.ts';
 import { crc32c } from '../../../core/wire/crc32c.ts';
-import { scanObject } from '../consistency/scans/object-scanner.ts';
-import { NO_SLICE, type Slice, type StateScanner } from '../consistency/scans/state-scanner.ts';
-import { isLocalFailure } from '../durable/open-state.ts';
-import type { MachineDescription } from './description.ts';
-import { describeMachine, sourceOf } from './description.ts';
-import { isDurable } from './durable-state-machine.ts';
-import { type Frame, FrameKind, invalidSnapshotError, nextFrame } from './machine-image.ts';
-import { missingMachineError } from './no-machine.ts';
-import { encodingMs } from './snapshot-cost.ts';
-import { type AnyStateMachine, type StateMachine, snapshotsInParts } from './state-machine.ts';
-import type { FieldNames } from './state-shape.ts';
+import {
+  type Frame,
+  FrameKind,
+  invalidSnapshotError,
+  nextFrame,
+} from '../formats/machine-image.ts';
+import type { Slice } from '../formats/table-commands.ts';
+import type { MachineDescription } from '../interfaces/description.ts';
+import { describeMachine, sourceOf } from '../interfaces/description.ts';
+import { isDurable } from '../interfaces/durable-state-machine.ts';
+import { isLocalFailure } from '../interfaces/local-failure.ts';
+import { missingMachineError } from '../interfaces/no-machine.ts';
+import {
+  type AnyStateMachine,
+  type StateMachine,
+  snapshotsInParts,
+} from '../interfaces/state-machine.ts';
+import { NO_SLICE, type StateScanner } from '../interfaces/state-scanner.ts';
+import type { FieldNames } from '../interfaces/state-shape.ts';
 import {
   addNewFields,
   fieldNamesOf,
   hasSharedObject,
   withForeignNames,
   withoutForeignFields,
-} from './state-shape.ts';
+} from '../interfaces/state-shape.ts';
+import type { StateHistory } from '../tables/node-tables.ts';
+import { scanObject } from './object-scanner.ts';
+import { encodingMs } from './snapshot-cost.ts';
 
 /** A warning is logged, once, if encoding or restoring a state or one of its parts blocks for longer than this. */
 const BLOCK_WARN_MS = 10;
@@ -29,12 +40,6 @@ const BLOCK_WARN_MS = 10;
 const SMALL_BYTES = 64 * 1024;
 /** As a test, a new state is encoded after the 1st, 2nd, 4th, ... command, up to this count. */
 const TRIALS_MAX = 1024;
-
-/**
- * `used`: a command has taken effect in the snapshot's state. `gaining`: none has, and some nodes still run without a state
- * machine, so the state is at most the initial one of the service's first machine.
- */
-export type StateHistory = 'unused' | 'gaining' | 'used';
 
 interface Settings {
   now(): number;

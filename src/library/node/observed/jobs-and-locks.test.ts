@@ -3,7 +3,7 @@ import { Service } from '../../../../test/library/instances/virtual-service.ts';
 import { NodeCluster } from '../../../../test/support/node-cluster.ts';
 import { bootstrapInFormat } from '../../../../test/support/older-format.ts';
 import { ScheduleTable } from '../../../shared/coordination/schedules/schedule-table.ts';
-import { openMetrics } from './metrics.ts';
+import { openMetrics } from '../runtime/open-metrics.ts';
 import { RunningTotal } from './running-total.ts';
 import { ScheduleMeter } from './schedule-meter.ts';
 

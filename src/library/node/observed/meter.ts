@@ -4,7 +4,7 @@ import type { Clock } from '../../../core/base/clock.ts';
 import type { KontikiError } from '../../../core/base/errors.ts';
 import type { LogIndex, NodeId, Term } from '../../../core/raft/types.ts';
 import type { ProposalSink } from '../../../core/replica/driver/driver-types.ts';
-import type { TraceContext } from '../machine/envelope.ts';
+import type { TraceContext } from '../formats/envelope.ts';
 import { RunningTotal } from './running-total.ts';
 
 /** The part of a node:diagnostics_channel channel that is used here. */

@@ -1,17 +1,14 @@
-// A node's metrics, as plain numbers and in the OpenMetrics text format that Prometheus scrapes.
+// A node's metrics, as plain numbers, with their names and descriptions for Prometheus.
 
 import type { NodeReport } from '../../../core/replica/replica.ts';
 import type { LockCounts } from '../../../shared/coordination/locks/log-locks.ts';
-import { HEALTH_METRIC, levelsOf } from '../../../shared/health/metric.ts';
 import type { BackupCounts } from '../backups/timed-backups.ts';
-import type { AnyStateMachine } from '../machine/state-machine.ts';
-import type { KontikiNode } from '../node.ts';
 import type { Meter } from './meter.ts';
 import type { ScheduleMetrics } from './schedule-meter.ts';
 
-type Definition = readonly [kind: 'gauge' | 'counter', name: string, help: string];
+export type Definition = readonly [kind: 'gauge' | 'counter', name: string, help: string];
 
-const METRICS = {
+export const METRICS = {
   hasLeader: ['gauge', 'has_leader', 'Whether a leader is known.'],
   isLeader: ['gauge', 'is_leader', 'Whether this node is the leader.'],
   term: ['gauge', 'term', 'The current term.'],
@@ -95,7 +92,7 @@ const METRICS = {
   databaseBytes: ['gauge', 'database_bytes', 'Bytes of the SQLite database and its WAL on disk.'],
 } as const satisfies Record<string, Definition>;
 
-const SCHEDULE_METRICS = {
+export const SCHEDULE_METRICS = {
   runs: ['counter', 'runs', 'Attempts that have ended on this node.'],
   runsFailed: ['counter', 'runs_failed', 'Attempts on this node that threw or timed out.'],
   runSeconds: ['counter', 'run_seconds', 'The total duration of those attempts.'],
@@ -172,45 +169,4 @@ export function metricsOf(
     ...(report.checkpoints ?? NO_CHECKPOINTS),
     ...counts,
   };
-}
-
-/** The media type of openMetrics(). */
-export const OPEN_METRICS_TYPE = 'application/openmetrics-text; version=1.0.0; charset=utf-8';
-
-/** Formats the metrics of one or more nodes of this process in the text format that Prometheus scrapes. */
-export function openMetrics<M extends AnyStateMachine>(
-  ...nodes: readonly KontikiNode<M>[]
-): string {
-  const own = nodes.map(node => ({ labels: `node="${node.id}"`, values: node.metrics() }));
-  const schedules = nodes.flatMap(node =>
-    node.scheduleMetrics().map(({ schedule, ...values }) => {
-      const label = schedule.replace(/[\\"]/g, '\\$&').replaceAll('\n', '\\n');
-      return { labels: `node="${node.id}",schedule="${label}"`, values };
-    }),
-  );
-  const { name, help } = HEALTH_METRIC;
-  const levels = nodes.flatMap(node =>
-    levelsOf('library', node.health().problems).map(
-      ([problem, level]) => `${name}{node="${node.id}",problem="${problem}"} ${level}`,
-    ),
-  );
-  const lines = [
-    ...families('kontiki_node', METRICS, own),
-    ...[`# TYPE ${name} gauge`, `# HELP ${name} ${help}`, ...levels],
-    ...(schedules.length > 0 ? families('kontiki_schedule', SCHEDULE_METRICS, schedules) : []),
-  ];
-  return `${[...lines, '# EOF'].join('\n')}\n`;
-}
-
-function families(
-  prefix: string,
-  definitions: Readonly<Record<string, Definition>>,
-  series: readonly { readonly labels: string; readonly values: Readonly<Record<string, number>> }[],
-): string[] {
-  return Object.entries(definitions).flatMap(([key, [kind, name, help]]) => {
-    const family = `${prefix}_${name}`;
-    const sample = kind === 'counter' ? `${family}_total` : family;
-    const samples = series.map(({ labels, values }) => `${sample}{${labels}} ${values[key]}`);
-    return [`# TYPE ${family} ${kind}`, `# HELP ${family} ${help}`, ...samples];
-  });
 }

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { NodeCluster } from '../../../../test/support/node-cluster.ts';
-import type { ApplyContext } from '../machine/state-machine.ts';
-import { openMetrics } from './metrics.ts';
+import type { ApplyContext } from '../interfaces/state-machine.ts';
+import { openMetrics } from '../runtime/open-metrics.ts';
 
 const TRACE = {
   traceparent: '00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01',

@@ -11,7 +11,7 @@ import {
 } from '../../../shared/coordination/schedules/due-times.ts';
 import { ScheduleTable } from '../../../shared/coordination/schedules/schedule-table.ts';
 import { type LeaderDriver, leaderProposer } from '../calls/typed-driver.ts';
-import { internalCommandOf } from '../machine/envelope.ts';
+import { internalCommandOf } from '../formats/envelope.ts';
 import type { Names } from './calls.ts';
 
 export class CommittedTables {

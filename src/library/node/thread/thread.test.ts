@@ -11,8 +11,13 @@ import { fileStorage, memoryStorage } from '../../../core/replica/system-storage
 import { memoryTransport, tcpTransport } from '../../../core/replica/system-transport.ts';
 import { MemoryNetwork } from '../../../core/transport/memory.ts';
 import { createNode } from '../../entry/create-node.ts';
-import type { KontikiNode } from '../node.ts';
-import { createNodeOn, type OpenOptions, openReplica, type Surroundings } from '../open-node.ts';
+import {
+  createNodeOn,
+  type OpenOptions,
+  openReplica,
+  type Surroundings,
+} from '../open/open-node.ts';
+import type { KontikiNode } from '../runtime/node.ts';
 import type { NodeCalls, ReplicaCalls } from './calls.ts';
 import { MachineServer } from './machine-server.ts';
 import { ReplicaProxy, type ReplicaThread } from './replica-proxy.ts';

@@ -2,7 +2,7 @@
 
 import type { Clock } from '../../../core/base/clock.ts';
 import type { AbsentPeers } from '../../../core/replica/driver/driver-types.ts';
-import { type LockCommand, releasesOfAbsent, type WriteLock } from './write-lock.ts';
+import { type LockCommand, releasesOfAbsent, type WriteLock } from '../tables/write-lock.ts';
 
 interface AbsentWritersHost {
   readonly clock: Clock;

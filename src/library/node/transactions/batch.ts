@@ -7,15 +7,15 @@ import { KontikiError } from '../../../core/base/errors.ts';
 import { jsonCodec } from '../../../core/base/json-codec.ts';
 import { ownError } from '../../../core/base/own-error.ts';
 import { crc32c } from '../../../core/wire/crc32c.ts';
-import type { Stamp } from '../machine/envelope.ts';
-import type { KeyTable } from '../machine/key-table.ts';
-import { keyReusedError } from '../machine/reply.ts';
-import type { Draft, TransactionEngine, Writes } from './engine.ts';
+import { keyReusedError } from '../formats/reply.ts';
+import type { Stamp } from '../formats/stamp.ts';
+import type { Draft, TransactionEngine, Writes } from '../interfaces/transaction-engine.ts';
+import type { KeyTable } from '../tables/key-table.ts';
+import type { StoredKey, TransactionCommand } from '../tables/transaction-table.ts';
+import type { AfterCommit, WriterId } from '../tables/write-lock.ts';
 import { type OpenHost, OpenTransaction } from './open-transaction.ts';
 import { abortedError, encodeResult, HOLD_MS, type Request, SLOW_MS } from './request.ts';
-import type { StoredKey, TransactionCommand } from './transaction-table.ts';
 import type { WaitingWrites } from './waiting-writes.ts';
-import type { AfterCommit, WriterId } from './write-lock.ts';
 
 /** A batch takes no further transaction after this time or size. The time is also that of one turn of the event loop. */
 const BATCH_MS = 20;

@@ -2,7 +2,7 @@
 // let them.
 
 import { KontikiError } from '../../../core/base/errors.ts';
-import type { Draft } from './engine.ts';
+import type { Draft } from '../interfaces/transaction-engine.ts';
 
 /** The callback's access to its transaction. */
 export interface TransactionScope<D extends Draft> {

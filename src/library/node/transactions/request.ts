@@ -10,8 +10,8 @@ import {
 } from '../../../core/base/check-options.ts';
 import { KontikiError, messageOf } from '../../../core/base/errors.ts';
 import { jsonCodec } from '../../../core/base/json-codec.ts';
-import { checkKey } from '../machine/envelope.ts';
-import type { Draft } from './engine.ts';
+import { checkKey } from '../formats/envelope.ts';
+import type { Draft } from '../interfaces/transaction-engine.ts';
 import type { TransactionScope } from './open-transaction.ts';
 
 /** The time for which a callback may hold the write lock, unless it announces another. */

@@ -3,7 +3,7 @@
 
 import type { Clock } from '../../../core/base/clock.ts';
 import { KontikiError } from '../../../core/base/errors.ts';
-import type { Draft } from './engine.ts';
+import type { Draft } from '../interfaces/transaction-engine.ts';
 import { type Request, SLOW_MS } from './request.ts';
 
 export class UnlockedRun<D extends Draft, R extends Request<D>> {

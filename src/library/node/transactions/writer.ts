@@ -19,10 +19,17 @@ import type { AbsentPeers } from '../../../core/replica/driver/driver-types.ts';
 import { localProblem } from '../../../shared/health/problems.ts';
 import { SessionClient } from '../calls/session-client.ts';
 import { encodeCommand, type TypedDriver } from '../calls/typed-driver.ts';
-import { transactionData } from '../machine/envelope.ts';
+import { transactionData } from '../formats/envelope.ts';
+import type { Draft, TransactionEngine } from '../interfaces/transaction-engine.ts';
+import type { TransactionCommand, TransactionTable } from '../tables/transaction-table.ts';
+import {
+  type AfterCommit,
+  nextAction,
+  type WriterAction,
+  type WriterId,
+} from '../tables/write-lock.ts';
 import { AbsentWriters } from './absent-writers.ts';
 import { Batch, type BatchHost, lockLostError } from './batch.ts';
-import type { Draft, TransactionEngine } from './engine.ts';
 import { FailedTransactions } from './failed-transactions.ts';
 import {
   abortedError,
@@ -34,10 +41,8 @@ import {
   type TransactionOptions,
 } from './request.ts';
 import { ResultQueue } from './result-queue.ts';
-import type { TransactionCommand, TransactionTable } from './transaction-table.ts';
 import { UnlockedRun } from './unlocked-run.ts';
 import { WaitingWrites } from './waiting-writes.ts';
-import { type AfterCommit, nextAction, type WriterAction, type WriterId } from './write-lock.ts';
 
 const TICK_MS = 50;
 /** A waiter takes over from a holder that has been silent for this long, or for an election timeout if that is longer. */

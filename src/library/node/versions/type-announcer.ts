@@ -3,10 +3,11 @@
 import { supports } from '../../../core/members/features.ts';
 import type { NodeId } from '../../../core/raft/types.ts';
 import type { NodeReplica } from '../../../core/replica/replica.ts';
-import { internalCommandData } from '../machine/envelope.ts';
-import type { AnyStateMachine } from '../machine/state-machine.ts';
+import { internalCommandData } from '../formats/envelope.ts';
+import type { TypesCommand } from '../formats/table-commands.ts';
+import type { AnyStateMachine } from '../interfaces/state-machine.ts';
 import type { TypedMachine } from '../machine/typed-machine.ts';
-import type { CommandTypes, TypesCommand } from './command-types.ts';
+import type { CommandTypes } from '../tables/command-types.ts';
 import type { VersionAnnouncer } from './version-announcer.ts';
 
 interface TypeAnnouncerParts {

@@ -5,8 +5,8 @@ import type { NodeId } from '../../../core/raft/types.ts';
 import { NO_NODE } from '../../../core/raft/types.ts';
 import { IGNORING_SINK } from '../../../core/replica/driver/driver-types.ts';
 import type { NodeReplica } from '../../../core/replica/replica.ts';
-import { internalCommandData } from '../machine/envelope.ts';
-import type { NodeTables } from '../machine/node-tables.ts';
+import { internalCommandData } from '../formats/envelope.ts';
+import type { NodeTables } from '../tables/node-tables.ts';
 import type { VersionProblemsHost } from './version-problems.ts';
 import { VersionProblems } from './version-problems.ts';
 

@@ -6,7 +6,7 @@ import type { Clock } from '../../../core/base/clock.ts';
 import type { LocalProblem } from '../../../core/base/member-status.ts';
 import type { NodeId } from '../../../core/raft/types.ts';
 import { localProblem } from '../../../shared/health/problems.ts';
-import type { NewerState } from '../machine/state-version.ts';
+import type { NewerState } from '../tables/state-version.ts';
 
 /** After a rollback of all nodes none can be compared with a correct one, so the problem stays for this long. */
 const NEWER_STATE_MS = 24 * 3_600_000;

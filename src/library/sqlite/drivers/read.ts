@@ -2,7 +2,7 @@
 
 import type { CallOptions } from '../../../core/base/call.ts';
 import { invalid } from '../../../core/base/check-options.ts';
-import type { KontikiNode } from '../../node/node.ts';
+import type { KontikiNode } from '../../node/runtime/node.ts';
 import { writerOf } from '../../node/transactions/writer.ts';
 import type { Query } from '../engine/query.ts';
 import type { BaseMachine } from '../machine/base-machine.ts';

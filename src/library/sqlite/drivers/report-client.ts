@@ -3,7 +3,7 @@
 import { type CallOptions, checkSignal } from '../../../core/base/call.ts';
 import { checkNames, checkNumber, invalid } from '../../../core/base/check-options.ts';
 import type { KontikiError } from '../../../core/base/errors.ts';
-import type { AnyStateMachine } from '../../node/machine/state-machine.ts';
+import type { AnyStateMachine } from '../../node/interfaces/state-machine.ts';
 import type { Database } from '../database.ts';
 import type { Query, Result } from '../engine/query.ts';
 import { Client } from './client.ts';

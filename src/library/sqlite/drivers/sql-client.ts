@@ -1,9 +1,9 @@
 // The public types of the clients of a sqliteDatabase(), and their sources.
 
 import { invalid } from '../../../core/base/check-options.ts';
-import type { DevCluster } from '../../node/dev-cluster.ts';
-import type { AnyStateMachine } from '../../node/machine/state-machine.ts';
-import type { KontikiNode } from '../../node/node.ts';
+import type { DevCluster } from '../../node/dev/dev-cluster.ts';
+import type { AnyStateMachine } from '../../node/interfaces/state-machine.ts';
+import type { KontikiNode } from '../../node/runtime/node.ts';
 import type { TransactionScope } from '../../node/transactions/open-transaction.ts';
 import type { TransactionOptions } from '../../node/transactions/request.ts';
 import type { Row, SqlParameters, SqlValue } from '../database.ts';

@@ -2,7 +2,7 @@
 
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { checkNames, checkNumber, invalid } from '../../../core/base/check-options.ts';
-import { RequestScope } from '../../node/transactions/request-scope.ts';
+import { RequestScope } from '../../node/runtime/request-scope.ts';
 import { writerOf } from '../../node/transactions/writer.ts';
 import type { SqliteDatabase } from '../machine/sqlite-database.ts';
 import { outsideMigration } from './migrator.ts';

@@ -1,7 +1,7 @@
 // Replaces SQLite's functions for random numbers and for the present time with ones that use the command's context, so
 // that all nodes compute the same. Except for the usual calls (plain-dates.ts), the date functions run in SQLite, on a second connection.
 
-import type { CommandContext } from '../../node/machine/command-context.ts';
+import type { CommandContext } from '../../node/interfaces/command-context.ts';
 import type { SqlValue } from '../database.ts';
 import { type NativeDatabase, type NativeStatement, sqlite } from '../native.ts';
 import { plainDate } from './plain-dates.ts';

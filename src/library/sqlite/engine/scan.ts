@@ -2,7 +2,8 @@
 // Text is read as hex, because releases of Node decode NUL and invalid UTF-8 differently. The query passes each row to a
 // function, which costs less than half of what returning the row would. It passes no BigInt, which would double the cost.
 
-import { costOf, mixValue, type Slice } from '../../node/consistency/scans/state-scanner.ts';
+import type { Slice } from '../../node/formats/table-commands.ts';
+import { costOf, mixValue } from '../../node/interfaces/state-scanner.ts';
 import type { SqlValue } from '../database.ts';
 import type { NativeDatabase, NativeStatement } from '../native.ts';
 import { RECORDS_TABLE } from '../sql/allowed-sql.ts';

@@ -7,7 +7,7 @@ import { dirname } from 'node:path';
 import { invalid, wrongValue } from '../../../core/base/check-options.ts';
 import { type BackupBytes, BackupReader } from '../../node/backups/format.ts';
 import { partsOf } from '../../node/durable/durable-machine.ts';
-import { DURABLE_STATE, readImage, takeNames } from '../../node/machine/machine-image.ts';
+import { DURABLE_STATE, readImage, takeNames } from '../../node/formats/machine-image.ts';
 import { isLocalError } from '../engine/failures.ts';
 import { sqlite } from '../native.ts';
 import { quoted } from '../sql/tokens.ts';

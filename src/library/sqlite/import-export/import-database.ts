@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { messageOf } from '../../../core/base/errors.ts';
-import type { ImportContext } from '../../node/backups/import-source.ts';
+import type { ImportContext } from '../../node/interfaces/import-source.ts';
 import { resultCodeOf, sqlite } from '../native.ts';
 import { encodingOf } from '../sql/encoding.ts';
 import { excerptOf } from '../sql/excerpt.ts';

@@ -2,7 +2,6 @@
 
 import { invalid } from '../../../core/base/check-options.ts';
 import { supports } from '../../../core/members/features.ts';
-import { SCANNER, type StateScanner } from '../../node/consistency/scans/state-scanner.ts';
 import {
   DurableStateMachine,
   FORMAT_FROM,
@@ -10,7 +9,8 @@ import {
   SQL_USAGE,
   type SqlUsage,
   WARN_WITH,
-} from '../../node/machine/durable-state-machine.ts';
+} from '../../node/interfaces/durable-state-machine.ts';
+import { SCANNER, type StateScanner } from '../../node/interfaces/state-scanner.ts';
 import type { Database } from '../database.ts';
 import { type DatabaseHost, OpenDatabase } from './open-database.ts';
 

@@ -4,7 +4,7 @@
 import { invalid } from '../../../core/base/check-options.ts';
 import type { KontikiError } from '../../../core/base/errors.ts';
 import type { Feature } from '../../../core/members/features.ts';
-import type { RecordChanges } from '../../node/machine/durable-state-machine.ts';
+import type { RecordChanges } from '../../node/interfaces/durable-state-machine.ts';
 import type { Database } from '../database.ts';
 import type { Connection } from '../engine/connection.ts';
 import { DeferredKeys } from '../engine/deferred-keys.ts';

@@ -2,7 +2,7 @@
 
 import { invalid } from '../../../core/base/check-options.ts';
 import { KontikiError } from '../../../core/base/errors.ts';
-import type { Slice } from '../../node/consistency/scans/state-scanner.ts';
+import type { Slice } from '../../node/formats/table-commands.ts';
 import type { Connection } from '../engine/connection.ts';
 import { isLocalError, lacksRoom, noRoomError, SQLITE_READONLY } from '../engine/failures.ts';
 import { PlainQueries } from '../engine/plain-queries.ts';

@@ -2,10 +2,10 @@
 
 import { rm } from 'node:fs/promises';
 import { checkNames, invalid, wrongValue } from '../../../core/base/check-options.ts';
-import { IMPORT_SOURCE, type ImportSource } from '../../node/backups/import-source.ts';
-import { REPLAYABLE, type Replayable } from '../../node/backups/log/replayable.ts';
-import type { DurableStateMachine } from '../../node/machine/durable-state-machine.ts';
-import { TRANSACTION_ENGINE } from '../../node/transactions/engine.ts';
+import type { DurableStateMachine } from '../../node/interfaces/durable-state-machine.ts';
+import { IMPORT_SOURCE, type ImportSource } from '../../node/interfaces/import-source.ts';
+import { REPLAYABLE, type Replayable } from '../../node/interfaces/replayable.ts';
+import { TRANSACTION_ENGINE } from '../../node/interfaces/transaction-engine.ts';
 import type { Database } from '../database.ts';
 import { importedBytes } from '../import-export/import-database.ts';
 import { pathOf } from '../import-export/path-of.ts';

@@ -3,27 +3,23 @@
 import { types } from 'node:util';
 import { checkNames, invalid, wrongValue } from '../../../core/base/check-options.ts';
 import { KontikiError, messageOf } from '../../../core/base/errors.ts';
-import {
-  HAS_SCHEMA,
-  type MachineSchema,
-  migrationBytes,
-  STEP_BYTES_MAX,
-  typeOf,
-} from '../../node/durable/schema.ts';
+import { isPromise, RefusedError, show } from '../../node/formats/reply.ts';
 import {
   type CommandContext,
   commandContext,
   NEEDS_STAMPS,
   type StampedContext,
-} from '../../node/machine/command-context.ts';
-import type { DurableStateMachine } from '../../node/machine/durable-state-machine.ts';
+} from '../../node/interfaces/command-context.ts';
+import type { DurableStateMachine } from '../../node/interfaces/durable-state-machine.ts';
+import { HAS_SCHEMA, type MachineSchema } from '../../node/interfaces/machine-schema.ts';
+import type { Versioned } from '../../node/interfaces/state-machine.ts';
+import { typeOf } from '../../node/interfaces/state-machine.ts';
 import {
   type CommandsOf,
   checkFunctions,
   type ReturnOf,
 } from '../../node/machine/object-machine.ts';
-import { isPromise, RefusedError, show } from '../../node/machine/reply.ts';
-import type { Versioned } from '../../node/machine/state-machine.ts';
+import { migrationBytes, STEP_BYTES_MAX } from '../../node/tables/schema-table.ts';
 import type { Database } from '../database.ts';
 import { checkOrphans, orphansIn } from '../engine/foreign-keys.ts';
 import type { FunctionContext } from '../engine/functions.ts';

@@ -3,7 +3,7 @@
 
 import { KontikiError, messageOf, stoppedError } from '../../../core/base/errors.ts';
 import { assert } from '../../../core/raft/assert.ts';
-import type { RecordChanges } from '../../node/machine/durable-state-machine.ts';
+import type { RecordChanges } from '../../node/interfaces/durable-state-machine.ts';
 import type { Connection } from '../engine/connection.ts';
 import { failureOf, isDamage } from '../engine/failures.ts';
 import { RECORDS_TABLE } from '../sql/allowed-sql.ts';

@@ -4,7 +4,7 @@ import { KontikiError, messageOf } from '../../../core/base/errors.ts';
 import type { NodeId } from '../../../core/raft/types.ts';
 import { openOn } from '../../../core/replica/directory-storage.ts';
 import type { Transport } from '../../../core/transport/transport.ts';
-import { openNode } from '../../../library/node/open-node.ts';
+import { openNode } from '../../../library/node/open/open-node.ts';
 import type { AddressedNetwork } from '../environment/addressed-network.ts';
 import { SimDisk } from '../environment/sim-disk.ts';
 import type { Judge } from '../oracles/judge.ts';

@@ -1,12 +1,9 @@
 // The releases of a careless application. Each is the journal with undeclared changes.
 
 import { KontikiError } from '../../../core/base/errors.ts';
-import {
-  SCANNER,
-  type StateScanner,
-} from '../../../library/node/consistency/scans/state-scanner.ts';
-import { isDurable } from '../../../library/node/machine/durable-state-machine.ts';
-import type { ApplyContext } from '../../../library/node/machine/state-machine.ts';
+import { isDurable } from '../../../library/node/interfaces/durable-state-machine.ts';
+import type { ApplyContext } from '../../../library/node/interfaces/state-machine.ts';
+import { SCANNER, type StateScanner } from '../../../library/node/interfaces/state-scanner.ts';
 import type { Prng } from '../time/prng.ts';
 import type { JournalCommand } from '../workloads/journal.ts';
 import type { AnyJournal } from '../workloads/task.ts';

@@ -5,9 +5,9 @@ import { streamOf } from '../../../library/instances/checkpoint-format.ts';
 import { decodeJournal } from '../../../library/instances/journal/record.ts';
 import { entriesOf } from '../../../library/instances/journal/replay.ts';
 import { BackupReader } from '../../../library/node/backups/format.ts';
-import { readImage, takeNames } from '../../../library/node/machine/machine-image.ts';
+import { readImage, takeNames } from '../../../library/node/formats/machine-image.ts';
+import type { AnyStateMachine } from '../../../library/node/interfaces/state-machine.ts';
 import { objectMachine } from '../../../library/node/machine/object-machine.ts';
-import type { AnyStateMachine } from '../../../library/node/machine/state-machine.ts';
 import { TypedMachine } from '../../../library/node/machine/typed-machine.ts';
 import { Prng } from '../time/prng.ts';
 

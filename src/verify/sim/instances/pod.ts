@@ -8,8 +8,11 @@ import type { TransportRequest } from '../../../core/replica/kinds.ts';
 import type { Answer, GuardedTransport } from '../../../core/transport/transport.ts';
 import { openInstance } from '../../../library/instances/open-instance.ts';
 import type { InstanceOptions } from '../../../library/instances/options.ts';
-import type { AnyStateMachine, ApplyContext } from '../../../library/node/machine/state-machine.ts';
-import type { KontikiNode } from '../../../library/node/node.ts';
+import type {
+  AnyStateMachine,
+  ApplyContext,
+} from '../../../library/node/interfaces/state-machine.ts';
+import type { KontikiNode } from '../../../library/node/runtime/node.ts';
 import type { Judge } from '../oracles/judge.ts';
 import { Prng } from '../time/prng.ts';
 import { Process } from '../time/process.ts';

@@ -6,7 +6,7 @@ import { messageOf } from '../../../core/base/errors.ts';
 import type { TransportRequest } from '../../../core/replica/kinds.ts';
 import type { GuardedTransport } from '../../../core/transport/transport.ts';
 import { openClient } from '../../../library/instances/clients/open-client.ts';
-import type { KontikiNode } from '../../../library/node/node.ts';
+import type { KontikiNode } from '../../../library/node/runtime/node.ts';
 import type { Lock } from '../../../shared/coordination/locks/lock.ts';
 import { Prng } from '../time/prng.ts';
 import { Process } from '../time/process.ts';

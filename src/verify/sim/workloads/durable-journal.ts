@@ -6,8 +6,8 @@ import type { NodeId } from '../../../core/raft/types.ts';
 import {
   DurableStateMachine,
   type RecordChanges,
-} from '../../../library/node/machine/durable-state-machine.ts';
-import { type ApplyContext, jsonCodec } from '../../../library/node/machine/state-machine.ts';
+} from '../../../library/node/interfaces/durable-state-machine.ts';
+import { type ApplyContext, jsonCodec } from '../../../library/node/interfaces/state-machine.ts';
 import type { Prng } from '../time/prng.ts';
 import type { Process } from '../time/process.ts';
 import {

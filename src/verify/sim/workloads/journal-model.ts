@@ -3,7 +3,7 @@
 // one. Since positions are totally ordered, that is linearizability.
 
 import type { LogIndex, NodeId } from '../../../core/raft/types.ts';
-import type { ApplyContext } from '../../../library/node/machine/state-machine.ts';
+import type { ApplyContext } from '../../../library/node/interfaces/state-machine.ts';
 import type { AppliedTable } from '../cluster/applied.ts';
 import type { Judge } from '../oracles/judge.ts';
 import type { JournalCommand, JournalObserver, Position } from './journal.ts';

@@ -6,7 +6,7 @@ import type {
   ApplyContext,
   StateMachine,
   StateMachineInParts,
-} from '../../../library/node/machine/state-machine.ts';
+} from '../../../library/node/interfaces/state-machine.ts';
 import type { Fence } from '../../../shared/coordination/locks/lock-table.ts';
 import { mix32 } from '../time/prng.ts';
 

@@ -12,7 +12,7 @@ import {
 } from '../../../etcd/kv/commands/command.ts';
 import { encodeRenewal } from '../../../etcd/kv/commands/lease-commands.ts';
 import { isRefusal } from '../../../etcd/kv/mvcc/store.ts';
-import { jsonCodec } from '../../../library/node/machine/state-machine.ts';
+import { jsonCodec } from '../../../library/node/interfaces/state-machine.ts';
 import { explainRevisions } from '../../check/explain.ts';
 import { HistoryRecorder } from '../../check/history.ts';
 import type { KvOutput, KvRequest, PutRequest } from '../../check/kv-history.ts';

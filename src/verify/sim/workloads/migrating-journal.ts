@@ -3,8 +3,8 @@
 
 import { KontikiError } from '../../../core/base/errors.ts';
 import type { LogIndex, NodeId } from '../../../core/raft/types.ts';
-import { HAS_SCHEMA, type MachineSchema } from '../../../library/node/durable/schema.ts';
-import type { ApplyContext } from '../../../library/node/machine/state-machine.ts';
+import { HAS_SCHEMA, type MachineSchema } from '../../../library/node/interfaces/machine-schema.ts';
+import type { ApplyContext } from '../../../library/node/interfaces/state-machine.ts';
 import { DurableJournal, type JournalDisk } from './durable-journal.ts';
 import type { JournalCommand, JournalObserver, Position } from './journal.ts';
 

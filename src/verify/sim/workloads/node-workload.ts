@@ -9,10 +9,10 @@ import type {
   ReadSink,
   ReplyCodec,
 } from '../../../core/replica/driver/driver-types.ts';
-import { jsonCodec } from '../../../library/node/machine/state-machine.ts';
+import { jsonCodec } from '../../../library/node/interfaces/state-machine.ts';
 import type { TypedMachine } from '../../../library/node/machine/typed-machine.ts';
-import type { KontikiNode } from '../../../library/node/node.ts';
-import { openNode } from '../../../library/node/open-node.ts';
+import { openNode } from '../../../library/node/open/open-node.ts';
+import type { KontikiNode } from '../../../library/node/runtime/node.ts';
 import { isCalm } from '../calm.ts';
 import { withScanner } from '../careless/program.ts';
 import type { Launch } from '../cluster/launch.ts';

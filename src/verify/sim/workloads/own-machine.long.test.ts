@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type {
   StateMachine,
   StateMachineInParts,
-} from '../../../library/node/machine/state-machine.ts';
+} from '../../../library/node/interfaces/state-machine.ts';
 import { failureReport, shrink, simulateMachine, workloadOf } from '../index.ts';
 
 class Counter implements StateMachine<number, number, number> {

@@ -6,9 +6,9 @@ import type { Codec } from '../../../core/base/json-codec.ts';
 import type { LogIndex, NodeId } from '../../../core/raft/types.ts';
 import type { ReplyCodec } from '../../../core/replica/driver/driver-types.ts';
 import type { Machine } from '../../../core/replica/driver/machine.ts';
-import { describeMachine } from '../../../library/node/machine/description.ts';
-import { commandData, stampedData } from '../../../library/node/machine/envelope.ts';
-import { readReply } from '../../../library/node/machine/reply.ts';
+import { commandData, stampedData } from '../../../library/node/formats/envelope.ts';
+import { readReply } from '../../../library/node/formats/reply.ts';
+import { describeMachine } from '../../../library/node/interfaces/description.ts';
 import {
   type AnyStateMachine,
   type ApplyContext,
@@ -19,7 +19,7 @@ import {
   type StateMachine,
   type StateMachineInParts,
   snapshotsInParts,
-} from '../../../library/node/machine/state-machine.ts';
+} from '../../../library/node/interfaces/state-machine.ts';
 import { TypedMachine } from '../../../library/node/machine/typed-machine.ts';
 import type { HistoryRecorder } from '../../check/history.ts';
 import { HistoryRecorder as Recorder } from '../../check/history.ts';

@@ -4,7 +4,7 @@ import { encodeAddressBook } from '../../../core/members/address-book.ts';
 import { CONFIG_DATA } from '../../../core/replica/driver/apply/apply-batch.ts';
 import type { BookkeepingChanges } from '../../../core/replica/driver/machine.ts';
 import { WIRE_VERSION } from '../../../core/wire/message.ts';
-import type { Stamp } from '../../../library/node/machine/envelope.ts';
+import type { Stamp } from '../../../library/node/formats/stamp.ts';
 
 /** The start of 2026. */
 const START_MS = 1_767_225_600_000;

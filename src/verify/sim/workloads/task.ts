@@ -1,7 +1,7 @@
 // A background task of a simulated service, in the process of its node.
 
 import { KontikiError } from '../../../core/base/errors.ts';
-import type { KontikiNode } from '../../../library/node/node.ts';
+import type { KontikiNode } from '../../../library/node/runtime/node.ts';
 import type { Incarnation } from '../cluster/member.ts';
 import type { Prng } from '../time/prng.ts';
 import type { DurableJournal } from './durable-journal.ts';

@@ -3,11 +3,11 @@
 // must be a position of the one journal, and no earlier than any that was known when the call began.
 
 import { jsonCodec } from '../../../core/base/json-codec.ts';
-import { transactionData } from '../../../library/node/machine/envelope.ts';
+import { transactionData } from '../../../library/node/formats/envelope.ts';
+import { RequestScope } from '../../../library/node/runtime/request-scope.ts';
+import type { TransactionCommand } from '../../../library/node/tables/transaction-table.ts';
 import type { TransactionScope } from '../../../library/node/transactions/open-transaction.ts';
 import { HOLD_MS, type TransactionOptions } from '../../../library/node/transactions/request.ts';
-import { RequestScope } from '../../../library/node/transactions/request-scope.ts';
-import type { TransactionCommand } from '../../../library/node/transactions/transaction-table.ts';
 import { writerOf } from '../../../library/node/transactions/writer.ts';
 import type { Incarnation, Member } from '../cluster/member.ts';
 import type { Judge } from '../oracles/judge.ts';

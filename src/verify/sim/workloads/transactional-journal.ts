@@ -7,7 +7,7 @@ import {
   TRANSACTION_ENGINE,
   type TransactionEngine,
   type Writes,
-} from '../../../library/node/transactions/engine.ts';
+} from '../../../library/node/interfaces/transaction-engine.ts';
 import { mix32 } from '../time/prng.ts';
 import { DurableJournal, type JournalDisk } from './durable-journal.ts';
 import type { JournalCommand, JournalObserver, Position } from './journal.ts';

@@ -1,7 +1,7 @@
 // Notices a user's restoreParts() that waits for real I/O or a real timer. Neither completes while virtual time runs, so
 // the node would never start, and the run would blame the cluster.
 
-import type { StateMachineInParts } from '../../../library/node/machine/state-machine.ts';
+import type { StateMachineInParts } from '../../../library/node/interfaces/state-machine.ts';
 import type { Judge } from '../oracles/judge.ts';
 import type { Process } from '../time/process.ts';
 

@@ -5,8 +5,8 @@ import { jsonCodec } from '../../../../src/core/base/json-codec.ts';
 import { Agreement } from '../../../../src/library/instances/agreement/agreement.ts';
 import type { Report } from '../../../../src/library/instances/agreement/decision.ts';
 import type { AgreementCommand } from '../../../../src/library/instances/agreement/table.ts';
-import { internalCommandOf } from '../../../../src/library/node/machine/envelope.ts';
-import { refusalReply, resultReply } from '../../../../src/library/node/machine/reply.ts';
+import { internalCommandOf } from '../../../../src/library/node/formats/envelope.ts';
+import { refusalReply, resultReply } from '../../../../src/library/node/formats/reply.ts';
 import { VirtualClock } from '../../../../src/verify/testing/virtual-clock.ts';
 
 export const RESULT = resultReply(1, jsonCodec);

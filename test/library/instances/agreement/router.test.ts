@@ -4,7 +4,7 @@ import {
   type CallRoute,
   CallRouter,
 } from '../../../../src/library/instances/agreement/call-router.ts';
-import { internalCommandData } from '../../../../src/library/node/machine/envelope.ts';
+import { internalCommandData } from '../../../../src/library/node/formats/envelope.ts';
 import { VirtualClock } from '../../../../src/verify/testing/virtual-clock.ts';
 
 type Sink = {

@@ -3,12 +3,12 @@
 import { describe, expect, test } from 'vitest';
 import { pause } from '../../../../src/core/base/clock.ts';
 import { inOwnTask } from '../../../../src/library/node/transactions/tasks.ts';
-import { Callers } from '../../../../src/library/sqlite/drivers/libsql/callers.ts';
+import { Callers } from '../../../../src/library/sqlite/drivers/session/callers.ts';
 import {
   Session,
   type SessionOptions,
-} from '../../../../src/library/sqlite/drivers/libsql/session.ts';
-import { SharedConnection } from '../../../../src/library/sqlite/drivers/libsql/shared-connection.ts';
+} from '../../../../src/library/sqlite/drivers/session/session.ts';
+import { SharedConnection } from '../../../../src/library/sqlite/drivers/session/shared-connection.ts';
 import { type Query, queryOf } from '../../../../src/library/sqlite/engine/query.ts';
 import { VirtualClock } from '../../../../src/verify/testing/virtual-clock.ts';
 import { failure } from '../../transactions/lone-writer.ts';

@@ -3,7 +3,7 @@
 
 import { join } from 'node:path';
 import { expect, vi } from 'vitest';
-import { describeMachine } from '../../../../src/library/node/machine/description.ts';
+import { describeMachine } from '../../../../src/library/node/interfaces/description.ts';
 import type * as Release from '../../../../src/library/sqlite/index.ts';
 import { type NativeDatabase, sqlite } from '../../../../src/library/sqlite/native.ts';
 import type { Prng } from '../../../../src/verify/sim/time/prng.ts';

@@ -2,10 +2,10 @@
 
 import type { LogIndex, NodeId } from '../../../../core/raft/types.ts';
 import { stateMarkOf } from '../../../../core/replica/driver/apply/state-mark.ts';
-import { isSuspect } from '../../consistency/verdict/comparison-table.ts';
-import type { AnyStateMachine } from '../../machine/state-machine.ts';
+import { LAST_BACKUP } from '../../formats/last-backup.ts';
+import type { AnyStateMachine } from '../../interfaces/state-machine.ts';
 import type { TypedMachine } from '../../machine/typed-machine.ts';
-import { LAST_BACKUP } from '../last-backup.ts';
+import { isSuspect } from '../../tables/comparison-table.ts';
 import { type ChainLink, markName, parseChain } from './chain.ts';
 
 /** The key in the map of LAST_BACKUP. */

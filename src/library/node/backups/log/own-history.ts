@@ -3,7 +3,7 @@
 import type { OfHistory } from '../../../../core/members/histories.ts';
 import type { LogIndex } from '../../../../core/raft/types.ts';
 import type { NodeReplica } from '../../../../core/replica/replica.ts';
-import type { AnyStateMachine } from '../../machine/state-machine.ts';
+import type { AnyStateMachine } from '../../interfaces/state-machine.ts';
 import type { TypedMachine } from '../../machine/typed-machine.ts';
 import type { CatalogBackup } from '../catalog.ts';
 import { type LogPoint, markName, NO_MARK } from './chain.ts';

@@ -5,10 +5,11 @@ import type { Entry } from '../../../../core/raft/types.ts';
 import { replayEntries } from '../../../../core/replica/driver/apply/rebuild.ts';
 import { LIMITS } from '../../../../core/replica/driver/driver-types.ts';
 import { openState } from '../../durable/open-state.ts';
-import { runsAlone } from '../../machine/envelope.ts';
-import { REPLIES } from '../../machine/reply.ts';
-import type { AnyStateMachine } from '../../machine/state-machine.ts';
+import { runsAlone } from '../../formats/envelope.ts';
+import { REPLIES } from '../../formats/reply.ts';
+import type { AnyStateMachine } from '../../interfaces/state-machine.ts';
 import { TypedMachine } from '../../machine/typed-machine.ts';
+import { withFirstTransactions } from './logged-transactions.ts';
 import {
   isDamage,
   progressLog,
@@ -16,7 +17,6 @@ import {
   type ReplayPlan,
   stoppedError,
 } from './replay-plan.ts';
-import { withFirstTransactions } from './replayable.ts';
 import { targetName } from './target.ts';
 
 type Machine = TypedMachine<AnyStateMachine>;

@@ -2,9 +2,9 @@
 
 import { markOf } from '../../../../core/raft/marks.ts';
 import type { Entry, LogIndex } from '../../../../core/raft/types.ts';
-import { internalCommandOf } from '../../machine/envelope.ts';
-import { traitsOf } from '../../machine/internal-commands.ts';
-import { LAST_BACKUP } from '../last-backup.ts';
+import { internalCommandOf } from '../../formats/envelope.ts';
+import { traitsOf } from '../../formats/internal-commands.ts';
+import { LAST_BACKUP } from '../../formats/last-backup.ts';
 import { type LogPoint, markName, type Segment } from './chain.ts';
 
 /** Less than the log keeps after a compaction, so that the next leader still has the entries that an idle one held back. */

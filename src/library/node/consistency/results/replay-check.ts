@@ -3,7 +3,7 @@
 // compares each refusal with the outcome in the journal, and before cluster format 9 its results with the digests there.
 
 import type { LogIndex } from '../../../../core/raft/types.ts';
-import type { Outcomes } from '../../machine/outcomes.ts';
+import type { Outcomes } from '../../formats/outcomes.ts';
 import type { Scheme } from './result-checksums.ts';
 import {
   digestOf,

@@ -6,7 +6,7 @@ import type { LogIndex } from '../../../../core/raft/types.ts';
 import { checksum } from '../../../../core/storage/identity.ts';
 import { ByteReader, ByteWriter } from '../../../../core/wire/bytes.ts';
 import { crc32c } from '../../../../core/wire/crc32c.ts';
-import { refusalReply, withoutWording } from '../../machine/reply.ts';
+import { refusalReply, withoutWording } from '../../formats/reply.ts';
 
 const PROCESSES_KEPT_MAX = 8;
 

@@ -2,9 +2,9 @@
 
 import type { Clock, Timer } from '../../../../core/base/clock.ts';
 import type { LogIndex } from '../../../../core/raft/types.ts';
-import type { ComparisonCommand } from '../verdict/comparison-table.ts';
+import type { ComparisonCommand } from '../../formats/table-commands.ts';
+import { STATE_VALUES_MAX } from '../../machine/object-scanner.ts';
 import type { Verdict, VerdictParts } from '../verdict/verdict.ts';
-import { STATE_VALUES_MAX } from './object-scanner.ts';
 
 const SLICE_INTERVAL_MS = 250;
 /** The wait for a node that is connected, but does not answer a round. */

@@ -8,8 +8,8 @@ import { type LogIndex, NO_NODE, type NodeId } from '../../../../core/raft/types
 import { stallText, UNRESTRICTED } from '../../../../core/replica/driver/service.ts';
 import type { NodeReplica, ServiceControl } from '../../../../core/replica/replica.ts';
 import { localProblem } from '../../../../shared/health/problems.ts';
-import { internalCommandData } from '../../machine/envelope.ts';
-import { awaitsRepair, isSuspect } from './comparison-table.ts';
+import { internalCommandData } from '../../formats/envelope.ts';
+import { awaitsRepair, isSuspect } from '../../tables/comparison-table.ts';
 import { type Fault, type Standing, type StandingFacts, standingOf } from './standing.ts';
 import type { Verdict } from './verdict.ts';
 

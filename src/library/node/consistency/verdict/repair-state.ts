@@ -11,7 +11,7 @@ import type { Clock } from '../../../../core/base/clock.ts';
 import { endedError, KontikiError, type Outcome } from '../../../../core/base/errors.ts';
 import type { NodeId } from '../../../../core/raft/types.ts';
 import type { NodeReplica } from '../../../../core/replica/replica.ts';
-import type { AnyStateMachine } from '../../machine/state-machine.ts';
+import type { AnyStateMachine } from '../../interfaces/state-machine.ts';
 import type { TypedMachine } from '../../machine/typed-machine.ts';
 import { isApplying, POLL_MS } from './fault-handler.ts';
 import type { Verdict } from './verdict.ts';

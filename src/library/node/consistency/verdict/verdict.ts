@@ -9,17 +9,16 @@ import { membersOf } from '../../../../core/raft/quorum.ts';
 import { type LogIndex, NO_NODE, type NodeId } from '../../../../core/raft/types.ts';
 import type { NodeReplica } from '../../../../core/replica/replica.ts';
 import { localProblem } from '../../../../shared/health/problems.ts';
-import { internalCommandData } from '../../machine/envelope.ts';
-import type { AnyStateMachine } from '../../machine/state-machine.ts';
+import { internalCommandData } from '../../formats/envelope.ts';
+import type { ComparisonCommand, Roster } from '../../formats/table-commands.ts';
+import type { AnyStateMachine } from '../../interfaces/state-machine.ts';
 import type { TypedMachine } from '../../machine/typed-machine.ts';
 import {
   awaitsRepair,
   type Comparison,
-  type ComparisonCommand,
   emptyComparison,
   mentions,
-  type Roster,
-} from './comparison-table.ts';
+} from '../../tables/comparison-table.ts';
 
 export interface VerdictParts {
   readonly id: NodeId;

@@ -6,23 +6,22 @@ import type { Query } from '../../engine/query.ts';
 import { kindOf, statementsOf } from '../../sql/statements.ts';
 import type { Client } from '../client.ts';
 import { clientOf } from '../node-client.ts';
+import type { Arguments, BatchStatement, LibsqlStatement } from '../session/arguments.ts';
+import { queryFor } from '../session/arguments.ts';
+import { LibsqlError, nestedBeginError, transactionClosedError } from '../session/errors.ts';
+import { followedTransaction } from '../session/followed-transaction.ts';
+import { afterTransaction, WRITES } from '../session/outer-writes.ts';
+import { type Answer, type CounterOwner, Session } from '../session/session.ts';
+import { type ConnectionOptions, SharedConnection } from '../session/shared-connection.ts';
 import type { SqlClient, SqlSource } from '../sql-client.ts';
-import { LibsqlError, nestedBeginError, transactionClosedError } from './errors.ts';
-import { followedTransaction } from './followed-transaction.ts';
-import { afterTransaction, WRITES } from './outer-writes.ts';
-import { type Answer, type CounterOwner, Session } from './session.ts';
-import { type ConnectionOptions, SharedConnection } from './shared-connection.ts';
 import type {
-  Arguments,
-  BatchStatement,
   IntMode,
   LibsqlClient,
-  LibsqlStatement,
   LibsqlTransaction,
   ResultSet,
   TransactionMode,
 } from './types.ts';
-import { queryFor, Results } from './values.ts';
+import { Results } from './values.ts';
 
 /**
  * Returns a client with the interface of @libsql/client, for the stock drivers of ORMs. It runs in this process.

@@ -5,12 +5,12 @@ import { type Budget, CELL_BYTES, type Column, type Query, queryOf } from '../..
 import { kindOf } from '../../sql/statements.ts';
 import { parametersIn, verbOf } from '../../sql/tokens.ts';
 import type { Client, UpcomingReads } from '../client.ts';
-import { LibsqlError, libsqlErrorOf } from './errors.ts';
+import { LibsqlError, libsqlErrorOf } from '../session/errors.ts';
+import { Session } from '../session/session.ts';
+import { parameterNamesOf, parametersFor } from '../session/sql-text.ts';
 import type { Statement, Step, StepOutcome, StreamRequest, Text } from './hrana-requests.ts';
 import { Rows } from './hrana-results.ts';
 import { BEGIN_READ_ONLY, upcomingReads } from './read-batch.ts';
-import { Session } from './session.ts';
-import { parameterNamesOf, parametersFor } from './sql-text.ts';
 
 const RESULT_BYTES_MAX = 32 * 1024 * 1024;
 const STORED_TEXTS_MAX = 200;

@@ -1,13 +1,9 @@
 // The interface of @libsql/client. It is declared here, so that these types need no other package.
 
+import type { Arguments, BatchStatement, LibsqlStatement, Value } from '../session/arguments.ts';
+
 export type IntMode = 'number' | 'bigint' | 'string';
 export type TransactionMode = 'write' | 'read' | 'deferred';
-export type Value = null | string | number | bigint | ArrayBuffer;
-type Argument = Value | boolean | Uint8Array | Date;
-export type Arguments = Argument[] | Record<string, Argument>;
-export type LibsqlStatement = string | { sql: string; args?: Arguments };
-export type BatchStatement = LibsqlStatement | [string, Arguments?];
-
 export interface LibsqlRow {
   length: number;
   [index: number]: Value;

@@ -1,8 +1,9 @@
 // Converts the values and errors of Prisma's driver adapters. Their types are declared here, so that they need no other package.
 
 import { KontikiError } from '../../../../core/base/errors.ts';
-import { LibsqlError } from '../libsql/errors.ts';
-import type { Arguments, LibsqlStatement, ResultSet, Value } from '../libsql/types.ts';
+import type { ResultSet } from '../libsql/types.ts';
+import type { Arguments, LibsqlStatement, Value } from '../session/arguments.ts';
+import { LibsqlError } from '../session/errors.ts';
 
 export type TimestampFormat = 'iso8601' | 'unixepoch-ms';
 

@@ -3,7 +3,7 @@
 
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { KontikiError } from '../../../../core/base/errors.ts';
-import { isPromise } from '../../../node/machine/reply.ts';
+import { isPromise } from '../../../node/formats/reply.ts';
 import { pragmaOf } from '../../sql/control-statements.ts';
 
 /** The calls of one async function that was given to serialize(). Sequelize has one for each query. */

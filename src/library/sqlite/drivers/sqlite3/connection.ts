@@ -4,13 +4,13 @@ import type { Row, SqlValue } from '../../database.ts';
 import { exact, type Query } from '../../engine/query.ts';
 import { kindOf, statementsOf } from '../../sql/statements.ts';
 import type { Client } from '../client.ts';
-import { LibsqlError } from '../libsql/errors.ts';
-import { followedTransaction } from '../libsql/followed-transaction.ts';
-import { afterTransaction, WRITES } from '../libsql/outer-writes.ts';
-import { type Answer, Session } from '../libsql/session.ts';
-import { SharedConnection } from '../libsql/shared-connection.ts';
-import type { Arguments } from '../libsql/types.ts';
-import { queryFor } from '../libsql/values.ts';
+import type { Arguments } from '../session/arguments.ts';
+import { queryFor } from '../session/arguments.ts';
+import { LibsqlError } from '../session/errors.ts';
+import { followedTransaction } from '../session/followed-transaction.ts';
+import { afterTransaction, WRITES } from '../session/outer-writes.ts';
+import { type Answer, Session } from '../session/session.ts';
+import { SharedConnection } from '../session/shared-connection.ts';
 
 export interface Sqlite3Result {
   readonly rows: Row[];

@@ -1,0 +1,17 @@
+// The interface of a durable state machine that has migrations: sqliteMachine().
+
+import type { StampedContext } from './command-context.ts';
+
+/** The property of a state machine that has a schema. It is shared by all copies of the package. */
+export const HAS_SCHEMA: unique symbol = Symbol.for('kontiki.schema');
+
+export interface MachineSchema {
+  readonly migrations: readonly string[];
+  readonly commands: readonly string[];
+  /** Runs migrations after those that the state has, as atomically as a command. */
+  migrate(migrations: readonly string[], context: StampedContext): void;
+  /** Whether the migration rebuilds tables. It then runs without other migrations, and needs cluster format 8. */
+  isRebuild?(migration: string): boolean;
+  /** Whether the command uses what only a later migration creates. It changes nothing. */
+  needsMigration(command: unknown, context: StampedContext): boolean;
+}

@@ -1,0 +1,60 @@
+import { once } from 'node:events';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import type { TransportKind } from '../../../core/replica/kinds.ts';
+import { memoryStorage } from '../../../core/replica/system-storage.ts';
+import { memoryTransport, tcpTransport } from '../../../core/replica/system-transport.ts';
+import { MemoryNetwork } from '../../../core/transport/memory.ts';
+import { createNode } from '../../entry/create-node.ts';
+
+const kinds = () => {
+  const network = new MemoryNetwork({ schedule: setImmediate, now: () => 0 });
+  return { storage: memoryStorage(), transport: memoryTransport(network) };
+};
+const machine = { apply: (): unknown => Promise.resolve(1), snapshot: () => 1, restore() {} };
+
+test('a node without a logger tells its process why it has failed', async () => {
+  const node = await createNode({ id: 1, peers: { 1: 'one' }, machine, ...kinds() });
+  const warned = once(process, 'warning');
+  await node.propose(1 as never).catch(() => {});
+  const [{ name, message }] = await warned;
+  expect(name).toBe('KontikiWarning');
+  expect(message).toContain('node 1 has failed: MACHINE_FAILED: apply() returned a promise');
+});
+
+test('and, after a while, why it is not ready', async () => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  try {
+    const node = await createNode({ id: 1, peers: { 1: 'one', 2: 'two' }, ...kinds() });
+    const warned = once(process, 'warning');
+    await vi.advanceTimersByTimeAsync(10_000);
+    const [{ message }] = await warned;
+    expect(message).toContain('node 1 is not ready: the node is waiting to join a cluster');
+    expect(message).toContain('nobody listens at two');
+    await node.close();
+  } finally {
+    vi.useRealTimers();
+  }
+});
+
+test.each([
+  ['a named node', { id: 1, peers: { 1: '127.0.0.1:1' }, storage: memoryStorage() }],
+  ['an instance', { instances: ['127.0.0.1:1'], address: '127.0.0.1:1', foundersMin: 1 }],
+])('%s warns of an unprotected peer port, through its logger if it has one', async (_, place) => {
+  const emitted = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  onTestFinished(() => emitted.mockRestore());
+  // The TCP transport is created, which is when it warns, but it never listens.
+  const transport: TransportKind = {
+    create(request) {
+      tcpTransport({ listen: '0.0.0.0:1' }).create(request);
+      return kinds().transport.create(request);
+    },
+  };
+  const warning = expect.stringContaining('anyone who can reach 0.0.0.0:1 can read');
+  const warn = vi.fn();
+  await (await createNode({ ...place, transport, logger: { warn } } as never)).close();
+  expect(warn).toHaveBeenCalledWith(warning);
+  expect(emitted).not.toHaveBeenCalled();
+  const fresh = 'storage' in place && { storage: memoryStorage() };
+  await (await createNode({ ...place, ...fresh, transport } as never)).close();
+  expect(emitted).toHaveBeenCalledWith(warning, 'KontikiWarning');
+});

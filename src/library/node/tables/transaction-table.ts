@@ -1,0 +1,116 @@
+// Applies the commands of transactions on every node: the write lock, and with a commit its writes and idempotency keys.
+// The lock is replicated bookkeeping, so a renewal or a new waiter does not touch the database.
+
+import { KontikiError, messageOf } from '../../../core/base/errors.ts';
+import { jsonCodec } from '../../../core/base/json-codec.ts';
+import type { LogIndex } from '../../../core/raft/types.ts';
+import type { UserCommand } from '../formats/envelope.ts';
+import { coordinationReply, refusalReply } from '../formats/reply.ts';
+import { isLocalFailure } from '../interfaces/local-failure.ts';
+import type { TransactionEngine } from '../interfaces/transaction-engine.ts';
+import type { NodeTables } from './node-tables.ts';
+import type { SchemaNames } from './schema-table.ts';
+import type { TableSettings } from './table-settings.ts';
+import { FREE_LOCK, type LockCommand, mayCommit, stepLock, type WriteLock } from './write-lock.ts';
+
+/** The names in the bookkeeping. The first is empty, and marks the kind of state. Only that one is restored from a backup. */
+export const HAS_TRANSACTIONS = 'transactions';
+export const WRITE_LOCK = 'write-lock';
+
+/** A stored format: the key, the checksum of its request, the proposer's time, and the encoded result. */
+export type StoredKey = readonly [key: string, checksum: number, time: number, result: Uint8Array];
+
+/** A stored format. Only a commit has writes and keys. */
+export type TransactionCommand = LockCommand & {
+  readonly writes?: unknown;
+  readonly keys?: readonly StoredKey[];
+};
+
+export class TransactionTable {
+  readonly engine: TransactionEngine;
+  lock: WriteLock = FREE_LOCK;
+  /** Called within the driver's turn. */
+  onChanged: () => void = () => {};
+  readonly #names: SchemaNames;
+  readonly #tables: NodeTables;
+  readonly #settings: TableSettings;
+
+  constructor(
+    engine: TransactionEngine,
+    names: SchemaNames,
+    tables: NodeTables,
+    settings: TableSettings,
+  ) {
+    this.engine = engine;
+    this.#names = names;
+    this.#tables = tables;
+    this.#settings = settings;
+  }
+
+  get #isInUse(): boolean {
+    return this.#names.get(HAS_TRANSACTIONS) !== undefined;
+  }
+
+  /** Called after the bookkeeping was replaced. */
+  load(): void {
+    const bytes = this.#names.get(WRITE_LOCK);
+    this.lock = bytes === undefined ? FREE_LOCK : (jsonCodec.decode(bytes) as WriteLock);
+    this.onChanged();
+  }
+
+  /** Replies whether the command was accepted. An error never refuses a commit, because its callers may have been answered. */
+  apply({ command: data, isTransaction }: UserCommand, index: LogIndex): Uint8Array {
+    if (!isTransaction) return this.applyForeign();
+    const command = jsonCodec.decode(data) as TransactionCommand;
+    const next = stepLock(this.lock, command);
+    if (next === null) return coordinationReply(false);
+    if (command.do === 'commit' && !mayCommit(this.lock, command)) {
+      this.#store(next);
+      return coordinationReply(false);
+    }
+    if (command.writes !== undefined || command.keys?.length) this.#tables.lastWriteIndex = index;
+    if (command.writes !== undefined) this.#repeat(command.writes, index);
+    for (const [key, checksum, time, result] of command.keys ?? []) {
+      this.#tables.keys.advance(time);
+      this.#tables.keys.insert(key, checksum, result, this.#settings.onKeyEvicted);
+    }
+    this.#store(next);
+    return coordinationReply(true);
+  }
+
+  /** For a command from a node with another kind of state machine. The kind that has written first is the cluster's. */
+  applyForeign(): Uint8Array {
+    if (!this.#isInUse) throw otherFormError(false);
+    return refusalReply(otherFormError(true));
+  }
+
+  /** For `skipCommands`. The later commits depend on the version that this one has made. */
+  skip(data: Uint8Array): void {
+    this.#store(stepLock(this.lock, jsonCodec.decode(data) as TransactionCommand) ?? this.lock);
+  }
+
+  #repeat(writes: unknown, index: LogIndex): void {
+    try {
+      this.engine.repeat(writes);
+    } catch (cause) {
+      if (isLocalFailure(cause)) throw cause;
+      const text = `this node can't repeat the transaction at index ${index}: ${messageOf(cause).replace(/\.$/, '')}. No data is lost: start it with the same release of Node as the other nodes. If no node can repeat the transaction, start all with skipCommands: [${index}].`;
+      throw new KontikiError('MACHINE_FAILED', 'unknown', text, { cause });
+    }
+  }
+
+  #store(lock: WriteLock): void {
+    if (!this.#isInUse) this.#names.set(HAS_TRANSACTIONS, new Uint8Array(0));
+    this.#names.set(WRITE_LOCK, jsonCodec.encode(lock));
+    this.lock = lock;
+    this.onChanged();
+  }
+}
+
+export function otherFormError(hasTransactions: boolean): KontikiError {
+  const [theirs, own] = hasTransactions
+    ? ['sqliteDatabase()', 'another state machine']
+    : ['another state machine', 'sqliteDatabase()'];
+  const text = `the cluster's state belongs to ${theirs}, but this node has ${own}. No data is lost: start the node with the cluster's kind. To move from sqliteMachine() to sqliteDatabase(), export the database and import it into a new cluster.`;
+  return new KontikiError('STORAGE_MISMATCH', 'unknown', text);
+}

@@ -68,7 +68,8 @@ async function timeReads(ui: ConsoleClient, client: EtcdClient): Promise<void> {
       times.push(performance.now() - startedAt);
     }
     times.sort((a, b) => a - b);
-    const [median, max] = [times[REPEATS / 2]!.toFixed(1), times.at(-1)!.toFixed(1)];
+    const median = times[REPEATS / 2]!.toFixed(1);
+    const max = times.at(-1)!.toFixed(1);
     console.log(`${name} (${rows} rows): median ${median} ms, at most ${max} ms`);
   }
 }
@@ -102,7 +103,8 @@ async function pagesOf(ui: ConsoleClient): Promise<Page[]> {
 
 /** Returns the member's use of a core in percent, while each of `tasks` runs once a second. */
 async function cpuShare(pid: number, tasks: readonly Page[]): Promise<number> {
-  const [before, startedAt] = [cpuSeconds(pid), performance.now()];
+  const before = cpuSeconds(pid);
+  const startedAt = performance.now();
   const running = tasks.map(async (task, i) => {
     for (let second = 0; second < ROUND_SECONDS; second++) {
       const dueAt = startedAt + 1000 * (second + i / tasks.length);
@@ -117,12 +119,14 @@ async function cpuShare(pid: number, tasks: readonly Page[]): Promise<number> {
 /** Alternates between rounds with and without the pages, because the machine's speed drifts. */
 async function printCost(name: string, pid: number, pages: Page[], background: Page[]) {
   const rounds = Number(flags.rounds);
-  let [without, withPages] = [0, 0];
+  let without = 0;
+  let withPages = 0;
   for (let round = 0; round < rounds; round++) {
     without += (await cpuShare(pid, background)) / rounds;
     withPages += (await cpuShare(pid, [...background, ...pages])) / rounds;
   }
-  const [cost, base] = [(withPages - without).toFixed(1), without.toFixed(1)];
+  const cost = (withPages - without).toFixed(1);
+  const base = without.toFixed(1);
   console.log(`${name}: ${cost} % of a core, in addition to ${base} %`);
 }
 

@@ -55,7 +55,8 @@ const { values } = parseArgs({
     rows: { type: 'string' },
   },
 });
-const [seconds, size] = [positive('seconds', values.seconds), positive('size', values.size)];
+const seconds = positive('seconds', values.seconds);
+const size = positive('size', values.size);
 const loads = chosenLoads();
 const sides = [
   side(join(import.meta.dirname, '../dist/node/index.js')),

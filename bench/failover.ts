@@ -40,7 +40,8 @@ const SQLITE_FAULTS: Record<string, Fault> = {
   'a migrating node is closed, from its end': { role: 'follower', before: ['migrate', 'close'] },
 };
 /** The load runs for this long before and after a fault. Calls that are in progress by then are awaited. */
-const [BEFORE_MS, AFTER_MS] = [500, 250];
+const BEFORE_MS = 500;
+const AFTER_MS = 250;
 
 const { values } = parseArgs({
   options: {

@@ -31,7 +31,8 @@ const { values } = parseArgs({
 requireLinux();
 const count = positive('rounds', values.rounds);
 const warmUps = Math.ceil(positive('warm-up-jobs', values['warm-up-jobs']));
-const [seconds, wait] = [positive('seconds', values.seconds), positive('wait', values.wait)];
+const seconds = positive('seconds', values.seconds);
+const wait = positive('wait', values.wait);
 const rows = chosen('rows', values.rows, ROWS);
 const ours = kontiki(THIS_BUILD);
 const peers = values.peer.map(name => JOB_PEERS.get(name)?.() ?? kontiki(otherBuild(name, PEERS)));

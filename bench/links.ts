@@ -108,7 +108,8 @@ class Leader {
   run({ entriesPerAppend, appends }: Round): Promise<void> {
     const payload = entries(entriesPerAppend);
     const window = Math.min(IN_FLIGHT_MAX, Math.ceil(ENTRIES_IN_FLIGHT_MAX / entriesPerAppend));
-    let [sent, acked] = [0, 0];
+    let sent = 0;
+    let acked = 0;
     const fill = () => {
       const messages: Message[] = [];
       while (sent < appends && sent - acked < window) {

@@ -60,7 +60,8 @@ async function measure(load: object): Promise<object> {
   const callAll = <T>(task: string) => Promise.all(replicas.map(one => one.call<T>(task)));
   await replicas[0]!.call('setUp');
   const senders = (await callAll<number>('port')).map(port => senderTo(port, clients));
-  let [sent, written] = [0, 0];
+  let sent = 0;
+  let written = 0;
   const request = async (): Promise<string> => {
     const path = PATHS[++sent % PATHS.length]!;
     const answer = await senders[sent % senders.length]!(path);

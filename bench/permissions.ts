@@ -10,12 +10,18 @@ import { ROUTES } from '../src/etcd/server/gateway/routes.ts';
 import { addUser, b64, type Door, must, signedIn } from '../test/support/json-calls.ts';
 import { ProcessCluster } from '../test/support/processes.ts';
 
-const [CLIENTS, CONNECTIONS, KEYS, RANGES, WARM_UPS] = [256, 8, 10_000, 20, 4];
+const CLIENTS = 256;
+const CONNECTIONS = 8;
+const KEYS = 10_000;
+const RANGES = 20;
+const WARM_UPS = 4;
 const text = (otherwise: string) => ({ type: 'string', default: otherwise }) as const;
 const { values } = parseArgs({
   options: { pairs: text('15'), calls: text('30000'), members: text('3'), before: text('') },
 });
-const [pairs, calls, size] = [Number(values.pairs), Number(values.calls), Number(values.members)];
+const pairs = Number(values.pairs);
+const calls = Number(values.calls);
+const size = Number(values.members);
 
 interface Side {
   readonly cluster: ProcessCluster;
@@ -50,7 +56,8 @@ async function microsecondsACall(
   requests: readonly Uint8Array[],
 ): Promise<number> {
   const channels = Array.from({ length: CONNECTIONS }, () => GrpcChannel.connect(door.endpoint));
-  const [before, options] = [usedNs(cluster), { metadata: door.metadata ?? {} }];
+  const before = usedNs(cluster);
+  const options = { metadata: door.metadata ?? {} };
   let left = calls;
   await Promise.all(
     Array.from({ length: CLIENTS }, async (_, client) => {
@@ -75,7 +82,8 @@ function requestsFor(route: string): Uint8Array[] {
 }
 
 async function compare(route: string, sides: readonly Side[]): Promise<string> {
-  const [{ path }, requests] = [ROUTES.get(route)!, requestsFor(route)];
+  const { path } = ROUTES.get(route)!;
+  const requests = requestsFor(route);
   const times: number[][] = [[], []];
   for (let pair = 0; pair < WARM_UPS + pairs; pair++)
     for (const i of pair % 2 ? [0, 1] : [1, 0])

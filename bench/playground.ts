@@ -21,7 +21,8 @@ let isOver = false;
 function print(what: string, value: number, unit: string, max: number): void {
   const isGood = value < max;
   isOver ||= !isGood;
-  const [shown, limit] = [value.toFixed(1), `at most ${max} ${unit}`];
+  const shown = value.toFixed(1);
+  const limit = `at most ${max} ${unit}`;
   console.log(`${isGood ? '✓' : '✗'} ${what.padEnd(52)} ${shown.padStart(7)} ${unit}   ${limit}`);
 }
 

@@ -31,7 +31,8 @@ const { values } = parseArgs({
   options: { rounds: { type: 'string', default: '3' }, seconds: { type: 'string', default: '3' } },
 });
 requireNode('24.16', 'kontiki/sqlite');
-const [rounds, seconds] = [positive('rounds', values.rounds), positive('seconds', values.seconds)];
+const rounds = positive('rounds', values.rounds);
+const seconds = positive('seconds', values.seconds);
 console.log(describeMachine());
 
 await using testbed = new Testbed();

@@ -35,7 +35,8 @@ async function start(testbed: Testbed, continuous: boolean) {
 }
 
 async function compareWrites(rounds: number, count: number): Promise<void> {
-  const [off, on]: [number[], number[]] = [[], []];
+  const off: number[] = [];
+  const on: number[] = [];
   for (let round = 0; round < rounds; round++) {
     for (const continuous of [round % 2 === 0, round % 2 !== 0]) {
       await using testbed = new Testbed();

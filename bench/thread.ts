@@ -50,7 +50,8 @@ async function found(directory: string, thread: boolean): Promise<KontikiNode<Co
 
 /** Resolves to the CPU time of each command in microseconds, and how long all took. */
 async function load(node: KontikiNode<Counter>): Promise<{ cpuUs: number; ms: number }> {
-  const [before, from] = [process.cpuUsage(), performance.now()];
+  const before = process.cpuUsage();
+  const from = performance.now();
   let left = total;
   const caller = async () => {
     while (left-- > 0) await node.propose(1);

@@ -13,7 +13,8 @@ import {
 import { Turns } from './turn-meter.ts';
 
 const ENTRIES_A_PART = 500;
-const [how, keys] = [process.argv[2], Number(process.argv[3])];
+const how = process.argv[2];
+const keys = Number(process.argv[3]);
 type Entry = [key: string, value: { readonly name: string; readonly count: number }];
 
 class Whole {

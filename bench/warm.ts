@@ -53,7 +53,8 @@ const { values } = parseArgs({
 requireLinux();
 requireNode('24.16', 'kontiki/sqlite');
 const other = otherBuild(values.peer, []);
-const [rounds, turns] = [positive('rounds', values.rounds), positive('turns', values.turns)];
+const rounds = positive('rounds', values.rounds);
+const turns = positive('turns', values.turns);
 const slicesMs: number[] = [];
 let loadedCpuMs = 0;
 

@@ -46,7 +46,8 @@ const { values } = parseArgs({
 });
 requireLinux();
 requireNode('24.16', 'kontiki/sqlite');
-const [seconds, rate] = [positive('seconds', values.seconds), positive('rate', values.rate)];
+const seconds = positive('seconds', values.seconds);
+const rate = positive('rate', values.rate);
 const rounds = positive('rounds', values.rounds);
 const only = chosen('only', values.only, ['idle', 'busy']);
 const loads = Object.entries(LOADS).filter(([, load]) =>

@@ -32,7 +32,8 @@ const PORTS = [11_501, 11_502, 11_503, 11_511, 11_512, 11_513];
 const FLAGS = ['--snapshot-count', '150', '--snapshot-catchup-entries', '20'];
 
 async function sampleServer(build: string, into: string): Promise<ServerData> {
-  const [directory, backups] = [temporaryDirectory(), temporaryDirectory()];
+  const directory = temporaryDirectory();
+  const backups = temporaryDirectory();
   const command = [process.execPath, join(build, 'dist', 'cli', 'main.js'), 'serve'];
   const cluster = await ProcessCluster.start({ command, directory, flags: FLAGS, ports: PORTS });
   try {
@@ -69,7 +70,8 @@ function packMembers({ directory, members }: ProcessCluster, file: string): void
 
 async function sampleLibrary(build: string, into: string) {
   const library = await import(pathToFileURL(join(build, 'dist', 'node', 'index.js')).href);
-  const [directory, backups] = [temporaryDirectory(), temporaryDirectory()];
+  const directory = temporaryDirectory();
+  const backups = temporaryDirectory();
   const settings = { ...LIBRARY_SETTINGS, dir: directory, machine: () => new Ledger() };
   const cluster = await library.devCluster(3, settings);
   try {

@@ -85,7 +85,9 @@ async function lead() {
   const log = new Log(() => setImmediate(advance));
   const sockets = await Promise.all(addresses.slice(1).map(dial));
   const matched = sockets.map(() => 0);
-  let [inFlight, sent, committed] = [0, 0, 0];
+  let inFlight = 0;
+  let sent = 0;
+  let committed = 0;
 
   function advance() {
     const ofMajority = matched.toSorted((a, b) => b - a)[(addresses.length >> 1) - 1];
@@ -105,7 +107,8 @@ async function lead() {
   }
   console.log('elected');
   for (const load of loads) {
-    const [before, from] = [committed, performance.now()];
+    const before = committed;
+    const from = performance.now();
     ({ inFlight } = load);
     advance();
     await pause(1000 * seconds);

@@ -43,7 +43,8 @@ function callOf({ kind, perSession }, proposer) {
 
 async function run(load) {
   const from = performance.now();
-  let [count, isOver] = [0, false];
+  let count = 0;
+  let isOver = false;
   setTimeout(() => (isOver = true), 1000 * plan.seconds);
   const proposer = async (_, i) => {
     for (const call = callOf(load, i); !isOver; count++) await call();

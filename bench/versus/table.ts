@@ -78,7 +78,8 @@ function cellsOf(pairs: readonly Pair<Figure>[]): string[] {
   // The figures are those of the round or the two rounds with the median ratio, so their quotient is that ratio.
   const middle = [sorted[(sorted.length - 1) >> 1]!, sorted[sorted.length >> 1]!] as const;
   const figureOf = (side: 0 | 1) => Math.sqrt(middle[0][side].value * middle[1][side].value);
-  const [ours, theirs] = [figureOf(0), figureOf(1)];
+  const ours = figureOf(0);
+  const theirs = figureOf(1);
   const cpu = median(pairs.map(([a, b]) => a.cpuUs! / b.cpuUs!));
   return [
     ...[ours, theirs].map(rounded),

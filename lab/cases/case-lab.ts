@@ -164,7 +164,8 @@ export class CaseLab extends Cluster<StudentServer> {
     const deadline = this.nowMs + WORK_MS;
     for (;;) {
       const { index } = lastOf(this.state);
-      const [match, next] = [this.state.matchIndex[peer], this.state.nextIndex[peer]];
+      const match = this.state.matchIndex[peer];
+      const next = this.state.nextIndex[peer];
       if (match === index && next === index + 1) return;
       if (this.nowMs > deadline) {
         const details = { peer, index, match: String(match), next: String(next), ms: WORK_MS };

@@ -42,13 +42,15 @@ export function appendRequest(
   prevLogIndex = 0,
   leaderCommit = 0,
 ): Request {
-  const [prevLogTerm, entries] = [log[prevLogIndex - 1] ?? 0, entriesOf(log).slice(prevLogIndex)];
+  const prevLogTerm = log[prevLogIndex - 1] ?? 0;
+  const entries = entriesOf(log).slice(prevLogIndex);
   const args = { term, leaderId: peer, prevLogIndex, prevLogTerm, entries, leaderCommit };
   return { method: 'appendEntries', peer, args };
 }
 
 export function snapshotRequest(peer: number, term: number, log: Log, data: string): Request {
-  const [lastIncludedIndex, lastIncludedTerm] = [log.length, log.at(-1)!];
+  const lastIncludedIndex = log.length;
+  const lastIncludedTerm = log.at(-1)!;
   const args = { term, leaderId: peer, lastIncludedIndex, lastIncludedTerm, data };
   return { method: 'installSnapshot', peer, args };
 }

@@ -99,7 +99,8 @@ export class RaftLab<S extends Server = Server> extends Cluster<S> {
 
   /** Waits until all connected servers have applied a command whose leader has kept its majority. */
   async expectApplied(submitted: Submitted): Promise<void> {
-    const [ms, count] = [this.allowed(2 * QUIET_MS), this.connected.length];
+    const ms = this.allowed(2 * QUIET_MS);
+    const count = this.connected.length;
     if (await this.within(ms, () => this.countApplied(submitted) >= count)) return;
     this.fail('notApplied', { index: submitted.index, command: shortened(submitted.command), ms });
   }

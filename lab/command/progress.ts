@@ -4,7 +4,12 @@ import type { Activity, Failure } from '../cluster/failure.ts';
 
 const KINDS = ['constructor', 'timer', 'start', 'snapshot', 'request', 'reply', 'lost'] as const;
 const METHODS = ['requestVote', 'appendEntries', 'installSnapshot'];
-const [EVENTS, AT_MS, SERVER, KIND, METHOD, PEER] = [0, 1, 2, 3, 4, 5];
+const EVENTS = 0;
+const AT_MS = 1;
+const SERVER = 2;
+const KIND = 3;
+const METHOD = 4;
+const PEER = 5;
 
 export class Progress {
   readonly buffer: SharedArrayBuffer;
@@ -38,7 +43,8 @@ export class Progress {
   /** Returns the failure for an event that does not end. */
   endlessLoop(): Failure {
     const cells = this.#cells;
-    const [kind, method] = [KINDS[cells[KIND]!]!, METHODS[cells[METHOD]!]!];
+    const kind = KINDS[cells[KIND]!]!;
+    const method = METHODS[cells[METHOD]!]!;
     const activity = { kind, method, peer: cells[PEER]!, content: '' };
     return { kind: 'endlessLoop', details: {}, server: cells[SERVER]!, activity };
   }

@@ -57,7 +57,8 @@ export class Runner {
   }
 
   #watch(stuck: () => void): NodeJS.Timeout {
-    let [events, since] = [this.#progress.events, process.cpuUsage()];
+    let events = this.#progress.events;
+    let since = process.cpuUsage();
     return setInterval(() => {
       const { user, system } = process.cpuUsage(since);
       // Before the first event, the worker is still loading.
@@ -70,7 +71,8 @@ export class Runner {
   }
 
   #endlessLoop(): Result {
-    const [failure, virtualMs] = [this.#progress.endlessLoop(), this.#progress.atMs];
+    const failure = this.#progress.endlessLoop();
+    const virtualMs = this.#progress.atMs;
     return { ...EMPTY_RESULT, failure, virtualMs };
   }
 }

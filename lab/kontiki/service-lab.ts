@@ -69,7 +69,8 @@ export class ServiceLab extends Cluster<KontikiServer> {
     if (found === expected) return;
     let at = 0;
     while (found[at] === expected[at]) at += 1;
-    const [value, wanted] = [shortened(found.slice(at)), shortened(expected.slice(at))];
+    const value = shortened(found.slice(at));
+    const wanted = shortened(expected.slice(at));
     this.fail('wrongValue', { key, at, value, expected: wanted });
   }
 

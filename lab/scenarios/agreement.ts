@@ -34,7 +34,8 @@ async function burst(lab: RaftLab): Promise<void> {
       continue;
     }
     for (const command of commands) await lab.expectApplied(command);
-    const [count, limit] = [lab.network.requests - before, 4 * size * (lab.servers.length - 1)];
+    const count = lab.network.requests - before;
+    const limit = 4 * size * (lab.servers.length - 1);
     if (count > limit) lab.fail('tooManyRequests', { count, limit });
   }
 }
@@ -42,7 +43,8 @@ async function burst(lab: RaftLab): Promise<void> {
 /** Each entry is sent to each follower about once. */
 async function largeCommands(lab: RaftLab): Promise<void> {
   const leader = await lab.leader();
-  const [before, commands] = [lab.network.bytes, lab.scaled(12)];
+  const before = lab.network.bytes;
+  const commands = lab.scaled(12);
   for (let i = 0; i < commands; i++) await commitAt(lab, leader, LARGE_COMMAND);
   const count = lab.network.bytes - before;
   const limit = 2 * commands * LARGE_COMMAND * (lab.servers.length - 1);
@@ -174,7 +176,8 @@ async function lossyNetwork(lab: RaftLab): Promise<void> {
 async function commitAmong(lab: RaftLab, ids: readonly number[], entries: number): Promise<void> {
   lab.isolate(...lab.others(...ids));
   lab.reconnect(...ids);
-  const [before, leader] = [lab.network.rejections, await lab.firstLeader()];
+  const before = lab.network.rejections;
+  const leader = await lab.firstLeader();
   const rejections = (): number => lab.network.rejections - before;
   const probe: Submitted | null = lab.submit(leader);
   await lab.within(

@@ -45,7 +45,8 @@ export function checkRequestVote({ before, after, handled }: Step): Verdict {
   if (term < before.currentTerm) {
     return voteGranted ? ['oldTermVote', { seen: term, term: before.currentTerm }] : null;
   }
-  const [candidate, own] = [serverName(handled.peer), lastOf(before)];
+  const candidate = serverName(handled.peer);
+  const own = lastOf(before);
   const isStale = isMoreUpToDate(own, { index: lastLogIndex, term: lastLogTerm });
   const logs = { candidate, lastLogIndex, lastLogTerm, ...own };
   if (!voteGranted) {

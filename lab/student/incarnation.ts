@@ -112,7 +112,8 @@ export class Incarnation implements Callee {
         this.#guard(() => {
           checkShape(`${method}()`, reply, SHAPES[method].reply);
           const json = JSON.stringify(reply);
-          const [args, copy] = [JSON.parse(content), JSON.parse(json)];
+          const args = JSON.parse(content);
+          const copy = JSON.parse(json);
           event.handled = { method, peer, args, reply: copy } as Exchange;
           event.unanswered = null;
           respond(json);
@@ -210,7 +211,8 @@ export class Incarnation implements Callee {
     checkShape(`call(${serverName(peer)}, ${method})`, args, SHAPES[method].args);
     const json = JSON.stringify(args);
     const request = { method, peer, args: JSON.parse(json) } as Request;
-    const [process, sentMs] = [this.#process, world.nowMs];
+    const process = this.#process;
+    const sentMs = world.nowMs;
     this.#spend('messageStorm', json.length);
     return new Promise(resolve => {
       if (process.isDead) return;

@@ -62,7 +62,8 @@ export class Monitor {
   /** Returns what a reply in this step obliges the server to do, if it has not done so yet. */
   expectation({ after, answered }: Step): Expectation | null {
     if (answered === null || answered.roundTripMs > ROUND_TRIP_MS_MAX) return null;
-    const [term, seen] = [after.currentTerm, answered.reply.term];
+    const term = after.currentTerm;
+    const seen = answered.reply.term;
     if (seen > term) {
       return state =>
         state.currentTerm === term ? ['higherTermIgnored', { seen, term, role: state.role }] : null;

@@ -12,7 +12,8 @@ export function checkRequests({ after, sent }: Step, id: number): Verdict {
     if (request.args.term < after.currentTerm) continue;
     const fields = expectedFields(request, after, id);
     for (const field in fields) {
-      const [value, expected] = [Reflect.get(request.args, field), fields[field]!];
+      const value = Reflect.get(request.args, field);
+      const expected = fields[field]!;
       if (value === expected) continue;
       const { method, peer } = request;
       return ['requestFieldWrong', { method, peer: serverName(peer), field, value, expected }];

@@ -73,7 +73,8 @@ const VOLATILE: Shape = {
 export function checkShape(name: string, value: unknown, shape: Shape): void {
   if (typeof value !== 'object' || value === null) throw new BadValue(name, value, 'object');
   for (const field in shape) {
-    const [type, found] = [shape[field]!, (value as Record<string, unknown>)[field]];
+    const type = shape[field]!;
+    const found = (value as Record<string, unknown>)[field];
     if (!TYPES[type](found)) throw new BadValue(`${name}.${field}`, found, type);
   }
 }

@@ -33,7 +33,8 @@ export function checkAppendEntries({ before, after, handled }: Step): Verdict {
   const lastKept = success ? Math.min(lastOf(before).index, conflict - 1) : lastOf(before).index;
   const end = Math.max(lastKept, lastNew);
   if (lastOf(after).index > end) return ['logTooLong', { index: lastOf(after).index, limit: end }];
-  const [index, limit] = [after.commitIndex, Math.min(leaderCommit, lastNew)];
+  const index = after.commitIndex;
+  const limit = Math.min(leaderCommit, lastNew);
   if (index > Math.max(before.commitIndex, limit))
     return ['commitBeyondNewEntries', { index, limit }];
   // AE5, read literally, lowers commitIndex if the request ends before it.
@@ -70,7 +71,8 @@ export function checkInstallSnapshot({ before, after, handled }: Step): Verdict 
 export function checkUnchanged({ before, after, handled }: Step): Verdict {
   if (handled?.method === 'appendEntries' && handled.args.term >= before.currentTerm) return null;
   const leads = after.role === 'leader';
-  const [from, index] = [before.commitIndex, after.commitIndex];
+  const from = before.commitIndex;
+  const index = after.commitIndex;
   const limit = leads ? lastOf(after).index : Math.max(from, after.lastIncludedIndex);
   if (index < from || index > Math.max(from, limit)) return ['commitChanged', { from, index }];
   if (leads || after.lastIncludedIndex !== before.lastIncludedIndex) return null;
@@ -82,13 +84,15 @@ export function checkUnchanged({ before, after, handled }: Step): Verdict {
 export function checkLeaderIndexes({ before, after }: Step, peers: readonly number[]): Verdict {
   if (after.role !== 'leader') return null;
   for (const peer of peers) {
-    const [from, index] = [before.matchIndex[peer]!, after.matchIndex[peer]!];
+    const from = before.matchIndex[peer]!;
+    const index = after.matchIndex[peer]!;
     if (before.role === 'leader') {
       if (index < from) return ['matchIndexDecreased', { peer, from, index }];
       continue;
     }
     if (index < 0) return ['matchIndexKept', { peer, index }];
-    const [next, last] = [after.nextIndex[peer]!, lastOf(before).index];
+    const next = after.nextIndex[peer]!;
+    const last = lastOf(before).index;
     if (next > last && next <= lastOf(after).index + 1) continue;
     return ['nextIndexNotReset', { peer, next: String(next), last }];
   }

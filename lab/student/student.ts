@@ -114,7 +114,8 @@ export class Student implements Implementation<StudentServer> {
   spend(budget: keyof typeof BUDGETS, bytes: number): Verdict {
     const { nowMs } = this.world;
     if (nowMs >= this.#spent[budget].fromMs + 1000) this.#spent[budget] = newWindow(nowMs);
-    const [spent, limit] = [this.#spent[budget], BUDGETS[budget]];
+    const spent = this.#spent[budget];
+    const limit = BUDGETS[budget];
     spent.count += 1;
     spent.bytes += bytes;
     if (spent.count < limit.count && spent.bytes < limit.bytes) return null;

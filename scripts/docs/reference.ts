@@ -18,12 +18,15 @@ const MARKER =
 /** For each call, the interfaces of its options: a file below src, and a name. */
 const OPTIONS: Readonly<Record<string, readonly string[]>> = {
   'joinCluster()': ['library/entry/join/options JoinOptions'],
-  'createNode()': ['library/node/open-node OpenOptions', 'library/entry/create-node NodeOptions'],
+  'createNode()': [
+    'library/node/open/open-node OpenOptions',
+    'library/entry/create-node NodeOptions',
+  ],
   'createNode() with instances': [
     'library/instances/options InstanceOptions',
     'library/entry/create-node InstanceNodeOptions',
   ],
-  'readiness()': ['library/node/system-readiness ReadinessOptions'],
+  'readiness()': ['library/node/open/system-readiness ReadinessOptions'],
   'the probes of kontiki/fastify': ['library/frameworks/fastify ProbeRoutes'],
   'createConsole()': ['library/frameworks/console ConsoleOptions'],
   backups: ['library/node/backups/options BackupSettings'],
@@ -40,7 +43,7 @@ const OPTIONS: Readonly<Record<string, readonly string[]>> = {
     'core/replica/peer-options MemberProof',
   ],
   'propose(), read() and calls of maps': ['core/base/call CallOptions'],
-  'propose()': ['library/node/node ProposeOptions'],
+  'propose()': ['library/node/runtime/node ProposeOptions'],
   'changes()': ['library/node/calls/change-feed ChangesOptions'],
   'objectMachine()': ['library/node/machine/object-machine ObjectMachineOptions'],
   'session()': ['library/node/calls/session-client SessionOptions'],
@@ -52,7 +55,7 @@ const OPTIONS: Readonly<Record<string, readonly string[]>> = {
   ],
   'schedules.upsert()': ['shared/coordination/schedules/stored/options UpsertOptions'],
   'members.add()': ['core/replica/members/members AddOptions'],
-  'devCluster()': ['library/node/dev-cluster DevClusterOptions'],
+  'devCluster()': ['library/node/dev/dev-cluster DevClusterOptions'],
   'checkStore()': ['verify/testing/store-check CheckStoreOptions'],
   'testCluster()': ['verify/testing/test-cluster TestClusterOptions'],
 };

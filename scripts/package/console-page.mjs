@@ -24,7 +24,8 @@ export async function buildConsolePage() {
     logLevel: 'error',
   });
   const output = extension => outputFiles.find(({ path }) => path.endsWith(extension)).text.trim();
-  const [script, style] = [output('.js'), output('.css')];
+  const script = output('.js');
+  const style = output('.css');
   if (/<\/script|<!--/i.test(script)) throw new Error("the console's script can't be inlined");
   const icon = /<link rel="icon".*\/>/.exec(readFileSync(join(root, 'ui/index.html'), 'utf8'))[0];
   const html = `<!doctype html>

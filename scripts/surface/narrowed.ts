@@ -70,7 +70,8 @@ class Comparison {
   }
 
   modules([was, is]: Pair<ts.SourceFile>): string[] {
-    const [older, newer] = [this.#exports(was), this.#exports(is)];
+    const older = this.#exports(was);
+    const newer = this.#exports(is);
     const gone = [...older.keys()].filter(name => !newer.has(name));
     const kept = [...older].flatMap(([name, old]): Pair<ts.Symbol>[] => {
       const one = newer.get(name);
@@ -249,7 +250,8 @@ class Comparison {
 
   #signatures([was, is]: Pair<ts.Signature>, way: Way, place: string): string[] {
     const other = way === 'given' ? 'taken' : 'given';
-    const [older, newer] = [was.getParameters(), is.getParameters()];
+    const older = was.getParameters();
+    const newer = is.getParameters();
     const given = older.flatMap((old, i): string[] => {
       const one = newer[i];
       if (one === undefined) {

@@ -111,7 +111,9 @@ test('a backup without a quorum, and the replacement of a dead member', async ()
 
 test('an outvoted member, and only one other that is left', async () => {
   await using cluster = await ProcessCluster.start();
-  const [odd, intact, lost] = [cluster.member(0), cluster.member(1), cluster.member(2)];
+  const odd = cluster.member(0);
+  const intact = cluster.member(1);
+  const lost = cluster.member(2);
   const recover = () => runHere(['recover', `--data-dir=${intact.dataDir}`, '--accept-data-loss']);
   await odd.terminate();
   await addStrayKey(odd.dataDir);

@@ -90,7 +90,8 @@ describe('kontiki lock', () => {
       const env = { KONTIKI_ENDPOINTS: endpoint };
       return runProgram(['lock', 'door', '--', 'sh', '-c', script], { env });
     };
-    const [first, second] = [await run(), await run()];
+    const first = await run();
+    const second = await run();
     expect([first.code, second.code]).toEqual([7, 7]);
     expect(first.stdout).toMatch(/^\d+ door\/[0-9a-f]+\n$/);
     expect(Number.parseInt(second.stdout, 10)).toBeGreaterThan(Number.parseInt(first.stdout, 10));

@@ -82,7 +82,8 @@ test('a snapshot has the state of its beginning, however far a compaction is swe
     fc.asyncProperty(steps, steps, async (before, after) => {
       const kv = new KvMachine(new MemoryBackend(), { sweepPerBatch: 0 });
       for (const step of before) step(kv);
-      const [expected, parts] = [everyRevision(kv), partsOf(kv)];
+      const expected = everyRevision(kv);
+      const parts = partsOf(kv);
       for (const step of after) step(kv);
       writeFileSync(file, joined(parts));
       const copy = await imported();

@@ -37,7 +37,8 @@ async function run(settings: object): Promise<{ output: string; warnings: string
   const args = ['--input-type=module', '--eval', PROGRAM, JSON.stringify(settings)];
   const child = spawn(process.execPath, args);
   onTestFinished(() => void child.kill('SIGKILL'));
-  let [output, errors] = ['', ''];
+  let output = '';
+  let errors = '';
   child.stderr.on('data', text => (errors += text));
   child.stdout.on('data', text => {
     output += text;

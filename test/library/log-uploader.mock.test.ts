@@ -28,7 +28,8 @@ const MEBIBYTE = new Uint8Array(2 ** 20);
 
 async function leader(skipCommands: number[] = []) {
   const clock = new VirtualClock();
-  const [log, applied] = [new Map<number, Entry>(), { index: 0 }];
+  const log = new Map<number, Entry>();
+  const applied = { index: 0 };
   const chains = new Map<string, string[]>();
   const backups: CatalogBackup[] = [];
   const listed: string[] = [];

@@ -14,7 +14,8 @@ import { freePorts, removeDirectory, temporaryDirectory } from '../support/proce
 import { until } from '../support/process-wait.ts';
 import { hasSqlite } from '../support/requirements.ts';
 
-const [OLD, NEW] = ['the old secret of the members', 'the new secret of the members'];
+const OLD = 'the old secret of the members';
+const NEW = 'the new secret of the members';
 const ALL = [0, 1, 2];
 const WAIT_MS = 60_000;
 

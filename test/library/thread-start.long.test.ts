@@ -18,7 +18,8 @@ process.send({ codes, logged });
 `;
 
 test('a node with a thread that finds its directory or port taken says so, and logs no failed thread', async () => {
-  const [program, directory] = [await BundledService.build(PROGRAM), temporaryDirectory()];
+  const program = await BundledService.build(PROGRAM);
+  const directory = temporaryDirectory();
   const [port] = await freePorts(1);
   const child = program.start([`127.0.0.1:${port}`], directory, console.error);
   onTestFinished(async () => {

@@ -77,7 +77,8 @@ async function tryWaiting(port) {
 function prepare(pair, number) {
   const [node, npm = 'latest'] = pair.split('/');
   const home = join(directory, `${number}`);
-  const [cwd, bin] = [join(home, 'my kontiki'), join(home, 'bin')];
+  const cwd = join(home, 'my kontiki');
+  const bin = join(home, 'bin');
   mkdirSync(bin, { recursive: true });
   const programs = { node: fetchNode(node, directory), ...fetchNpm(npm, directory) };
   for (const name of BASIC_PROGRAMS) programs[name] = output('which', name);

@@ -27,7 +27,9 @@ function randomCron(random: () => number): string {
       : new Date(2023, 0, 1 + n).toLocaleString('en-US', { weekday: style });
   };
   const item = (field: number) => {
-    const [from, to, step] = [value(field), value(field), between(1, 6)];
+    const from = value(field);
+    const to = value(field);
+    const step = between(1, 6);
     return [from, `${from}-${to}`, `${from}-${to}/${step}`, `${from}/${step}`, `*/${step}`][
       between(0, 4)
     ]!;

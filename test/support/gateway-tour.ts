@@ -23,7 +23,8 @@ export async function curl(
     ...flags,
     url,
   ]);
-  let [text, errors] = ['', ''];
+  let text = '';
+  let errors = '';
   child.stderr.on('data', chunk => {
     errors += chunk;
   });
@@ -60,7 +61,8 @@ export async function tour(url: string, peerUrl: string, flags: string[] = []): 
   return visits;
 }
 
-const [key, value] = [b64('k'), b64('v')];
+const key = b64('k');
+const value = b64('v');
 
 async function keys(go: Go): Promise<void> {
   await go('kv/put', { key, value });

@@ -78,11 +78,9 @@ export class MembershipStorm {
   }
 
   async #step(): Promise<void> {
-    const [id, event, ms] = [
-      this.#pick(this.#ids),
-      this.#pick(this.#events),
-      this.#pick(PAUSES_MS),
-    ];
+    const id = this.#pick(this.#ids);
+    const event = this.#pick(this.#events);
+    const ms = this.#pick(PAUSES_MS);
     const [leader] = this.#leaders;
     for (let i = 0; i < 5; i++) leader?.propose(1).then(() => this.#acknowledged++, ignore);
     await this.#perform(event, id, leader);

@@ -4,7 +4,8 @@ import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 
 const HEADER_BYTES = 12;
-const [A, SRV] = [1, 33];
+const A = 1;
+const SRV = 33;
 
 /** In place of a record: the query fails. */
 export const SERVFAIL = 'SERVFAIL';

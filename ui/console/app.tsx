@@ -177,7 +177,8 @@ function SignIn({ isAlone }: { readonly isAlone: boolean }): JSX.Element {
   const submit = (event: SubmitEvent) => {
     event.preventDefault();
     const form = new FormData(event.currentTarget as HTMLFormElement);
-    const [name, password] = [String(form.get('name')), String(form.get('password'))];
+    const name = String(form.get('name'));
+    const password = String(form.get('password'));
     setError(null);
     act('sign-in', { name, password }).then(({ token }) => setToken(token), setError);
   };

@@ -65,6 +65,7 @@ export function clockTime(at: number): string {
 function zoneOf(date: Date): string {
   const offset = date.getTimezoneOffset();
   if (offset === 0) return 'UTC';
-  const [hours, minutes] = [Math.floor(Math.abs(offset) / 60), Math.abs(offset) % 60];
+  const hours = Math.floor(Math.abs(offset) / 60);
+  const minutes = Math.abs(offset) % 60;
   return `UTC${offset < 0 ? '+' : '-'}${hours}${minutes === 0 ? '' : `:${minutes}`}`;
 }

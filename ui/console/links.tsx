@@ -54,7 +54,8 @@ export function Ring({
     const radius = drawn.length === 1 ? 0 : RADIUS + 2 * Math.max(0, drawn.length - 3);
     return { member, x: radius * Math.sin(angle), y: -radius * Math.cos(angle) };
   });
-  const [top, bottom] = [Math.min(...places.map(p => p.y)), Math.max(...places.map(p => p.y))];
+  const top = Math.min(...places.map(p => p.y));
+  const bottom = Math.max(...places.map(p => p.y));
   const margin = SIZE + 22;
   return (
     <div class="ring">

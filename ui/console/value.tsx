@@ -72,7 +72,8 @@ type Line = readonly [sign: '+' | '-' | ' ', text: string];
 
 /** Null if the values differ too much. Uses the best format that both have and that shows a difference. */
 function difference(before: Base64, after: Base64): Line[] | null {
-  const [old, current] = [renderings(before), renderings(after)];
+  const old = renderings(before);
+  const current = renderings(after);
   const texts = [...current.keys()]
     .filter(format => before === '' || old.has(format))
     .map(format => [old.get(format)?.() ?? '', current.get(format)!()] as const);

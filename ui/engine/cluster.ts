@@ -272,14 +272,17 @@ export class Cluster implements Surroundings {
     const events = this.#events;
     const node = events[0]?.node ?? nodeOf(cause);
     this.#step += 1;
-    const [was, now] = [events[0]?.was ?? null, events.at(-1)?.now ?? null];
+    const was = events[0]?.was ?? null;
+    const now = events.at(-1)?.now ?? null;
     this.#views.touched(node, this.#now, now, cause.kind === 'act');
     const rules = events.length === 1 ? events[0]!.rules : events.flatMap(event => event.rules);
     this.#digest(node, now);
     const broken = this.#broken;
     const failure = this.#failure;
     const size = this.#isHarmed ? 'turn' : sizeOf(cause, rules, was, now);
-    const [n, at, hash] = [this.#step, this.#now, this.#hash];
+    const n = this.#step;
+    const at = this.#now;
+    const hash = this.#hash;
     this.#forget();
     return { n, at, node, cause, rules, was, now, size, broken, failure, hash };
   }

@@ -154,7 +154,8 @@ function flightOf(
   lost: boolean,
 ): Flight {
   const { from, to, kind, term } = m;
-  const [granted, facts] = [verdictOf(m), factsOf(m)];
+  const granted = verdictOf(m);
+  const facts = factsOf(m);
   return { id, from, to, kind, term, granted, facts, sentAt, arrivesAt, lost };
 }
 

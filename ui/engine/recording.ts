@@ -72,7 +72,8 @@ export class Recording {
     if (verdict !== null) {
       first ??= { line: seen.at(-1)?.line ?? 0, step: seen.length, text: verdict };
     }
-    const [servers, steps] = [this.#names.length, seen.length];
+    const servers = this.#names.length;
+    const steps = seen.length;
     if (first === null) cause = this.#causes.harmless;
     this.finding = { servers, steps, broken: first, cause, ...this.#coverage.gaps };
   }
@@ -213,7 +214,8 @@ export class Recording {
     this.#cuts.push(seen.cuts?.map(link => link.map(idOf).join('>')) ?? this.#cuts.at(-1)!);
     const at = this.#timeOf(seen);
     const hash = hashOf(this.#steps.at(-1)?.hash ?? 0, seen.text);
-    const [role, term] = [now.up ? now.role : ('down' as const), now.term];
+    const role = now.up ? now.role : ('down' as const);
+    const term = now.term;
     if (was.role !== now.role || was.term !== term || was.up !== now.up || n === 1) {
       this.#spells.push({ node: place + 1, from: at, role, term });
     }

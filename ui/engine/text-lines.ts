@@ -101,7 +101,8 @@ export class TextReader implements LineReader {
 
   #seen(fields: Fields, server: string, about: Example, isEvent: boolean): Seen {
     const take = this.#taker(fields, about.line);
-    const [role, vote] = [take('role', roleOf), take('vote', nameOf)];
+    const role = take('role', roleOf);
+    const vote = take('vote', nameOf);
     const term = this.#terms.take(server, {
       term: take('term', numberOf),
       carried: Number(fields['carried']) || 0,

@@ -65,7 +65,8 @@ export class TraceReader {
   }
 
   #changesOfOthers({ down }: TimedEvent): Map<string, boolean> {
-    const [was, now] = [this.#down, Array.isArray(down) ? down : []];
+    const was = this.#down;
+    const now = Array.isArray(down) ? down : [];
     this.#down = now;
     const changed = [...was, ...now].filter(id => was.includes(id) !== now.includes(id));
     return new Map(changed.map(id => [`S${id}`, was.includes(id)]));

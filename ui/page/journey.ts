@@ -67,7 +67,8 @@ function paceOf({ frame: { flights, at }, steps }: Shown): number {
 
 /** Both ends of a leg are drawn, however slow the browser is. */
 async function play({ from, to, restMs, ms }: Leg, haste: number): Promise<void> {
-  const [begin, end] = [from.frame.at, to.frame.at];
+  const begin = from.frame.at;
+  const end = to.frame.at;
   clock.value = begin;
   let now = await nextPicture();
   let leavesAt = now + restMs * haste;

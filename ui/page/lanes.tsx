@@ -88,7 +88,8 @@ function Lane({ id, frame: { spells, at } }: { id: number; frame: Frame }) {
 
 function Role({ spell, end, now }: { spell: Spell; end: number; now: number }) {
   const { node, from, role, term } = spell;
-  const [x, thick] = [Math.max(LEFT, xOf(from, now)), role === 'leader' ? 12 : 6];
+  const x = Math.max(LEFT, xOf(from, now));
+  const thick = role === 'leader' ? 12 : 6;
   const width = Math.max(0, xOf(end, now) - x);
   return (
     <rect
@@ -104,8 +105,10 @@ function Line({ flight, now }: { flight: Flight; now: number }) {
   const end = Math.min(now, arrivesAt);
   const way = (end - sentAt) / Math.max(1, arrivesAt - sentAt);
   const reach = lost ? 0.5 : 1;
-  const [x1, y1] = [xOf(sentAt, now), yOf(from)];
-  const [x2, y2] = [xOf(end, now), y1 + (yOf(to) - y1) * way * reach];
+  const x1 = xOf(sentAt, now);
+  const y1 = yOf(from);
+  const x2 = xOf(end, now);
+  const y2 = y1 + (yOf(to) - y1) * way * reach;
   return (
     <g class={`line ${granted === null ? 'asks' : 'answers'} ${lost ? 'lost' : ''}`}>
       <line {...{ x1, y1, x2, y2 }} />

@@ -82,7 +82,8 @@ function nudge(at: number): void {
 
 /** Resolves to whether it has come to its end. */
 async function journey(stride: Stride): Promise<boolean> {
-  const [from, visitNow] = [shown.value!, visits];
+  const from = shown.value!;
+  const visitNow = visits;
   const way = await ask('travel', stride).catch(error => void (problem.value = error.message));
   if (way === undefined || visits !== visitNow) return false;
   notice.value = '';

@@ -59,7 +59,8 @@ function Links({ frame: { servers, cuts } }: { frame: Frame }) {
   return (
     <g aria-hidden="true">
       {pairs.map(([a, b]) => {
-        const [from, to] = [placeOf(a, servers.length), placeOf(b, servers.length)];
+        const from = placeOf(a, servers.length);
+        const to = placeOf(b, servers.length);
         const lost = Number(cuts.includes(`${a}>${b}`)) + Number(cuts.includes(`${b}>${a}`));
         const kind = ['', 'half', 'cut'][lost];
         return (
@@ -190,7 +191,8 @@ function GuestMessage({ flight, frame }: { flight: Flight; frame: Frame }) {
 
 /** On the way from edge to edge, a little to the right of it. */
 function between(from: Point, to: Point, way: number): Point {
-  const [dx, dy] = [to.x - from.x, to.y - from.y];
+  const dx = to.x - from.x;
+  const dy = to.y - from.y;
   const length = Math.hypot(dx, dy);
   const along = SIZE + GAP + way * (length - 2 * (SIZE + GAP));
   return {

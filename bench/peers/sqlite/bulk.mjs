@@ -18,11 +18,13 @@ export async function open({ id, peers, directory }) {
   const db = database(node);
   const cell = new Int32Array(new SharedArrayBuffer(4));
   machine.database.storage.writer.native.function('block', ms => Atomics.wait(cell, 0, 0, ms));
-  let [isWriting, writes] = [false, null];
+  let isWriting = false;
+  let writes = null;
 
   /** Resolves to the longest time between two writes. */
   async function write() {
-    let [last, longestMs] = [performance.now(), 0];
+    let last = performance.now();
+    let longestMs = 0;
     for (let isLast = false; !isLast; await pause(50)) {
       const isOver = !isWriting;
       if (!(await db.run('INSERT INTO visits VALUES (?)', id).catch(() => null))) continue;

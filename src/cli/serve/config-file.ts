@@ -39,7 +39,8 @@ export interface FileSettings extends GivenSettings {
 /** Throws a CliError. */
 export function readConfigFile(file: GivenValue): FileSettings {
   const [first = {}, ...later] = readDocuments(file);
-  const [inLowerCase, others] = [new Map<string, GivenValue>(), new Map<string, GivenValue>()];
+  const inLowerCase = new Map<string, GivenValue>();
+  const others = new Map<string, GivenValue>();
   const warnings: string[] = [];
   const settings = settingsIn(first);
   if (settings.length === 0)

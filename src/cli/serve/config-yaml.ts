@@ -57,7 +57,8 @@ function located({ message, pos: [offset] }: YAMLError, text: string): Error {
 }
 
 function checkComplexity(text: string): void {
-  let [depth, tokens] = [0, 0];
+  let depth = 0;
+  let tokens = 0;
   for (const token of new Lexer().lex(text)) {
     if (++tokens > TOKENS_MAX) throw new Error(`it has more than ${TOKENS_MAX} YAML tokens`);
     if (token === '[' || token === '{') depth += 1;

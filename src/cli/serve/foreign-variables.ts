@@ -18,7 +18,8 @@ const CHECKS: Readonly<Record<string, Check>> = {
 };
 
 export function dropUnusableVariables(settings: GivenSettings): GivenSettings {
-  const [given, warnings] = [new Map(settings.given), [...settings.warnings]];
+  const given = new Map(settings.given);
+  const warnings = [...settings.warnings];
   let hasUnusableBackup = false;
   for (const [name, check] of Object.entries(CHECKS)) {
     const value = given.get(name);

@@ -36,7 +36,8 @@ export interface GivenSettings {
 export function givenSettings(args: readonly string[], env: Environment): GivenSettings {
   const environment = environmentFlags(env, SERVE_FLAGS.names);
   const cleaned = plainVariables(renamed(environment.given));
-  const [variables, flags] = [cleaned.given, renamed(parseFlags(args, SERVE_FLAGS))];
+  const variables = cleaned.given;
+  const flags = renamed(parseFlags(args, SERVE_FLAGS));
   const raw = new Map([...variables, ...flags]);
   const plain = unquoted(raw);
   const file = plain.get('config-file');
@@ -70,7 +71,8 @@ function plainVariables(variables: Given): GivenSettings {
   const given = new Map(variables);
   const warnings: string[] = [];
   for (const [name, value] of variables) {
-    const [literal, text] = [unquote(value.text.replace(/\r$/, '')), plainValue(value.text)];
+    const literal = unquote(value.text.replace(/\r$/, ''));
+    const text = plainValue(value.text);
     if (text === literal || name === 'backup-command') continue;
     if (FREE_TEXT.test(name) || (PATH.test(name) && existsSync(literal)))
       warnings.push(literalValueWarning(value.source));
@@ -95,7 +97,8 @@ function unquoted(given: Given): Given {
 
 /** Keeps using an existing data directory with quotes in its name, so that the member does not start empty. */
 function withOldDirectory(given: Given, raw: Given): GivenSettings {
-  const [meant, literal] = [dataDirOf(given), dataDirOf(raw)];
+  const meant = dataDirOf(given);
+  const literal = dataDirOf(raw);
   if (meant === literal || !hasMember(systemHost, literal)) return { given, warnings: [] };
   return {
     given: new Map(given).set('data-dir', { text: literal, source: '--data-dir' }),

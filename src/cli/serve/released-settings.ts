@@ -55,7 +55,8 @@ const IGNORED_BY_FIRST_RELEASE: Checks = {
 const OFF_WHEN_EMPTY = ['client-cert-auth', 'auto-tls', 'peer-client-cert-auth', 'peer-auto-tls'];
 
 export function dropInvalidLegacyValues(settings: GivenSettings): GivenSettings {
-  const [given, warnings] = [new Map(settings.given), [...settings.warnings]];
+  const given = new Map(settings.given);
+  const warnings = [...settings.warnings];
   const dropInvalid = (checks: Checks, applies: (value: GivenValue) => boolean) => {
     for (const [name, check] of Object.entries(checks)) {
       const value = given.get(name);

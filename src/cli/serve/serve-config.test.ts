@@ -97,7 +97,8 @@ describe('sources', () => {
   });
 
   test('the command of a release that knew no protection starts a member', () => {
-    const [own, others] = ['http://10.0.0.1', 'b=http://10.0.0.2:2380,c=http://10.0.0.3:2380'];
+    const own = 'http://10.0.0.1';
+    const others = 'b=http://10.0.0.2:2380,c=http://10.0.0.3:2380';
     const { config } = settings([
       ...['--name', 'a', '--data-dir', '/var/lib/kontiki'],
       ...['--listen-client-urls', `${own}:2379`, '--advertise-client-urls', `${own}:2379`],

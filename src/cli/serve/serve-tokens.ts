@@ -21,7 +21,8 @@ const CURVES: Readonly<Record<string, string>> = {
 const RSA_BITS_MIN = 2048;
 
 export function tokenConfig(given: Given): TokenConfig {
-  const [kind, ttl] = [given.get('auth-token'), given.get('auth-token-ttl')];
+  const kind = given.get('auth-token');
+  const ttl = given.get('auth-token-ttl');
   const seconds = ttl === undefined ? 0 : integerOf(ttl);
   const ttlMs = seconds > 0 ? seconds * 1000 : CONFIG_DEFAULTS.tokens.ttlMs;
   return (kind && jwtConfig(kind)) ?? { jwt: null, ttlMs };

@@ -72,7 +72,8 @@ function otherClustersOf({ clusterId, seenBy, otherClusters = [] }: ClusterView)
 function noLeaderReason({ members }: ClusterView): string {
   const all = members.filter(({ isLearner }) => !isLearner);
   const answering = all.filter(({ status }) => status !== null).length;
-  const [voters, quorum] = [all.length, quorumOf(all)];
+  const voters = all.length;
+  const quorum = quorumOf(all);
   if (answering >= quorum) {
     return `${answering} of ${voters} voters answer, but none of them leads: an election is in progress, or they can't reach each other.`;
   }

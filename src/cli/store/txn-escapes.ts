@@ -16,7 +16,8 @@ const LITERALS = '\\"\'/$` ';
 export function unescapeWord(word: string): Uint8Array {
   // No escape is shorter than its value.
   const bytes = Buffer.alloc(Buffer.byteLength(word));
-  let [read, written] = [0, 0];
+  let read = 0;
+  let written = 0;
   for (const match of word.matchAll(ESCAPE)) {
     written += bytes.write(word.slice(read, match.index), written);
     const value = valueOfEscape(match[1]!);

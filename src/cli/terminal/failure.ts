@@ -285,7 +285,8 @@ function reasonOf({ text }: ClientError): string {
 }
 
 function refusalReport(error: ClientError, action: Action): Report {
-  const [details, why] = [refusalDetails(error), reasonOf(error)];
+  const details = refusalDetails(error);
+  const why = reasonOf(error);
   const isApplied = error.outcome === 'applied';
   if (action.kind === 'write' && (isApplied || error.outcome === 'unknown')) {
     const effect = isApplied ? '' : ' It is UNKNOWN whether this write was applied.';

@@ -143,7 +143,8 @@ describe('a cluster of the first release, whose entries know addresses and no re
   const former = (addresses: object) => new TextEncoder().encode(JSON.stringify(addresses));
 
   test('gets one identity, and its replicas one birth each, on every member', () => {
-    const [one, other] = [new AddressBook(5), new AddressBook(5)];
+    const one = new AddressBook(5);
+    const other = new AddressBook(5);
     one.restore({ index: 0, config: voters(1, 2, 3), data: NO_DATA });
     other.restore({ index: 0, config: voters(1, 2), data: NO_DATA });
     other.append({ index: 9, config: voters(1, 2, 3), data: former({ 3: 'c:1' }) });

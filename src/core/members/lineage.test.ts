@@ -23,6 +23,7 @@ test.each([
   ['a copy of three of five', 'abcde', 'ABCde', false],
   ['that copy, after the original has shrunk', 'cde', 'ABCde', false],
 ])('%s: %s and %s are one deployment: %s', (_, first, second, isSame) => {
-  const [a, b] = [voters(first), voters(second)];
+  const a = voters(first);
+  const b = voters(second);
   expect([isSameDeployment(a, b), isSameDeployment(b, a)]).toEqual([isSame, isSame]);
 });

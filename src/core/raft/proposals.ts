@@ -20,7 +20,9 @@ export function propose(core: Core, input: ProposeInput): void {
     core.refuse(batch, 'noLeader');
   } else {
     // Never retransmit: the reply may be lost although the entry was committed.
-    const [from, to, term] = [core.id, core.leader, core.currentTerm];
+    const from = core.id;
+    const to = core.leader;
+    const term = core.currentTerm;
     core.send({ kind: 'forward', from, to, term, batch, proposals });
   }
 }
@@ -98,6 +100,7 @@ function answerOwn(core: Core, batch: number, outcome: ChangeOutcome): void {
 function sendReceipt(core: Core, to: NodeId, batch: number, outcome: ChangeOutcome): void {
   const first: LogId = outcome.ok ? outcome.first : ORIGIN;
   const refused = outcome.ok ? null : outcome.reason;
-  const [from, term] = [core.id, core.currentTerm];
+  const from = core.id;
+  const term = core.currentTerm;
   core.send({ kind: 'forwardReceipt', from, to, term, batch, first, refusal: refused });
 }

@@ -51,10 +51,8 @@ function pod(addresses: string[], listening: string[] = [], family?: 4 | 6) {
   return { time, pick: (v4: string[], v6: string[]) => choice.pick({ 4: v4, 6: v6 }) };
 }
 
-const [V4, V6] = [
-  ['10.0.0.1', '10.0.0.2'],
-  ['fd00::1', 'fd00::2'],
-];
+const V4 = ['10.0.0.1', '10.0.0.2'];
+const V6 = ['fd00::1', 'fd00::2'];
 const DUAL = ['10.0.0.1', 'fd00::1'];
 
 test('a dual-stack pod uses IPv4 whichever record comes first, and stays with it', async () => {

@@ -20,7 +20,8 @@ export function readValues(bytes: Buffer): DerValue[] {
     const start = at + 2 + lengthBytes;
     const end = start + (first < 0x80 ? first : bytes.readUIntBE(at + 2, lengthBytes));
     if (end > bytes.length) throw new Error('a value is cut short');
-    const [content, encoded] = [bytes.subarray(start, end), bytes.subarray(at, end)];
+    const content = bytes.subarray(start, end);
+    const encoded = bytes.subarray(at, end);
     values.push({ tag: bytes[at]!, content, encoded });
     at = end;
   }

@@ -88,7 +88,8 @@ function addressBytes(address: string): Buffer {
   // The URL parser normalizes the address to hex groups, without an IPv4 part. `::` stands for groups of zeros.
   const [head = '', tail] = new URL(`http://[${address}]`).hostname.slice(1, -1).split('::');
   const groups = (text: string) => (text === '' ? [] : text.split(':'));
-  const [before, after] = [groups(head), groups(tail ?? '')];
+  const before = groups(head);
+  const after = groups(tail ?? '');
   const zeros = Array.from({ length: 8 - before.length - after.length }, () => '0');
   const hex = [...before, ...zeros, ...after].map(group => group.padStart(4, '0')).join('');
   return Buffer.from(hex, 'hex');

@@ -42,7 +42,8 @@ class Bench {
 describe('MemoryNetwork', () => {
   test('nothing moves before the scheduler runs it, and one turn is one delivery', async () => {
     const bench = new Bench();
-    const [a, b] = [await bench.start(1), await bench.start(2)];
+    const a = await bench.start(1);
+    const b = await bench.start(2);
     bench.settle();
     a.send(heartbeat(1, 2, 1), heartbeat(1, 2, 2));
     a.send(heartbeat(1, 2, 3));
@@ -54,7 +55,8 @@ describe('MemoryNetwork', () => {
 
   test('what waits when the link is cut is lost and counted', async () => {
     const bench = new Bench();
-    const [a, b] = [await bench.start(1), await bench.start(2)];
+    const a = await bench.start(1);
+    const b = await bench.start(2);
     bench.settle();
     a.send(heartbeat(1, 2, 1), heartbeat(1, 2, 2));
     bench.network.cut(1, 2);
@@ -67,7 +69,9 @@ describe('MemoryNetwork', () => {
 
   test('isolate() cuts a node off from all others, which still reach each other', async () => {
     const bench = new Bench();
-    const [a, b, c] = [await bench.start(1), await bench.start(2), await bench.start(3)];
+    const a = await bench.start(1);
+    const b = await bench.start(2);
+    const c = await bench.start(3);
     bench.network.isolate(3);
     a.send(heartbeat(1, 2, 1), heartbeat(1, 3, 2));
     c.send(heartbeat(3, 1, 3));
@@ -87,7 +91,8 @@ describe('MemoryNetwork', () => {
 
   test('through the codec, a message that cannot be encoded is dropped with an event', async () => {
     const bench = new Bench({ encode: true });
-    const [a, b] = [await bench.start(1), await bench.start(2)];
+    const a = await bench.start(1);
+    const b = await bench.start(2);
     bench.settle();
     a.send(append(1, 2, 1, [command(1, 4), command(7, 4)]), heartbeat(1, 2, 2));
     bench.settle();

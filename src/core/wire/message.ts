@@ -227,12 +227,14 @@ function decodeMessage(r: ByteReader, version: number): Message {
     case CODE.voteRequest: {
       const flags = decodeFlags(r);
       const last = decodeLogId(r);
-      const [preVote, transfer] = [(flags & 1) !== 0, (flags & 2) !== 0];
+      const preVote = (flags & 1) !== 0;
+      const transfer = (flags & 2) !== 0;
       return { kind: 'voteRequest', from, to, term, preVote, transfer, last };
     }
     case CODE.voteReply: {
       const flags = decodeFlags(r);
-      const [preVote, granted] = [(flags & 1) !== 0, (flags & 2) !== 0];
+      const preVote = (flags & 1) !== 0;
+      const granted = (flags & 2) !== 0;
       return { kind: 'voteReply', from, to, term, preVote, granted };
     }
     case CODE.timeoutNow:

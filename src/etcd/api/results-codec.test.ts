@@ -102,7 +102,8 @@ describe('results with stored KeyValues read back as responses', () => {
   });
 
   test('one event record serves several watchers', () => {
-    const [encodedKv, encodedPrevKv] = [encoded[1]!, encoded[0]!];
+    const encodedKv = encoded[1]!;
+    const encodedPrevKv = encoded[0]!;
     const record = encodeEventRecord({ type: 1, encodedKv, encodedPrevKv });
     const first = encodeEventRecord({ type: 0, encodedKv, encodedPrevKv: null });
     for (const watchId of [0, 5, 70_000]) {

@@ -139,7 +139,8 @@ describe('requests and answers', () => {
       (status: number): Handle =>
       call =>
         call.respond(toBytes(encodeHealthCheckResponse, { status }));
-    const [good, bad] = [await serve({ [path]: state(1) }), await serve({ [path]: state(2) })];
+    const good = await serve({ [path]: state(1) });
+    const bad = await serve({ [path]: state(2) });
     const client = clientOf(good, bad);
     expect(await client.health({ endpoint: `http://${good}` })).toBe(true);
     expect(await client.health({ endpoint: bad })).toBe(false);

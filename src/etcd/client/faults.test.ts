@@ -29,7 +29,8 @@ import { hedge } from './rpc/hedged-read.ts';
 
 afterEach(closeAll);
 
-const [PUT, RANGE] = [methods.kv.put.path, methods.kv.range.path];
+const PUT = methods.kv.put.path;
+const RANGE = methods.kv.range.path;
 const answer: Handle = call => call.respond(new Uint8Array(0));
 
 test("a caller's bytes are not changed, and may be changed once the call is made", async () => {

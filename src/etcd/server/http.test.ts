@@ -9,7 +9,9 @@ let answers: number[];
 let handle: (path: string) => HttpExchange;
 
 beforeEach(() => {
-  [hasTime, waiting, answers] = [true, [], []];
+  hasTime = true;
+  waiting = [];
+  answers = [];
   const work = {
     hasTimeFor: () => hasTime,
     enqueue: (_: object, run: () => void) => waiting.push(run),

@@ -47,7 +47,8 @@ test('a request has to be whole in time, however it drips', () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   try {
     const http = httpSockets(() => {}, new HeldBytes(1e9));
-    const [silent, dripping] = [new PassThrough(), new PassThrough()];
+    const silent = new PassThrough();
+    const dripping = new PassThrough();
     for (const socket of [silent, dripping]) http.accept(socket);
     dripping.write('GET /version HTTP/1.1\r\nX: ');
     for (let second = 0; second < 9; second++) {

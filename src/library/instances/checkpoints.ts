@@ -391,7 +391,8 @@ export class Checkpoints {
     save: (checkpoint: InstanceCheckpoint, signal: AbortSignal) => Promise<unknown>,
   ): Promise<boolean> {
     const { clock, service } = this.#host;
-    const [from, time] = [clock.now(), Math.floor(wallOf(clock))];
+    const from = clock.now();
+    const time = Math.floor(wallOf(clock));
     const limit = this.#limit();
     let length = 0;
     try {

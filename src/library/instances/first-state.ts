@@ -68,7 +68,10 @@ export class FirstState {
         (await loadState(journal, needsImage => checkpoints.read(needsImage), ownIndex));
       const isReadable = journal?.isAvailable === true;
       if (!isReadable && needsJournal()) throw new Error(JOURNAL_UNREADABLE);
-      if (load === this.#loads) [this.#loaded, this.#wasOrderly] = [loaded, !needsJournal()];
+      if (load === this.#loads) {
+        this.#wasOrderly = !needsJournal();
+        this.#loaded = loaded;
+      }
       const hasJournal =
         isReadable && (writesJournal || loaded.entries.length > 0 || needsJournal());
       return { found: loaded.info, problem: null, hasJournal };

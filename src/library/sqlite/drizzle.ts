@@ -103,7 +103,8 @@ export async function migrate(
 ): Promise<void> {
   if (db?.$client === undefined) throw invalid('migrate() needs what drizzle(node) returns.');
   const { migrationsTable = '__drizzle_migrations', holdMs = LONG_HOLD_MS } = config;
-  const [client, migrations] = [clientOf(db.$client), readMigrationFiles(config)];
+  const client = clientOf(db.$client);
+  const migrations = readMigrationFiles(config);
   const decoded = decoderFor(config.migrationsFolder, migrations);
   const pendingIn = async (source: SqlClient) =>
     (await pendingMigrations(source, migrationsTable, migrations)).map(decoded);

@@ -118,7 +118,8 @@ export function backupDirectory(path: string): DirectoryStore {
 export async function probeHardLinks(store: CheckpointStore): Promise<void> {
   const dir = DIRECTORIES.get(store.save);
   if (dir === undefined) return;
-  const [file, link] = [join(dir, temporaryName()), join(dir, temporaryName())];
+  const file = join(dir, temporaryName());
+  const link = join(dir, temporaryName());
   await writeFile(file, '', { flag: 'wx', mode: 0o600 });
   try {
     await hardLink(file, link);

@@ -150,7 +150,8 @@ export class Bucket implements BackupFiles {
 
   /** Holds one part in memory. The object appears only if `content` ends without an error. */
   async write(name: string, content: AsyncIterable<Uint8Array>): Promise<void> {
-    const [client, object] = [this.#client, this.#object(name)];
+    const client = this.#client;
+    const object = this.#object(name);
     const send = <T>(request: Send<T>, ms?: number) => this.#request('write', name, request, ms);
     const parts: CompletedPart[] = [];
     let uploadId: string | undefined;

@@ -56,10 +56,8 @@ export async function appendJournal(
       ? sequencesOf(await readdir(folder)).every(other => other === 1)
       : exists(folder, sequence - 1);
   if (!(await follows())) return false;
-  const [name, temporary] = [
-    join(folder, nameOf(sequence)),
-    `${nameOf(sequence)}.${randomBytes(8).toString('hex')}.tmp`,
-  ];
+  const name = join(folder, nameOf(sequence));
+  const temporary = `${nameOf(sequence)}.${randomBytes(8).toString('hex')}.tmp`;
   const isLinked = await writeAtomically(
     systemHost,
     folder,

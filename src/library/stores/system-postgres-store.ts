@@ -224,7 +224,8 @@ class Tables {
     checkLease(lease);
     const { revision } = lease;
     const table = `${this.#prefix}kontiki_leases`;
-    const [service, value] = [literal(this.#service), literal(lease.value)];
+    const service = literal(this.#service);
+    const value = literal(lease.value);
     const sql =
       revision === 1
         ? `INSERT INTO ${table} VALUES (${service}, 1, ${value}) ON CONFLICT DO NOTHING`

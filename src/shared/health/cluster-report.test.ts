@@ -66,11 +66,9 @@ describe('the cluster report', () => {
   });
 
   test('a clock that is far off is named by every member, and of two clocks both are', () => {
-    const [a, b, c] = [
-      status(1, { time: 0 }),
-      status(2, { time: 20_000 }),
-      status(3, { time: 3_600_000 }),
-    ];
+    const a = status(1, { time: 0 });
+    const b = status(2, { time: 20_000 });
+    const c = status(3, { time: 3_600_000 });
     for (const statuses of [
       [a, b, c],
       [c, a, b],

@@ -107,7 +107,8 @@ export function mutate<In, Out>(
   const changed = [...history];
   switch (mutation) {
     case 'swap': {
-      const [a, b] = [pick(reads), pick(reads)];
+      const a = pick(reads);
+      const b = pick(reads);
       if (a === undefined || b === undefined || a === b) return undefined;
       changed[a] = { ...history[a]!, output: history[b]!.output };
       changed[b] = { ...history[b]!, output: history[a]!.output };

@@ -150,7 +150,9 @@ test('A-26: a vote within a lease that the voter may have confirmed is seen', ()
   const vote = (ticks: number, transfer = false) => {
     const f = new Forger();
     const voter = f.shadow.node(2);
-    [voter.leaseTicks, voter.ticksSinceLeader, voter.term] = [10, ticks, 2];
+    voter.leaseTicks = 10;
+    voter.ticksSinceLeader = ticks;
+    voter.term = 2;
     const request = { ...REQUEST, from: 3, to: 2, term: 2, transfer };
     f.step(2, { term: 2 }, { votedFor: 3 }, receive(request));
     return f.judge.violation?.message ?? '';

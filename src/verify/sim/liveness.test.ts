@@ -19,7 +19,8 @@ test.each([
   async (more, broken) => {
     const plan = { nodes: 1, durationMs: 100, tickMs: 20, electionTicks: 6, classes: [] };
     const { violation } = await simulateWorkload({ seed: 1, plan }, parts => {
-      let [world, since]: [Surroundings['world'] | null, number | null] = [null, null];
+      let world: Surroundings['world'] | null = null;
+      let since: number | null = null;
       return Object.assign(workloadFor('core')(parts), {
         begin: (surroundings: Surroundings) => void (world = surroundings.world),
         caughtUp: () => world!.nowMs - (since ??= world!.nowMs) >= 40_000,

@@ -95,7 +95,10 @@ class Simulation {
     this.#judge = new Judge(this.#world, options.properties ?? null);
     this.#shadow = new Shadow(this.#judge);
     this.#applied = new AppliedTable(this.#judge);
-    const [world, judge, shadow, applied] = [this.#world, this.#judge, this.#shadow, this.#applied];
+    const world = this.#world;
+    const judge = this.#judge;
+    const shadow = this.#shadow;
+    const applied = this.#applied;
     this.#trace = new TraceRing(options.traceMax ?? TRACE_MAX);
     this.#network = this.#createNetwork();
     if (options.onTrace !== undefined) this.#network.departures = new WeakMap();
@@ -143,7 +146,9 @@ class Simulation {
 
   async #phases(): Promise<void> {
     const { seed } = this.#options;
-    const [world, plan, cluster] = [this.#world, this.#plan, this.#cluster];
+    const world = this.#world;
+    const plan = this.#plan;
+    const cluster = this.#cluster;
     const schedule = plan.singleFault ? [] : drawSchedule(seed, plan);
     this.#workload.begin?.({ world, seed, plan, cluster, network: this.#network });
     for (const member of cluster.members) cluster.start(member);
@@ -218,7 +223,9 @@ class Simulation {
 
   #createNetwork(): SimNetwork {
     const { seed } = this.#options;
-    const [plan, judge, shadow] = [this.#plan, this.#judge, this.#shadow];
+    const plan = this.#plan;
+    const judge = this.#judge;
+    const shadow = this.#shadow;
     const mood = {
       delayUs: plan.delayMs * 1000,
       bytesPerMs: plan.bytesPerMs,

@@ -143,7 +143,8 @@ class Run {
     const flushed = replica.index;
     await replica.machine.flush();
     for (let left = this.#below(3); left > 0; left--) await this.#applyBatch(replica);
-    const [copy, committed] = [this.#newDirectory(), replica.index];
+    const copy = this.#newDirectory();
+    const committed = replica.index;
     const crash = () => cpSync(replica.directory, copy, { recursive: true });
     if (this.#below(2) === 0) await this.#applyBatch(replica, crash);
     else crash();
@@ -219,10 +220,8 @@ class Run {
 
   #compare({ machine, index }: Replica, after: string): void {
     if (index === 0) return;
-    const [state, expected] = [
-      structuredClone(this.#subject.read(machine)),
-      this.#log[index - 1]!.state,
-    ];
+    const state = structuredClone(this.#subject.read(machine));
+    const expected = this.#log[index - 1]!.state;
     if (isDeepStrictEqual(state, expected)) return;
     throw new Error(
       `after ${after} the records are those of entry ${index}, but the state is ${show(state)} instead of ${show(expected)}.`,

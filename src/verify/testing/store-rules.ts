@@ -188,7 +188,8 @@ export async function rejects(what: string, call: Promise<unknown>): Promise<voi
 }
 
 export function same(what: string, actual: unknown, expected: unknown): void {
-  const [found, wanted] = [textOf(actual), textOf(expected)];
+  const found = textOf(actual);
+  const wanted = textOf(expected);
   if (found === wanted) return;
   const short = (text: string): string =>
     text.length > 100 ? `${text.slice(0, 100)}… (${text.length} characters)` : text;

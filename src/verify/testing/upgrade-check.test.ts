@@ -50,7 +50,8 @@ test('a command of the new version is applied only once the upgrade is over', as
       return 'refunded';
     }
   }
-  const [from, to] = [() => new Ledger(), () => new Refunds()];
+  const from = () => new Ledger();
+  const to = () => new Refunds();
   await checkUpgrade({ from, to, command: random => command(random) - 20 }, { seeds: 2 });
   expect(refunds).toBeGreaterThan(0);
 });
@@ -79,7 +80,8 @@ test('a machine whose restoreParts() awaits a file is checked by checkUpgrade(),
 });
 
 test('swapped versions and missing functions are refused', async () => {
-  const [from, to] = [() => new SameShape(), () => new Ledger()];
+  const from = () => new SameShape();
+  const to = () => new Ledger();
   await expect(checkUpgrade({ from, to, command })).rejects.toThrow('lower commandVersion');
   await expect(checkUpgrade({ from, to } as never)).rejects.toThrow('command must be a function');
 });

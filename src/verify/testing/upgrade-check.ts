@@ -182,7 +182,8 @@ class UpgradeRun {
     const answers = this.#replicas.map(replica => this.#answer(replica, entry));
     const odd = answers.findIndex(answer => !isDeepStrictEqual(answer, answers[0]));
     if (odd < 0) return;
-    const [first, other] = [this.#replicas[0]!, this.#replicas[odd]!];
+    const first = this.#replicas[0]!;
+    const other = this.#replicas[odd]!;
     throw new Error(
       `${other.name} answers ${show(command)} with ${show(answers[odd])}, but ${first.name} with ${show(answers[0])}.\n${other.advice}`,
     );
@@ -202,7 +203,8 @@ class UpgradeRun {
   #compareState(replica: Replica): void {
     const reference = this.#references[replica.version];
     if (replica === reference) return;
-    const [state, expected] = [this.#stateOf(replica), this.#stateOf(reference)];
+    const state = this.#stateOf(replica);
+    const expected = this.#stateOf(reference);
     if (isDeepStrictEqual(state, expected)) return;
     throw new Error(
       `after ${this.#index} commands, ${replica.name} has the state ${show(state)}, but should have ${show(expected)}.\n${replica.advice}`,

@@ -80,7 +80,8 @@ describe.runIf(hasOpenssl())('a server takes writes with the settings of', () =>
 });
 
 test('a socket file, two peer URLs and a log elsewhere are used, also after a kill', async () => {
-  const [socketPath, walDir] = [join(root, 's'), join(root, 'wal')];
+  const socketPath = join(root, 's');
+  const walDir = join(root, 'wal');
   const flags = [
     '--data-dir=/var/data',
     '--listen-peer-urls=http://127.0.0.1:2380,http://127.0.0.1:2381',

@@ -20,7 +20,8 @@ test('a watch with hasleader is refused only after an election timeout without a
   timeout: 120_000,
 }, async () => {
   await using cluster = await ProcessCluster.start({ flags: ['--election-timeout=4000'] });
-  const [leader, survivor] = [await cluster.leader(), await cluster.follower()];
+  const leader = await cluster.leader();
+  const survivor = await cluster.follower();
   const watch = () => firstAnswerOfWatch(cluster.member(survivor).clientUrl);
   // Without the third member, the time without a leader lasts.
   await cluster.kill(3 - leader - survivor);

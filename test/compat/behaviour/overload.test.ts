@@ -56,7 +56,8 @@ describe.runIf(hasSqlite())('an overloaded node', { timeout: 60_000 }, () => {
       for (let i = 0; i < 3; i++) await read();
       clock.skip(50);
     };
-    const [from, answers] = [clock.now(), [] as Promise<string>[]];
+    const from = clock.now();
+    const answers = [] as Promise<string>[];
     const arrivals = async () => {
       for (let dueAt = from; dueAt < from + 30_000; dueAt += 25) {
         if (dueAt > clock.now()) await wait(dueAt - clock.now());

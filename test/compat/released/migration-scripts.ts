@@ -57,7 +57,8 @@ function swap(table: string, columns: string, rows: string): string[] {
 }
 
 function changeOf(r: Prng): string[] {
-  const [id, other] = [1 + r.below(4), 1 + r.below(5)];
+  const id = 1 + r.below(4);
+  const other = 1 + r.below(5);
   const seed = `INSERT OR ${r.pick(['IGNORE', 'REPLACE'])} INTO rights SELECT 'r' || id, id FROM roles`;
   return r.pick([
     [`DELETE FROM roles WHERE id = ${id}`],

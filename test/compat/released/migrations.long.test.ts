@@ -53,7 +53,8 @@ test.runIf(hasSqlite() && hasHistory()).each(seedsIn(process.env['KONTIKI_SEED']
     const runners = await Promise.all([open(), open('be93170'), open('30784ae')]);
     let rightBefore = 0;
     for (let i = 0; i < SCRIPTS_PER_SEED; i++) {
-      const [migration, route] = [migrationOf(random), random.pick(ROUTES)];
+      const migration = migrationOf(random);
+      const route = random.pick(ROUTES);
       const plain = runOnSqlite(migration);
       if (plain.state === null) continue;
       const [now, ...released] = await Promise.all(runners.map(run => run(migration, route)));

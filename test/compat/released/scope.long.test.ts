@@ -18,7 +18,8 @@ test.runIf(hasHistory())(
   async () => {
     const directory = temporaryDirectory();
     onTestFinished(() => removeDirectory(directory));
-    const [secret, password] = [join(directory, 'secret'), join(directory, 'password')];
+    const secret = join(directory, 'secret');
+    const password = join(directory, 'password');
     writeFileSync(secret, 'the secret of all members');
     writeFileSync(password, 'secret\n');
     const flags = [`--peer-secret-file=${secret}`, '--auto-members', '--bcrypt-cost=4'];

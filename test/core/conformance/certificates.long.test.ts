@@ -258,7 +258,8 @@ describe.skipIf(!hasOpenssl())('certificates', () => {
     ['indentation', pem => pem.replace(/^/gm, '  ')],
   ])('files with %s are read', async (_, encode) => {
     const resaved = (file: string) => saved(encode(readFileSync(file, 'utf8')));
-    const [cert, key] = [resaved(member.certFile), resaved(member.keyFile)];
+    const cert = resaved(member.certFile);
+    const key = resaved(member.keyFile);
     const cacert = resaved(joined(sibling.certFile, middle.certFile));
     const crlFile = resaved(joined(lists.sibling, lists.middle));
     const connect = await listener({ certFile: cert, keyFile: key, caFile: cacert, crlFile });

@@ -132,7 +132,8 @@ export function diskConformance(name: string, create: () => Promise<Subject>): v
     });
 
     test('rename() replaces its target', async () => {
-      const [from, to] = [await disk.open('from', 'new'), await disk.open('to', 'new')];
+      const from = await disk.open('from', 'new');
+      const to = await disk.open('to', 'new');
       await from.write(0, bytes(1));
       await to.write(0, bytes(2, 2));
       await from.close();

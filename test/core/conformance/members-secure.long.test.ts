@@ -149,7 +149,8 @@ describe('a secret', () => {
   });
 
   test('that has the short name of another one in the same file is refused, for members would mix them up', () => {
-    const [old, next] = ['a secret of members 4', 'a secret of members 234'];
+    const old = 'a secret of members 4';
+    const next = 'a secret of members 234';
     expect(() => tcpTransport({ secret: `${old}\n${next}` })).toThrow(/can't distinguish/);
     expect(() => tcpTransport({ secret: `${old}\n${old}` })).not.toThrow();
   });

@@ -73,13 +73,15 @@ test('a file with nothing but a # line still works, with a warning', () => {
 });
 
 test('the comment is no secret between members of this release', async () => {
-  const [one, two] = [await member(commented), await member(commented)];
+  const one = await member(commented);
+  const two = await member(commented);
   expect(await one.reaches(two)).toBe(true);
   expect(await (await member(guessed)).reaches(one)).toBe(false);
 });
 
 test('the comment is accepted while a peer runs an earlier release', async () => {
-  const [upgraded, old] = [await member(commented), await member(oldRelease)];
+  const upgraded = await member(commented);
+  const old = await member(oldRelease);
   expect(await upgraded.reaches(await oldListener())).toBe(true);
   expect(await old.reaches(upgraded)).toBe(true);
   const later = vi.spyOn(performance, 'now').mockReturnValue(performance.now() + 61_000);
@@ -88,14 +90,16 @@ test('the comment is accepted while a peer runs an earlier release', async () =>
 });
 
 test('members that share only the comment form no new cluster', async () => {
-  const [one, two] = [await member(commented, false), await member(different, false)];
+  const one = await member(commented, false);
+  const two = await member(different, false);
   for (const _ of [1, 2]) {
     expect([await one.reaches(two), await two.reaches(one)]).toEqual([false, false]);
   }
 });
 
 test('an existing cluster that shares only the comment keeps working, with a warning', async () => {
-  const [one, two] = [await member(commented), await member(different)];
+  const one = await member(commented);
+  const two = await member(different);
   expect([await one.reaches(two), await two.reaches(one)]).toEqual([false, false]);
   expect([await one.reaches(two), await two.reaches(one)]).toEqual([true, true]);
   expect(one.log.join()).toContain('protected only by a comment line');
@@ -103,7 +107,8 @@ test('an existing cluster that shares only the comment keeps working, with a war
 
 test('a peer that has proven the secret can not downgrade the link to the comment', async () => {
   const changing = { ...commented };
-  const [one, two] = [await member(commented), await member(changing)];
+  const one = await member(commented);
+  const two = await member(changing);
   expect(await one.reaches(two)).toBe(true);
   Object.assign(changing, guessed);
   expect([await one.reaches(two), await one.reaches(two)]).toEqual([false, false]);

@@ -101,7 +101,8 @@ async function pair(secrets: (string | null)[] = ['one', 'one'], plan = PLAN) {
     void transport.start(member);
     return Object.assign(member, { process, transport });
   };
-  const [a, b] = [start(1), start(2)];
+  const a = start(1);
+  const b = start(2);
   const probe = async () => {
     const answer = new Promise<Answer>(resolve => a.transport.ask(addressOf(2), resolve));
     await pass();

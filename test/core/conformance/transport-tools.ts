@@ -86,7 +86,8 @@ export class RawEnd {
   }
 
   static dial(address: string): RawEnd {
-    const [host, port] = [address.split(':')[0]!, Number(address.split(':')[1])];
+    const host = address.split(':')[0]!;
+    const port = Number(address.split(':')[1]);
     return new RawEnd(net.connect({ host, port }));
   }
 

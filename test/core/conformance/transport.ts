@@ -175,7 +175,8 @@ export function transportConformance(
     }
 
     async function pair(): Promise<[Member, Member]> {
-      const [a, b] = [await start(1), await start(2)];
+      const a = await start(1);
+      const b = await start(2);
       await connected(a, b);
       return [a, b];
     }
@@ -196,7 +197,9 @@ export function transportConformance(
     });
 
     test('one send reaches each peer named in it', async () => {
-      const [a, b, c] = [await start(1), await start(2), await start(3)];
+      const a = await start(1);
+      const b = await start(2);
+      const c = await start(3);
       await connected(a, b, c);
       a.send(heartbeat(1, 2, 1), heartbeat(1, 3, 2), heartbeat(1, 2, 3));
       await b.until(() => b.received.length === 2);
@@ -351,7 +354,8 @@ export function transportConformance(
     });
 
     test('a node of another cluster is refused, and the problem names both clusters', async () => {
-      const [a, b] = [await start(1), await start(2, 99)];
+      const a = await start(1);
+      const b = await start(2, 99);
       introduce(b, 1);
       introduce(a, 2);
       await a.until(() => a.link(2).state === 'refused' && a.logged('PEER_REFUSED'));
@@ -363,7 +367,8 @@ export function transportConformance(
     });
 
     test('a node that is not known as a peer is refused until it is', async () => {
-      const [a, b] = [await start(1), await start(2)];
+      const a = await start(1);
+      const b = await start(2);
       introduce(a, 2);
       await a.until(() => a.link(2).state === 'refused' && a.logged('PEER_REFUSED'));
       assert.match(a.link(2).problem ?? '', /node 2 does not know node 1/);
@@ -372,7 +377,8 @@ export function transportConformance(
     });
 
     test('an address where another node of the cluster lives is refused', async () => {
-      const [a, b] = [await start(1), await start(2)];
+      const a = await start(1);
+      const b = await start(2);
       introduce(b, 1);
       a.transport.setPeers([{ id: 3, address: harness.address(2) }]);
       await a.until(() => a.link(3).state === 'refused');

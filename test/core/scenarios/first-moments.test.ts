@@ -68,7 +68,8 @@ test('two members that have swapped places find each other', async () => {
   await cluster.run(cluster.node(1).propose(1));
   await cluster.close();
   // As servers with each other's disks: each knows its own address, and nothing new of the other's.
-  const [two, three] = [cluster.address(2), cluster.address(3)];
+  const two = cluster.address(2);
+  const three = cluster.address(3);
   await cluster.start(1, { with: [1], options: { electionMs: 3000 } });
   await cluster.start(2, { with: [2], address: three });
   await cluster.start(3, { with: [3], address: two });

@@ -120,11 +120,9 @@ describe('Liveness', () => {
     const lab = await kontikiLab({ servers: 5 }).open();
     await lab.agree(5);
     const leader = await lab.leader();
-    const [term, calls, { last }] = [
-      await lab.commonTerm(),
-      lab.network.requests,
-      lab.server(leader).raft,
-    ];
+    const term = await lab.commonTerm();
+    const calls = lab.network.requests;
+    const { last } = lab.server(leader).raft;
     const writes = lab.server(leader).disk.operations;
     await lab.sleep(60_000);
     expect(await lab.commonTerm()).toBe(term);

@@ -26,7 +26,8 @@ test('remove() resolves when the others stop right after the commit', async () =
 
 test('a node whose removal is not confirmed says so, and the others are healthy once it is stopped', async () => {
   const { cluster, leader, followers } = await founded(1, 2, 3);
-  const [removed, others] = [followers[0]!, [followers[1]!.id, leader.id]];
+  const removed = followers[0]!;
+  const others = [followers[1]!.id, leader.id];
   const removal = removed.members.remove(removed.id);
   await cluster.clock.advance(100);
   await cluster.stop(...others);

@@ -41,7 +41,8 @@ async function startWithAdmins() {
 
 test('a JWT outlasts changes of users and roles except for keys, and never its rights or its password', async () => {
   const { signIn } = await startWithAdmins();
-  const [root, admin] = [await signIn('root'), await signIn('admin')];
+  const root = await signIn('root');
+  const admin = await signIn('admin');
 
   for (const [route, request] of Object.entries({
     'auth/user/add': { name: 'app', password: 'x' },
@@ -87,7 +88,8 @@ test('a restore does not revive the JWT of an earlier password', { timeout: 30_0
 });
 
 test('clusters with the same key and users accept the same JWT', { timeout: 30_000 }, async () => {
-  const [a, b] = [await startWithAdmins(), await startWithAdmins()];
+  const a = await startWithAdmins();
+  const b = await startWithAdmins();
   const root = { name: 'root', password: 'p' };
   const { token } = await a.server.post<{ token: string }>('auth/authenticate', root);
   expect(await b.server.post('auth/user/list', {}, token)).toHaveProperty('users');

@@ -14,7 +14,8 @@ vi.setConfig({ testTimeout: 120_000 });
 
 const PATIENT = { timeout: 20_000, interval: 100 };
 const QUICK = ['--bcrypt-cost=4', '--heartbeat-interval=20', '--election-timeout=200'];
-const [ROOT, key] = ['--user=root:secret', b64('k')];
+const ROOT = '--user=root:secret';
+const key = b64('k');
 const KONTIKI = (await serverCommand()).slice(0, 2);
 /** Since etcd 3.6 only etcdutl restores. */
 const ETCDUTL = spawnSync('etcdutl', ['version']).error === undefined ? 'etcdutl' : 'etcdctl';
@@ -79,11 +80,9 @@ test.runIf(hasEtcdctl())(
       size: 2,
       flags: ['--quota-backend-bytes=3000000'],
     });
-    const [door, ctl, value] = [
-      doorOf(cluster),
-      new Etcdctl(cluster.endpoints[1]!),
-      b64('v'.repeat(500_000)),
-    ];
+    const door = doorOf(cluster);
+    const ctl = new Etcdctl(cluster.endpoints[1]!);
+    const value = b64('v'.repeat(500_000));
     await expect
       .poll(() => ask(door, 'kv/put', { key, value }), PATIENT)
       .toMatchObject({ code: 8 });
@@ -131,7 +130,8 @@ test.runIf(hasEtcdctl()).each([
 
 test('names and passwords have bounds, and a user without a password has no sign-in', async () => {
   await using cluster = await ProcessCluster.start({ size: 1, flags: QUICK });
-  const [door, name] = [doorOf(cluster), 'n'.repeat(1024)];
+  const door = doorOf(cluster);
+  const name = 'n'.repeat(1024);
   for (const user of [name, 'root', '__proto__']) await addUser(door, user);
   expect((await ask(door, 'auth/user/add', { name: `${name}n` })).message).toContain('1024 bytes');
   expect(

@@ -19,7 +19,9 @@ async function pair(proof: MemberProof, scopes: readonly string[], hasMoved: boo
   const peers = [1, 2].map(id => ({ id, birth: id, address: addresses[id - 1]! }));
   const members = [peers[0]!, { ...peers[1]!, address: addresses[hasMoved ? 2 : 1]! }];
   const nodes = peers.map(async ({ id, address }, i) => {
-    const [log, met, connected] = [vi.fn(), vi.fn(), vi.fn()];
+    const log = vi.fn();
+    const met = vi.fn();
+    const connected = vi.fn();
     const kind = tcpTransport({ ...proof, ...(scopes[i] && { scope: scopes[i] }) });
     const transport = kind.create({ clusterId: 1, nodeId: id, address, log });
     onTestFinished(() => transport.close());

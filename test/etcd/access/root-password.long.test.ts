@@ -122,7 +122,8 @@ test.each([
   await server.kill();
   await server.start();
   await until('the token is accepted', () => server.post('kv/put', KEY, token));
-  const [backup, data] = [join(directory, `${kind}.db`), `--data-dir=${server.dataDir}`];
+  const backup = join(directory, `${kind}.db`);
+  const data = `--data-dir=${server.dataDir}`;
   await kontiki('snapshot', 'save', backup, `--endpoints=${server.url}`, '--user=root:secret');
   await other.kill();
   const recover = () => kontiki('recover', data, '--accept-data-loss');

@@ -22,19 +22,21 @@ import { clientOptions, TlsCluster } from '../../support/tls-cluster.ts';
 vi.setConfig({ testTimeout: 120_000, hookTimeout: 120_000 });
 
 const APP = { key: b64('app/'), range_end: b64('app0') };
-const [key, foreign] = [b64('app/k'), b64('other')];
+const key = b64('app/k');
+const foreign = b64('other');
 /** Leases with a key of app/, with a foreign key behind one of app/, and without keys. */
-const [OWN, FOREIGN, LINE] = [1, 2, 3];
+const OWN = 1;
+const FOREIGN = 2;
+const LINE = 3;
 const leader = { name: b64('app/e'), key: b64('app/e/9'), rev: 1 };
 
 /** Of app/: `owner` reads and writes, `reader` and `writer` do one of it, `guest` neither. */
 const USERS = ['root', 'owner', 'reader', 'writer', 'guest'];
 const ALL = [...USERS, 'nobody'];
-const [ROOT, BOTH] = [['root'], ['root', 'owner']];
-const [READ, WRITE] = [
-  [...BOTH, 'reader'],
-  [...BOTH, 'writer'],
-];
+const ROOT = ['root'];
+const BOTH = ['root', 'owner'];
+const READ = [...BOTH, 'reader'];
+const WRITE = [...BOTH, 'writer'];
 const DENIED = { code: 7, message: 'etcdserver: permission denied' };
 
 const grpcOnly = (method: Method, name: string, request = name): Route => ({

@@ -47,7 +47,8 @@ async function overwritten(client: EtcdClient, revision: number): Promise<KeyVal
 
 function eventsOf(revision: number, kv: KeyValue): RevisionEvents {
   const { createRevision, modRevision, version } = kv;
-  const [key, value] = [text.decode(kv.key), text.decode(kv.value)];
+  const key = text.decode(kv.key);
+  const value = text.decode(kv.value);
   return {
     revision,
     events: [{ kind: 'put', key, value, createRevision, modRevision, version }],

@@ -61,7 +61,8 @@ async function missWrites(member: number): Promise<void> {
 }
 
 async function moveLeader(): Promise<void> {
-  const [leader, next] = [await cluster.leader(), await cluster.follower()];
+  const leader = await cluster.leader();
+  const next = await cluster.follower();
   const targetId = (await cluster.status(next)).header!.memberId;
   const client = new RawClient(cluster.member(leader).endpoint);
   const request = toBytes(encodeMoveLeaderRequest, { targetId });

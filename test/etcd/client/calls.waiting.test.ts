@@ -126,7 +126,8 @@ describe.each(SERVERS)('%s', name => {
     });
 
     test('a watch that is not read holds up no other, and misses nothing', async () => {
-      const [slow, quick] = [space.watch(prefixRange('')), space.watch('79')];
+      const slow = space.watch(prefixRange(''));
+      const quick = space.watch('79');
       await Promise.all([slow.ready, quick.ready]);
       const keys = numbers(80).map(String);
       for (const key of keys) await space.put(key, new Uint8Array(17_000));
@@ -137,11 +138,9 @@ describe.each(SERVERS)('%s', name => {
     test('a watch that is refused or compacted ends alone', async () => {
       await space.put('a', '1');
       await client.compact((await space.put('a', '2')).header!.revision);
-      const [old, empty, good] = [
-        space.watch('a', { startRevision: 1 }),
-        space.watch(keyRange('z', 'a')),
-        space.watch('a'),
-      ];
+      const old = space.watch('a', { startRevision: 1 });
+      const empty = space.watch(keyRange('z', 'a'));
+      const good = space.watch('a');
       await expect(empty.ready).rejects.toThrow('range is empty');
       await expect(old.next()).rejects.toSatisfy(isCompacted);
       await good.ready;

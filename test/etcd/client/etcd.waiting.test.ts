@@ -15,7 +15,8 @@ import { ETCD, SERVERS, startServer } from './servers.ts';
 
 function jwtFlag(directory: string): string {
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
-  const [pub, priv] = [join(directory, 'pub'), join(directory, 'priv')];
+  const pub = join(directory, 'pub');
+  const priv = join(directory, 'priv');
   writeFileSync(pub, publicKey.export({ type: 'spki', format: 'pem' }));
   writeFileSync(priv, privateKey.export({ type: 'sec1', format: 'pem' }));
   return `--auth-token=jwt,pub-key=${pub},priv-key=${priv},sign-method=ES256,ttl=2s`;

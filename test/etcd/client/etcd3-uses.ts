@@ -191,7 +191,8 @@ export const USES: Record<string, Use> = {
   },
 
   async 'users and roles'(_, client) {
-    const [user, role] = [await client.user('u').create('p'), await client.role('r').create()];
+    const user = await client.user('u').create('p');
+    const role = await client.role('r').create();
     await role.grant([
       { permission: 'Read', key: 'a' },
       { permission: 'Readwrite', range: client.range({ prefix: 'b' }) },

@@ -65,7 +65,8 @@ export function clientSetup(kind: ClientAuth, directory: string): ClientSetup {
     return { serverFlags: [...cheap, jwt], rootFlags };
   }
   const ca = new Authority(directory, 'client-ca');
-  const [server, root] = [ca.issue('server', ['127.0.0.1']), ca.issue('root')];
+  const server = ca.issue('server', ['127.0.0.1']);
+  const root = ca.issue('root');
   const own = ['--cert-file', server.certFile, '--key-file', server.keyFile];
   return {
     serverFlags: [...cheap, ...own, '--trusted-ca-file', ca.certFile, '--client-cert-auth'],

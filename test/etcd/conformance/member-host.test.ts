@@ -22,7 +22,9 @@ describe.each([
   ],
 ])('the %s host', (_, host, keyOf) => {
   test('salts a password, and compares its first 72 bytes', async () => {
-    const [passwords, call, password] = [new Passwords(host, 4), { ended: false }, 'x'.repeat(72)];
+    const passwords = new Passwords(host, 4);
+    const call = { ended: false };
+    const password = 'x'.repeat(72);
     onTestFinished(() => passwords.close());
     const hash = await passwords.hash(call, password);
     expect(await passwords.hash(call, password)).not.toEqual(hash);
@@ -36,7 +38,8 @@ describe.each([
 
   test('accepts a JWT only with its key and algorithm, and until it expires', async () => {
     const { sign, verify } = host.jwt;
-    const [claims, key] = [{ username: 'ann', revision: 2, exp: 2 ** 40 }, keyOf('one')];
+    const claims = { username: 'ann', revision: 2, exp: 2 ** 40 };
+    const key = keyOf('one');
     const token = await sign(claims, 'HS256', key);
     expect(await verify(token, 'HS256', keyOf('one'))).toEqual(claims);
     expect(await verify(token, 'HS256', keyOf('two'))).toBeNull();

@@ -31,7 +31,8 @@ test('text becomes the same bytes, with lone surrogates and malformed base64', (
 
 test('bytes become the same text, with byte-order marks and invalid UTF-8', () => {
   for (const bytes of BYTES) {
-    const [text, base64] = [bytes.toString(), bytes.toString('base64')];
+    const text = bytes.toString();
+    const base64 = bytes.toString('base64');
     expect(textOf(bytes)).toBe(text);
     expect(keyField('key', bytes)).toEqual(isUtf8(bytes) ? { key: text } : { keyBase64: base64 });
     expect([PORTABLE_BASE64.base64Of(bytes), encodeBase64(bytes), base64UrlOf(bytes)]).toEqual([

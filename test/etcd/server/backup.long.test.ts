@@ -59,7 +59,8 @@ test.runIf(hasTools)(
     expect(await storeDigest(ours.endpoints[0]!, at)).toEqual(expected);
 
     await using last = await ProcessCluster.create(etcd);
-    const [etcdctl, file] = [new Etcdctl(...ours.endpoints), join(ours.directory, 'out.db')];
+    const etcdctl = new Etcdctl(...ours.endpoints);
+    const file = join(ours.directory, 'out.db');
     await etcdctl.ok(['snapshot', 'save', file]);
     expect((await etcdctl.json(['snapshot', 'status', file])).revision).toBe(expected.revision);
     await etcdctl.ok(restoreArguments(file, last));

@@ -70,7 +70,8 @@ test('a backup of 1 GB by the leader, under load, stays below 300 MB and causes 
   await fill(cluster, 1000);
   await compactLog(cluster);
   await cluster.converged(120_000);
-  const [dir, member] = [join(cluster.directory, 'backups'), cluster.member(0)];
+  const dir = join(cluster.directory, 'backups');
+  const member = cluster.member(0);
   await member.terminate();
   // A file in place of the directory holds the backup back until this member leads.
   writeFileSync(dir, '');
@@ -103,7 +104,8 @@ test('a backup of 1 GB by the leader, under load, stays below 300 MB and causes 
 test('a kill at any moment leaves the earlier backups intact', async () => {
   await using cluster = await ProcessCluster.start({ size: 1 });
   await fill(cluster, 20);
-  const [dir, member] = [join(cluster.directory, 'backups'), cluster.member(0)];
+  const dir = join(cluster.directory, 'backups');
+  const member = cluster.member(0);
   const flags = [`--backup-dir=${dir}`, '--backup-schedule=1s', '--backup-keep=2'];
   const parts = (): string[] => readdirSync(dir).filter(name => name.endsWith('.part'));
   await member.kill();
@@ -115,7 +117,8 @@ test('a kill at any moment leaves the earlier backups intact', async () => {
   );
   const tookMs = Number(/wrote a backup.*"took":"(\d+)/.exec(member.output())![1]);
   const KILLS = 20;
-  let [interrupted, leftOver] = [0, ['']];
+  let interrupted = 0;
+  let leftOver = [''];
   for (let kill = 0; kill < KILLS; kill++) {
     await until('a backup begins', () => parts().some(name => !leftOver.includes(name)), 60_000);
     await pause((1.3 * tookMs * kill) / KILLS);

@@ -69,7 +69,8 @@ async function bytesAllocatedBy(work: () => Promise<unknown>): Promise<number> {
 }
 
 test('a put is one write of the log on each member, and travels once to each follower', async () => {
-  const [write, add] = [vi.spyOn(fs, 'write'), vi.spyOn(SendBuffer.prototype, 'add')];
+  const write = vi.spyOn(fs, 'write');
+  const add = vi.spyOn(SendBuffer.prototype, 'add');
   await puts(new Uint8Array(256));
   const sent = add.mock.calls.flatMap(([message]) =>
     'entries' in message ? message.entries.map(entry => entry.data) : [],
@@ -106,7 +107,8 @@ test('a range of large values allocates nothing for them on the server', async (
   await puts(value);
   await client.getAll('keys/');
   const buffers = vi.spyOn(Buffer, 'allocUnsafeSlow');
-  const [get, ranges] = [vi.spyOn(LmdbView.prototype, 'get'), 20];
+  const get = vi.spyOn(LmdbView.prototype, 'get');
+  const ranges = 20;
   const bytes = await bytesAllocatedBy(async () => {
     for (let i = 0; i < ranges; i++) await client.getAll('keys/');
   });

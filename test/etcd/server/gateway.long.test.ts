@@ -154,7 +154,8 @@ test('a stream answers each request while its body is open', async () => {
 });
 
 test('an answer that is not read is on the account, and nothing stays of clients that have gone', async () => {
-  const [key, value] = [b64('unread'), b64('v'.repeat(1e6))];
+  const key = b64('unread');
+  const value = b64('v'.repeat(1e6));
   await must(door, 'kv/put', { key, value });
   const asking = request(`${url}/v3/kv/txn`, { method: 'POST' }).on('error', () => {});
   await once(

@@ -118,7 +118,8 @@ test(
   LIMIT,
   async () => {
     await using cluster = await ProcessCluster.create({ size: 2 });
-    const [a, b] = [cluster.member(0), cluster.member(1)];
+    const a = cluster.member(0);
+    const b = cluster.member(1);
     a.spawn(['--initial-cluster-token=mistyped']);
     await a.waitForOutput('serving clients');
     await a.terminate();
@@ -144,7 +145,8 @@ test(
   LIMIT,
   async () => {
     await using cluster = await ProcessCluster.create();
-    const [absent, joining] = [cluster.member(0), cluster.member(2)];
+    const absent = cluster.member(0);
+    const joining = cluster.member(2);
     await using peer = createServer(socket => socket.destroy());
     peer.listen(Number(new URL(absent.peerUrl).port), '127.0.0.1');
     joining.spawn(EXISTING);
@@ -158,7 +160,9 @@ test(
   LIMIT,
   async () => {
     await using cluster = await ProcessCluster.start();
-    const [a, b, added] = [cluster.member(0), cluster.member(1), cluster.member(2)];
+    const a = cluster.member(0);
+    const b = cluster.member(1);
+    const added = cluster.member(2);
     const door = { way: 'gRPC', endpoint: a.endpoint } as const;
     const ID = String((await cluster.status(2)).header!.memberId);
     await until('it is removed', () => must(door, 'cluster/member/remove', { ID }));

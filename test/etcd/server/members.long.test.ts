@@ -192,7 +192,8 @@ describe.skipIf(!installed)('etcdctl member', () => {
     timeout: 60_000,
   }, async () => {
     const cluster = await start(3);
-    const [leader, follower] = [await cluster.leader(), await cluster.follower()];
+    const leader = await cluster.leader();
+    const follower = await cluster.follower();
     const ctl = new Etcdctl(cluster.member(leader).endpoint);
     const { name } = cluster.member(follower);
     const target = (await members(ctl)).find(one => one.name === name)!.id;

@@ -25,7 +25,8 @@ test('with --peer-auto-tls a member keeps its key, and a new key gets in only by
     peerScheme: 'https',
     flags: ['--peer-auto-tls'],
   });
-  const [first, lost] = [cluster.member(0), cluster.member(2)];
+  const first = cluster.member(0);
+  const lost = cluster.member(2);
   await using client = clientOf([first.endpoint]);
   await cluster.explain(async () => {
     await lost.waitForOutput('ready to serve');
@@ -69,7 +70,8 @@ test('with --peer-auto-tls a member that is expected after a recovery says that 
     peerScheme: 'https',
     flags: ['--peer-auto-tls'],
   });
-  const [first, lost] = [cluster.member(0), cluster.member(1)];
+  const first = cluster.member(0);
+  const lost = cluster.member(1);
   await lost.waitForOutput('ready to serve');
   await cluster.killAll();
   await succeeds(
@@ -87,7 +89,8 @@ test('a first contact is remembered across a restart, and a damaged list stops t
     peerScheme: 'https',
     flags: ['--peer-auto-tls'],
   });
-  const [first, second] = [cluster.member(0), cluster.member(1)];
+  const first = cluster.member(0);
+  const second = cluster.member(1);
   const known = join(first.dataDir, 'member', 'known-peers');
   for (const member of [first, second]) member.spawn();
   await until('they have met', () => readFileSync(known), 30_000);

@@ -65,7 +65,8 @@ test('a scheduled backup is restored with --peer-auto-tls and --wal-dir', async 
 
 test('the advice for a refused, misnamed and damaged backup leads to a restored cluster', async () => {
   await using cluster = await ProcessCluster.start({ size: 1 });
-  const [dir, member] = [backupDirOf(cluster), cluster.member(0)];
+  const dir = backupDirOf(cluster);
+  const member = cluster.member(0);
   await put(cluster, 'k', 'saved');
   const aside = join(cluster.directory, 'backup.db');
   renameSync(await saveBackup(cluster), aside);

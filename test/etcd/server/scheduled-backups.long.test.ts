@@ -17,7 +17,8 @@ vi.setConfig({ testTimeout: 90_000 });
 
 test('one member makes a backup, a failed command is retried elsewhere, and a restart makes no second one', async () => {
   await using cluster = await ProcessCluster.create();
-  const [dir, calls] = [join(cluster.directory, 'backups'), join(cluster.directory, 'calls')];
+  const dir = join(cluster.directory, 'backups');
+  const calls = join(cluster.directory, 'calls');
   mkdirSync(dir);
   const command = `echo "$BACKUP_FILE" >> ${calls}; test $(wc -l < ${calls}) -gt 1`;
   const flags = [`--backup-dir=${dir}`, '--backup-schedule=8000h', `--backup-command=${command}`];
@@ -40,7 +41,8 @@ test('one member makes a backup, a failed command is retried elsewhere, and a re
 
 test('with authentication on, backups resume once their directory is usable, and old ones go', async () => {
   await using cluster = await ProcessCluster.start({ size: 1 });
-  const [dir, member] = [join(cluster.directory, 'backups'), cluster.member(0)];
+  const dir = join(cluster.directory, 'backups');
+  const member = cluster.member(0);
   await member.terminate();
   writeFileSync(dir, 'not a directory');
   member.spawn([
@@ -71,7 +73,8 @@ test('with authentication on, backups resume once their directory is usable, and
 
 test('a member whose disk fails while it records a backup exits with the reason', async () => {
   await using cluster = await ProcessCluster.create({ size: 1 });
-  const [dir, member] = [join(cluster.directory, 'backups'), cluster.member(0)];
+  const dir = join(cluster.directory, 'backups');
+  const member = cluster.member(0);
   mkdirSync(dir);
   // Timers of the start must not keep the process alive.
   const command = `sleep 1; touch ${shellWord(`${member.dataDir}.fail`)}`;
@@ -85,7 +88,8 @@ test('a member whose disk fails while it records a backup exits with the reason'
 
 test("a future date and a lost revision do not outrank a new backup, and other clusters' files stay", async () => {
   await using cluster = await ProcessCluster.start({ size: 1 });
-  const [dir, member] = [join(cluster.directory, 'backups'), cluster.member(0)];
+  const dir = join(cluster.directory, 'backups');
+  const member = cluster.member(0);
   const { header } = await must({ way: 'gRPC', endpoint: member.endpoint }, 'kv/put', {
     key: b64('k'),
   });

@@ -186,7 +186,8 @@ describe('client.watch()', () => {
     await written;
     for (let round = 0; round < 3; round++) {
       for (let i = 0; i < 20; i++) {
-        const [key, value] = [`w/${i % 7}`, `${round}.${i}`];
+        const key = `w/${i % 7}`;
+        const value = `${round}.${i}`;
         await putAgain(key, value);
         wanted.push(`put ${key}=${value}`);
       }

@@ -200,7 +200,8 @@ test('a standby whose state was read reports it when it joins', async () => {
 
 test('a standby whose state was read reports it although it has missed two quick checkpoints', async () => {
   const s = new Shops({ everyMs: 300 });
-  const [old, node] = [await s.add(quietShop(1)), await s.add(quietShop(10), 'standby')];
+  const old = await s.add(quietShop(1));
+  const node = await s.add(quietShop(10), 'standby');
   await s.clock.advance(40_000);
   await s.done(old.repair({ keep: old.id }));
   await s.pay(node);
@@ -234,7 +235,8 @@ describe.each([
   const without = () => ({ machine: noMachine() });
 
   async function service(first: () => object) {
-    const [s, nodes] = [new Shops(), [] as Replica[]];
+    const s = new Shops();
+    const nodes = [] as Replica[];
     for (let i = 0; i < size; i++) nodes.push(await s.add(first(), kind));
     await s.done(nodes[0]!.map('settings').set('theme', 'dark'));
     await s.clock.advance(3000);

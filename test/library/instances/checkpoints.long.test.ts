@@ -6,7 +6,9 @@ import { Store } from './memory-store.ts';
 import { type Node, Service, Sum } from './virtual-service.ts';
 
 function setUp() {
-  const [service, store, errors] = [new Service(), new Store(), [] as string[]];
+  const service = new Service();
+  const store = new Store();
+  const errors = [] as string[];
   const logger = { error: (text: string) => void errors.push(text) };
   const options = { anyReplicaCount: true, checkpoint: { store }, logger };
   const closeAll = (nodes: Node[]) => service.done(Promise.all(nodes.map(node => node.close())));

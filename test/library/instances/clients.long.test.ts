@@ -50,7 +50,8 @@ describe('a client', () => {
 
   test('reads, writes and watches maps', async () => {
     const { service, members, client } = await start();
-    const [map, theirs] = [client.map('m'), members[0].map('m')];
+    const map = client.map('m');
+    const theirs = members[0].map('m');
     await service.done(theirs.set('a', 1));
     const { seen, ended } = watch(client);
     expect(await service.done(map.get('a'))).toBe(1);
@@ -103,7 +104,8 @@ describe('a client', () => {
     const machine = (version: number) =>
       Object.assign(new Sum(), { commandVersion: version, versionOf: () => version });
     const [member] = await service.start(1, { foundersMin: 1, machine: machine(2) });
-    const [older, newer] = [await service.client(), await service.client({ machine: machine(3) })];
+    const older = await service.client();
+    const newer = await service.client({ machine: machine(3) });
     await service.done(Promise.all([older.ready, newer.ready]));
     expect(await service.done(member.propose(1))).toBe(1);
     await expect(newer.propose(1)).rejects.toMatchObject({ code: 'VERSION_AHEAD' });

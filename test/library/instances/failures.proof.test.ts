@@ -42,7 +42,8 @@ async function sql(text: string, database = 'postgres'): Promise<Record<string, 
 async function newStore(kind: StoreKind): Promise<Store> {
   const name = `store_${randomUUID().slice(0, 8)}`;
   if (kind === 'a directory') {
-    const [location, away] = [join(server.dir, name), join(server.dir, `${name}-away`)];
+    const location = join(server.dir, name);
+    const away = join(server.dir, `${name}-away`);
     mkdirSync(location);
     return {
       location,
@@ -269,7 +270,8 @@ describe.runIf(hasPrograms)('with a store', OPTIONS, () => {
       return { bytes: Number(row!['bytes']), at: Date.now() };
     };
     // From one checkpoint to the next, so that the figure includes exactly one.
-    const [from, to] = [await atNextCheckpoint(), await atNextCheckpoint()];
+    const from = await atNextCheckpoint();
+    const to = await atNextCheckpoint();
     const perDay = ((to.bytes - from.bytes) / (to.at - from.at)) * DAY_MS;
     service.print(`${(perDay / 1e9).toFixed(2)} GB of write-ahead log a day`);
     expect(perDay).toBeLessThan(0.5e9);

@@ -87,7 +87,8 @@ test('a survivor that closes looks at its source once more, and waits for newcom
 
 test('an instance that yields brings the schedules that the older cluster lacks', async () => {
   const service = new Service();
-  const [seenByOlder, seen] = [['host1:1'], ['host2:1']];
+  const seenByOlder = ['host1:1'];
+  const seen = ['host2:1'];
   const [older] = await service.start(1, { foundersMin: 1, instances: () => seenByOlder });
   const [younger] = await service.start(1, { foundersMin: 1, instances: () => seen });
   older.schedule('both', { cron: '1 1 * * *' }, () => {});

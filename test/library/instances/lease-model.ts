@@ -109,7 +109,8 @@ export function explore({ members, writesMax, instances = 3, hasJournal = false 
   let level: Path[] = [{ world: model.start(members, instances), name: 'start', before: null }];
   let clusters = 0;
   for (let writes = 0; writes <= writesMax; writes++) {
-    const [queue, later] = [[] as Path[], [] as Path[]];
+    const queue = [] as Path[];
+    const later = [] as Path[];
     const visit = (path: Path) => {
       const world = model.check(path.world);
       if (typeof world === 'string') throw new Error(`${world}: ${names(path).join(', ')}`);

@@ -22,7 +22,8 @@ export class LeasedService extends Service {
   /** Opens instances that list each other and `list`, but no other group. */
   async group(count: number, more: Options = {}, list: string[] = []) {
     const open = async () => {
-      const [store, address] = [this.store.connect(), this.nextAddress];
+      const store = this.store.connect();
+      const address = this.nextAddress;
       list.push(address);
       const node = await this.open({
         instances: () => list,

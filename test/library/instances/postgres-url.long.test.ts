@@ -125,7 +125,8 @@ describe.runIf(requirement('postgresql', INITDB !== undefined))(
     test.each(['', '?schema=public', '?schema=production'])(
       '%j shares the lease with 0.5, until the SQL of its warning moves the rows',
       async query => {
-        const [old, next] = [released(), open(query)];
+        const old = released();
+        const next = open(query);
         const neighbour = postgresStore(poolOf(), { service: 'other' });
         await use(neighbour, 'other');
         await use(old, 'old');

@@ -10,7 +10,8 @@ test('a rolling update of voters and guests, each during its run, does every run
   const service = new Service();
   const options = { voters: 3 } as const;
   const nodes: Node[] = await service.start(5, options);
-  const [begun, ended] = [[] as string[], [] as string[]];
+  const begun = [] as string[];
+  const ended = [] as string[];
   let running: Node | null = null;
   const schedule = (node: Node) =>
     node.schedule('job', { cron: '*/5 * * * * *', drainMs: 8000, ttlMs: 2000 }, async run => {

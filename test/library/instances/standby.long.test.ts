@@ -56,7 +56,8 @@ test('a call that is made at the start waits until the instance is a standby', a
 
 test('a standby runs the jobs of a holder that runs none', async () => {
   const { service, holder, standby } = await withStandby({ runJobs: false });
-  const [dues, mails]: [number[], unknown[]] = [[], []];
+  const dues: number[] = [];
+  const mails: unknown[] = [];
   standby.schedule('job', '* * * * * *', run => void dues.push(+run.due));
   standby.schedules.handle('mail', ({ data }) => void mails.push(data));
   await service.done(
@@ -75,7 +76,8 @@ test.each(['close', 'kill'] as const)(
     const locks = await service.done(
       Promise.all([standby.lock('a', { ttlMs: 20_000 }), second.lock('b', { ttlMs: 20_000 })]),
     );
-    const [writes, sessions] = [[] as Promise<unknown>[], [standby.session(), second.session()]];
+    const writes = [] as Promise<unknown>[];
+    const sessions = [standby.session(), second.session()];
     service.clock.after(2000, () => void holder[end]());
     for (let i = 0; i < 400; i++) {
       // Without a session, a call may fail in a crash, but not in an orderly stop.
@@ -196,7 +198,8 @@ test('an orderly handover without commands of the application loads no checkpoin
   const restore = vi.spyOn(machine, 'restore');
   const lock = await service.done(standby.lock('a'));
   await service.done(holder.map('m').set('k', 2));
-  const [load, save] = [vi.spyOn(service.store, 'load'), vi.spyOn(service.store, 'save')];
+  const load = vi.spyOn(service.store, 'load');
+  const save = vi.spyOn(service.store, 'save');
   await service.done(holder.close());
   expect(await service.done(standby.propose(4))).toBe(4);
   expect(await service.done(standby.map('m').get('k'))).toBe(2);

@@ -167,7 +167,8 @@ describe('a restore at an empty start', () => {
 
   test('downloads a damaged backup less and less often, and finds its good copy', async () => {
     const cluster = withSample();
-    let [bytes, downloads] = [SAMPLE.subarray(0, -1), 0];
+    let bytes = SAMPLE.subarray(0, -1);
+    let downloads = 0;
     async function* download() {
       yield bytes;
       downloads += 1;

@@ -321,7 +321,8 @@ test('a disk that is set back while the others have all it lost raises no alarm'
 test('a snapshot of the other history is refused, although its index and term fit the log', async () => {
   const story = await Story.fork([9], [9]);
   await story.close();
-  const [other, own] = [story.backup(1), story.backup(2)];
+  const other = story.backup(1);
+  const own = story.backup(2);
   const snapshotOf = (disk: MemoryDisk) => disk.files().find(path => path.endsWith('.snap'))!;
   expect(snapshotOf(other)).toBe(snapshotOf(own));
   const file = await own.open(snapshotOf(own), 'never');

@@ -442,7 +442,8 @@ test.each(seedsIn(process.env['KONTIKI_SEED'] ?? '1-3'))(
     await staging.up(IDS, { ignoreClusters: [site.node(1).cluster] });
     await staging.add(-1000);
     const replaced: MemoryDisk[][] = [];
-    let [value, saved] = [11, 1];
+    let value = 11;
+    let saved = 1;
     const events = {
       async backup() {
         await site.save();

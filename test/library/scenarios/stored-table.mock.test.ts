@@ -59,11 +59,13 @@ test('only the newest failed one-off jobs are kept', () => {
 
 test('a table that is loaded from a snapshot before each command stays equal to one that never is', () => {
   const chance = Prng.stream(1, 'commands');
-  const [kept, loaded] = [new ScheduleTable(), new ScheduleTable()];
+  const kept = new ScheduleTable();
+  const loaded = new ScheduleTable();
   const plain = (table: ScheduleTable) =>
     [...imageOf(table).values()].map(bytes => new TextDecoder().decode(bytes));
   for (let now = 1; now < 3000; now++) {
-    const [name, node] = [`${chance.below(12)}`, 1 + chance.below(3)];
+    const name = `${chance.below(12)}`;
+    const node = 1 + chance.below(3);
     const { until: from = null, runs = [] } = kept.get(name) ?? {};
     const { token = 0, due = 0 } = runs[0] ?? {};
     const worker = { node, session: chance.below(2), host: 'h', runsMax: null };
@@ -83,9 +85,11 @@ test('a table that is loaded from a snapshot before each command stays equal to 
 
 test('a time queue returns its names in order after moves and removals', () => {
   const chance = Prng.stream(1, 'times');
-  const [queue, times] = [new TimeQueue(), new Map<string, number>()];
+  const queue = new TimeQueue();
+  const times = new Map<string, number>();
   for (let i = 0; i < 2000; i++) {
-    const [name, time] = [`${100 + chance.below(300)}`, chance.pick([chance.below(50), Infinity])];
+    const name = `${100 + chance.below(300)}`;
+    const time = chance.pick([chance.below(50), Infinity]);
     queue.set(name, time);
     times.set(name, time);
   }

@@ -61,7 +61,9 @@ describe.runIf(HAS_SQLITE)('a slow statement', { timeout: 180_000 }, () => {
 
   test('runs twice with a hold, beside reads, backups, checkpoints and snapshots', async () => {
     const cluster = await fileCluster({ snapshotCount: 5, compareMs: 20 }, [1]);
-    const [node, db, probe] = [cluster.sql(1), cluster.db(1), vi.fn()];
+    const node = cluster.sql(1);
+    const db = cluster.db(1);
+    const probe = vi.fn();
     await node.read(machine => defineProbe(machine, probe));
     // The timer would commit the earlier rows at a time that varies.
     vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });

@@ -36,7 +36,8 @@ async function start() {
     },
     /** Resolves to the time of the slowest of a read, a statement and a transaction. */
     async callsMs(node: Node) {
-      const [db, from] = [database(node), clock.now()];
+      const db = database(node);
+      const from = clock.now();
       await Promise.all([db.get('SELECT 1'), db.run(INSERT), db.transaction(tx => tx.run(INSERT))]);
       return clock.now() - from;
     },
@@ -127,7 +128,8 @@ test.skipIf(!hasSqlite())(
   'close() aborts a long transaction and releases its lock, also without hints',
   async () => {
     const { clock, cluster, run } = await virtualCluster(ROUND_TRIP_MS / 2);
-    const [closing, other] = [cluster.node(1), cluster.node(2)];
+    const closing = cluster.node(1);
+    const other = cluster.node(2);
     await run(cluster.leader());
     const outcome = database(closing)
       .transaction(() => new Promise(() => {}), { holdMs: 60_000 })

@@ -44,14 +44,13 @@ function valuesOf(r: Prng): SqlValue[] {
 test.runIf(hasSqlite()).each(seedsIn(process.env['KONTIKI_SEED'] ?? '1'))(
   "usual dates get SQLite's results, with seed %i",
   seed => {
-    const [random, db] = [Prng.stream(seed, 'dates'), new (sqlite().DatabaseSync)(':memory:')];
+    const random = Prng.stream(seed, 'dates');
+    const db = new (sqlite().DatabaseSync)(':memory:');
     onTestFinished(() => db.close());
     let computed = 0;
     for (let i = 0; i < CALLS; i++) {
-      const [name, values] = [
-        random.pick(['date', 'time', 'datetime', 'julianday', 'unixepoch']),
-        valuesOf(random),
-      ];
+      const name = random.pick(['date', 'time', 'datetime', 'julianday', 'unixepoch']);
+      const values = valuesOf(random);
       const result = plainDate(name, values);
       if (result === undefined) continue;
       const statement = db.prepare(`SELECT ${name}(${values.map(() => '?')}) AS value`);

@@ -98,7 +98,8 @@ describe.skipIf(!HAS_SQLITE)('a careless release', { timeout: 180_000 }, () => {
 
   test('the next start names the command within which the process has ended', async () => {
     const cluster = await filled([1]);
-    const [directory, copy] = [cluster.directory(1), join(cluster.root, 'copy')];
+    const directory = cluster.directory(1);
+    const copy = join(cluster.root, 'copy');
     const filter = (path: string) => !statSync(path).isSocket();
     cluster.machine = bankWith(() => cpSync(directory, copy, { recursive: true, filter }));
     await (await cluster.restart(1)).propose(TRANSFER);

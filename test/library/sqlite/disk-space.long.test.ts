@@ -145,7 +145,8 @@ describe.skipIf(!HAS_SQLITE)('disk space', { timeout: 60_000 }, () => {
   });
 
   test('the snapshot of an import is deleted, and the node restarts without it', async () => {
-    const [dataDir, importFrom] = [scratch(), join(scratch(), 'shop.db')];
+    const dataDir = scratch();
+    const importFrom = join(scratch(), 'shop.db');
     const source = new (sqlite().DatabaseSync)(importFrom);
     source.exec('CREATE TABLE t (a); INSERT INTO t VALUES (1)');
     source.close();

@@ -177,7 +177,9 @@ async function runProgram(
   const chance = Prng.stream(seed, 'program');
   const seen: unknown[] = [];
   const step = async (db: unknown, depth: number): Promise<void> => {
-    const [id, other, score] = [1 + chance.below(12), 1 + chance.below(20), chance.below(100)];
+    const id = 1 + chance.below(12);
+    const other = 1 + chance.below(20);
+    const score = chance.below(100);
     const values = {
       id,
       other,

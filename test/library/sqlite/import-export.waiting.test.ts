@@ -156,7 +156,8 @@ describe.runIf(HAS_SQLITE)('the file to import', { timeout: 180_000 }, () => {
     onTestFinished(() => open.close());
     open.exec(`WITH s (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM s LIMIT 100) INSERT INTO t SELECT 1, zeroblob(3000) FROM s;
       PRAGMA cache_size = 5; BEGIN; UPDATE t SET n = 2`);
-    const [crashed, link] = [join(folder(), 'a.db'), join(folder(), 'link.db')];
+    const crashed = join(folder(), 'a.db');
+    const link = join(folder(), 'link.db');
     for (const end of ['', side]) copyFileSync(source + end, crashed + end);
     symlinkSync(crashed, link);
     expect(rowsOf(await imported(link), 'SELECT sum(n) FROM t')).toEqual([100]);
@@ -308,7 +309,8 @@ describe.runIf(HAS_SQLITE)('exportDatabase()', { timeout: 180_000 }, () => {
     await database(cluster).exec(ACCOUNTS);
     const pieces = [];
     for await (const piece of await cluster.node(1).backup()) pieces.push(piece);
-    const [bytes, target] = [Buffer.concat(pieces), folder()];
+    const bytes = Buffer.concat(pieces);
+    const target = folder();
     await expect(
       exportDatabase(fileOf(bytes.subarray(0, -3)), join(target, 'a.db')),
     ).rejects.toThrow('cut short');

@@ -143,10 +143,8 @@ describe.skipIf(!HAS_SQLITE)('migrations', { timeout: 180_000 }, () => {
     await cluster.stop();
     cluster.machine = () => bankWithNotes('UPDATE accounts SET balance = 10 * balance');
     const node = await cluster.start(1);
-    const [read, written] = [
-      node.read(({ schemaVersion }) => schemaVersion),
-      node.propose(TRANSFER),
-    ];
+    const read = node.read(({ schemaVersion }) => schemaVersion);
+    const written = node.propose(TRANSFER);
     await node.ready;
     expect(node.localRead(({ schemaVersion }) => schemaVersion)).toBe(2);
     expect([await read, await written]).toEqual([2, 999]);

@@ -136,7 +136,8 @@ export class Bank {
   }
 
   call<T>(id: number, name: string, ...args: unknown[]): Promise<T> {
-    const [child, call] = [this.#processes.get(id), ++this.#calls];
+    const child = this.#processes.get(id);
+    const call = ++this.#calls;
     return new Promise((resolve, reject) => {
       if (child === undefined) return reject(new Error(this.errors.get(id)));
       const answered = ({ value, error }: { value?: unknown; error?: string }) => {

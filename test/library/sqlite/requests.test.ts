@@ -96,7 +96,8 @@ describe.skipIf(!hasSqlite())('a request scope', () => {
   });
 
   test('does not serve the reads of another database', async () => {
-    const [{ node, count }, other] = [await setUp(), await memoryCluster(1)];
+    const { node, count } = await setUp();
+    const other = await memoryCluster(1);
     await other.db.run("CREATE TABLE t AS SELECT 'other'");
     const read = () => database(other.cluster.node(1)).values('SELECT * FROM t');
     expect(await withRequest(node, () => count().then(read))).toEqual([['other']]);

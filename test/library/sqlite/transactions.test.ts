@@ -308,7 +308,8 @@ describe.runIf(HAS_SQLITE)('transactions together', { timeout: 180_000 }, () => 
 
   test('hide an open one from reads, reports, backups and comparisons, which do not wait for it', async () => {
     const cluster = await fileCluster({ compareMs: 50, snapshotCount: 5 });
-    const [node, db] = [cluster.sql(1), cluster.db(1)];
+    const node = cluster.sql(1);
+    const db = cluster.db(1);
     await db.exec(ACCOUNTS);
     const result = await db.transaction(
       async tx => {
@@ -526,7 +527,8 @@ describe.runIf(HAS_SQLITE)('a node of sqliteDatabase()', { timeout: 180_000 }, (
 
   test('ends an endless report at its timeout, and goes on meanwhile', async () => {
     const cluster = await fileCluster({}, [1]);
-    const [node, db] = [cluster.sql(1), cluster.db(1)];
+    const node = cluster.sql(1);
+    const db = cluster.db(1);
     await db.exec(ACCOUNTS);
     const endless = Array.from({ length: 3 }, () =>
       reports(node, { timeoutMs: 1500 })

@@ -59,7 +59,8 @@ describe('a batch', () => {
   });
 
   test('calls no callback whose signal was aborted while it announced the hold', async () => {
-    const [w, controller] = [new LoneWriter(), new AbortController()];
+    const w = new LoneWriter();
+    const controller = new AbortController();
     w.clock.after(1.5, () => controller.abort());
     const call = w.writer.run(() => w.rows.push('ran'), { holdMs: 100, signal: controller.signal });
     expect([await w.done(outcomeOf(call)), w.rows]).toEqual(['ABORTED not-applied', []]);
@@ -75,7 +76,8 @@ describe('a batch', () => {
 
   test('commits the earlier transactions while one is slow, and renews the lock', async () => {
     const w = new LoneWriter();
-    const [first, slow] = [w.add('a'), w.add('b', 600)];
+    const first = w.add('a');
+    const slow = w.add('b', 600);
     expect(await w.msOf(first)).toBe(22);
     await w.done(slow);
     await w.clock.advance(500);
@@ -201,7 +203,8 @@ describe('a transaction', () => {
   });
 
   test('that was aborted gets that error for its later steps, and does not disturb the next', async () => {
-    const [w, controller] = [new LoneWriter(), new AbortController()];
+    const w = new LoneWriter();
+    const controller = new AbortController();
     let late: unknown;
     const callback = async (scope: Scope) => {
       controller.abort();
@@ -223,14 +226,16 @@ describe('a transaction', () => {
   });
 
   test('that has returned takes no step, and its signal no longer counts', async () => {
-    const [w, controller] = [new LoneWriter(), new AbortController()];
+    const w = new LoneWriter();
+    const controller = new AbortController();
     const first = w.writer.run(scope => scope, { signal: controller.signal });
     await w.done(w.writer.run(() => controller.abort()));
     await expect((await first).use(adds('x'))).rejects.toThrow('has ended');
   });
 
   test('that notices no input during a slow step reads it before the commit', async () => {
-    const [w, controller] = [new LoneWriter(), new AbortController()];
+    const w = new LoneWriter();
+    const controller = new AbortController();
     const callback = () => {
       w.clock.after(100, () => controller.abort());
       w.clock.skip(500);
@@ -367,7 +372,8 @@ describe('each node', () => {
 
   test('counts each client that lacks a rollback once, until it has one', () => {
     const { failedTransactions } = new LoneWriter().writer;
-    const [a, b] = [{ hasFailed: true }, { hasFailed: true }];
+    const a = { hasFailed: true };
+    const b = { hasFailed: true };
     for (const one of [a, b, a]) failedTransactions.add(one);
     expect(failedTransactions.problems).toMatchObject([{ detail: 'Affected clients: 2.' }]);
     a.hasFailed = b.hasFailed = false;

@@ -73,7 +73,8 @@ describe('a writer', () => {
   });
 
   test.each(['its start', 'a snapshot'])('finds such a lock at %s', async event => {
-    const [earlier, w] = [new LoneWriter(), new LoneWriter()];
+    const earlier = new LoneWriter();
+    const w = new LoneWriter();
     earlier.writer.stop(null);
     earlier.other('acquire', {}, 1);
     for (const [name, bytes] of earlier.names) w.names.set(name, bytes);
@@ -299,7 +300,8 @@ describe('the wait for the lock', () => {
   });
 
   test('ends with its signal', async () => {
-    const [w, controller] = [new LoneWriter(), new AbortController()];
+    const w = new LoneWriter();
+    const controller = new AbortController();
     w.heldElsewhere();
     w.clock.after(10, () => controller.abort());
     expect(await w.done(w.add('a', 0, { signal: controller.signal }))).toBe('ABORTED not-applied');

@@ -73,7 +73,8 @@ describe.runIf(hasProgram('helm') && hasHistory())('helm', () => {
   test('each alias selects only its own pods, and keeps what is immutable in a release of 0.4', () => {
     const values = { metrics: { podMonitor: { enabled: true } }, backup: { enabled: true } };
     const aliases = { config: values, locks: { ...values, fullnameOverride: 'locks' } };
-    const [old, now] = [render(aliases, writeReleasedChart(newPath())), render(aliases)];
+    const old = render(aliases, writeReleasedChart(newPath()));
+    const now = render(aliases);
     for (const name of ['shop-kontiki', 'locks']) {
       const spec = (kind: string, suffix = '') => now[`${kind}/${name}${suffix}`].spec;
       for (const suffix of ['', '-peers'])

@@ -58,7 +58,8 @@ const key = inDirectory('accounts.key');
 function startServer(): void {
   execFileSync('openssl', ['genrsa', '-out', key, '2048'], { stdio: 'ignore' });
   writeFileSync(inDirectory('tokens.csv'), `${TOKEN},admin,1,system:masters\n`);
-  const [name, context] = ['kontiki', { cluster: 'kontiki', user: 'kontiki' }];
+  const name = 'kontiki';
+  const context = { cluster: 'kontiki', user: 'kontiki' };
   const settings = {
     clusters: [{ name, cluster: { server, 'insecure-skip-tls-verify': true } }],
     users: [{ name, user: { token: TOKEN } }],

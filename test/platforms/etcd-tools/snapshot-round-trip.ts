@@ -65,7 +65,8 @@ async function roundTrip(): Promise<void> {
   await using first = await ProcessCluster.start({ ...options, command: [etcd] });
   await using ours = await ProcessCluster.create(options);
   await using last = await ProcessCluster.create({ ...options, command: [etcd] });
-  const [into, out] = [join(first.directory, 'in.db'), join(ours.directory, 'out.db')];
+  const into = join(first.directory, 'in.db');
+  const out = join(ours.directory, 'out.db');
   const valueBytes = Number(values['value-bytes']);
   const compacted = await fillStore(first.endpoints, {
     keys: (Number(values.megabytes) * 2 ** 20) / valueBytes,

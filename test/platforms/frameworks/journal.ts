@@ -68,7 +68,8 @@ export class Journal {
   }
 
   checkAllEnded(): void {
-    const [started, ended] = [this.entries('start'), this.entries('end')];
+    const started = this.entries('start');
+    const ended = this.entries('end');
     assert.deepEqual(ended.map(dueMs), started.map(dueMs), 'a run was interrupted');
   }
 

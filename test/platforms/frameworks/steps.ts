@@ -74,7 +74,8 @@ async function rollingUpdate(app: Application): Promise<string> {
     await waitFor('a replica answers', () => answers(app, replica));
     return replica;
   };
-  const [before, after] = [await build(app, 1), await build(app, 2)];
+  const before = await build(app, 1);
+  const after = await build(app, 2);
   const old = await Promise.all([before, before, before].map(start));
   const updated: Replica[] = [];
   let drained = 0;

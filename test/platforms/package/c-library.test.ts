@@ -20,7 +20,9 @@ test("without /proc, Node's report decides", () => {
 });
 
 test('a binary for the other C library is never tried', () => {
-  const [glibc, musl, any] = ['node.napi.glibc.node', 'node.napi.musl.node', 'node.napi.node'];
+  const glibc = 'node.napi.glibc.node';
+  const musl = 'node.napi.musl.node';
+  const any = 'node.napi.node';
   expect(builtFor('musl', [glibc, musl, any])).toEqual([musl, any]);
   expect(builtFor('glibc', [glibc, musl, any])).toEqual([glibc, any]);
 });

@@ -9,7 +9,8 @@ import type { Lab } from '../lab/lab.ts';
 import { Bookings } from './bookings.ts';
 
 export async function liveOnCompose(lab: Lab, example: string) {
-  const [env, file] = [join(example, '.env'), join(example, 'compose.yaml')];
+  const env = join(example, '.env');
+  const file = join(example, 'compose.yaml');
   const compose = (...args: string[]) =>
     lab.run(['docker-compose', '-p', 'seats', '-f', file, ...args]);
   const up = () => compose('up', '-d', '--wait', '--pull', 'never');

@@ -10,7 +10,8 @@ let next = 0;
 
 process.on('SIGTERM', () => process.exit());
 setInterval(async () => {
-  const [n, at] = [next++, Date.now()];
+  const n = next++;
+  const at = Date.now();
   const outcome = await clients[n % clients.length].put(`w/${n}`, `${n}`).then(
     ({ header }) => ({ revision: header.revision }),
     error => ({ error: error.message }),

@@ -101,7 +101,8 @@ test('every rule has a story', () => {
 });
 
 test.skipIf(!hasPromtool).each(STORIES)('%s', { timeout: 60_000 }, async (_, firing, story) => {
-  const [service, nodes] = [new Service(), [] as Node[]];
+  const service = new Service();
+  const nodes = [] as Node[];
   const step = await story(service, nodes);
   const series = new Map<string, string[]>();
   for (let minute = 0; minute <= MINUTES; minute++) {

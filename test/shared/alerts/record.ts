@@ -16,7 +16,9 @@ import { pause } from '../../support/process-wait.ts';
 import { ProcessCluster } from '../../support/processes.ts';
 
 const RULES = readFileSync(new URL('../../../docs/alerts.yml', import.meta.url), 'utf8');
-const [BEGINS, ENDS, MINUTES] = [5, 40, 60];
+const BEGINS = 5;
+const ENDS = 40;
+const MINUTES = 60;
 const BURSTS_A_MINUTE = 10;
 const PUT = fromJson('PutRequest', JSON.stringify({ key: b64('k') }));
 
@@ -53,7 +55,8 @@ const HOURS: Readonly<Record<string, (scene: Scene) => Promise<unknown>>> = {
     for (const other of others) other.spawn();
   },
   async 'full-database'({ member, end }) {
-    const [door, large] = [doorOf(member), { key: b64('large'), value: b64('x'.repeat(200_000)) }];
+    const door = doorOf(member);
+    const large = { key: b64('large'), value: b64('x'.repeat(200_000)) };
     for (let i = 0; i < 1000 && !('code' in (await ask(door, 'kv/put', large))); i++);
     await end;
     const { header } = await must(door, 'kv/deleterange', { key: large.key });

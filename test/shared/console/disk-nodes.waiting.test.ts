@@ -42,7 +42,8 @@ function kontiki(url: string, role: string, ...args: string[]) {
 test.runIf(HAS_SQLITE)('the first line of the log names the file to import', async () => {
   const root = temporaryDirectory();
   onTestFinished(() => removeDirectory(root));
-  const [importFrom, address] = [join(root, 'old.sql'), `127.0.0.1:${await freePorts(1)}`];
+  const importFrom = join(root, 'old.sql');
+  const address = `127.0.0.1:${await freePorts(1)}`;
   writeFileSync(importFrom, 'CREATE TABLE t (n);');
   const logger = { info: vi.fn() };
   await using node = await joinCluster({

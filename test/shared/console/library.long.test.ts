@@ -136,7 +136,8 @@ describe('maps', () => {
 
   test('an edit keeps dates, needs JSON, and fails if the key has changed', async () => {
     const ui = await consoleWith();
-    const [map, at] = [node.map('edits'), { map: 'edits', key: b64('k') }];
+    const map = node.map('edits');
+    const at = { map: 'edits', key: b64('k') };
     await map.set('k', { since: new Date(5), limit: 1 });
     const { value, tag } = (await ui.read('key', at)).current!;
     const edited = b64(JSON.stringify({ ...JSON.parse(text(value)), limit: 2 }, null, 2));
@@ -153,7 +154,8 @@ describe('maps', () => {
 
   test('an edit that would not be stored as it is written is refused', async () => {
     const ui = await consoleWith();
-    const [map, at] = [node.map('exact'), { map: 'exact', key: b64('k') }];
+    const map = node.map('exact');
+    const at = { map: 'exact', key: b64('k') };
     const stored = { seen: new Set([1n]), until: new Date(5), id: 1 };
     await map.set('k', stored);
     const { value, tag } = (await ui.read('key', at)).current!;
@@ -187,7 +189,8 @@ describe('maps', () => {
 
   test('changes continue from a cursor, and report those that were left out', async () => {
     const ui = await consoleWith();
-    const [map, below] = [node.map('live'), { map: 'live', prefix: b64('a/') }];
+    const map = node.map('live');
+    const below = { map: 'live', prefix: b64('a/') };
     const { cursor } = await ui.read('changes', below);
     await Promise.all([map.set('a/1', 1), map.set('b', 2), map.delete('a/1')]);
     const page = await ui.read('changes', { ...below, cursor });

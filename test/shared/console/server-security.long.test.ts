@@ -116,7 +116,8 @@ describe('without authentication', () => {
 
   test('markup and control characters come back unchanged, and only as JSON', async () => {
     await using named = await LocalServer.start(['--ui-actions', '--name=<b>&"a']);
-    const [ui, key] = [new ConsoleClient(`${named.url}/ui`), b64(MARKUP)];
+    const ui = new ConsoleClient(`${named.url}/ui`);
+    const key = b64(MARKUP);
     await ui.act('put', { key, value: key, tag: null });
     await must(doorOf(named), 'lock/lock', { name: key });
     expect((await ui.read('key', { key })).current!.value).toBe(key);
@@ -142,7 +143,8 @@ test('there is no console without --ui, and it is read-only without --ui-actions
   expect((await overHttp1(url, { connection: 'close' })).status).toBe(404);
   await server.kill();
   await server.start(['--ui', '--host-whitelist=127.0.0.1,etcd.example']);
-  const [ui, key] = [new ConsoleClient(url), b64('k')];
+  const ui = new ConsoleClient(url);
+  const key = b64('k');
   await must(doorOf(server), 'kv/put', { key });
   expect(await ui.read('session')).toMatchObject({ canAct: false, needsSignIn: false });
   await expect(ui.act('put', { key, value: key, tag: '2' })).rejects.toThrow('READ_ONLY');
@@ -191,7 +193,8 @@ describe('with authentication', () => {
 
   test('without a valid token there is only the page and the session', async () => {
     expect((await overHttp1(anonymous.url)).status).toBe(200);
-    const [key, prefix] = [b64('b/one'), ''];
+    const key = b64('b/one');
+    const prefix = '';
     for (const ui of [anonymous, new ConsoleClient(anonymous.url, 'made.up')]) {
       const { needsSignIn, reads } = await ui.read('session');
       expect(needsSignIn).toBe(true);
@@ -248,7 +251,8 @@ describe('with authentication', () => {
   });
 
   test('a revoked permission and a new password take effect at once', async () => {
-    const [bob, key] = [await anonymous.signIn('bob'), b64('b/one')];
+    const bob = await anonymous.signIn('bob');
+    const key = b64('b/one');
     expect((await bob.read('key', { key })).current).not.toBeNull();
     expect((await bob.read('keys', { prefix: '' })).rows).toHaveLength(1);
     await must(root, 'auth/role/revoke', { role: 'bob', key });

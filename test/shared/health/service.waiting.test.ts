@@ -419,7 +419,8 @@ test('backups that fail, until any leader has made one', async () => {
 
 test('jobs that fail, hang or have no function, seen from voters and guests', async () => {
   const { service, observer, nodes } = await instances(5);
-  const [worker, guest] = [nodes[1]!, nodes[4]!];
+  const worker = nodes[1]!;
+  const guest = nodes[4]!;
   const fail = () => Promise.reject(new Error('no database'));
   const failing = worker.schedule("it's late", EVERY_SECOND, fail);
   await observer.finds(nodes, 'healthy JOB_FAILING');
@@ -495,7 +496,8 @@ test('instances that are left out, or have a cluster of their own', async () => 
 test('a store that fails for a quorum', async () => {
   const service = new LeasedService({ requireLease: true, everyMs: 2000 });
   const observer = new Observer(service);
-  const [nodes, list] = [[] as Node[], [] as string[]];
+  const nodes = [] as Node[];
+  const list = [] as string[];
   for (const name of 'abcde')
     nodes.push(...(await service.cluster(1, { voters: 3, ...observer.named(name) }, list)));
   await observer.finds(nodes, 'healthy');
@@ -523,7 +525,8 @@ test('a store with a journal that fails or loses its data, and a standby with li
 test('instances that have answered from different states, until that is accepted', async () => {
   const service = new JournaledService();
   const observer = new Observer(service);
-  const [nodes, list] = [[] as Node[], [] as string[]];
+  const nodes = [] as Node[];
+  const list = [] as string[];
   for (const fee of [1, 2]) {
     const machine = objectMachine({
       state: { sum: 0 },

@@ -54,7 +54,8 @@ test('a job that fails every other run does not fill the log', async () => {
   node.schedule('a', { everyMs: 20_000, onError() {} }, () => {
     if (++runs < 10 && runs % 2 === 1) throw new Error('no database');
   });
-  const [begins, ends] = ['warn problem JOB_FAILING (a)', 'info problem JOB_FAILING (a) is over'];
+  const begins = 'warn problem JOB_FAILING (a)';
+  const ends = 'info problem JOB_FAILING (a) is over';
   await service.clock.advance(240_000);
   expect(lines).toEqual([begins, ends, begins]);
   expect(node.health().problems).toEqual([]);
@@ -142,7 +143,8 @@ test('a node that resumes from a pause reports no run as hung that has ended mea
 });
 
 test('a backup that failed while the clock was ahead is no problem once none is due', async () => {
-  const [service, store] = [new Service(), new MemoryBackups()];
+  const service = new Service();
+  const store = new MemoryBackups();
   const backups = { store, everyMs: 3_600_000, restore: false };
   const [node] = await service.start(1, { foundersMin: 1, backups });
   await service.clock.until(() => node.metrics().backups === 1);

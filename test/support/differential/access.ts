@@ -163,7 +163,8 @@ function randomUse(prng: Prng): [string, object] {
 function randomManagement(prng: Prng): [string, object] {
   // Ranges of permissions begin at different keys: etcd may keep one twice where two begin alike.
   const [key, range_end] = [...prng.pick(['ac', 'b', 'ce', 'd\0', 'ea'])].map(b64);
-  const [name, role] = [prng.pick(NAMES), prng.pick(NAMES)];
+  const name = prng.pick(NAMES);
+  const role = prng.pick(NAMES);
   const request = {
     name,
     user: name,

@@ -28,7 +28,8 @@ export async function writeFormat1(
 ): Promise<void> {
   const root = open<Uint8Array, Uint8Array>({ path: join(path, 'state-1'), maxDbs: 9, ...binary });
   const table = (name: string) => root.openDB<Uint8Array, Uint8Array>({ name, ...binary });
-  const [header, journal] = [table('header'), table('journal')];
+  const header = table('header');
+  const journal = table('journal');
   const tables = Array.from({ length: TABLES }, (_, number) => table(`table-${number}`));
   root.transactionSync(() => {
     header.put(encoder.encode('format'), Uint8Array.of(format));

@@ -27,7 +27,8 @@ function validValue(type: string, mutator: Mutator, depth = 0): unknown {
 }
 
 function objectsIn(body: string, chunkBytes: number): string[] {
-  const [objects, bytes] = [new JsonObjects(BODY_BYTES_MAX), Buffer.from(body)];
+  const objects = new JsonObjects(BODY_BYTES_MAX);
+  const bytes = Buffer.from(body);
   const texts: string[] = [];
   for (let at = 0; at < bytes.length; at += chunkBytes)
     for (const text of objects.take(bytes.subarray(at, at + chunkBytes))) texts.push(text);

@@ -20,7 +20,8 @@ test('a timer that is never cleared shows in the number of pending timers', asyn
 });
 
 test('a seed repeats its run, also with a recorder, and another seed gives another run', async () => {
-  const [scenario, module] = [scenarioNamed('behind-after-crash-lossy'), await moduleOf([])];
+  const scenario = scenarioNamed('behind-after-crash-lossy');
+  const module = await moduleOf([]);
   const { hash } = await runStudent(scenario, module, { seed: 1 });
   expect((await runStudent(scenario, module, { seed: 1, record: String })).hash).toBe(hash);
   expect((await runStudent(scenario, module, { seed: 2 })).hash).not.toBe(hash);

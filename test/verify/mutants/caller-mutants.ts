@@ -4,7 +4,7 @@ import type { DirectedMutant } from './directed-mutants.ts';
 import type { Scene } from './mutant.ts';
 
 const SCENE: Scene = ['test/library/sqlite/callers/concurrent.long.test.ts', 'in virtual time'];
-const LIBSQL = 'src/library/sqlite/drivers/libsql';
+const SESSION = 'src/library/sqlite/drivers/session';
 const SCOPE = 'src/library/node/runtime/request-scope.ts';
 
 function planted(name: string, trap: string, file: string, find: string): DirectedMutant {
@@ -15,19 +15,19 @@ export const CALLER_MUTANTS: readonly DirectedMutant[] = [
   planted(
     'counters-are-shared',
     "an item gets another request's order",
-    `${LIBSQL}/callers.ts`,
+    `${SESSION}/callers.ts`,
     'follower.counters = caller.counters;',
   ),
   planted(
     'reservation-ends-early',
     'other requests join a transaction after its BEGIN',
-    `${LIBSQL}/callers.ts`,
+    `${SESSION}/callers.ts`,
     'follower.reservation = reservation;',
   ),
   planted(
     'keys-off-for-everyone',
     'other requests write while the keys are off',
-    `${LIBSQL}/callers.ts`,
+    `${SESSION}/callers.ts`,
     ' || (session.hasKeysOff && !reservation.hadKeysOff)',
   ),
   planted(
@@ -45,7 +45,7 @@ export const CALLER_MUTANTS: readonly DirectedMutant[] = [
   planted(
     'write-after-rollback',
     'the rest of a batch is committed alone',
-    `${LIBSQL}/session.ts`,
+    `${SESSION}/session.ts`,
     'this.#wasRolledBack = true;',
   ),
 ];

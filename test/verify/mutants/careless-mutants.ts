@@ -34,7 +34,7 @@ export const CARELESS_MUTANTS: readonly Mutant[] = [
   planted(
     'wording-compared',
     'a reworded refusal counts as a different result',
-    'results/result-hasher.ts',
+    '../machine/result-hasher.ts',
     'this.#compute(withoutWording(reply))',
     'this.#compute(reply)',
   ),
@@ -42,7 +42,7 @@ export const CARELESS_MUTANTS: readonly Mutant[] = [
     ...planted(
       'majority-suspended',
       'a rolling update takes first a new node and then an old one out of service',
-      'verdict/comparison-table.ts',
+      '../tables/comparison-table.ts',
       'isOutvoted && 2 * out.length < voters.length',
       'isOutvoted',
     ),
@@ -51,14 +51,14 @@ export const CARELESS_MUTANTS: readonly Mutant[] = [
   planted(
     'scan-ends-early',
     'only the first slice of a state is compared',
-    'verdict/comparison-table.ts',
+    '../tables/comparison-table.ts',
     'reports[0]?.next ?? null',
     'null',
   ),
   planted(
     'repair-spares-the-majority',
     'a repair replaces only outvoted states, although the operator has chosen another',
-    'verdict/comparison-table.ts',
+    '../tables/comparison-table.ts',
     'node => node !== keep',
     'node => node !== keep && isSuspect(table, node)',
   ),

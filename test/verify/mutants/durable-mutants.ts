@@ -65,14 +65,14 @@ export const DURABLE_MUTANTS: readonly Mutant[] = [
   inMigrations(
     'migration-waits-for-nobody',
     'the leader proposes a migration that another member lacks',
-    'migrator.ts',
+    '../versions/migrator.ts',
     'this.#schema.nextStep(this.#members()) : null;\n    const text',
     'this.#schema.nextStep([]) : null;\n    const text',
   ),
   inMigrations(
     'migration-applied-twice',
     'a migration that two leaders have proposed runs twice',
-    'schema.ts',
+    '../tables/schema-table.ts',
     'if (from !== before.migrations.length) return ANNOUNCEMENT_REPLY;',
     '',
   ),

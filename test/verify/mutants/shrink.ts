@@ -4,7 +4,8 @@ import { shrink, simulate, workloadFor } from '../../../src/verify/sim/index.ts'
 import type { SimResult, Stack } from '../../../src/verify/sim/types.ts';
 
 const SEEDS = 2000;
-const [stack, seconds] = [process.argv[2] as Stack, Number(process.argv[3])];
+const stack = process.argv[2] as Stack;
+const seconds = Number(process.argv[3]);
 
 let seed = 0;
 let result: SimResult;

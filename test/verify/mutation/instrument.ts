@@ -23,7 +23,8 @@ export function findMutants(files: readonly string[]): Mutant[] {
     types: [],
   });
   const types = program.getTypeChecker();
-  const [mutants, counts] = [[] as Mutant[], new Map<string, number>()];
+  const mutants = [] as Mutant[];
+  const counts = new Map<string, number>();
   const visit = (node: ts.Node): void => {
     if (ts.isTypeNode(node) || ts.isImportDeclaration(node)) return;
     const root = node.getSourceFile();
@@ -83,7 +84,8 @@ export function instrument(mutants: readonly Mutant[]): Record<string, string> {
   for (const [id, { node }] of mutants.entries()) idsOf.set(node, [...(idsOf.get(node) ?? []), id]);
   const textOf = (node: ts.Node): string => {
     const source = node.getSourceFile().text;
-    let [text, from] = ['', node.getStart()];
+    let text = '';
+    let from = node.getStart();
     node.forEachChild(child => {
       text += source.slice(from, child.getStart()) + textOf(child);
       from = child.end;

@@ -7,14 +7,17 @@ import { RunFiles } from './run-files.ts';
 
 const NONE = -1;
 /** A run with this many times the usual steps is in an endless loop. */
-const [LOOP_FACTOR, LOOP_MIN] = [10, 100_000];
-const [TIME_FACTOR, TIME_MS_MIN] = [10, 5000];
+const LOOP_FACTOR = 10;
+const LOOP_MIN = 100_000;
+const TIME_FACTOR = 10;
+const TIME_MS_MIN = 5000;
 /** Slower tests are left to a later pass, when fewer mutants live. */
 const TEST_MS_MAX = Number(process.env.KONTIKI_MUTATION_TEST_MS);
 
 const files = new RunFiles();
 const { names } = files.read('plan');
-const [failed, done] = [files.list('failed'), files.list('done')];
+const failed = files.list('failed');
+const done = files.list('done');
 
 const mutant = {
   id: NONE,
@@ -110,7 +113,8 @@ export default class MutationRunner extends TestRunner {
     const hasPassed = yield;
     [mutant.reached, mutant.stepsMax] = [null, LOOP_MIN + LOOP_FACTOR * mutant.steps];
     const living = [...reached].filter(id => !failed.has(names[id]!));
-    const [from, costFrom] = [performance.now(), costMs()];
+    const from = performance.now();
+    const costFrom = costMs();
     if (!hasPassed || (living.length > 0 && !(yield))) return files.add('unusable', test);
     const ms = performance.now() - from;
     if (costMs() - costFrom > TEST_MS_MAX) return;

@@ -96,7 +96,8 @@ describe('a log of another Raft', () => {
   });
 
   test('of several tests in a row begins anew with each', () => {
-    const [begin, leads] = ['Test (3A): initial election ...', 'term=1 role=leader log=[1:a]'];
+    const begin = 'Test (3A): initial election ...';
+    const leads = 'term=1 role=leader log=[1:a]';
     const text = `${begin}\n90 S1 ${leads}\n  ... Passed --\n${begin}\n5 S2 ${leads}\n6 S1 term=1`;
     const { recording, finding } = readText(text, '');
     expect(finding.broken).toBeNull();

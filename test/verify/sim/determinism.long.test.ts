@@ -7,7 +7,8 @@ describe('determinism', () => {
   }, async () => {
     for (let seed = 500; seed < 512; seed++) {
       const plan = { durationMs: 10_000 };
-      const [first, second] = [await simulate({ seed, plan }), await simulate({ seed, plan })];
+      const first = await simulate({ seed, plan });
+      const second = await simulate({ seed, plan });
       expect(second.hash).toBe(first.hash);
       expect(second.stats).toEqual(first.stats);
     }

@@ -233,7 +233,8 @@ test('the volume of a member that was replaced under another id is moved away', 
   serverScenario({ backup: null }, async scene => {
     const { main, healthy } = scene;
     const pod = main.pods.find(one => one !== main.leader)!;
-    const [old, { id }] = [pod.volume.clone(), pod.member!];
+    const old = pod.volume.clone();
+    const { id } = pod.member!;
     await removeAndAdd({ deployment: main, pod, pods: [pod], random: new Prng(1) });
     await healthy();
     expect(pod.member!.id).not.toBe(id);

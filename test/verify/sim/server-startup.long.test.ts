@@ -88,7 +88,8 @@ test('an outvoted leader does not send its store to a member that has lost its v
 
 test('one member with a stale list does not have a member removed that is down', () =>
   serverScenario({ nodes: 5, backup: null }, async ({ main, pass }) => {
-    const [stale, down] = [main.slots[0]!, main.slots[4]!];
+    const stale = main.slots[0]!;
+    const down = main.slots[4]!;
     down.holds = 1;
     down.kill();
     stale.overrides = { initialCluster: stale.config.initialCluster.split(',').slice(0, 4).join() };

@@ -4,7 +4,8 @@ import { VirtualClock } from '../../../../test/support/virtual-clock.ts';
 import { CommitNotifier } from './commit-notifier.ts';
 
 function setUp() {
-  const [core, clock] = [new ScriptedCore(), new VirtualClock()];
+  const core = new ScriptedCore();
+  const clock = new VirtualClock();
   const news = new CommitNotifier(core, clock, () => {});
   const told = () => core.of('tellCommit').map(({ index }) => index);
   return { core, clock, news, told };

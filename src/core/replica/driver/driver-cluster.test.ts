@@ -119,7 +119,8 @@ describe('a cluster of drivers', () => {
     const cluster = await DriverCluster.start(3);
     const leader = await cluster.awaitLeader();
     cluster.network.isolate(leader.id);
-    const [early, late] = [cluster.propose(leader, 'early'), new Outcome()];
+    const early = cluster.propose(leader, 'early');
+    const late = new Outcome();
     await cluster.clock.until(() => !leader.driver.isLeader);
     leader.driver.propose(encode('late'), late);
     await cluster.clock.until(() => early.done && late.done);
@@ -150,7 +151,8 @@ describe('a cluster of drivers', () => {
     const cluster = await DriverCluster.start(3);
     const leader = await cluster.awaitLeader();
     const [to] = cluster.followers();
-    const [done, refused] = [new ReadOutcome(), new ReadOutcome()];
+    const done = new ReadOutcome();
+    const refused = new ReadOutcome();
     to!.driver.transferLeadership(leader.id === 1 ? 2 : 1, refused);
     leader.driver.transferLeadership(to!.id, done);
     await cluster.clock.until(() => done.done && refused.done);

@@ -74,7 +74,9 @@ describe('A lease', () => {
     const c = await DriverCluster.start(1, { raft: { leaseReads: true } });
     await c.clock.until(() => c.leader !== undefined);
     steps.mockClear();
-    const [tickMs, pauseTicks, pauses] = [10, 4.9, 100];
+    const tickMs = 10;
+    const pauseTicks = 4.9;
+    const pauses = 100;
     for (let i = 0; i < pauses; i++) {
       c.clock.skip(pauseTicks * tickMs);
       await c.clock.advance(0);

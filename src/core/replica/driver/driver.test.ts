@@ -169,7 +169,8 @@ describe('a failing write', () => {
       core.say({ entries: [command(1, 'a')], receipts: [placed(input.batch, 1)] });
       core.say({ afterPersist: [message(1)] });
     };
-    const [outcome, read] = [new Outcome(), new ReadOutcome()];
+    const outcome = new Outcome();
+    const read = new ReadOutcome();
     driver.propose(encode('a'), outcome);
     driver.read(read);
     await clock.settle();
@@ -191,7 +192,8 @@ describe('a failing write', () => {
     core.say({ entries: [noop(1)] });
     driver.campaign();
     await clock.settle();
-    const [outcome, read] = [new Outcome(), new ReadOutcome()];
+    const outcome = new Outcome();
+    const read = new ReadOutcome();
     driver.propose(encode('a'), outcome);
     driver.read(read);
     expect(outcome.error).toMatchObject({ code: 'STOPPED', outcome: 'not-applied' });
@@ -598,7 +600,8 @@ describe('reads', () => {
 
   test('that come during a question wait for the next one', async () => {
     const { clock, core, driver } = await setup();
-    const [early, late] = [new ReadOutcome(), new ReadOutcome()];
+    const early = new ReadOutcome();
+    const late = new ReadOutcome();
     driver.read(early);
     await clock.settle();
     driver.read(late);
@@ -664,7 +667,9 @@ describe('reads', () => {
 
   test('beyond the bound are refused, all of a turn with one error', async () => {
     const { clock, driver } = await setup({ pendingMax: 1 });
-    const [first, second, third] = [new ReadOutcome(), new ReadOutcome(), new ReadOutcome()];
+    const first = new ReadOutcome();
+    const second = new ReadOutcome();
+    const third = new ReadOutcome();
     for (const outcome of [first, second, third]) driver.read(outcome);
     await clock.settle();
     expect(second.error).toMatchObject({ code: 'OVERLOADED' });
@@ -676,7 +681,8 @@ describe('reads', () => {
 describe('the end', () => {
   test('stop() answers all that waits and closes everything', async () => {
     const { clock, transport, machine, driver } = await setup();
-    const [sent, unsent] = [new Outcome(), new Outcome()];
+    const sent = new Outcome();
+    const unsent = new Outcome();
     driver.propose(encode('a'), sent);
     await clock.settle();
     driver.propose(encode('b'), unsent);

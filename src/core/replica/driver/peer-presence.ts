@@ -114,7 +114,8 @@ export class PeerPresence {
   #absent(): AbsentPeers {
     const absent = new Map<NodeId, number>();
     if (!this.#core.isLeader || this.isCutOff) return absent;
-    const [{ raft, tickMs }, tick] = [this.#options, this.#host.tick()];
+    const { raft, tickMs } = this.#options;
+    const tick = this.#host.tick();
     if (tick - this.#electedTick >= GRACE_HEARTBEATS * raft.heartbeatTicks)
       for (const id of this.#unheard) absent.set(id, (tick - this.#ledTick) * tickMs);
     for (const [id, presence] of this.#lost) if (presence === 'gone') absent.set(id, Infinity);

@@ -213,7 +213,8 @@ export class ProposalTracker {
 
   /** Fails everything as the node stops. Parked batches are 'not-applied'; all others have an unknown outcome. */
   failAll(make: (outcome: Outcome) => KontikiError): void {
-    const [parked, placed] = [this.#parked, this.#placed.slice(this.#head)];
+    const parked = this.#parked;
+    const placed = this.#placed.slice(this.#head);
     const unplaced = [...this.#unplaced.values()];
     this.#parked = [];
     this.#placed = [];

@@ -27,7 +27,8 @@ describe('ReadRounds', () => {
 
   test('never serves a read by a question that was asked before it came', () => {
     const reads = new ReadRounds(limits);
-    const [early, late] = [new ReadOutcome(), new ReadOutcome()];
+    const early = new ReadOutcome();
+    const late = new ReadOutcome();
     reads.add(early, 0);
     const first = reads.nextRequest(0);
     reads.add(late, 100);

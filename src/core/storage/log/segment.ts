@@ -100,7 +100,9 @@ function readFields(reader: ByteReader, name: string): SegmentHeader {
   try {
     const alignBytes = reader.u32();
     const identity = { clusterId: reader.u64(), nodeId: reader.u64() };
-    const [number, firstSequence, previousCrc] = [reader.u64(), reader.u64(), reader.u32()];
+    const number = reader.u64();
+    const firstSequence = reader.u64();
+    const previousCrc = reader.u32();
     const aligned = alignBytes > 0 && alignBytes <= ALIGN_BYTES_MAX;
     if (!aligned || alignBytes % SECTOR_BYTES !== 0) throw new WireError('bad alignment');
     return { alignBytes, identity, number, firstSequence, previousCrc };

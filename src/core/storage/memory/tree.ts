@@ -141,7 +141,8 @@ export class MemoryTree {
 
   crash(loss: Loss, chance: Chance): CrashTraces {
     let renamesLost = 0;
-    let [keptSome, toreSome] = [false, false];
+    let keptSome = false;
+    let toreSome = false;
     for (const { change } of this.#pending) {
       const stays = loss === 'torn' ? chance.chance(0.5) : loss !== 'lost';
       if (stays) this.#durable.apply(change);

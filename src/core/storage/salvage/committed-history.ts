@@ -67,7 +67,8 @@ function* committedEntries(records: readonly ScannedRecord[]): Iterable<LogId> {
       for (const [i, entry] of held.slice(0, committedCount).entries())
         if (i === committedCount - 1 || markOf(entry) !== null)
           yield { index: entry.index, term: entry.term };
-      [held, committedCount] = [[], 0];
+      held = [];
+      committedCount = 0;
     }
   }
 }

@@ -80,7 +80,10 @@ export function outlineOf(records: readonly ScannedRecord[]): LogOutline {
       configEntries.push(...record.entries.filter(({ config }) => config !== null));
     }
     const end = endAfter(record);
-    if (end !== undefined) [last, isEndKnown] = [end, true];
+    if (end !== undefined) {
+      last = end;
+      isEndKnown = true;
+    }
   }
   return {
     end: isEndKnown ? { term: last.term, index: last.index } : null,

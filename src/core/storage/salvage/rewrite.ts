@@ -108,7 +108,8 @@ function* inPortions(entries: PersistentState['entries']): Iterable<PersistentSt
     bytes += data.length;
     if (bytes < APPEND_BYTES_TARGET && i < entries.length - 1) continue;
     yield entries.slice(from, i + 1);
-    [from, bytes] = [i + 1, 0];
+    from = i + 1;
+    bytes = 0;
   }
 }
 

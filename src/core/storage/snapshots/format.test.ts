@@ -64,7 +64,8 @@ describe('the parser of snapshot files', () => {
   });
 
   test('refuses blocks in another order, and blocks of another snapshot', () => {
-    const [one, two] = [new Uint8Array(50).fill(1), new Uint8Array(50).fill(2)];
+    const one = new Uint8Array(50).fill(1);
+    const two = new Uint8Array(50).fill(2);
     const whole = file(one, two);
     const second = whole.length - 16 - 58;
     const repeated = whole.slice();
@@ -79,7 +80,8 @@ describe('the parser of snapshot files', () => {
     [0, CLUSTER],
     [CLUSTER, 0],
   ])('a member with the cluster id %i reads the snapshot of one with %i', (own, other) => {
-    const [writer, parser] = [new ByteWriter(), new SnapshotParser(own)];
+    const writer = new ByteWriter();
+    const parser = new SnapshotParser(own);
     writeSnapshotEnd(writer, 0, writeSnapshotHeader(writer, other, META));
     parser.push(writer.copy());
     expect(parser.done).toBe(true);

@@ -31,7 +31,8 @@ async function writeAndSync(): Promise<Error | null> {
 
 test('on Linux a batch of the log is one write with O_DSYNC', async () => {
   pretend('platform', 'linux');
-  const [open, fsync] = [vi.spyOn(fs, 'open'), vi.spyOn(fs, 'fsync')];
+  const open = vi.spyOn(fs, 'open');
+  const fsync = vi.spyOn(fs, 'fsync');
   expect(await writeAndSync()).toBeNull();
   expect(Number(open.mock.lastCall![1]) & fs.constants.O_DSYNC).not.toBe(0);
   expect(fsync).not.toHaveBeenCalled();

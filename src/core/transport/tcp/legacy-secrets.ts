@@ -54,7 +54,8 @@ export class LegacySecrets {
   /** @param hasCluster False before this node has joined a cluster: a new cluster never forms on a comment. */
   dial(address: string, hasCluster: boolean): SecretDial {
     const { keys, legacyKeys } = this.#secrets();
-    const [secret, legacy] = [keys[0]!, legacyKeys[0]];
+    const secret = keys[0]!;
+    const legacy = legacyKeys[0];
     if (legacy === undefined) return { keyFor: () => secret, watch() {} };
     const peer = this.#peerAt(address);
     const key = isRecent(peer.rejectedAtMs) ? legacy : secret;

@@ -94,7 +94,8 @@ async function dialedBy(node: Started): Promise<{ server: RawServer; end: RawEnd
 }
 
 test('a probe is refused by a closed transport, and not by a suspended one, which can start again', async () => {
-  const [asker, node] = [await start({ nodeId: 2 }), await start()];
+  const asker = await start({ nodeId: 2 });
+  const node = await start();
   const transport = node.transport as TcpTransport;
   const ask = () =>
     new Promise<object>(resolve => (asker.transport as TcpTransport).ask(node.address, resolve));
@@ -114,7 +115,8 @@ test('a probe is refused by a closed transport, and not by a suspended one, whic
 });
 
 test('a peer whose first address fails is asked and dialed at its second', async () => {
-  const [first, second] = [await rawServer(), await rawServer()];
+  const first = await rawServer();
+  const second = await rawServer();
   const { address } = first;
   await first.close();
   const node = await start({ addressesBeside: () => [address, second.address] });

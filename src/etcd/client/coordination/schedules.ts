@@ -177,7 +177,8 @@ export class ClientJob {
 
   /** Does the next thing that the schedule needs. Returns false if the lock must be released. */
   async #step(): Promise<boolean> {
-    const [name, { schedule }] = [this.#name, this.#record];
+    const name = this.#name;
+    const { schedule } = this.#record;
     if (this.#isForHandler && !this.runner.isFor(schedule)) return this.#end();
     if (!this.#isForHandler && schedule?.stored !== undefined) {
       warn(storedNameMessage(name));

@@ -48,7 +48,8 @@ export class PrefixMapStore implements MapStore<Uint8Array> {
   }
 
   write(key: string, value: Stored, options: MapOptions): Promise<unknown> {
-    const [at, settings] = [this.#prefix + key, settingsOf(options)];
+    const at = this.#prefix + key;
+    const settings = settingsOf(options);
     return value === undefined
       ? this.#host.delete(at, settings)
       : this.#host.put(at, value, settings);

@@ -67,7 +67,8 @@ export class Lock {
   }
 
   async #take(lease: string): Promise<void> {
-    const [space, key] = [this.#space, this.#key];
+    const space = this.#space;
+    const key = this.#key;
     const free = space.if(key, 'Create', '==', 0).options(this.#options);
     const { succeeded, responses } = await free
       .then(space.put(key).lease(lease))

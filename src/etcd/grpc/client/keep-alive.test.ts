@@ -10,7 +10,10 @@ let keepAlive: KeepAlive;
 
 beforeEach(() => {
   vi.useFakeTimers();
-  [asked, givenUp, isAwaited, isAlive] = [0, 0, true, true];
+  asked = 0;
+  givenUp = 0;
+  isAwaited = true;
+  isAlive = true;
   const ping = () => {
     asked += 1;
     if (isAlive) keepAlive.dataReceived();

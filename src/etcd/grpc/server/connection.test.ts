@@ -260,7 +260,8 @@ describe('connection errors', () => {
   test('a header block that is begun is on the account, and has to end in time', () => {
     vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval', 'performance'] });
     try {
-      const [half, whole] = [new Harness(), new Harness()];
+      const half = new Harness();
+      const whole = new Harness();
       const block = headerBlock(fieldsFor('/t.T/Echo', [['x', 'y'.repeat(30_000)]]));
       for (const { connection } of [half, whole]) {
         connection.receive(frame(FrameType.HEADERS, 0, 1, block.subarray(0, 16_000)));

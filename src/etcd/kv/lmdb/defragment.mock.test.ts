@@ -27,7 +27,8 @@ const keyOf = (i: number) => (i % 7 === 0 ? 'k'.repeat(2000) : '') + i;
 
 function change(i: number, value: string | null): void {
   const table = TABLES[i % TABLES.length]!;
-  const [name, key] = [`${table} ${keyOf(i)}`, Buffer.from(keyOf(i))];
+  const name = `${table} ${keyOf(i)}`;
+  const key = Buffer.from(keyOf(i));
   if (value !== null) backend.put(table, key, Buffer.from(value), !model.has(name));
   else if (model.has(name)) backend.remove(table, key);
   if (value === null) model.delete(name);
@@ -57,7 +58,8 @@ beforeEach(async () => {
   vi.mocked(volumeOf).mockReturnValue(ROOMY);
   root = mkdtempSync(join(tmpdir(), 'kontiki-defragment-'));
   backend = new LmdbBackend(systemDatabaseHost, join(root, 'db'), { flushChangesMax: 4 });
-  [model, index] = [new Map(), 0];
+  model = new Map();
+  index = 0;
   for (let i = 0; i < 3 * KEYS; i++) change(i, `${i}`.padEnd(11_000));
   commit();
   await backend.flush();
@@ -72,7 +74,9 @@ afterEach(async () => {
 });
 
 test('the file shrinks, no concurrent write is lost, and an open snapshot stays as it was', async () => {
-  const [snapshot, before, { totalBytes }] = [backend.snapshot(), new Map(model), backend.size()];
+  const snapshot = backend.snapshot();
+  const before = new Map(model);
+  const { totalBytes } = backend.size();
   let isDone = false;
   const done = backend.defragment().finally(() => (isDone = true));
   for (let i = 0; !isDone; i++) {

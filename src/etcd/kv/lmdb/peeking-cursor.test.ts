@@ -94,7 +94,8 @@ test('a scan opens no cursor, and searches for no record that follows the one be
     read(backend.peekScan(Table.LIVE, EMPTY, null), k => backend.peek(Table.LOG, k));
   scan();
   const nativeAddon = Reflect.get(lmdb, 'nativeAddon');
-  const [cursors, moves] = [vi.spyOn(nativeAddon, 'Cursor'), vi.spyOn(nativeAddon, 'position')];
+  const cursors = vi.spyOn(nativeAddon, 'Cursor');
+  const moves = vi.spyOn(nativeAddon, 'position');
   expect(scan()).toHaveLength(100);
   expect([cursors.mock.calls.length, moves.mock.calls.length]).toEqual([0, 14]);
 });

@@ -162,7 +162,8 @@ test('a cached range is charged to the response budget, and yields between block
 });
 
 test('an installed snapshot replaces what was cached', async () => {
-  const [behind, ahead] = [filled(KEYS), filled(KEYS)];
+  const behind = filled(KEYS);
+  const ahead = filled(KEYS);
   const begunBefore = start(behind, ALL);
   expect(begunBefore(100)).toBe(false);
   apply(ahead, put(keyOf(5), 'new'), put(keyOf(250), 'new'));

@@ -166,7 +166,8 @@ export class RangeCache {
     if (from === null || from.length > KV_BYTES_MAX) return;
     if (to !== null && (to.length > KV_BYTES_MAX || compareBytes(from, to) >= 0)) return;
     const offsets = this.#offsets;
-    const [revision, position] = [this.#revision, this.#position];
+    const revision = this.#revision;
+    const position = this.#position;
     const slot = ++this.#newest % BLOCKS_MAX;
     const index = this.#indexFrom(from);
     this.#slots[slot] = { from, to, revision, position, offsets, wasUsed: false };

@@ -152,7 +152,8 @@ class Model {
   }
 
   #select(state: Map<string, KeyValue>, key: Uint8Array, end: Uint8Array): KeyValue[] {
-    const [from, to] = [latin1(key), latin1(end)];
+    const from = latin1(key);
+    const to = latin1(end);
     const isIn = (k: string) => (to === '' ? k === from : k >= from && (to === '\0' || k < to));
     return [...state]
       .filter(([k]) => isIn(k))

@@ -127,7 +127,8 @@ describe('a watch', () => {
 
   test('that was cancelled hears nothing more, and others of its key go on', () => {
     const w = open();
-    const [gone, stays] = [w.create(watch('a')), w.create(watch('a'))];
+    const gone = w.create(watch('a'));
+    const stays = w.create(watch('a'));
     w.hub.cancel(gone);
     apply(w.machine, put('a', '1'));
     expect(w.taken(gone)).toEqual([]);
@@ -624,7 +625,8 @@ describe('etcd once failed here', () => {
   });
 
   test('resume after cancel and member switch: the next revision on another member', () => {
-    const [one, two] = [open(), open()];
+    const one = open();
+    const two = open();
     const first = one.create(watch('a'));
     for (const { machine } of [one, two]) apply(machine, put('a', '0'), put('a', '1'));
     const seen = one.hub.take(first, 1, 1)!;

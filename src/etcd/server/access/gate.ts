@@ -126,7 +126,8 @@ export class Gate implements CommandGate {
 
   #changeAccounts(caller: CallerHeader, command: Uint8Array): ErrorStatus | null {
     const { op, apply, describe } = CHANGES.get(command[0]!)!;
-    const [request, before] = [command.subarray(1), this.accounts.settings];
+    const request = command.subarray(1);
+    const before = this.accounts.settings;
     const refusal = apply(this.accounts, request);
     const { settings } = this.accounts;
     if (settings === before) return refusal;

@@ -15,10 +15,8 @@ afterAll(() => passwords.close());
 test.each(['secret', '', 'pässwörd 密码 🔑', 'a\0b', 'x'.repeat(72), `${'x'.repeat(70)}ü`])(
   'hashes of %j agree with another implementation',
   async password => {
-    const [ours, theirs] = [
-      Buffer.from(await passwords.hash(CALL, password)).toString(),
-      hashSync(password, 4),
-    ];
+    const ours = Buffer.from(await passwords.hash(CALL, password)).toString();
+    const theirs = hashSync(password, 4);
     expect(compareSync(password, ours)).toBe(true);
     for (const tried of [password, `${password}\0x`, `${password}!`, password.slice(0, 1), '']) {
       for (const hash of [ours, theirs, theirs.replace('$2b', '$2y')])

@@ -25,7 +25,9 @@ import type { Rights } from './rights.ts';
 /** Whether `rights` permit the request. Not called for the root role. Throws a ProtoError for a malformed request. */
 export type PermissionCheck = (rights: Rights, request: Uint8Array, view: View) => boolean;
 
-const [KEY_TAG, VALUE_TAG, KEY_START] = [0x0a, 0x12, 2];
+const KEY_TAG = 0x0a;
+const VALUE_TAG = 0x12;
+const KEY_START = 2;
 
 export const requires = {
   user: () => true,

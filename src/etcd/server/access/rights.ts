@@ -26,7 +26,8 @@ class KeyRanges {
 
   constructor(permissions: readonly Permission[]) {
     for (const { key, rangeEnd } of permissions.toSorted((a, b) => compareBytes(a.key, b.key))) {
-      const [last, to] = [this.#ranges.at(-1), rangeBound(key, rangeEnd)];
+      const last = this.#ranges.at(-1);
+      const to = rangeBound(key, rangeEnd);
       if (last === undefined || !reaches(last, key)) this.#ranges.push({ from: key, to });
       else if (!reaches(last, to)) last.to = to;
     }

@@ -40,7 +40,8 @@ export class SessionNames {
   }
 
   #permute(number: number, rounds: readonly number[]): number {
-    let [left, right] = [Math.floor(number / HALF), number % HALF];
+    let left = Math.floor(number / HALF);
+    let right = number % HALF;
     for (const round of rounds) {
       const hash = createHmac('sha256', this.secret)
         .update(`session ${round} ${right} ${this.#user}`)

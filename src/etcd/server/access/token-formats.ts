@@ -49,7 +49,8 @@ export function readSimpleToken(token: string, secret: string): Payload | null {
   const [user = '', ...numbers] = token.split('.', 3);
   const [revision = 0, exp = 0] = numbers.map(text => Number.parseInt(text, 36));
   const payload = { username: textOf(bytesOfBase64(user)), revision, exp };
-  const [given, right] = [utf8Of(token), utf8Of(simpleToken(payload, secret))];
+  const given = utf8Of(token);
+  const right = utf8Of(simpleToken(payload, secret));
   return secret !== '' && given.length === right.length && timingSafeEqual(given, right)
     ? payload
     : null;

@@ -138,7 +138,8 @@ export class Tokens {
   }
 
   async #verify(token: string): Promise<void> {
-    const [{ jwt }, { secret }] = [this.#config, this.#accounts.settings];
+    const { jwt } = this.#config;
+    const { secret } = this.#accounts.settings;
     const bare = token.replace(/^Bearer /, '');
     const payload =
       jwt === null

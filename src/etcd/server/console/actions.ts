@@ -55,7 +55,8 @@ async function leaderSettled(member: Member): Promise<void> {
 }
 
 export function putKey(scope: ActionScope, args: Actions['put']['args']): Promise<object> {
-  const [key, value] = [Buffer.from(args.key, 'base64'), Buffer.from(args.value, 'base64')];
+  const key = Buffer.from(args.key, 'base64');
+  const value = Buffer.from(args.value, 'base64');
   const put = { ...emptyPutRequest(), key, value, ignoreLease: args.tag !== null };
   return changeIfUnchanged(scope, hasTag(key, args.tag), { kind: 'put', put });
 }

@@ -49,7 +49,8 @@ export class LocalProblems {
 
   #spaceProblems(): LocalProblem[] {
     const { alarms, size, config, diskSpace } = this.#member;
-    const [used, quota] = [size.get().inUseBytes, config.quotaBackendBytes];
+    const used = size.get().inUseBytes;
+    const quota = config.quotaBackendBytes;
     const usage = `It uses ${mebibytes(used)} of ${mebibytes(quota)}.`;
     const isNearlyFull = !alarms.isFull && used > QUOTA_WARNING_SHARE * quota;
     return [

@@ -102,7 +102,8 @@ function countersOf({ kv, measures }: Member): Counters {
 
 /** Puts n2 before n10. localeCompare() would load megabytes of collation data into every server. */
 function compareNames(a: string, b: string): number {
-  const [first, second] = [sortKeyOf(a), sortKeyOf(b)];
+  const first = sortKeyOf(a);
+  const second = sortKeyOf(b);
   return first < second ? -1 : Number(first > second);
 }
 

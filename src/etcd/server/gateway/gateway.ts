@@ -34,7 +34,8 @@ export class Gateway {
 
   /** Handles a request. `name` is the path after /v3/. */
   handle(exchange: HttpExchange, name: string): void {
-    const [route, options] = [ROUTES.get(name), optionsOf(exchange)];
+    const route = ROUTES.get(name);
+    const options = optionsOf(exchange);
     exchange.setHeader('Content-Type', 'application/json');
     if (route === undefined)
       return sendError(exchange, { code: Status.NOT_FOUND, message: 'Not Found' });

@@ -31,7 +31,10 @@ export class JsonObjects {
       if (!this.#isLast(chunk[at]!)) continue;
       this.#keep(chunk.subarray(start, at + 1));
       const text = this.#buffer.toString('utf8', 0, this.bytes);
-      [start, this.bytes, this.#values, this.#buffer] = [at + 1, 0, 0, Buffer.alloc(0)];
+      start = at + 1;
+      this.bytes = 0;
+      this.#values = 0;
+      this.#buffer = Buffer.alloc(0);
       yield text;
     }
     if (this.#depth > 0) this.#keep(chunk.subarray(start));

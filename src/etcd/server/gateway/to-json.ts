@@ -6,7 +6,8 @@ import { ENUMS, MESSAGES } from './schema.ts';
 
 /** Relies on the encoders of src/etcd/api: they leave out what is zero, and keep the items of a list together. */
 export function* toJson(message: string, bytes: Uint8Array): Generator<string, void> {
-  const [reader, fields] = [new ProtoReader(bytes), fieldsOf(message)];
+  const reader = new ProtoReader(bytes);
+  const fields = fieldsOf(message);
   let last: Field | null = null;
   for (let number = reader.next(); number !== 0; number = reader.next()) {
     const field = fields.find(one => one.number === number)!;
@@ -39,7 +40,8 @@ function scalarText(type: string, reader: ProtoReader): string {
     case 'uint32':
       return JSON.stringify(reader[type]());
     default: {
-      const [number, names] = [reader.enum(), ENUMS[type] ?? {}];
+      const number = reader.enum();
+      const names = ENUMS[type] ?? {};
       return JSON.stringify(Object.keys(names).find(name => names[name] === number) ?? number);
     }
   }

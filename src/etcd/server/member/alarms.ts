@@ -103,7 +103,8 @@ export class Alarms {
       callers.ownCommand(ALARM_TAG, toBytes(encodeAlarmRequest, { action, ...this.#own })),
       {
         applied: () => {
-          [this.#isPublishing, this.#wasPublished] = [false, isFull];
+          this.#isPublishing = false;
+          this.#wasPublished = isFull;
           if (isFull) logger.warn(NOSPACE.text);
           else logger.info('the alarm NOSPACE has ended');
         },

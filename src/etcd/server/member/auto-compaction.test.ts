@@ -47,7 +47,8 @@ test('years of history are remembered by few notes', () => {
 
 test('a server that restarts more often than its retention still compacts, and never too much', () => {
   const retention = { kind: 'time', ms: 24 * HOUR_MS } as const;
-  let [stored, compacted] = ['', 0];
+  let stored = '';
+  let compacted = 0;
   for (let start = 0; start < 30 * HOUR_MS; start += HOUR_MS / 2) {
     const schedule = new CompactionSchedule(retention, start, decodeHistory(1, stored));
     for (let now = start; now < start + HOUR_MS / 2; now += schedule.pollMs) {

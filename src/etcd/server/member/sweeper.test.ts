@@ -25,7 +25,8 @@ let warnings: number;
 beforeEach(() => {
   path = mkdtempSync(join(tmpdir(), 'kontiki-sweeper-'));
   kv = new KvMachine(new LmdbBackend(systemDatabaseHost, path), { sweepPerBatch: 0 });
-  [looks, warnings] = [0, 0];
+  looks = 0;
+  warnings = 0;
   const sweep = kv.sweep.bind(kv);
   kv.sweep = budget => {
     looks += 1;

@@ -34,7 +34,8 @@ test('a large store is counted in steps, with the keys that change meanwhile', (
 });
 
 test('the keys are counted again after a snapshot has replaced them', async () => {
-  const [{ kv, count }, leader] = [setup(), setup().kv];
+  const { kv, count } = setup();
+  const leader = setup().kv;
   put(kv, 'old', 3);
   put(leader, 'new', 7);
   expect(count.get()).toBe(3);

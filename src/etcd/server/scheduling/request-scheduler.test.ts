@@ -51,7 +51,8 @@ describe('the work of a turn', () => {
 
   test('is bounded for requests that come all at once, and none is lost', () => {
     const { work, turn, spend } = setup();
-    const [greedy, modest] = [caller(), caller()];
+    const greedy = caller();
+    const modest = caller();
     const done: string[] = [];
     const ask = (who: Caller, name: string) => {
       const run = () => {
@@ -158,7 +159,8 @@ describe('the work of a turn', () => {
   test('goes around the callers, and of one caller one job after another', () => {
     const { work, turn, spend } = setup();
     const log: string[] = [];
-    const [a, b] = [caller(), caller()];
+    const a = caller();
+    const b = caller();
     spend(0);
     work.runJob(a, job('a1', 40, log, spend));
     work.runJob(a, job('a2', 3, log, spend));

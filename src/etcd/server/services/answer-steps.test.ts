@@ -21,7 +21,8 @@ test('a small read that asks for all there is a hundred times gathers no more th
   for (let i = 0; i < KEYS; i++) apply(kv, put(`k${i}`, 'v'.repeat(VALUE_BYTES)));
   const all = { ...emptyRangeRequest(), key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
   const success = Array.from({ length: RANGES }, () => ({ kind: 'range' as const, range: all }));
-  let [held, most] = [0, 0];
+  let held = 0;
+  let most = 0;
   const holdUnsent = (bytes: number) => {
     held += bytes;
     most = Math.max(most, held);

@@ -48,7 +48,8 @@ test('a hundred thousand renewals go one bounded entry at a time, and each clien
 });
 
 test('a lost entry fails those who are in it, once, and the next ones go on', () => {
-  const [first, second] = [new Client(), new Client()];
+  const first = new Client();
+  const second = new Client();
   renewals.renew(1n, first);
   renewals.renew(2n, first);
   renewals.renew(3n, first);

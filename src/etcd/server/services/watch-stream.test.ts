@@ -151,7 +151,8 @@ test.each([
 );
 
 test('the shared header follows the term and the cluster id', () => {
-  let [cluster, term] = [1, 1];
+  let cluster = 1;
+  let term = 1;
   const replies = new Replies({ memberId: 1, cluster: () => cluster }, () => term);
   const header = () => decodeWatchResponse(replies.header(7)).header;
   expect(header()).toMatchObject({ clusterId: 1n, raftTerm: 1 });

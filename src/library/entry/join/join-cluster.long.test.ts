@@ -21,7 +21,8 @@ test('a process has one node for each name, until it is closed', async () => {
 });
 
 test('a module that is loaded again replaces its job, and a run in progress continues', async () => {
-  const [seen, warnings]: [string[], string[]] = [[], []];
+  const seen: string[] = [];
+  const warnings: string[] = [];
   await using node = await joinCluster({ ...ISOLATED, logger: { warn: t => warnings.push(t) } });
   let finish = () => {};
   node.schedule('job', '0 3 1 1 *', async run => {

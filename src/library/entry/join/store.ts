@@ -92,7 +92,8 @@ function openPostgres(
   };
   const { warn, keepsRollback = false } = settings;
   const locator = new SchemaLocator({ service, schema: url.schema, keepsRollback, warn });
-  const [store, unkeyed] = [locatedStore(pool, { service }, locator), postgresStore(pool)];
+  const store = locatedStore(pool, { service }, locator);
+  const unkeyed = postgresStore(pool);
   const load: CheckpointStore['load'] = async call =>
     (await store.load(call)) ??
     (locator.seesCheckpoints ? checkNotOwn(await unkeyed.load(call), service) : null);

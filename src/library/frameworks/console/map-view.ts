@@ -50,7 +50,8 @@ export class MapView {
   /** A map is not sorted, so each page takes one pass over its keys. */
   async keys(args: Reads['keys']['args']): Promise<Omit<KeyPage, 'isStale'>> {
     const { maps, clock } = this.#node.inspector;
-    const [map, prefix] = [mapOf(args), textOf(args.prefix)];
+    const map = mapOf(args);
+    const prefix = textOf(args.prefix);
     const after = args.after === undefined ? null : textOf(args.after);
     const pace = new Pace(clock, KEYS_PER_TURN);
     const page = new SmallestStrings(ROWS_MAX + 1);
@@ -78,7 +79,8 @@ export class MapView {
   }
 
   changes(args: Reads['changes']['args']): ChangePage {
-    const [map, prefix] = [mapOf(args), textOf(args.prefix)];
+    const map = mapOf(args);
+    const prefix = textOf(args.prefix);
     const applied = this.#node.inspector.appliedIndex();
     // The cursor advances without changes too. Otherwise an instance that has started since would report a gap.
     const newest = Math.max(applied, this.#changes.at(-1)?.revision ?? 0);
@@ -100,7 +102,8 @@ export class MapView {
     args: Reads['key']['args'] & { readonly tag: string | null },
     value: Base64 | null,
   ): Promise<object> {
-    const [map, key] = [mapOf(args), textOf(args.key)];
+    const map = mapOf(args);
+    const key = textOf(args.key);
     const wanted = value === null ? undefined : parseValue(textOf(value));
     const text = await this.#node.read(() => this.#node.inspector.maps.get(map, key));
     const isUnchanged = (text === undefined ? null : tagOf(text)) === args.tag;

@@ -81,7 +81,8 @@ export class Agreement implements RoutePolicy {
 
   get problems(): LocalProblem[] {
     const { losses, decidedAt } = this.record.table;
-    const [replacement, difference] = [this.#replacement, this.#difference];
+    const replacement = this.#replacement;
+    const difference = this.#difference;
     const isSlow =
       replacement !== null && this.#host.clock.now() - replacement.startedAt >= SLOW_MS;
     const hasOthers = !this.#host.isMember() || peersOf(this.#host).length > 0;
@@ -203,7 +204,9 @@ export class Agreement implements RoutePolicy {
   #stepAsMember(): void {
     const { machine, settings, incarnation, fail } = this.#host;
     const { table, missed } = this.record;
-    const [replacement, departure, { id: node }] = [this.#replacement, this.departure, settings];
+    const replacement = this.#replacement;
+    const departure = this.departure;
+    const { id: node } = settings;
     const { router, replica, presentMembers } = incarnation();
     if (router === null) return;
     // Until its types are known, the others could accept a command that it lacks after they have handed over to it.
@@ -243,7 +246,8 @@ export class Agreement implements RoutePolicy {
   /** A standby waits for this checkpoint, and the last one may be of a leader that was outvoted. */
   #saveKeptState(): void {
     const { machine, store, incarnation } = this.#host;
-    const [{ fetchedAt }, { firstIndex, term }] = [this.record.table, incarnation()];
+    const { fetchedAt } = this.record.table;
+    const { firstIndex, term } = incarnation();
     const reason = `${firstIndex} ${term} ${fetchedAt}`;
     // From an entry of this term on, the checkpoint replaces all those of the previous leader.
     if (reason === this.#savedFor || machine.applied.term !== term) return;

@@ -34,7 +34,8 @@ export class Arrival {
   }
 
   get awaitsComparison(): boolean {
-    const [state, { incarnation, isMember }] = [this.#state, this.#host];
+    const state = this.#state;
+    const { incarnation, isMember } = this.#host;
     if (state.kind === 'compared' || !hasRounds(this.#host)) return false;
     if (!isMember()) return true;
     const hasRound = state.kind === 'admitted' && this.#record.table.decidedAt > state.first;
@@ -43,7 +44,8 @@ export class Arrival {
 
   /** Returns false while a member's state is rebuilt after a crash of apply(), because the table is then an earlier one too. */
   noteProgress(): boolean {
-    const [state, { machine, incarnation, isMember }] = [this.#state, this.#host];
+    const state = this.#state;
+    const { machine, incarnation, isMember } = this.#host;
     const { index } = machine.applied;
     if (!machine.isSettled || (state.kind !== 'outside' && index < state.highest)) return false;
     if (state.kind !== 'outside') state.highest = index;
@@ -53,7 +55,8 @@ export class Arrival {
   }
 
   stepAsMember(): void {
-    const [state, incarnation] = [this.#state, this.#host.incarnation()];
+    const state = this.#state;
+    const incarnation = this.#host.incarnation();
     assert(state.kind !== 'outside', 'only a member takes part in rounds');
     if (state.kind === 'compared' || this.awaitsComparison) return;
     this.#states.set(incarnation, { kind: 'compared', highest: state.highest });

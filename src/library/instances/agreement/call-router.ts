@@ -126,7 +126,8 @@ export class CallRouter {
     const isAwaited = wasHeld || (!isOwn && route !== 'local');
     if (isAwaited) this.#awaited += 1;
     const { driver } = this.#parts;
-    const [isLocal, isOrdered] = [route === 'local', isOwn && isCommand(call)];
+    const isLocal = route === 'local';
+    const isOrdered = isOwn && isCommand(call);
     const end = () => {
       if (isAwaited) this.#awaited -= 1;
       if (isLocal) this.inFlight -= 1;

@@ -62,7 +62,8 @@ export class Departure {
 
   /** Whether a leader that began to leave alone must keep its place, because its successor has only just joined. */
   get delaysLeave(): boolean {
-    const [phase, { host, replacement }] = [this.#phase, this.#parts];
+    const phase = this.#phase;
+    const { host, replacement } = this.#parts;
     if (phase.kind === 'staying' || phase.kind === 'waiting' || replacement() !== null)
       return false;
     return host.clock.now() < phase.until && !this.#mayLeave();
@@ -70,7 +71,8 @@ export class Departure {
 
   /** Whether this state is wrong, and a member that stays has the right one. It must not become the checkpoint. */
   get isSuperseded(): boolean {
-    const [{ kind }, { host, record, replacement }] = [this.#handOver, this.#parts];
+    const { kind } = this.#handOver;
+    const { host, record, replacement } = this.#parts;
     return (
       record.wrongAt !== 0 &&
       (kind === 'complete' || kind === 'detached') &&
@@ -110,7 +112,8 @@ export class Departure {
 
   /** Notes when a member has given its last answer, or must answer again. */
   stepHandOver(commandsInFlight: number): void {
-    const [last, after] = [this.#handOver, this.#parts.host.machine.applied.index];
+    const last = this.#handOver;
+    const after = this.#parts.host.machine.applied.index;
     assert(this.phase !== 'staying' || last.kind === 'answering', 'only a stop hands over');
     if (!this.isRetiring) {
       if (last.kind === 'comparing') this.#handOver = { kind: 'answering' };
@@ -122,7 +125,8 @@ export class Departure {
   }
 
   stepPhase(): void {
-    const [phase, { host, record, replacement }] = [this.#phase, this.#parts];
+    const phase = this.#phase;
+    const { host, record, replacement } = this.#parts;
     if (phase.kind !== 'waiting') return;
     const now = host.clock.now();
     if (host.incarnation().leader !== NO_NODE) phase.ledAt = now;

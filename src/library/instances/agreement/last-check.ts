@@ -79,8 +79,10 @@ export class LastCheck {
 
   /** Called at the end of an orderly stop, until it returns true. */
   mayStop(): boolean {
-    const [record, { clock, machine, store, incarnation }] = [this.#record, this.#host];
-    const [leader, until] = [store?.standby?.leader, clock.now() + STOP_WAIT_MS];
+    const record = this.#record;
+    const { clock, machine, store, incarnation } = this.#host;
+    const leader = store?.standby?.leader;
+    const until = clock.now() + STOP_WAIT_MS;
     if (this.#stop.kind === 'running')
       this.#stop = { kind: 'comparing', after: machine.applied.index, until };
     if (this.#stop.kind === 'comparing') {
@@ -119,7 +121,8 @@ export class LastCheck {
   }
 
   async #capture(index: LogIndex): Promise<void> {
-    const [record, { machine, store }] = [this.#record, this.#host];
+    const record = this.#record;
+    const { machine, store } = this.#host;
     this.isReplaying = true;
     if (record.outvoted === null) await store?.replayUpTo(index);
     this.isReplaying = false;

@@ -33,7 +33,9 @@ export class Rounds {
     const { clock, settings, incarnation } = this.#host;
     const { round, decidedAt, keep, answerer, holders } = this.#record.table;
     const { membership, presentMembers } = incarnation();
-    const [index, at, node] = [round?.index ?? decidedAt, clock.now(), settings.id];
+    const index = round?.index ?? decidedAt;
+    const at = clock.now();
+    const node = settings.id;
     if (index !== this.#round.index) this.#round = { index, at };
     if (membership.index !== this.#members.index) this.#members = { index: membership.index, at };
     if (round === null) {

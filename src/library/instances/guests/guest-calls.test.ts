@@ -6,7 +6,9 @@ import { GuestCalls } from './guest-calls.ts';
 import { callerOf } from './requests.ts';
 
 test('calls wait in order while a new replica would refuse them as overloaded', async () => {
-  const [clock, sent, isCatchingUp] = [new VirtualClock(), [] as number[], vi.fn(() => true)];
+  const clock = new VirtualClock();
+  const sent = [] as number[];
+  const isCatchingUp = vi.fn(() => true);
   const calls = new GuestCalls({
     ...{ clock, isCatchingUp, birth: 1, requestTimeoutMs: 5000, entryBytesMax: 100 },
     links: { isUp: () => true, post() {} },

@@ -72,8 +72,10 @@ export function decodeRecord({ sequence, data }: JournalRecord): DecodedRecord {
   const found = reader.u8();
   if (found > VERSION)
     throw new Error(newerFormat('the journal', { found, known: VERSION }, data.subarray(1)));
-  const [cluster, after] = [reader.varint(), reader.varint()];
-  const [covered, bytes] = [reader.varint(), reader.varint()];
+  const cluster = reader.varint();
+  const after = reader.varint();
+  const covered = reader.varint();
+  const bytes = reader.varint();
   const entries = decodeEntries(reader);
   const record = {
     sequence,
@@ -96,7 +98,8 @@ function encodeOutcomes(writer: ByteWriter, outcomes: StoredOutcomes): void {
 }
 
 function decodeOutcomes(reader: ByteReader): StoredOutcomes {
-  const [code, after] = [reader.u32(), reader.varint()];
+  const code = reader.u32();
+  const after = reader.varint();
   const upTo = after + reader.varint();
   const refused: LogIndex[] = [];
   for (let left = reader.varint(); left > 0; left--)

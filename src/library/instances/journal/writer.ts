@@ -182,7 +182,8 @@ export class JournalWriter {
 
   /** Called when a checkpoint of this index is about to be saved. Returns the function to call if it was. */
   checkpointBegins(index: LogIndex): () => void {
-    const [head, before] = [this.#head, this.#accounts];
+    const head = this.#head;
+    const before = this.#accounts;
     return () => {
       this.#checkpointIndex = index;
       if (head === null) return this.#countFirstCheckpoint();
@@ -208,7 +209,8 @@ export class JournalWriter {
 
   /** The records since an earlier checkpoint stay, for standbys and for an operator who must go back to it. */
   #prune(covered: number): void {
-    const [earlier, at] = [this.#prunable, this.#host.clock.now()];
+    const earlier = this.#prunable;
+    const at = this.#host.clock.now();
     if (at - earlier.at < PRUNE_AFTER_MS) return;
     this.#prunable = { covered, at };
     if (earlier.covered > 0) void this.#host.store.prune(Math.min(earlier.covered, covered));

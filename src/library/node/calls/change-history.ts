@@ -57,8 +57,13 @@ export class ChangeHistory {
   }
 
   restart(base: LogIndex, lastBefore: LogIndex | null): void {
-    [this.#entries, this.#replies, this.#head, this.#size, this.#bytes] = [[], [], 0, 0, 0];
-    [this.#base, this.#lastBefore] = [base, lastBefore];
+    this.#entries = [];
+    this.#replies = [];
+    this.#head = 0;
+    this.#size = 0;
+    this.#bytes = 0;
+    this.#base = base;
+    this.#lastBefore = lastBefore;
   }
 
   /** A stored format: the base and the change before it plus one, and then index, term, data and reply of each change. */
@@ -77,7 +82,8 @@ export class ChangeHistory {
 
   load(bytes: Uint8Array): void {
     const reader = new ByteReader(bytes);
-    const [base, lastBefore] = [reader.varint(), reader.varint() - 1];
+    const base = reader.varint();
+    const lastBefore = reader.varint() - 1;
     this.restart(base, lastBefore < 0 ? null : lastBefore);
     while (reader.remaining > 0)
       this.add(

@@ -113,7 +113,8 @@ async function clusterWith(drainMs: number): Promise<NodeCluster> {
 
 test('a drain ends elections at once, and renews locks until their release', async () => {
   const cluster = await clusterWith(20_000);
-  const [node, book] = [cluster.node(1), [] as string[]];
+  const node = cluster.node(1);
+  const book = [] as string[];
   void node.elect('mail', workOf(1, book));
   await cluster.clock.until(() => book.length === 1);
   void cluster.node(2).elect('mail', workOf(2, book));
@@ -151,7 +152,9 @@ test.each([
 
 test('an election that a drain has ended resolves only at close(), or when its own signal is aborted', async () => {
   const cluster = await clusterWith(20_000);
-  const [node, stop, resolved] = [cluster.node(1), new AbortController(), [] as string[]];
+  const node = cluster.node(1);
+  const stop = new AbortController();
+  const resolved = [] as string[];
   const elect = (name: string, options = {}) =>
     void node.elect(name, workOf(1, []), options).then(() => resolved.push(name));
   elect('mail');
@@ -179,7 +182,8 @@ test('a job or request that is draining can still run work in a new election', a
 
 test('a drain cuts off no work of a process that always holds some lock', async () => {
   const cluster = await clusterWith(20_000);
-  const [node, { clock }] = [cluster.node(1), cluster];
+  const node = cluster.node(1);
+  const { clock } = cluster;
   const sleep = (ms: number) => new Promise<void>(resolve => clock.after(ms, resolve));
   const wasAborted: boolean[] = [];
   const consume = async (name: string, delayMs: number) => {

@@ -67,7 +67,8 @@ test('all sessions and direct proposals of a node share 128 MiB', async () => {
   const { clock, commands, session, sinks } = silentNode();
   const data = new Uint8Array(15.5 * MIB);
   const failed = vi.fn();
-  const [first, second] = [session(), session()];
+  const first = session();
+  const second = session();
   commands.propose(data, { applied() {}, failed });
   const queued = Array.from({ length: 7 }, () => first.propose(data).catch(error => error.code));
   await expect(second.propose(data)).rejects.toMatchObject(OVERLOADED);

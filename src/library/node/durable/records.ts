@@ -171,7 +171,9 @@ export class RecordWriter {
   /** Begins an image of the last commit. Later commits store the pieces that the returned function gets. */
   beginImage(index: LogIndex): (image: readonly Uint8Array[]) => void {
     const obsolete = this.#replaced;
-    [this.#replaced, this.#changesBytes, this.#isEncoding] = [[], 0, true];
+    this.#replaced = [];
+    this.#changesBytes = 0;
+    this.#isEncoding = true;
     return image => {
       this.#queue = [...imageRecords(index, image), ...obsolete.map(deletion)].reverse();
       this.#replaced = [...image.map((_, n) => pieceName(index, n)), ...this.#replaced];

@@ -41,7 +41,8 @@ export function withForeignNames(own: FieldNames, saved: FieldNames, state: unkn
 export function withoutForeignFields(state: unknown, own: FieldNames, all: FieldNames): unknown {
   if (own === null || all === null || !isFields(state)) return state;
   if (JSON.stringify(own) === JSON.stringify(all)) return state;
-  const [copy, known] = [{ ...withAssignedPrototype(state) } as Fields, new Map(own)];
+  const copy = { ...withAssignedPrototype(state) } as Fields;
+  const known = new Map(own);
   for (const [name, fields] of all) {
     if (!known.has(name)) delete copy[name];
     else if (Object.hasOwn(copy, name))

@@ -75,7 +75,8 @@ describe('a typed machine', () => {
 
   test('keeps bookkeeping beside the state, sorted, and forgets what is removed', () => {
     const machine = new TypedMachine(new Ledger());
-    const [one, two] = [Uint8Array.of(1), Uint8Array.of(2)];
+    const one = Uint8Array.of(1);
+    const two = Uint8Array.of(2);
     apply(
       machine,
       1,

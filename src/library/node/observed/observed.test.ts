@@ -66,7 +66,8 @@ test('a trace context reaches apply() and changes() on every node, also under a 
   await cluster.run(cluster.node(1).session().propose(1, { trace: TRACE }));
   await cluster.clock.until(() => seen.length === 9);
   expect(seen.filter(trace => trace !== undefined)).toEqual(Array(6).fill(TRACE));
-  const [first, second] = [await changes.next(), await changes.next()];
+  const first = await changes.next();
+  const second = await changes.next();
   expect(first.value!.trace).toEqual(TRACE);
   expect('trace' in second.value!).toBe(false);
   await cluster.run(lock.release());

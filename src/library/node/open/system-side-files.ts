@@ -34,7 +34,8 @@ function progressFile(path: string): ProgressFile {
     read() {
       try {
         const stored = fs.readFileSync(path);
-        const [first, last] = [stored.readDoubleLE(8), stored.readDoubleLE(16)];
+        const first = stored.readDoubleLE(8);
+        const last = stored.readDoubleLE(16);
         if (
           stored.readDoubleLE(0) === VERSION &&
           Number.isSafeInteger(first) &&
@@ -68,7 +69,8 @@ async function setAside(disk: Disk, capture: () => Promise<Backup>): Promise<str
   try {
     await file.truncate(0);
     const backup = await capture();
-    let [size, synced] = [0, 0];
+    let size = 0;
+    let synced = 0;
     for await (const piece of backup) {
       await file.write(size, piece);
       size += piece.length;

@@ -65,10 +65,8 @@ test.each([20, 200])('a run costs the same among %i schedules', async count => {
     );
   }
   await cluster.clock.advance(2500 - (cluster.clock.now() % 1000));
-  const [get, all] = [
-    vi.spyOn(ScheduleTable.prototype, 'get'),
-    vi.spyOn(ScheduleTable.prototype, 'all'),
-  ];
+  const get = vi.spyOn(ScheduleTable.prototype, 'get');
+  const all = vi.spyOn(ScheduleTable.prototype, 'all');
   const before = { runs: keys.length, entries: leader.metrics().commitIndex };
   await cluster.clock.advance(1000);
   expect(new Set(keys).size - before.runs).toBe(count);
@@ -85,7 +83,8 @@ test.each([100, 1000])(
     const { cluster, leader } = await threeNodes(() => slow);
     const job = { handler: 'remind', at: cluster.clock.now() + 10_000 };
     const ids: string[] = [];
-    let [running, runningMax] = [0, 0];
+    let running = 0;
+    let runningMax = 0;
     for (const { schedules } of cluster.nodes.values()) {
       schedules.handle('remind', async ({ id }) => {
         runningMax = Math.max(runningMax, ++running);
@@ -117,7 +116,8 @@ test.each([100, 1000])(
 test('of many runs that are due together, few begin in one turn', async () => {
   const cluster = new NodeCluster();
   await cluster.found(1);
-  const [turns, runsInTurn] = [[] as number[], [] as string[]];
+  const turns = [] as number[];
+  const runsInTurn = [] as string[];
   const note = ({ key }: { key: string }): void => {
     if (runsInTurn.push(key) === 1) setImmediate(() => turns.push(runsInTurn.splice(0).length));
   };

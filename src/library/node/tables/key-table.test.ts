@@ -3,8 +3,11 @@ import { Pace } from '../../../core/base/pace.ts';
 import { encodeLines } from '../../../shared/coordination/maps/map-image.ts';
 import { KeyTable } from './key-table.ts';
 
-const [COMMAND, REPLY] = [Uint8Array.of(1), Uint8Array.of(0, 10, 255)];
-const [START, MINUTE, HOUR] = [1_800_000_000_000, 60_000, 3_600_000];
+const COMMAND = Uint8Array.of(1);
+const REPLY = Uint8Array.of(0, 10, 255);
+const START = 1_800_000_000_000;
+const MINUTE = 60_000;
+const HOUR = 3_600_000;
 const pace = new Pace({ now: () => 0, endOfTurn: run => run() });
 
 function tableWith(...keys: string[]): KeyTable {

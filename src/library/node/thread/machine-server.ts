@@ -50,7 +50,8 @@ export class MachineServer extends SnapshotStreams implements MachineCalls {
 
   commit(last: LogId, names: BookkeepingChanges): void {
     this.#machine.commit(last, names);
-    const [commands, replies] = [this.#commands, this.#replies];
+    const commands = this.#commands;
+    const replies = this.#replies;
     this.#commands = [];
     this.#replies = [];
     if (commands.length > 0) this.#applied(commands, replies);

@@ -279,7 +279,8 @@ test('answers are kept over a restart, although the files belong to the thread',
 test('what can not be used from a thread is refused by name', async () => {
   const directory = temporaryDirectory();
   const common = { id: 1, peers: { 1: '127.0.0.1:1' }, thread: true };
-  const [storage, transport] = [fileStorage(directory), tcpTransport()];
+  const storage = fileStorage(directory);
+  const transport = tcpTransport();
   const network = new MemoryNetwork({ schedule: setImmediate, now: () => 0 });
   const wrong = [
     [createNode({ ...common, transport, storage: memoryStorage() }), 'storage'],

@@ -225,7 +225,9 @@ export class Batch<D extends Draft> {
   async #commit(next: AfterCommit): Promise<void> {
     while (this.#sending !== null) await this.#sending;
     const finished = this.#finished;
-    [this.#finished, this.#bytes, this.#sentAt] = [[], 0, this.#host.clock.now()];
+    this.#finished = [];
+    this.#bytes = 0;
+    this.#sentAt = this.#host.clock.now();
     const sent = this.error === null ? this.#propose(finished, next) : Promise.resolve(this.error);
     this.#sending = sent.then(error => {
       this.#sending = null;

@@ -123,7 +123,9 @@ export class ResultQueue {
       this.#checkRoom();
       const host = this.#host;
       const group = owner?.group;
-      const [writes, requests, epoch] = [this.#writesCalled, this.#requestsBegun, host.epoch()];
+      const writes = this.#writesCalled;
+      const requests = this.#requestsBegun;
+      const epoch = host.epoch();
       let answer: (() => void) | null = null;
       const run = (get: () => T): void => {
         try {
@@ -194,7 +196,8 @@ export class ResultQueue {
     this.#scheduledTasks -= 1;
     if (this.#pauses > 0 && !this.#isClosed) return;
     if (this.#turnBeganAt === null) {
-      [this.#turnBeganAt, this.#earlyMs] = [beganAt, 0];
+      this.#turnBeganAt = beganAt;
+      this.#earlyMs = 0;
       inOwnTask(this.#host.clock, () => (this.#turnBeganAt = null));
     }
     if (this.#isClosed || beganAt - this.#turnBeganAt < TURN_MS) this.#deliverFirst(beganAt);
@@ -205,8 +208,12 @@ export class ResultQueue {
     const first = this.#first!;
     const waitedMs = now - first.since;
     if (waitedMs <= LATE_MS) this.#timelySize = Math.max(this.#timelySize, this.#size);
-    [this.#first, first.next] = [first.next, null];
-    if (this.#first === null) [this.#last, this.#timelySize] = [null, 0];
+    this.#first = first.next;
+    first.next = null;
+    if (this.#first === null) {
+      this.#last = null;
+      this.#timelySize = 0;
+    }
     this.#size -= 1;
     first.deliver(waitedMs);
   }

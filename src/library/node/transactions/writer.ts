@@ -199,7 +199,8 @@ export class Writer<D extends Draft = Draft> {
     const { clock } = this.#host;
     let [from, to]: (number | undefined)[] = [];
     const timed: typeof statements = async scope => {
-      [from, to] = [clock.now(), undefined];
+      from = clock.now();
+      to = undefined;
       try {
         return await statements(scope);
       } finally {
@@ -329,7 +330,9 @@ export class Writer<D extends Draft = Draft> {
     const { clock, hasLeader, hasUnlockedCommits } = this.#host;
     const [first] = this.#queue;
     this.#noteProgress();
-    const [{ lock }, self, now] = [this.#table, this.#self, clock.now()];
+    const { lock } = this.#table;
+    const self = this.#self;
+    const now = clock.now();
     const silentMs = now - this.#seen.at;
     const isAwaited = this.#queue.size > 0 && lock.holder !== null && silentMs >= TICK_MS;
     return nextAction({
@@ -349,7 +352,8 @@ export class Writer<D extends Draft = Draft> {
 
   async #ask(action: 'acquire' | 'takeOver' | 'release'): Promise<void> {
     const { clock, catchUp, isSupported } = this.#host;
-    const [writer, { version }] = [this.#self, this.#table.lock];
+    const writer = this.#self;
+    const { version } = this.#table.lock;
     const command: TransactionCommand =
       action === 'release'
         ? { do: 'release', writer, base: version }

@@ -8,7 +8,8 @@ const SAME_ON_ALL_NODES = new Set(
   Object.values({ ERROR: 1, TOOBIG: 18, CONSTRAINT: 19, MISMATCH: 20, AUTH: 23, RANGE: 25 }),
 );
 export const SQLITE_READONLY = 8;
-const [SQLITE_NOMEM, SQLITE_FULL] = [7, 13];
+const SQLITE_NOMEM = 7;
+const SQLITE_FULL = 13;
 
 const DAMAGED: readonly [ErrorCode, string] = [
   'STORAGE_CORRUPT',

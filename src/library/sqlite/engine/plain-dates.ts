@@ -5,7 +5,8 @@ import type { SqlValue } from '../database.ts';
 
 const ISO =
   /^[1-8]\d{3}-(?:0[1-9]|1[0-2])-(?:0[1-9]|[12]\d|3[01])(?:[T ](?:[01]\d|2[0-3]):[0-5]\d:[0-5]\d(?:\.(?!999\d)\d{1,9})?(?:Z|[-+](?:0\d|1[0-4]):[0-5]\d)?)?$/;
-const [DATE_LENGTH, SECONDS_END] = [10, 19];
+const DATE_LENGTH = 10;
+const SECONDS_END = 19;
 const DAY_MS = 86_400_000;
 /** The Julian day of 1970-01-01, in milliseconds. */
 const EPOCH_MS = 210_866_760_000_000;

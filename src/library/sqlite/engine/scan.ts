@@ -176,6 +176,7 @@ function argumentOf(column: string): string {
 
 /** SQLite limits the number of arguments, so the calls for a wide row are nested. */
 function hashCallOf(names: readonly string[]): string {
-  const [earlier, last] = [names.slice(0, -ARGUMENTS_MAX), names.slice(-ARGUMENTS_MAX)];
+  const earlier = names.slice(0, -ARGUMENTS_MAX);
+  const last = names.slice(-ARGUMENTS_MAX);
   return `${HASH}(${earlier.length > 0 ? [hashCallOf(earlier), ...last] : last})`;
 }

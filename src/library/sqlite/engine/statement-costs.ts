@@ -8,9 +8,11 @@ const SLOW_MS = 500;
 const WARNING_EVERY_MS = 10_000;
 /** The lists cover the present period and the one before it. */
 const PERIOD_MS = 300_000;
-const [TRACKED_MAX, LISTED_MAX] = [200, 5];
+const TRACKED_MAX = 200;
+const LISTED_MAX = 5;
 /** The bounds of the cache of excerpts. */
-const [TEXTS_MAX, TEXT_LENGTH_MAX] = [500, 4000];
+const TEXTS_MAX = 500;
+const TEXT_LENGTH_MAX = 4000;
 
 type Tally = Record<'count' | 'totalMs' | 'maxMs', number>;
 
@@ -114,7 +116,8 @@ class Ranking {
     const period = Math.floor(now / PERIOD_MS);
     if (period === this.#period) return;
     this.#previous = period === this.#period + 1 ? this.#present : new Map();
-    [this.#present, this.#period] = [new Map(), period];
+    this.#present = new Map();
+    this.#period = period;
   }
 }
 

@@ -165,7 +165,9 @@ async function loadDump(work: Work, encoding: string, size: number): Promise<voi
       );
     }
   };
-  let [rest, bytes, splitAt] = ['', 0, 0];
+  let rest = '';
+  let bytes = 0;
+  let splitAt = 0;
   for await (const piece of createReadStream(source, { highWaterMark: PIECE_BYTES })) {
     bytes += piece.length;
     progress(bytes / size);
@@ -173,7 +175,8 @@ async function loadDump(work: Work, encoding: string, size: number): Promise<voi
     // A very long statement is not scanned again for each piece.
     if (rest.length < splitAt) continue;
     const split = dump.split(rest);
-    [rest, splitAt] = [split.rest, 2 * split.rest.length];
+    rest = split.rest;
+    splitAt = 2 * split.rest.length;
     await run(split.statements);
   }
   const last = dump.split(`${rest}${decode()}\n;`);

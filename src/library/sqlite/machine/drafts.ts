@@ -136,7 +136,8 @@ export class SqlDraft implements Draft {
     this.#lastSql = query.sql;
     if (query.kind !== 'savepoint') this.firstSql ??= query.sql;
     if (query.keys === 'off' && this.#mode !== 'keysOff') {
-      [this.#wantsKeys, this.#allowsOrphans] = [false, true];
+      this.#wantsKeys = false;
+      this.#allowsOrphans = true;
       this.#turnKeysOff();
     }
     switch (query.kind) {
@@ -301,7 +302,8 @@ export class SqlDraft implements Draft {
     this.#recording.keysOff = true;
     this.#database.writes.abandonDraft();
     const missed = new MissedActions();
-    [this.#missed, this.#drops] = [missed, null];
+    this.#missed = missed;
+    this.#drops = null;
     const { steps } = this.#recording;
     const earlier = steps.splice(0);
     try {

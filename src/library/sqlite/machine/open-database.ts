@@ -140,7 +140,8 @@ export class OpenDatabase {
 
   /** For a client on a socket. Resolves to null if the read needs a process, and none can start. */
   async remoteRead(query: Query, ended: AbortSignal): Promise<Result | null> {
-    const [{ storage }, { sql }] = [this, query];
+    const { storage } = this;
+    const { sql } = query;
     if (!storage.remoteRead || !this.reads.run(sql, connection => mayTakeLong(connection, query)))
       return this.query(query);
     this.writes.commitForReader();

@@ -116,7 +116,10 @@ function lastingPositions({ steps }: Recording): number[] {
     const at = open.findLastIndex(one => one.name === name);
     if (savepoint.verb === 'SAVEPOINT') open.push({ name, length: positions.length });
     else if (savepoint.verb === 'RELEASE') open.length = at;
-    else [positions.length, open.length] = [open[at]!.length, at + 1];
+    else {
+      positions.length = open[at]!.length;
+      open.length = at + 1;
+    }
   }
   return positions;
 }

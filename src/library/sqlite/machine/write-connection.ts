@@ -12,7 +12,8 @@ import { CommitTimer } from './commit-timer.ts';
 import { RESET_COUNTERS } from './writer-set-up.ts';
 
 /** The names of the savepoints, which no user's can have. */
-const [COMMAND, DRAFT] = [`${RECORDS_TABLE}_command`, `${RECORDS_TABLE}_draft`];
+const COMMAND = `${RECORDS_TABLE}_command`;
+const DRAFT = `${RECORDS_TABLE}_draft`;
 const BEGIN_COMMAND = `SAVEPOINT ${COMMAND}`;
 const END_COMMAND = `RELEASE ${COMMAND}`;
 

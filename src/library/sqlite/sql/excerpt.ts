@@ -10,7 +10,8 @@ const AFTER_LIST = ['SELECT', 'ON', 'RETURNING', 'AND', 'OR', 'BY'];
 
 export function excerptOf(sql: string): string {
   const tokens = withoutColumns(tokensOf(trimStart(sql), TOKENS_MAX)).slice(0, EXCERPT_LENGTH + 1);
-  let [text, isInList] = ['', false];
+  let text = '';
+  let isInList = false;
   for (const [at, token] of tokens.entries()) {
     const before = tokens[at - 1];
     isInList = isInList ? !AFTER_LIST.includes(token.key) : BEFORE_LIST.includes(token.key);

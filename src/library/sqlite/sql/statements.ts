@@ -98,7 +98,8 @@ function kindOfPragma(sql: string): StatementKind {
 /** Returns the complete statements of a text, each with its semicolon, and the text after them. */
 export function splitStatements(text: string): { statements: string[]; rest: string } {
   const statements: string[] = [];
-  let [from, afterSemicolon] = [0, 0];
+  let from = 0;
+  let afterSemicolon = 0;
   for (const scanner = new Scanner(text); scanner.next(); ) {
     if (text[scanner.start] !== ';') continue;
     const statement = trimStart(text.slice(from, scanner.end));

@@ -16,7 +16,8 @@ const NUMBER = /\.?\d(?:[eE][-+]\d|[\w.])*/y;
 const DIGITS = /\d*/y;
 const WORD = /[\w$\x80-\uffff]*/y;
 /** No white space or comment begins with a character from `A` to `z`. */
-const [LETTER_A, LETTER_Z] = [0x41, 0x7a];
+const LETTER_A = 0x41;
+const LETTER_Z = 0x7a;
 
 /** Visits the tokens without an object for each, because a dump has millions. An unclosed one ends with the text. */
 export class Scanner {
@@ -135,7 +136,8 @@ export function outlineOf(tokens: readonly Token[]): string {
 
 /** Replaces the strings, quoted names and comments, by default with a space. */
 export function keywordsIn(sql: string, replacementOf = (_: Token) => ' '): string {
-  let [text, from] = ['', 0];
+  let text = '';
+  let from = 0;
   for (const scanner = new Scanner(sql); scanner.next(); ) {
     const { kind, start, end } = scanner;
     if (kind !== 'string' && kind !== 'name' && kind !== 'comment') continue;
@@ -152,7 +154,8 @@ export function withoutComments(sql: string): string {
 /** The token without its quotes. SQLite accepts a string where it expects a name. */
 export function unquoted({ kind, text }: Token): string {
   if (kind !== 'name' && kind !== 'string') return text;
-  const [quote, inner] = [text.charAt(0), text.slice(1, -1)];
+  const quote = text.charAt(0);
+  const inner = text.slice(1, -1);
   return quote === '[' ? inner : inner.replaceAll(quote + quote, quote);
 }
 

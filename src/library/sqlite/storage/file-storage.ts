@@ -240,7 +240,8 @@ export class FileStorage implements DatabaseStorage {
     bytes: AsyncIterable<Uint8Array>,
     records: ReadonlyMap<string, Uint8Array>,
   ): Promise<void> {
-    const [incoming, old] = [this.temporaryFile(), this.temporaryFile()];
+    const incoming = this.temporaryFile();
+    const old = this.temporaryFile();
     try {
       await writeSynced(incoming, bytes, () => this.#isClosing);
       await this.#background.run(incoming, replaceRecords(records));

@@ -27,7 +27,8 @@ async function readFreelist(
   header: Buffer,
   pageBytes: number,
 ): Promise<((page: number) => boolean) | null> {
-  const [TRUNK, LEAF] = [1, 2];
+  const TRUNK = 1;
+  const LEAF = 2;
   let left = header.readUInt32BE(HEADER.freePages);
   if (left === 0) return null;
   const kinds = new Uint8Array(Math.floor((await file.stat()).size / pageBytes) + 1);

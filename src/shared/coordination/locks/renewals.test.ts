@@ -9,7 +9,9 @@ test.each([
   [false, ['renew', 'renew', 'renew']],
   [true, ['renewMany', 'renewMany']],
 ])('each claim learns whether it has its place; upgrade finished: %s', async (canBatch, kinds) => {
-  const [clock, table, given] = [new VirtualClock(), new LockTable(), [] as string[]];
+  const clock = new VirtualClock();
+  const table = new LockTable();
+  const given = [] as string[];
   const claims = [1, 2, 3].map(token => ({ token, name: 'till', id: `${token}`, ttlMs: 1000 }));
   for (const request of claims)
     table.apply({ index: request.token, term: 1 }, { do: 'claim', ...request });

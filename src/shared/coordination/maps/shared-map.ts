@@ -83,7 +83,8 @@ export class SharedMap<T> {
     value: T | undefined,
     options: CallOptions = {},
   ): Promise<boolean> {
-    const [from, to] = [this.#encoded(expected), this.#encoded(value)];
+    const from = this.#encoded(expected);
+    const to = this.#encoded(value);
     return this.#store.writeIf(this.#checkedKey(key), from, to, this.#checkedOptions(options));
   }
 

@@ -50,7 +50,8 @@ class Zone {
 
   /** The first moment at which the wall clock shows this time or a later one. */
   momentOf(wall: number): number {
-    const [old, next] = [this.offsetAt(wall - DAY_MS), this.offsetAt(wall + DAY_MS)];
+    const old = this.offsetAt(wall - DAY_MS);
+    const next = this.offsetAt(wall + DAY_MS);
     if (old === next || this.offsetAt(wall - old) === old) return wall - old;
     if (this.offsetAt(wall - next) === next) return wall - next;
     return this.#jumpBetween(wall - next, wall - old);

@@ -185,7 +185,8 @@ export class DueTimeAnnouncer {
     if (this.#leader?.isLeader !== true) return;
     const { term } = this.#leader;
     const now = Math.floor(wallOf(clock));
-    const [schedule, cached] = [table.get(name)!, this.#caches.get(name)!];
+    const schedule = table.get(name)!;
+    const cached = this.#caches.get(name)!;
     // The previous proposal may still be in flight.
     if (cached.term === term && Math.abs(now - cached.proposedAt) < SCAN_MS_MAX) return;
     Object.assign(cached, { term, proposedAt: now });

@@ -58,7 +58,8 @@ export class ScheduleSearch {
   }
 
   problemsFirst(size: number): Promise<ScheduleDetail[]> {
-    const [withProblem, others] = [new FirstNames(size), new FirstNames(size)];
+    const withProblem = new FirstNames(size);
+    const others = new FirstNames(size);
     for (const [name, schedule] of this.#parts.table.all())
       (this.#problems.of(name, schedule) === null ? others : withProblem).add(name);
     return this.named([...withProblem.sorted(), ...others.sorted()].slice(0, size));

@@ -188,7 +188,9 @@ export class RaftModel {
   /** UpdateTerm(i, j, m). A pre-vote does not change the term [prevote]; [ignore]. */
   #updateTerm(s: Server, m: SpecMessage, now: SpecState): void {
     if (m.term <= s.term || now.term < m.term || isPreVote(m)) return;
-    [s.role, s.term, s.votedFor] = ['follower', m.term, 0];
+    s.role = 'follower';
+    s.term = m.term;
+    s.votedFor = 0;
   }
 
   #handle(s: Server, m: SpecMessage, now: SpecState): void {
@@ -215,7 +217,8 @@ export class RaftModel {
   #handleRequestVoteRequest(s: Server, m: VoteRequest, now: SpecState): void {
     if (s.votedFor === m.from) return;
     const rule = 'HandleRequestVoteRequest';
-    const [free, granted] = [s.votedFor === 0, now.votedFor === m.from];
+    const free = s.votedFor === 0;
+    const granted = now.votedFor === m.from;
     const grant = free && isUpToDate(m.last, s.log);
     const refuses = grant && !granted && !s.habits.waits;
     if (granted && !free) this.#forbid(s, rule, `votes twice in term ${s.term}`);
@@ -264,7 +267,10 @@ export class RaftModel {
       for (let i = fresh; i < entries.length; i++) s.put(prev.index + 1 + i, entries[i]!);
     }
     const end = prev.index + entries.length;
-    if (s.agreedTerm !== s.term) [s.agreedTerm, s.agreedIndex] = [s.term, 0];
+    if (s.agreedTerm !== s.term) {
+      s.agreedTerm = s.term;
+      s.agreedIndex = 0;
+    }
     s.agreedIndex = Math.max(s.agreedIndex, end);
     // [ignore] The new commit index may be ignored too.
     if (now.commitIndex > s.commitIndex && now.commitIndex === Math.min(m.leaderCommit, end)) {
@@ -358,7 +364,9 @@ export class RaftModel {
           `begins term ${s.term + 1} with only the pre-votes of ${[...s.granted]}`,
         );
     }
-    [s.role, s.term, s.votedFor] = ['candidate', s.term + 1, s.id];
+    s.role = 'candidate';
+    s.term = s.term + 1;
+    s.votedFor = s.id;
     s.granted.clear();
     s.votes.set(s.term, s.id);
     const last = { term: s.log.lastTerm, index: s.log.lastIndex };

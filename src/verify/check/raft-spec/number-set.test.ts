@@ -6,7 +6,8 @@ test('it holds what was added and nothing else, however many there are', () => {
   const numbers = fc.array(fc.nat(2 ** 30), { maxLength: 3000 });
   fc.assert(
     fc.property(numbers, numbers, (added, asked) => {
-      const [ours, theirs] = [new NumberSet(), new Set<number>()];
+      const ours = new NumberSet();
+      const theirs = new Set<number>();
       for (const value of [...added, 0]) {
         ours.add(value);
         theirs.add(value);

@@ -7,10 +7,8 @@ function watched(onViolation: (properties: RaftProperties) => void): string[] {
   return broken.map(({ property, message }) => `${property}: ${message}`);
 }
 
-const [a, b] = [
-  { term: 1, value: 'a' },
-  { term: 1, value: 'b' },
-];
+const a = { term: 1, value: 'a' };
+const b = { term: 1, value: 'b' };
 
 test('a run in order breaks nothing', () => {
   const broken = watched(p => {

@@ -102,7 +102,9 @@ export class RaftProperties {
   /** Records a restart of `server`. Report the log that it recovered with holds(). */
   restarts(server: string): void {
     const seen = this.#server(server);
-    [seen.leads, seen.commitIndex, seen.log] = [false, 0, []];
+    seen.leads = false;
+    seen.commitIndex = 0;
+    seen.log = [];
   }
 
   /** A snapshot up to `index` has replaced what `server` held there. */

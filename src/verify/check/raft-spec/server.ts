@@ -70,8 +70,11 @@ export class Server {
     for (let i = 0; i < entries.length; i++) disk.log[first + i] = entries[i]!;
     this.log = new SpecLog(snapshot.config);
     for (const entry of disk.log) this.log.push(entry);
-    [this.role, this.term, this.votedFor] = ['follower', disk.term, disk.votedFor];
-    [this.commitIndex, this.agreedIndex] = [0, 0];
+    this.role = 'follower';
+    this.term = disk.term;
+    this.votedFor = disk.votedFor;
+    this.commitIndex = 0;
+    this.agreedIndex = 0;
     this.granted.clear();
     this.forgetMatches();
   }

@@ -130,7 +130,9 @@ export class AppHost {
 
   #open(process: Process): Promise<Node> {
     const { network, isDurable, options, parents, judge } = this.#parts;
-    const [id, chance, clock] = [this.id, this.#chance, new SimClock(process, 0)];
+    const id = this.id;
+    const chance = this.#chance;
+    const clock = new SimClock(process, 0);
     const watch = { applied() {}, restored() {} };
     const disk = { cell: this.#cell, process, clock, chance };
     const journal = isDurable ? new DurableJournal(id, watch, disk) : new Journal(id, watch);

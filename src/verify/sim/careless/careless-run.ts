@@ -40,7 +40,8 @@ export class CarelessRun extends ScriptedRun {
 
   constructor(options: SimulateOptions, plan: Plan) {
     super(options, plan);
-    const [{ seed }, { world, judge, chance, addressed: network }] = [options, this];
+    const { seed } = options;
+    const { world, judge, chance, addressed: network } = this;
     const ids = Array.from({ length: chance.pick([2, 3, 3, 3, 3, 5]) }, (_, i) => i + 1);
     const settings = {
       peers: Object.fromEntries(ids.map(id => [id, `node-${id}:1`])),
@@ -72,16 +73,16 @@ export class CarelessRun extends ScriptedRun {
   }
 
   async #episode(number: number): Promise<void> {
-    const [chance, hosts] = [this.chance, this.chance.shuffle(this.#hosts)];
-    const [mistake, before] = [
-      chance.pick([...MISTAKES, 'cannotApply'] as const),
-      hosts[0]!.release,
-    ];
+    const chance = this.chance;
+    const hosts = this.chance.shuffle(this.#hosts);
+    const mistake = chance.pick([...MISTAKES, 'cannotApply'] as const);
+    const before = hosts[0]!.release;
     const updated = hosts.slice(
       0,
       chance.chance(0.5) ? hosts.length : chance.between(1, hosts.length),
     );
-    const [pauseMs, isRough] = [chance.pick([0, 1000, 15_000]), chance.chance(0.4)];
+    const pauseMs = chance.pick([0, 1000, 15_000]);
+    const isRough = chance.chance(0.4);
     const what = `${mistake} on node ${updated.map(({ id }) => id)}, ${pauseMs} ms apart${isRough ? ', with crashes and partitions' : ''}`;
     this.record(number, 'settings', what);
     this.judge.mark(`careless.${mistake}`);

@@ -72,8 +72,10 @@ export class ShopRun {
   #onlyReads: (pod: Pod) => boolean = () => false;
 
   constructor(options: SimulateOptions, plan: Plan) {
-    const [world, chance] = [new World(), Prng.stream(options.seed, 'episodes')];
-    [this.#options, this.#chance] = [options, chance];
+    const world = new World();
+    const chance = Prng.stream(options.seed, 'episodes');
+    this.#options = options;
+    this.#chance = chance;
     this.#size = chance.pick([1, 1, 2, 2, 3, 3, 4]);
     const hasStore = this.#size < 3 || chance.chance(0.8);
     this.#areIsolated = hasStore && chance.chance(0.3);
@@ -133,7 +135,9 @@ export class ShopRun {
   }
 
   async #episode(number: number): Promise<void> {
-    const [chance, before, { world, judge }] = [this.#chance, this.#release, this.#platform.parts];
+    const chance = this.#chance;
+    const before = this.#release;
+    const { world, judge } = this.#platform.parts;
     const [mistake, change] = chance.pick(Object.entries({ ...HARMLESS, ...HARMFUL }));
     const release = { ...before, isRewritten: chance.chance(0.5), ...change(before, number) };
     const way = chance.pick(this.#store ? WAYS : WAYS.filter(one => one !== 'recreate'));
@@ -167,7 +171,8 @@ export class ShopRun {
   }
 
   async #deploy(release: ShopRelease, way: (typeof WAYS)[number], isRough: boolean): Promise<void> {
-    const [chance, old] = [this.#chance, this.#chance.shuffle(this.#platform.pods)];
+    const chance = this.#chance;
+    const old = this.#chance.shuffle(this.#platform.pods);
     const overlapMs = chance.pick([0, 1000, 8000]);
     this.#release = release;
     if (way === 'recreate') {
@@ -229,7 +234,8 @@ export class ShopRun {
     const { world, judge } = this.#platform.parts;
     judge.happened('crash');
     pod.kill();
-    const [crashMs, lastId] = [world.nowMs, this.#counts.operations];
+    const crashMs = world.nowMs;
+    const lastId = this.#counts.operations;
     // A replica that has forwarded a call passes the answer on only when it has applied the command too.
     await this.#platform.pass(8100);
     this.#forget(({ id, atMs }) => id <= lastId && crashMs - atMs < UNCOMPARED_MS);
@@ -256,7 +262,8 @@ export class ShopRun {
   }
 
   async #audit(mustBeQuiet: boolean, before: ShopRelease): Promise<void> {
-    const [platform, { judge, world }] = [this.#platform, this.#platform.parts];
+    const platform = this.#platform;
+    const { judge, world } = this.#platform.parts;
     const { acknowledged } = this.#counts;
     // Callers of all instances would otherwise get answers from states that the last deploy has left different.
     await platform.pass(COMPARE_MS);
@@ -325,10 +332,8 @@ export class ShopRun {
   }
 
   async #keepOrdering(pod: Pod, node: KontikiNode<Writes>, clock: Clock): Promise<void> {
-    const [release, chance] = [
-      this.#releases.get(pod),
-      Prng.stream(this.#options.seed, 'orders', pod.id),
-    ];
+    const release = this.#releases.get(pod);
+    const chance = Prng.stream(this.#options.seed, 'orders', pod.id);
     await node.ready.catch(() => {});
     // A load balancer keeps sending calls to an instance that is stopping.
     while (release) {

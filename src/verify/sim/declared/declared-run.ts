@@ -99,7 +99,8 @@ export class DeclaredRun extends ScriptedRun {
   /** Repeats `kontiki member scale-down` until it succeeds. */
   async #keep(list: List): Promise<void> {
     const [host] = this.#at(this.#list.filter(id => list.includes(id)));
-    let [isRunning, isDone] = [false, false];
+    let isRunning = false;
+    let isDone = false;
     await this.expect('resized', `scale-down keeps ${list}`, () => {
       if (isRunning || isDone) return isDone;
       host!.use(async node => {

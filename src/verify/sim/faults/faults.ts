@@ -226,7 +226,8 @@ export class Faults {
   /** Resets a connection, usually one of the leader's, which carry entries and snapshot chunks. */
   #resetLink(chance: Prng): string | null {
     const { network } = this.#parts;
-    const [a, b] = [this.#pickLiving(chance), this.#pickLiving(chance)];
+    const a = this.#pickLiving(chance);
+    const b = this.#pickLiving(chance);
     if (a === null || b === null || a === b) return null;
     network.reset(a.id, b.id);
     return `between ${a.id} and ${b.id}`;

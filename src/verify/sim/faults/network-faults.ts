@@ -32,7 +32,8 @@ export function drawPartition(ids: readonly NodeId[], chance: Prng): NetworkFaul
     }
     case 1: {
       const cut = 1 + chance.below(shuffled.length - 1);
-      const [left, right] = [shuffled.slice(0, cut), shuffled.slice(cut)];
+      const left = shuffled.slice(0, cut);
+      const right = shuffled.slice(cut);
       const pairs = left.flatMap(a => right.map((b): Pair => [a, b]));
       return { what: `{${left}} from {${right}}${suffix}`, pairs: both(pairs) };
     }
@@ -51,7 +52,8 @@ export function drawPartition(ids: readonly NodeId[], chance: Prng): NetworkFaul
       // A bridge: two halves that only one node can reach both of.
       const [bridge, ...rest] = shuffled;
       const half = Math.floor(rest.length / 2);
-      const [left, right] = [rest.slice(0, half), rest.slice(half)];
+      const left = rest.slice(0, half);
+      const right = rest.slice(half);
       const pairs = left.flatMap(a => right.map((b): Pair => [a, b]));
       return { what: `${bridge} bridges {${left}} and {${right}}${suffix}`, pairs: both(pairs) };
     }

@@ -24,7 +24,8 @@ const KIB = 1024;
 const HEAP_BYTES = 1024 * 1024 * KIB;
 const RESIDENT_BYTES = HEAP_BYTES / 8;
 /** The lengths in a bcrypt hash: of its version, cost and salt, and of the whole. */
-const [SALTED_CHARS, HASH_CHARS] = [29, 60];
+const SALTED_CHARS = 29;
+const HASH_CHARS = 60;
 const AUDIT_LINES_KEPT = 20;
 
 /** @param boundsOutages Set if the run limits the time for which writes may wait. */
@@ -35,7 +36,8 @@ export function simMemberHost(
   boundsOutages = false,
 ): MemberHost {
   const { clock } = base;
-  const [startedAt, startedAtMs] = [clock.now(), clock.wall()];
+  const startedAt = clock.now();
+  const startedAtMs = clock.wall();
   return {
     ...base,
     budget: {

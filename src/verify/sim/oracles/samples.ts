@@ -40,7 +40,8 @@ export class Matches {
     // The follower may have acknowledged entries that its disk later lost, but no more than those.
     const heldOnce = Math.max(durable.lastIndex, lostUpTo, lostEarlierUpTo);
     if (matchIndex > heldOnce) return `${name} is beyond its disk's ${durable.lastIndex}`;
-    const [theirs, ours] = [durable.chainAt(matchIndex), leader.handed.chainAt(matchIndex)];
+    const theirs = durable.chainAt(matchIndex);
+    const ours = leader.handed.chainAt(matchIndex);
     const differs = theirs !== undefined && ours !== undefined && theirs !== ours;
     return differs ? `${name} is where their logs differ` : null;
   }

@@ -112,7 +112,8 @@ export class Shadow {
       return `${text}, where one of term ${committed.termAt(known)} was committed before`;
     });
     for (let index = committed.lastIndex + 1; index <= to; index++) {
-      const [term, hash] = [log.termAt(index), log.chainAt(index)];
+      const term = log.termAt(index);
+      const hash = log.chainAt(index);
       if (term === undefined || hash === undefined) {
         this.judge.fail('A-14', node.id, `node ${node.id} commits ${index}, beyond its log`);
         return;

@@ -20,7 +20,10 @@ export class VoteChecker {
   received(node: NodeShadow, event: TraceEvent, m: Message, core: WatchableCore): void {
     const { was, now } = event;
     if (m.kind === 'append' || m.kind === 'snapshot') {
-      if (m.term === now.term) [node.ticksSilent, node.ticksSinceLeader] = [0, 0];
+      if (m.term === now.term) {
+        node.ticksSilent = 0;
+        node.ticksSinceLeader = 0;
+      }
       return;
     }
     if (m.kind === 'voteRequest' && !m.preVote && now.votedFor === m.from) {

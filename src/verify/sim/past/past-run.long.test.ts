@@ -27,10 +27,8 @@ test.each([3, 5])(
 );
 
 test('a snapshot file of the other history is not taken for the own one, twice alike', async () => {
-  const [first, second] = [
-    await simulate({ seed: 129, plan }),
-    await simulate({ seed: 129, plan }),
-  ];
+  const first = await simulate({ seed: 129, plan });
+  const second = await simulate({ seed: 129, plan });
   expect(first.violation).toBe(null);
   expect(second.hash).toBe(first.hash);
 }, 60_000);

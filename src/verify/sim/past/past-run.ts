@@ -66,7 +66,9 @@ export class PastRun {
 
   async run(): Promise<SimResult> {
     const { seed } = this.#options;
-    const [world, judge, plan] = [this.#world, this.#judge, this.#plan];
+    const world = this.#world;
+    const judge = this.#judge;
+    const plan = this.#plan;
     for (let day = 0; world.nowMs < plan.durationMs && judge.violation === null; day++) {
       if (day > 0) this.#night(day, Prng.stream(seed, 'night', day));
       await this.#day(day === 0, Prng.stream(seed, 'day', day));
@@ -105,7 +107,8 @@ export class PastRun {
     const us = HALF_DAY * this.#plan.electionTicks * this.#plan.tickMs * 1000;
     for (const host of starting) world.after(0, 'fault', null, () => host.start());
     for (let left = chance.between(4, OPERATIONS_A_HALF_DAY_MAX); left > 0; left--) {
-      const [writer, reader] = [chance.pick(this.#hosts), chance.pick(this.#hosts)];
+      const writer = chance.pick(this.#hosts);
+      const reader = chance.pick(this.#hosts);
       world.after(chance.below(us), 'client', null, () => {
         this.#counts.operations += 1;
         writer.write(this.#counts.operations);

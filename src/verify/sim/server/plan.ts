@@ -51,7 +51,8 @@ export function drawServerPlan(seed: number, given: Partial<Plan> = {}): Partial
       : random.chance(name === 'lostVolumes' ? 0.6 : share),
   );
   const classes = given.classes ?? drawn;
-  const [delayMs, lossRate] = [random.logUniform(2, 20), random.logUniform(0.001, 0.02)];
+  const delayMs = random.logUniform(2, 20);
+  const lossRate = random.logUniform(0.001, 0.02);
   return {
     servers: true,
     theme: null,

@@ -29,7 +29,8 @@ export async function runSingleFault(target: FaultTarget, episodes: Episodes): P
   const refused: string[] = [];
   const { autoRepair } = pods[0]!.config;
   const isRollingOut = () => pods.some(({ config }) => config.autoRepair !== autoRepair);
-  let [count, isOver] = [0, false];
+  let count = 0;
+  let isOver = false;
   const write = async (pod: Pod): Promise<void> => {
     // The remedy for a fault may be a rollout. A pod that it restarts is no sign of an outage.
     if (pod.member === null && isRollingOut()) writes.succeeded(pod.node);

@@ -144,7 +144,8 @@ export class SingleNodeFault {
     for (const end = world.nowMs + ms; world.nowMs < end && judge.violation === null; ) {
       for (const member of cluster.running()) {
         this.#call(member, async node => {
-          const [operation, floor] = [clients.takeNumber(), workload.model.seen];
+          const operation = clients.takeNumber();
+          const floor = workload.model.seen;
           const place = await applied.observe(
             operation,
             node.propose({ operation, text: 'probe' }),
@@ -201,7 +202,8 @@ export class SingleNodeFault {
   /** Makes a call in the node's process, if the node runs. The call may fail with a KontikiError. */
   #call(member: Member, run: (node: JournalNode) => Promise<unknown>): void {
     const { workload, judge } = this.#parts;
-    const [node, process] = [workload.nodeOf(member), member.incarnation?.process];
+    const node = workload.nodeOf(member);
+    const process = member.incarnation?.process;
     if (node === null || process === undefined) return;
     process.enter(() => {
       process.requests += 1;

@@ -118,7 +118,8 @@ export class OutageOracle {
       if (id === fault.victim) continue;
       this.succeeded(id);
       this.#judge.check('outage', id, gap.longestMs <= boundMs, () => {
-        const [ms, end] = [Math.round(gap.longestMs), Math.round(gap.endedAtMs)];
+        const ms = Math.round(gap.longestMs);
+        const end = Math.round(gap.endedAtMs);
         return `${this.#calls} failed for ${ms} ms until ${end} ms after one ${fault.class}, but "${row}" allows ${boundMs} ms`;
       });
     }

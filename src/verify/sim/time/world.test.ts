@@ -17,7 +17,8 @@ describe('EventQueue', () => {
     const popped = Array.from({ length: 500 }, () => queue.pop()!);
     expect(popped.map(({ time }) => time)).toEqual([...times].sort((a, b) => a - b));
     for (let i = 1; i < popped.length; i++) {
-      const [a, b] = [popped[i - 1]!, popped[i]!];
+      const a = popped[i - 1]!;
+      const b = popped[i]!;
       if (a.time === b.time) expect(a.sequence).toBeLessThan(b.sequence);
     }
     expect(queue.pop()).toBeUndefined();
@@ -50,7 +51,8 @@ describe('World', () => {
 
   test('events of a dead process are dropped, of a paused one they wait', async () => {
     const world = new World();
-    const [dead, paused] = [new Process(world, 1, 0), new Process(world, 2, 0)];
+    const dead = new Process(world, 1, 0);
+    const paused = new Process(world, 2, 0);
     const seen: string[] = [];
     world.after(10, 'timer', dead, () => seen.push('dead'));
     world.after(10, 'timer', paused, () => seen.push(`first at ${world.now}`));

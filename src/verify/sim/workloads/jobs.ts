@@ -46,7 +46,9 @@ export class JobWorkload {
 
   attach(task: (name: string) => Task): void {
     if (!this.#isOn) return;
-    const [works, operates, deploys] = [task('chores'), task('operates'), task('deploys')];
+    const works = task('chores');
+    const operates = task('operates');
+    const deploys = task('deploys');
     const drain = works.chance.chance(0.5) && { drainMs: 200 };
     const onError = (_: unknown, run: ScheduledRun) => void this.#reported.add(run);
     const options = { ...OPTIONS, ...drain, onError };

@@ -96,7 +96,8 @@ class Outcomes {
     this.#judge.check('own', outcome.node, same, () => {
       const what = `NON_DETERMINISTIC_APPLY: entry ${index}, ${outcome.command}`;
       if (first.result !== outcome.result) {
-        const [a, b] = [first.result, outcome.result];
+        const a = first.result;
+        const b = outcome.result;
         return `${what}: node ${first.node} answers ${a}, node ${outcome.node} answers ${b}`;
       }
       return `${what}: nodes ${first.node} and ${outcome.node} have different states after applying it`;

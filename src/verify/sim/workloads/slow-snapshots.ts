@@ -53,7 +53,8 @@ async function bytesOf(content: AsyncIterable<Uint8Array>): Promise<Uint8Array> 
 
 /** The kinds of state in which two images differ. */
 async function differing(one: Uint8Array, other: Uint8Array): Promise<string[]> {
-  const [a, b] = [await partsOf(one), await partsOf(other)];
+  const a = await partsOf(one);
+  const b = await partsOf(other);
   const isEqual = (name: string) =>
     a.has(name) && b.has(name) && compareBytes(a.get(name)!, b.get(name)!) === 0;
   const names = [...a.keys(), ...b.keys()].filter(name => !isEqual(name));

@@ -21,7 +21,9 @@ export class StoredJobWorkload {
   }
 
   attach(task: (name: string) => Task): void {
-    const [works, creates, lists] = [task('reminds'), task('upserts'), task('lists')];
+    const works = task('reminds');
+    const creates = task('upserts');
+    const lists = task('lists');
     const { id, schedules } = works.node;
     const register = () =>
       schedules.handle<JobData>(HANDLER, OPTIONS, run => this.#work(works, run));

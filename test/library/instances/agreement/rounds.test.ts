@@ -302,7 +302,8 @@ describe('repair()', () => {
 
 test('the checksum of results is known for each recent index, also across a round that is not decided', () => {
   const m = compared();
-  const [first, second] = [m.command(), m.command()];
+  const first = m.command();
+  const second = m.command();
   const round = m.apply({ do: 'begin', expected: [2] });
   const sums = [first - 1, first, second, round].map(index => m.record.resultsAt(index));
   expect([sums[0], new Set(sums).size, sums[3]]).toEqual([0, 3, sums[2]]);
@@ -341,7 +342,8 @@ describe('two fingerprints with other results', () => {
   ])(
     'differ by their data where that is comparable: "a1 b1" and "%s" with %j',
     (parts, more, what) => {
-      const [a, b] = [print('a1 b1', { results: 1 }), print(parts, more)];
+      const a = print('a1 b1', { results: 1 });
+      const b = print(parts, more);
       expect([differenceOf(a, b), differenceOf(b, a)]).toEqual([what, what]);
     },
   );

@@ -13,7 +13,8 @@ const ALL = 'SELECT * FROM t';
 async function setUp(ids = [1], options = {}) {
   const cluster = await fileCluster(options, ids);
   const leader = (await cluster.leader()).id;
-  const [db, node] = [cluster.db(leader), cluster.sql((leader % ids.length) + 1)];
+  const db = cluster.db(leader);
+  const node = cluster.sql((leader % ids.length) + 1);
   await db.run('CREATE TABLE t AS SELECT 1 AS n');
   return { cluster, db, node, client: libsqlClient(node, { holdMs: 100_000 }) };
 }

@@ -284,7 +284,8 @@ describe('a session', () => {
   ])('tells a write that waits for its transaction of %s', async (end, code) => {
     const { session, play } = sessionWith();
     await play('BEGIN');
-    const [writing, ended] = [play('write'), codeOf(session.whenEnded()!)];
+    const writing = play('write');
+    const ended = codeOf(session.whenEnded()!);
     expect([
       session.idleAfter,
       await writing,
@@ -359,7 +360,8 @@ describe('two callers of one connection', () => {
     ['BEGIN, write, COMMIT', 'as holder', '[ read write ]', 'unqueued'],
   ])('%s beside %s', async (first, second, calls, reports) => {
     const client = new RecordingClient();
-    const [{ clock }, shared] = [client, new SharedConnection(client as never)];
+    const { clock } = client;
+    const shared = new SharedConnection(client as never);
     const steps: Record<string, () => unknown> = {
       wait: () => pause(clock, 1),
       turn: () => new Promise(resolve => inOwnTask(clock, resolve)),

@@ -13,7 +13,8 @@ const ABORT = { code: 'TIMEOUT', outcome: 'not-applied' };
 async function setUp(messageMs = 1) {
   const { clock, cluster, run } = await virtualCluster(messageMs);
   const node = await run(cluster.leader());
-  const [db, client] = [database(node), libsqlClient(node)];
+  const db = database(node);
+  const client = libsqlClient(node);
   await run(db.run('CREATE TABLE t (id INTEGER PRIMARY KEY, parent REFERENCES t)'));
   /** One caller, who begins in a task of its own. */
   const caller = async (...texts: string[]) => {

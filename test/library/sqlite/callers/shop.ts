@@ -54,7 +54,9 @@ export class Shop {
     this.#time = time;
     this.#locked = outsideLock(() => time.pause(0));
     this.#replicas = nodes.map(node => {
-      const [db, client, queued] = [database(node), libsqlClient(node), workQueue(1)];
+      const db = database(node);
+      const client = libsqlClient(node);
+      const queued = workQueue(1);
       const plain = async () => Number((await db.values('SELECT version FROM counters'))[0]![0]);
       const stock = async () =>
         Number((await client.execute('SELECT version FROM counters')).rows[0]![0]);
@@ -80,7 +82,8 @@ export class Shop {
       const own = Prng.stream(seed, 'user', id);
       for (let i = 0; i < REQUESTS / users; i++) {
         await this.#time.pause(own.below(30) / 10);
-        const [[name, route], replica] = [own.pick(routes), own.pick(this.#replicas)];
+        const [name, route] = own.pick(routes);
+        const replica = own.pick(this.#replicas);
         const run = () => route(replica, `${name} ${id}.${i}`, own);
         await this.#request(replica, run).catch(error =>
           failures.push(`${name}: ${error.message}`),

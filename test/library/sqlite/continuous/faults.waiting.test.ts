@@ -235,7 +235,8 @@ describe.skipIf(!hasSqlite())('continuous backup', { timeout: 120_000 }, () => {
 
   test('a time ends before the first later transaction, although the clock goes back', async () => {
     const cluster = await started();
-    const [now, base] = [vi.spyOn(Date, 'now'), Date.now()];
+    const now = vi.spyOn(Date, 'now');
+    const base = Date.now();
     onTestFinished(() => now.mockRestore());
     for (const seconds of [1, 5, 2, 6]) {
       now.mockReturnValue(base + 1000 * seconds);

@@ -53,7 +53,9 @@ class Run {
   }
 
   async #change(id: number): Promise<void> {
-    const [db, { rows }, rest] = [this.cluster.db(id), this, this.pick([0, 1, 2, 3])];
+    const db = this.cluster.db(id);
+    const { rows } = this;
+    const rest = this.pick([0, 1, 2, 3]);
     const hit = [...rows].filter(([rowid]) => rowid % 4 === rest);
     const kind = this.pick(['insert', 'insert', 'insert', 'update', 'race', 'delete', 'rebuild']);
     if (kind === 'insert') {

@@ -25,7 +25,8 @@ const ADD = 'INSERT INTO users DEFAULT VALUES';
 async function virtual() {
   const cluster = await testCluster(3, { machine: () => sqliteDatabase(), logger: { warn() {} } });
   onTestFinished(() => cluster.close());
-  const [db, client] = [database(cluster), libsqlClient(cluster.node(1))];
+  const db = database(cluster);
+  const client = libsqlClient(cluster.node(1));
   await cluster.run(db.exec(SCHEMA));
   const count = async (table = 'users') =>
     (await cluster.run(db.all(`SELECT * FROM ${table}`))).length;
@@ -138,7 +139,8 @@ describe.runIf(HAS_SQLITE)('libsqlClient()', { timeout: 60_000 }, () => {
   });
 
   test("runs Drizzle's migrator on all nodes at once, and reports", async () => {
-    const [cluster, migrationsFolder] = [await fileCluster(), temporaryDirectory()];
+    const cluster = await fileCluster();
+    const migrationsFolder = temporaryDirectory();
     onTestFinished(() => removeDirectory(migrationsFolder));
     mkdirSync(`${migrationsFolder}/meta`);
     writeFileSync(`${migrationsFolder}/meta/_journal.json`, '{"entries":[{"tag":"0","when":1}]}');

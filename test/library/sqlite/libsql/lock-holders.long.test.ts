@@ -27,7 +27,8 @@ async function setUp(way = 'client', options = {}) {
   const rows = async () => (await run(database(node).values('SELECT n FROM t'))).flat();
   /** Lets each run of SLOW in a draft take six seconds. */
   const slowDown = (meanwhile = () => {}) => {
-    const [{ execute }, now] = [SqlDraft.prototype, clock.now.bind(clock)];
+    const { execute } = SqlDraft.prototype;
+    const now = clock.now.bind(clock);
     let blockedMs = 0;
     vi.spyOn(node.inspector.clock, 'now').mockImplementation(() => now() + blockedMs);
     const spy = vi.spyOn(SqlDraft.prototype, 'execute');
@@ -84,7 +85,8 @@ describe.runIf(HAS_SQLITE)('a client that leaves', { timeout: 60_000 }, () => {
   });
 
   test('gets no second attempt of its slow statement', async () => {
-    const [{ run, fetch, rows, slowDown }, left] = [await setUp(), new AbortController()];
+    const { run, fetch, rows, slowDown } = await setUp();
+    const left = new AbortController();
     slowDown(() => left.abort());
     const response = await run(fetch('http://127.0.0.1/v2/pipeline', post(SLOW, left)));
     expect(await response.json()).toMatchObject({
@@ -95,7 +97,8 @@ describe.runIf(HAS_SQLITE)('a client that leaves', { timeout: 60_000 }, () => {
   });
 
   test('no longer waits for the lock', async () => {
-    const [{ cluster, db }, left] = [await memoryCluster(1), new AbortController()];
+    const { cluster, db } = await memoryCluster(1);
+    const left = new AbortController();
     await db.run('CREATE TABLE t (n)');
     const url = await serve(libsqlHandler(cluster, { token: TOKEN }));
     const holder = await libsqlClient(cluster, { holdMs: 60_000 }).transaction();

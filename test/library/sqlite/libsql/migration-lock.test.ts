@@ -48,7 +48,8 @@ describe.runIf(HAS_SQLITE)('other clients within withMigrationLock()', () => {
   });
 
   test('leave out a request, later work and another database', async () => {
-    const [{ cluster, db, count }, other] = [await open(), await open()];
+    const { cluster, db, count } = await open();
+    const other = await open();
     const later: Promise<unknown>[] = [];
     const migrated: Promise<void> = withMigrationLock(cluster, async () => {
       await db.run('PRAGMA foreign_keys = OFF');

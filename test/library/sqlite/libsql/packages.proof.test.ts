@@ -109,7 +109,8 @@ const BETTER_AUTH = `
 
 /** Resolves to the program's object `seen`. */
 async function runWith(program: string, ...packages: string[]): Promise<unknown> {
-  const [cwd, run] = [temporaryDirectory(), promisify(execFile)];
+  const cwd = temporaryDirectory();
+  const run = promisify(execFile);
   onTestFinished(() => removeDirectory(cwd));
   await installIn(cwd, packages);
   writeFileSync(

@@ -61,7 +61,8 @@ describe.runIf(HAS_SQLITE)('a read over a socket', { timeout: 60_000 }, () => {
   });
 
   test('leaves its node free, and ends with its client', async () => {
-    const [{ config, client, reports }, left] = [await setUp(), new AbortController()];
+    const { config, client, reports } = await setUp();
+    const left = new AbortController();
     const tool = createClient({
       ...config,
       fetch: (request: Request) => fetch(request, { signal: left.signal }),

@@ -36,7 +36,8 @@ function write(r: Prng): string {
 }
 
 function statement(r: Prng): InStatement {
-  const [id, data] = [r.between(1, 7), r.pick(VALUES)];
+  const id = r.between(1, 7);
+  const data = r.pick(VALUES);
   if (r.chance(0.5)) return write(r);
   return r.pick<InStatement>([
     ...TABLES,

@@ -72,7 +72,8 @@ export class Replicas {
   async inject(fault: Fault, holder: number): Promise<unknown> {
     const { cluster } = this;
     const others = IDS.filter(id => id !== holder);
-    const [other, any] = [this.#random.pick(others), this.#random.pick(IDS)];
+    const other = this.#random.pick(others);
+    const any = this.#random.pick(IDS);
     switch (fault) {
       case 'read':
         return this.reads.push(this.state(holder, this.#random.pick([8, undefined])));

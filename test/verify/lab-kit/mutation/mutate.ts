@@ -33,7 +33,8 @@ export function mutantsOf(file: string): Mutant[] {
     types: [],
   };
   const program = ts.createProgram([file], options);
-  const [types, root] = [program.getTypeChecker(), program.getSourceFile(file)!];
+  const types = program.getTypeChecker();
+  const root = program.getSourceFile(file)!;
   const mutants = new Map<string, Mutant>();
   const visit = (node: ts.Node): void => {
     if (ts.isTypeNode(node) || ts.isImportDeclaration(node)) return;
@@ -57,11 +58,9 @@ export function* replacementsOf(node: ts.Node, types: ts.TypeChecker): Iterable<
   if (isCondition(node)) yield* ['true', 'false'];
   if (text === 'true' || text === 'false') yield String(text === 'false');
   if (ts.isBinaryExpression(node)) {
-    const [left, operator, right] = [
-      node.left.getText(),
-      node.operatorToken.getText(),
-      node.right.getText(),
-    ];
+    const left = node.left.getText();
+    const operator = node.operatorToken.getText();
+    const right = node.right.getText();
     for (const other of OPERATORS[operator] ?? []) yield `${left} ${other} ${right}`;
     if (operator === '+' || operator === '-') yield left;
   }

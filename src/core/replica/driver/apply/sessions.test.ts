@@ -97,7 +97,8 @@ describe('the record of a session', () => {
     changes(table);
     expect([...changes(table).keys()]).toEqual([]);
     table.open(2);
-    const [names, values] = [[...changes(table)], [] as unknown[]];
+    const names = [...changes(table)];
+    const values = [] as unknown[];
     for (const [, value] of names) values.push(value === null);
     expect(names.map(([name]) => name).sort()).toEqual([
       'sessions/0000000000000001',
@@ -107,7 +108,8 @@ describe('the record of a session', () => {
   });
 
   test('that is encoded lazily has nothing of a later batch', () => {
-    const [eager, lazy] = [new SessionTable(1), new SessionTable(1)];
+    const eager = new SessionTable(1);
+    const lazy = new SessionTable(1);
     for (const table of [eager, lazy]) {
       table.open(1);
       run(table, 2, 1, 1);

@@ -78,7 +78,8 @@ export class PageMap {
     const page = this.#read(leaf * pageBytes, pageBytes);
     return Array.from({ length: this.counts[leaf]! }, (_, i) => {
       const node = HEAD_BYTES + page.getUint16(HEAD_BYTES + 2 * i, true);
-      const [length, flags] = [page.getUint32(node, true), page.getUint16(node + 4, true)];
+      const length = page.getUint32(node, true);
+      const flags = page.getUint16(node + 4, true);
       const at = node + NODE_BYTES + page.getUint16(node + 6, true);
       const value =
         flags === IS_LARGE

@@ -109,7 +109,8 @@ function* batchesOf(entries: readonly Entry[]): Generator<Entry[], void> {
     const size = isAlone ? Number.POSITIVE_INFINITY : entry.data.length;
     if (batch.length > 0 && bytes + size > BATCH_BYTES) {
       yield batch;
-      [batch, bytes] = [[], 0];
+      batch = [];
+      bytes = 0;
     }
     batch.push(entry);
     bytes += size;

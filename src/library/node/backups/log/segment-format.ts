@@ -49,7 +49,8 @@ export async function encodeSegment({ entries, ...header }: SegmentContent): Pro
 export async function decodeSegment(bytes: Uint8Array, path: string): Promise<SegmentContent> {
   const damaged = (why: string) =>
     new KontikiError('STORAGE_CORRUPT', 'not-applied', `the segment ${path} is damaged: ${why}.`);
-  const [from, end] = [MAGIC.length + 1, bytes.length - CRC_BYTES];
+  const from = MAGIC.length + 1;
+  const end = bytes.length - CRC_BYTES;
   if (end < from || MAGIC.some((byte, i) => byte !== bytes[i]))
     throw damaged('it does not begin like a segment');
   const found = bytes[MAGIC.length]!;

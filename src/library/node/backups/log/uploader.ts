@@ -362,7 +362,8 @@ export class LogUploader {
   }
 
   #failed(error: unknown): void {
-    const [text, count] = [messageOf(error), this.#failure?.count ?? 0];
+    const text = messageOf(error);
+    const count = this.#failure?.count ?? 0;
     this.#dueAt = this.#host.clock.now() + Math.min(RETRY_MS.first * 2 ** count, RETRY_MS.max);
     this.#failure = { text, count: count + 1 };
     if (count === 0 && this.#deadline === null)

@@ -177,7 +177,8 @@ export class ReplayCheck {
 }
 
 function countUpTo(ascending: readonly LogIndex[], index: LogIndex): number {
-  let [low, high] = [0, ascending.length];
+  let low = 0;
+  let high = ascending.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
     if (ascending[middle]! <= index) low = middle + 1;

@@ -74,7 +74,8 @@ export class Verdict {
   }
 
   get problems(): LocalProblem[] {
-    const [{ table }, id] = [this, this.id];
+    const { table } = this;
+    const id = this.id;
     if (!mentions(table, id) || !this.isTableCurrent) return [];
     if (awaitsRepair(table, id))
       return localProblem(
@@ -183,7 +184,10 @@ export class Verdict {
       replica.driver.leader === NO_NODE
     )
       return;
-    const [node, birth, copy, difference] = [this.id, this.#birth, this.#copy, this.#difference];
+    const node = this.id;
+    const birth = this.#birth;
+    const copy = this.#copy;
+    const difference = this.#difference;
     const { comparison } = machine.tables;
     const isNew = !this.#hasStarted && !this.isDelegated && comparison.passedAt > 0;
     const isUnknown = mentions(comparison, node) && comparison.births[node] !== birth;

@@ -83,7 +83,8 @@ export class SessionsClient implements LibsqlClient {
   transaction(mode: TransactionMode = 'write'): Promise<Transaction> {
     return this.#call(async () => {
       const begin = beginOf(mode);
-      const [shared, turn] = [this.#shared, this.#afterOwn(begin)];
+      const shared = this.#shared;
+      const turn = this.#afterOwn(begin);
       const session = new Session(this.#client, { isTransaction: true });
       if (!this.#options.isFollowed) begunHere.enterWith(session);
       const open = async (caller: CounterOwner) => {
@@ -100,7 +101,8 @@ export class SessionsClient implements LibsqlClient {
 
   executeMultiple(script: string): Promise<void> {
     return this.#call(async () => {
-      const [shared, kinds] = [this.#shared, statementsOf(script).map(sql => kindOf(sql))];
+      const shared = this.#shared;
+      const kinds = statementsOf(script).map(sql => kindOf(sql));
       const run = async (caller: CounterOwner) => {
         if (shared.session.isInTransaction) return shared.session.runScript(script, caller);
         const session = new Session(this.#client);
@@ -167,7 +169,8 @@ export class SessionsClient implements LibsqlClient {
     mode: TransactionMode,
     hasKeysOff: boolean,
   ): Promise<ResultSet[]> {
-    const [begin, queries] = [beginOf(mode), statements.map(one => queryFor(one))];
+    const begin = beginOf(mode);
+    const queries = statements.map(one => queryFor(one));
     const shared = this.#shared;
     const run = async (caller: CounterOwner) => {
       const session = new Session(this.#client, { isTransaction: true });

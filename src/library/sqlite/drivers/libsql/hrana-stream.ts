@@ -254,7 +254,8 @@ function closedTransactionError(): Error {
 /** The stock client keeps only the code and the message, so the message has the outcome too. */
 function errorJson(caught: unknown): object {
   const error = libsqlErrorOf(caught);
-  const [{ code }, message] = [error, error.text.slice(0, MESSAGE_CHARS_MAX)];
+  const { code } = error;
+  const message = error.text.slice(0, MESSAGE_CHARS_MAX);
   if (!(error instanceof KontikiError)) return { code, message };
   return { code, message: `${message} (outcome: ${error.outcome})`, outcome: error.outcome };
 }

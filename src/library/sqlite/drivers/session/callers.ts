@@ -154,7 +154,8 @@ export class Callers {
   }
 
   #reserve(caller: Caller): void {
-    const [endsAt, hadKeysOff] = [this.#clock.now() + HOLD_MS, this.#session.hasKeysOff];
+    const endsAt = this.#clock.now() + HOLD_MS;
+    const hadKeysOff = this.#session.hasKeysOff;
     this.#reservation = caller.reservation = { endsAt, hadKeysOff, calls: 0, isCheckDue: false };
   }
 

@@ -26,7 +26,8 @@ export function afterTransaction(
   session: Session,
   sql: string,
 ): Promise<void> | null {
-  const [ended, { source }] = [session.whenEnded(), client];
+  const ended = session.whenEnded();
+  const { source } = client;
   if (ended === null || source === null) return ended;
   const clock = client.clock!;
   const known = deadlocks.get(source) ?? new Set<string>();

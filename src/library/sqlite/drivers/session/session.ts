@@ -211,7 +211,9 @@ export class Session {
   }
 
   async #dispatch(query: Query, owner: CounterOwner): Promise<Answer | undefined> {
-    const [{ kind }, text, open] = [query, trimStart(query.sql), this.#open];
+    const { kind } = query;
+    const text = trimStart(query.sql);
+    const open = this.#open;
     const boundary = kind === 'boundary' || kind === 'write' ? boundaryOf(text) : null;
     if (boundary?.verb === 'ROLLBACK') return void (await this.#rollBack());
     if (open?.failure) {

@@ -61,7 +61,8 @@ export class SharedConnection {
 
   /** @param holdsLock The caller has another transaction open, for which a BEGIN on this connection may be waiting. */
   read(query: Query, holdsLock: boolean, turn: Promise<void> | null): Promise<Answer> {
-    const [callers, { session }] = [this.#callers, this];
+    const callers = this.#callers;
+    const { session } = this;
     if (callers === null) return this.run('read', () => session.execute(query), turn);
     const hasReserved = callers.hasReserved(callers.current);
     const run = (caller: CounterOwner): Promise<Answer> => {

@@ -58,7 +58,8 @@ function replaceTriples(
   replacementOf: (first: Token, second: Token, third: Token) => string | null,
 ): string {
   const tokens = tokensOf(sql);
-  let [text, from] = ['', 0];
+  let text = '';
+  let from = 0;
   for (let at = 0; at + 2 < tokens.length; at++) {
     const replacement = replacementOf(tokens[at]!, tokens[at + 1]!, tokens[at + 2]!);
     if (replacement === null) continue;

@@ -46,7 +46,8 @@ export interface Sqlite3Driver {
   verbose(): Sqlite3Driver;
 }
 
-const [OPEN_READWRITE, OPEN_CREATE] = [2, 4];
+const OPEN_READWRITE = 2;
+const OPEN_CREATE = 4;
 /** Sequelize's bulkCreate() returns ids only if the callback's `this` has a constructor of this name. A bundler could rename a class. */
 const STATEMENT = { name: 'Statement' };
 const ignore = (): void => {};

@@ -128,7 +128,8 @@ export class PeerNetwork {
   /** Resets the connections between two pods. The bytes in flight are lost. */
   reset(a: number, b: number): void {
     for (const socket of [...this.#sockets]) {
-      const [from, to] = [socket.process.node, socket.peer?.process.node];
+      const from = socket.process.node;
+      const to = socket.peer?.process.node;
       if ((from === a && to === b) || (from === b && to === a))
         socket.receive(() => socket.fail('ECONNRESET'));
     }

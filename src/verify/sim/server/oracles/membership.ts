@@ -86,7 +86,8 @@ export class MembershipOracle {
     const before = this.#newest;
     if (next.cluster !== before?.cluster || next.index <= before.index) return;
     this.#newest = next;
-    const [was, is] = [ordinalsIn(before), ordinalsIn(next)];
+    const was = ordinalsIn(before);
+    const is = ordinalsIn(next);
     for (const ordinal of is.keys()) if (!was.has(ordinal)) this.#changed(ordinal, 'added');
     for (const [ordinal, id] of was) {
       if (is.has(ordinal)) continue;

@@ -96,7 +96,8 @@ export class ClusterModel {
   apply({ index, data }: Entry): void {
     if (index <= this.index) return;
     const caller = data[0] === CALLER_HEADER_TAG ? decodeCallerHeader(data) : ANONYMOUS_CALLER;
-    const [before, command] = [this.state, copyOf(commandIn(data))];
+    const before = this.state;
+    const command = copyOf(commandIn(data));
     const effect = this.#effectOf(caller, command);
     const isRefused = typeof effect === 'string';
     const { state, events = [] }: Effect = isRefused ? { state: before } : effect;
@@ -138,7 +139,8 @@ export class ClusterModel {
   }
 
   #effectOf(caller: CallerHeader, command: Uint8Array): Effect | 'denied' | 'failed' {
-    const [state, tag] = [this.state, command[0]!];
+    const state = this.state;
+    const tag = command[0]!;
     if (tag === CHECK_TAG) return { state };
     if (LEASE_TIME.includes(tag)) return this.#passTime(command);
     const [requirement, effect] = meaningOf(state, tag, command.subarray(1));

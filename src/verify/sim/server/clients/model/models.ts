@@ -33,7 +33,9 @@ export class Models {
 
   observe(endpoint: Endpoint): void {
     const { kv } = endpoint.member;
-    const [apply, resume, commit] = [kv.apply.bind(kv), kv.resume.bind(kv), kv.commit.bind(kv)];
+    const apply = kv.apply.bind(kv);
+    const resume = kv.resume.bind(kv);
+    const commit = kv.commit.bind(kv);
     let batch: readonly Entry[] = [];
     let model: ClusterModel | null = null;
     const checked = (results: CommandResult[] | null): CommandResult[] | null => {

@@ -79,7 +79,8 @@ export async function provision(caller: Caller, name: string): Promise<void> {
 
 export function changeAccounts(caller: Caller): Promise<void> {
   const { random } = caller;
-  const [name, other] = [random.pick(USERS), random.pick(USERS)];
+  const name = random.pick(USERS);
+  const other = random.pick(USERS);
   const role = random.pick([name, name, other]);
   const perm = {
     ...random.pick([ownPrefix(role), drawRange(caller, other)]),
@@ -129,7 +130,8 @@ export async function revokeDuring(
   operation: (caller: Caller) => Promise<unknown>,
 ): Promise<void> {
   const { context, random } = caller;
-  const [name, admin] = [caller.user ?? '', caller.fork()];
+  const name = caller.user ?? '';
+  const admin = caller.fork();
   if (!USERS.includes(name)) return;
   admin.actAs('root');
   // A stream needs a valid token from the start.

@@ -94,7 +94,8 @@ async function fallsSilent(
   call: SimClientCall,
   responses: readonly Received[],
 ): Promise<boolean> {
-  let [silentMs, count] = [0, responses.length];
+  let silentMs = 0;
+  let count = responses.length;
   for (let ms = 0; ms < CATCH_UP_MS_MAX && silentMs < SILENT_MS; ms += POLL_MS) {
     await context.sleep(POLL_MS);
     if (call.hasEnded || !endpoint.isOpen) return false;
@@ -143,10 +144,8 @@ function checkStream(
   if (model === null || responses.length === 0) return;
   const { startRevision, filters, prevKv } = create;
   if (nextRevision(startRevision, responses[0]!) <= model.first.state.kv.revision) return;
-  const [noPut, noDelete] = [
-    filters.includes(WatchFilter.NOPUT),
-    filters.includes(WatchFilter.NODELETE),
-  ];
+  const noPut = filters.includes(WatchFilter.NOPUT);
+  const noDelete = filters.includes(WatchFilter.NODELETE);
   const request = { ...rangeOf(create), startRevision, prevKv, noPut, noDelete };
   const history = { revisions: model.revisions, compactRevision: model.state.compactRevision };
   const [violation] = checkWatch(history, { request, responses, mustReach });

@@ -235,7 +235,8 @@ export function smallTxn(caller: Caller): Promise<void> {
 /** Puts 10 to 100 keys. The last put of some fails, and then none may take effect. */
 export async function largeTxn(caller: Caller): Promise<void> {
   const { random } = caller;
-  const [owner, count] = [drawOwner(caller), Math.floor(random.logUniform(10, 100))];
+  const owner = drawOwner(caller);
+  const count = Math.floor(random.logUniform(10, 100));
   const from = random.pick([0, KEYS_PER_USER - count, random.below(KEYS_PER_USER - count)]);
   const isHeavy = random.chance(0.04);
   const value = utf8Of(`${caller.number};`.padEnd(isHeavy ? 70_000 / count : 0, '.'));

@@ -101,7 +101,7 @@ export const SQLITE_MUTANTS: readonly DirectedMutant[] = [
   planted(
     'unlocked-commit-before-the-upgrade',
     'a statement takes the lock with its commit while nodes of 0.7 may run',
-    ['node/transactions/writer', ' && hasUnlockedCommits(),', ','],
+    ['node/transactions/lock-client', ' && hasUnlockedCommits(),', ','],
     ['test/library/sqlite/formats.long.test.ts', 'takes the lock'],
   ),
   planted(

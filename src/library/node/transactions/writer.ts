@@ -1,38 +1,22 @@
-// A node's queue of transactions. It carries out nextAction() of write-lock.ts, and runs a batch whenever it has the lock.
+// Runs a node's transactions. They wait in the TransactionQueue while the LockClient gets the write lock, and then run in a
+// Batch. The writer does one thing at a time: either a batch or a command for the lock.
 
-import { onAbort, type Signal } from '../../../core/base/abort.ts';
-import { call } from '../../../core/base/call.ts';
-import {
-  type Clock,
-  contextOf,
-  every,
-  type Random,
-  type Timer,
-  waitAtMost,
-} from '../../../core/base/clock.ts';
-import { endedError, KontikiError, TRANSIENT_CODES } from '../../../core/base/errors.ts';
-import { jsonCodec } from '../../../core/base/json-codec.ts';
+import type { Signal } from '../../../core/base/abort.ts';
+import { contextOf, every, type Timer, waitAtMost } from '../../../core/base/clock.ts';
+import { endedError, type KontikiError, TRANSIENT_CODES } from '../../../core/base/errors.ts';
 import type { LocalProblem } from '../../../core/base/member-status.ts';
 import { ownError } from '../../../core/base/own-error.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
+import { assert } from '../../../core/raft/assert.ts';
 import type { AbsentPeers } from '../../../core/replica/driver/driver-types.ts';
 import { localProblem } from '../../../shared/health/problems.ts';
 import { SessionClient } from '../calls/session-client.ts';
-import { encodeCommand, type TypedDriver } from '../calls/typed-driver.ts';
-import { transactionData } from '../formats/envelope.ts';
 import type { Draft, TransactionEngine } from '../interfaces/transaction-engine.ts';
-import type { TransactionCommand, TransactionTable } from '../tables/transaction-table.ts';
-import {
-  type AfterCommit,
-  nextAction,
-  type WriterAction,
-  type WriterId,
-} from '../tables/write-lock.ts';
-import { AbsentWriters } from './absent-writers.ts';
+import type { TransactionTable } from '../tables/transaction-table.ts';
+import type { AfterCommit } from '../tables/write-lock.ts';
 import { Batch, type BatchHost, lockLostError } from './batch.ts';
 import { FailedTransactions } from './failed-transactions.ts';
+import { dataOf, LockClient, type LockHost, TICK_MS } from './lock-client.ts';
 import {
-  abortedError,
   checkTransactionOptions,
   HOLD_MS,
   keyOf,
@@ -41,116 +25,75 @@ import {
   type TransactionOptions,
 } from './request.ts';
 import { ResultQueue } from './result-queue.ts';
+import { TransactionQueue, type Waiting } from './transaction-queue.ts';
 import { UnlockedRun } from './unlocked-run.ts';
+import { describeWait, timeoutError, type Wait } from './wait-errors.ts';
 import { WaitingWrites } from './waiting-writes.ts';
 
-const TICK_MS = 50;
-/** A waiter takes over from a holder that has been silent for this long, or for an election timeout if that is longer. */
-const TAKEOVER_MS = 1500;
-/** An idle lock delays the next write of another node. It pays only after this many batches without one. */
+/** An idle lock delays the next write of another node. So a node keeps it only after this many batches without such a write. */
 const STREAK_MIN = 3;
-const WAITING_MAX = 10_000;
-/** A transaction that has waited for this many batches of its own node is late from overload, not from a slow holder. */
-const OVERLOAD_BATCHES = 3;
 /** close() lets the accepted transactions run for this long. */
 const DRAIN_MS = 2000;
-/** Then it aborts them, and waits this long for the release of the lock. */
+/** After that time, close() aborts them and waits this long for the release of the lock. */
 const RELEASE_MS = 500;
 
-export interface WriterHost extends Pick<BatchHost<Draft>, 'keys' | 'stamp' | 'warn'> {
-  readonly id: NodeId;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly electionMs: number;
+export interface WriterHost extends LockHost, Pick<BatchHost<Draft>, 'keys' | 'stamp' | 'warn'> {
   readonly requestTimeoutMs: number;
-  readonly commands: TypedDriver;
   machine(): unknown;
-  hasLeader(): boolean;
-  /** Too slow to be called for each transaction. */
-  isMember(node: NodeId): boolean;
-  /** A linearizable read, after which the cluster's format is known. */
-  catchUp(): Promise<unknown>;
-  isSupported(): boolean;
-  hasUnlockedCommits(): boolean;
-  /** The number of distributed locks that this node has asked for, also for jobs. */
+  /** The number of distributed locks that this node has asked for, including those of jobs. */
   lockRequests(): number;
   /** Throws while the node is out of service. */
   checkServes(): void;
-}
-
-interface Waiting<D extends Draft> extends Request<D> {
-  readonly since: number;
-  readonly timeoutMs: number;
-  /** The batches that had run at its call. */
-  readonly batches: number;
-  mayRunUnlocked: boolean;
-  /** Removes the listener of its signal. */
-  forget(): void;
 }
 
 type Session = SessionClient<Uint8Array, boolean>;
 
 export class Writer<D extends Draft = Draft> {
   readonly results: ResultQueue;
-  /** The waits for the lock that have ended. */
-  readonly waits = { count: 0, ms: 0 };
   readonly failedTransactions: FailedTransactions = new FailedTransactions();
   readonly waitingWrites: WaitingWrites = new WaitingWrites();
   readonly #host: WriterHost;
   readonly #table: TransactionTable;
-  readonly #self: WriterId;
-  /** A session makes the retry of a commit safe, and tells its outcome. */
+  readonly #queue: TransactionQueue<D>;
+  readonly #lock: LockClient;
+  /** Commits go through a session, which makes their retries safe and reports their outcome. */
   readonly #session: Session;
-  readonly #takeoverMs: number;
-  readonly #absentWriters: AbsentWriters;
-  #queue = new Set<Waiting<D>>();
   #batch: Batch<D> | null = null;
-  /** A batch or a command for the lock is in progress. */
+  /** True while a batch or a command for the lock is in progress. */
   #isBusy = false;
   #isScheduled = false;
+  /** Null while this node neither has nor wants the lock. */
   #ticker: Timer | null = null;
-  #hasCaughtUp = false;
-  /** The error of the last command for the lock. The next one waits for a tick. */
-  #lastError: KontikiError | null = null;
-  #retryAt = 0;
-  #failedBase: number | null = null;
   #ranAt = 0;
   #batches = 0;
-  /** The batches since the last commit of another node. */
+  /** The number of this node's batches since the last commit of another node. */
   #streak = STREAK_MIN;
+  /** Counts the events after which the local state may be older than an earlier read has found it. */
   #interruptions = 0;
-  #seen = { version: -1, at: 0 };
-  /** Set from close() on. */
+  /** Null until close() is called. */
   #onDrained: (() => void) | null = null;
   #ended: KontikiError | null = null;
 
   constructor(table: TransactionTable, host: WriterHost) {
+    const { clock, machine } = host;
     this.#host = host;
     this.#table = table;
-    this.#self = [host.id, Math.floor(host.random() * 2 ** 48)];
+    this.#queue = new TransactionQueue(clock);
+    this.#lock = new LockClient(table, host);
     this.#session = this.#openSession(0);
-    this.#takeoverMs = Math.max(TAKEOVER_MS, host.electionMs);
-    this.#absentWriters = new AbsentWriters({
-      clock: host.clock,
-      takeoverMs: this.#takeoverMs,
-      lock: () => table.lock,
-      propose: command => this.#propose(command),
-    });
-    const { clock, machine } = host;
     this.results = new ResultQueue({ clock, machine, epoch: () => this.#interruptions });
   }
 
   begin(): void {
     const table = this.#table;
     table.onChanged = () => {
-      this.#noteProgress();
-      this.#absentWriters.check();
+      this.#lock.lockChanged();
       if (this.#ticker !== null || table.lock.holder?.[0] === this.#host.id) this.#schedule();
     };
     table.onChanged();
   }
 
-  /** Runs the callback once it has the write lock, and resolves to its result once that is committed. */
+  /** Runs the callback once this node has the write lock, and resolves to its result once its writes are committed. */
   run<T>(
     callback: (...scope: Parameters<Request<D>['callback']>) => T,
     options: TransactionOptions = {},
@@ -163,10 +106,10 @@ export class Writer<D extends Draft = Draft> {
       if (this.#ended !== null || this.#onDrained !== null)
         throw ownError(this.#ended ?? endedError(null, 'not-applied'));
       checkServes();
-      if (this.#queue.size >= WAITING_MAX) throw overloadedError();
+      this.#queue.checkRoom();
       const { holdMs = 0, signal } = options;
       const inContext = contextOf(clock);
-      const request: Waiting<D> = {
+      this.#queue.add({
         holdMs,
         signal,
         origin,
@@ -180,16 +123,14 @@ export class Writer<D extends Draft = Draft> {
         callback: scope => inContext(() => callback(scope)),
         timeoutMs: options.timeoutMs ?? requestTimeoutMs + Math.max(HOLD_MS, 2 * holdMs),
         forget() {},
-      };
-      this.#queue.add(request);
-      request.forget = onAbort(signal, () => this.#reject(request, abortedError(signal!)));
+      });
       this.#schedule();
     });
   }
 
   /**
-   * As run(), for statements without code of the user, which can run again unnoticed. They get a second attempt if they
-   * have lost the lock or taken too long, with a hold if they were slow.
+   * As run(), for statements without code of the user, which can therefore run twice unnoticed. They get a second attempt
+   * if they have lost the lock or taken too long. Slow statements announce a hold for that attempt.
    */
   async runStatements<T>(
     statements: (...scope: Parameters<Request<D>['callback']>) => Promise<T>,
@@ -197,7 +138,8 @@ export class Writer<D extends Draft = Draft> {
   ): Promise<T> {
     const options = signal === undefined ? {} : { signal };
     const { clock } = this.#host;
-    let [from, to]: (number | undefined)[] = [];
+    let from: number | undefined;
+    let to: number | undefined;
     const timed: typeof statements = async scope => {
       from = clock.now();
       to = undefined;
@@ -216,37 +158,40 @@ export class Writer<D extends Draft = Draft> {
     }
   }
 
+  /** The number and the total time of the waits for the lock that have ended. */
+  get waits(): { readonly count: number; readonly ms: number } {
+    return this.#queue.waits;
+  }
+
   /** Changes with each event that ends the request scopes: an unknown outcome, a replaced state, a lock or a job. */
   get scopeEpoch(): number {
     return this.#interruptions + this.#host.lockRequests();
   }
 
   get problems(): LocalProblem[] {
-    const [first] = this.#queue;
-    const { holder } = this.#table.lock;
+    const { first } = this.#queue;
     const isLong = first !== undefined && this.#host.clock.now() - first.since > HOLD_MS;
-    const isHeld = isLong && holder !== null && this.#host.hasLeader();
-    return localProblem('WRITE_LOCK_HELD', isHeld && this.#describeWait(first));
+    const isHeld = isLong && this.#table.lock.holder !== null && this.#host.hasLeader();
+    return localProblem('WRITE_LOCK_HELD', isHeld && describeWait(this.#waitOf(first)));
   }
 
-  /** The holder can't renew during an election, so a waiter's time begins again. Only the leader counts the election. */
   leaderChanged(): void {
-    this.#seen.at = this.#host.clock.now();
+    this.#lock.leaderChanged();
   }
 
-  /** The end of the turn comes after the failure of a command that went to the previous leader. */
+  /** Retries at the end of the turn, because a command that went to the previous leader fails during this turn. */
   leaderReached(): void {
     this.#host.clock.endOfTurn(() => {
-      this.#retryAt = 0;
+      this.#lock.retryAtOnce();
       if (this.#ticker !== null) this.#advance();
     });
   }
 
   presenceChanged(absent: AbsentPeers): void {
-    this.#absentWriters.set(absent);
+    this.#lock.absentWriters.set(absent);
   }
 
-  /** Called when another node's snapshot has replaced the state. After a repair, the same version has other rows. */
+  /** Another node's snapshot has replaced the state. The batch fails, because after a repair its version may have other rows. */
   restored(): void {
     this.#interruptions += 1;
     this.#batch?.fail(lockLostError());
@@ -276,13 +221,13 @@ export class Writer<D extends Draft = Draft> {
   }
 
   #abortAll(error: KontikiError): void {
-    this.#rejectAll(error);
+    this.#queue.rejectAll(error);
     this.#batch?.fail(error);
   }
 
-  /** Waits for the end of the turn, so that the callers that were just answered can join the next batch. */
+  /** Advances at the end of the turn, so that the callers that were just answered can join the next batch. */
   #schedule(): void {
-    // A batch schedules this when it ends, and so after the delivery of its results.
+    // A running batch calls this again when it ends, which is after it has answered its callers.
     if (this.#isScheduled || this.#isBusy) return;
     this.#isScheduled = true;
     this.#host.clock.endOfTurn(() => {
@@ -292,20 +237,24 @@ export class Writer<D extends Draft = Draft> {
   }
 
   #tick(): void {
-    const now = this.#host.clock.now();
-    for (const request of this.#queue)
-      if (now - request.since >= request.timeoutMs)
-        this.#reject(request, this.#timeoutError(request));
+    this.#queue.expire(request => timeoutError(this.#waitOf(request), request.timeoutMs));
     this.#advance();
   }
 
   #advance(): void {
     if (this.#ended !== null || this.#isBusy) return;
+    assert(this.#batch === null, 'an idle writer has no batch');
     const { clock } = this.#host;
-    const action = this.#nextAction();
+    const { first } = this.#queue;
+    const action = this.#lock.nextAction({
+      hasTransactions: first !== undefined,
+      mayRunUnlocked: first?.mayRunUnlocked === true,
+      isClosing: this.#onDrained !== null,
+      idleMs: clock.now() - this.#ranAt,
+    });
     if (action === 'none') return this.#rest();
     this.#ticker ??= every(clock, TICK_MS, () => this.#tick());
-    if (action === 'wait' || (action !== 'run' && clock.now() < this.#retryAt)) return;
+    if (action === 'wait' || (action !== 'run' && !this.#lock.mayAsk)) return;
     this.#isBusy = true;
     void (action === 'run' ? this.#runBatch() : this.#ask(action)).then(() => {
       this.#isBusy = false;
@@ -314,86 +263,38 @@ export class Writer<D extends Draft = Draft> {
   }
 
   #rest(): void {
+    assert(this.#queue.size === 0, 'no transaction waits without a timer for its timeout');
     this.#ticker?.cancel();
     this.#ticker = null;
     this.#onDrained?.();
   }
 
-  /** The holder's silence counts also while nothing waits here. Each transaction may time out before an announced hold ends. */
-  #noteProgress(): void {
-    const { clock, hasLeader } = this.#host;
-    const { version } = this.#table.lock;
-    if (version !== this.#seen.version || !hasLeader()) this.#seen = { version, at: clock.now() };
-  }
-
-  #nextAction(): WriterAction {
-    const { clock, hasLeader, hasUnlockedCommits } = this.#host;
-    const [first] = this.#queue;
-    this.#noteProgress();
-    const { lock } = this.#table;
-    const self = this.#self;
-    const now = clock.now();
-    const silentMs = now - this.#seen.at;
-    const isAwaited = this.#queue.size > 0 && lock.holder !== null && silentMs >= TICK_MS;
-    return nextAction({
-      lock,
-      self,
-      failedBase: this.#failedBase,
-      hasTransactions: this.#queue.size > 0,
-      mayRunUnlocked:
-        first?.mayRunUnlocked === true && this.#hasCaughtUp && hasLeader() && hasUnlockedCommits(),
-      isClosing: this.#onDrained !== null,
-      idleMs: now - this.#ranAt,
-      silentMs,
-      takeoverMs: this.#takeoverMs,
-      isHolderRemoved: isAwaited && !this.#host.isMember(lock.holder[0]),
-    });
-  }
-
   async #ask(action: 'acquire' | 'takeOver' | 'release'): Promise<void> {
-    const { clock, catchUp, isSupported } = this.#host;
-    const writer = this.#self;
-    const { version } = this.#table.lock;
-    const command: TransactionCommand =
-      action === 'release'
-        ? { do: 'release', writer, base: version }
-        : { do: 'acquire', writer, ...(action === 'takeOver' && { expired: version }) };
-    try {
-      // This node may have joined a cluster of another kind of state machine, which must not get the command.
-      if (this.#hasCaughtUp) await this.#propose(command);
-      else await catchUp();
-      if (!isSupported()) throw formatError();
-      this.#hasCaughtUp = true;
-      this.#lastError = null;
-    } catch (caught) {
-      if (action === 'release') this.#failedBase = version;
-      const error = caught as KontikiError;
-      this.#lastError = error;
-      this.#retryAt = clock.now() + TICK_MS;
-      if (!TRANSIENT_CODES.has(error.code)) this.#rejectAll(error.withOutcome('not-applied'));
-    }
-  }
-
-  #propose(command: TransactionCommand): Promise<unknown> {
-    return call({}, 'unknown', sink => this.#host.commands.propose(dataOf(command), sink));
+    await this.#lock.ask(action);
+    const error = this.#lock.lastError;
+    if (error !== null && !TRANSIENT_CODES.has(error.code))
+      this.#queue.rejectAll(error.withOutcome('not-applied'));
   }
 
   async #runBatch(): Promise<void> {
-    const { clock, keys, stamp, warn } = this.#host;
+    const { id, clock, keys, stamp, warn } = this.#host;
     const { holder, lastNode } = this.#table.lock;
+    const queue = this.#queue;
+    assert(holder === null || holder[0] === id, 'no batch begins while another node has the lock');
     const unlocked = holder === null ? new UnlockedRun<D, Waiting<D>>(clock) : null;
     const take = (fits: (request: Waiting<D>) => boolean) =>
-      unlocked === null ? this.#take(fits) : unlocked.add(this.#take(one => one.mayRunUnlocked));
-    const first = take(() => true)!;
-    this.#streak = lastNode === 0 || lastNode === this.#host.id ? this.#streak + 1 : 0;
-    // Each node blocks for as long as the holder did when it repeats the statements.
+      unlocked === null ? queue.take(fits) : unlocked.add(queue.take(one => one.mayRunUnlocked));
+    const first = take(() => true);
+    assert(first !== undefined, 'a batch has a transaction that may run now');
+    this.#streak = lastNode === 0 || lastNode === id ? this.#streak + 1 : 0;
+    // The commit of a long transaction needs a longer timeout, because each node repeats its statements.
     const session = first.holdMs > 0 ? this.#openSession(2 * first.holdMs) : this.#session;
     const host: BatchHost<D> = {
       clock,
       keys,
       stamp,
       warn,
-      self: this.#self,
+      self: this.#lock.self,
       engine: this.#table.engine as TransactionEngine<D>,
       version: () => this.#table.lock.version,
       takeShort: () => take(({ holdMs }) => holdMs === 0),
@@ -412,22 +313,17 @@ export class Writer<D extends Draft = Draft> {
     this.#batch = null;
     this.#ranAt = clock.now();
     this.#batches += 1;
-    if (batch.error !== null) this.#failedBase = batch.base;
     if (session !== this.#session) session.close().catch(() => {});
-    if (unlocked !== null && batch.error !== null) this.#runFirst(unlocked.refused);
+    if (batch.error === null) return;
+    this.#lock.commitFailed(batch.base);
+    if (unlocked !== null) queue.putBack(unlocked.refused);
+    if (this.#ended !== null) queue.rejectAll(this.#ended);
   }
 
   #afterBatch(wasUnlocked: boolean): AfterCommit {
     if (this.#queue.size > 0) return 'queue';
-    const pays = !wasUnlocked && this.#streak >= STREAK_MIN;
-    return pays || !this.#host.hasUnlockedCommits() ? 'pass' : 'free';
-  }
-
-  /** Refused statements run again under the lock, and keep their order among those that were not awaited. */
-  #runFirst(requests: readonly Waiting<D>[]): void {
-    for (const request of requests) request.mayRunUnlocked = false;
-    this.#queue = new Set([...requests, ...this.#queue]);
-    if (this.#ended !== null) this.#rejectAll(this.#ended);
+    const keepsIdleLock = !wasUnlocked && this.#streak >= STREAK_MIN;
+    return keepsIdleLock || !this.#host.hasUnlockedCommits() ? 'pass' : 'free';
   }
 
   #openSession(moreMs: number): Session {
@@ -436,70 +332,18 @@ export class Writer<D extends Draft = Draft> {
     return new SessionClient(commands, clock, data => data, options, commands.pending);
   }
 
-  #take(fits: (request: Waiting<D>) => boolean): Waiting<D> | undefined {
-    const [first] = this.#queue;
-    if (first === undefined || !fits(first)) return undefined;
-    this.#endWait(first);
-    return first;
-  }
-
-  #endWait(request: Waiting<D>): void {
-    this.#queue.delete(request);
-    request.forget();
-    this.waits.count += 1;
-    this.waits.ms += this.#host.clock.now() - request.since;
-  }
-
-  #reject(request: Waiting<D>, error: KontikiError): void {
-    this.#endWait(request);
-    request.reject(ownError(error));
-  }
-
-  #rejectAll(error: KontikiError): void {
-    for (const request of this.#queue) this.#reject(request, error);
-  }
-
-  #timeoutError(request: Waiting<D>): KontikiError {
-    const waited = `the transaction has not run, because it did not get the write lock within ${request.timeoutMs} ms`;
-    const cause = this.#lastError;
-    if (cause !== null || !this.#host.hasLeader()) {
-      const why = cause?.text ?? 'no leader is known. Check that a majority runs.';
-      return new KontikiError(cause?.code ?? 'NO_LEADER', 'not-applied', `${waited}: ${why}`, {
-        cause,
-      });
-    }
-    if (this.#table.lock.holder === null)
-      return new KontikiError('TIMEOUT', 'not-applied', `${waited}. Try again.`);
-    // Released programs retry on this code, so overload has it too.
-    const text = `${waited}. ${this.#describeWait(request)} Try again.`;
-    return new KontikiError('LOCK_HELD', 'not-applied', text);
-  }
-
-  #describeWait({ batches }: Waiting<D>): string {
-    const { holder, holdMs } = this.#table.lock;
-    if (holdMs === 0 && this.#batches - batches >= OVERLOAD_BATCHES)
-      return `The database is overloaded: transactions arrive faster than they run, and ${this.#queue.size} wait on this node.`;
-    const hold = holdMs > 0 ? `, which has announced a hold of up to ${holdMs} ms` : '';
-    return `The lock is held by node ${holder![0]}${hold}.`;
+  #waitOf({ batches }: Waiting<D>): Wait {
+    return {
+      lock: this.#table.lock,
+      hasLeader: this.#host.hasLeader(),
+      cause: this.#lock.lastError,
+      batches: this.#batches - batches,
+      waiting: this.#queue.size,
+    };
   }
 }
 
-/** Null unless the node's state machine has transactions. */
+/** Returns null unless the node's state machine has transactions. */
 export function writerOf<D extends Draft>(node: { readonly writer: unknown }): Writer<D> | null {
   return (node.writer ?? null) as Writer<D> | null;
-}
-
-function dataOf(command: TransactionCommand, runsAlone = false): Uint8Array {
-  return transactionData(encodeCommand(command, jsonCodec), runsAlone);
-}
-
-function overloadedError(): KontikiError {
-  const text = `${WAITING_MAX} transactions wait for the write lock on this node. Try again after a pause.`;
-  return new KontikiError('OVERLOADED', 'not-applied', text);
-}
-
-function formatError(): KontikiError {
-  const text =
-    'sqliteDatabase() needs cluster format 8. Start all nodes without finishUpgrade: false (docs/operate/upgrade.md).';
-  return new KontikiError('VERSION_AHEAD', 'not-applied', text);
 }

@@ -1,34 +1,68 @@
 // The database's share of a web request, on three replicas behind a load balancer: replicated SQLite beside PostgreSQL
 // with two standbys and quorum commit, and optionally beside another build. The machine's speed drifts, so a round keeps
-// all systems running, and they take short turns.
+// all systems running, and they take short turns. `--thread` adds nodes with that option, and `--apart` makes each round
+// trip take 2 ms. `--match` chooses loads by a regular expression for their titles.
 //
-//   npm run bench -- web [--rounds 3] [--seconds 12] [--rate 40] [--only busy] [--peer OTHER/dist/node/index.js]
+//   npm run bench -- web [--rounds 3] [--seconds 12] [--rate 40] [--warm-up 6] [--only idle,busy,rates] [--match TITLE]
+//                        [--thread] [--apart] [--peer OTHER/dist/node/index.js]
 
 import { parseArgs } from 'node:util';
 import { seededRandom } from '../src/verify/testing/virtual-clock.ts';
 import { THIS_BUILD } from './peers/clusters.ts';
+import { DIRECT, delayedRoute, type Route } from './peers/routes.ts';
 import { requirePostgres, startPostgres } from './peers/servers.ts';
 import { chosen, otherBuild, requireLinux, requireNode, requirePackage } from './peers/set-up.ts';
 import { SqliteNodes } from './peers/sqlite/nodes.ts';
 import { quorumOf } from './peers/sqlite/postgres-quorum.ts';
 import { Testbed } from './peers/testbed.ts';
 import type { Worker } from './peers/worker.ts';
-import { describeMachine, type Figures, type Pair, positive, tableOf } from './versus/table.ts';
+import {
+  describeMachine,
+  type Figure,
+  type Figures,
+  type Pair,
+  positive,
+  tableOf,
+} from './versus/table.ts';
 
-const LOADS = {
+const LOADS: Record<string, Load> = {
   'without a scope': {},
   'without a scope, busy': { renderMs: 10 },
   'in a scope': { usesScope: true },
   'in a scope, busy': { usesScope: true, renderMs: 10 },
+  'in a scope, 60 % busy': { usesScope: true, renderMs: 10, rate: 60 },
   'Drizzle without a scope': { usesDrizzle: true },
   'Drizzle in a scope': { usesDrizzle: true, usesScope: true },
   'Drizzle in a scope, busy': { usesDrizzle: true, usesScope: true, renderMs: 10 },
 };
+/** The request, and its callers on each replica. Kontiki's leader comes first. */
+const RATES: Record<string, readonly [request: string, callers: readonly number[]]> = {
+  'transactions, 64 callers on one replica': ['transaction', [64]],
+  'transactions, 64 callers on three replicas': ['transaction', [22, 21, 21]],
+  'transactions with an `await` of 2 ms, 64 callers': ['waitingTransaction', [22, 21, 21]],
+  'point reads, 64 callers on three replicas': ['read', [22, 21, 21]],
+};
 const SHARES = { median: 0.5, '95th percentile': 0.95 };
 const TURN_SECONDS = 2;
-const WARM_UP = { seconds: 6, rate: 100 };
+const WARM_UP_RATE = 100;
 
-type Start = (testbed: Testbed) => Promise<Worker[]>;
+interface Load {
+  readonly usesScope?: boolean;
+  readonly usesDrizzle?: boolean;
+  readonly renderMs?: number;
+  /** Requests a second at each replica. Default: `--rate`. */
+  readonly rate?: number;
+}
+interface System {
+  readonly testbed: Testbed;
+  readonly replicas: readonly Worker[];
+}
+interface Side extends System {
+  readonly served: Times[];
+  cpuSeconds: number;
+}
+type Counts = Record<'count' | 'rate', number>;
+type Start = (testbed: Testbed, route: Route) => Promise<Worker[]>;
 type Times = Record<string, number[]>;
 interface Arrival {
   readonly atMs: number;
@@ -40,7 +74,11 @@ const { values } = parseArgs({
     rounds: { type: 'string', default: '3' },
     seconds: { type: 'string', default: '12' },
     rate: { type: 'string', default: '40' },
-    only: { type: 'string', default: 'idle,busy' },
+    only: { type: 'string', default: 'idle,busy,rates' },
+    'warm-up': { type: 'string', default: '6' },
+    match: { type: 'string', default: '' },
+    thread: { type: 'boolean' },
+    apart: { type: 'boolean' },
     peer: { type: 'string' },
   },
 });
@@ -49,36 +87,54 @@ requireNode('24.16', 'kontiki/sqlite');
 const seconds = positive('seconds', values.seconds);
 const rate = positive('rate', values.rate);
 const rounds = positive('rounds', values.rounds);
-const only = chosen('only', values.only, ['idle', 'busy']);
-const loads = Object.entries(LOADS).filter(([, load]) =>
-  only.includes('renderMs' in load ? 'busy' : 'idle'),
+const warmUpSeconds = positive('warm-up', values['warm-up']);
+const only = chosen('only', values.only, ['idle', 'busy', 'rates']);
+const match = new RegExp(values.match);
+const loads = Object.entries(LOADS).filter(
+  ([title, load]) => only.includes('renderMs' in load ? 'busy' : 'idle') && match.test(title),
 );
-const others = values.peer === undefined ? [] : [otherBuild(values.peer, ['left out'])];
+const rates = Object.entries(RATES).filter(
+  ([title]) => only.includes('rates') && match.test(title),
+);
+const starts = new Map<string, Start>([
+  ['PostgreSQL', postgres],
+  ['this build', kontiki({ library: THIS_BUILD })],
+]);
+if (values.peer !== undefined)
+  starts.set('other build', kontiki({ library: otherBuild(values.peer, ['left out']) }));
+if (values.thread) starts.set('`thread`', kontiki({ library: THIS_BUILD, thread: true }));
 console.log(`${requirePostgres()}, ${requirePackage('pg')}, ${requirePackage('drizzle-orm')}`);
 console.log(describeMachine());
-const onBuild =
-  (library: string): Start =>
-  testbed =>
-    kontiki(testbed, library);
-const starts = [postgres, onBuild(THIS_BUILD), ...others.map(onBuild)];
 const random = seededRandom(1);
 const results: Figures[][] = [];
 while (results.length < rounds) {
   console.error(`round ${results.length + 1} of ${rounds}`);
   results.push(await round());
 }
-const beside = (peer: number) => results.map((figures): Pair => [figures[1]!, figures[peer]!]);
-console.log(`\n${tableOf('PostgreSQL', beside(0))}`);
-if (others.length > 0) console.log(`\n${tableOf('other build', beside(2))}`);
+printTable('this build', 'PostgreSQL');
+printTable('this build', 'other build');
+for (const peer of ['PostgreSQL', 'this build', 'other build']) printTable('`thread`', peer);
 
-async function kontiki(testbed: Testbed, library: string): Promise<Worker[]> {
-  const nodes = new SqliteNodes(testbed, 'web-kontiki', { library });
-  await nodes.startAll();
-  return [...nodes.workers.values()];
+function printTable(ours: string, peer: string): void {
+  if (!starts.has(ours) || !starts.has(peer)) return;
+  const names = [...starts.keys()];
+  const pairs = results.map(
+    (figures): Pair => [figures[names.indexOf(ours)]!, figures[names.indexOf(peer)]!],
+  );
+  console.log(`\nKontiki is ${ours}:\n\n${tableOf(peer, pairs)}`);
 }
 
-async function postgres(testbed: Testbed): Promise<Worker[]> {
-  const connection = await startPostgres(testbed);
+function kontiki(options: { readonly library: string; readonly thread?: boolean }): Start {
+  return async (testbed, route) => {
+    const nodes = new SqliteNodes(testbed, 'web-kontiki', options, route);
+    const leader = nodes.workers.get(await nodes.startAll())!;
+    return [...new Set([leader, ...nodes.workers.values()])];
+  };
+}
+
+async function postgres(testbed: Testbed, route: Route): Promise<Worker[]> {
+  const primary = await startPostgres(testbed);
+  const connection = { ...primary, port: await route(primary.port) };
   await (await quorumOf(testbed, connection, 1)).call('setUp');
   return Promise.all(
     [1, 2, 3].map(() => testbed.startWorker('./sqlite/web-postgres.mjs', { connection })),
@@ -97,33 +153,59 @@ function arrivalsOf(seconds: number, rate: number): Arrival[] {
 
 async function round(): Promise<Figures[]> {
   await using testbeds = new AsyncDisposableStack();
-  const systems: Worker[][] = [];
-  for (const start of starts) systems.push(await start(testbeds.use(new Testbed())));
-  for (const [replica] of systems) await replica!.call('setUp');
-  for (const load of [LOADS['Drizzle in a scope'], LOADS['without a scope']])
-    await takeTurns(systems, load, WARM_UP);
+  const route = values.apart ? await delayedRoute(testbeds.use(new Testbed())) : DIRECT;
+  const systems: System[] = [];
+  for (const start of starts.values()) {
+    const testbed = testbeds.use(new Testbed());
+    systems.push({ testbed, replicas: await start(testbed, route) });
+  }
+  for (const { replicas } of systems) await replicas[0]!.call('setUp');
+  if (loads.some(([, load]) => load.usesDrizzle))
+    await serve(systems, { usesDrizzle: true, usesScope: true, rate: WARM_UP_RATE }, warmUpSeconds);
+  await serve(systems, { rate: WARM_UP_RATE }, warmUpSeconds);
   const figures = systems.map((): Figures => ({}));
   for (const [title, load] of loads)
-    for (const [i, served] of (await takeTurns(systems, load, { seconds, rate })).entries())
-      Object.assign(figures[i]!, figuresOf(title, served));
+    for (const [i, side] of (await serve(systems, load, seconds)).entries())
+      Object.assign(figures[i]!, figuresOf(title, side));
+  for (const [title, [request, callers]] of rates)
+    for (const system of orderOf(systems, results.length))
+      figures[systems.indexOf(system)]![`${title}: calls a second`] = await saturate(
+        system,
+        request,
+        callers,
+      );
   return figures;
 }
 
 /** A tail depends most on the bursts among the arrivals, so all systems get the same requests at the same times. */
-async function takeTurns(
-  systems: readonly Worker[][],
-  load: object,
-  { seconds, rate }: typeof WARM_UP,
-): Promise<Times[][]> {
-  const sides = systems.map(replicas => ({ replicas, served: [] as Times[] }));
+async function serve(systems: readonly System[], load: Load, seconds: number): Promise<Side[]> {
+  const sides = systems.map((system): Side => ({ ...system, served: [], cpuSeconds: 0 }));
   const turns = Math.ceil(seconds / TURN_SECONDS);
   for (let turn = 0; turn < turns; turn++) {
-    const arrivals = systems[0]!.map(() => arrivalsOf(seconds / turns, rate));
-    const serve = (replica: Worker, i: number) => replica.call<Times>('serve', arrivals[i], load);
-    for (const { replicas, served } of orderOf(sides, turn))
-      served.push(...(await Promise.all(replicas.map(serve))));
+    const arrivals = systems[0]!.replicas.map(() => arrivalsOf(seconds / turns, load.rate ?? rate));
+    const call = (replica: Worker, i: number) => replica.call<Times>('serve', arrivals[i], load);
+    for (const side of orderOf(sides, turn)) {
+      const before = side.testbed.cpuSeconds();
+      side.served.push(...(await Promise.all(side.replicas.map(call))));
+      side.cpuSeconds += side.testbed.cpuSeconds() - before;
+    }
   }
-  return sides.map(({ served }) => served);
+  return sides;
+}
+
+async function saturate(
+  { testbed, replicas }: System,
+  request: string,
+  callers: readonly number[],
+): Promise<Figure> {
+  const before = testbed.cpuSeconds();
+  const counts = await Promise.all(
+    callers.map((callers, i) =>
+      replicas[i]!.call<Counts>('saturate', request, { callers, seconds: TURN_SECONDS }),
+    ),
+  );
+  const total = (field: keyof Counts) => counts.reduce((sum, one) => sum + one[field], 0);
+  return { value: total('rate'), cpuUs: (1e6 * (testbed.cpuSeconds() - before)) / total('count') };
 }
 
 /** A system's place in the order can change its speed, so six turns give each system every place equally often. */
@@ -132,7 +214,8 @@ function orderOf<T>(sides: readonly T[], turn: number): T[] {
   return turn % 2 === 0 ? rotated : rotated.toReversed();
 }
 
-function figuresOf(title: string, served: readonly Times[]): Figures {
+function figuresOf(title: string, { served, cpuSeconds }: Side): Figures {
+  const requests = served.flatMap(times => Object.values(times).flat()).length;
   const figures: Figures = {};
   for (const kind of Object.keys(served[0]!)) {
     const times = served.flatMap(own => own[kind]!).sort((a, b) => a - b);
@@ -140,6 +223,7 @@ function figuresOf(title: string, served: readonly Times[]): Figures {
       figures[`${kind}, ${title}: ${name}, ms`] = {
         value: times[Math.floor(share * times.length)] ?? Number.NaN,
         isLessBetter: true,
+        cpuUs: (1e6 * cpuSeconds) / requests,
       };
   }
   return figures;

@@ -3,6 +3,7 @@
 import { join } from 'node:path';
 import { freePorts } from '../../../test/support/process-ports.ts';
 import { until } from '../../../test/support/process-wait.ts';
+import { DIRECT, type Route } from '../routes.ts';
 import type { Testbed } from '../testbed.ts';
 import type { Worker } from '../worker.ts';
 
@@ -13,9 +14,12 @@ export class SqliteNodes {
   readonly #testbed: Testbed;
   readonly #program: string;
   readonly #options: object;
-  #peers: Record<number, string> = {};
+  readonly #route: Route;
+  readonly #listens = new Map<number, string>();
+  readonly #peers: Record<number, string> = {};
 
-  constructor(testbed: Testbed, program = 'kontiki', options = {}) {
+  constructor(testbed: Testbed, program = 'kontiki', options = {}, route = DIRECT) {
+    this.#route = route;
     this.#program = program;
     this.#options = options;
     this.#testbed = testbed;
@@ -24,7 +28,10 @@ export class SqliteNodes {
   /** Resolves to the id of the leader. */
   async startAll(waitMs?: number): Promise<number> {
     const ports = await freePorts(IDS.length);
-    this.#peers = Object.fromEntries(IDS.map((id, i) => [id, `127.0.0.1:${ports[i]}`]));
+    for (const [i, id] of IDS.entries()) {
+      this.#listens.set(id, `127.0.0.1:${ports[i]}`);
+      this.#peers[id] = `127.0.0.1:${await this.#route(ports[i]!)}`;
+    }
     await Promise.all(IDS.map(async id => (await this.start(id)).call('ready')));
     return until(
       'a node leads',
@@ -37,7 +44,8 @@ export class SqliteNodes {
   }
 
   async start(id: number): Promise<Worker> {
-    const options = { ...this.#options, id, peers: this.#peers, directory: this.directoryOf(id) };
+    const place = { id, peers: this.#peers, listen: this.#listens.get(id) };
+    const options = { ...this.#options, ...place, directory: this.directoryOf(id) };
     const worker = await this.#testbed.startWorker(`./sqlite/${this.#program}.mjs`, options);
     this.workers.set(id, worker);
     return worker;

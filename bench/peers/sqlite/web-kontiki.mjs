@@ -6,7 +6,7 @@ import * as columns from 'drizzle-orm/sqlite-core';
 import { ownDrizzleOf } from './own-drizzle.mjs';
 import { webCalls } from './web.mjs';
 
-export async function open({ library, id, peers, directory }) {
+export async function open({ library, id, peers, listen, directory, thread = false }) {
   const { createNode, fileStorage, tcpTransport } = await import(library);
   const { database, libsqlClient, sqliteDatabase, withRequest } = await import(
     join(library, '../../sqlite/index.js')
@@ -16,7 +16,8 @@ export async function open({ library, id, peers, directory }) {
     id,
     peers,
     storage: fileStorage(directory),
-    transport: tcpTransport(),
+    transport: tcpTransport({ listen }),
+    thread,
     machine: sqliteDatabase(),
   });
   const inScope = withRequest && (run => withRequest(node, run));

@@ -2,8 +2,11 @@
 
 import { setTimeout as pause } from 'node:timers/promises';
 import { eq, sql } from 'drizzle-orm';
+import { transfersFor } from './bank.mjs';
 
 const ITEMS = 1000;
+/** A quick call of another service. */
+const AWAIT_MS = 2;
 const SCHEMA = `CREATE TABLE items (id INTEGER PRIMARY KEY, stock INTEGER); CREATE TABLE events (item INTEGER);
   INSERT INTO items VALUES ${Array.from({ length: ITEMS }, (_, i) => `(${i + 1}, 0)`)}`;
 const anyItem = () => 1 + Math.floor(Math.random() * ITEMS);
@@ -25,16 +28,19 @@ function drizzleStatements(table, { integer }) {
 }
 
 function requestsOf(db, { read, update, insert }) {
+  const transactionOf = steps =>
+    db.transaction(async tx => {
+      const id = anyItem();
+      for (const step of steps) await step(tx, id);
+    });
   return {
     async page() {
       for (let i = 0; i < 10; i++) await read(db, anyItem());
     },
+    read: async () => read(db, anyItem()),
     insert: async () => insert(db, anyItem()),
-    transaction: () =>
-      db.transaction(async tx => {
-        const id = anyItem();
-        for (const statement of [read, update, insert, read]) await statement(tx, id);
-      }),
+    transaction: () => transactionOf([read, update, insert, read]),
+    waitingTransaction: () => transactionOf([read, update, () => pause(AWAIT_MS), insert, read]),
   };
 }
 
@@ -43,6 +49,8 @@ export function webCalls({ plain, drizzle, table, columns, inScope = run => run(
   const cell = new Int32Array(new SharedArrayBuffer(4));
   return {
     setUp: async () => void (await plain.exec(SCHEMA)),
+    /** Each caller makes its next request when it has its answer. */
+    saturate: (kind, load) => transfersFor(requestsOf(plain, PLAIN)[kind])(load),
     /** Resolves to the times of each kind of request, without its rendering. */
     async serve(arrivals, { renderMs = 0, usesDrizzle, usesScope }) {
       const requests = usesDrizzle

@@ -132,7 +132,7 @@ export class Driver {
 
   /** Whether the state machine lags so far behind that proposals are refused. */
   get isLate(): boolean {
-    return this.#running?.isLate ?? false;
+    return this.#running?.lag.isLate ?? false;
   }
 
   /** The current term; 0 before start(). */

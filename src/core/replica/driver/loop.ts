@@ -21,9 +21,9 @@ import type {
   Proposal,
   SnapshotMeta,
 } from '../../raft/types.ts';
-import { NO_NODE } from '../../raft/types.ts';
 import type { Presence, TransportEvents } from '../../transport/transport.ts';
 import { Applier } from './apply/applier.ts';
+import { ApplyLag } from './apply/apply-lag.ts';
 import { Backpressure } from './backpressure.ts';
 import { CommitNotifier } from './commit-notifier.ts';
 import { DivergedPeers } from './diverged.ts';
@@ -37,6 +37,7 @@ import type {
 import { internalError, storageError } from './errors.ts';
 import { haltError } from './halt-error.ts';
 import { Intake, overloaded, randomStart } from './intake.ts';
+import { LeaderChanges } from './leader-changes.ts';
 import { leaderUnreachableError } from './leader-link.ts';
 import type { ClosingSnapshot } from './machine.ts';
 import { Outgoing } from './outgoing.ts';
@@ -58,6 +59,7 @@ const SWEEP_MS = 50;
 export class Loop implements TransportEvents {
   readonly core: RaftCore;
   readonly service: Service;
+  readonly lag: ApplyLag;
   readonly #options: LoopOptions;
   readonly #fail: (error: KontikiError) => void;
   readonly #persister: Persister;
@@ -70,6 +72,7 @@ export class Loop implements TransportEvents {
   readonly #transfer: Transfer;
   readonly #ticks: Ticks;
   readonly #presence: PeerPresence;
+  readonly #leaderChanges: LeaderChanges;
   readonly #commitNotifier: CommitNotifier;
   readonly #runTurn = () => this.#turn();
   readonly #leaderError = () =>
@@ -85,13 +88,7 @@ export class Loop implements TransportEvents {
   #inTurn = false;
   /** Work arrived during this turn that needs another turn. */
   #again = false;
-  #seenLeader: NodeId = NO_NODE;
-  #seenLeading = false;
-  /** Proposals may still wait for entries of a previous leader. */
-  #hasOlderProposals = false;
   #sweptAt = 0;
-  /** The state machine is so far behind that results would come after their callers have timed out. */
-  #isLate = false;
   readonly #backpressure = new Backpressure();
   readonly #outgoing: Outgoing;
   readonly #termJumps: TermJumpFilter;
@@ -122,7 +119,7 @@ export class Loop implements TransportEvents {
         clock,
         entryBytesMax: raft.entryBytesMax,
         requestTimeoutMs: limits.requestTimeoutMs,
-        isLate: () => this.#isLate,
+        isLate: () => this.lag.isLate,
         isLinkUp: peer => options.transport.isUp(peer),
       },
       randomStart(raft.random),
@@ -160,6 +157,7 @@ export class Loop implements TransportEvents {
     );
     this.#applier = applier;
     this.service = new Service({ options, core, applier, step: input => this.step(input) });
+    this.lag = new ApplyLag(options, applier, this.service);
     this.#snapshots = new Snapshots(options, applier, state.snapshot.last.index, {
       step: input => this.step(input),
       fail,
@@ -179,6 +177,15 @@ export class Loop implements TransportEvents {
       tick: () => this.#ticks.stepped,
       stayedClosed: peer => this.presence(peer, 'gone'),
     });
+    this.#leaderChanges = new LeaderChanges({
+      core,
+      clock,
+      events,
+      tracker,
+      presence: this.#presence,
+      transfer: this.#transfer,
+      resend: () => this.#resend(),
+    });
     this.#commitNotifier = new CommitNotifier(core, clock, () => {
       if (this.#hasWork()) this.#schedule();
     });
@@ -197,8 +204,11 @@ export class Loop implements TransportEvents {
     this.#campaignIfAlone();
   }
 
+  /** A sole voter need not wait for an election timeout. */
   #campaignIfAlone(): void {
-    if (this.#isAlone()) this.step({ kind: 'campaign' });
+    const { voters, outgoing } = this.core.report().config;
+    if (outgoing.length === 0 && voters.length === 1 && voters[0] === this.#options.raft.id)
+      this.step({ kind: 'campaign' });
   }
 
   /** Nothing is sent or written afterwards, and all waiting calls fail. */
@@ -459,9 +469,8 @@ export class Loop implements TransportEvents {
 
   /** Most ticks and many answers change nothing: an idle node must not cost a turn for each. */
   #hasWork(): boolean {
-    const { hasReady, leader, isLeader } = this.core;
-    const hasChanged = leader !== this.#seenLeader || isLeader !== this.#seenLeading;
-    return hasReady || hasChanged || this.#reads.count > 0 || this.#intake.hasWork;
+    if (this.core.hasReady || this.#leaderChanges.isPending) return true;
+    return this.#reads.count > 0 || this.#intake.hasWork;
   }
 
   #schedule(): void {
@@ -493,7 +502,7 @@ export class Loop implements TransportEvents {
   /** Processes Readys and applies entries. Returns true if work is left for the next turn. */
   #runRounds(): boolean {
     const now = this.#options.clock.now();
-    this.#checkLeaderChange();
+    if (!this.#halted) this.#leaderChanges.announce();
     this.#intake.submit();
     this.#requestReadIndex(now);
     for (let round = 0; round < ROUNDS_PER_TURN_MAX; round++) {
@@ -502,58 +511,15 @@ export class Loop implements TransportEvents {
       // The disk writes while the state machine applies.
       if (!this.#halted) this.#options.store.flush();
       const more = this.#applier.run(this.#persister.persistedReady);
-      if (this.#hasOlderProposals) this.#failOlderProposals();
-      this.#measureLag(now);
+      this.#leaderChanges.appliedTo(this.#appliedIndex);
+      this.lag.measure(now);
+      this.#backpressure.measure(this.lag.backlogShare, () => this.core.report().last.index);
       if (!this.#applier.isRebuilding && !this.#applier.isStalled)
         this.#reads.appliedTo(this.#appliedIndex);
       if (more) return true;
       if (!worked || this.#halted) return false;
     }
     return true;
-  }
-
-  #failOlderProposals(): void {
-    const { currentTerm } = this.core;
-    if (this.core.entryAt(this.#appliedIndex)?.term !== currentTerm) return;
-    this.#hasOlderProposals = false;
-    this.#tracker.failOlderTerms(this.#appliedIndex, currentTerm);
-  }
-
-  get isLate(): boolean {
-    return this.#isLate;
-  }
-
-  /** Measures how far the state machine lags behind the commits. */
-  #measureLag(now: number): void {
-    const { limits, raft } = this.#options;
-    // Refuse early: entries that arrived while the backlog was growing wait longer still, and should be answered in
-    // time.
-    const isElsewhere = this.#options.machine.working !== undefined;
-    this.#isLate = !isElsewhere && this.#applier.lagMs(now) > limits.requestTimeoutMs / 4;
-    const bytesMax = Math.min(limits.applyBacklogBytesMax, raft.heldBytesMax);
-    const { backlog, backlogBytes } = this.#applier;
-    const share = Math.max(backlogBytes / bytesMax, backlog / this.service.backlogEntriesMax);
-    this.#backpressure.measure(share, () => this.core.report().last.index);
-  }
-
-  /** Reports a leader change to the proposal tracker, the transfer and the event handler. */
-  #checkLeaderChange(): void {
-    if (this.#halted) return;
-    const { leader, isLeader } = this.core;
-    if (leader === this.#seenLeader && isLeader === this.#seenLeading) return;
-    this.#seenLeader = leader;
-    this.#seenLeading = isLeader;
-    if (leader !== NO_NODE) this.#tracker.leaderChanged(leader);
-    this.#presence.leaderChanged();
-    if (leader !== NO_NODE && this.#presence.isReported) {
-      this.#hasOlderProposals = true;
-      this.#resend();
-    }
-    this.#transfer.check(this.#options.clock.now());
-    const { events } = this.#options;
-    if (events?.leaderChanged === undefined) return;
-    const { currentTerm, role } = this.core.report();
-    events.leaderChanged(leader, currentTerm, role);
   }
 
   #requestReadIndex(now: number): void {
@@ -606,14 +572,6 @@ export class Loop implements TransportEvents {
       this.#diverged.keepMembers(entry.config);
       events?.configAppended?.(entry);
     }
-  }
-
-  // --------------------------------------------------------------------------
-
-  /** A sole voter need not wait for an election timeout. */
-  #isAlone(): boolean {
-    const { voters, outgoing } = this.core.report().config;
-    return outgoing.length === 0 && voters.length === 1 && voters[0] === this.#options.raft.id;
   }
 
   /** Stops the node after an exception, which means a violated invariant or a faulty state machine. */

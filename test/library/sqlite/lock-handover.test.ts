@@ -1,6 +1,7 @@
 // The write lock moves between nodes without waiting for a timer. In virtual time.
 
 import { expect, test } from 'vitest';
+import { pause } from '../../../src/core/base/clock.ts';
 import { database } from '../../../src/library/sqlite/index.ts';
 import { hasSqlite } from '../../support/requirements.ts';
 import { virtualCluster } from './virtual-cluster.ts';
@@ -22,4 +23,18 @@ test.skipIf(!hasSqlite()).each([
   const begun = database(waiter!).transaction(() => clock.now());
   const [endedAt, begunAt] = await run(Promise.all([ended, begun]));
   expect(begunAt - endedAt).toBeCloseTo(delays * MESSAGE_MS);
+});
+
+// Otherwise its next statement would run on an old version of the lock, and be refused.
+test.skipIf(!hasSqlite())('a third node learns of a commit as soon as its proposer', async () => {
+  const { clock, cluster, run } = await virtualCluster(MESSAGE_MS);
+  const leader = await run(cluster.leader());
+  const [proposer, third] = cluster.nodes.filter(node => node !== leader);
+  await run(database(leader).run('CREATE TABLE t (n)'));
+  const inserted = database(proposer!).run('INSERT INTO t VALUES (1)');
+  const rows = inserted.then(async () => {
+    await pause(clock, MESSAGE_MS / 2);
+    return third!.localRead(({ db }) => db.prepare('SELECT n FROM t').all());
+  });
+  expect(await run(rows)).toEqual([{ n: 1 }]);
 });

@@ -557,10 +557,8 @@ export class Loop implements TransportEvents {
     for (let i = 0; i < reads.length; i++) {
       if (this.#reads.answer(reads[i]!, now)) this.#requestReadIndex(now);
     }
-    if (ready.committed.length === 0 || !this.core.isLeader) return;
-    // An entry that runs alone may block a node for long, so the followers should apply it at the same time as the leader.
-    const { hasWaiters, runsAlone } = this.#options.machine;
-    if (hasWaiters || (runsAlone !== undefined && ready.committed.some(runsAlone)))
+    const { isUrgent } = this.#options.machine;
+    if (isUrgent !== undefined && this.core.isLeader && ready.committed.some(isUrgent))
       this.core.step({ kind: 'tellCommit', index: ready.committed.at(-1)!.index });
   }
 

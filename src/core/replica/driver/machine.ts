@@ -60,8 +60,8 @@ export interface Machine {
    * the cluster format in its bookkeeping is the same for a command on every node.
    */
   readonly runsAlone?: ((entry: Entry) => boolean) | undefined;
-  /** While true, a leader sends each commit index at once, because nodes other than the proposer wait for it. */
-  readonly hasWaiters?: boolean;
+  /** Whether the leader sends the entry's commit to all nodes at once, and not only to its proposer. */
+  readonly isUrgent?: ((entry: Entry) => boolean) | undefined;
   /** Only a machine whose apply() may return null needs it. */
   resume?(): unknown[] | null;
   /** The command that resume() continues, if the machine knows it. The verdict names it when applying stalls. */

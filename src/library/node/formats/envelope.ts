@@ -286,3 +286,11 @@ function framed(content: Uint8Array, head: (writer: ByteWriter) => void): Uint8A
   head(header);
   return slab.copyOf(header.view(), content);
 }
+
+/**
+ * Whether all nodes should learn of the command's commit at once. A node's next write is refused unless it has run on the
+ * newest version of the write lock. A command that runs alone may block each node for long, so they apply it together.
+ */
+export function isUrgent(data: Uint8Array): boolean {
+  return isTransaction(data) || runsAlone(data);
+}

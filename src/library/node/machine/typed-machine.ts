@@ -14,6 +14,7 @@ import {
   contentOf,
   isInternal,
   isTransaction,
+  isUrgent,
   runsAlone,
   type UserCommand,
 } from '../formats/envelope.ts';
@@ -89,6 +90,7 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
   readonly backend: DurableBackend | null;
   readonly outcomes = new RecentOutcomes();
   readonly runsAlone: Machine['runsAlone'];
+  readonly isUrgent: Machine['isUrgent'];
   isReadyForSnapshot: () => boolean = () => true;
   /** The last index that changed more than the expiry times of locks. */
   changedIndex: LogIndex = 0;
@@ -136,6 +138,7 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
       opened && isDurable(user) ? new DurableBackend(user, this.tables, settings, opened) : null;
     this.user = user;
     this.runsAlone = this.backend === null ? undefined : ({ data }) => runsAlone(data);
+    this.isUrgent = this.backend === null ? undefined : ({ data }) => isUrgent(data);
     this.#skipped = new Set(settings.skipCommands);
     this.#result = (codecs.result as Codec<unknown> | undefined) ?? jsonCodec;
     this.hasher = new ResultHasher(this.#result === jsonCodec);
@@ -146,10 +149,6 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
     this.#devChecks = devChecks === undefined ? null : new DevChecks(devChecks, state);
     this.state = new UserState(user, { state, part }, settings);
     this.#initial = this.state.encodeInitial();
-  }
-
-  get hasWaiters(): boolean {
-    return (this.backend?.transactions?.lock.waiting.length ?? 0) > 0;
   }
 
   get applied(): LogId {

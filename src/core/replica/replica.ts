@@ -86,6 +86,10 @@ export type NodeDriver = Pick<
   readonly history?: Driver['history'];
   /** @internal Missing where `isLeader` covers it. */
   readonly isCutOff?: boolean;
+  /** @internal Only with a disk. */
+  readonly hasWork?: boolean;
+  /** @internal Only with a replica in this thread. */
+  readonly logWritten?: Driver['logWritten'];
 };
 
 /** One of the interchangeable instances of a service. */

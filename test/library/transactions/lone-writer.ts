@@ -136,6 +136,8 @@ export class LoneWriter {
       isMember: node => node !== cluster.removed,
       isSupported: () => cluster.isSupported,
       hasUnlockedCommits: () => cluster.hasUnlockedCommits,
+      hasWork: () => false,
+      logWritten: () => null,
       lockRequests: () => cluster.lockRequests,
     });
     this.writer.begin();

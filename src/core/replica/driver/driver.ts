@@ -135,6 +135,16 @@ export class Driver {
     return this.#running?.lag.isLate ?? false;
   }
 
+  /** @internal Whether the driver has work for the end of this turn of the event loop. */
+  get hasWork(): boolean {
+    return this.#running?.isScheduled ?? false;
+  }
+
+  /** @internal Resolves when the log's writes in flight have ended; null if there are none. */
+  logWritten(): Promise<void> | null {
+    return this.#running?.logWritten() ?? null;
+  }
+
   /** The current term; 0 before start(). */
   get term(): number {
     return this.#loop?.core.currentTerm ?? 0;

@@ -257,6 +257,14 @@ export class Loop implements TransportEvents {
     return this.#presence.isCutOff;
   }
 
+  get isScheduled(): boolean {
+    return this.#scheduled;
+  }
+
+  logWritten(): Promise<void> | null {
+    return this.#persister.drained();
+  }
+
   leadsFor(ms: number): boolean {
     return this.#ticks.leadsFor(ms);
   }

@@ -30,6 +30,8 @@ export class Persister {
   #head = 0;
   #persistedReady = 0;
   #stopped = false;
+  #drained: Promise<void> | null = null;
+  #onDrained: () => void = () => {};
 
   constructor(store: LogStore, host: PersisterHost) {
     this.#store = store;
@@ -56,6 +58,15 @@ export class Persister {
   /** As oldestMs(), in ticks. They leave out the time in which a blocked event loop could not take the disk's answer. */
   oldestTicks(tick: number): number {
     return tick - (this.#pending[this.#head]?.tick ?? tick);
+  }
+
+  /** Resolves when no write is in flight; null if none is. It stays pending if the disk fails or hangs. */
+  drained(): Promise<void> | null {
+    if (this.inFlight === 0) return null;
+    this.#drained ??= new Promise(resolve => {
+      this.#onDrained = resolve;
+    });
+    return this.#drained;
   }
 
   submit(ready: Ready, now: number, tick: number): void {
@@ -92,6 +103,8 @@ export class Persister {
     if (this.#head === this.#pending.length) {
       this.#pending = [];
       this.#head = 0;
+      this.#drained = null;
+      this.#onDrained();
     } else if (this.#head > 1024) {
       this.#pending = this.#pending.slice(this.#head);
       this.#head = 0;

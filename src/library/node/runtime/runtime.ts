@@ -188,6 +188,8 @@ export class NodeRuntime<M extends AnyStateMachine> {
           machine: () => this.machine.user,
           keys: () => this.machine.tables.keys,
           stamp: () => this.stamp(),
+          hasWork: () => this.driver.hasWork === true,
+          logWritten: () => this.driver.logWritten?.() ?? null,
           hasLeader: () => this.driver.leader !== 0,
           isMember: node => isMember(this.replica.report().raft.config, node),
           catchUp: () => this.access.read(() => null),

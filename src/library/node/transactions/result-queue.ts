@@ -1,11 +1,12 @@
 // Gives each result of a node's database to its caller in a task of its own. A caller may then block the event loop, as
-// for rendering, so each turn has a time budget, after which the node's timers and messages come first.
+// for rendering, so each turn has a time budget, after which the node's timers and messages come first (node-priority.ts).
 //
 // Programs rely on the usual order of overlapping calls, as when a write clears a cache. So reads and writes share one
 // queue, and no read is delivered after a write of this node that it has missed.
 
 import { type Clock, pause } from '../../../core/base/clock.ts';
 import { KontikiError } from '../../../core/base/errors.ts';
+import { NodePriority, type NodeWork } from './node-priority.ts';
 import { inOwnTask, type Task } from './tasks.ts';
 
 const TURN_MS = 5;
@@ -19,7 +20,7 @@ const WAITING_MAX = 100_000;
 const LATE_MS = 1000;
 const GROWTH_MAX = 1000;
 
-export interface ResultHost {
+export interface ResultHost extends NodeWork {
   readonly clock: Clock;
   machine(): unknown;
   /** Changes when the local state may no longer be as new as an earlier read has found it. */
@@ -51,12 +52,16 @@ interface Waiting {
 
 export class ResultQueue {
   readonly #host: ResultHost;
+  readonly #priority: NodePriority;
   #first: Waiting | null = null;
   #last: Waiting | null = null;
   #size = 0;
   /** The largest size while no result was late, since the queue was last empty. */
   #timelySize = 0;
   #scheduledTasks = 0;
+  #waitsForNode = false;
+  /** The start of the running task, if it has delivered a result. */
+  #deliveredAt: number | null = null;
   #turnBeganAt: number | null = null;
   /** The time of the queries that have run at their barrier in this turn. */
   #earlyMs = 0;
@@ -69,6 +74,7 @@ export class ResultQueue {
 
   constructor(host: ResultHost) {
     this.#host = host;
+    this.#priority = new NodePriority(host.clock, host);
   }
 
   requestBegins(): void {
@@ -187,9 +193,21 @@ export class ResultQueue {
   }
 
   #schedule(): void {
+    if (this.#isClosed) return this.#addTasks();
+    if (this.#waitsForNode) return;
+    if (!this.#priority.hasSlowCallers) return this.#addTasks();
+    if (this.#scheduledTasks > 0 || this.#size === 0) return;
+    this.#waitsForNode = true;
+    void this.#priority.idle(this.#delayMs()).then(() => {
+      this.#waitsForNode = false;
+      this.#addTasks();
+    });
+  }
+
+  #addTasks(): void {
     const wanted = this.#isClosed ? this.#size : Math.min(this.#size, TASKS_PER_TURN);
     for (; this.#scheduledTasks < wanted; this.#scheduledTasks++)
-      inOwnTask(this.#host.clock, this.#step);
+      inOwnTask(this.#host.clock, this.#step, this.#stepEnded);
   }
 
   readonly #step = ({ beganAt }: Task): void => {
@@ -204,7 +222,14 @@ export class ResultQueue {
     this.#schedule();
   };
 
+  readonly #stepEnded = (): void => {
+    if (this.#deliveredAt === null) return;
+    this.#priority.recordCaller(this.#host.clock.now() - this.#deliveredAt);
+    this.#deliveredAt = null;
+  };
+
   #deliverFirst(now: number): void {
+    this.#deliveredAt = now;
     const first = this.#first!;
     const waitedMs = now - first.since;
     if (waitedMs <= LATE_MS) this.#timelySize = Math.max(this.#timelySize, this.#size);

@@ -14,13 +14,13 @@ export function currentTask(): Task | null {
   return current;
 }
 
-export function inOwnTask(clock: Clock, run: (task: Task) => void): void {
+/** @param ended Called after the promise reactions that follow from `run`. */
+export function inOwnTask(clock: Clock, run: (task: Task) => void, ended?: () => void): void {
   schedule(clock, () => run((current = { beganAt: clock.now() })));
-  schedule(clock, endTask);
-}
-
-function endTask(): void {
-  current = null;
+  schedule(clock, () => {
+    current = null;
+    ended?.();
+  });
 }
 
 function schedule(clock: Clock, run: () => void): void {

@@ -16,6 +16,7 @@ import type { AfterCommit } from '../tables/write-lock.ts';
 import { Batch, type BatchHost, lockLostError } from './batch.ts';
 import { FailedTransactions } from './failed-transactions.ts';
 import { dataOf, LockClient, type LockHost, TICK_MS } from './lock-client.ts';
+import type { NodeWork } from './node-priority.ts';
 import {
   checkTransactionOptions,
   HOLD_MS,
@@ -37,7 +38,10 @@ const DRAIN_MS = 2000;
 /** After that time, close() aborts them and waits this long for the release of the lock. */
 const RELEASE_MS = 500;
 
-export interface WriterHost extends LockHost, Pick<BatchHost<Draft>, 'keys' | 'stamp' | 'warn'> {
+export interface WriterHost
+  extends LockHost,
+    NodeWork,
+    Pick<BatchHost<Draft>, 'keys' | 'stamp' | 'warn'> {
   readonly requestTimeoutMs: number;
   machine(): unknown;
   /** The number of distributed locks that this node has asked for, including those of jobs. */
@@ -81,7 +85,13 @@ export class Writer<D extends Draft = Draft> {
     this.#queue = new TransactionQueue(clock);
     this.#lock = new LockClient(table, host);
     this.#session = this.#openSession(0);
-    this.results = new ResultQueue({ clock, machine, epoch: () => this.#interruptions });
+    this.results = new ResultQueue({
+      clock,
+      machine,
+      epoch: () => this.#interruptions,
+      hasWork: () => this.#isScheduled || host.hasWork(),
+      logWritten: host.logWritten,
+    });
   }
 
   begin(): void {

@@ -17,7 +17,13 @@ const outcomeOf = (call: Promise<unknown>) =>
 describe('pages of two calls and 10 ms', () => {
   function serving() {
     const clock = new VirtualClock();
-    const queue = new ResultQueue({ clock, machine() {}, epoch: () => 0 });
+    const queue = new ResultQueue({
+      clock,
+      machine() {},
+      epoch: () => 0,
+      hasWork: () => false,
+      logWritten: () => null,
+    });
     const seen = { open: 0, mostOpen: 0, calls: 0, outcomes: [] as string[] };
     const call = () => queue.write(async () => ++seen.calls);
     const admit = async () => queue.checkGrowth();

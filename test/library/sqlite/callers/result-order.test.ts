@@ -120,7 +120,13 @@ describe.skipIf(!hasSqlite())('results', () => {
 });
 
 test('a full queue of results refuses only calls that have not run', async () => {
-  const queue = new ResultQueue({ clock: new VirtualClock(), machine() {}, epoch: () => 0 });
+  const queue = new ResultQueue({
+    clock: new VirtualClock(),
+    machine() {},
+    epoch: () => 0,
+    hasWork: () => false,
+    logWritten: () => null,
+  });
   let runs = 0;
   const write = () => queue.write(async () => ++runs);
   const accepted = Array.from({ length: 100_001 }, write);

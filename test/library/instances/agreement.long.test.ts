@@ -26,7 +26,7 @@ function shop({ fee = 1, type = 'pay', more, ...options }: Release = {}) {
   };
 }
 
-/** Its result does not show the fee. */
+/** A shop whose command does not show the fee in its result. */
 function quietShop(fee: number) {
   const commands = { pay: (state: { total: number }) => void (state.total += fee) };
   return { machine: objectMachine({ state: { total: 0 }, commands }) as never, compareMs: 60_000 };
@@ -57,14 +57,14 @@ class Shops extends JournaledService {
     await this.done(node.kill());
   }
 
-  /** What a separate instance of the first release finds in the last state that was set aside. */
+  /** Returns what a separate instance of the first release finds in the last state that was set aside. */
   async seenAside(): Promise<unknown[]> {
     const other = new Shops();
     other.store.newest = this.store.lastAside;
     return other.seenOn(await other.add());
   }
 
-  /** The total, and the names of the problems. */
+  /** Returns the total in the node's state, and the names of the node's problems. */
   async seenOn(node: Replica, afterMs = 12_000): Promise<unknown[]> {
     await this.clock.advance(afterMs);
     const { total } = (await this.done(node.read(machine => machine.snapshot()))) as never;
@@ -83,7 +83,7 @@ async function pair(next: object, kind = 'peer', first: object = shop()) {
 
 describe.each(['peer', 'standby'])('a new %s', kind => {
   test.each([1, 2])(
-    'of version %d takes the state that has answered callers',
+    'a new instance of version %d takes over the state that has answered callers',
     async commandVersion => {
       const { s, old, node } = await pair(shop({ fee: 10, commandVersion }), kind);
       await s.pay(old);
@@ -94,7 +94,7 @@ describe.each(['peer', 'standby'])('a new %s', kind => {
     },
   );
 
-  test('with a renamed command makes both names wait, and uses up no key', async () => {
+  test('a deploy that renames a command makes both names wait, and uses up no idempotency key', async () => {
     const { s, old, node } = await pair(shop({ type: 'charge' }), kind);
     const refusal = { code: 'VERSION_AHEAD', outcome: 'not-applied' };
     await expect(s.pay(old)).rejects.toMatchObject(refusal);
@@ -104,7 +104,7 @@ describe.each(['peer', 'standby'])('a new %s', kind => {
     expect([await s.pay(node, 'charge', 'k'), await s.seenOn(node)]).toEqual([1, [1]]);
   });
 
-  test('that outlives a crash before any comparison keeps a copy of what callers were told', async () => {
+  test('if the old replica crashes before any round, the new instance keeps a copy of the state that has answered callers', async () => {
     const { s, old, node } = await pair(shop({ fee: 10 }), kind, { ...shop(), compareMs: 60_000 });
     await s.pay(old);
     await s.clock.advance(8000);
@@ -113,7 +113,7 @@ describe.each(['peer', 'standby'])('a new %s', kind => {
     expect([await s.seenOn(node, 30_000), await s.seenAside()]).toEqual([[11, ...REPLAYED], [2]]);
   });
 
-  test('without the state machine is refused, also as the only process', async () => {
+  test('a new instance without the state machine is refused, even as the only process', async () => {
     const s = new Shops();
     const old = await s.add();
     await s.pay(old);
@@ -124,7 +124,7 @@ describe.each(['peer', 'standby'])('a new %s', kind => {
     expect(await s.seenOn(await s.add())).toEqual([1]);
   });
 
-  test('with a further field is not accused', async () => {
+  test('a new instance whose state has an additional field is not reported as different', async () => {
     const { s, old, node } = await pair(shop({ more: { added: 1 } }), kind);
     await Promise.all([s.pay(old), s.pay(node)]);
     expect([await s.seenOn(node), s.warnings.join()]).toEqual([
@@ -141,7 +141,7 @@ describe.each(['peer', 'standby'])('a state of a %s that callers have seen', kin
     changes: node => node.changes({ after: 0 }).next(),
   };
 
-  test.each(Object.keys(looks))('through %s() is set aside and reported', async name => {
+  test.each(Object.keys(looks))('an outvoted state that callers have seen through %s() is set aside and reported', async name => {
     const { s, old, node } = await pair(shop({ fee: 10 }), kind);
     await s.done(old.repair({ keep: old.id }));
     await s.pay(old);
@@ -153,7 +153,7 @@ describe.each(['peer', 'standby'])('a state of a %s that callers have seen', kin
     ]);
   });
 
-  test.each(['old', 'new'])('is not lost when the %s replica stops before a round', async who => {
+  test.each(['old', 'new'])('a state that callers have seen is not lost when the %s replica stops before a round', async who => {
     const { s, old, node } = await pair(quietShop(10), kind, quietShop(1));
     await s.done(old.repair({ keep: old.id }));
     await s.pay(node);
@@ -167,7 +167,7 @@ describe.each(['peer', 'standby'])('a state of a %s that callers have seen', kin
     ]);
   });
 
-  test('is not reported for a read of a map', async () => {
+  test('a read of a shared map does not count as a read of the state', async () => {
     const { s, old, node } = await pair(shop({ fee: 10 }), kind);
     await s.pay(old);
     await s.done(node.map('settings').get('theme'));
@@ -175,7 +175,7 @@ describe.each(['peer', 'standby'])('a state of a %s that callers have seen', kin
   });
 });
 
-test('a standby whose state was read reports it although another standby takes over', async () => {
+test('a standby reports the loss of a state that was read, even if another standby takes over', async () => {
   const { s, old, node } = await pair(quietShop(10), 'standby', quietShop(1));
   const next = await s.add(quietShop(1), 'standby');
   await s.done(old.repair({ keep: old.id }));
@@ -188,7 +188,7 @@ test('a standby whose state was read reports it although another standby takes o
   expect([await s.seenOn(next), (await s.seenAside())[0]]).toEqual([[2, 'ANSWERS_DIFFERED'], 10]);
 });
 
-test('a standby whose state was read reports it when it joins', async () => {
+test('a standby reports the loss of a state that was read when it joins the cluster', async () => {
   const { s, old, node } = await pair(quietShop(10), 'standby', quietShop(1));
   await s.clock.advance(40_000);
   await s.done(old.repair({ keep: old.id }));
@@ -198,7 +198,7 @@ test('a standby whose state was read reports it when it joins', async () => {
   expect([await s.seenOn(old), (await s.seenAside())[0]]).toEqual([[1, 'ANSWERS_DIFFERED'], 10]);
 });
 
-test('a standby whose state was read reports it although it has missed two quick checkpoints', async () => {
+test('a standby reports the loss of a state that was read, even if it has missed two checkpoints', async () => {
   const s = new Shops({ everyMs: 300 });
   const old = await s.add(quietShop(1));
   const node = await s.add(quietShop(10), 'standby');
@@ -254,13 +254,13 @@ describe.each([
     return { s, nodes, roll };
   }
 
-  test('adds the first state machine, whose commands wait for the last old replica', async () => {
+  test('a rolling update adds the first state machine, whose commands wait until the last old replica has left', async () => {
     const { s, nodes, roll } = await service(without);
     await roll(shop, node => expect(s.pay(node)).rejects.toMatchObject({ code: 'VERSION_AHEAD' }));
     expect([await s.pay(nodes[0]!), await s.seenOn(nodes.at(-1)!)]).toEqual([1, [1]]);
   });
 
-  test('drops a state machine, and keeps maps and jobs', async () => {
+  test('a rolling update drops a state machine, and keeps maps and jobs', async () => {
     const { s, nodes, roll } = await service(() =>
       shop({ commandVersion: 3, migrate: saved => saved }),
     );
@@ -277,7 +277,7 @@ describe.each([
 test.each([
   ['has it', shop, () => ({ machine: noMachine() })],
   ['lacks it', () => ({ machine: noMachine() }), shop],
-])('a first state machine still waits when a standby that %s takes over', async (_, one, other) => {
+])('the commands of a first state machine still wait when a standby that %s takes over', async (_, one, other) => {
   const { s, old, node } = await pair(one(), 'standby', { machine: noMachine() });
   const slow = await s.add(other(), 'standby');
   await s.clock.advance(3000);
@@ -332,7 +332,7 @@ test.each([undefined, (saved: { total: number }) => saved])(
   },
 );
 
-test('the old release answers for one with another source text', async () => {
+test('the old release answers commands for a new release whose source text differs', async () => {
   const machine = Object.assign(new Sum(), {
     apply: (n: number): number => (machine.value += 10 * n),
   });
@@ -388,7 +388,7 @@ test('three voters take the state of a learner that has answered alone', async (
 });
 
 describe('if both sides have answered callers', () => {
-  test('one state is set aside, which is reported across restarts until repair()', async () => {
+  test('if two different states have answered, one is set aside, and the loss is reported across restarts until repair()', async () => {
     const { s, old, node } = await pair(shop({ fee: 10 }));
     await Promise.all([s.pay(old), s.pay(node)]);
     expect(await s.seenOn(node)).toEqual([2, 'ANSWERS_DIFFERED']);
@@ -401,7 +401,7 @@ describe('if both sides have answered callers', () => {
     expect(await s.seenOn(next)).toEqual([3]);
   });
 
-  test('a replica that has answered nobody logs nothing about the copies of others', async () => {
+  test('a replica that has answered nobody logs nothing about the states that others have set aside', async () => {
     const { s, old, node } = await pair(shop({ fee: 10 }));
     for (const fee of [1, 10]) await s.add(shop({ fee }));
     const { saveAside } = node.store;
@@ -413,7 +413,7 @@ describe('if both sides have answered callers', () => {
     ]);
   });
 
-  test('no state is replaced before the store has it', async () => {
+  test('a state that has answered callers is not replaced until the store has a copy of it', async () => {
     const { s, old, node } = await pair(shop({ fee: 10 }));
     const saveAside = vi.spyOn(node.store, 'saveAside').mockRejectedValue(new Error('full'));
     await Promise.all([s.pay(old), s.pay(node)]);
@@ -454,7 +454,7 @@ test('a leader that is outvoted as it leaves does not leave its state in the sto
   expect(await s.seenOn(await s.add())).toEqual([1]);
 });
 
-test('an outvoted state that is the last to run is reported', async () => {
+test('a loss is reported if only an outvoted state is left running', async () => {
   const { s, old, node } = await pair(shop({ fee: 10 }));
   await s.pay(old);
   s.delayMs = 20;
@@ -464,8 +464,9 @@ test('an outvoted state that is the last to run is reported', async () => {
   expect(await s.seenOn(node, 30_000)).toEqual([10, ...REPLAYED]);
 });
 
-// As the second of two voters, it would end the cluster. The same holds for a worker without the state machine.
-test('a process that fails to restore the state costs a lone replica no write', async () => {
+// If the failing process became the second of two voters, the cluster would lose its majority. The same holds for a
+// worker without the state machine.
+test('a lone replica keeps accepting writes while a new process fails to restore the state', async () => {
   const s = new Shops();
   const old = await s.add(inParts(async () => {}));
   await s.done(old.propose(1));
@@ -508,7 +509,7 @@ describe('a changed constant after a crash', () => {
     return s;
   }
 
-  test('is reported across restarts until repair(), and the store keeps a copy', async () => {
+  test('a replay with different results is reported across restarts until repair(), and the store keeps a copy', async () => {
     const s = await crashed();
     await s.crash(await s.add(shop({ fee: 10 })));
     const node = await s.add(shop({ fee: 10 }));
@@ -517,7 +518,7 @@ describe('a changed constant after a crash', () => {
     expect([await s.seenOn(node), s.store.aside.length]).toEqual([[20], 1]);
   });
 
-  test('leaves a copy that is never restored without its journal', async () => {
+  test('the copy that a differing replay sets aside is never restored without its journal', async () => {
     const s = await crashed();
     await s.add(shop({ fee: 10 }));
     const { bytes } = s.store.lastAside!;
@@ -527,11 +528,11 @@ describe('a changed constant after a crash', () => {
     await expect(reader.image().next()).rejects.toThrow('only as the checkpoint');
   });
 
-  // An unchanged program with random results looks the same, and must start.
+  // The replica must start, because an unchanged program with random results looks the same as a changed one.
   test.each([
     [2, 'are set aside'],
     [100, 'could not be set aside'],
-  ])('starts although the store refuses the copy %d times', async (times, text) => {
+  ])('a replica whose replay differs starts even if the store refuses the copy %d times', async (times, text) => {
     const s = await crashed();
     const [node] = await s.group(1, shop({ fee: 10 }));
     const saveAside = vi.spyOn(node.store, 'saveAside');
@@ -540,7 +541,7 @@ describe('a changed constant after a crash', () => {
     expect(node.health().alarms?.join()).toContain(text);
   });
 
-  test('is noticed on a lone replica that has finished an upgrade', async () => {
+  test('a differing replay is noticed on a lone replica that has finished an upgrade', async () => {
     bootstrapInFormat(8);
     const { s, old, node } = await pair(shop(), 'peer', { ...shop(), finishUpgrade: false });
     await s.done(old.close());
@@ -552,7 +553,7 @@ describe('a changed constant after a crash', () => {
 });
 
 describe('after a crash', () => {
-  test('a release that lacks an accepted command leaves the journal to the rollback', async () => {
+  test('after a crash, a release that lacks an accepted command leaves the journal intact for a rollback', async () => {
     const s = new Shops();
     const old = await s.add();
     await s.pay(old);
@@ -561,7 +562,7 @@ describe('after a crash', () => {
     expect(await s.seenOn(await s.add())).toEqual([1]);
   });
 
-  test('the results of a replica that was outvoted accuse no replay', async () => {
+  test('after a crash, the results of an outvoted replica do not make a correct replay look different', async () => {
     const { s, old, node } = await pair(shop({ fee: 10, commandVersion: 2 }));
     old.store.save = () => new Promise(() => {});
     for (let i = 0; i < 30; i++) {
@@ -572,7 +573,7 @@ describe('after a crash', () => {
     expect(await s.seenOn(await s.add())).toEqual([30]);
   });
 
-  test('a command without a recorded outcome is named before it is replayed', async () => {
+  test('after a crash, a command without a recorded outcome is named before it is replayed', async () => {
     const s = new Shops();
     const old = await s.add();
     await s.done(old.propose({ type: 'pay' } as never).then(() => old.kill()));

@@ -101,7 +101,7 @@ export const CARELESS_MUTANTS: readonly Mutant[] = [
       '!(hasAnswered || outvoted.mayBeRight)',
       'true',
     ),
-    scene: ['test/library/instances/agreement.long.test.ts', 'no state is replaced before'],
+    scene: ['test/library/instances/agreement.long.test.ts', 'is not replaced until the store'],
   },
   onInstances(
     'reads-not-counted',

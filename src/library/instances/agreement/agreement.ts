@@ -1,7 +1,7 @@
-// Keeps instances on one state although their programs may differ (docs/adr/0039). They compare their states in rounds:
-// when one joins, when one leaves, and regularly. Each round keeps one state (decision.ts), and every other one is
-// replaced. Each step looks at the table afresh, so a lost command, a new leader or a rebuilt state needs no special
-// case.
+// Keeps all instances on the same state, even if they run different programs (docs/adr/0039). The instances compare
+// their states in rounds: when an instance joins, when one leaves, and at intervals. Each round keeps one state
+// (decision.ts), and the instances with another state replace theirs. Each step reads the replicated table again, so a
+// lost command, a new leader or a rebuilt state needs no special case.
 
 import type { Timer } from '../../../core/base/clock.ts';
 import type { LocalProblem } from '../../../core/base/member-status.ts';
@@ -29,10 +29,11 @@ import { differsText, lossText } from './texts.ts';
 const STEP_MS = 50;
 const REPEAT_MS = 1000;
 /**
- * A member that has differed lets another answer its commands for this long, so that it differs in no further answer.
+ * After its state has differed, a member forwards its commands for this long, so that its callers get no further
+ * results that differ.
  */
 const FORWARD_MS = 600_000;
-/** A replacement that takes longer is a problem. */
+/** A replacement of the state that takes longer than this is reported as the problem STATE_DIFFERS. */
 const SLOW_MS = 3000;
 
 export class Agreement implements RoutePolicy {
@@ -46,7 +47,7 @@ export class Agreement implements RoutePolicy {
   #timer: Timer | null = null;
   #isStopped = false;
   #replacement: Replacement | null = null;
-  /** The last commands whose result, and whose refusal, this state has given to a caller. */
+  /** The index of the last result, and of the last refusal, that a caller got from the local state. */
   #answeredAt = { result: 0, refusal: 0 };
   #difference: {
     readonly round: LogIndex;
@@ -75,7 +76,7 @@ export class Agreement implements RoutePolicy {
       replacement: () => this.#replacement,
       forwards: () => typeof this.route(true) === 'number',
     });
-    // The findings about a state are dropped with it.
+    // A program that drops its state machine also drops the record of the comparisons of that state.
     if (!host.machine.state.description.isDropped) host.machine.tables.agreement = this.record;
   }
 
@@ -103,7 +104,9 @@ export class Agreement implements RoutePolicy {
       : 'it is stopping';
   }
 
-  /** A member that must get a vote, because only a leader can give its state to the others. */
+  /**
+   * A member that has the kept state and must become a voter, because only a leader can send its state to the others.
+   */
   get neededVoter(): NodeId | undefined {
     const { voters } = this.#host.incarnation().membership.config;
     const sources = this.#replacement?.sources ?? [];
@@ -118,13 +121,13 @@ export class Agreement implements RoutePolicy {
     if (this.departure.phase === 'draining' || this.#arrival.awaitsComparison) return 'hold';
     const { answerer, holders } = this.record.table;
     if (this.departure.isRetiring) {
-      // The answerer may not know yet that it is outvoted.
+      // Forward only to an answerer that has the kept state, because an answerer may not know yet that it is outvoted.
       const isReady =
         this.departure.hasLastRound && answerer !== null && holders.includes(answerer.node);
       return (isReady && this.#nextHop) || 'hold';
     }
     if (answerer === null || answerer.node === settings.id) return 'local';
-    // Programs of one version promise the same results, so the caller can take those of either.
+    // Programs with the same commandVersion promise the same results, so the answerer may answer for this member.
     const isOtherCode =
       answerer.version === machine.version && answerer.code !== machine.state.codeChecksum;
     const hasDiffered = this.#difference !== null && clock.now() - this.#difference.at < FORWARD_MS;
@@ -138,19 +141,22 @@ export class Agreement implements RoutePolicy {
   }
 
   /**
-   * Called when a command of the application is answered. Even if another instance gave the result, the caller expects
-   * the effect that this program gives the command. A member that is leaving has handed its callers over.
+   * Called when a command of the application is answered. This counts as a read of the local state even if another
+   * instance gave the result, because the caller expects the effect that this program gives the command. It does not
+   * count after the last round of a leaving member, whose callers have moved to the others.
    */
   acknowledged(): void {
     if (!this.departure.hasLastRound) this.record.recordRead();
   }
 
-  /** Called when the core has left, until it returns true. */
+  /**
+   * Returns whether the instance may stop now. It is called repeatedly once the instance's core has left the cluster.
+   */
   mayStop(): boolean {
     return this.departure.drain() && this.#lastCheck.mayStop();
   }
 
-  /** Calls `done` when a member that stays has the state which this one has answered from, or after `withinMs`. */
+  /** Calls `done` when a remaining member has the state from which this member has answered, or after `withinMs`. */
   handOver(withinMs: number, done: () => void): void {
     this.departure.begin(withinMs, done);
     this.step();
@@ -189,7 +195,7 @@ export class Agreement implements RoutePolicy {
     if (wrongAt !== 0 && machine.state.description.isAbsent) return fail(missingMachineError());
     if (wrongAt !== 0) this.#replacement ??= new Replacement(this.#host, this.record, this.#send);
     else if (this.#replacement !== null) {
-      // A later round may also have found the state equal, or have kept it.
+      // Forget the answers only if the state was given up. A replacement also ends if a later round keeps the state.
       if (this.#replacement.isSecured) this.#answeredAt = { result: 0, refusal: 0 };
       this.#replacement = null;
       incarnation().replica.control.restrict(UNRESTRICTED);
@@ -209,14 +215,16 @@ export class Agreement implements RoutePolicy {
     const { id: node } = settings;
     const { router, replica, presentMembers } = incarnation();
     if (router === null) return;
-    // Until its types are known, the others could accept a command that it lacks after they have handed over to it.
+    // Join no round until the log has this member's command types. Otherwise the others could hand over to this member,
+    // and then accept a command that its program lacks.
     if (
       replacement === null &&
       departure.phase === 'staying' &&
       !machine.tables.types.has(node, machine.state.description.types)
     )
       return this.#stepAfter(STEP_MS);
-    // Only the leader is linked to every member. A round without the holders would keep an outvoted state.
+    // Only the leader may conclude that no running member has the kept state, because only the leader is linked to all
+    // of them. A round without those members would keep an outvoted state.
     const hasNoSource = replacement?.sources.length === 0 && replica.driver.isLeader;
     if (missed !== null && hasNoSource && this.problems.length > 0) return fail(missed.error);
     departure.stepHandOver(router.commandsInFlight);
@@ -233,29 +241,36 @@ export class Agreement implements RoutePolicy {
       !table.holders.includes(node)
     )
       this.#send({ do: 'holds', round: table.decidedAt, node });
-    // After an upgrade, the first round starts the checksum of results that the journal needs.
+    // After an upgrade a round is needed too, because the first round starts the checksum of results in the journal.
     const needsFirstRound = !this.#arrival.isCompared || !this.record.isStarted;
     const isNeeded = hasNoSource || departure.needsLastRound || needsFirstRound;
-    // Another member answers in its place from that round on, so the round must have all its answers.
+    // Report as leaving only in a round that covers all answers of this member, because another member answers in its
+    // place from that round on.
     const isLeaving = departure.hasAllAnswers(table.round?.index ?? 0);
     this.#rounds.step({ answered: this.#answered, isLeaving }, isNeeded);
     this.#hasSeenDifference ||= table.differences > 0;
     if (replica.driver.isLeader && replacement === null) this.#saveKeptState();
   }
 
-  /** A standby waits for this checkpoint, and the last one may be of a leader that was outvoted. */
+  /**
+   * Saves a checkpoint of the kept state. An outvoted standby waits for it, and the latest checkpoint may be that of an
+   * outvoted leader.
+   */
   #saveKeptState(): void {
     const { machine, store, incarnation } = this.#host;
     const { fetchedAt } = this.record.table;
     const { firstIndex, term } = incarnation();
     const reason = `${firstIndex} ${term} ${fetchedAt}`;
-    // From an entry of this term on, the checkpoint replaces all those of the previous leader.
+    // Wait for an entry of this term, because only then does the checkpoint outrank all those of the previous leader.
     if (reason === this.#savedFor || machine.applied.term !== term) return;
     this.#savedFor = reason;
     if (fetchedAt > firstIndex || this.#hasSeenDifference) void store?.checkpoints.saveSoon();
   }
 
-  /** The answerer, or the leader if both it and this member are learners; NO_NODE if it can't be reached. */
+  /**
+   * The member to which commands are forwarded: the answerer, or the leader if the answerer and this member are both
+   * learners and so have no link. NO_NODE if neither can be reached.
+   */
   get #nextHop(): NodeId {
     const incarnation = this.#host.incarnation();
     const { node = NO_NODE } = this.record.table.answerer ?? {};

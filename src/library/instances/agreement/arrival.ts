@@ -1,5 +1,5 @@
-// The way of a replica into the rounds. A new member answers no command before it is known to start from the state of
-// the others.
+// How a new replica joins the comparison of states. A new member answers no command until a round has compared its
+// state with that of the others.
 
 import { assert } from '../../../core/raft/assert.ts';
 import type { LogIndex } from '../../../core/raft/types.ts';
@@ -11,9 +11,9 @@ import type { StateRecord } from './state-record.ts';
 /** `highest` is the highest applied index that a step has seen. */
 type State =
   | { readonly kind: 'outside' }
-  /** The replica is a member, and needs a round that follows the index `first`. */
+  /** The replica is a member, and waits for a round after the index `first`. */
   | { readonly kind: 'admitted'; readonly first: LogIndex; highest: LogIndex }
-  /** It has been compared, or had nothing to compare. */
+  /** A round has compared the replica's state, or no other state existed to compare it with. */
   | { readonly kind: 'compared'; highest: LogIndex };
 
 const OUTSIDE: State = { kind: 'outside' };
@@ -21,7 +21,7 @@ const OUTSIDE: State = { kind: 'outside' };
 export class Arrival {
   readonly #host: AgreementHost;
   readonly #record: StateRecord;
-  /** Each replica of the instance begins outside. */
+  /** The state of each replica that this instance has run. A new replica has no entry, and so is `outside`. */
   readonly #states = new WeakMap<Incarnation, State>();
 
   constructor(host: AgreementHost, record: StateRecord) {
@@ -42,7 +42,10 @@ export class Arrival {
     return incarnation().admittedAt > incarnation().firstIndex && !hasRound;
   }
 
-  /** Returns false while a member's state is rebuilt after a crash of apply(), because the table is then an earlier one too. */
+  /**
+   * Records the applied index. Returns false while a member's state is being rebuilt after apply() has thrown, because
+   * the table of rounds is then out of date too.
+   */
   noteProgress(): boolean {
     const state = this.#state;
     const { machine, incarnation, isMember } = this.#host;
@@ -60,7 +63,7 @@ export class Arrival {
     assert(state.kind !== 'outside', 'only a member takes part in rounds');
     if (state.kind === 'compared' || this.awaitsComparison) return;
     this.#states.set(incarnation, { kind: 'compared', highest: state.highest });
-    // The rounds now judge whatever this process has replayed as a standby.
+    // Forget the findings of the replay that this process made as a standby, because the rounds now check its state.
     if (incarnation.admittedAt > incarnation.firstIndex)
       this.#host.machine.divergenceCheck?.replay.forget();
   }

@@ -1,5 +1,5 @@
-// Stands between a member's callers and its driver. It records what the local state answers, holds calls while that
-// state is replaced, and forwards commands whose results must come from another member's state.
+// Routes the calls of a member to its own driver or to another member. The router records what the local state answers,
+// holds calls while that state is replaced, and forwards commands whose results must come from another member's state.
 
 import { stoppedError } from '../../../core/base/errors.ts';
 import type { LogIndex, NodeId } from '../../../core/raft/types.ts';
@@ -15,7 +15,7 @@ import { callerOf, perform } from '../guests/requests.ts';
 import type { Pending } from '../pending-calls.ts';
 import { PendingCalls } from '../pending-calls.ts';
 
-/** A number is the member that answers. */
+/** Where a call goes. A node id names the member to which the call is forwarded. */
 export type CallRoute = 'local' | 'hold' | NodeId;
 
 export interface RoutePolicy {
@@ -31,14 +31,17 @@ type RouterParts = Pick<
   'clock' | 'links' | 'driver' | 'birth' | 'requestTimeoutMs' | 'entryBytesMax'
 >;
 
-/** Keeps the ids of forwarded calls apart from those that the instance has made as a guest. */
+/** Added to the ids of forwarded calls, so that they differ from the ids that this instance has used as a guest. */
 const ID_OFFSET = 2 ** 30;
 const APPLY_WAIT_MS = 2000;
 
 export class CallRouter {
-  /** For the application. Its commands stay in order. */
+  /** The entry point for the application's calls. The router keeps their commands in order. */
   readonly own: RouterParts['driver'];
-  /** For other instances. Their calls never wait for forwarded ones, which may be the same calls. */
+  /**
+   * The entry point for calls from other instances. These calls never wait for forwarded calls, because a forwarded
+   * call may come back here, and would then wait for itself.
+   */
   readonly served: Caller = callerOf(call => this.#take(call, false));
   readonly forwarded: GuestCalls;
   /** The number of calls that the local driver has yet to answer, and of the commands among them. */
@@ -46,13 +49,13 @@ export class CallRouter {
   commandsInFlight = 0;
   readonly #parts: RouterParts;
   readonly #policy: RoutePolicy;
-  /** With whether the call is the application's. */
+  /** The calls that are held. The flag of each says whether it is the application's own call. */
   readonly #held: PendingCalls<boolean>;
   readonly #target = { leader: NO_NODE, index: Number.POSITIVE_INFINITY, page: null };
-  /** The application's commands that are in flight, all on one route. */
+  /** The application's commands in flight. They all take the same route, so that they stay in order. */
   readonly #commands = { count: 0, route: 'local' as CallRoute };
   #isStopped = false;
-  /** The calls in flight that were held, or are passed on for another instance. */
+  /** The number of calls in flight that were held earlier, or that are being forwarded for another instance. */
   #awaited = 0;
 
   constructor(parts: RouterParts, policy: RoutePolicy) {
@@ -75,12 +78,12 @@ export class CallRouter {
     });
   }
 
-  /** Whether such a call, or a held one, is still unanswered. */
+  /** Whether a call is unanswered that is held, was held, or was forwarded for another instance. */
   get hasBacklog(): boolean {
     return this.#held.size + this.#awaited > 0;
   }
 
-  /** Called when a route may have changed. */
+  /** Sends the held calls that now have a route. Called whenever a route may have changed. */
   advance(): void {
     for (const call of this.#held) {
       const route = this.#routeOf(call, call.route);
@@ -103,7 +106,10 @@ export class CallRouter {
     this.#send(call, route, isOwn);
   }
 
-  /** A localRead() after a call should show its effect. A member that was removed meanwhile never applies the entry. */
+  /**
+   * Delays a forwarded result until its entry is applied here, so that a localRead() after the call shows its effect.
+   * The wait is bounded, because a member that was removed meanwhile never applies the entry.
+   */
   #whenApplied(index: LogIndex, deliver: () => void): void {
     let isDelivered = false;
     const once = () => {

@@ -20,25 +20,25 @@ const READ = { wasRead: true };
 const LEAVING = { ...ANSWERED, isLeaving: true };
 
 test.each<[string, Member[], number[]]>([
-  ['was read, if the other is unseen', [{}, READ, { state: 1 }], [2]],
-  ['leaves, if the other is unseen', [LEAVING, {}], [1]],
-  ['stays, if the results agree', [LEAVING, { ...LEAVING, state: 1 }, READ], [3]],
-  ['is newer, if the results agree', [ANSWERED, READ], [2]],
-  ['has the majority, although it is older', [ANSWERED, { state: 1 }, READ], [1, 2]],
-  ['gave the results, if they differ', [LEAVING, { ...READ, results: 1 }], [1]],
-  ['has refused less', [{ ...ANSWERED, results: 1, refusals: 1 }, ANSWERED], [2]],
-  ['was not outvoted before', [{ ...ANSWERED, isOutvoted: true }, {}], [2]],
-  ['all can read', [{ ...ANSWERED, version: 2, readableFrom: 2 }, {}], [2]],
-  ['leads, if nothing else decides', [{}, {}], [1]],
-])('the state continues that %s', (_, members, kept) => {
+  ['callers have read, if nobody has seen the other state', [{}, READ, { state: 1 }], [2]],
+  ['has answered on a leaving member, if nobody has seen the other state', [LEAVING, {}], [1]],
+  ['a remaining member has, if all results agree', [LEAVING, { ...LEAVING, state: 1 }, READ], [3]],
+  ['the newest member has, if all results agree', [ANSWERED, READ], [2]],
+  ['the majority has, although the newest member has another', [ANSWERED, { state: 1 }, READ], [1, 2]],
+  ['has answered callers, if the results differ', [LEAVING, { ...READ, results: 1 }], [1]],
+  ['has refused fewer commands', [{ ...ANSWERED, results: 1, refusals: 1 }, ANSWERED], [2]],
+  ['no earlier round has outvoted', [{ ...ANSWERED, isOutvoted: true }, {}], [2]],
+  ['all remaining members can read', [{ ...ANSWERED, version: 2, readableFrom: 2 }, {}], [2]],
+  ['the leader has, if nothing else decides', [{}, {}], [1]],
+])('a round keeps the state that %s', (_, members, kept) => {
   expect(decide(reportsOf(members), NO_NODE).kept.map(({ node }) => node)).toEqual(kept);
 });
 
-test("the operator's choice outranks all answers", () => {
+test('a round keeps the state that the operator has chosen, even if another has answered callers', () => {
   expect(decide(reportsOf([ANSWERED, {}]), 2).kept).toMatchObject([{ node: 2 }]);
 });
 
-test('reports of cluster format 9 get the decision of 0.8', () => {
+test('reports in cluster format 9 lead to the same decision as in release 0.8', () => {
   const reports = reportsOf([LEAVING, ANSWERED]).map(({ wasRead: _, ...report }) => report);
   expect(decide(reports, NO_NODE)).toMatchObject({ kept: [{ node: 1 }], answerer: { node: 2 } });
 });

@@ -1,21 +1,23 @@
-// The one decision on whose state continues when instances differ (docs/adr/0039). Pure.
+// The pure function that decides which state is kept when the states of instances differ (docs/adr/0039).
 
 import { assert } from '../../../core/raft/assert.ts';
 import type { NodeId } from '../../../core/raft/types.ts';
 import type { Fingerprint } from './fingerprint.ts';
 import { differenceOf } from './fingerprint.ts';
 
-/** The most that a state has told callers since the last decision. */
+/** The strongest kind of answer that callers have got from a state since the last decision. */
 export const Answered = { NOTHING: 0, REFUSAL: 1, RESULT: 2 } as const;
 
-/** A member's part in a round. It is stored as JSON. */
+/** What a member reports about its state in a round. It is stored as JSON. */
 export interface Report {
   readonly node: NodeId;
   readonly print: Fingerprint;
   readonly answered: number;
-  /** Callers have read this state, or have sent commands through its instance. From cluster format 10 on. */
+  /**
+   * Whether callers have read this state, or have sent commands through its instance. Absent before cluster format 10.
+   */
   readonly wasRead?: boolean;
-  /** An earlier decision went against this state. */
+  /** Whether an earlier round has outvoted this state. */
   readonly isOutvoted: boolean;
   readonly isLeader: boolean;
   readonly isLeaving: boolean;
@@ -30,15 +32,18 @@ export interface Report {
 }
 
 export interface Decision {
-  /** The members whose state continues. */
+  /** The members whose state is kept. */
   readonly kept: readonly Report[];
-  /** The member that answers commands for those whose program may differ; undefined if all are leaving. */
+  /**
+   * The member that answers commands on behalf of members whose program may differ. Undefined if all members are
+   * leaving.
+   */
   readonly answerer: Report | undefined;
 }
 
 /**
- * @param keep The node that an operator has chosen, or NO_NODE.
- * @param previous The answerer so far. It stays one if it can, because commands are on their way to it.
+ * @param keep The node whose state an operator has chosen, or NO_NODE.
+ * @param previous The current answerer. It keeps that role if it can, because commands are already being sent to it.
  */
 export function decide(reports: readonly Report[], keep: NodeId, previous?: NodeId): Decision {
   assert(reports.length > 0, 'a decision needs a report');
@@ -62,8 +67,9 @@ export function wasSeen({ answered, wasRead }: Pick<Report, 'answered' | 'wasRea
 }
 
 /**
- * The first number in which two sides differ decides. The oldest instance breaks a tie.
- * @param resultsAgree No side contradicts a result, so it does not matter which has given them.
+ * Ranks a side, which is a group of members with equal states. The first number in which two ranks differ decides, and
+ * the side with the oldest instance wins a tie.
+ * @param resultsAgree All sides have computed the same results, so it does not matter which side has answered callers.
  */
 function rankOf(
   side: readonly Report[],
@@ -80,11 +86,11 @@ function rankOf(
     side.some(({ isOutvoted }) => !isOutvoted),
     side.some(wasSeen),
     answered,
-    // A side that has refused more commands lacks some that the other may have acknowledged.
+    // Prefer fewer refusals, because a side that has refused a command lacks what the other may have acknowledged.
     -side[0]!.print.refusals,
     answered === Answered.NOTHING && side.some(one => staying.includes(one)),
     side.length,
-    // In a rolling update, the newest instance is the one that will stay.
+    // Prefer the side of the newest instance, because that instance stays in a rolling update.
     resultsAgree && side.some(wasSeen) && side.some(one => one === staying.at(-1)),
     side.some(({ isLeader }) => isLeader),
   ].map(Number);

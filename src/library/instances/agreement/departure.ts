@@ -1,5 +1,5 @@
-// The orderly stop of an instance. It answers no command after its last round, and stays until a remaining member has
-// the state that this round has kept.
+// How an instance hands its state over during a graceful shutdown. The instance answers no command after its last
+// round, and stays until a remaining member has the state that this round has kept.
 
 import { assert } from '../../../core/raft/assert.ts';
 import type { LogIndex } from '../../../core/raft/types.ts';
@@ -16,18 +16,18 @@ const LEADERLESS_MS = 2000;
 /** The phases follow each other in this order. `until` ends the wait for the hand-over. */
 type Phase =
   | { readonly kind: 'staying' }
-  /** The instance's core learns of the stop from release(). */
+  /** The member waits for the hand-over. Only release() tells the instance's core to leave. */
   | { readonly kind: 'waiting'; readonly until: number; ledAt: number; release(): void }
-  /** The core gives up the membership. */
+  /** The instance's core is giving up the membership. */
   | { readonly kind: 'released'; readonly until: number }
   /** The instance takes no more commands, and is about to end. */
   | { readonly kind: 'draining'; readonly until: number; readonly since: number };
 
-/** It is independent of the phase, because a successor can join or fail at any time. */
+/** The progress of the hand-over. It is separate from the phase, because a successor can join or fail in any phase. */
 type HandOver =
-  /** The member is staying, is alone, or has commands in flight. */
+  /** The member still answers commands, because it is staying, is alone, or has commands in flight. */
   | { readonly kind: 'answering' }
-  /** A round that follows the index `after` has all answers of this member. */
+  /** The member has given its last answer. Any round after the index `after` covers all its answers. */
   | { readonly kind: 'comparing'; readonly after: LogIndex }
   /** Another member has had the kept state since the time `at`. */
   | { readonly kind: 'complete'; readonly after: LogIndex; readonly at: number }
@@ -60,7 +60,10 @@ export class Departure {
     return this.phase !== 'staying' && peersOf(this.#parts.host).length > 0;
   }
 
-  /** Whether a leader that began to leave alone must keep its place, because its successor has only just joined. */
+  /**
+   * Whether a leader must postpone leaving. It was alone when its shutdown began, and a successor has joined since that
+   * does not have its state yet.
+   */
   get delaysLeave(): boolean {
     const phase = this.#phase;
     const { host, replacement } = this.#parts;
@@ -69,7 +72,10 @@ export class Departure {
     return host.clock.now() < phase.until && !this.#mayLeave();
   }
 
-  /** Whether this state is wrong, and a member that stays has the right one. It must not become the checkpoint. */
+  /**
+   * Whether the local state is outvoted, and a remaining member has the kept state. The local state must then not be
+   * saved as the checkpoint.
+   */
   get isSuperseded(): boolean {
     const { kind } = this.#handOver;
     const { host, record, replacement } = this.#parts;
@@ -90,7 +96,7 @@ export class Departure {
     return 'after' in this.#handOver && !this.hasLastRound;
   }
 
-  /** Whether this member is leaving, and one that stays has the right state. */
+  /** Whether this member is leaving, and a remaining member has the kept state. */
   get isDispensable(): boolean {
     if (!this.hasLastRound) return false;
     const { holders, leaving } = this.#parts.record.table;
@@ -99,7 +105,7 @@ export class Departure {
     );
   }
 
-  /** Whether this member answers no command from that round on. */
+  /** Whether the round at this index covers all answers of this member, which gives no further ones. */
   hasAllAnswers(round: LogIndex): boolean {
     return 'after' in this.#handOver && this.#handOver.after < round;
   }
@@ -110,7 +116,7 @@ export class Departure {
     this.#phase = { kind: 'waiting', until: now + withinMs, ledAt: now, release };
   }
 
-  /** Notes when a member has given its last answer, or must answer again. */
+  /** Records that a leaving member has given its last answer, or that it must answer again because it is alone. */
   stepHandOver(commandsInFlight: number): void {
     const last = this.#handOver;
     const after = this.#parts.host.machine.applied.index;
@@ -132,14 +138,18 @@ export class Departure {
     if (host.incarnation().leader !== NO_NODE) phase.ledAt = now;
     const isDone = this.#mayLeave();
     if (!isDone && now < Math.min(phase.until, phase.ledAt + LEADERLESS_MS)) return;
-    // The others report the loss, because only outvoted states are left.
+    // The hand-over has timed out after a round found a difference, so this may be the last copy of the kept state.
+    // Save it. The others report the loss when they find only outvoted states.
     if (!isDone && replacement() === null && record.table.differences > 0)
       void host.store?.checkpoints.saveOwnAside(host.settings.id);
     this.#phase = { kind: 'released', until: phase.until };
     phase.release();
   }
 
-  /** Takes no more commands. Returns false while the journal may get one that the last checkpoint would lack. */
+  /**
+   * Stops a leader from taking commands. Returns false while commands are in flight, because the journal could get one
+   * that the last checkpoint lacks.
+   */
   drain(): boolean {
     const { clock, incarnation } = this.#parts.host;
     const { router, replica } = incarnation();
@@ -157,12 +167,15 @@ export class Departure {
     if (this.#handOver.kind === 'comparing')
       this.#handOver = { ...this.#handOver, kind: 'complete', at: clock.now() };
     assert(this.#handOver.kind === 'complete', 'the last round follows the last answer');
-    // The removal cuts the links on which the answers to forwarded calls travel.
+    // Wait for the answers to forwarded calls, because the removal of this member closes the links that carry them.
     const awaitsAnswers = incarnation().router!.hasBacklog && this.#parts.forwards();
     return !awaitsAnswers || clock.now() - this.#handOver.at >= DRAIN_MS;
   }
 
-  /** If all members are leaving, any of them may save the last checkpoint. */
+  /**
+   * Whether a remaining member has the kept state. If all members are leaving, all must have that state, because any of
+   * them may save the last checkpoint.
+   */
   get #isHandedOver(): boolean {
     const { host, record, replacement } = this.#parts;
     if (record.wrongAt !== 0) return replacement()?.isSecured === true && this.isDispensable;

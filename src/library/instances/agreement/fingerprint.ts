@@ -1,23 +1,23 @@
-// The summary of an instance's state at one index, and the rule by which two summaries count as equal. It is stored as
-// JSON.
+// The fingerprint of an instance's state at one index, and the rule by which two fingerprints count as equal.
+// Fingerprints are stored as JSON.
 
 import { NO_SLICE } from '../../node/interfaces/state-scanner.ts';
 import { hashOfData } from '../../node/machine/object-scanner.ts';
 import type { KeptState } from '../kept-state.ts';
 
-/** Sums over the commands since a state was last found equal to the one that continues. */
+/** Sums over the commands that a state has applied since a round last found it equal to the kept state. */
 export interface Tally {
-  /** The checksums of their results. */
+  /** The sum of the checksums of the commands' results. */
   results: number;
   refusals: number;
 }
 
 export interface Fingerprint extends Readonly<Tally> {
-  /** The version of a program that has a migrate(), and 0 for any other. */
+  /** The commandVersion if the program has a migrate(), and 0 otherwise. */
   readonly migration: number;
-  /** The checksum of the names in the initial state. */
+  /** The checksum of the field names in the initial state. */
   readonly shape: number;
-  /** Empty if the state can't be scanned. */
+  /** The hashes of the state's fields. Empty if the state can't be scanned. */
   readonly parts: readonly (readonly [name: string, hash: number, shape: number])[];
 }
 
@@ -40,8 +40,9 @@ export function fingerprintOf(
 }
 
 /**
- * Names what differs, or returns null. The data decides as far as both programs give it one shape, and the results
- * decide for the rest. A field that only one of two programs has is no difference.
+ * Returns the name of what differs between two states, or null if they count as equal. Fields are compared if they have
+ * the same shape in both programs. Otherwise the results of the commands are compared. A field that only one of the two
+ * programs has is not a difference.
  */
 export function differenceOf(a: Fingerprint, b: Fingerprint): string | null {
   const ofResults = a.results === b.results ? null : 'the results of its commands';

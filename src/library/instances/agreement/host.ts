@@ -1,4 +1,4 @@
-// The services of an instance that its part in the agreement needs.
+// The interface through which the comparison of states uses its instance.
 
 import type { Clock } from '../../../core/base/clock.ts';
 import type { KontikiError } from '../../../core/base/errors.ts';
@@ -30,7 +30,8 @@ export interface AgreementHost {
 }
 
 /**
- * Proposes a command, unless it is in flight or was just sent. The caller repeats it until the table shows its effect.
+ * Proposes a command, unless the same command is in flight or was just sent. A command can be lost, so the caller
+ * repeats it until the table shows its effect.
  */
 export type SendCommand = (command: AgreementCommand) => void;
 

@@ -1,5 +1,6 @@
-// The last look at a state that callers have read, before a snapshot replaces it or an instance stops. A standby takes
-// no part in the rounds, and localRead() works even on an outvoted state, so the rounds alone would miss these reads.
+// Checks a state that callers have read, before a snapshot replaces the state or its instance stops. The rounds alone
+// would miss some reads of a wrong state, because a standby takes no part in them, and localRead() works even on an
+// outvoted state.
 
 import { assert } from '../../../core/raft/assert.ts';
 import type { LogIndex, NodeId } from '../../../core/raft/types.ts';
@@ -13,7 +14,7 @@ import type { Loss } from './table.ts';
 import { hasLoss } from './table.ts';
 import { ownLossText } from './texts.ts';
 
-/** A stop waits this long for a round, and as long again for the record of a loss. */
+/** A shutdown waits this long for a round, and as long again until the log has recorded a loss. */
 const STOP_WAIT_MS = 2000;
 
 type Finding = Pick<Loss, 'round' | 'what'>;
@@ -24,7 +25,7 @@ interface Outgoing {
   readonly lastChange: LogIndex | null;
   readonly print: Fingerprint;
   readonly outvoted: Outvoted | null;
-  /** Null if it can't be saved. */
+  /** A copy of the state to set aside, or null if the state can't be saved. */
   readonly copy: CapturedState | null;
 }
 
@@ -35,7 +36,7 @@ type Stop =
   | { readonly kind: 'reporting'; readonly until: number };
 
 export class LastCheck {
-  /** The journal is being applied for a comparison, so its rounds must scan the state. */
+  /** True while the journal is replayed for a comparison. The rounds in the journal must then scan the state. */
   isReplaying = false;
   readonly #host: AgreementHost;
   readonly #record: StateRecord;
@@ -43,7 +44,7 @@ export class LastCheck {
   #outgoing: Outgoing | null = null;
   #stop: Stop = { kind: 'running' };
   #savesInFlight = 0;
-  /** The latest loss, until the table has it. */
+  /** The latest loss, as long as the replicated table has not recorded it. */
   #unrecorded: Loss | null = null;
 
   constructor(host: AgreementHost, record: StateRecord, send: SendCommand) {
@@ -52,12 +53,15 @@ export class LastCheck {
     this.#send = send;
   }
 
-  /** @param mayReplay No replica has the state machine. */
+  /**
+   * Captures the state before a restore replaces it, if the state may have to be set aside.
+   * @param mayReplay Whether the journal may be replayed, which is so when no replica is using the state machine.
+   */
   beforeRestore(index: LogIndex, mayReplay: boolean): Promise<void> | null {
     const { isStarted, outvoted, wasRead, missed } = this.#record;
     this.#outgoing = null;
     if (!isStarted || missed !== null || !this.#host.machine.isSettled) return null;
-    // An outvoted state may get its first read during the restore.
+    // Capture an outvoted state even if it is unread, because it may get its first read during the restore.
     return outvoted !== null || (wasRead && mayReplay) ? this.#capture(index) : null;
   }
 
@@ -77,7 +81,7 @@ export class LastCheck {
     else this.#send({ do: 'lost', loss });
   }
 
-  /** Called at the end of an orderly stop, until it returns true. */
+  /** Returns whether the instance may stop now. It is called repeatedly at the end of a graceful shutdown. */
   mayStop(): boolean {
     const record = this.#record;
     const { clock, machine, store, incarnation } = this.#host;
@@ -101,15 +105,16 @@ export class LastCheck {
       }
     }
     assert(this.#stop.kind === 'reporting', 'a stop ends with the report');
-    // A member that has been removed can only log its loss.
+    // Wait for the record only if a leader can be reached. A member that was removed can only log its loss.
     const canRecord = Boolean(leader) || incarnation().replica.driver.isLeader;
     const isBusy = this.#savesInFlight > 0 || (this.#unrecorded !== null && canRecord);
     return !isBusy || clock.now() >= this.#stop.until;
   }
 
   /**
-   * The leader, if this stop needs a round; otherwise NO_NODE. A standby needs one for its reads. The last member holds one
-   * for its standbys, because they can't compare their states with that of the next cluster.
+   * The leader if this shutdown needs a round, and NO_NODE otherwise. A standby needs a round if callers have read its
+   * state. The last member runs a round for its standbys, because they can't compare their states with that of the next
+   * cluster.
    */
   get #neededReporter(): NodeId {
     const { machine, store, settings, incarnation } = this.#host;
@@ -137,11 +142,14 @@ export class LastCheck {
     };
   }
 
-  /** Returns null if the states are equal, or have not applied the same commands. */
+  /**
+   * Compares the replaced state with the restored one. Returns null if they are equal, or if they have applied
+   * different commands and so cannot be compared.
+   */
   #compare({ index, lastChange, print }: Outgoing, round: LogIndex): Finding | null {
     if (index !== round && lastChange !== this.#host.machine.tables.lastChangeIndex) return null;
     const restored = this.#record.presentPrint(true);
-    // A round between the two indexes has reset the checksum of results.
+    // Ignore the checksum of results if the indexes differ, because a round between them has reset it.
     const { results } = index === round ? restored : print;
     const what = differenceOf(print, { ...restored, results });
     return what === null ? null : { round, what };

@@ -1,5 +1,5 @@
-// node.repair() on instances. They end their differences by themselves, so it mainly accepts the losses that are
-// reported.
+// node.repair() for instances. Instances resolve differences between their states by themselves, so a repair mainly
+// acknowledges the reported losses.
 
 import type { CallOptions } from '../../../core/base/call.ts';
 import { call } from '../../../core/base/call.ts';

@@ -1,5 +1,5 @@
-// Replaces a member's wrong state by the leader's. A state that has answered callers is first set aside in the store,
-// and its loss is recorded in the log.
+// Replaces a member's outvoted state by the leader's. If the state has answered callers, it is first set aside in the
+// store, and its loss is recorded in the log.
 
 import type { LogIndex, NodeId } from '../../../core/raft/types.ts';
 import { NO_NODE } from '../../../core/raft/types.ts';
@@ -9,13 +9,16 @@ import type { StateRecord } from './state-record.ts';
 import { hasLoss } from './table.ts';
 import { ASIDE_FAILING, FETCHING, ownLossText } from './texts.ts';
 
-/** The copy skips the entries of the calls in flight, so they get this long to finish. */
+/**
+ * Calls in flight get this long to finish, because the leader's snapshot skips their entries, so they would get no
+ * result.
+ */
 const DRAIN_MS = 1000;
 const ASIDE_RETRY_MS = 5000;
 const IGNORE_RESULT = { ready() {}, failed() {} };
 
 export class Replacement {
-  /** The state may now be dropped. */
+  /** Whether the outvoted state may be dropped, because its loss is recorded or no caller has seen it. */
   isSecured = false;
   readonly startedAt: number;
   readonly #host: AgreementHost;
@@ -36,13 +39,13 @@ export class Replacement {
     return this.#failedAt !== null && !this.isSecured ? ASIDE_FAILING : FETCHING;
   }
 
-  /** The running members that have the right state. */
+  /** The running members that have the kept state. */
   get sources(): NodeId[] {
     const { holders } = this.#record.table;
     return this.#host.incarnation().presentMembers.filter(node => holders.includes(node));
   }
 
-  /** @param fetches False for a leaving member whose state nobody will need. */
+  /** @param fetches Whether to fetch the kept state. False for a leaving member, which will not need it. */
   step(hasAnswered: boolean, fetches: boolean): void {
     const { replica, membership } = this.#host.incarnation();
     const { driver, control } = replica;

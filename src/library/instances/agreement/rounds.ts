@@ -1,5 +1,5 @@
-// A member's part in the rounds: it begins those that it needs, reports in each, and as the leader paces the regular
-// ones.
+// How a member takes part in the rounds that compare states. The member begins a round when it needs one, and reports
+// in every round. The leader also schedules the regular rounds.
 
 import { NO_NODE } from '../../../core/raft/types.ts';
 import type { Report } from './decision.ts';
@@ -7,11 +7,17 @@ import type { AgreementHost, SendCommand } from './host.ts';
 import { peersOf } from './host.ts';
 import type { StateRecord } from './state-record.ts';
 
-/** The wait for a member that is connected, but does not report. The answerer's state usually has to continue. */
+/**
+ * How long a round waits for a connected member that does not report. It waits longer for the answerer, because that
+ * member usually has the state that must be kept.
+ */
 const TIMEOUT_MS = { usual: 1000, answerer: 5000 };
-/** An unchanged state is compared at the longest pause, because code may have changed it outside a command. */
+/**
+ * The bounds of the pause between regular rounds. A state without new commands is still compared after the longest
+ * pause, because code may have changed it outside a command.
+ */
 const PAUSE_MS = { min: 1000, max: 600_000 };
-/** The pause is at least this many times the last scan. */
+/** The pause between regular rounds is at least this many times as long as the last scan of the state took. */
 const PAUSE_FACTOR = 200;
 
 export class Rounds {
@@ -28,7 +34,7 @@ export class Rounds {
     this.#send = send;
   }
 
-  /** @param isNeeded This member waits for a decision. */
+  /** @param isNeeded Whether this member is waiting for a round. */
   step(own: Pick<Report, 'answered' | 'isLeaving'>, isNeeded: boolean): void {
     const { clock, settings, incarnation } = this.#host;
     const { round, decidedAt, keep, answerer, holders } = this.#record.table;
@@ -39,7 +45,8 @@ export class Rounds {
     if (index !== this.#round.index) this.#round = { index, at };
     if (membership.index !== this.#members.index) this.#members = { index: membership.index, at };
     if (round === null) {
-      // A link may be about to come up, as after a join. A holder must not lose by missing the round.
+      // Also expect the holders of the kept state that are not connected. Their link may be about to come up, as after
+      // a join, and their state would be outvoted if they missed the round.
       const peers = peersOf(this.#host);
       const others = [...membership.members.keys()].filter(
         one => peers.includes(one) || holders.includes(one),
@@ -59,7 +66,8 @@ export class Rounds {
   }
 
   /**
-   * Rounds are frequent after a change of the members, and become rare if each finds a difference and causes a copy.
+   * Whether the leader should begin a regular round. Rounds are frequent after a membership change. They become rarer
+   * while each finds a difference, because each difference costs a copy of the state.
    */
   get #isDue(): boolean {
     const { clock, compareMs, machine, store, incarnation } = this.#host;

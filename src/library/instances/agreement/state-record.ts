@@ -1,6 +1,6 @@
-// The table of the rounds, and what they have found about this very state. Both are part of each snapshot and
-// checkpoint. So a copy of an outvoted state is outvoted too, and a state that takes no part, such as a standby's,
-// judges itself.
+// The replicated table of rounds, and what the rounds have found about the local state. Both are part of each snapshot
+// and checkpoint. So a copy of an outvoted state is outvoted too, and a state that reports in no round, such as that of
+// a standby, still finds out whether it differs.
 
 import type { Clock } from '../../../core/base/clock.ts';
 import { KontikiError } from '../../../core/base/errors.ts';
@@ -21,14 +21,17 @@ import { addLoss, applyAgreement, emptyTable } from './table.ts';
 export interface Outvoted {
   readonly round: LogIndex;
   readonly what: string;
-  /** The state that continues was outvoted earlier, so this one may be the last with some acknowledged command. */
+  /**
+   * Whether the kept state was itself outvoted earlier. The local state may then be the only one with some acknowledged
+   * command.
+   */
   readonly mayBeRight: boolean;
 }
 
-/** The property names are a stored format. */
+/** The record as snapshots store it. The property names are a stored format. */
 interface Stored {
   readonly table: AgreementTable;
-  /** The commands before the last round, and those since. */
+  /** The tallies of the commands before the last round (`older`), and since that round (`recent`). */
   older: Tally;
   recent: Tally;
   print: Fingerprint | null;
@@ -40,16 +43,21 @@ interface Stored {
 interface RecordHost extends Pick<AgreementRecord, 'beforeRestore'> {
   readonly clock: Pick<Clock, 'now'>;
   readonly machine: KeptState;
-  /** False during the replay of a whole journal, which would otherwise scan the state for each of its rounds. */
+  /**
+   * Whether a round scans the state. False while a whole journal is replayed, to avoid one scan for each round in it.
+   */
   scans(): boolean;
-  /** Called while entries are being applied. */
+  /** Called when the record has changed, in the middle of applying entries. */
   changed(): void;
-  /** @param wasRead Describes the state that was replaced. */
+  /** @param wasRead Whether callers have read the state that was replaced. */
   restored(index: LogIndex, wasRead: boolean): void;
 }
 
 const NO_TABLE = emptyTable();
-/** Twice the entries of a full record of the journal. The outcomes lag by less. */
+/**
+ * The number of recent checksums that are kept. It is twice the entries of a full journal record, because the outcomes
+ * in the journal lag behind their commands by less than that.
+ */
 const CHECKSUMS_KEPT = 8192;
 
 export class StateRecord implements AgreementRecord {
@@ -59,12 +67,14 @@ export class StateRecord implements AgreementRecord {
   readonly #host: RecordHost;
   /** Null before cluster format 9. */
   #stored: Stored | null = null;
-  /** The last changes of the tallies' checksum, in ascending order. */
+  /** The recent values of the checksum of results, with the index of each, in ascending order. */
   #history: { readonly indexes: LogIndex[]; readonly results: number[] } = {
     indexes: [],
     results: [],
   };
-  /** The last command whose effect callers may have read, and the last index whose loss is reported. Not stored. */
+  /**
+   * The last command whose effect callers may have read, and the last index whose loss is reported. Neither is stored.
+   */
   #reads = { upTo: 0, reportedUpTo: 0 };
 
   constructor(host: RecordHost) {
@@ -96,7 +106,10 @@ export class StateRecord implements AgreementRecord {
     return this.missed?.indexes.at(-1) ?? this.outvoted?.round ?? 0;
   }
 
-  /** Whether callers may have seen effects that no round has kept. A state that lacks a command is merely behind. */
+  /**
+   * Whether callers may have seen effects that no round has kept. This is false for a state that lacks a command,
+   * because such a state is only out of date.
+   */
   get wasRead(): boolean {
     const { upTo, reportedUpTo } = this.#reads;
     return this.missed === null && upTo > Math.max(this.keptAt, reportedUpTo);

@@ -10,9 +10,9 @@ import { decide, differenceFrom, wasSeen } from './decision.ts';
 const LOSSES_MAX = 10;
 
 export type AgreementCommand =
-  /** Every state takes its fingerprint here, unless a round is open. */
+  /** Begins a round, unless one is open. Every instance takes the fingerprint of its state at this entry. */
   | { readonly do: 'begin'; readonly expected: readonly NodeId[] }
-  /** `report` is null if the state lacks a command, so that it can never continue. */
+  /** A member's report. `report` is null if the member's state lacks a command, and so must never be kept. */
   | {
       readonly do: 'report';
       readonly round: LogIndex;
@@ -21,21 +21,21 @@ export type AgreementCommand =
     }
   /** Ends the wait for the members that have not reported. */
   | { readonly do: 'end'; readonly round: LogIndex }
-  /** An instance needs a snapshot or checkpoint that is ahead of its state. */
+  /** Asks for a snapshot or checkpoint that is newer than the state of the instance that sends this. */
   | { readonly do: 'fetch' }
-  /** A member has the state that the round has kept. */
+  /** Records that a member now has the state that the round has kept. */
   | { readonly do: 'holds'; readonly round: LogIndex; readonly node: NodeId }
   | { readonly do: 'lost'; readonly loss: Loss }
   /** node.repair(): the next round keeps this node's state, and the losses so far are accepted. */
   | { readonly do: 'keep'; readonly node: NodeId };
 
-/** Callers got answers from a state that has not continued. */
+/** A loss: callers got answers from a state that was not kept. */
 export interface Loss {
   readonly round: LogIndex;
   readonly what: string;
-  /** Whether the store is known to have such a state. Several replicas may lose theirs in one round. */
+  /** Whether at least one lost state is set aside in the store. Several replicas may lose their states in one round. */
   readonly isSaved: boolean;
-  /** The state ended in a crash, and `round` is the first index of the next cluster. */
+  /** Set if the replay after a crash found the loss. `round` is then the first index of the next cluster. */
   readonly isOfReplay?: true;
 }
 
@@ -43,7 +43,7 @@ export interface AgreementTable {
   round: { readonly index: LogIndex; awaited: NodeId[]; readonly reports: Report[] } | null;
   /** The last round that was decided. */
   decidedAt: LogIndex;
-  /** The members that have the state which it has kept, and those that were leaving. */
+  /** The members that have the state which that round has kept (`holders`), and the members that were leaving in it. */
   holders: NodeId[];
   leaving: NodeId[];
   answerer: Pick<Report, 'node' | 'version' | 'code'> | null;
@@ -51,7 +51,7 @@ export interface AgreementTable {
   differences: number;
   fetchedAt: LogIndex;
   keep: NodeId;
-  /** The losses up to this round are accepted. */
+  /** An operator has accepted the losses up to this round with repair(). */
   acceptedAt: LogIndex;
   losses: Loss[];
 }
@@ -119,7 +119,7 @@ function endRound(table: AgreementTable): Decision | null {
   for (const one of others)
     if (wasSeen(one) && !one.isOutvoted)
       addLoss(table, { round, what: differenceFrom(kept, one.print) ?? 'state', isSaved: false });
-  // Being the last to run does not make a state right.
+  // Record a loss if an outvoted state is kept only because no member with the right state is running.
   if (kept.every(({ isOutvoted }) => isOutvoted))
     addLoss(table, { round, what: 'state', isSaved: false });
   table.decidedAt = round;

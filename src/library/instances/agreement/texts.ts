@@ -23,7 +23,10 @@ export function lossText(losses: readonly Loss[]): string {
   ].join(' ');
 }
 
-/** The table shows neither a save that is in progress, nor how many states a round has replaced. */
+/**
+ * The text stays vague about copies, because the table shows neither a save in progress, nor how many states a round
+ * has replaced.
+ */
 function roundLossText(losses: readonly Loss[]): string {
   const what = [...new Set(losses.map(loss => loss.what))].join(' and ');
   const copies = losses.some(({ isSaved }) => isSaved)

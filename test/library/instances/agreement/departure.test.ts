@@ -6,7 +6,7 @@ function leaving(m = compared(), withinMs = 9000) {
   return m;
 }
 
-/** Whether it is released after each of these further times. */
+/** Advances the clock by each of these times, and returns for each whether the member has been released. */
 const releasedAfter = (m: Member, ...times: number[]) =>
   times.map(ms => m.step(ms) && m.did.includes('released'));
 const mayStopAfter = (m: Member, ...times: number[]) =>
@@ -21,7 +21,7 @@ function lastMember(m = compared()) {
 }
 
 describe('a member that leaves', () => {
-  test('holds commands until a round has all its answers, and then forwards them', () => {
+  test('a leaving member holds commands until a round covers all its answers, and then forwards them', () => {
     const m = compared();
     m.router.commandsInFlight = 1;
     expect([leaving(m).verbs(), m.round()!.isLeaving, m.agreement.route(true)]).toEqual([
@@ -44,7 +44,7 @@ describe('a member that leaves', () => {
     expect(m.agreement.departure).toMatchObject({ isSuperseded: false, delaysLeave: false });
   });
 
-  test('does not count a round that began before its last answer, or that it has missed', () => {
+  test('a leaving member is not released by a round that began before its last answer, or that it has missed', () => {
     const m = compared();
     const round = m.apply({ do: 'begin', expected: [1] });
     expect(leaving(m).step()).toMatchObject([{ report: { isLeaving: false } }]);
@@ -54,7 +54,7 @@ describe('a member that leaves', () => {
     expect(releasedAfter(m, 0)).toEqual([false]);
   });
 
-  test('waits until a member that stays has its state', () => {
+  test('a leaving member waits until a remaining member has its state', () => {
     const m = compared();
     m.answer();
     leaving(m).round([{ isLeaving: true }, { state: 2 }]);
@@ -64,7 +64,7 @@ describe('a member that leaves', () => {
   });
 
   test.each<[Other[]]>([[[{ isLeaving: true }, { isLeaving: true }]], [[{}, { state: 2 }]]])(
-    'needs one holder that stays, or all: %j',
+    'a leaving member is released if one remaining member has its state, or if all leaving members have it: %j',
     others => {
       const m = leaving();
       m.round(others);
@@ -76,7 +76,7 @@ describe('a member that leaves', () => {
     [1, []],
     [2, ['1 saves 1']],
   ])(
-    'gives up in time, and saves its state if the last round found another: %d',
+    'a leaving member gives up after its timeout, and saves its state if another member differed (state %d)',
     (state, saves) => {
       const m = leaving(compared([{}, { state }]));
       expect([releasedAfter(m, 8999, 1), m.did]).toEqual([
@@ -86,7 +86,7 @@ describe('a member that leaves', () => {
     },
   );
 
-  test('waits only two seconds for a leader', () => {
+  test('a leaving member waits only two seconds for a leader', () => {
     const m = leaving();
     m.step(500);
     m.node.leader = 0;
@@ -96,14 +96,14 @@ describe('a member that leaves', () => {
   test.each([
     [[2], [false, false, true]],
     [[], [true, true, true]],
-  ])('waits up to a second for forwarded calls, if it has a link: %j', (links, released) => {
+  ])('a leaving member waits up to a second for forwarded calls, if it has a link to the answerer (links %j)', (links, released) => {
     const m = leaving();
     m.round();
     [m.router.hasBacklog, m.node.links] = [true, links];
     expect(releasedAfter(m, 0, 999, 1)).toEqual(released);
   });
 
-  test('with an outvoted state saves it, fetches no other, and must write no checkpoint', async () => {
+  test('a leaving member saves its outvoted state, fetches no other state, and must write no checkpoint', async () => {
     const m = compared();
     const { departure } = m.agreement;
     m.answer();
@@ -123,7 +123,7 @@ describe('a member that leaves', () => {
     expect(departure.isSuperseded).toBe(false);
   });
 
-  test('alone answers on, and waits for a successor that joins in time', () => {
+  test('the last member keeps answering as it leaves, and waits for a successor that joins in time', () => {
     const m = lastMember();
     const { departure } = m.agreement;
     expect([m.did, m.agreement.route(true), departure.delaysLeave]).toEqual([
@@ -140,7 +140,7 @@ describe('a member that leaves', () => {
   });
 
   test.each([false, true])(
-    'needs another round if it has been alone since the last (complete: %s)',
+    'a leaving member needs another round if it has been alone since its last one (hand-over complete: %s)',
     isComplete => {
       const m = leaving();
       m.round();
@@ -153,8 +153,8 @@ describe('a member that leaves', () => {
   );
 });
 
-describe('at the end of a stop', () => {
-  test('a leader takes no more commands, and waits up to a second for those in flight', () => {
+describe('the end of a graceful shutdown', () => {
+  test('a stopping leader takes no more commands, and waits up to a second for those in flight', () => {
     const m = lastMember();
     m.router.commandsInFlight = 1;
     expect([mayStopAfter(m, 0, 999, 1), m.agreement.route(true)]).toEqual([
@@ -168,7 +168,7 @@ describe('at the end of a stop', () => {
     [[], true, ''],
     [[1], false, ''],
   ])(
-    'the last member holds a round for its standbys %j, after a change: %s',
+    'the last member runs a round only if it has standbys (%j) and its state has changed (%s)',
     (versions, hasChanged, verbs) => {
       const m = lastMember();
       m.store.standbyServer.versions = versions;
@@ -177,7 +177,7 @@ describe('at the end of a stop', () => {
     },
   );
 
-  test('a member that leaves other voters behind holds no round for their standbys', () => {
+  test('a stopping member runs no round for standbys if other voters remain', () => {
     const m = lastMember();
     m.node.isOnlyVoter = false;
     m.store.standbyServer.versions = [1];
@@ -185,14 +185,14 @@ describe('at the end of a stop', () => {
     expect([m.agreement.mayStop(), m.verbs()]).toEqual([true, '']);
   });
 
-  test('a standby waits for a round that begins after its stop, and asks for none while one is open', () => {
+  test('a stopping standby waits for a new round, and asks for none while an earlier round is open', () => {
     const m = compared().standBy();
     m.read();
     m.apply({ do: 'begin', expected: [2] });
     expect([m.agreement.mayStop(), m.verbs()]).toEqual([false, '']);
   });
 
-  test('a leader waits until its own loss is recorded', async () => {
+  test('a stopping leader waits until the log has recorded the loss of its own state', async () => {
     const m = leaving(compared().lead(), 0);
     m.round(WINNERS);
     m.read();
@@ -212,7 +212,7 @@ describe('at the end of a stop', () => {
     return m;
   }
 
-  test('a standby that was read waits up to two seconds for a round', () => {
+  test('a stopping standby whose state was read waits up to two seconds for a round', () => {
     expect(mayStopAfter(readStandby(), 1999, 1)).toEqual([false, true]);
     const m = readStandby();
     m.round();
@@ -224,7 +224,7 @@ describe('at the end of a stop', () => {
     ['the loss is recorded', m => [m.apply(m.step()[0]!), m.step()]],
     ['two seconds have passed', m => m.clock.skip(1)],
     ['no leader is left', m => (m.store.standby!.leader = 0)],
-  ])('an outvoted one saves its state, and waits until %s', async (_, end) => {
+  ])('a stopping standby saves its outvoted state, and waits until %s', async (_, end) => {
     const m = readStandby();
     m.round(WINNERS);
     expect(mayStopAfter(m, 500)).toEqual([false]);
@@ -239,7 +239,7 @@ describe('at the end of a stop', () => {
   });
 });
 
-test('an outvoted member that leaves stays until a holder that stays is connected, and saves nothing that was unseen', () => {
+test('an outvoted member does not leave until a remaining member has the kept state, and saves no state that nobody has seen', () => {
   const m = leaving();
   m.round([{ ...WINNERS[0], isLeaving: true }, { state: 3 }]);
   expect([releasedAfter(m, 0), m.agreement.departure.isSuperseded]).toEqual([[false], false]);
@@ -249,7 +249,7 @@ test('an outvoted member that leaves stays until a holder that stays is connecte
   expect([m.did, m.agreement.mayStop()]).toEqual([['released'], true]);
 });
 
-test('an instance that is no member leaves at once, and an outvoted one asks for no round', async () => {
+test('an outvoted standby leaves at once, and reports its loss without asking for a round', async () => {
   const m = compared().standBy();
   m.round(WINNERS);
   m.read();

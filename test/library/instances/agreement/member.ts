@@ -1,5 +1,5 @@
-// Instance 1's part in the agreement, without Raft, network or store. The test applies the log, and reports for the others.
-// By default it follows node 2, node 3 runs too, and its state is the number 1.
+// The comparison of states on instance 1, without Raft, network or store. The test applies the log, and reports on
+// behalf of the other members. By default node 2 leads, node 3 runs too, and the state of instance 1 is the number 1.
 
 import { jsonCodec } from '../../../../src/core/base/json-codec.ts';
 import { Agreement } from '../../../../src/library/instances/agreement/agreement.ts';
@@ -12,9 +12,9 @@ import { VirtualClock } from '../../../../src/verify/testing/virtual-clock.ts';
 export const RESULT = resultReply(1, jsonCodec);
 export const REFUSAL = refusalReply('no');
 
-/** The report of another member. Its state equals this one's unless it names another. */
+/** The report of another member. Its state equals that of instance 1, unless `state` is given. */
 export type Other = Partial<Report> & { state?: number };
-/** Outranks any state of instance 1. */
+/** Reports whose state outranks any state of instance 1. */
 export const WINNERS: Other[] = Array(2).fill({ state: 2, answered: 2 });
 
 export class Member {
@@ -25,11 +25,11 @@ export class Member {
   isRunning = true;
   hasAnnouncedTypes = true;
   saveOutcome = 'saved';
-  /** The member from which it fetches a copy. */
+  /** The member from which instance 1 fetches a copy of the state. */
   copyFrom: number | undefined;
-  /** The commands that it has proposed, and that are not applied. */
+  /** The commands that instance 1 has proposed, and that are not applied yet. */
   readonly proposed: AgreementCommand[] = [];
-  /** Its other effects, and the texts of its warnings and alarms. */
+  /** The other effects of instance 1, and the texts of its warnings and alarms. */
   readonly did: string[] = [];
   readonly texts: string[] = [];
   readonly machine = {
@@ -157,7 +157,7 @@ export class Member {
     this.record.recordRead();
   }
 
-  /** Steps after this time, and takes what it has proposed. */
+  /** Advances the clock, steps the instance, and returns the commands that it has proposed. */
   step(ms = 0): AgreementCommand[] {
     this.clock.skip(ms);
     this.agreement.step();
@@ -170,7 +170,7 @@ export class Member {
       .join();
   }
 
-  /** Runs a whole round with the members 2, 3 and so on. Returns its own report. */
+  /** Runs a whole round with the members 2, 3 and so on. Returns the report of instance 1. */
   round(others: Other[] = [{}, {}]): Report | null | undefined {
     this.step();
     const round = this.apply({ do: 'begin', expected: [1, ...others.map((_, i) => i + 2)] });
@@ -196,14 +196,14 @@ export class Member {
     return own?.report;
   }
 
-  /** Lets a save end, and applies what follows from it. */
+  /** Lets the save of an outvoted state finish, and applies the commands that the instance then proposes. */
   async secure(): Promise<void> {
     this.step();
     await this.clock.turn();
     for (const command of this.step()) this.apply(command);
   }
 
-  /** A snapshot with this state, which the last round has kept, replaces its own. */
+  /** Replaces the state of instance 1 by a snapshot with the given state, which the last round has kept. */
   async restore(
     state: number,
     { ahead = 0, mayReplay = false, meanwhile = () => {} } = {},

@@ -12,7 +12,7 @@ const answers = (m: Member) => m.answer();
 const MISSED = new KontikiError('VERSION_AHEAD', 'not-applied', 'no such type');
 
 describe('an outvoted state', () => {
-  test('that nobody has seen holds all calls and is replaced. Its member then forwards commands for ten minutes', async () => {
+  test('a member holds all calls while its unseen outvoted state is replaced, and then forwards commands for ten minutes', async () => {
     const m = outvoted();
     expect([m.agreement.route(false), m.verbs(), m.copyFrom]).toEqual(['hold', 'fetch', 2]);
     expect(m.agreement.holdReason).toContain('taking the state');
@@ -28,7 +28,7 @@ describe('an outvoted state', () => {
   });
 
   test.each([answers, (m: Member) => m.read()])(
-    'that callers have seen is saved and reported first, and only once: %#',
+    'an outvoted state that callers have seen is saved and reported once, before it is replaced: %#',
     async seen => {
       const m = outvoted(seen);
       await m.secure();
@@ -43,12 +43,12 @@ describe('an outvoted state', () => {
     },
   );
 
-  test('waits up to a second for its calls in flight', () => {
+  test('the replacement of an outvoted state waits up to a second for calls in flight', () => {
     const m = outvoted(({ router }) => router.inFlight++);
     expect([m.verbs(), m.verbs(999), m.verbs(1)]).toEqual(['', '', 'fetch']);
   });
 
-  test('stays while the store fails, which is a problem after three seconds, and is tried again after five', async () => {
+  test('an outvoted state stays while the store fails to save it: the member reports a problem after three seconds, and retries after five', async () => {
     const m = Object.assign(outvoted(answers), { saveOutcome: 'failed' });
     await m.secure();
     const seen = [2999, 1, 1999].map(ms => [
@@ -71,7 +71,7 @@ describe('an outvoted state', () => {
   });
 
   test.each([false, true])(
-    'is given up if the store can not save it, with an alarm unless that is accepted: %s',
+    "an outvoted state is dropped if the store can't save states, with an alarm unless the loss is accepted (%s)",
     async isAccepted => {
       const m = Object.assign(outvoted(answers), { saveOutcome: 'unsupported' });
       if (isAccepted) m.apply({ do: 'keep', node: 2 });
@@ -82,7 +82,7 @@ describe('an outvoted state', () => {
     },
   );
 
-  test('is saved if the winner was outvoted before, which is a loss', async () => {
+  test('an outvoted state is saved, and a loss is recorded, if the kept state was itself outvoted earlier', async () => {
     const m = Object.assign(compared(), { isMember: false });
     m.round([{ state: 2, isOutvoted: true }]);
     expect(m.record.table.losses).toMatchObject([{ isSaved: false }]);
@@ -90,7 +90,7 @@ describe('an outvoted state', () => {
     expect(m.did).toEqual(['1 saves 1']);
   });
 
-  test('on the leader hands over to a holder that votes, or names one that needs a vote', () => {
+  test('an outvoted leader transfers leadership to a voter with the kept state, or names a member that must become a voter', () => {
     const m = outvoted().lead();
     m.node.membership.config.voters = [1];
     expect([m.verbs(), m.did, m.agreement.neededVoter]).toEqual(['', [], 2]);
@@ -98,14 +98,14 @@ describe('an outvoted state', () => {
     expect([m.verbs(), m.did, m.agreement.neededVoter]).toEqual(['', ['transfer 3'], 3]);
   });
 
-  test('without a running holder asks for a round, but only on the leader', () => {
+  test('if no running member has the kept state, an outvoted leader asks for a round, but an outvoted follower does not', () => {
     const m = outvoted();
     m.node.presentMembers = [];
     expect([m.verbs(), m.lead().verbs(3000), m.did]).toEqual(['', 'begin', []]);
     expect(m.round([])).toMatchObject({ isOutvoted: true });
   });
 
-  test('in two rounds in a row is a problem until a round agrees, and is logged once in ten minutes', async () => {
+  test('a state that is outvoted twice in a row is a problem until a round finds it equal, and is logged once in ten minutes', async () => {
     const m = compared();
     const seen = [];
     for (const [state, ms] of [
@@ -129,7 +129,7 @@ describe('an outvoted state', () => {
     ]);
   });
 
-  test('stops a program that has no state machine, whose reads do not count', () => {
+  test('a program without a state machine stops when it is outvoted, and its reads do not count as a loss', () => {
     const m = outvoted();
     m.machine.state.description.isAbsent = true;
     m.read();
@@ -141,7 +141,7 @@ describe('an outvoted state', () => {
   });
 });
 
-test('a state that lacks a command is never kept or saved, and stops a leader that finds no other', () => {
+test('a state that lacks a command is never kept or saved, and its leader stops if no member has a better state', () => {
   const m = compared();
   m.read();
   for (const index of [20, 21, 22]) m.record.recordMissed(index, MISSED);
@@ -159,7 +159,7 @@ test('a state that lacks a command is never kept or saved, and stops a leader th
 test.each<[string, (m: Member) => unknown]>([
   ['a difference', m => m.round([{}, { state: 2 }])],
   ['a fetch', m => m.apply({ do: 'fetch' })],
-])('after %s, a new leader saves one checkpoint, with an entry of its own term', (_, event) => {
+])('after %s, a new leader saves one checkpoint once it has applied an entry of its own term', (_, event) => {
   const m = compared();
   event(m);
   m.step();
@@ -173,7 +173,7 @@ test.each<[string, (m: Member) => unknown]>([
 });
 
 describe('a restore', () => {
-  test('of an outvoted standby saves its state if that is read meanwhile, and reports until the table has it', async () => {
+  test('an outvoted standby saves a state that is read during the restore, and reports the loss until it is recorded', async () => {
     const m = compared().standBy();
     expect(m.verbs()).toBe('');
     m.round(WINNERS);
@@ -194,7 +194,7 @@ describe('a restore', () => {
     ['another state', 2, 0, true, 1],
     ['another state at a later index', 2, 3, false, 1],
     ['a state with further commands', 2, 3, true, 0],
-  ])('compares a state that was read with %s', async (_, state, ahead, changes, losses) => {
+  ])('a restore compares the replaced state, which callers have read, with %s', async (_, state, ahead, changes, losses) => {
     const m = compared().standBy();
     m.read();
     const round = m.machine.applied.index + ahead;
@@ -209,7 +209,7 @@ describe('a restore', () => {
     ]);
   });
 
-  test('does not look at a state that is unread, unsettled or in use by a replica', () => {
+  test('a restore does not check a state that is unread, is still applying entries, or is in use by a replica', () => {
     const m = compared();
     expect(m.record.beforeRestore(30, true)).toBeNull();
     m.read();
@@ -218,7 +218,7 @@ describe('a restore', () => {
     expect(m.record.beforeRestore(30, true)).toBeNull();
   });
 
-  test('scans the state for the rounds of its replay, which other replays do not', async () => {
+  test('rounds scan the state in the replay before a restore, but not in other replays', async () => {
     const m = compared().standBy();
     m.read();
     m.isRunning = false;
@@ -233,14 +233,14 @@ describe('a restore', () => {
   });
 });
 
-test('a state that lacks a command is given up unsaved, although it has answered', async () => {
+test('a state that lacks a command is dropped without a copy, even if it has answered callers', async () => {
   const m = outvoted(answers);
   m.record.recordMissed(20, MISSED);
   await m.secure();
   expect([m.did, m.copyFrom, m.record.beforeRestore(30, true)]).toEqual([[], 2, null]);
 });
 
-test('a slow save begins once, and covers only the reads before it', async () => {
+test('a slow save of an outvoted state starts only once, and covers only the reads before it', async () => {
   const m = outvoted();
   m.read();
   m.step();
@@ -257,7 +257,7 @@ test.each([
   [true, 0],
   [false, 2],
 ])(
-  'answers after the round count for the next one, unless their state was given up: %s',
+  'answers after a round are reported in the next round, unless their state was given up (%s)',
   async (isGivenUp, answered) => {
     const m = outvoted();
     m.answer();
@@ -267,7 +267,7 @@ test.each([
   },
 );
 
-test('an outvoted state keeps only its difference in results, so that it can agree again', () => {
+test('an outvoted state keeps only the difference between the checksums of results, so that a later round can find it equal', () => {
   const m = outvoted(one => one.command(REFUSAL));
   expect(m.record.presentPrint(false)).toMatchObject({ results: 0, refusals: 0 });
 });
@@ -289,7 +289,7 @@ test.each([
   [true, false],
   [false, true],
 ])(
-  'a repeated difference is no problem of the last member (%s), but of a standby',
+  'a repeated difference is reported as a problem on a standby, but not on the last member (member: %s)',
   async (isMember, isProblem) => {
     const m = compared();
     for (const _ of [1, 2]) {
@@ -322,7 +322,7 @@ test('the loss of a state that could not be copied is reported as unsaved', asyn
   ]);
 });
 
-test('a restore of an equal state keeps the reads that a round has yet to confirm', async () => {
+test('reads still count as unconfirmed after a restore of an equal state', async () => {
   const m = compared().standBy();
   m.read();
   await m.restore(1, { mayReplay: true });

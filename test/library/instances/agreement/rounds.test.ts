@@ -9,7 +9,7 @@ import { hasLoss } from '../../../../src/library/instances/agreement/table.ts';
 import { compared, Member, type Other, REFUSAL, RESULT, WINNERS } from './member.ts';
 
 describe('a member', () => {
-  test('begins the first round once its types are known, and asks again after a second or in a new term', () => {
+  test('a member begins the first round once its command types are known, and retries after a second or in a new term', () => {
     const m = new Member();
     m.hasAnnouncedTypes = false;
     expect(m.verbs()).toBe('');
@@ -24,19 +24,19 @@ describe('a member', () => {
     ['without a leader', m => (m.driver.leader = 0)],
     ['before its admission', m => (m.isMember = false)],
     ['while its replica is replaced', m => (m.isRunning = false)],
-    ['while it applies', m => (m.machine.isSettled = false)],
+    ['while it applies entries', m => (m.machine.isSettled = false)],
     ['after its stop', m => m.agreement.stop()],
     [
       'while it rebuilds its state',
       m => [m.step(), m.command(), m.step(), m.machine.applied.index--],
     ],
-  ])('proposes nothing %s', (_, arrange) => {
+  ])('a member proposes no round %s', (_, arrange) => {
     const m = new Member();
     arrange(m);
     expect(m.verbs(1000)).toBe('');
   });
 
-  test('that joins answers no command before a round that follows its admission', () => {
+  test('a new member answers no command until a round after its admission is decided', () => {
     const m = new Member();
     m.isMember = false;
     const routes = [m.agreement.route(true), m.agreement.route(false)];
@@ -57,7 +57,7 @@ describe('a member', () => {
     ]);
   });
 
-  test('expects the running members that have a machine, and the holders', () => {
+  test('a round expects reports from the running members with a state machine, and from the holders of the kept state', () => {
     const m = compared([{}]);
     Object.assign(m.node, { presentMembers: [4, 6] }).membership.members = new Set([
       1, 2, 3, 4, 5, 6,
@@ -67,7 +67,7 @@ describe('a member', () => {
     expect(m.step()).toEqual([{ do: 'begin', expected: [1, 2, 4] }]);
   });
 
-  test('reports the most that it has told callers since the last round', () => {
+  test('a member reports the strongest kind of answer that it has given since the last round', () => {
     const m = compared();
     m.answer(REFUSAL);
     expect(m.round()).toMatchObject({ answered: 1, wasRead: false, print: { refusals: 1 } });
@@ -92,7 +92,7 @@ describe('a member', () => {
     ['the answerer', 2, [2], 5000],
     ['an answerer that is not connected', 2, [3], 1000],
     ['a removed member', 4, [2, 3], 0],
-  ])('ends a round that waits for %s', (_, node, presentMembers, ms) => {
+  ])('a member ends a round after the timeout for %s', (_, node, presentMembers, ms) => {
     const m = compared();
     m.node.presentMembers = presentMembers;
     const round = m.apply({ do: 'begin', expected: [1, node] });
@@ -101,7 +101,7 @@ describe('a member', () => {
     expect(m.step(1)).toEqual([{ do: 'end', round }]);
   });
 
-  test('steps by itself after a change, and every 50 ms only while a round is open', async () => {
+  test('a member steps once after a change, and every 50 ms only while a round is open', async () => {
     const m = compared();
     const stepsIn = async (ms: number) => {
       m.router.advances = 0;
@@ -117,9 +117,9 @@ describe('a member', () => {
     ['the same program', {}, {}, 'local'],
     ['other code of its version', { code: 5 }, {}, 2],
     ['another version', { code: 5, version: 4 }, {}, 'local'],
-    ['other code, through the leader', { code: 5 }, { links: [3], leader: 3 }, 3],
-    ['other code, which is not running', { code: 5 }, { presentMembers: [3] }, 'local'],
-  ])('routes commands beside an answerer with %s', (_, answerer, facts, route) => {
+    ['other code, and is reached through the leader', { code: 5 }, { links: [3], leader: 3 }, 3],
+    ['other code, and is down', { code: 5 }, { presentMembers: [3] }, 'local'],
+  ])('a member chooses the route of commands when the answerer runs %s', (_, answerer, facts, route) => {
     const m = compared([answerer, {}]);
     Object.assign(m.node, facts);
     expect([m.agreement.route(true), m.agreement.route(false)]).toEqual([route, 'local']);
@@ -130,7 +130,7 @@ describe('regular rounds', () => {
   const expectPause = (m: Member, ms: number) =>
     expect([m.verbs(), m.verbs(ms - 1), m.verbs(1)]).toEqual(['', '', 'begin']);
 
-  test('become rarer after a change of the members, down to compareMs', () => {
+  test('regular rounds are frequent after a membership change, and then slow down to compareMs', () => {
     const m = compared().lead();
     m.clock.skip(50_000);
     m.node.membership.index += 1;
@@ -141,7 +141,7 @@ describe('regular rounds', () => {
     }
   });
 
-  test('become rarer while each finds a difference', () => {
+  test('regular rounds become rarer while each finds a difference', () => {
     const m = compared().lead();
     m.clock.skip(900_000);
     for (const ms of [4, 8, 16, 32, 64, 128, 256, 512, 600]) {
@@ -151,7 +151,7 @@ describe('regular rounds', () => {
     }
   });
 
-  test('take at most a two-hundredth of the time, and ten minutes without a change', () => {
+  test('regular rounds spend at most 0.5 % of the time on scans, and are ten minutes apart while the state is unchanged', () => {
     const m = Object.assign(compared().lead(), { scanMs: 30 });
     expectPause(m, 600_000);
     m.round();
@@ -159,7 +159,7 @@ describe('regular rounds', () => {
     expectPause(m, 6000);
   });
 
-  test('need a leader, another instance or a standby, and a first command', () => {
+  test('only a leader begins regular rounds, and only after a first command and with another instance or a standby', () => {
     expect(compared().verbs(600_000)).toBe('');
     const m = compared().lead();
     m.node.presentMembers = [];
@@ -175,7 +175,7 @@ describe('regular rounds', () => {
 });
 
 describe('the table', () => {
-  test('ignores repeated commands, and those of another round', () => {
+  test('the table ignores repeated commands, and commands for another round', () => {
     const m = new Member();
     const report = m.round()!;
     const round = m.apply({ do: 'begin', expected: [1, 2] });
@@ -197,14 +197,14 @@ describe('the table', () => {
     [{}, 0],
     [{ wasRead: true }, 1],
     [{ wasRead: true, isOutvoted: true }, 0],
-  ])('records the loss of a state that callers have seen, once: %j', (loser, count) => {
+  ])('the table records a loss only for a state that callers have seen and that was not outvoted before: %j', (loser, count) => {
     const { table } = compared([{ answered: 2 }, { state: 2, ...loser }]).record;
     expect(table.losses).toEqual(
       Array(count).fill({ round: table.decidedAt, what: 'total', isSaved: false }),
     );
   });
 
-  test('keeps ten losses, and whether any state of each was saved', () => {
+  test('the table keeps the last ten losses, and whether a state of each was saved', () => {
     const m = compared();
     const loss = (round: number, isSaved: boolean) => ({ round, isSaved, what: 'total' });
     for (let round = 1; round <= 12; round++) m.apply({ do: 'lost', loss: loss(round, false) });
@@ -221,7 +221,7 @@ describe('the table', () => {
   test.each([
     [true, 'are set aside'],
     [false, 'could not be'],
-  ])('names a loss in a replay: saved %s', (isSaved, text) => {
+  ])('the problem of a loss in a replay says whether a copy was saved (%s)', (isSaved, text) => {
     const m = new Member();
     m.record.recordReplayLoss(7, isSaved);
     expect(m.problems).toMatch(
@@ -229,7 +229,7 @@ describe('the table', () => {
     );
   });
 
-  test('after repair() keeps the chosen state, and accepts the losses up to that round', () => {
+  test('the round after repair() keeps the chosen state, and accepts all losses up to that round', () => {
     const m = compared([{ answered: 2 }, { state: 2, wasRead: true }]);
     const index = m.apply({ do: 'keep', node: 1 });
     m.round(WINNERS);
@@ -244,7 +244,7 @@ describe('the table', () => {
     );
   });
 
-  test('keeps its answerer when an older member returns', () => {
+  test('the answerer stays the same when an older member returns', () => {
     const m = compared([{ since: 9 }, {}]);
     m.round();
     expect(m.record.table.answerer).toEqual({ node: 3, version: 3, code: 77 });
@@ -281,7 +281,7 @@ describe('repair()', () => {
     [2, 150, 'done 200'],
     [1, 450, 'TIMEOUT 300'],
     [3, 150, 'INVALID_OPTION 0'],
-  ])('for node %d waits for a round after %d ms', async (keep, ms, end) => {
+  ])('repair() waits for a round until its timeout, and refuses an unknown node (keep %d, round after %d ms)', async (keep, ms, end) => {
     const m = compared();
     const ended = repair(m, keep);
     m.clock.after(ms, () => m.round());
@@ -289,7 +289,7 @@ describe('repair()', () => {
     expect(await ended).toBe(end);
   });
 
-  test('on a standby, which follows the log only when it reads, sees the leader and the round', async () => {
+  test('repair() works on a standby, which learns of the leader and the round only when it reads', async () => {
     const m = compared().standBy();
     const ended = repair(m, 3, () => {
       if (m.did.includes('fetch state')) m.node.leader = 3;
@@ -314,7 +314,7 @@ test('the checksum of results is known for each recent index, also across a roun
   expect([39, 40].map(index => m.record.resultsAt(index))).toEqual([undefined, results >>> 0]);
 });
 
-describe('two fingerprints with other results', () => {
+describe('two fingerprints whose results differ', () => {
   /** `a1` is the field `a` with the hash 1, and `a1*` has another shape. */
   const print = (parts: string, more: Partial<Fingerprint> = {}): Fingerprint => ({
     results: 0,
@@ -340,7 +340,7 @@ describe('two fingerprints with other results', () => {
     ['c1', { shape: 1 }, RESULTS],
     ['c1', { shape: 1, results: 1 }, null],
   ])(
-    'differ by their data where that is comparable: "a1 b1" and "%s" with %j',
+    'two fingerprints are compared by their fields where those have the same shape: "a1 b1" and "%s" with %j',
     (parts, more, what) => {
       const a = print('a1 b1', { results: 1 });
       const b = print(parts, more);
@@ -349,7 +349,7 @@ describe('two fingerprints with other results', () => {
   );
 });
 
-test('the checksums of the last 8,192 entries stay, and older ones go', () => {
+test('the checksums of the last 8,192 entries are kept, and older checksums are dropped', () => {
   const m = compared();
   const indexes = Array.from({ length: 16_400 }, () => m.command());
   const known = [0, -8192, -1].map(at => m.record.resultsAt(indexes.at(at)!));
@@ -360,13 +360,13 @@ test('the checksums of the last 8,192 entries stay, and older ones go', () => {
   ]);
 });
 
-test('the checksum of results is a stored format, which other releases compare', () => {
+test('the checksum of results keeps its value, because it is stored and other releases compare it', () => {
   const m = compared();
   expect(m.record.resultsAt(m.command())).toMatchInlineSnapshot(`2470329606`);
 });
 
 test.each(['here', 'before a snapshot'])(
-  'a round covers the reads and answers before its index, and no later one: applied %s',
+  'a round covers the reads and answers before its index, but no later ones (applied %s)',
   where => {
     const seen = [false, true].map(isLater => {
       const m = new Member();
@@ -420,6 +420,6 @@ test.each<[string, (m: Member) => unknown]>([
   },
 );
 
-test('of members that started together the lowest id answers, in any order of the reports', () => {
+test('among members that started together the lowest id becomes the answerer, in any order of the reports', () => {
   expect(compared([8, 7, 9].map(node => ({ node, since: 0 }))).record.table.answerer?.node).toBe(7);
 });

@@ -56,7 +56,7 @@ function routing() {
 }
 
 describe('the router', () => {
-  test("counts local calls, and records only the answers to the application's commands", () => {
+  test("the router counts local calls, and records only the answers to the application's commands", () => {
     const { router, sink, sinks, propose, apply, take, counts } = routing();
     router.own.openSession(sink);
     router.own.propose(internalCommandData({ kind: 'agree', order: { do: 'fetch' } }), sink);
@@ -71,7 +71,7 @@ describe('the router', () => {
     ]);
   });
 
-  test('sends held commands before newer ones, with the time that is left', () => {
+  test('the router sends held commands before newer ones, with the rest of their timeout', () => {
     const { clock, router, policy, sink, propose, apply, take, counts } = routing();
     policy.commands = 'hold';
     propose();
@@ -86,7 +86,7 @@ describe('the router', () => {
     expect(counts()).toEqual([1, 1, false]);
   });
 
-  test('changes the route of its own commands only when none is in flight', async () => {
+  test("the router changes the route of the application's commands only when none is in flight", async () => {
     const { clock, router, policy, sink, propose, apply, take, counts } = routing();
     propose();
     router.own.openSession(sink);
@@ -102,7 +102,7 @@ describe('the router', () => {
   });
 
   test.each([1999, 2000])(
-    'delivers a forwarded result once: when it is applied here, or after two seconds (%d)',
+    'the router delivers a forwarded result once: when its entry is applied locally, or after two seconds (%d ms)',
     async ms => {
       const { clock, policy, waiters, propose, apply, take, counts } = routing();
       policy.commands = 2;
@@ -119,14 +119,14 @@ describe('the router', () => {
     },
   );
 
-  test('sends a command at once if nobody waits for its result', () => {
+  test('the router never holds a command whose result nobody waits for', () => {
     const { router, policy, take, counts } = routing();
     policy.commands = 'hold';
     router.own.propose(Buffer.from('{}'), IGNORING_SINK);
     expect([take(), counts()]).toEqual(['local', [0, 0, false]]);
   });
 
-  test('fails held calls at its stop, and holds no more', () => {
+  test('a stopped router fails the held calls, and holds no new ones', () => {
     const { router, policy, propose, take } = routing();
     policy.commands = 'hold';
     propose();

@@ -36,7 +36,7 @@ export default defineConfig({
     projects: [
       { name: 'test', include: ['{src,test}/**/*.test.ts'], exclude: [...NAMED, ...SQLITE] },
       { name: 'sqlite', include: SQLITE, exclude: NAMED },
-      // These tests replace a module, so they share no modules with other files.
+      // These tests replace a module, so they share no modules with other files. That makes them too slow for `npm test`.
       { name: 'mock', include: named('mock'), isolate: true },
       { name: 'long', include: named('long'), testTimeout: 60_000 },
       // Long tests that mostly wait for timers. CI runs them beside the others, in processes of their own.

@@ -10,7 +10,7 @@ const BACKGROUND_NICENESS = 10;
 const USAGE = `npm run check -- [static | long]
 Runs what CI runs after npm test.
   static  only format, lint, types, imports and dead code
-  long    only the long and the waiting tests, and SQLite's quick ones`;
+  long    only the long, mock and waiting tests, and SQLite's quick ones`;
 answerHelp(USAGE);
 refuseUnknown(['static', 'long'], USAGE);
 const given = process.argv.slice(2);
@@ -32,7 +32,7 @@ const STATIC_CHECKS = [
 const LONG_TESTS = [
   'long tests',
   bin('vitest'),
-  ['run', '--project', 'long', '--project', 'sqlite'],
+  ['run', '--project', 'long', '--project', 'mock', '--project', 'sqlite'],
 ];
 
 const WAITING_TESTS = ['tests that mostly wait', bin('vitest'), ['run', '--project', 'waiting']];

@@ -13,7 +13,7 @@ if (args.length > 0) {
 } else {
   // An older Node would spend half a minute on importing SQLite's tests, only to skip them.
   const hasSqlite = Number.parseInt(process.versions.node, 10) >= 24;
-  const projects = ['test', 'mock', ...(hasSqlite ? ['sqlite'] : [])];
+  const projects = hasSqlite ? ['test', 'sqlite'] : ['test'];
   const env = { ...process.env, KONTIKI_BRIEF: '1' };
   const without = hasSqlite ? '' : ', without those of SQLite, which need Node 24.16 or newer';
   console.error(`Running the quick tests${without} …`);

@@ -14,3 +14,8 @@ export function sampledInCi<T>(
 ): readonly T[] {
   return IS_PROOF ? variants : variants.filter(isInCi);
 }
+
+/** The range of seeds that KONTIKI_SEED names, or else that of this kind of run. */
+export function seedRange(ranges: { readonly ci: string; readonly proof: string }): string {
+  return process.env['KONTIKI_SEED'] ?? (IS_PROOF ? ranges.proof : ranges.ci);
+}

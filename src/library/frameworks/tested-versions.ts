@@ -1,4 +1,4 @@
-// The major versions of web frameworks that test/library/instances/framework-versions.long.test.ts runs.
+// The major versions of web frameworks that test/library/instances/framework-versions.proof.test.ts runs.
 
 import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';

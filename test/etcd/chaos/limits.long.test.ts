@@ -9,7 +9,7 @@ import { op, prefixRange } from '../../../src/etcd/client/operations.ts';
 import { Prng } from '../../../src/verify/sim/time/prng.ts';
 import { until } from '../../support/process-wait.ts';
 import { ProcessCluster } from '../../support/processes.ts';
-import { IS_PROOF } from '../../support/proof.ts';
+import { IS_PROOF, sampledInCi, seedRange } from '../../support/proof.ts';
 import { seedsIn } from '../../support/storm-seeds.ts';
 
 const HEAP_MB = 128;
@@ -20,7 +20,7 @@ const LIST_OPS = 128;
 const LARGE_BYTES = MIB - 100;
 const SMALL_KEYS = 10_000;
 const DEADLINE_MS = 60_000;
-const SEEDS = seedsIn(process.env['KONTIKI_SEED'] ?? (IS_PROOF ? '1-4' : '1'));
+const SEEDS = seedsIn(seedRange({ ci: '1', proof: '1-4' }));
 
 const ANSWERED = /^answered$/;
 const APPLIED_TOO_LARGE = /the request was applied, but its answer is too large/;
@@ -121,10 +121,9 @@ async function writeWith(client: EtcdClient, ops: readonly RequestOp[]): Promise
 }
 
 function seeded(title: string, run: (random: Prng, client: EtcdClient) => Promise<void>): void {
-  const variants = SEEDS.flatMap(seed => [
-    [seed, 'withSession'] as const,
-    [seed, 'without'] as const,
-  ]);
+  // A session is the harder case, because every member then collects the answer.
+  const kinds = sampledInCi(['withSession', 'without'] as const, kind => kind === 'withSession');
+  const variants = SEEDS.flatMap(seed => kinds.map(kind => [seed, kind] as const));
   test.each(variants)(`${title}, with seed %i (%s)`, { timeout: 240_000 }, (seed, kind) => {
     const random = Prng.stream(seed, title, kind);
     return cluster.explain(() => run(random, random.pick(clients)[kind]));

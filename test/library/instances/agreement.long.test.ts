@@ -141,31 +141,37 @@ describe.each(['peer', 'standby'])('a state of a %s that callers have seen', kin
     changes: node => node.changes({ after: 0 }).next(),
   };
 
-  test.each(Object.keys(looks))('an outvoted state that callers have seen through %s() is set aside and reported', async name => {
-    const { s, old, node } = await pair(shop({ fee: 10 }), kind);
-    await s.done(old.repair({ keep: old.id }));
-    await s.pay(old);
-    await s.clock.advance(600);
-    await s.done(Promise.resolve(looks[name]!(node)));
-    expect([await s.seenOn(old, 20_000), (await s.seenAside())[0]]).toEqual([
-      [1, 'ANSWERS_DIFFERED'],
-      10,
-    ]);
-  });
+  test.each(Object.keys(looks))(
+    'an outvoted state that callers have seen through %s() is set aside and reported',
+    async name => {
+      const { s, old, node } = await pair(shop({ fee: 10 }), kind);
+      await s.done(old.repair({ keep: old.id }));
+      await s.pay(old);
+      await s.clock.advance(600);
+      await s.done(Promise.resolve(looks[name]!(node)));
+      expect([await s.seenOn(old, 20_000), (await s.seenAside())[0]]).toEqual([
+        [1, 'ANSWERS_DIFFERED'],
+        10,
+      ]);
+    },
+  );
 
-  test.each(['old', 'new'])('a state that callers have seen is not lost when the %s replica stops before a round', async who => {
-    const { s, old, node } = await pair(quietShop(10), kind, quietShop(1));
-    await s.done(old.repair({ keep: old.id }));
-    await s.pay(node);
-    await s.pay(old);
-    const [leaving, staying] = who === 'old' ? [old, node] : [node, old];
-    await s.done(leaving.close());
-    const [kept, aside] = who === 'old' && kind === 'peer' ? [20, 2] : [2, 20];
-    expect([await s.seenOn(staying), (await s.seenAside())[0]]).toEqual([
-      [kept, 'ANSWERS_DIFFERED'],
-      aside,
-    ]);
-  });
+  test.each(['old', 'new'])(
+    'a state that callers have seen is not lost when the %s replica stops before a round',
+    async who => {
+      const { s, old, node } = await pair(quietShop(10), kind, quietShop(1));
+      await s.done(old.repair({ keep: old.id }));
+      await s.pay(node);
+      await s.pay(old);
+      const [leaving, staying] = who === 'old' ? [old, node] : [node, old];
+      await s.done(leaving.close());
+      const [kept, aside] = who === 'old' && kind === 'peer' ? [20, 2] : [2, 20];
+      expect([await s.seenOn(staying), (await s.seenAside())[0]]).toEqual([
+        [kept, 'ANSWERS_DIFFERED'],
+        aside,
+      ]);
+    },
+  );
 
   test('a read of a shared map does not count as a read of the state', async () => {
     const { s, old, node } = await pair(shop({ fee: 10 }), kind);
@@ -277,21 +283,24 @@ describe.each([
 test.each([
   ['has it', shop, () => ({ machine: noMachine() })],
   ['lacks it', () => ({ machine: noMachine() }), shop],
-])('the commands of a first state machine still wait when a standby that %s takes over', async (_, one, other) => {
-  const { s, old, node } = await pair(one(), 'standby', { machine: noMachine() });
-  const slow = await s.add(other(), 'standby');
-  await s.clock.advance(3000);
-  slow.store.fault = 'down';
-  await s.done(old.close());
-  await s.clock.until(() => node.isLeader);
-  await s.clock.advance(1500);
-  const paid = (one === shop ? node : slow).propose({ type: 'pay' } as never);
-  slow.store.fault = null;
-  await expect(s.done(paid)).rejects.toMatchObject({ code: 'VERSION_AHEAD' });
-  await s.done((one === shop ? slow : node).close());
-  await s.clock.advance(12_000);
-  expect(await s.pay(one === shop ? node : slow)).toBe(1);
-});
+])(
+  'the commands of a first state machine still wait when a standby that %s takes over',
+  async (_, one, other) => {
+    const { s, old, node } = await pair(one(), 'standby', { machine: noMachine() });
+    const slow = await s.add(other(), 'standby');
+    await s.clock.advance(3000);
+    slow.store.fault = 'down';
+    await s.done(old.close());
+    await s.clock.until(() => node.isLeader);
+    await s.clock.advance(1500);
+    const paid = (one === shop ? node : slow).propose({ type: 'pay' } as never);
+    slow.store.fault = null;
+    await expect(s.done(paid)).rejects.toMatchObject({ code: 'VERSION_AHEAD' });
+    await s.done((one === shop ? slow : node).close());
+    await s.clock.advance(12_000);
+    expect(await s.pay(one === shop ? node : slow)).toBe(1);
+  },
+);
 
 test.each([
   ['reads a field', (saved: { total: number }) => ({ total: saved.total }), 1],
@@ -532,14 +541,17 @@ describe('a changed constant after a crash', () => {
   test.each([
     [2, 'are set aside'],
     [100, 'could not be set aside'],
-  ])('a replica whose replay differs starts even if the store refuses the copy %d times', async (times, text) => {
-    const s = await crashed();
-    const [node] = await s.group(1, shop({ fee: 10 }));
-    const saveAside = vi.spyOn(node.store, 'saveAside');
-    for (let i = 0; i < times; i++) saveAside.mockRejectedValueOnce(new Error('full'));
-    expect(await s.seenOn(node, 30_000)).toEqual([20, ...REPLAYED]);
-    expect(node.health().alarms?.join()).toContain(text);
-  });
+  ])(
+    'a replica whose replay differs starts even if the store refuses the copy %d times',
+    async (times, text) => {
+      const s = await crashed();
+      const [node] = await s.group(1, shop({ fee: 10 }));
+      const saveAside = vi.spyOn(node.store, 'saveAside');
+      for (let i = 0; i < times; i++) saveAside.mockRejectedValueOnce(new Error('full'));
+      expect(await s.seenOn(node, 30_000)).toEqual([20, ...REPLAYED]);
+      expect(node.health().alarms?.join()).toContain(text);
+    },
+  );
 
   test('a differing replay is noticed on a lone replica that has finished an upgrade', async () => {
     bootstrapInFormat(8);

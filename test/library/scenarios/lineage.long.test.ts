@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import type { MemoryDisk } from '../../../src/core/storage/memory/disk.ts';
 import { recoverCluster } from '../../../src/library/entry/index.ts';
 import { MemoryBackups, MemoryDirectory } from '../../support/memory-backups.ts';
+import { seedRange } from '../../support/proof.ts';
 import { seedsIn } from '../../support/storm-seeds.ts';
 import { seededRandom } from '../../support/virtual-clock.ts';
 import { backedUp, IDS, production, Site } from './lineage-site.ts';
@@ -430,7 +431,7 @@ test('a node that never joined takes a corrected clusterId', async () => {
   expect(await site.add(1)).toBe(1);
 });
 
-test.each(seedsIn(process.env['KONTIKI_SEED'] ?? '1-3'))(
+test.each(seedsIn(seedRange({ ci: '1', proof: '1-3' })))(
   'seed %i: only the last cluster of a lineage serves, and only a copy needs an operator',
   { timeout: 60_000 },
   async seed => {

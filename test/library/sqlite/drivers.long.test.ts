@@ -15,6 +15,7 @@ import { sqlite } from '../../../src/library/sqlite/native.ts';
 import { Prng } from '../../../src/verify/sim/time/prng.ts';
 import { seedOfRun } from '../../../src/verify/testing/seeds.ts';
 import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
+import { sampledInCi } from '../../support/proof.ts';
 import { HAS_SQLITE } from './bank.ts';
 import { DatabaseCluster, memoryCluster } from './database.ts';
 
@@ -44,7 +45,7 @@ const schema = {
     user: one(users, { fields: [posts.author], references: [users.id] }),
   })),
 };
-const SEEDS = seedOfRun() === null ? [1, 2, 3] : [seedOfRun()!];
+const SEEDS = seedOfRun() === null ? sampledInCi([1, 2, 3], seed => seed === 1) : [seedOfRun()!];
 const STEPS = 150;
 
 // biome-ignore lint/suspicious/noExplicitAny: the same steps run on both ORMs

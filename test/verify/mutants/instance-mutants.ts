@@ -2,7 +2,7 @@
 
 import type { DirectedMutant } from './directed-mutants.ts';
 
-const TRANSCRIPTS = 'test/library/transcripts/instances.test.ts';
+const TRANSCRIPTS = 'test/library/transcripts/instances.long.test.ts';
 const CHECKPOINTS = 'test/library/instances/checkpoints.long.test.ts';
 
 /** A bug of one edit, in a file below src/. */

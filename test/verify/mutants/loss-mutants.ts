@@ -60,7 +60,10 @@ export const LOSS_MUTANTS: readonly Mutant[] = [
       '  if (applied.index > lastIndex) {',
       '  if (applied.index < 0) {',
     ),
-    scene: ['src/core/replica/driver/driver-cluster.test.ts', 'a log that is older than its state'],
+    scene: [
+      'src/core/replica/driver/driver-cluster.long.test.ts',
+      'a log that is older than its state',
+    ],
   },
   loss(
     'lost-state-not-asked-for',

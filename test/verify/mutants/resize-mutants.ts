@@ -34,6 +34,6 @@ export const RESIZE_MUTANTS: readonly Mutant[] = [
       'const lists = new Set([...started.map(([, theirs]) => theirs), ...overruled]);',
       'const lists = new Set<ListId>();',
     ),
-    scene: ['test/core/transcripts/members/members.test.ts', 'declared-'],
+    scene: ['test/core/transcripts/members/members.long.test.ts', 'declared-'],
   },
 ];

@@ -22,7 +22,6 @@ const RUNS: [seeds: number, plan: string, stack: Stack][] = [
   [2, 'single-node', 'core'],
   [2, 'single-service', 'core'],
   [2, 'single-server', 'core'],
-  [1, 'instances', 'core'],
 ];
 
 test.each(RUNS)(

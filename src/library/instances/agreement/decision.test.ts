@@ -24,7 +24,11 @@ test.each<[string, Member[], number[]]>([
   ['has answered on a leaving member, if nobody has seen the other state', [LEAVING, {}], [1]],
   ['a remaining member has, if all results agree', [LEAVING, { ...LEAVING, state: 1 }, READ], [3]],
   ['the newest member has, if all results agree', [ANSWERED, READ], [2]],
-  ['the majority has, although the newest member has another', [ANSWERED, { state: 1 }, READ], [1, 2]],
+  [
+    'the majority has, although the newest member has another',
+    [ANSWERED, { state: 1 }, READ],
+    [1, 2],
+  ],
   ['has answered callers, if the results differ', [LEAVING, { ...READ, results: 1 }], [1]],
   ['has refused fewer commands', [{ ...ANSWERED, results: 1, refusals: 1 }, ANSWERED], [2]],
   ['no earlier round has outvoted', [{ ...ANSWERED, isOutvoted: true }, {}], [2]],

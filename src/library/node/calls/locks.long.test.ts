@@ -2,6 +2,7 @@
 
 import { expect, test } from 'vitest';
 import { NodeCluster } from '../../../../test/support/node-cluster.ts';
+import { sampledInCi } from '../../../../test/support/proof.ts';
 import { seededRandom } from '../../../../test/support/virtual-clock.ts';
 import type { Lock } from '../../../shared/coordination/locks/lock.ts';
 
@@ -243,7 +244,7 @@ async function worker(cluster: NodeCluster, id: number, book: Lock[], workMs: ()
   }
 }
 
-test.each([1, 2, 3])(
+test.each(sampledInCi([1, 2, 3], seed => seed === 1))(
   'never two hold a lock while nodes die, are cut off and stand still (%i)',
   { timeout: 120_000 },
   async seed => {

@@ -96,12 +96,15 @@ describe('a member that leaves', () => {
   test.each([
     [[2], [false, false, true]],
     [[], [true, true, true]],
-  ])('a leaving member waits up to a second for forwarded calls, if it has a link to the answerer (links %j)', (links, released) => {
-    const m = leaving();
-    m.round();
-    [m.router.hasBacklog, m.node.links] = [true, links];
-    expect(releasedAfter(m, 0, 999, 1)).toEqual(released);
-  });
+  ])(
+    'a leaving member waits up to a second for forwarded calls, if it has a link to the answerer (links %j)',
+    (links, released) => {
+      const m = leaving();
+      m.round();
+      [m.router.hasBacklog, m.node.links] = [true, links];
+      expect(releasedAfter(m, 0, 999, 1)).toEqual(released);
+    },
+  );
 
   test('a leaving member saves its outvoted state, fetches no other state, and must write no checkpoint', async () => {
     const m = compared();

@@ -159,18 +159,21 @@ test('a state that lacks a command is never kept or saved, and its leader stops 
 test.each<[string, (m: Member) => unknown]>([
   ['a difference', m => m.round([{}, { state: 2 }])],
   ['a fetch', m => m.apply({ do: 'fetch' })],
-])('after %s, a new leader saves one checkpoint once it has applied an entry of its own term', (_, event) => {
-  const m = compared();
-  event(m);
-  m.step();
-  m.lead().node.term = 2;
-  m.step();
-  expect(m.did).toEqual([]);
-  m.machine.applied.term = 2;
-  m.step();
-  m.step();
-  expect(m.did).toEqual(['checkpoint']);
-});
+])(
+  'after %s, a new leader saves one checkpoint once it has applied an entry of its own term',
+  (_, event) => {
+    const m = compared();
+    event(m);
+    m.step();
+    m.lead().node.term = 2;
+    m.step();
+    expect(m.did).toEqual([]);
+    m.machine.applied.term = 2;
+    m.step();
+    m.step();
+    expect(m.did).toEqual(['checkpoint']);
+  },
+);
 
 describe('a restore', () => {
   test('an outvoted standby saves a state that is read during the restore, and reports the loss until it is recorded', async () => {
@@ -194,20 +197,23 @@ describe('a restore', () => {
     ['another state', 2, 0, true, 1],
     ['another state at a later index', 2, 3, false, 1],
     ['a state with further commands', 2, 3, true, 0],
-  ])('a restore compares the replaced state, which callers have read, with %s', async (_, state, ahead, changes, losses) => {
-    const m = compared().standBy();
-    m.read();
-    const round = m.machine.applied.index + ahead;
-    await m.restore(state, {
-      ahead,
-      mayReplay: true,
-      meanwhile: () => void (changes && m.command()),
-    });
-    expect([m.did[0], m.step()]).toEqual([
-      `replay ${round}`,
-      Array(losses).fill({ do: 'lost', loss: { round, what: 'total', isSaved: true } }),
-    ]);
-  });
+  ])(
+    'a restore compares the replaced state, which callers have read, with %s',
+    async (_, state, ahead, changes, losses) => {
+      const m = compared().standBy();
+      m.read();
+      const round = m.machine.applied.index + ahead;
+      await m.restore(state, {
+        ahead,
+        mayReplay: true,
+        meanwhile: () => void (changes && m.command()),
+      });
+      expect([m.did[0], m.step()]).toEqual([
+        `replay ${round}`,
+        Array(losses).fill({ do: 'lost', loss: { round, what: 'total', isSaved: true } }),
+      ]);
+    },
+  );
 
   test('a restore does not check a state that is unread, is still applying entries, or is in use by a replica', () => {
     const m = compared();

@@ -119,11 +119,14 @@ describe('a member', () => {
     ['another version', { code: 5, version: 4 }, {}, 'local'],
     ['other code, and is reached through the leader', { code: 5 }, { links: [3], leader: 3 }, 3],
     ['other code, and is down', { code: 5 }, { presentMembers: [3] }, 'local'],
-  ])('a member chooses the route of commands when the answerer runs %s', (_, answerer, facts, route) => {
-    const m = compared([answerer, {}]);
-    Object.assign(m.node, facts);
-    expect([m.agreement.route(true), m.agreement.route(false)]).toEqual([route, 'local']);
-  });
+  ])(
+    'a member chooses the route of commands when the answerer runs %s',
+    (_, answerer, facts, route) => {
+      const m = compared([answerer, {}]);
+      Object.assign(m.node, facts);
+      expect([m.agreement.route(true), m.agreement.route(false)]).toEqual([route, 'local']);
+    },
+  );
 });
 
 describe('regular rounds', () => {
@@ -197,12 +200,15 @@ describe('the table', () => {
     [{}, 0],
     [{ wasRead: true }, 1],
     [{ wasRead: true, isOutvoted: true }, 0],
-  ])('the table records a loss only for a state that callers have seen and that was not outvoted before: %j', (loser, count) => {
-    const { table } = compared([{ answered: 2 }, { state: 2, ...loser }]).record;
-    expect(table.losses).toEqual(
-      Array(count).fill({ round: table.decidedAt, what: 'total', isSaved: false }),
-    );
-  });
+  ])(
+    'the table records a loss only for a state that callers have seen and that was not outvoted before: %j',
+    (loser, count) => {
+      const { table } = compared([{ answered: 2 }, { state: 2, ...loser }]).record;
+      expect(table.losses).toEqual(
+        Array(count).fill({ round: table.decidedAt, what: 'total', isSaved: false }),
+      );
+    },
+  );
 
   test('the table keeps the last ten losses, and whether a state of each was saved', () => {
     const m = compared();
@@ -281,13 +287,16 @@ describe('repair()', () => {
     [2, 150, 'done 200'],
     [1, 450, 'TIMEOUT 300'],
     [3, 150, 'INVALID_OPTION 0'],
-  ])('repair() waits for a round until its timeout, and refuses an unknown node (keep %d, round after %d ms)', async (keep, ms, end) => {
-    const m = compared();
-    const ended = repair(m, keep);
-    m.clock.after(ms, () => m.round());
-    await m.clock.advance(500);
-    expect(await ended).toBe(end);
-  });
+  ])(
+    'repair() waits for a round until its timeout, and refuses an unknown node (keep %d, round after %d ms)',
+    async (keep, ms, end) => {
+      const m = compared();
+      const ended = repair(m, keep);
+      m.clock.after(ms, () => m.round());
+      await m.clock.advance(500);
+      expect(await ended).toBe(end);
+    },
+  );
 
   test('repair() works on a standby, which learns of the leader and the round only when it reads', async () => {
     const m = compared().standBy();

@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, test } from 'vitest';
 import { pause } from '../../../../src/core/base/clock.ts';
 import { Prng } from '../../../../src/verify/sim/time/prng.ts';
+import { seedRange } from '../../../support/proof.ts';
 import { seedsIn } from '../../../support/storm-seeds.ts';
 import { HAS_SQLITE } from '../bank.ts';
 import { fileCluster } from '../database.ts';
@@ -11,7 +12,7 @@ import { virtualCluster } from '../virtual-cluster.ts';
 import { Shop } from './shop.ts';
 
 const MESSAGE_MS = [0.1, 0.1, 0.1, 0.5, 1, 8];
-const SEEDS = seedsIn(process.env['KONTIKI_SEED'] ?? '1-12');
+const SEEDS = seedsIn(seedRange({ ci: '1-3', proof: '1-12' }));
 
 describe.runIf(HAS_SQLITE)('concurrent requests get their own data', { timeout: 120_000 }, () => {
   describe.each(SEEDS)('with seed %i', seed => {

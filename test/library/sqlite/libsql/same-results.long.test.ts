@@ -12,6 +12,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { libsqlClient, libsqlHandler } from '../../../../src/library/sqlite/index.ts';
 import { Prng } from '../../../../src/verify/sim/time/prng.ts';
 import { removeDirectory, temporaryDirectory } from '../../../support/process-ports.ts';
+import { seedRange } from '../../../support/proof.ts';
 import { seedsIn } from '../../../support/storm-seeds.ts';
 import { HAS_SQLITE } from '../bank.ts';
 import { memoryCluster } from '../database.ts';
@@ -127,7 +128,7 @@ function comparable(result: ResultSet, input: unknown): unknown {
   ];
 }
 
-test.runIf(HAS_SQLITE).each(seedsIn(process.env['KONTIKI_SEED'] ?? '1-5'))(
+test.runIf(HAS_SQLITE).each(seedsIn(seedRange({ ci: '1', proof: '1-5' })))(
   "both clients give the results and errors of libSQL's file, with seed %i",
   { timeout: 120_000 },
   async seed => {

@@ -29,6 +29,7 @@ import type { RangeJob } from '../../src/etcd/kv/mvcc/range.ts';
 import { ANSWER_TOO_LARGE, ResponseBudget } from '../../src/etcd/kv/mvcc/response-budget.ts';
 import { WatchHub } from '../../src/etcd/kv/watch/hub.ts';
 import { Prng } from '../../src/verify/sim/time/prng.ts';
+import { seedRange } from '../support/proof.ts';
 import { seedsIn } from '../support/storm-seeds.ts';
 
 const KEYS = 60;
@@ -149,7 +150,7 @@ function watchAll(kv: KvMachine, hub: WatchHub, random: Prng, changes: number): 
   return events;
 }
 
-test.each(seedsIn(process.env['KONTIKI_SEED'] ?? '1-25'))(
+test.each(seedsIn(seedRange({ ci: '1-8', proof: '1-25' })))(
   'each job ends within its number of slices and has the result of one slice, with seed %i',
   seed => {
     const random = Prng.stream(seed, 'slices');

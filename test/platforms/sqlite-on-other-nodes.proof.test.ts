@@ -5,12 +5,9 @@ import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { fetchNode } from '../support/fetch-tools.mjs';
 import { removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
-import { sampledInCi } from '../support/proof.ts';
 
-/** CI runs the quick tests. */
-const PROJECTS = sampledInCi(['sqlite', 'long', 'waiting'], name => name === 'sqlite').map(
-  name => `--project=${name}`,
-);
+const LONG = process.env['KONTIKI_NIGHT'] === '1' ? ['long', 'waiting'] : [];
+const PROJECTS = ['sqlite', ...LONG].map(name => `--project=${name}`);
 const TESTS = ['src/library/sqlite/', 'test/library/sqlite/', 'test/compat/samples/sqlite.'];
 
 test.each(['24.16.0', '26'])(

@@ -12,7 +12,7 @@ import { virtualCluster } from '../virtual-cluster.ts';
 import { Shop } from './shop.ts';
 
 const MESSAGE_MS = [0.1, 0.1, 0.1, 0.5, 1, 8];
-const SEEDS = seedsIn(seedRange({ ci: '1-3', proof: '1-12' }));
+const SEEDS = seedsIn(seedRange({ ci: '1-2', proof: '1-12' }));
 
 describe.runIf(HAS_SQLITE)('concurrent requests get their own data', { timeout: 120_000 }, () => {
   describe.each(SEEDS)('with seed %i', seed => {

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Worker } from '../../../../bench/peers/worker.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../../../support/process-ports.ts';
 import { until } from '../../../support/process-wait.ts';
-import { onQuietMachine } from '../../../support/proof.ts';
+import { onQuietMachine, sampledInCi } from '../../../support/proof.ts';
 import { HAS_SQLITE } from '../bank.ts';
 import { CHECKS } from './checks.ts';
 import { ORMS } from './orms.ts';
@@ -27,6 +27,8 @@ const COMMON = `
 const ALONE = { KONTIKI_ONE_MACHINE: 'true' };
 const TITLES = 'SELECT title FROM posts ORDER BY id';
 const WAIT_MS = 60_000;
+/** The steps of the web guide are the same for each ORM. */
+const IN_WEB_GUIDE = sampledInCi(WEB_ORMS, (_, i) => i === 0);
 
 interface Seen {
   readonly acknowledged: string[];
@@ -97,7 +99,7 @@ describe.runIf(HAS_SQLITE)('the guide to ORMs', { timeout: 300_000 }, () => {
       await last.call('deleteUsers');
       expect(await last.call('column', TITLES)).toEqual([]);
       expect(await last.call('runMain')).toEqual(['Hello']);
-      if (WEB_ORMS.includes(orm.name)) await followWebGuide(project, orm.name);
+      if (IN_WEB_GUIDE.includes(orm.name)) await followWebGuide(project, orm.name);
     },
   );
 

@@ -2,6 +2,7 @@
 // its data directory). Every configuration entry carries the whole book, and the state machine keeps the newest one, so
 // a member knows the others after a restart, whatever its settings say.
 
+import { assert } from '../raft/assert.ts';
 import { isMember, membersOf } from '../raft/quorum.ts';
 import type { Configuration, Entry, LogIndex, NodeId } from '../raft/types.ts';
 import { derivedBirth, derivedCluster } from '../wire/derived-identity.ts';
@@ -132,6 +133,7 @@ export class AddressBook {
   append({ index, config, data }: ConfigEntry): void {
     if (config === null || index <= this.#versions[0]!.index) return;
     this.truncateAfter(index - 1);
+    assert(this.newest.index < index, 'membership versions are in the order of the log');
     if (this.#isLost && data.length === 0 && isBlank(this.newest)) {
       this.#deferred = { index, config, data };
       return;

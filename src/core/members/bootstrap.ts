@@ -1,6 +1,7 @@
 // Executes the start-up plan of an empty node: joining, bootstrapping, or the next step of a restore.
 
 import { randomId } from '../base/clock.ts';
+import { assert } from '../raft/assert.ts';
 import type { Introduction } from '../wire/introduction.ts';
 import { firstConfig } from './address-book.ts';
 import type { Admission } from './admission.ts';
@@ -59,6 +60,7 @@ export function memberOf(node: Context, admission: Admission): Member {
 
 /** Every initial member writes the same bytes. */
 function writeFirstEntry(node: Context, { firstSeen }: Admission, newCluster: NewCluster): void {
+  assert(node.book.newest.cluster === 0, 'only a node without a cluster writes a first entry');
   const { cluster, members, formats } = newCluster;
   const { config, data } = firstConfig(cluster, members, formats);
   if (firstSeen !== null && firstSeen.cluster !== cluster) {

@@ -1,5 +1,6 @@
 // The data shared by all states of the core: settings, address book, the facts of this step, and pending effects.
 
+import { assert } from '../raft/assert.ts';
 import { NO_NODE, type NodeId } from '../raft/types.ts';
 import type { Introduction, PeerAddress } from '../wire/introduction.ts';
 import { AddressBook, listsReplica, type MembershipVersion } from './address-book.ts';
@@ -74,6 +75,7 @@ export class Context {
    * that it has just dialed to be gone.
    */
   dial(wanted: readonly PeerAddress[]): void {
+    assert(!idsOf(wanted).includes(this.settings.id), 'a node does not dial itself');
     const peers = wanted.filter(({ address }) => this.#mayContact(address));
     const { links, now } = this.facts;
     const linkTo = ({ id, address }: PeerAddress): Link =>

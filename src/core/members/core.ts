@@ -6,7 +6,7 @@
 // Every state can become `stopped`.
 
 import { randomId } from '../base/clock.ts';
-import { unreachable } from '../raft/assert.ts';
+import { assert, unreachable } from '../raft/assert.ts';
 import { type History, type LogIndex, NO_NODE, type NodeId } from '../raft/types.ts';
 import type { HelloRefusal } from '../wire/handshake.ts';
 import type { Introduction, PeerAddress } from '../wire/introduction.ts';
@@ -222,10 +222,11 @@ export class MembersCore {
   // -------------------------------------------------------------------------- the disk and the log
 
   #start(stored: StoredState): void {
+    assert(this.#state.kind === 'starting', 'a process reads its disk once');
     const node = this.#node;
     if (isStateOfOtherCluster(stored.configs, stored.appliedIndex))
       return node.emit({ kind: 'foreignState' });
-    const metEarly = this.#state.kind === 'starting' ? this.#state.met : [];
+    const metEarly = this.#state.met;
     this.#readBook(stored);
     node.hasStartedWithData = stored.lacksState || node.book.newest.cluster !== 0;
     if (stored.lacksState) node.lostStateIndex = stored.commitIndex;

@@ -2,6 +2,7 @@
 // last resort, its settings. Links are bound to births (replica ids), so a message to or from a replica that has lost
 // its disk never counts for the replica that replaces it.
 
+import { assert } from '../raft/assert.ts';
 import { isVoter, majority } from '../raft/quorum.ts';
 import { NO_NODE, type NodeId } from '../raft/types.ts';
 import type { HelloRefusal } from '../wire/handshake.ts';
@@ -61,6 +62,7 @@ export class Member {
   #upgradeNotice = '';
 
   constructor(node: Context, cluster: number, bootstrapTickMs: number | null = null) {
+    assert(cluster !== 0, 'a member knows its cluster');
     this.#node = node;
     this.cluster = cluster;
     this.#bootstrapTickMs = bootstrapTickMs;
@@ -307,6 +309,7 @@ export class Member {
     const next = nextChange(newest, this.#leaderView());
     if (next === null) return;
     const { changes, members, pendingMembers, formats = newest.formats } = next;
+    assert(formats >= newest.formats, 'the cluster format never goes back');
     const declared = next.declared ?? newest.declared;
     const data = encodeAddressBook({ ...newest, formats, declared }, members, pendingMembers);
     this.#node.emit({ kind: 'propose', changes, data, expectedConfigIndex: newest.index });

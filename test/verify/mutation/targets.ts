@@ -31,11 +31,14 @@ export const TARGETS: Readonly<Record<string, Target>> = {
     passesMs: [Infinity],
     parts: {
       transactions: {
-        sources: [/^src\/library\/node\/transactions\//],
-        tests: [/\/transactions\//],
+        sources: [
+          /^src\/library\/node\/transactions\//,
+          /^src.*\/(write-lock|transaction-table|request-scope)\.ts/,
+        ],
+        tests: [/\/transactions\//, /tables\/write-lock\./],
       },
       connection: {
-        sources: [/^src.*libsql\/(callers|shared-connection|session|session-transaction)\.ts/],
+        sources: [/^src.*session\/(callers|shared-connection|session|session-transaction)\.ts/],
         tests: [/callers\/(session|shared-client)\./, /orms\/outer-writes/],
       },
       agreement: {

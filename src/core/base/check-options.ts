@@ -19,6 +19,11 @@ export function checkPositive(name: string, value: number): void {
 }
 
 /** A number from an environment variable is a string, which `+` would concatenate. */
+export function checkBoolean(name: string, value: boolean | undefined): void {
+  if (value !== undefined && typeof value !== 'boolean')
+    throw wrongValue(name, value, 'true or false');
+}
+
 export function checkNumber(
   name: string,
   value: unknown,

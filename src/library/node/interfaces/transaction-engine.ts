@@ -18,6 +18,8 @@ export interface Draft {
   /** Ends it, and returns null if it has written nothing. Throws if it can't commit, and must then be rolled back. */
   finish(): Writes | null;
   rollBack(): void;
+  /** Makes the draft one that began with `isLong`. All earlier transactions must be committed. */
+  becomeLong?(): void;
   /** Names it in a message, without its values. */
   describe(): string;
 }

@@ -14,13 +14,22 @@ import type { KeyTable } from '../tables/key-table.ts';
 import type { StoredKey, TransactionCommand } from '../tables/transaction-table.ts';
 import type { AfterCommit, WriterId } from '../tables/write-lock.ts';
 import { type OpenHost, OpenTransaction } from './open-transaction.ts';
-import { abortedError, encodeResult, HOLD_MS, type Request, SLOW_MS } from './request.ts';
+import {
+  abortedError,
+  encodeResult,
+  HOLD_MS,
+  LONG_HOLD_MS,
+  type Request,
+  SLOW_MS,
+} from './request.ts';
 import type { WaitingWrites } from './waiting-writes.ts';
 
-/** A batch takes no further transaction after this time or size. The time is also that of one turn of the event loop. */
+/** A batch takes no further transaction after this time or size. After the same time, it lets the event loop run. */
 const BATCH_MS = 20;
 const BATCH_BYTES = 1024 * 1024;
 const RENEW_MS = 250;
+/** A transaction with `extendHold` announces its hold after this time. Shorter ones treat the other writers as any does. */
+const EXTEND_AFTER_MS = 4000;
 
 export interface BatchHost<D extends Draft> {
   readonly clock: Clock;
@@ -35,8 +44,12 @@ export interface BatchHost<D extends Draft> {
   /** The batch has begun without the lock, which its first commit takes. */
   readonly isUnlocked: boolean;
   afterLastCommit(): AfterCommit;
-  /** Applies the command at most once, and resolves to whether it was accepted. */
-  commit(command: TransactionCommand, runsAlone: boolean): Promise<boolean>;
+  /**
+   * Applies the command at most once, and resolves to whether it was accepted.
+   *
+   * @param limitMs The time limit of a long transaction, or 0.
+   */
+  commit(command: TransactionCommand, runsAlone: boolean, limitMs: number): Promise<boolean>;
   warn(text: string): void;
 }
 
@@ -57,6 +70,8 @@ export class Batch<D extends Draft> {
   #finished: Finished[] = [];
   #bytes = 0;
   #isFull: boolean;
+  /** The hold that each renewal of the lock announces; 0 for none. */
+  #holdMs: number;
   /** The commit in progress. Never rejects. */
   #sending: Promise<void> | null = null;
   #sentAt: number;
@@ -66,12 +81,15 @@ export class Batch<D extends Draft> {
     readonly transaction: OpenTransaction<D>;
     readonly ended: () => void;
     startedAt: number;
+    /** The start of the last statement. */
+    usedAt: number;
   } | null = null;
 
   constructor(host: BatchHost<D>, first: Request<D>) {
     this.#host = host;
     this.#first = first;
     this.#isFull = first.holdMs > 0;
+    this.#holdMs = first.holdMs;
     this.base = host.version();
     this.#sentAt = this.#turnAt = host.clock.now();
   }
@@ -97,12 +115,25 @@ export class Batch<D extends Draft> {
     this.#abort(ownError(this.error));
   }
 
-  /** While a callback is slow, commits the earlier transactions, for which it may be waiting, and renews the lock. */
+  /** While a callback is slow, renews the lock and commits the earlier transactions, for which the callback may be waiting. */
   #tick(): void {
-    this.#turnAt = this.#host.clock.now();
-    this.#checkOpen(this.#turnAt);
-    const isDue = this.#finished.length > 0 || this.#turnAt - this.#sentAt >= RENEW_MS;
-    if (isDue && this.#sending === null && this.error === null) void this.#commit('keep');
+    const now = this.#host.clock.now();
+    this.#turnAt = now;
+    this.#checkOpen(now);
+    if (this.#sending !== null || this.error !== null) return;
+    const openMs = now - (this.#open?.startedAt ?? now);
+    if (this.#holdMs === 0 && openMs >= EXTEND_AFTER_MS && this.#open!.request.extendsHold)
+      return void this.#extendHold();
+    // Behind a quick callback the batch is about to end, and an earlier commit would only cost a round trip.
+    const isAwaited = this.#finished.length > 0 && openMs >= BATCH_MS;
+    if (isAwaited || now - this.#sentAt >= RENEW_MS) void this.#commit('keep');
+  }
+
+  /** The draft may have to be built again when it becomes long, so that waits until the others know of the hold. */
+  async #extendHold(): Promise<void> {
+    this.#holdMs = HOLD_MS;
+    await this.#commit('keep');
+    this.#open?.transaction.draft?.becomeLong?.();
   }
 
   async #runOne(request: Request<D>): Promise<void> {
@@ -115,7 +146,8 @@ export class Batch<D extends Draft> {
     const transaction = new OpenTransaction(this.#openHost);
     let forget = () => {};
     await new Promise<void>(ended => {
-      this.#open = { request, transaction, ended, startedAt: this.#host.clock.now() };
+      const now = this.#host.clock.now();
+      this.#open = { request, transaction, ended, startedAt: now, usedAt: now };
       forget = onAbort(request.signal, () => this.#abort(abortedError(request.signal!)));
       if (transaction.isOpen) void this.#callBack(request, transaction);
     });
@@ -162,13 +194,15 @@ export class Batch<D extends Draft> {
 
   #checkOpen(now: number): void {
     if (this.#open === null) return;
-    const { request, transaction, startedAt } = this.#open;
-    const limitMs = request.holdMs || HOLD_MS;
-    if (now - startedAt > limitMs) {
+    const { request, transaction, startedAt, usedAt } = this.#open;
+    const limitMs = request.extendsHold ? LONG_HOLD_MS : request.holdMs || HOLD_MS;
+    const isIdle = request.extendsHold && now - usedAt > HOLD_MS;
+    if (isIdle || now - startedAt > limitMs) {
       const names = [request.origin?.(), transaction.draft?.describe()].filter(Boolean);
       const which = names.length === 0 ? '' : ` (${names.join('; ')})`;
       const waiting = request.isRetried ? '' : this.#host.waitingWrites.describe();
-      const text = `a transaction${which} was rolled back, because it has held the write lock for more than ${limitMs} ms. All other writes wait meanwhile. Do slow work before or after the transaction, or announce it with holdMs.${waiting}`;
+      const time = isIdle ? `${HOLD_MS} ms without a statement` : `${limitMs} ms`;
+      const text = `a transaction${which} was rolled back, because it has held the write lock for more than ${time}. All other writes wait meanwhile. Do slow work before or after the transaction, or announce it with holdMs.${waiting}`;
       if (!request.isRetried) this.#host.warn(text);
       this.#abort(new KontikiError('TIMEOUT', 'not-applied', text));
     } else if (this.#sending === null && this.#host.version() !== this.base)
@@ -182,12 +216,13 @@ export class Batch<D extends Draft> {
       const { clock, engine } = this.#host;
       const now = clock.now();
       this.#checkOpen(now);
+      if (this.#open !== null) this.#open.usedAt = now;
       // Statements resolve at once, so a long loop over them would keep the node from its timers and messages.
       return (
         this.#sending ?? engine.paused ?? (now - this.#turnAt > BATCH_MS ? this.#turn() : null)
       );
     },
-    begin: () => this.#host.engine.begin(this.#host.stamp(), this.#earlier, this.#first.holdMs > 0),
+    begin: () => this.#host.engine.begin(this.#host.stamp(), this.#earlier, this.#holdMs > 0),
     isolate: async () => {
       this.#isFull = true;
       if (this.#finished.length > 0) await this.#commit('keep');
@@ -242,7 +277,7 @@ export class Batch<D extends Draft> {
   /** Resolves to the error, or to null if the commit was applied. */
   async #propose(finished: readonly Finished[], next: AfterCommit): Promise<KontikiError | null> {
     const { self, engine, commit } = this.#host;
-    const { holdMs } = this.#first;
+    const holdMs = this.#holdMs;
     const writes = finished.flatMap(one => one.writes ?? []);
     const keys = finished.flatMap(({ key }) => (key ? [key] : []));
     const command: TransactionCommand = {
@@ -256,7 +291,8 @@ export class Batch<D extends Draft> {
       ...(keys.length > 0 && { keys }),
     };
     const runsAlone = writes.some(one => one.runsAlone);
-    return commit(command, runsAlone).then(
+    const isLong = holdMs > 0 && writes.length > 0;
+    return commit(command, runsAlone, this.#first.holdMs || (isLong ? LONG_HOLD_MS : 0)).then(
       isAccepted => (isAccepted ? null : lockLostError()),
       error => error,
     );

@@ -16,7 +16,7 @@ import type { TransactionScope } from './open-transaction.ts';
 
 /** The time for which a callback may hold the write lock, unless it announces another. */
 export const HOLD_MS = 5000;
-/** The hold of the drivers' migrators, and the shortest of a statement that is tried again. */
+/** The default hold of a migration, the limit of an extended hold, and the least that a slow statement gets for its retry. */
 export const LONG_HOLD_MS = 60_000;
 export const HOLD_MS_MAX = 600_000;
 /** Statements that have taken this long may be the reason why their node has lost the lock. */
@@ -36,7 +36,12 @@ export interface TransactionOptions {
    * within one statement. If its node freezes or is cut off, the others wait that long. At most 600,000.
    */
   readonly holdMs?: number;
-  /** The longest wait for the write lock. Default: the node's requestTimeoutMs, plus 5 seconds or twice `holdMs`. */
+  /** @internal The option of the drivers: the 5 seconds limit the time between statements. `holdMs` takes precedence. */
+  readonly extendHold?: boolean;
+  /**
+   * The longest wait for the write lock. Default: the node's requestTimeoutMs, plus 5 seconds or twice `holdMs`, plus up to
+   * a minute while a transaction with `extendHold` runs.
+   */
   readonly timeoutMs?: number;
   /** Rolls the transaction back when it is aborted, unless the callback has already returned. */
   readonly signal?: Signal;
@@ -45,9 +50,11 @@ export interface TransactionOptions {
 export interface Request<D extends Draft> {
   readonly callback: (scope: TransactionScope<D>) => unknown;
   readonly key: { readonly name: string; readonly request: Uint8Array } | null;
-  /** 0 unless it was announced. */
+  /** 0 unless the transaction announces a hold. */
   readonly holdMs: number;
-  /** It runs again with a hold if it takes too long. */
+  /** HOLD_MS limits the time between the transaction's statements, and LONG_HOLD_MS its whole time. */
+  readonly extendsHold: boolean;
+  /** The transaction runs again with a hold if it takes too long. */
   readonly isRetried: boolean;
   readonly signal: Signal | undefined;
   /** Returns the place of the call in the user's code, or null. */
@@ -56,7 +63,7 @@ export interface Request<D extends Draft> {
   reject(error: unknown): void;
 }
 
-const OPTIONS = ['key', 'request', 'holdMs', 'timeoutMs', 'signal'];
+const OPTIONS = ['key', 'request', 'holdMs', 'extendHold', 'timeoutMs', 'signal'];
 
 export function checkTransactionOptions(options: TransactionOptions): void {
   checkNames(options, OPTIONS);

@@ -12,7 +12,9 @@ const WAITING_MAX = 10_000;
 
 export interface Waiting<D extends Draft> extends Request<D> {
   readonly since: number;
-  readonly timeoutMs: number;
+  timeoutMs: number;
+  /** The time by which `timeoutMs` may still grow while another transaction extends its hold. */
+  spareMs: number;
   /** The number of batches that this node had run when the transaction was called. */
   readonly batches: number;
   /** Whether the transaction may run before this node has the lock (unlocked-run.ts). */
@@ -26,6 +28,7 @@ export class TransactionQueue<D extends Draft> {
   readonly waits = { count: 0, ms: 0 };
   readonly #clock: Clock;
   #requests = new Set<Waiting<D>>();
+  #checkedAt = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -66,11 +69,24 @@ export class TransactionQueue<D extends Draft> {
     this.#requests = new Set([...requests, ...this.#requests]);
   }
 
-  /** Rejects the transactions that have waited for longer than their timeout. */
-  expire(errorOf: (request: Waiting<D>) => KontikiError): void {
+  /**
+   * Rejects the transactions that have waited for longer than their timeout.
+   *
+   * @param isHoldExtended The time since the last call does not count towards default timeouts.
+   */
+  expire(isHoldExtended: boolean, errorOf: (request: Waiting<D>) => KontikiError): void {
     const now = this.#clock.now();
-    for (const request of this.#requests)
-      if (now - request.since >= request.timeoutMs) this.#reject(request, errorOf(request));
+    const extendedMs = isHoldExtended ? now - this.#checkedAt : 0;
+    this.#checkedAt = now;
+    for (const request of this.#requests) {
+      const waitedMs = now - request.since;
+      if (extendedMs > 0) {
+        const moreMs = Math.ceil(Math.min(extendedMs, waitedMs, request.spareMs));
+        request.timeoutMs += moreMs;
+        request.spareMs -= moreMs;
+      }
+      if (waitedMs >= request.timeoutMs) this.#reject(request, errorOf(request));
+    }
   }
 
   rejectAll(error: KontikiError): void {

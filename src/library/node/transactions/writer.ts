@@ -21,6 +21,7 @@ import {
   checkTransactionOptions,
   HOLD_MS,
   keyOf,
+  LONG_HOLD_MS,
   type Request,
   retryOptionsOf,
   type TransactionOptions,
@@ -121,6 +122,7 @@ export class Writer<D extends Draft = Draft> {
       const inContext = contextOf(clock);
       this.#queue.add({
         holdMs,
+        extendsHold: holdMs === 0 && options.extendHold === true,
         signal,
         origin,
         resolve,
@@ -132,6 +134,7 @@ export class Writer<D extends Draft = Draft> {
         mayRunUnlocked: isRetried,
         callback: scope => inContext(() => callback(scope)),
         timeoutMs: options.timeoutMs ?? requestTimeoutMs + Math.max(HOLD_MS, 2 * holdMs),
+        spareMs: options.timeoutMs === undefined ? LONG_HOLD_MS : 0,
         forget() {},
       });
       this.#schedule();
@@ -247,7 +250,11 @@ export class Writer<D extends Draft = Draft> {
   }
 
   #tick(): void {
-    this.#queue.expire(request => timeoutError(this.#waitOf(request), request.timeoutMs));
+    // A transaction with extendHold announces exactly this hold, again and again.
+    const isExtended = this.#table.lock.holdMs === HOLD_MS && this.#host.hasLeader();
+    this.#queue.expire(isExtended, request =>
+      timeoutError(this.#waitOf(request), request.timeoutMs),
+    );
     this.#advance();
   }
 
@@ -298,7 +305,9 @@ export class Writer<D extends Draft = Draft> {
     assert(first !== undefined, 'a batch has a transaction that may run now');
     this.#streak = lastNode === 0 || lastNode === id ? this.#streak + 1 : 0;
     // The commit of a long transaction needs a longer timeout, because each node repeats its statements.
-    const session = first.holdMs > 0 ? this.#openSession(2 * first.holdMs) : this.#session;
+    let longSession: Session | undefined;
+    const sessionFor = (limitMs: number): Session =>
+      limitMs === 0 ? this.#session : (longSession ??= this.#openSession(2 * limitMs));
     const host: BatchHost<D> = {
       clock,
       keys,
@@ -311,11 +320,13 @@ export class Writer<D extends Draft = Draft> {
       waitingWrites: this.waitingWrites,
       isUnlocked: unlocked !== null,
       afterLastCommit: () => this.#afterBatch(unlocked !== null),
-      commit: async (command, runsAlone) =>
-        session.propose(dataOf(command, runsAlone) as never).catch(error => {
-          this.#interruptions += 1;
-          throw error;
-        }),
+      commit: async (command, runsAlone, limitMs) =>
+        sessionFor(limitMs)
+          .propose(dataOf(command, runsAlone) as never)
+          .catch(error => {
+            this.#interruptions += 1;
+            throw error;
+          }),
     };
     const batch = new Batch(host, first);
     this.#batch = batch;
@@ -323,7 +334,7 @@ export class Writer<D extends Draft = Draft> {
     this.#batch = null;
     this.#ranAt = clock.now();
     this.#batches += 1;
-    if (session !== this.#session) session.close().catch(() => {});
+    longSession?.close().catch(() => {});
     if (batch.error === null) return;
     this.#lock.commitFailed(batch.base);
     if (unlocked !== null) queue.putBack(unlocked.refused);

@@ -3,14 +3,12 @@
 import type { CallOptions } from '../../../core/base/call.ts';
 import { invalid } from '../../../core/base/check-options.ts';
 import type { Clock } from '../../../core/base/clock.ts';
-import {
-  checkTransactionOptions,
-  type TransactionOptions,
-} from '../../node/transactions/request.ts';
+import type { TransactionOptions } from '../../node/transactions/request.ts';
 import type { SqlParameters } from '../database.ts';
 import { type Query, queryOf, type Result } from '../engine/query.ts';
 import type { SqlDraft } from '../machine/drafts.ts';
 import { statementsOf, withoutBoundaries } from '../sql/statements.ts';
+import { checkedDriverOptions, type DriverOptions } from './driver-options.ts';
 import { openScopeOf } from './enclosing.ts';
 import { type Migrator, migrationOf } from './migrator.ts';
 import { Level } from './nesting.ts';
@@ -25,11 +23,11 @@ import {
 } from './sql-client.ts';
 import { reactionsTo } from './unawaited.ts';
 
-export interface ClientSettings {
+export interface ClientSettings extends DriverOptions {
   /** With these, reads are outside the request scope and the queue of results. */
   readonly readOptions?: CallOptions;
-  /** The hold of each transaction of a session. */
-  readonly holdMs?: number;
+  /** The migrator of withMigrationLock() whose callback has got this client as its argument. */
+  readonly migrator?: Migrator;
   /** Ends the writes and transactions of a session that are not yet proposed. */
   readonly signal?: AbortSignal;
   /** The caller is on a socket, so a read that may take long runs as a report. */
@@ -70,6 +68,7 @@ export abstract class Client implements SqlClient {
   readTransaction(
     callback: (transaction: TransactionClient | ReadTransaction) => Promise<void>,
     options: TransactionOptions,
+    _isDeferred?: boolean,
   ): Promise<void> {
     return this.transaction(callback, options);
   }
@@ -91,7 +90,7 @@ export abstract class Client implements SqlClient {
 
   /** Whether this is the argument of withMigrationLock()'s callback. No other client can turn its foreign keys on. */
   get holdsMigrationLock(): boolean {
-    return false;
+    return this.settings.migrator !== undefined;
   }
 
   /** Whether this is the client of a transaction that has begun with foreign keys off. */
@@ -119,15 +118,15 @@ export abstract class Client implements SqlClient {
     return this;
   }
 
-  /** Checks the user's option. */
-  withHold(holdMs: number | undefined): Client {
-    if (holdMs === undefined) return this;
-    checkTransactionOptions({ holdMs });
+  /** Checks the user's options, and returns a client whose sessions follow them. */
+  withOptions(given: DriverOptions): Client {
+    const options = checkedDriverOptions(given);
+    const [name] = Object.keys(options);
+    if (name === undefined) return this;
+    const advice = name === 'holdMs' ? ' Pass it to the outermost transaction().' : '';
     if (this.source === null)
-      throw invalid(
-        'holdMs needs a node or a cluster as the source. Pass it to the outermost transaction().',
-      );
-    return this.with({ holdMs });
+      throw invalid(`${name} needs a node or a cluster as the source.${advice}`);
+    return this.with(options);
   }
 
   /** Null without a `source`. */

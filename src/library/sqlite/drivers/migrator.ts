@@ -1,4 +1,4 @@
-// Stands in for the node's writer within withMigrationLock(): runs one transaction at a time, and keeps the write lock.
+// The migrators, which stand in for the node's writer within withMigrationLock().
 
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { invalid } from '../../../core/base/check-options.ts';
@@ -6,11 +6,13 @@ import {
   checkTransactionOptions,
   type TransactionOptions,
 } from '../../node/transactions/request.ts';
+import { type Writer, writerOf } from '../../node/transactions/writer.ts';
 import { type Query, queryOf } from '../engine/query.ts';
-import type { SqlDraft } from '../machine/drafts.ts';
-import type { Scope, SqlNode } from './sql-client.ts';
+import type { SchemaRefusal, SqlDraft } from '../machine/drafts.ts';
+import { excerptOf } from '../sql/excerpt.ts';
+import { nodeOf, type Scope, type SqlNode, warnOn } from './sql-client.ts';
 
-/** The innermost comes first. */
+/** The migrators in whose callbacks the running code is, the innermost first. */
 const calling = new AsyncLocalStorage<readonly Migrator[] | undefined>();
 const ignore = (): void => {};
 
@@ -22,19 +24,15 @@ export function outsideMigration<T>(callback: () => T): T {
   return calling.getStore() === undefined ? callback() : calling.run(undefined, callback);
 }
 
-export class Migrator {
-  /** Applies to the transactions that are asked for from now on, by any client. */
+/** The callback of one withMigrationLock(). All clients that it uses send their writes here. */
+export abstract class Migrator {
+  /** Applies to the transactions that any client of the callback begins from now on. */
   hasKeysOff = false;
   readonly #source: SqlNode;
-  readonly #lock: Scope;
   #isCalling = true;
-  #last: Promise<unknown> = Promise.resolve();
-  #abortedBy: unknown = null;
-  #abortOpen: (error: unknown) => void = ignore;
 
-  constructor(source: SqlNode, lock: Scope) {
+  constructor(source: SqlNode) {
     this.#source = source;
-    this.#lock = lock;
   }
 
   /** Stays true after the loss of the lock, so that the rest of the callback fails and does not run unlocked. */
@@ -42,13 +40,50 @@ export class Migrator {
     return this.#isCalling && nodesOf(source).some(node => nodesOf(this.#source).includes(node));
   }
 
-  /** After the callback, its open transactions are rolled back, and its waiting statements still run. */
   async call<T>(callback: () => T | PromiseLike<T>): Promise<T> {
     try {
-      // The query of an ORM may start only in its then().
+      // The query of an ORM may start only in its then(), so that call needs the context too.
       return await calling.run([this, ...(calling.getStore() ?? [])], async () => await callback());
     } finally {
       this.#isCalling = false;
+    }
+  }
+
+  async run<T>(
+    callback: (scope: Scope) => T,
+    options: TransactionOptions = {},
+  ): Promise<Awaited<T>> {
+    checkTransactionOptions(options);
+    if (options.key !== undefined && options.key !== null)
+      throw invalid("a transaction within withMigrationLock() can't have a key.");
+    return this.runCallback(callback, options);
+  }
+
+  abstract runStatements<T>(callback: (scope: Scope) => Promise<T>): Promise<T>;
+
+  protected abstract runCallback<T>(
+    callback: (scope: Scope) => T,
+    options: TransactionOptions,
+  ): Promise<Awaited<T>>;
+}
+
+/** Runs one transaction at a time, and keeps the write lock between them. */
+export class LockedMigrator extends Migrator {
+  readonly #lock: Scope;
+  #last: Promise<unknown> = Promise.resolve();
+  #abortedBy: unknown = null;
+  #abortOpen: (error: unknown) => void = ignore;
+
+  constructor(source: SqlNode, lock: Scope) {
+    super(source);
+    this.#lock = lock;
+  }
+
+  /** After the callback, its open transactions are rolled back, and its waiting statements still run. */
+  override async call<T>(callback: () => T | PromiseLike<T>): Promise<T> {
+    try {
+      return await super.call(callback);
+    } finally {
       this.abort(endedError());
       await this.#last;
     }
@@ -60,13 +95,7 @@ export class Migrator {
     this.#abortOpen(error);
   }
 
-  async run<T>(
-    callback: (scope: Scope) => T,
-    options: TransactionOptions = {},
-  ): Promise<Awaited<T>> {
-    checkTransactionOptions(options);
-    if (options.key !== undefined && options.key !== null)
-      throw invalid("a transaction within withMigrationLock() can't have a key.");
+  protected runCallback<T>(callback: (scope: Scope) => T): Promise<Awaited<T>> {
     return this.runStatements(
       scope =>
         new Promise<Awaited<T>>((resolve, reject) => {
@@ -77,12 +106,12 @@ export class Migrator {
     );
   }
 
-  runStatements<T>(callback: (scope: Scope) => T): Promise<Awaited<T>> {
+  runStatements<T>(callback: (scope: Scope) => Promise<T>): Promise<T> {
     const lock = this.#lock;
     const scope = new MigrationScope(lock, this.hasKeysOff);
-    const ended = this.#last.then(async (): Promise<Awaited<T>> => {
+    const ended = this.#last.then(async (): Promise<T> => {
       try {
-        const result = await Promise.resolve(callback(scope)).finally(() => scope.end());
+        const result = await callback(scope).finally(() => scope.end());
         await lock.commit();
         return result;
       } catch (error) {
@@ -95,6 +124,49 @@ export class Migrator {
   }
 }
 
+/**
+ * For a release that has already migrated. Each transaction takes the write lock as usual, and must keep the schema. The
+ * clients still share their `foreign_keys`, so that a callback that has worked with the lock also works at a restart.
+ */
+export class UnlockedMigrator extends Migrator {
+  readonly #source: SqlNode;
+  readonly #release: string;
+
+  constructor(source: SqlNode, release: string) {
+    super(source);
+    this.#source = source;
+    this.#release = release;
+  }
+
+  protected runCallback<T>(
+    callback: (scope: Scope) => T,
+    options: TransactionOptions,
+  ): Promise<Awaited<T>> {
+    // With the lock, the transaction would have had a minute.
+    return this.#writer.run(this.#keepingSchema(callback), { ...options, extendHold: true });
+  }
+
+  runStatements<T>(callback: (scope: Scope) => Promise<T>): Promise<T> {
+    return this.#writer.runStatements(this.#keepingSchema(callback));
+  }
+
+  get #writer(): Writer<SqlDraft> {
+    return writerOf<SqlDraft>(nodeOf(this.#source))!;
+  }
+
+  #keepingSchema<T>(callback: (scope: Scope) => T): (scope: Scope) => T {
+    const { hasKeysOff } = this;
+    return scope => callback(new MigrationScope(scope, hasKeysOff, this.#refuse));
+  }
+
+  /** Also logs the error, because a framework may catch it and start with the old schema. */
+  readonly #refuse = (sql: string): Error => {
+    const error = schemaChangeError(sql, this.#release);
+    warnOn(this.#source, error.message);
+    return error;
+  };
+}
+
 /** Null unless the scope is that of a transaction within withMigrationLock(). */
 export function migrationOf(scope: Scope): { readonly hasKeysOff: boolean } | null {
   return scope instanceof MigrationScope ? scope : null;
@@ -104,9 +176,11 @@ export function migrationOf(scope: Scope): { readonly hasKeysOff: boolean } | nu
 class MigrationScope implements Scope {
   readonly #lock: Scope;
   readonly #keysOff: Query | null;
+  readonly #refuseSchema: SchemaRefusal | null;
   #hasEnded = false;
 
-  constructor(lock: Scope, hasKeysOff: boolean) {
+  constructor(lock: Scope, hasKeysOff: boolean, refuseSchema: SchemaRefusal | null = null) {
+    this.#refuseSchema = refuseSchema;
     this.#lock = lock;
     this.#keysOff = hasKeysOff
       ? { ...queryOf('PRAGMA foreign_keys = OFF', [], 'none'), keys: 'off' }
@@ -122,14 +196,11 @@ class MigrationScope implements Scope {
   }
 
   async use<T>(run: (draft: SqlDraft) => T): Promise<T> {
-    return this.#keysOff === null ? this.#held.use(run) : this.useAlone(run);
+    return this.#keysOff === null ? this.#held.use(this.#prepared(run)) : this.useAlone(run);
   }
 
   async useAlone<T>(run: (draft: SqlDraft) => T): Promise<T> {
-    return this.#held.useAlone(draft => {
-      if (this.#keysOff !== null) draft.execute(this.#keysOff);
-      return run(draft);
-    });
+    return this.#held.useAlone(this.#prepared(run));
   }
 
   async commit(): Promise<void> {
@@ -144,7 +215,16 @@ class MigrationScope implements Scope {
     this.#hasEnded = true;
   }
 
-  /** A lock that has ended throws its own reason. */
+  /** The draft is a new one after each commit(), so each step sets it up. */
+  #prepared<T>(run: (draft: SqlDraft) => T): (draft: SqlDraft) => T {
+    return draft => {
+      if (this.#refuseSchema !== null) draft.keepSchema(this.#refuseSchema);
+      if (this.#keysOff !== null) draft.execute(this.#keysOff);
+      return run(draft);
+    };
+  }
+
+  /** If the lock itself has ended, it throws the reason for that, which is more useful. */
   get #held(): Scope {
     if (this.#hasEnded && this.#lock.isOpen) throw endedError();
     return this.#lock;
@@ -158,5 +238,11 @@ function nodesOf(source: SqlNode): readonly object[] {
 function endedError(): Error {
   return invalid(
     'the transaction has ended. Await each statement within its transaction, and each transaction within the callback of withMigrationLock().',
+  );
+}
+
+function schemaChangeError(sql: string, release: string): Error {
+  return invalid(
+    `${excerptOf(sql)} would change the schema, so its transaction has changed nothing. The release ${JSON.stringify(release)} has already migrated this database, and therefore runs without the migration lock. If the application's schema has changed, change the name of its release. If another release has migrated meanwhile, start this process again.`,
   );
 }

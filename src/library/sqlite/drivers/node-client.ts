@@ -64,7 +64,8 @@ class NodeClient extends Client {
   }
 
   override get migrator(): Migrator | null {
-    return this.settings.isRemote || this.isInCallback ? null : migratorOf(this.#source);
+    if (this.settings.isRemote || this.isInCallback) return null;
+    return this.settings.migrator ?? migratorOf(this.#source);
   }
 
   override with(settings: ClientSettings): Client {
@@ -191,19 +192,24 @@ class NodeClient extends Client {
   override async readTransaction(
     callback: (transaction: TransactionClient | ReadTransaction) => Promise<void>,
     options: TransactionOptions,
+    isDeferred = false,
   ): Promise<void> {
     if (this.isInCallback || taskOfLastWrite === runningTask())
       return this.transaction(callback, options);
     const upcoming = this.settings.upcomingReads?.() ?? null;
-    let transaction = await this.#beginRead(upcoming);
+    let transaction = await this.#beginRead(upcoming, isDeferred);
     for (let attempt = 2; transaction === 'schema changed'; attempt++)
-      transaction = await this.#beginRead(attempt <= PROCESS_ATTEMPTS ? upcoming : null);
-    return transaction?.run(callback, options.holdMs) ?? this.transaction(callback, options);
+      transaction = await this.#beginRead(
+        attempt <= PROCESS_ATTEMPTS ? upcoming : null,
+        isDeferred,
+      );
+    return transaction?.run(callback, options) ?? this.transaction(callback, options);
   }
 
   /** A child process takes its snapshot before this one does, so a migration may come between them. */
   async #beginRead(
     upcoming: UpcomingReads | null,
+    isDeferred: boolean,
   ): Promise<ReadTransaction | 'schema changed' | null> {
     const { source, clock } = this;
     const process =
@@ -212,6 +218,8 @@ class NodeClient extends Client {
         database.openProcessSnapshot(upcoming.queries, upcoming.isWhole, ended),
       ));
     const begun = await read(source, BEGIN, ({ database }) => {
+      // A snapshot in memory is a costly copy. Only a deferred transaction would behave differently without one.
+      if (database.storage.isInMemory && !isDeferred) return null;
       const local = database.reads.openSnapshot(process !== null);
       if (local === null) return null;
       if (process !== null && process.schema !== local.schema) {

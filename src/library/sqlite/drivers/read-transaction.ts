@@ -2,7 +2,7 @@
 
 import type { Clock, Timer } from '../../../core/base/clock.ts';
 import { KontikiError } from '../../../core/base/errors.ts';
-import { HOLD_MS } from '../../node/transactions/request.ts';
+import { HOLD_MS, LONG_HOLD_MS, type TransactionOptions } from '../../node/transactions/request.ts';
 import type { ResultQueue } from '../../node/transactions/result-queue.ts';
 import { NO_RESULT, type Query, type Result } from '../engine/query.ts';
 import type { OpenDatabase } from '../machine/open-database.ts';
@@ -30,6 +30,8 @@ export class ReadTransaction {
   #turnAt: number;
   #limitMs = 0;
   #endsAt = 0;
+  /** With `extendHold`, each statement moves the end, but not beyond this time. Otherwise 0. */
+  #extendsUntil = 0;
   #timer: Timer | null = null;
   #failure: unknown = null;
   #reject: (error: unknown) => void = () => {};
@@ -45,10 +47,11 @@ export class ReadTransaction {
   /** Releases the snapshot when the callback ends or runs out of time. */
   async run(
     callback: (transaction: this) => Promise<void>,
-    limitMs: number = HOLD_MS,
+    { holdMs, extendHold = false }: TransactionOptions,
   ): Promise<void> {
-    this.#limitMs = limitMs;
-    this.#endAfter(limitMs);
+    this.#limitMs = holdMs ?? HOLD_MS;
+    if (holdMs === undefined && extendHold) this.#extendsUntil = this.#clock.now() + LONG_HOLD_MS;
+    this.#endAfter(this.#limitMs);
     try {
       await new Promise<void>((resolve, reject) => {
         this.#reject = reject;
@@ -69,6 +72,8 @@ export class ReadTransaction {
       this.#turnAt = this.#clock.now();
     }
     if (this.#failure !== null) throw this.#failure;
+    if (this.#extendsUntil > 0)
+      this.#endsAt = Math.min(this.#extendsUntil, this.#clock.now() + HOLD_MS);
     if (query.kind !== 'read') return NO_RESULT;
     const { local, remote } = this.#snapshots;
     try {
@@ -102,9 +107,16 @@ export class ReadTransaction {
   }
 
   #endAfter(ms: number): void {
-    this.#endsAt = this.#clock.now() + ms;
+    const endsAt = this.#clock.now() + ms;
+    this.#endsAt = endsAt;
     this.#timer = this.#clock.after(ms, () => {
-      const text = `the read transaction has ended, because it was open for more than ${this.#limitMs} ms. Give its client or handler a longer holdMs.`;
+      const leftMs = this.#endsAt - this.#clock.now();
+      if (this.#endsAt > endsAt && leftMs > 0) return this.#endAfter(leftMs);
+      const time =
+        this.#extendsUntil === 0
+          ? `${this.#limitMs} ms`
+          : `${LONG_HOLD_MS} ms, or ${HOLD_MS} ms without a statement`;
+      const text = `the read transaction has ended, because it was open for more than ${time}. Give its client or handler a longer holdMs.`;
       this.#fail(new KontikiError('TIMEOUT', 'not-applied', text));
     });
   }

@@ -1,7 +1,12 @@
 // withRequest(): carries a RequestScope to the reads of every driver.
 
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { checkNames, checkNumber, invalid } from '../../../core/base/check-options.ts';
+import {
+  checkBoolean,
+  checkNames,
+  checkNumber,
+  invalid,
+} from '../../../core/base/check-options.ts';
 import { RequestScope } from '../../node/runtime/request-scope.ts';
 import { writerOf } from '../../node/transactions/writer.ts';
 import type { SqliteDatabase } from '../machine/sqlite-database.ts';
@@ -9,6 +14,7 @@ import { outsideMigration } from './migrator.ts';
 import type { SqlNode } from './sql-client.ts';
 
 const current = new AsyncLocalStorage<RequestScope<SqliteDatabase>>();
+const deferredBegins = new WeakMap<object, boolean>();
 
 export interface RequestOptions {
   /**
@@ -16,6 +22,8 @@ export interface RequestOptions {
    * that has had a result or begun a write goes on. By default there is no such limit.
    */
   readonly timeoutMs?: number | undefined;
+  /** Takes the place of the drivers' option `deferredBegin` within this request, for instance for GET and HEAD alone. */
+  readonly deferredBegin?: boolean | undefined;
 }
 
 /**
@@ -29,11 +37,13 @@ export function withRequest<T>(node: SqlNode, callback: () => T, options: Reques
     throw invalid(
       'withRequest(node, callback) needs a node whose `machine` is sqliteDatabase(), and a function.',
     );
-  checkNames(options, ['timeoutMs']);
-  const { timeoutMs } = options;
+  checkNames(options, ['timeoutMs', 'deferredBegin']);
+  const { timeoutMs, deferredBegin = deferredBeginOfRequest() } = options;
+  checkBoolean('deferredBegin', deferredBegin);
   if (timeoutMs !== undefined) checkNumber('timeoutMs', timeoutMs, timeoutMs > 0, 'positive');
   if (!('pickNode' in node)) {
     const scope = new RequestScope(node, timeoutMs, current.getStore());
+    if (deferredBegin !== undefined) deferredBegins.set(scope, deferredBegin);
     return current.run(scope, outsideMigration<T>, callback);
   }
   const writers = node.nodes.flatMap(one => writerOf(one) ?? []);
@@ -44,6 +54,12 @@ export function withRequest<T>(node: SqlNode, callback: () => T, options: Reques
 
 export function currentRequest(): object | undefined {
   return current.getStore();
+}
+
+/** Undefined unless the running request has that option. */
+export function deferredBeginOfRequest(): boolean | undefined {
+  const scope = current.getStore();
+  return scope && deferredBegins.get(scope);
 }
 
 export function requestScopeOf(node: SqlNode): RequestScope<SqliteDatabase> | null {

@@ -17,6 +17,7 @@ import { RowIdError } from '../engine/user-statement.ts';
 import { isOfVirtualTable, resultCodeOf, SQLITE_CONSTRAINT } from '../native.ts';
 import { excerptOf } from '../sql/excerpt.ts';
 import { verbOf } from '../sql/tokens.ts';
+import { SCHEMA_VERSIONS } from '../storage/read-snapshots.ts';
 import { DroppedParents } from './dropped-parents.ts';
 import { keySwitchError, MissedActions } from './key-actions.ts';
 import type { OpenDatabase } from './open-database.ts';
@@ -42,6 +43,9 @@ const TRANSACTION_BYTES_MAX = 8 * 1024 * 1024;
 const STEP_BYTES = 24;
 const NO_VACUUM =
   "a replicated database can't use VACUUM. New rows reuse free pages, and exportDatabase() writes a compact file (docs/guide/sqlite-data.md).";
+
+/** Returns the error for a statement that has changed the schema. */
+export type SchemaRefusal = (sql: string) => Error;
 
 interface SqlWrites extends Writes {
   readonly recording: Recording;
@@ -115,6 +119,7 @@ export class SqlDraft implements Draft {
   #hasOpenBegin = false;
   /** After this error the transaction can only be rolled back. */
   #failure: Error | null = null;
+  #schemaErrorOf: SchemaRefusal | null = null;
 
   constructor(
     database: OpenDatabase,
@@ -163,7 +168,7 @@ export class SqlDraft implements Draft {
         this.#build();
         return this.#run(query, -++this.#reads, runQuery);
       default:
-        return this.#write(query);
+        return query.kind === 'write' ? this.#writeSchema(query) : this.#write(query);
     }
   }
 
@@ -208,6 +213,17 @@ export class SqlDraft implements Draft {
     }
   }
 
+  becomeLong(): void {
+    if (this.#mode !== 'shared') return;
+    this.#mode = 'exclusive';
+    this.#database.writes.abandonDraft();
+  }
+
+  /** Lets the transaction fail with `errorOf` at a statement that changes the schema or `user_version`. */
+  keepSchema(errorOf: SchemaRefusal): void {
+    this.#schemaErrorOf = errorOf;
+  }
+
   /** Lets all further statements and the commit fail. */
   fail(error: Error): void {
     this.#failure ??= error;
@@ -219,6 +235,21 @@ export class SqlDraft implements Draft {
 
   get #isFormat8(): boolean {
     return this.#recording.format === undefined;
+  }
+
+  /** Only SQLite knows whether a statement such as CREATE TABLE IF NOT EXISTS changes anything, so the statement runs first. */
+  #writeSchema(query: Query): Result {
+    // ANALYZE creates its tables of statistics when it first needs them.
+    if (this.#schemaErrorOf === null || verbOf(query.sql) === 'ANALYZE') return this.#write(query);
+    const versions = (): unknown => {
+      this.#build();
+      return this.#database.writes.own(writer => writer.own(SCHEMA_VERSIONS).get()!['versions']);
+    };
+    const before = versions();
+    const result = this.#write(query);
+    if (versions() === before) return result;
+    this.#failure = this.#schemaErrorOf(query.sql);
+    throw this.#failure;
   }
 
   #write(query: Query): Result {

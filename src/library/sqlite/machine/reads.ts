@@ -47,7 +47,6 @@ export class Reads {
   }
 
   openSnapshot(isBesideProcess = false): ReadSnapshot | null {
-    if (this.#storage.isInMemory) return null;
     this.#writes.commitForReader();
     return this.#storage.openSnapshot(isBesideProcess);
   }

@@ -18,6 +18,8 @@ export interface Boundary {
   readonly verb: 'BEGIN' | 'COMMIT' | 'ROLLBACK';
   /** An extension of libSQL. */
   readonly isReadOnly: boolean;
+  /** A BEGIN with IMMEDIATE or EXCLUSIVE. */
+  readonly isImmediate: boolean;
 }
 
 export interface Savepoint {
@@ -37,7 +39,11 @@ export function boundaryOf(sql: string): Boundary | null {
   const tokens = shortStatement(sql);
   const verb = BOUNDARY.exec(outlineOf(tokens))?.[1] as Boundary['verb'] | 'END' | undefined;
   if (verb === undefined) return null;
-  return { verb: verb === 'END' ? 'COMMIT' : verb, isReadOnly: tokens.at(-1)!.key === 'READONLY' };
+  return {
+    verb: verb === 'END' ? 'COMMIT' : verb,
+    isReadOnly: tokens.at(-1)!.key === 'READONLY',
+    isImmediate: ['IMMEDIATE', 'EXCLUSIVE'].includes(tokens[1]?.key ?? ''),
+  };
 }
 
 export function savepointOf(sql: string): Savepoint | null {

@@ -4,6 +4,7 @@ import { concatBytes } from '../../../core/base/bytes.ts';
 import { Connection } from '../engine/connection.ts';
 import { type Query, type Result, runQuery } from '../engine/query.ts';
 import { type NativeDatabase, sqlite } from '../native.ts';
+import { type ReadSnapshot, ReadSnapshots } from './read-snapshots.ts';
 import { type DatabaseStorage, replaceRecords, type StorageEvents } from './storage.ts';
 
 export class MemoryStorage implements DatabaseStorage {
@@ -13,6 +14,10 @@ export class MemoryStorage implements DatabaseStorage {
   readonly paused = null;
   writer: Connection;
   readonly #events: StorageEvents;
+  readonly #snapshots = new ReadSnapshots(
+    () => this.#copy(),
+    () => {},
+  );
 
   constructor(events: StorageEvents) {
     this.#events = events;
@@ -21,7 +26,8 @@ export class MemoryStorage implements DatabaseStorage {
 
   activate(): void {}
 
-  read<T>(run: (connection: Connection) => T): T {
+  read<T>(run: (connection: Connection) => T, _sql?: string, snapshot?: ReadSnapshot): T {
+    if (snapshot !== undefined) return run(snapshot.connection);
     this.writer.native.exec('PRAGMA query_only = ON');
     try {
       return run(this.writer);
@@ -34,8 +40,11 @@ export class MemoryStorage implements DatabaseStorage {
     return this.read(connection => runQuery(connection, query));
   }
 
-  openSnapshot(): null {
-    return null;
+  /** Each snapshot is a copy of the whole database, so its connection can't serve a later one. */
+  openSnapshot(): ReadSnapshot | null {
+    const snapshot = this.#snapshots.open();
+    this.#snapshots.schemaChanged();
+    return snapshot;
   }
 
   temporaryFile(): null {
@@ -64,8 +73,16 @@ export class MemoryStorage implements DatabaseStorage {
     const native = new (sqlite().DatabaseSync)(':memory:');
     native.deserialize(concatBytes(pieces));
     for (const [sql, ...values] of replaceRecords(records)) native.prepare(sql).run(...values);
+    this.#snapshots.close();
     this.writer.close();
     this.writer = this.#connect(native);
+  }
+
+  #copy(): Connection {
+    const native = new (sqlite().DatabaseSync)(':memory:');
+    native.deserialize(this.writer.native.serialize());
+    native.exec('PRAGMA temp_store = MEMORY; PRAGMA query_only = ON');
+    return new Connection(native, this.#events.hasDrafts);
   }
 
   #connect(native: NativeDatabase): Connection {
@@ -78,6 +95,7 @@ export class MemoryStorage implements DatabaseStorage {
   markDamaged(): void {}
 
   async close(): Promise<void> {
+    this.#snapshots.close();
     this.writer.close();
   }
 }

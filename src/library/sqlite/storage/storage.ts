@@ -22,7 +22,7 @@ export interface DatabaseStorage {
   /** Calls `run` with a connection that can't write. `sql` is the user's statement, if it runs one. */
   read<T>(run: (connection: Connection) => T, sql?: string, snapshot?: ReadSnapshot): T;
   /**
-   * The committed state, for several reads. Null if there is no file, or no room for another snapshot. There is always room
+   * The committed state, for several reads. Null if there is no room for another snapshot. There is always room
    * beside the snapshot of a process, because those are few and hold the WAL already.
    */
   openSnapshot(isBesideProcess: boolean): ReadSnapshot | null;

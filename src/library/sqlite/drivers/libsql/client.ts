@@ -5,6 +5,7 @@ import { checkNames, wrongValue } from '../../../../core/base/check-options.ts';
 import type { Query } from '../../engine/query.ts';
 import { kindOf, statementsOf } from '../../sql/statements.ts';
 import type { Client } from '../client.ts';
+import { DRIVER_OPTIONS, type DriverOptions } from '../driver-options.ts';
 import { clientOf } from '../node-client.ts';
 import type { Arguments, BatchStatement, LibsqlStatement } from '../session/arguments.ts';
 import { queryFor } from '../session/arguments.ts';
@@ -27,17 +28,16 @@ import { Results } from './values.ts';
  * Returns a client with the interface of @libsql/client, for the stock drivers of ORMs. It runs in this process.
  *
  * @param source A node or a cluster, a transaction of database(node), or reports(node).
- * @param options `holdMs` is the time for each transaction, in place of 5 seconds.
  */
 export function libsqlClient(
   source: SqlSource | SqlClient,
-  options: { readonly intMode?: IntMode; readonly holdMs?: number } = {},
+  options: DriverOptions & { readonly intMode?: IntMode } = {},
 ): LibsqlClient {
-  checkNames(options, ['intMode', 'holdMs']);
+  checkNames(options, ['intMode', ...DRIVER_OPTIONS]);
   const { intMode = 'number' } = options;
   if (!['number', 'bigint', 'string'].includes(intMode))
     throw wrongValue('intMode', intMode, "'number', 'bigint' or 'string'");
-  return new SessionsClient(clientOf(source).withHold(options.holdMs), intMode);
+  return new SessionsClient(clientOf(source).withOptions(options), intMode);
 }
 
 /** The last transaction that the calling function has begun. */
@@ -169,7 +169,8 @@ export class SessionsClient implements LibsqlClient {
     mode: TransactionMode,
     hasKeysOff: boolean,
   ): Promise<ResultSet[]> {
-    const begin = beginOf(mode);
+    // A batch runs no code of the user, so it holds the lock only briefly, and need not risk a conflict.
+    const begin = beginOf(mode === 'deferred' ? 'write' : mode);
     const queries = statements.map(one => queryFor(one));
     const shared = this.#shared;
     const run = async (caller: CounterOwner) => {
@@ -278,6 +279,7 @@ function clientClosedError(): Error {
 
 function beginOf(mode: TransactionMode): string {
   if (mode === 'read') return 'BEGIN READONLY';
-  if (mode === 'write' || mode === 'deferred') return 'BEGIN';
+  if (mode === 'write') return 'BEGIN IMMEDIATE';
+  if (mode === 'deferred') return 'BEGIN';
   throw new RangeError("the mode of a transaction must be 'write', 'read' or 'deferred'.");
 }

@@ -113,7 +113,7 @@ class HranaServer {
 
   constructor(node: SqlNode, token: string, holdMs: number | undefined) {
     this.#node = node;
-    this.#client = clientOf(database(node)).withHold(holdMs);
+    this.#client = clientOf(database(node)).withOptions(holdMs === undefined ? {} : { holdMs });
     this.#tokenHash = hashOf(token);
   }
 

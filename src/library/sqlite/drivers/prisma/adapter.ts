@@ -2,6 +2,7 @@
 
 import { checkNames, wrongValue } from '../../../../core/base/check-options.ts';
 import type { Client } from '../client.ts';
+import { HOLD_OPTIONS, type HoldOptions } from '../driver-options.ts';
 import { SessionsClient, type Transaction } from '../libsql/client.ts';
 import type { LibsqlClient } from '../libsql/types.ts';
 import { clientOf } from '../node-client.ts';
@@ -55,18 +56,18 @@ const INFO: AdapterInfo = { provider: 'sqlite', adapterName: 'kontiki' };
  * Returns the adapter for `new PrismaClient({ adapter })`.
  *
  * @param source A node or a cluster, a transaction of database(node), or reports(node).
- * @param options `holdMs` is the time for each transaction, in place of 5 seconds. `timestampFormat` is that of Prisma's own
- * adapters: a database that Prisma has written without an adapter needs `unixepoch-ms`.
+ * @param options `timestampFormat` is that of Prisma's own adapters: a database that Prisma has written without an adapter
+ * needs `unixepoch-ms`.
  */
 export function prismaAdapter(
   source: SqlSource | SqlClient,
-  options: { readonly holdMs?: number; readonly timestampFormat?: TimestampFormat } = {},
+  options: HoldOptions & { readonly timestampFormat?: TimestampFormat } = {},
 ): PrismaAdapter {
-  checkNames(options, ['holdMs', 'timestampFormat']);
+  checkNames(options, [...HOLD_OPTIONS, 'timestampFormat']);
   const { timestampFormat: format = 'iso8601' } = options;
   if (format !== 'iso8601' && format !== 'unixepoch-ms')
     throw wrongValue('timestampFormat', format, "'iso8601' or 'unixepoch-ms'");
-  const client = clientOf(source).withHold(options.holdMs);
+  const client = clientOf(source).withOptions(options);
   return {
     ...INFO,
     async connect() {

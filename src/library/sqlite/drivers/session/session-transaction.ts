@@ -4,10 +4,11 @@ import type { Query } from '../../engine/query.ts';
 import { savepointOf } from '../../sql/control-statements.ts';
 import type { TransactionClient } from '../client.ts';
 import type { ReadTransaction } from '../read-transaction.ts';
+import type { DeferredTransaction } from './deferred-transaction.ts';
 
 export interface Transaction {
   /** Null until it has the write lock or a snapshot. */
-  client: TransactionClient | ReadTransaction | null;
+  client: TransactionClient | ReadTransaction | DeferredTransaction | null;
   readonly isReadOnly: boolean;
   /** The release of the first savepoint commits it. */
   readonly beganWithSavepoint: boolean;

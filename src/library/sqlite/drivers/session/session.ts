@@ -11,6 +11,7 @@ import { statementsOf } from '../../sql/statements.ts';
 import { trimStart } from '../../sql/tokens.ts';
 import { type Client, TransactionClient } from '../client.ts';
 import { BatchAttempt } from './batch-attempt.ts';
+import { type BeginMode, begin, modeOf } from './begin.ts';
 import {
   hasExceededHold,
   LibsqlError,
@@ -79,6 +80,11 @@ export class Session {
   /** Whether statements are refused until a ROLLBACK. */
   get hasFailed(): boolean {
     return Boolean(this.#open?.failure);
+  }
+
+  /** Whether the open transaction is a deferred one whose first write has failed with SQLITE_BUSY. */
+  get hasConflict(): boolean {
+    return this.#open?.failure instanceof LibsqlError && this.#open.failure.code === 'SQLITE_BUSY';
   }
 
   /** The last statement of the open transaction; null without one, and while a statement runs. */
@@ -205,7 +211,8 @@ export class Session {
       return answer || { columns: [], rows: [], changes: 0, rowId: this.#countersOf(owner).rowId };
     } catch (error) {
       const open = this.#open;
-      if (open !== null && !open.client?.scope?.isOpen) open.hasReportedFailure = true;
+      if (open !== null && !open.client?.scope?.isOpen && error instanceof KontikiError)
+        open.hasReportedFailure = true;
       throw libsqlErrorOf(error);
     }
   }
@@ -221,7 +228,8 @@ export class Session {
         this.#commitFailed(open.failure);
       throw open.failure;
     }
-    if (boundary?.verb === 'BEGIN') return void (await this.#begin(boundary.isReadOnly, false));
+    if (boundary?.verb === 'BEGIN')
+      return void (await this.#begin(modeOf(boundary, this.#client), false));
     if (this.#wasRolledBack && this.#options.isTransaction) throw transactionClosedError();
     if (boundary) return void (await this.#commit());
     if (text === '' || kind === 'ignored') return;
@@ -300,7 +308,7 @@ export class Session {
 
   async #savepoint(query: Query, owner: CounterOwner): Promise<Answer> {
     const { verb, name } = savepointOf(query.sql)!;
-    if (this.#open === null && verb === 'SAVEPOINT') await this.#begin(false, true);
+    if (this.#open === null && verb === 'SAVEPOINT') await this.#begin('write', true);
     const { savepoints = [] } = this.#open ?? {};
     const folded = foldedName(name);
     const at = savepoints.lastIndexOf(folded);
@@ -316,11 +324,11 @@ export class Session {
     return answer;
   }
 
-  #begin(isReadOnly: boolean, beganWithSavepoint: boolean): Promise<void> {
+  #begin(mode: BeginMode, beganWithSavepoint: boolean): Promise<void> {
     if (this.#open !== null) throw nestedBeginError();
     const open: Transaction = {
       client: null,
-      isReadOnly,
+      isReadOnly: mode === 'read',
       beganWithSavepoint,
       savepoints: [],
       last: { sql: 'BEGIN' },
@@ -333,12 +341,12 @@ export class Session {
     this.#wasRolledBack = false;
     const attempt = this.#attempt;
     if (attempt !== null) attempt.transactions += 1;
-    const holdMs = Math.max(this.#client.settings.holdMs ?? 0, attempt?.holdMs ?? 0);
-    const { signal } = this.#client.settings;
-    const options = { ...(holdMs > 0 && { holdMs }), ...(signal && { signal }) };
     return new Promise((begun, failed) => {
-      const ended: Promise<void> = this.#client[isReadOnly ? 'readTransaction' : 'transaction'](
-        (client: Transaction['client']) =>
+      const ended: Promise<void> = begin(
+        this.#client,
+        mode,
+        attempt?.holdMs ?? 0,
+        client =>
           new Promise<void>((commit, rollBack) => {
             // Not assigned directly: V8 would create it in the old generation, where it keeps the whole transaction alive.
             const end = (commits: boolean) => {
@@ -352,7 +360,6 @@ export class Session {
             attempt?.began();
             begun();
           }),
-        options,
       );
       const notify = (error?: unknown) => {
         for (const waiter of open.waiters) waiter(error);

@@ -66,8 +66,9 @@ export class SharedConnection {
     if (callers === null) return this.run('read', () => session.execute(query), turn);
     const hasReserved = callers.hasReserved(callers.current);
     const run = (caller: CounterOwner): Promise<Answer> => {
-      // A forgotten ROLLBACK must not end the reads of all callers.
-      const isBeside = holdsLock || (session.hasFailed && !hasReserved);
+      // A forgotten ROLLBACK must not end the reads of all callers. But after SQLITE_BUSY a caller may just go on, as it
+      // could on a file, and must not read outside its transaction.
+      const isBeside = holdsLock || (session.hasFailed && !hasReserved && !session.hasConflict);
       if (!isBeside) return session.execute(query, caller);
       const { hasKeysOff, counters } = session;
       const own = new Session(holdsLock ? this.#client.unqueued() : this.#client);

@@ -5,6 +5,7 @@ import { checkNames, invalid } from '../../../../core/base/check-options.ts';
 import { KontikiError, messageOf } from '../../../../core/base/errors.ts';
 import { boundaryOf } from '../../sql/control-statements.ts';
 import type { Client } from '../client.ts';
+import { DRIVER_OPTIONS, type DriverOptions } from '../driver-options.ts';
 import { clientOf } from '../node-client.ts';
 import type { SqlClient, SqlSource } from '../sql-client.ts';
 import { currentRequest } from '../with-request.ts';
@@ -57,14 +58,13 @@ const ignore = (): void => {};
  * database, whatever its file name, and begins with foreign keys on.
  *
  * @param source A node or a cluster, a transaction of database(node), or reports(node).
- * @param options `holdMs` is the time for each transaction, in place of 5 seconds.
  */
 export function sqlite3Driver(
   source: SqlSource | SqlClient,
-  options: { readonly holdMs?: number } = {},
+  options: DriverOptions = {},
 ): Sqlite3Driver {
-  checkNames(options, ['holdMs']);
-  const client = clientOf(source).withHold(options.holdMs);
+  checkNames(options, DRIVER_OPTIONS);
+  const client = clientOf(source).withOptions(options);
   const driver: Sqlite3Driver = {
     Database: Database.bind(null, client),
     OPEN_READWRITE,

@@ -3,6 +3,7 @@
 import { invalid } from '../../../../core/base/check-options.ts';
 import { excerptOf } from '../../sql/excerpt.ts';
 import type { Client } from '../client.ts';
+import type { DriverOptions } from '../driver-options.ts';
 import { clientOf } from '../node-client.ts';
 import type { SqlClient, SqlSource } from '../sql-client.ts';
 import { readsCounters, setsState } from './connection-state.ts';
@@ -40,12 +41,11 @@ interface KnexClient {
  *
  * @param source A node or a cluster, a transaction of database(node), or reports(node).
  * @param SqliteClient The class that `knex/lib/dialects/sqlite3/index.js` exports.
- * @param options `holdMs` is the time for each transaction, in place of 5 seconds.
  */
 export function knexClient<Class extends abstract new (...given: never[]) => object>(
   source: SqlSource | SqlClient,
   SqliteClient: Class,
-  options: { readonly holdMs?: number } = {},
+  options: DriverOptions = {},
 ): Class {
   if (typeof SqliteClient !== 'function' || SqliteClient.prototype?.dialect !== 'sqlite3')
     throw invalid(

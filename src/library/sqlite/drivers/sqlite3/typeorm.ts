@@ -2,6 +2,7 @@
 // for SQLite share one query runner, in which the transactions of concurrent requests would become each other's savepoints.
 
 import { invalid } from '../../../../core/base/check-options.ts';
+import type { DriverOptions } from '../driver-options.ts';
 import { clientOf } from '../node-client.ts';
 import type { SqlClient, SqlSource } from '../sql-client.ts';
 import { Connections, type QueryRunner, type RunsQueries } from './typeorm-connections.ts';
@@ -31,18 +32,18 @@ const nothing = async (): Promise<void> => {};
  *
  * @param source A node or a cluster, a transaction of database(node), or reports(node).
  * @param DataSource TypeORM's class.
- * @param options Those of TypeORM, such as `entities`. `holdMs` is the time for each transaction, in place of 5 seconds.
+ * @param options Those of TypeORM, such as `entities`, and those for transactions that all drivers have.
  */
 export function typeormDataSource<Options, Source extends { readonly driver: object }>(
   source: SqlSource | SqlClient,
   DataSource: new (options: Options) => Source,
-  options: Omit<Options, 'type' | 'database' | 'driver'> & { readonly holdMs?: number },
+  options: Omit<Options, 'type' | 'database' | 'driver'> & DriverOptions,
 ): Source {
   if (typeof DataSource !== 'function' || typeof options !== 'object' || options === null)
     throw invalid(
       "typeormDataSource(node, DataSource, options) needs TypeORM's class and its options.",
     );
-  const client = clientOf(source).withHold(options.holdMs);
+  const client = clientOf(source).withOptions(options);
   // The runners do not use this connection.
   const openDatabaseAsync = async () => ({ runAsync: nothing, closeAsync: nothing });
   const dataSource = new DataSource({

@@ -1,0 +1,128 @@
+// The option `release` of withMigrationLock(), in virtual time.
+
+import { describe, expect, test } from 'vitest';
+import { pause } from '../../../../src/core/base/clock.ts';
+import {
+  database,
+  type LibsqlClient,
+  withMigrationLock,
+  withRequest,
+} from '../../../../src/library/sqlite/index.ts';
+import { HAS_SQLITE } from '../bank.ts';
+import { virtualCluster } from '../virtual-cluster.ts';
+
+const CREATE = 'CREATE TABLE IF NOT EXISTS posts (title)';
+const ADVICE = 'change the name of its release';
+
+async function open() {
+  const { clock, cluster, run } = await virtualCluster(1);
+  const db = database(cluster.node(1));
+  const start = <T>(
+    release: string | undefined,
+    callback: (own: LibsqlClient) => Promise<T>,
+    id = 1,
+  ) => withMigrationLock(cluster.node(id), callback, { release });
+  /** Starts the release, and resolves to whether a write of node 3 had to wait for its callback. */
+  const pausesWrites = (release: string | undefined, id = 1) =>
+    start(
+      release,
+      async () => {
+        let isDone = false;
+        void database(cluster.node(3))
+          .run('DELETE FROM posts WHERE 0')
+          .then(
+            () => (isDone = true),
+            () => {},
+          );
+        await pause(clock, 500);
+        return !isDone;
+      },
+      id,
+    );
+  await run(start('v1', own => own.execute(CREATE)));
+  return { clock, cluster, run, db, start, pausesWrites };
+}
+
+describe.runIf(HAS_SQLITE)('withMigrationLock() with a release', () => {
+  test('takes the lock for a new name, and not for the same name again', async () => {
+    const { run, pausesWrites } = await open();
+    expect(await run(pausesWrites('v1', 2)), 'a restart').toBe(false);
+    expect(await run(pausesWrites('v2')), 'a deploy').toBe(true);
+    expect(await run(pausesWrites('v2', 2)), 'its next replica').toBe(false);
+    expect(await run(pausesWrites('v1')), 'a rollback').toBe(true);
+  });
+
+  test('pauses writes once if two replicas of a new release start together', async () => {
+    const { run, pausesWrites } = await open();
+    const paused = await run(Promise.all([1, 2].map(id => pausesWrites('v2', id))));
+    expect(paused.sort()).toEqual([false, true]);
+  });
+
+  test('takes the lock again after a migration without a name', async () => {
+    const { run, pausesWrites } = await open();
+    expect(await run(pausesWrites(undefined))).toBe(true);
+    expect(await run(pausesWrites('v1'))).toBe(true);
+  });
+
+  test.each(['v1', 'v2'])('takes the lock for %s after v2 has failed halfway', async release => {
+    const { run, start, pausesWrites } = await open();
+    const failing = start('v2', own => own.executeMultiple('CREATE TABLE half (a); wrong'));
+    await expect(run(failing)).rejects.toThrow('syntax');
+    expect(await run(pausesWrites(release))).toBe(true);
+  });
+
+  test('does not record a release whose callback has lost the lock', async () => {
+    const { clock, cluster, run, pausesWrites } = await open();
+    const options = { release: 'v2', holdMs: 1000 };
+    const slow = withMigrationLock(cluster.node(1), () => pause(clock, 2000), options);
+    await expect(run(slow)).rejects.toMatchObject({ code: 'TIMEOUT' });
+    await clock.advance(2000);
+    expect(await run(pausesWrites('v2'))).toBe(true);
+  });
+
+  test('lets a restart write rows, turn foreign keys off, and run DDL that changes nothing', async () => {
+    const { run, db, start } = await open();
+    await run(db.run('CREATE TABLE cards (post REFERENCES accounts (id))'));
+    const texts = [CREATE, 'DROP TABLE IF EXISTS old', 'PRAGMA user_version = 0', 'ANALYZE'];
+    const restart = async () => {
+      for (const sql of [...texts, 'PRAGMA foreign_keys = OFF']) await db.run(sql);
+      await db.run('INSERT INTO cards VALUES (1)');
+    };
+    await run(start('v1', restart));
+    expect(await run(db.values('SELECT * FROM cards'))).toEqual([[1]]);
+  });
+
+  test.each([
+    'CREATE TABLE tags (name)',
+    'ALTER TABLE posts ADD body',
+    'CREATE INDEX titles ON posts (title)',
+    'DROP TABLE posts',
+    'PRAGMA user_version = 7',
+  ])('refuses %s at a restart, through every client', async sql => {
+    const { cluster, run, db, start } = await open();
+    const schema = () =>
+      run(db.values('SELECT sql FROM sqlite_schema UNION SELECT * FROM pragma_user_version'));
+    const before = await schema();
+    const ways: ((own: LibsqlClient) => Promise<unknown>)[] = [
+      own => own.execute(sql),
+      own => own.batch([sql]),
+      () => db.run(sql),
+      () => db.transaction(tx => tx.run(sql).catch(() => {})),
+      () => withMigrationLock(cluster.node(1), nested => nested.execute(sql)),
+    ];
+    for (const way of ways) await expect(run(start('v1', way))).rejects.toThrow(ADVICE);
+    expect(await schema()).toEqual(before);
+  });
+
+  test('lets requests and later code change the schema beside a restart', async () => {
+    const { cluster, run, db, start } = await open();
+    await run(start('v1', () => withRequest(cluster.node(1), () => db.run('CREATE TABLE a (n)'))));
+    await run(db.run('DROP TABLE a'));
+    expect(await run(db.values("SELECT 1 FROM sqlite_schema WHERE name = 'a'"))).toEqual([]);
+  });
+
+  test.each(['', ' ', 7, null, 'x'.repeat(256)])('refuses the name %j', async release => {
+    const { start } = await open();
+    await expect(start(release as never, async () => {})).rejects.toThrow('1 to 255 characters');
+  });
+});

@@ -80,6 +80,7 @@ const MODULES = {
   ],
   sqlite: ['base', 'raft', 'members', 'node', 'storage'],
   frameworks: ['base', 'node', 'entry', 'coordination', 'console', 'health', 'sqlite'],
+  app: ['base', 'node', 'entry', 'sqlite', 'frameworks'],
   testing: ['base', 'raft', 'replica', 'node', 'stores', 'sim'],
   cli: [
     'base',

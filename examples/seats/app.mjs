@@ -3,8 +3,7 @@
 import { desc, eq } from 'drizzle-orm';
 import express from 'express';
 import { KontikiError } from 'kontiki';
-import { withRequest } from 'kontiki/sqlite';
-import { db, node, transactOnce } from './db.mjs';
+import { db, transactOnce } from './db.mjs';
 import { occupancy, seats } from './schema.mjs';
 
 /** Kontiki's other errors may pass, so they get 503: the caller should repeat the request with its key. */
@@ -12,14 +11,10 @@ const STATUS = { KEY_REUSED: 422, INVALID_OPTION: 400 };
 const refusal = (status, message) => Object.assign(new Error(message), { status });
 
 export const app = express();
-// Only the first read of a request waits for another node. Under overload, new requests get OVERLOADED.
-app.use((_request, _response, next) => withRequest(node, next, { timeoutMs: 1000 }));
 app.use(express.text({ type: () => true, limit: 200 }));
 app.param('id', (_request, _response, next, id) =>
   next(/^\w{1,10}$/.test(id) ? undefined : refusal(404, 'a seat has a name such as 7A')),
 );
-
-app.get('/ready', (_, response) => response.sendStatus(node.health().isReady ? 200 : 503));
 
 app.get('/seats', async (_, response) => {
   response.json(await db.select().from(seats).orderBy(seats.id));

@@ -111,6 +111,7 @@ const commonJs = [
   'node/index',
   'testing/index',
   'stores/s3',
+  'app/index',
   ...['index', 'drizzle', 'kysely'].map(name => `sqlite/${name}`),
   ...['fastify', 'nest', 'console'].map(name => `frameworks/${name}`),
 ];

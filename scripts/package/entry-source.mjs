@@ -5,6 +5,7 @@ const MODULES = {
   sqlite: 'library/sqlite',
   stores: 'library/stores',
   frameworks: 'library/frameworks',
+  app: 'library/app',
   client: 'etcd/client',
   sim: 'verify/sim',
   check: 'verify/check',

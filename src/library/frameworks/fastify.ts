@@ -5,10 +5,11 @@
  */
 
 import type { FastifyInstance, FastifyPluginAsync, RegisterOptions } from 'fastify';
-import { checkNames, wrongValue } from '../../core/base/check-options.ts';
+import { wrongValue } from '../../core/base/check-options.ts';
 import type { AnyStateMachine } from '../node/interfaces/state-machine.ts';
 import type { Readiness } from '../node/open/system-readiness.ts';
 import type { KontikiNode } from '../node/runtime/node.ts';
+import { type ProbeRoutes, probePathsOf } from './probes.ts';
 import { openServiceNode, type ServiceNode, type ServiceOptions } from './service-node.ts';
 import { versionWarning } from './tested-versions.ts';
 
@@ -27,12 +28,7 @@ declare module 'fastify' {
   }
 }
 
-export interface ProbeRoutes {
-  /** The path that answers 200 while `readiness().isReady`, else 503. Default '/ready'; false adds no route. */
-  readonly ready?: string | false;
-  /** The path that answers 200 while `health().isLive`, else 503. Default '/live'; false adds no route. */
-  readonly live?: string | false;
-}
+export type { ProbeRoutes };
 
 export type FastifyKontikiOptions = ServiceOptions<AppMachine> & { readonly probes?: ProbeRoutes };
 
@@ -49,7 +45,7 @@ async function register(
   given: FastifyKontikiOptions & RegisterOptions,
 ): Promise<void> {
   const { probes = {}, prefix = '', logLevel = 'warn', logSerializers = {}, ...options } = given;
-  const paths = pathsOf(probes);
+  const paths = probePathsOf(probes);
   if (typeof prefix !== 'string') throw wrongValue('prefix', prefix, 'a path');
   // Without a `logger` option Fastify's logger has no level and discards everything, including the node's errors.
   const logger = app.log.level === undefined ? undefined : app.log;
@@ -62,16 +58,6 @@ async function register(
     await service.node.close();
     throw error;
   }
-}
-
-function pathsOf(probes: ProbeRoutes): Required<ProbeRoutes> {
-  checkNames(probes, ['ready', 'live']);
-  const { ready = '/ready', live = '/live' } = probes;
-  for (const [name, path] of Object.entries({ ready, live })) {
-    if (path !== false && !(typeof path === 'string' && path.startsWith('/')))
-      throw wrongValue(`probes.${name}`, path, "a path that begins with '/', or false");
-  }
-  return { ready, live };
 }
 
 function attach(

@@ -60,9 +60,10 @@ interface NativeModule {
 let loaded: NativeModule | undefined;
 
 export function sqlite(): NativeModule {
-  loaded ??= process.getBuiltinModule?.('node:sqlite') as NativeModule | undefined;
-  const { setAuthorizer, serialize } = loaded?.DatabaseSync.prototype ?? {};
-  if (setAuthorizer !== undefined && serialize !== undefined) return loaded!;
+  // A copy, because replicateSqliteFile() replaces the module's class by one that refuses the file to import.
+  loaded ??= { ...(process.getBuiltinModule?.('node:sqlite') as NativeModule) };
+  const { setAuthorizer, serialize } = loaded.DatabaseSync?.prototype ?? {};
+  if (setAuthorizer !== undefined && serialize !== undefined) return loaded;
   throw invalid(
     `kontiki/sqlite needs the node:sqlite of Node 24.16, 26.1 or newer, but this is Node ${process.versions.node}. objectMachine() works on every supported Node.`,
   );

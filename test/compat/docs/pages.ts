@@ -20,6 +20,8 @@ export const WITH_OWN_TESTS = [
   'guide/deployment',
   'guide/orms',
   'guide/web-app',
+  'guide/existing-app',
+  'guide/payload',
   'operate/library-running',
   'guide/stores',
   'operate/divergence',

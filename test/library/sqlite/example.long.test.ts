@@ -79,7 +79,7 @@ test.skipIf(!HAS_SQLITE)('the seats example books once', { timeout: 120_000 }, a
   const [last] = await once(request(`${origin}/seats/8B`, { method: 'DELETE' }).end(), 'response');
   expect(await json(last)).toEqual({ wasBooked: true });
   expect(last).toMatchObject({ statusCode: 200, headers: { connection: 'close' } });
-  expect(await stopped).toEqual([0, null]);
+  expect(await stopped).toEqual([null, 'SIGTERM']);
 });
 
 test.skipIf(!HAS_SQLITE)(

@@ -86,7 +86,7 @@ const SWITCHES = [
 ] as const;
 /** The options that have no meaning for a node with a disk. */
 const INSTANCE_OPTIONS = ['checkpoint', 'zone', 'voters', 'handOverMs', 'onYield'] as const;
-const OPTIONS = [
+export const JOIN_OPTIONS = [
   ...['name', 'peers', 'secret', 'tls', 'store', 'checkpoint', 'role', 'zone', 'drainMs', 'logger'],
   'dataDir',
   ...SWITCHES,
@@ -97,7 +97,7 @@ const NAME = /^[^\p{C}]{1,255}$/u;
 export function checkJoinOptions(options: AnyJoinOptions): void {
   if (typeof options !== 'object' || options === null)
     throw invalid("joinCluster() needs the name of the service: joinCluster({ name: 'orders' }).");
-  checkNames(options, OPTIONS);
+  checkNames(options, JOIN_OPTIONS);
   const { name, checkpoint = {} } = options;
   if (typeof name !== 'string' || !NAME.test(name))
     throw wrongValue('name', name, "the name of the service, such as 'orders'");

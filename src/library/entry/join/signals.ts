@@ -16,7 +16,7 @@ type Signal = (typeof SIGNALS)[number];
 const DUPLICATE_MS = 1000;
 const REMIND_MS = 10_000;
 /** Once the jobs have drained, a request that never ends may delay the handover and the last checkpoint this long. */
-const REQUESTS_MS_MAX = 10_000;
+export const REQUESTS_MS_MAX = 10_000;
 const EXIT_MS = 100;
 
 /** Installs or removes the handlers. Call it after each change of the joined nodes. */

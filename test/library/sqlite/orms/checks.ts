@@ -25,7 +25,7 @@ export const CHECKS: readonly Check[] = [
     title: 'Knex refuses a statement whose state its pool would forget, and no other',
     code: `
       import knex from 'knex';
-      import { runMigrations } from './cluster.js';
+      import { runMigrations } from 'kontiki/app';
       for (const sql of ${STATEFUL}) await assert.rejects(db.raw(sql), /Use transaction\\(\\)/);
       await assert.rejects(db.select(db.raw('last_insert_rowid()')), { code: 'INVALID_OPTION' });
       await database(node).exec("${FAMILY}");
@@ -36,7 +36,7 @@ export const CHECKS: readonly Check[] = [
       };
       const single = knex({ ...db.client.config, pool: { min: 1, max: 1 } });
       await reload(sql => single.raw(sql));
-      await runMigrations(() => reload(sql => db.raw(sql)));
+      await runMigrations(node, () => reload(sql => db.raw(sql)));
       const connection = await db.client.acquireConnection();
       await reload(sql => db.raw(sql).connection(connection));
       await db.client.releaseConnection(connection);
@@ -66,12 +66,12 @@ export const CHECKS: readonly Check[] = [
     code: `
       import { sqlite3Driver } from 'kontiki/sqlite';
       import { DataTypes, Sequelize } from 'sequelize';
-      import { runMigrations } from './cluster.js';
+      import { runMigrations } from 'kontiki/app';
       assert.equal((await column('SELECT name FROM SequelizeMeta')).length, 5);
       for (let start = 0; start < 2; start++) {
         const own = new Sequelize('blog', 'user', 'secret', { ...db.options, dialectModule: sqlite3Driver(node) });
         own.define('user', { email: DataTypes.TEXT }, { timestamps: false });
-        await runMigrations(() => own.sync({ alter: true }));
+        await runMigrations(node, () => own.sync({ alter: true }));
       }
       assert.deepEqual(await column("SELECT type FROM pragma_table_info('users')"), ['INTEGER', 'TEXT']);
       assert.deepEqual(await column('SELECT title FROM posts'), ['a']);`,
@@ -80,14 +80,14 @@ export const CHECKS: readonly Check[] = [
     orm: 'TypeORM',
     title: 'TypeORM refuses a statement whose state would be forgotten, and no other',
     code: `
-      import { runMigrations } from './cluster.js';
-      await runMigrations(() => db.synchronize());
+      import { runMigrations } from 'kontiki/app';
+      await runMigrations(node, () => db.synchronize());
       await database(node).exec("${FAMILY}");
       for (const sql of ${STATEFUL}.filter(sql => !sql.startsWith('PRAGMA')))
         for (const on of [db, db.manager]) await assert.rejects(on.query(sql), /Use transaction\\(\\), or run them all on one/);
       await assert.rejects(db.manager.insert('posts', { title: () => 'last_insert_rowid()' }), { code: 'INVALID_OPTION' });
       const RELOAD = ['PRAGMA foreign_keys = OFF', 'DELETE FROM users', 'INSERT INTO users (id) VALUES (1)', 'PRAGMA foreign_keys = ON'];
-      await runMigrations(async () => {
+      await runMigrations(node, async () => {
         for (const sql of RELOAD) await db.query(sql);
       });
       const runner = db.createQueryRunner();
@@ -103,9 +103,9 @@ export const CHECKS: readonly Check[] = [
     code: `
       import { typeormDataSource } from 'kontiki/sqlite';
       import { DataSource } from 'typeorm';
-      import { runMigrations } from './cluster.js';
+      import { runMigrations } from 'kontiki/app';
       const [OFF, ON] = ['PRAGMA foreign_keys = OFF', 'PRAGMA foreign_keys = ON'];
-      await runMigrations(() => db.synchronize());
+      await runMigrations(node, () => db.synchronize());
       const cascades = async remove => {
         await database(node).exec("DELETE FROM posts; DELETE FROM users; ${FAMILY}");
         await remove('DELETE FROM users');
@@ -130,7 +130,7 @@ export const CHECKS: readonly Check[] = [
       assert.equal(await cascades(sql => Promise.all([ON, OFF, sql, ON].map(one => db.query(one)))), false);
       await db.query(OFF);
       await db.synchronize();
-      await runMigrations(() => db.query(OFF));
+      await runMigrations(node, () => db.query(OFF));
       await expectAll(true);
       assert.equal(await cascades(sql => database(node).transaction(async tx => {
         const inner = await typeormDataSource(tx, DataSource, {}).initialize();

@@ -135,11 +135,12 @@ describe.runIf(HAS_SQLITE)('the guide to ORMs', { timeout: 300_000 }, () => {
     project.write(
       'main.js',
       `import { createClient } from '@libsql/client';
-      import { node, runMigrations } from './cluster.js';
+      import { runMigrations } from 'kontiki/app';
+      import { node } from './cluster.js';
       import { config } from './libsql-config.js';
       const client = createClient(config);
-      await runMigrations(() => client.execute("CREATE TABLE posts AS SELECT 'Hello'"));
-      if ((await runMigrations(() => client)) !== client) throw new Error('no result');
+      await runMigrations(node, () => client.execute("CREATE TABLE posts AS SELECT 'Hello'"));
+      if ((await runMigrations(node, () => client)) !== client) throw new Error('no result');
       console.log((await client.execute('SELECT * FROM posts')).rows[0][0]);
       await node.close();`,
     );

@@ -94,5 +94,5 @@ async function stopUnderLoad(node: RunningProgram, port: number): Promise<void> 
   socket.write('\r\n');
   expect(`${await once(socket, 'data')}`).toMatch(/200 OK.*connection: close/is);
   await killed;
-  await node.ended();
+  expect(node.signal).toBe('SIGTERM');
 }

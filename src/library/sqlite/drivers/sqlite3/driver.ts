@@ -20,6 +20,8 @@ type Callback = (error: Error | null, result?: unknown) => void;
 /** One connection. A call without a callback emits its error as `error`. */
 interface Sqlite3Database extends EventEmitter {
   readonly filename: string;
+  /** @internal Also true while a BEGIN waits. */
+  readonly isInTransaction: boolean;
   /** The callback's `this` has `lastID` and `changes`. */
   run(sql: string, ...parametersAndCallback: unknown[]): this;
   get(sql: string, ...parametersAndCallback: unknown[]): this;
@@ -108,6 +110,10 @@ class Database extends EventEmitter implements Sqlite3Database {
       (typeof mode === 'function' ? mode : callback)?.call(this, null);
       this.emit('open');
     });
+  }
+
+  get isInTransaction(): boolean {
+    return this.#connection.session.isInTransaction;
   }
 
   run(sql: string, ...rest: unknown[]): this {

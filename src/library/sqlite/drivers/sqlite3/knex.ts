@@ -17,6 +17,9 @@ interface Transactor {
   isCompleted(): boolean;
 }
 
+/** The callback of a transaction. */
+export type Container = (trx: Transactor) => unknown;
+
 interface Runner {
   query(statement: { readonly sql: string }): Promise<unknown>;
 }
@@ -32,7 +35,7 @@ interface KnexClient {
   /** Undefined for the client of a transaction. */
   readonly pool?: { readonly max?: number };
   readonly transacting?: boolean;
-  transaction(container: (trx: Transactor) => unknown, ...rest: unknown[]): unknown;
+  transaction(container: Container, ...rest: unknown[]): unknown;
   runner(builder: Builder): Runner;
 }
 
@@ -60,11 +63,8 @@ export function knexClient<Class extends abstract new (...given: never[]) => obj
       return driver;
     }
 
-    override transaction(container: (trx: Transactor) => unknown, ...rest: unknown[]) {
-      // After a failed BEGIN, Knex would still hand out the transaction, and lose the error.
-      const run = (trx: Transactor) =>
-        trx.isCompleted() ? trx.executionPromise : container(withCheckedCommit(trx));
-      return super.transaction(run, ...rest);
+    override transaction(container: Container, ...rest: unknown[]) {
+      return super.transaction(checkedContainer(container), ...rest);
     }
 
     override runner(builder: Builder) {
@@ -74,6 +74,11 @@ export function knexClient<Class extends abstract new (...given: never[]) => obj
       return keepsConnection ? runner : refusingState(runner, client);
     }
   } as unknown as Class;
+}
+
+/** After a failed BEGIN, Knex would still hand out the transaction, and lose the error. */
+export function checkedContainer(container: Container): Container {
+  return trx => (trx.isCompleted() ? trx.executionPromise : container(withCheckedCommit(trx)));
 }
 
 function withCheckedCommit(trx: Transactor): Transactor {

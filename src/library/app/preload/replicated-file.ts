@@ -1,0 +1,156 @@
+// The node behind an unedited application's file: its join at the first connection, and its end.
+
+import { KontikiError, messageOf } from '../../../core/base/errors.ts';
+import { type Log, logTo } from '../../../core/base/log.ts';
+import { DRAIN_MS } from '../../entry/join/hosting.ts';
+import { join } from '../../entry/join/join-cluster.ts';
+import type { AnyJoinOptions } from '../../entry/join/options.ts';
+import { type Sqlite3Driver, sqlite3Driver } from '../../sqlite/drivers/sqlite3/driver.ts';
+import { type ServeSettings, Service, type SqliteNode } from '../serve/service.ts';
+import { DatabaseFile } from './database-file.ts';
+import { Start } from './start.ts';
+
+/** A node that has data, or whose peers have, usually joins within this time. */
+const JOIN_MS = 2000;
+
+export interface FileSettings {
+  readonly file: string;
+  readonly release: string;
+  readonly holdMs: number;
+  readonly imports: boolean;
+  readonly serve: ServeSettings;
+  readonly join: AnyJoinOptions;
+}
+
+// biome-ignore lint/suspicious/noConsole: unlike a direct write, it survives a closed pipe.
+const print = (text: string): void => console.error(`kontiki: ${text}`);
+
+export class ReplicatedFile {
+  readonly file: DatabaseFile;
+  readonly #settings: FileSettings;
+  readonly #log: Log;
+  readonly #service: Service;
+  #joining: Promise<SqliteNode> | null = null;
+  #node: SqliteNode | null = null;
+  #driver: Sqlite3Driver | null = null;
+  #start: Start | null = null;
+  #connections = 0;
+  #hasOtherFile = false;
+  #isStopping = false;
+
+  constructor(settings: FileSettings) {
+    this.#settings = settings;
+    this.#log = logTo(settings.join.logger ?? { info: print, warn: print, error: print });
+    this.file = new DatabaseFile(settings.file, path => {
+      this.#hasOtherFile = true;
+      this.#log(
+        'warn',
+        `the application opens ${path}, which is not replicated. Only ${this.file.path} is, the \`file\` of replicateSqliteFile().`,
+      );
+    });
+    this.#service = new Service(settings.serve, {
+      listening: () => this.#start?.listening(),
+      isReady: () => this.#isReady(),
+      stopping: drainMs => this.#stop(drainMs),
+    });
+  }
+
+  /** The first use joins the cluster. Until then the application loads its modules, which would freeze a node. */
+  get start(): Start {
+    const { release, holdMs } = this.#settings;
+    const log = this.#log;
+    this.#start ??= new Start({ release, holdMs, log, node: this.#joined(), fail: this.#fail });
+    return this.#start;
+  }
+
+  /** For a caller that the start has admitted. */
+  get driver(): Sqlite3Driver {
+    this.#driver ??= sqlite3Driver(this.#node!, { extendHold: true });
+    return this.#driver;
+  }
+
+  opened(): void {
+    void this.start;
+    this.#connections += 1;
+  }
+
+  closed(): void {
+    this.#connections -= 1;
+  }
+
+  /** After a signal, an application closes its database and then exits. So the node closes within that call. */
+  async closeIfUnused(): Promise<void> {
+    if (this.#isStopping && this.#connections === 0) await this.#node?.close().catch(() => {});
+  }
+
+  /** A server that connects in its first request gets none before it is ready, so the probe joins in its place. */
+  #isReady(): boolean {
+    if (this.#start !== null) return !this.#start.blocksRequests;
+    // The option `file` may be wrong.
+    if (this.#hasOtherFile) return false;
+    void this.#joined();
+    return true;
+  }
+
+  /** An application's own signal handler knows nothing of the node, which would keep the process alive. */
+  #stop(drainMs: number = DRAIN_MS): void {
+    this.#isStopping = true;
+    const end = async (): Promise<void> => {
+      await this.#node?.close().catch(() => {});
+      this.#log(
+        'info',
+        `the process exits, because ${drainMs} ms (drainMs) have passed since its signal.`,
+      );
+      process.exit();
+    };
+    setTimeout(end, drainMs).unref();
+  }
+
+  #joined(): Promise<SqliteNode> {
+    // A pool would hide the error, or retry forever.
+    this.#joining ??= this.#join().catch(error => this.#fail(this.#explain(error)));
+    return this.#joining;
+  }
+
+  async #join(): Promise<SqliteNode> {
+    const { imports, join: options } = this.#settings;
+    const refusesEmpty = !imports && this.file.hasData;
+    const joined = await join({ ...options, ...(refusesEmpty && { refuseEmptyCluster: true }) });
+    const node = (await joined.node) as SqliteNode;
+    this.#node = node;
+    await this.#service.attach(node);
+    if (joined.options.isolated === true) return node;
+    const explaining = refusesEmpty ? setTimeout(() => this.#explainRefusal(), JOIN_MS) : undefined;
+    node.ready
+      .then(() => imports && this.#askToEndImport())
+      .catch(() => {})
+      .finally(() => clearTimeout(explaining));
+    return node;
+  }
+
+  #explainRefusal(): void {
+    this.#log(
+      'warn',
+      `${this.file.path} exists, so this node starts no empty cluster, as with KONTIKI_REFUSE_EMPTY_CLUSTER=true. If the cluster is new, set importFrom to that file on all nodes, or move the file away to start without its data. If the cluster has had data, the file is outdated: bring back the disks or a backup.`,
+    );
+  }
+
+  #askToEndImport(): void {
+    this.#log(
+      'warn',
+      'the cluster has its data, so remove importFrom from all nodes now, and set KONTIKI_REFUSE_EMPTY_CLUSTER=true. Otherwise the loss of all disks would bring the old file back.',
+    );
+  }
+
+  #explain(error: unknown): string {
+    if (!(error instanceof KontikiError && error.code === 'STORAGE_LOCKED'))
+      return messageOf(error);
+    return `another process is running the node of ${this.#settings.join.dataDir}, and only one can. To run a command of the application, stop that process, run the command with the same variables, and start the process again. The other nodes keep serving meanwhile. A second process of the application needs a dataDir and an address of its own.`;
+  }
+
+  readonly #fail = (text: string): never => {
+    // The logger of the options may not write before the exit.
+    print(text);
+    process.exit(1);
+  };
+}

@@ -1,0 +1,58 @@
+import { expect, test } from 'vitest';
+import { StartActivity } from './start-activity.ts';
+
+const HOLD_MS = 5000;
+
+function begun() {
+  const time = { now: 0 };
+  const activity = new StartActivity(HOLD_MS, () => time.now);
+  const connection = { isInTransaction: false };
+  const reasonAt = (now: number) => {
+    time.now = now;
+    return activity.reasonToEnd();
+  };
+  const run = (sql: string, changes = 0) => activity.sent(connection, sql)(changes);
+  return { activity, connection, reasonAt, run };
+}
+
+test('a start that has awaited its statements ends when the application listens', () => {
+  const { activity, reasonAt, run } = begun();
+  run('CREATE TABLE a (n)');
+  expect(reasonAt(1)).toBe(null);
+  activity.listening(true);
+  expect(reasonAt(1)).toBe('listens');
+});
+
+test('a migration that was not awaited keeps the lock across its pauses', () => {
+  const { activity, reasonAt, run } = begun();
+  activity.listening(false);
+  expect(reasonAt(900)).toBe(null);
+  run('CREATE TABLE a (n)');
+  expect(reasonAt(1800)).toBe(null);
+  expect(reasonAt(1900)).toBe('listens');
+});
+
+test('a running statement is work, and an open transaction outlasts even the limit', () => {
+  const { activity, connection, reasonAt } = begun();
+  activity.sent(connection, 'BEGIN');
+  expect(reasonAt(2 * HOLD_MS)).toBe(null);
+  connection.isInTransaction = true;
+  expect(reasonAt(20 * HOLD_MS)).toBe(null);
+});
+
+test('a repeated statement is work only if it changes rows', () => {
+  const { reasonAt, run } = begun();
+  run('DELETE FROM jobs');
+  reasonAt(1000);
+  run('DELETE FROM jobs', 1);
+  expect(reasonAt(HOLD_MS)).toBe(null);
+  run('DELETE FROM jobs');
+  expect(reasonAt(HOLD_MS + 1000)).toBe('idle');
+});
+
+test('an application that keeps writing ends its start after ten times holdMs', () => {
+  const { reasonAt, run } = begun();
+  reasonAt(10 * HOLD_MS - 1);
+  run('INSERT INTO jobs VALUES (1)', 1);
+  expect(reasonAt(10 * HOLD_MS)).toBe('limit');
+});

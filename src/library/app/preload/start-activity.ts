@@ -1,0 +1,65 @@
+// Decides from an application's statements when its start is over.
+
+/** An application that begins to listen while it is still migrating has ended its start after this long without work. */
+const UNAWAITED_MS = 1000;
+/** A worker that writes all the time would never be idle, and the cluster would have no other writer. */
+const HOLDS_MAX = 10;
+const TEXTS_MAX = 10_000;
+
+export interface StartConnection {
+  readonly isInTransaction: boolean;
+}
+
+export class StartActivity {
+  readonly #holdMs: number;
+  readonly #now: () => number;
+  readonly #texts = new Set<string>();
+  readonly #connections = new Set<StartConnection>();
+  #running = 0;
+  #beganAt = 0;
+  #workedAt = 0;
+  /** Null until the application listens. */
+  #quietMs: number | null = null;
+
+  constructor(holdMs: number, now: () => number = () => performance.now()) {
+    this.#holdMs = holdMs;
+    this.#now = now;
+  }
+
+  /** Starts the times, which do not include a wait for the cluster or the lock. */
+  begin(): void {
+    this.#beganAt = this.#workedAt = this.#now();
+  }
+
+  /** @param isAdmitted The application's statements have been able to run. */
+  listening(isAdmitted: boolean): void {
+    const hasAwaited = isAdmitted && this.#running === 0 && !this.#hasTransaction;
+    this.#quietMs ??= hasAwaited ? 0 : Math.min(UNAWAITED_MS, this.#holdMs);
+  }
+
+  /** Returns the function to call when the statement has ended, with the number of rows that it has changed. */
+  sent(connection: StartConnection, sql: string): (changes: number) => void {
+    const isNew = !this.#texts.has(sql);
+    if (this.#texts.size < TEXTS_MAX) this.#texts.add(sql);
+    this.#connections.add(connection);
+    this.#running += 1;
+    return changes => {
+      this.#running -= 1;
+      // A worker that polls repeats statements without an effect.
+      if (isNew || changes > 0) this.#workedAt = this.#now();
+    };
+  }
+
+  /** Null while the start goes on. The end of the start would roll an open transaction back. */
+  reasonToEnd(): 'listens' | 'idle' | 'limit' | null {
+    if (this.#hasTransaction) return null;
+    const now = this.#now();
+    const isQuiet = this.#running === 0 && now - this.#workedAt >= (this.#quietMs ?? this.#holdMs);
+    if (isQuiet) return this.#quietMs === null ? 'idle' : 'listens';
+    return now - this.#beganAt >= HOLDS_MAX * this.#holdMs ? 'limit' : null;
+  }
+
+  get #hasTransaction(): boolean {
+    return [...this.#connections].some(({ isInTransaction }) => isInTransaction);
+  }
+}

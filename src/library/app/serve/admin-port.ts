@@ -1,0 +1,38 @@
+// The port on loopback through which the operator's commands and scripts reach a node.
+
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import { invalid } from '../../../core/base/check-options.ts';
+import { messageOf } from '../../../core/base/errors.ts';
+import { createConsole, type HttpRequest } from '../../frameworks/console.ts';
+import type { KontikiNode } from '../../node/runtime/node.ts';
+import { libsqlHandler } from '../../sqlite/drivers/libsql/handler.ts';
+import type { SqliteDatabase } from '../../sqlite/machine/sqlite-database.ts';
+import { ignoreServer } from './web-servers.ts';
+
+const HOST = '127.0.0.1';
+const LIBSQL_PATH = /^\/v[23]/;
+
+/** Serves the console, and with a token libSQL's protocol, until the node closes. */
+export async function openAdminPort(
+  node: KontikiNode<SqliteDatabase>,
+  port: number,
+  token: string | undefined,
+): Promise<void> {
+  // A web page can reach loopback through a DNS name of its own, which then stands in this header.
+  const authorize = ({ headers }: HttpRequest): boolean => headers['host'] === `${HOST}:${port}`;
+  const admin = createConsole(node, { authorize, admin: true });
+  const sql = token === undefined ? null : libsqlHandler(node, { token });
+  const server = createServer((request, response) => {
+    if (sql !== null && LIBSQL_PATH.test(request.url!)) sql(request, response);
+    else void admin(request, response);
+  });
+  ignoreServer(server);
+  await once(server.listen(port, HOST), 'listening').catch(error => {
+    throw invalid(
+      `the admin port can't be opened: ${messageOf(error)}. Give each process of this machine its own adminPort.`,
+    );
+  });
+  const close = (): void => server.close().closeAllConnections();
+  node.closed.then(close, close);
+}

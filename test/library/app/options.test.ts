@@ -1,0 +1,58 @@
+// The calls of kontiki/app that need no process of their own.
+
+import { describe, expect, test, vi } from 'vitest';
+import { invalid } from '../../../src/core/base/check-options.ts';
+import { KontikiError } from '../../../src/core/base/errors.ts';
+import {
+  clusterErrors,
+  replicateSqliteFile,
+  serveRequests,
+} from '../../../src/library/app/index.ts';
+import { hasSqlite } from '../../support/requirements.ts';
+
+describe.runIf(hasSqlite())('replicateSqliteFile()', () => {
+  test.each([
+    ['release', undefined],
+    ['dataDir', undefined],
+    ['file', ':memory:'],
+    ['holdMs', 0],
+    ['adminPort', 'x'],
+    ['machine', {}],
+  ])('refuses the %s %j at once', (name, value) => {
+    const options = { name: 'blog', file: 'app.db', release: 'r1', dataDir: 'data', [name]: value };
+    expect(() => replicateSqliteFile(options)).toThrow(name);
+  });
+});
+
+test('serveRequests() refuses a node that was not awaited', async () => {
+  await expect(serveRequests(Promise.resolve() as never)).rejects.toThrow('await joinCluster()');
+});
+
+describe('clusterErrors', () => {
+  const lost = new KontikiError('TIMEOUT', 'unknown', 'no answer.');
+
+  function answerTo(error: unknown): string {
+    const response = { headersSent: false, writeHead: vi.fn(), end: vi.fn() };
+    const next = vi.fn();
+    clusterErrors(error, {}, response, next);
+    if (next.mock.calls.length > 0) return 'passed on';
+    return `${response.writeHead.mock.calls[0]![0]} ${response.end.mock.calls[0]![0]}`;
+  }
+
+  test.each([
+    ['Knex', lost],
+    ['Drizzle', { cause: lost }],
+    ['Sequelize', { parent: lost }],
+    ['Prisma', { meta: { outcome: 'unknown' } }],
+  ])('finds the outcome in an error of %s', (_, error) => {
+    expect(answerTo(error)).toBe('503 {"outcome":"unknown"}');
+  });
+
+  test("answers Prisma's own timeout without an outcome", () => {
+    expect(answerTo({ code: 'P2028' })).toBe('503 {}');
+  });
+
+  test.each([new Error('a bug'), invalid('a wrong option.'), null])('passes %s on', error => {
+    expect(answerTo(error)).toBe('passed on');
+  });
+});

@@ -1,0 +1,169 @@
+// Small applications that know nothing of Kontiki.
+
+/** Resolves at the next line of the standard input, with which a test lets a program go on. */
+const INPUT = `const input = () => new Promise(go => process.stdin.once('data', () => go(process.stdin.pause())).resume());`;
+
+/** It migrates as ORMs do: it looks first, and then changes the schema. Its pool has one connection. */
+export const KNEX_BLOG = `
+  import express from 'express';
+  import knex from 'knex';
+  ${INPUT}
+  const { CLIENT = 'sqlite3', PORT, PAUSE, COLUMN, HANDLER } = process.env;
+  const afterCreate = (connection, done) => {
+    if (CLIENT === 'sqlite3') return connection.run('PRAGMA foreign_keys = ON', done);
+    connection.pragma('journal_mode = WAL');
+    done();
+  };
+  const db = knex({
+    client: CLIENT,
+    connection: { filename: './app.db' },
+    useNullAsDefault: true,
+    pool: { afterCreate },
+  });
+  const { pool } = db.client;
+  setImmediate(() => console.log('queries in the pool:', pool.numPendingAcquires() + pool.numUsed()));
+  const [hasTable] = await Promise.all([db.schema.hasTable('posts'), db.raw('SELECT 1')]);
+  if (PAUSE && !hasTable) {
+    console.log('migrates');
+    await input();
+  }
+  if (!hasTable) await db.schema.createTable('posts', table => (table.increments(), table.text('title').unique()));
+  if (COLUMN) await db.schema.alterTable('posts', table => table.text(COLUMN));
+
+  const app = express();
+  const titles = from => from('posts').orderBy('id').pluck('title');
+  app.get('/posts', async (_, response) => response.json(await db.transaction(titles)));
+  app.post('/posts/:title', async ({ params }, response) => response.json(await db('posts').insert({ ...params })));
+  app.all('/slow/:title', async ({ params }, response) => {
+    await db.transaction(async tx => {
+      await titles(tx);
+      console.log('has read');
+      await input();
+      await tx('posts').insert({ ...params });
+    });
+    response.json('written');
+  });
+  app.use((error, request, response, next) => response.status(500).json(error.code));
+  const server = app.listen(PORT, '127.0.0.1');
+  if (HANDLER)
+    process.once('SIGTERM', async () => {
+      server.closeAllConnections();
+      await new Promise((done, failed) => server.close(error => (error ? failed(error) : done())));
+      if (HANDLER === 'returns') return;
+      await db('posts').insert({ title: 'farewell' });
+      await db.destroy();
+      process.exit(0);
+    });`;
+
+/** It listens first, and has one connection for its migration and its requests. The migration is rolled back. */
+export const LISTENS_FIRST = `
+  import { once } from 'node:events';
+  import { createServer } from 'node:http';
+  import sqlite3 from 'sqlite3';
+  ${INPUT}
+  let db;
+  const all = sql => new Promise((done, failed) => {
+    db ??= new sqlite3.Database('app.db');
+    db.all(sql, (error, rows) => (error ? failed(error) : done(rows)));
+  });
+  const server = createServer((request, response) => {
+    let sql = '';
+    request.on('data', text => (sql += text));
+    request.on('end', () => {
+      all(sql).catch(error => error.message).then(result => response.end(JSON.stringify(result)));
+      console.log('has sent');
+    });
+    console.log('has a request');
+  });
+  await once(server.listen(process.env.PORT, '127.0.0.1'), 'listening');
+  console.log('listens');
+  if (process.env.MIGRATES) {
+    await all('CREATE TABLE posts (title TEXT)');
+    await all('BEGIN');
+    console.log('migrates');
+    await input();
+    await all('ROLLBACK');
+  }`;
+
+export const POLLING_WORKER = `
+  import sqlite3 from 'sqlite3';
+  const db = new sqlite3.Database('app.db');
+  const poll = error => {
+    if (error) throw error;
+    db.run(process.env.SQL, () => setTimeout(poll, 10));
+  };
+  db.run('CREATE TABLE jobs (n)', poll);`;
+
+/** The usual first program with `sqlite3`, which awaits nothing. */
+export const CALLBACKS = `
+  import { createRequire } from 'node:module';
+  const sqlite3 = createRequire(import.meta.url)('sqlite3').verbose();
+  const db = new sqlite3.cached.Database('file:app.db?cache=shared');
+  const seen = { isDatabase: db instanceof sqlite3.Database, ids: [], rows: [] };
+  db.serialize(() => {
+    db.run('PRAGMA journal_mode = WAL');
+    db.run('CREATE TABLE posts (title TEXT, author REFERENCES missing (id))');
+    const insert = db.prepare('INSERT INTO posts VALUES (?, 7)');
+    for (const title of ['a', 'b']) insert.run(title, function () { seen.ids.push(this.lastID); });
+    insert.finalize();
+    db.each('SELECT title FROM posts', (_, row) => seen.rows.push(row.title), (_, count) => (seen.count = count));
+    db.prepare('SELECT title FROM posts').get().get((_, row) => (seen.second = row.title));
+    db.get('PRAGMA foreign_keys', (_, row) => Object.assign(seen, row));
+  });
+  db.close(() => {
+    new sqlite3.Database('app.db', sqlite3.OPEN_READONLY).run('DELETE FROM posts', error => {
+      console.log(JSON.stringify({ ...seen, readOnly: error.code }));
+      process.exit();
+    });
+  });`;
+
+export const SEQUELIZE = `
+  import { DataTypes, Sequelize } from 'sequelize';
+  const db = new Sequelize({ dialect: 'sqlite', storage: 'app.db', logging: false });
+  const Post = db.define('post', { tags: DataTypes.JSON });
+  await db.sync();
+  await db.transaction(transaction => Post.create({ tags: ['a'] }, { transaction }));
+  console.log(JSON.stringify((await Post.findOne()).tags));
+  process.exit();`;
+
+/** Prints the outcome of each way to open a file. The native part of `sqlite3` is not installed. */
+export const OPENS_FILES = `
+  import { symlinkSync } from 'node:fs';
+  import { DatabaseSync } from 'node:sqlite';
+  import Better from 'better-sqlite3';
+  import knex from 'knex';
+  import Libsql from 'libsql';
+  import sqlite3 from 'sqlite3';
+  import { DataSource } from 'typeorm';
+  symlinkSync('app.db', 'link.db');
+  const withKnex = (filename, pool) => knex({ client: 'better-sqlite3', connection: { filename }, pool, useNullAsDefault: true });
+  const ways = {
+    better: () => new Better('app.db'),
+    link: () => Better('link.db', { readonly: true }),
+    builtin: () => new DatabaseSync(new URL('app.db', import.meta.url)),
+    libsql: () => new Libsql('file:app.db'),
+    typeorm: () => new DataSource({ type: 'sqlite', database: 'app.db' }).initialize(),
+    hook: () => withKnex('app.db', { afterCreate: connection => connection.function('f', () => 1) }).raw('SELECT 1'),
+    otherBetter: () => new Better('other.db').exec('CREATE TABLE t (n)'),
+    otherKnex: () => withKnex('other.db')('t').insert({ n: 1 }),
+    otherBuiltin: () => new DatabaseSync('other.db').exec('DELETE FROM t'),
+    otherSqlite3: () => new sqlite3.Database('other.db'),
+  };
+  const outcomes = {};
+  for (const [name, open] of Object.entries(ways))
+    outcomes[name] = await (async () => open())().then(() => 'opens', error => error.message);
+  console.log(JSON.stringify(outcomes));
+  process.exit();`;
+
+/** Its commit fails. It then gives up as programs do that leave the exit to an empty event loop. */
+export const FAILING_START = `
+  import knex from 'knex';
+  const db = knex({ client: 'better-sqlite3', connection: { filename: 'app.db' }, useNullAsDefault: true });
+  await db.raw('CREATE TABLE IF NOT EXISTS t (id INTEGER PRIMARY KEY, parent REFERENCES t DEFERRABLE INITIALLY DEFERRED)');
+  const trx = await db.transaction();
+  await trx('t').insert({ parent: 7 });
+  await trx.commit().catch(error => {
+    console.log(error.code);
+    process.exitCode = 2;
+  });
+  await db.destroy();`;

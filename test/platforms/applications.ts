@@ -1,0 +1,68 @@
+// Strapi, Directus and Payload on three nodes, by the manual. Arguments choose parts:
+//   npx tsx test/platforms/applications.ts strapi directus payload list
+// It installs them from the registry, and runs them in a network namespace with only loopback, which needs root.
+// KONTIKI_APPLICATIONS names a folder that keeps the installations for the next run. After a failure the logs stay.
+
+import { spawnSync } from 'node:child_process';
+import { dirname, join, resolve } from 'node:path';
+import { removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
+import { DIRECTUS } from './applications/directus.ts';
+import { surviveFaults } from './applications/faults.ts';
+import { compareLists } from './applications/list.ts';
+import { PAYLOAD } from './applications/payload.ts';
+import { install, type Product } from './applications/product.ts';
+import { STRAPI } from './applications/strapi.ts';
+
+type Part = readonly [Product, (product: Product, folder: string) => Promise<unknown>];
+
+const PARTS: Record<string, Part> = {
+  strapi: [STRAPI, surviveFaults],
+  directus: [DIRECTUS, surviveFaults],
+  payload: [PAYLOAD, surviveFaults],
+  list: [STRAPI, compareLists],
+};
+const INSIDE = '--inside';
+const NAMESPACES = ['--net', '--pid', '--fork', '--mount-proc', '--kill-child'];
+
+const given = process.argv.slice(2);
+if (given[0] === INSIDE) {
+  // Process 1 ignores a signal for which it has no listener.
+  for (const signal of ['SIGTERM', 'SIGINT']) process.once(signal, () => process.exit(1));
+  const [product, run] = PARTS[given[1]!]!;
+  console.log(given[1], await run(product, given[2]!));
+  process.exit();
+}
+
+const chosen = given.length > 0 ? given : Object.keys(PARTS);
+if (!chosen.every(name => Object.hasOwn(PARTS, name)))
+  throw new Error(`the parts are ${Object.keys(PARTS).join(', ')}`);
+const kept = process.env['KONTIKI_APPLICATIONS'];
+const top = kept ? resolve(kept) : temporaryDirectory();
+for (const name of chosen) {
+  const [product] = PARTS[name]!;
+  const folder = join(top, product.name);
+  try {
+    install(product, folder);
+    runIsolated(name, folder);
+  } catch (error) {
+    console.error(`${name} FAILED; the logs are in ${folder}`, error);
+    process.exitCode = 1;
+  }
+}
+if (!kept && process.exitCode === undefined) removeDirectory(top);
+
+/** The part is process 1 of its namespace, so its end is that of all nodes. The environment has no proxy. */
+function runIsolated(name: string, folder: string): void {
+  const self = [process.execPath, '--import', 'tsx', import.meta.filename, INSIDE, name, folder];
+  const script = ['sh', '-c', 'ip link set lo up && exec "$@"', 'sh', ...self];
+  const env = {
+    PATH: `${dirname(process.execPath)}:${process.env['PATH']}`,
+    HOME: folder,
+    NODE_COMPILE_CACHE: join(folder, 'compile-cache'),
+  };
+  const { status, error } = spawnSync('unshare', [...NAMESPACES, ...script], {
+    env,
+    stdio: 'inherit',
+  });
+  if (status !== 0) throw error ?? new Error(`the part has ended with ${status}`);
+}

@@ -1,0 +1,54 @@
+// Directus 12 with one collection. It runs without its admin pages, whose package the registry lacks in this version.
+
+import { call, commandOfRow, filesOf, PRELOAD_PAGE, type Product, writeFiles } from './product.ts';
+
+const TOKEN = 'only-for-this-trial';
+
+export const DIRECTUS: Product = {
+  name: 'directus',
+  manifest: {
+    name: 'directus-trial',
+    dependencies: { directus: '12.4.1', '@directus/app': 'file:stubs/app' },
+    overrides: { '@directus/app': '$@directus/app' },
+  },
+  stubs: {
+    'stubs/app/package.json': '{ "name": "@directus/app", "version": "18.0.1" }',
+    'stubs/app/index.js': '',
+    // Its install script downloads a binary. Only the scripts of flows and sandboxed extensions use it.
+    'node_modules/isolated-vm/isolated-vm.js': 'module.exports = {};',
+    // The check for updates has no switch.
+    'node_modules/@directus/update-check/dist/index.js': 'export async function updateCheck() {}',
+  },
+  variables: {
+    NODE_ENV: 'production',
+    TELEMETRY: 'false',
+    SERVE_APP: 'false',
+    LOG_LEVEL: 'warn',
+    // It answers 503 when the event loop is busy, as it is with three starts on two cores.
+    PRESSURE_LIMITER_ENABLED: 'false',
+    DB_CLIENT: 'sqlite3',
+    DB_FILENAME: 'data.db',
+    SECRET: TOKEN.repeat(2),
+    ADMIN_EMAIL: 'admin@example.com',
+    ADMIN_PASSWORD: TOKEN,
+    ADMIN_TOKEN: TOKEN,
+  },
+  create: project =>
+    writeFiles(project, { 'uploads/.keep': '', 'extensions/.keep': '', ...filesOf(PRELOAD_PAGE) }),
+  command: () => commandOfRow('Directus'),
+  async prepare(urls) {
+    const id = { is_primary_key: true, has_auto_increment: true };
+    const fields = [
+      { field: 'id', type: 'integer', schema: id },
+      { field: 'title', type: 'string', schema: {} },
+    ];
+    await call(`${urls[0]}/collections`, { collection: 'articles', schema: {}, fields }, TOKEN);
+    for (const url of urls) await call(`${url}/utils/cache/clear?system`, {}, TOKEN);
+  },
+  add: (url, title) => call(`${url}/items/articles`, { title }, TOKEN),
+  async titles(url, page) {
+    const path = `/items/articles?sort=id&limit=100&page=${page}`;
+    const { data } = await call<{ data: { title: string }[] }>(url + path, undefined, TOKEN);
+    return data.map(({ title }) => title);
+  },
+};

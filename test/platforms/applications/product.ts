@@ -1,0 +1,90 @@
+// A third party's application: its installation, and a project that is pasted together from a page of the manual.
+
+import { execFileSync } from 'node:child_process';
+import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { root } from '../../../scripts/lib.mjs';
+import { samplesOf, textOf } from '../../compat/docs/pages.ts';
+
+export const PRELOAD_PAGE = 'docs/guide/existing-app.md';
+
+export interface Product {
+  readonly name: string;
+  readonly manifest: object;
+  /** Files by their path in the installation, which replace what can't be installed or would call the internet. */
+  readonly stubs?: Record<string, string>;
+  readonly variables: Record<string, string>;
+  /** Writes the project. */
+  create(project: string): void;
+  /** The line of the manual that starts node 1. */
+  command(): string;
+  /** Runs once the three nodes are ready. */
+  prepare?(urls: readonly string[]): Promise<void>;
+  add(url: string, title: string): Promise<unknown>;
+  /** The titles of one page of 100, from 1 on. */
+  titles(url: string, page: number): Promise<string[]>;
+}
+
+export function writeFiles(folder: string, files: Record<string, string>): void {
+  for (const [name, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(folder, name)), { recursive: true });
+    writeFileSync(join(folder, name), text);
+  }
+}
+
+/** The blocks of a page whose first line names their file. */
+export function filesOf(page: string): Record<string, string> {
+  const named = samplesOf(page, 'js', 'sh').flatMap(({ text }) => {
+    const name = /^(?:\/\/|#) (\S+)\n/.exec(text)?.[1];
+    return name === undefined ? [] : [[name, text] as const];
+  });
+  return Object.fromEntries(named);
+}
+
+export function commandOfRow(title: string): string {
+  return new RegExp(`^\\| ${title} \\|.*\`(sh start\\.sh 1 .*)\` \\|$`, 'm').exec(
+    textOf(PRELOAD_PAGE),
+  )![1]!;
+}
+
+/** No install script runs, because they download from other hosts than the registry. */
+export function install({ manifest, stubs = {} }: Product, folder: string): void {
+  const text = JSON.stringify({ version: '1.0.0', private: true, ...manifest });
+  const marker = join(folder, 'installed.json');
+  if (!existsSync(marker) || readFileSync(marker, 'utf8') !== text) {
+    writeFiles(folder, { 'package.json': text, ...stubs });
+    const flags = ['--ignore-scripts', '--no-audit', '--no-fund', '--loglevel=error'];
+    execFileSync('npm', ['install', '--prefer-offline', ...flags], {
+      cwd: folder,
+      stdio: 'inherit',
+    });
+    writeFileSync(marker, text);
+  }
+  writeFiles(folder, stubs);
+  const kontiki = join(folder, 'node_modules/kontiki');
+  rmSync(kontiki, { recursive: true, force: true });
+  for (const part of ['dist', 'package.json', 'node_modules/croner'])
+    cpSync(join(root, part), join(kontiki, part), { recursive: true, dereference: true });
+}
+
+/** Removes the data of an earlier run, and writes the project beside its packages. */
+export function createProject(product: Product, folder: string): void {
+  for (const name of ['nodes', 'backups', 'logs', 'data.db', 'migrations'])
+    rmSync(join(folder, name), { recursive: true, force: true });
+  product.create(folder);
+}
+
+/** Rejects unless the status is one of success. */
+export async function call<T>(url: string, body?: unknown, token?: string): Promise<T> {
+  const response = await fetch(url, {
+    headers: {
+      'content-type': 'application/json',
+      ...(token && { authorization: `Bearer ${token}` }),
+    },
+    ...(body !== undefined && { method: 'POST', body: JSON.stringify(body) }),
+    signal: AbortSignal.timeout(60_000),
+  });
+  const text = await response.text();
+  if (!response.ok) throw new Error(`${response.status} ${text.slice(0, 200)}`);
+  return (text === '' ? null : JSON.parse(text)) as T;
+}

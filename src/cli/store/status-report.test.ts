@@ -123,6 +123,17 @@ describe('the problems', () => {
     expect([health, ...problems.map(problemTitle)]).toEqual(['degraded', title]);
   });
 
+  test.each(['NO_LEADER', 'NO_QUORUM'])(
+    'a member with %s is called cut off while the others have a leader',
+    name => {
+      const problems = [{ ...said(name, ''), impact: 'unavailable' }];
+      const cluster = view(member(1, {}), member(2, { leader: 0n, problems }), member(3, {}));
+      expect(assess(cluster).problems).toMatchObject([
+        { name, subject: 'b', meaning: expect.stringContaining('cut off from the majority') },
+      ]);
+    },
+  );
+
   test('are printed with meaning, advice and command, and without control characters', () => {
     const cluster = view(member(1, {}), member(2, {}), { ...member(3, DOWN), name: 'c\x1b[2J' });
     const problems = assess(cluster, { flags: ' --endpoints a:1' }).problems;

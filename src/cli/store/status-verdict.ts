@@ -13,6 +13,13 @@ import type { ClusterView, MemberView } from './cluster-view.ts';
 import { problemsInErrors } from './status-errors.ts';
 
 const OUTAGES: readonly string[] = ['NO_QUORUM', 'NO_LEADER'];
+/** The catalogue describes those outages for the whole cluster, which is wrong if other members have a leader. */
+const CUT_OFF = {
+  meaning:
+    'This member is cut off from the majority, which has a leader and accepts writes. Calls to this member fail.',
+  advice:
+    'Use the other members, and check the network between them and this member. It catches up by itself once it reaches the leader.',
+};
 
 export function mergedVerdict(view: ClusterView, term: number, context: ProblemContext): Verdict {
   const { members } = view;
@@ -71,7 +78,8 @@ function problemOf(context: ProblemContext, reported: StatusProblem, hasLeader: 
   const problem = reportedProblem({ ...context, dataDir }, name, facts);
   // One member's outage only degrades a cluster that has a leader, and is no reason to recover it.
   const isLocal = hasLeader && subject !== '' && problem.impact === 'unavailable';
-  return isLocal ? { ...problem, impact: 'degraded', command: null } : problem;
+  const own: Problem = isLocal ? { ...problem, impact: 'degraded', command: null } : problem;
+  return hasLeader && OUTAGES.includes(own.name) ? { ...own, ...CUT_OFF } : own;
 }
 
 function outageOf(context: ProblemContext, members: readonly MemberView[]): Problem {
@@ -89,7 +97,9 @@ function unreportedOf(context: ProblemContext, member: MemberView, hasLeader: bo
   const isCutOff =
     hasLeader && status.leader === 0n && !status.problems.some(one => OUTAGES.includes(one.name));
   return [
-    ...(isCutOff ? [makeProblem(context, 'NO_LEADER', { subject, impact: 'degraded' })] : []),
+    ...(isCutOff
+      ? [{ ...makeProblem(context, 'NO_LEADER', { subject, impact: 'degraded' }), ...CUT_OFF }]
+      : []),
     ...problemsInErrors(status).map(one => reportedProblem(context, one.name, { ...one, subject })),
   ];
 }

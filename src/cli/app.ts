@@ -96,7 +96,7 @@ const demoCommand = buildCommand<DemoFlags, [], CliContext>({
   docs: {
     brief: 'Run a cluster in this process, to try things and break them',
     fullDescription:
-      'Starts a cluster on the loopback address: real servers, real files in a temporary folder that is\nremoved at exit. On a terminal, keys kill, restart and partition nodes.',
+      'Starts a cluster on the loopback address: real servers, real files in a temporary folder that is\nremoved at exit. On a terminal, keys kill, freeze, restart and partition nodes, and show their logs.',
   },
 });
 

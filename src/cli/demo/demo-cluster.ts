@@ -1,26 +1,30 @@
 // The nodes of a demo: real servers with real files and sockets, all in this process, each of which
-// can be killed, started again and cut off.
+// can be killed, started again, frozen and cut off.
 
 import { rmSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { NO_NODE } from '../../core/raft/types.ts';
 import type { NodeDriver } from '../../core/replica/replica.ts';
 import { CONFIG_DEFAULTS, type ServerConfig } from '../../etcd/server/config/config.ts';
 import type { Logger } from '../../etcd/server/config/logger.ts';
 import type { ServerHost } from '../../etcd/server/host.ts';
 import { EtcdServer } from '../../etcd/server/server.ts';
+import { Freezer } from './demo-freezer.ts';
+import type { ServerLog } from './demo-logs.ts';
 import { DemoNetwork } from './demo-network.ts';
 import type { NodePorts } from './demo-ports.ts';
 
 /** Short election timeouts are safe here: all nodes share one event loop and there is no network latency. */
-const TIMING = { heartbeatIntervalMs: 50, electionTimeoutMs: 300 };
+export const TIMING = { heartbeatIntervalMs: 50, electionTimeoutMs: 300 };
 const HOST = '127.0.0.1';
 
 export class DemoNode {
   readonly name: string;
   readonly clientUrl: string;
   readonly peerAddress: string;
+  readonly freezer = new Freezer();
   readonly #config: ServerConfig;
   readonly #logger: Logger;
   readonly #host: ServerHost;
@@ -30,7 +34,7 @@ export class DemoNode {
     this.name = name;
     this.#config = config;
     this.#logger = logger;
-    this.#host = host;
+    this.#host = this.freezer.wrap(host);
     this.clientUrl = config.listenClientUrls[0]!;
     this.peerAddress = config.listenPeerUrls[0]!.replace('http://', '');
   }
@@ -50,6 +54,15 @@ export class DemoNode {
 
   get term(): number {
     return this.driver?.report().raft.currentTerm ?? 0;
+  }
+
+  /** Null while the server is down. */
+  get log(): ServerLog | null {
+    const { name, driver } = this;
+    if (driver === null) return null;
+    const { commitIndex, last } = driver.report().raft;
+    const entryAt = (index: number) => driver.entryAt(index);
+    return { name, isLeader: driver.isLeader, commitIndex, lastIndex: last.index, entryAt };
   }
 
   /** Starts the server. `failed` is called if it later stops with an error. */
@@ -112,9 +125,11 @@ export class DemoCluster {
     throw rejected.reason;
   }
 
-  /** The leader with the highest term. A partitioned leader may not have stepped down yet. */
+  /** The leader with the highest term that is not frozen. A partitioned leader may not have stepped down yet. */
   get leader(): DemoNode | null {
-    const leaders = this.nodes.filter(({ role }) => role === 'leader');
+    const leaders = this.nodes.filter(
+      ({ role, freezer }) => role === 'leader' && !freezer.isFrozen,
+    );
     return leaders.sort((a, b) => b.term - a.term)[0] ?? null;
   }
 
@@ -127,7 +142,19 @@ export class DemoCluster {
     return this.running.length - (Math.floor(this.nodes.length / 2) + 1);
   }
 
+  /** Stops the node's timers and messages until thaw(). */
+  freeze(node: DemoNode): void {
+    this.network.silent = node.driver!.id;
+    node.freezer.freeze();
+  }
+
+  thaw(): void {
+    this.network.silent = NO_NODE;
+    for (const { freezer } of this.nodes) freezer.thaw();
+  }
+
   async stop(): Promise<void> {
+    this.thaw();
     this.network.cutOff.clear();
     // Stop the nodes one at a time, so that a leader can transfer leadership to a running node.
     for (const node of this.nodes) await node.stop();

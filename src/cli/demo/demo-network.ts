@@ -1,6 +1,6 @@
 // The demo's partitions. They wrap the host that the demo gives its servers, so a server has no way to cause one.
 
-import type { NodeId } from '../../core/raft/types.ts';
+import { NO_NODE, type NodeId } from '../../core/raft/types.ts';
 import type { TransportKind } from '../../core/replica/kinds.ts';
 import type { ServerHost } from '../../etcd/server/host.ts';
 import { systemServerHost } from '../../etcd/server/system-host.ts';
@@ -8,6 +8,8 @@ import { systemServerHost } from '../../etcd/server/system-host.ts';
 export class DemoNetwork {
   /** These nodes exchange messages only with each other. The connections to the others stay open, but lose every message. */
   readonly cutOff = new Set<NodeId>();
+  /** The node that exchanges no messages, because it is frozen. Its connections stay open too. */
+  silent: NodeId = NO_NODE;
 
   readonly host: ServerHost = {
     ...systemServerHost,
@@ -20,13 +22,18 @@ export class DemoNetwork {
     },
   };
 
+  #reaches(from: NodeId, to: NodeId): boolean {
+    if (from === this.silent || to === this.silent) return false;
+    return this.cutOff.has(from) === this.cutOff.has(to);
+  }
+
   #partitioned(kind: TransportKind): TransportKind {
     return {
       create: request => {
         const transport = kind.create(request);
         const send = transport.send.bind(transport);
-        const reaches = (peer: NodeId) => this.cutOff.has(peer) === this.cutOff.has(request.nodeId);
-        transport.send = messages => send(messages.filter(({ to }) => reaches(to)));
+        transport.send = messages =>
+          send(messages.filter(({ to }) => this.#reaches(request.nodeId, to)));
         return transport;
       },
     };

@@ -42,7 +42,8 @@ describe('the banner', () => {
          kontiki put greeting hello      kontiki status      etcdctl get greeting
   Open   http://127.0.0.1:2379/ui   (the web console; every node serves it)
   Learn  http://127.0.0.1:4000/
-  Keys   k kill leader · r restart · p partition/heal · o playground · h help · q quit
+  Keys   k kill leader · f freeze leader · r restart · p partition/heal
+         l logs · o playground · h help · q quit
 `);
   });
 

@@ -27,7 +27,10 @@ export interface BannerFacts {
   readonly hasKeys: boolean;
 }
 
-export const KEYS = 'k kill leader · r restart · p partition/heal · o playground · h help · q quit';
+const KEYS = [
+  'k kill leader · f freeze leader · r restart · p partition/heal',
+  'l logs · o playground · h help · q quit',
+];
 
 export function banner(facts: BannerFacts, style: Style): string {
   const { version, dir, nodes, takenPort } = facts;
@@ -51,7 +54,7 @@ export function banner(facts: BannerFacts, style: Style): string {
     ...exampleCommands(facts).map((line, i) => `  ${(i === 0 ? 'Try' : '').padEnd(7)}${line}`),
     `  Open   ${nodes[0]!.clientUrl}/ui   (the web console; every node serves it)`,
     ...(facts.playground === null ? [] : [`  Learn  ${facts.playground}`]),
-    `  ${facts.hasKeys ? `Keys   ${KEYS}` : 'Stop   with SIGTERM or SIGINT (Ctrl-C)'}`,
+    `  ${facts.hasKeys ? `Keys   ${KEYS.join('\n         ')}` : 'Stop   with SIGTERM or SIGINT (Ctrl-C)'}`,
     '',
   ].join('\n');
 }
@@ -83,8 +86,10 @@ export function eventLine(time: Date, key: string, text: string): string {
 
 export const HELP_LINES = [
   'k  kills the leader as a crash would, and times a put of demo/killed',
+  'f  freezes the leader for three seconds, so that the others must wait for their election timeout',
   'r  restarts the node that was killed first; it reads its files and catches up',
   'p  cuts the leader off with a minority and puts demo/side on both sides; p again heals the network',
+  "l  shows the end of each server's log, side by side",
   'o  opens the playground: Raft step by step, in your browser',
   'h  shows this help',
   'q  stops all nodes and removes their data',

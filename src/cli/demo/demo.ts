@@ -13,7 +13,8 @@ import { ownCommand } from '../terminal/own-command.ts';
 import { CliError, reporting } from '../terminal/report.ts';
 import { StopSignals } from '../terminal/signals.ts';
 import { styleFor } from '../terminal/style.ts';
-import { DemoCluster, type DemoNode } from './demo-cluster.ts';
+import { DemoCluster, type DemoNode, TIMING } from './demo-cluster.ts';
+import { logsText } from './demo-logs.ts';
 import { DemoPartition } from './demo-partition.ts';
 import { type DemoPorts, demoPorts } from './demo-ports.ts';
 import { banner, eventLine, HELP_LINES } from './demo-text.ts';
@@ -29,6 +30,7 @@ export interface DemoFlags {
 
 const FIRST_LEADER_MS = 30_000;
 const POLL_MS = 20;
+const FREEZE_MS = 3000;
 
 export function demo(this: CliContext, flags: DemoFlags): Promise<void> {
   return reporting(this, async () => {
@@ -78,6 +80,8 @@ class Demo {
   #term = 0;
   /** The time at which the last leader was lost. Used to report the duration of the election. */
   #leaderlessAt = 0;
+  /** The leader that was frozen, and its term, until that node has learned of a later term. */
+  #thawed: { readonly node: DemoNode; readonly term: number } | null = null;
   #busy = false;
   #closed = false;
 
@@ -154,6 +158,7 @@ class Demo {
 
   #poll(): void {
     this.#reportLeaderChange();
+    this.#reportStepDown();
     this.#partition.poll();
   }
 
@@ -174,6 +179,15 @@ class Demo {
     this.#printEvent(`${leader.name} is leader of term ${term}${after}`);
   }
 
+  #reportStepDown(): void {
+    if (this.#thawed === null) return;
+    const { node, term } = this.#thawed;
+    if (node.term <= term) return;
+    this.#thawed = null;
+    if (node.role === 'follower')
+      this.#printEvent(`${node.name} has learned of term ${node.term}, and is a follower`);
+  }
+
   #markLeaderless(): void {
     this.#leader = null;
     this.#leaderlessAt = performance.now();
@@ -182,14 +196,16 @@ class Demo {
   #press(key: string, quit: () => void): void {
     if (key === 'q') return quit();
     if (key === 'o') this.#openPlayground();
+    if (key === 'l') this.#printLogs();
     if (key === 'h') for (const line of HELP_LINES) this.#printEvent(line);
     const work = {
       k: () => this.#kill(),
+      f: () => this.#freeze(),
       r: () => this.#restart(),
       p: () => this.#partition.toggle(),
     }[key];
-    // Ignore the key while another one's work is in progress.
-    if (work === undefined || this.#busy) return;
+    if (work === undefined) return;
+    if (this.#busy) return this.#printEvent('ignored, because the last key is still at work', key);
     this.#busy = true;
     work()
       .then(() => this.#reportLostMajority())
@@ -205,6 +221,16 @@ class Demo {
     this.#printEvent(`opened ${this.#playground}`, 'o');
   }
 
+  #printLogs(): void {
+    const { nodes } = this.#cluster;
+    const logs = nodes.flatMap(({ log }) => log ?? []);
+    if (logs.length === 0) return this.#printEvent('all nodes are down', 'l');
+    const down = nodes.filter(({ server }) => server === null).map(({ name }) => name);
+    const without = down.length === 0 ? '' : ` (down: ${down.join(', ')})`;
+    this.#printEvent(`the end of each log${without}`, 'l');
+    this.#context.process.stdout.write(logsText(logs));
+  }
+
   async #kill(): Promise<void> {
     const { leader } = this.#cluster;
     if (leader === null) return this.#printEvent('there is no leader to kill', 'k');
@@ -212,16 +238,40 @@ class Demo {
     this.#killed.push(leader);
     this.#markLeaderless();
     this.#printEvent(`killed ${leader.name} (leader, term ${term})`, 'k');
+    if (this.#cluster.canLose > 0)
+      this.#printEvent('its connections close, so the others skip the election timeout');
     const killing = leader.kill();
-    void this.#reportPause(leader);
+    void this.#reportPause(leader, 'demo/killed');
     await killing;
   }
 
-  async #reportPause(killed: DemoNode): Promise<void> {
+  async #freeze(): Promise<void> {
+    const { leader, canLose } = this.#cluster;
+    if (leader === null) return this.#printEvent('there is no leader to freeze', 'f');
+    const { name, term } = leader;
+    this.#cluster.freeze(leader);
+    this.#markLeaderless();
+    this.#printEvent(`froze ${name} (leader, term ${term}) for ${FREEZE_MS / 1000} s`, 'f');
+    const timeouts = `${TIMING.electionTimeoutMs} to ${ms(2 * TIMING.electionTimeoutMs)}`;
+    this.#printEvent(
+      canLose > 0
+        ? `it is only silent, so the others wait for a timeout of ${timeouts}`
+        : 'no majority is left without it, so writes wait',
+    );
+    void this.#reportPause(leader, 'demo/frozen');
+    await new Promise(resolve => this.#timers.add(setTimeout(resolve, FREEZE_MS)));
+    this.#printEvent(`${name} runs again`);
+    this.#thawed = { node: leader, term };
+    this.#cluster.thaw();
+  }
+
+  async #reportPause(lost: DemoNode, key: string): Promise<void> {
     const from = this.#leaderlessAt;
     const { running, network } = this.#cluster;
-    const driver = running.find(node => !network.cutOff.has(node.driver!.id))?.driver;
-    if (!driver || !(await putThrough(driver, 'demo/killed', killed.name))) return;
+    const driver = running.find(
+      node => node !== lost && !network.cutOff.has(node.driver!.id),
+    )?.driver;
+    if (!driver || !(await putThrough(driver, key, lost.name))) return;
     this.#reportLeaderChange();
     this.#printEvent(`writes paused for ${ms(performance.now() - from)}`);
   }

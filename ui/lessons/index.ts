@@ -8,8 +8,8 @@ import { SAFETY_LESSONS } from './safety.ts';
 import { SERVICE_LESSONS } from './services.ts';
 
 export const LESSONS: readonly Lesson[] = [
-  LEADER_LESSONS.majority,
   LEADER_LESSONS.election,
+  LEADER_LESSONS.majority,
   LEADER_LESSONS.splitVote,
   LEADER_LESSONS.cutOff,
   LOG_LESSONS.append,

@@ -69,14 +69,14 @@ export const EN_LESSONS: Readonly<Record<string, LessonWords>> = {
       {
         say: 'The heartbeats of S1 keep setting the timers of the others back. As long as they arrive, nobody else becomes a candidate.',
         ask: {
-          text: 'S1 crashes now. Who notices?',
+          text: 'The machine of S1 loses power now. Who notices?',
           answers: [
             'Nobody, until a client complains',
             'The others, when their timers run out',
             'The others at once, by the broken connection',
           ],
           right: 1,
-          why: 'Silence is the only sign. A follower that has heard nothing for its whole timeout assumes that there is no leader.',
+          why: "In Raft, silence is the only sign that always comes: a machine that freezes or loses power closes no connection. So a follower waits for its whole timeout. If only the process dies, its connections do close, and Kontiki's servers take that as a hint to elect at once. `npm start` shows both, with the keys `f` and `k`.",
         },
       },
       { say: 'S1 is down. Nothing tells the others. Their timers just run on.' },

@@ -34,7 +34,7 @@ export const EN: Words = {
   log: EN_LOG,
   remark: remarkerFor('en'),
   groups: [
-    ['Leaders', ['majority', 'election', 'split-vote', 'cut-off']],
+    ['Leaders', ['election', 'majority', 'split-vote', 'cut-off']],
     ['The log', ['append', 'figure-6', 'figure-7', 'back-up']],
     ['Safety', ['up-to-date', 'figure-8', 'figure-8-e', 'figure-8-broken']],
     ['Disks', ['restart', 'lost-disk', 'loss-found', 'snapshot']],

@@ -30,7 +30,7 @@ export const ZH: Words = {
   log: ZH_LOG,
   remark: remarkerFor('zh'),
   groups: [
-    ['领导者', ['majority', 'election', 'split-vote', 'cut-off']],
+    ['领导者', ['election', 'majority', 'split-vote', 'cut-off']],
     ['日志', ['append', 'figure-6', 'figure-7', 'back-up']],
     ['安全性', ['up-to-date', 'figure-8', 'figure-8-e', 'figure-8-broken']],
     ['磁盘', ['restart', 'lost-disk', 'loss-found', 'snapshot']],

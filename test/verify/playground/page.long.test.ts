@@ -118,7 +118,7 @@ describe.skipIf(path === null)('the playground in a browser', { timeout: PATIENC
 
   async function walk(screen: Screen): Promise<Walk[]> {
     const script = walkThrough(TAUGHT.length);
-    const walks = await visit('#lesson=majority', page => page.evaluate<Walk[]>(script), screen);
+    const walks = await visit('#lesson=election', page => page.evaluate<Walk[]>(script), screen);
     const stops = TAUGHT.map(({ scenes }) => [...scenes.keys(), scenes.length]);
     expect(walks.map(one => one.stops)).toEqual(stops);
     expect(

@@ -67,6 +67,18 @@ describe('an idempotency key', () => {
     expect(await cluster.add(3, 5, 'b')).toBe(40);
   });
 
+  test('an error with an unknown outcome advises a retry with the key, and nothing else', async () => {
+    const cluster = await new Cluster().up(...ALL);
+    await cluster.add(1, 1);
+    const leader = await cluster.leader();
+    cluster.network.isolate(leader.id);
+    const failure = leader.propose(5, { key: 'a' }).catch(error => error);
+    const { outcome, text } = await cluster.run(failure);
+    expect(outcome).toBe('unknown');
+    expect(text).toMatch(/Retry it with the same key, so that it is applied only once\.$/);
+    expect(text).not.toContain('session');
+  });
+
   test('repeats a refusal, is refused for another command, and survives a rebuild', async () => {
     const cluster = await new Cluster().up(...ALL);
     await expect(cluster.add(1, 0, 'a')).rejects.toThrow('nothing to add to 0');

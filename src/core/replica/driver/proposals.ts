@@ -350,7 +350,8 @@ function isIn(batch: ProposalBatch, index: LogIndex, term: Term): boolean {
   return (batch.sinks[index - batch.first] ?? null) !== null;
 }
 
-const RETRY_UNKNOWN = 'Read the state before trying again, or use a session, which retries safely.';
+export const RETRY_UNKNOWN =
+  'Read the state before trying again, or use a session, which retries safely.';
 
 function timedOut(): KontikiError {
   const text = 'the command was not committed in time, but may still be committed later.';

@@ -30,6 +30,7 @@ import type { StoredScheduleCalls } from '../../../shared/coordination/schedules
 import type { Backup, BackupCallOptions } from '../backups/options.ts';
 import type { ChangesOptions } from '../calls/change-feed.ts';
 import type { Change } from '../calls/changes.ts';
+import { keyedSink } from '../calls/keyed-sink.ts';
 import { SessionClient, type SessionOptions } from '../calls/session-client.ts';
 import { statelessError } from '../calls/stateless-error.ts';
 import { encodeCommand, type TypedDriver } from '../calls/typed-driver.ts';
@@ -150,10 +151,10 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
     const answer = call<ResultFor<CommandOf<M>, ResultOf<M>, Type>>(options, 'unknown', sink => {
       // Catches a lock passed instead of `{ lock }`, which would leave the command unfenced.
       checkNames(options, PROPOSE_OPTIONS);
-      const data =
-        key === undefined || key === null ? this.encode(command) : this.#keyed(command, key);
+      const hasKey = key !== undefined && key !== null;
+      const data = hasKey ? this.#keyed(command, key) : this.encode(command);
       const bound = lock === undefined ? data : fencedData(data, lock);
-      const watched = this.#runtime.meter.watched(sink, trace);
+      const watched = this.#runtime.meter.watched(hasKey ? keyedSink(sink) : sink, trace);
       this.commands.propose(tracedData(bound, trace), watched, timeoutMs);
     });
     return withWaitReason(this.#runtime.replica.membership, answer);

@@ -49,7 +49,7 @@ async function run(settings: object): Promise<{ output: string; warnings: string
 }
 
 test.each(['hangs', 'ends'])(
-  'the next start names the command that %s the process',
+  'a command that %s the process twice is named at the next start',
   { timeout: 120_000 },
   async fault => {
     const directory = temporaryDirectory();
@@ -57,7 +57,7 @@ test.each(['hangs', 'ends'])(
     const first = await run({ directory, fault, proposes: true });
     const index = Number(first.output.replace('within', ''));
     const named = new RegExp(`index ${index} of the type "bad".*skipCommands: \\[${index}\\]`);
-    expect((await run({ directory, fault })).warnings.at(-1)).toMatch(named);
+    expect((await run({ directory, fault })).warnings).toEqual([]);
     expect((await run({ directory, fault })).warnings).toEqual([expect.stringMatching(named)]);
     const served = { output: 'sum 99\n', warnings: [] };
     expect(await run({ directory, fault, skipCommands: [index] })).toEqual(served);

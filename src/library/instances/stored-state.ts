@@ -100,7 +100,7 @@ export function nameSuspects(
     outcomes.reduce((index, { upTo }) => Math.max(index, upTo), checkpoint!.header.index) + 1;
   if (outcomes.length === 0 || entries.length === 0) return;
   const range: IndexRange = [first, first + SUSPECTS_MAX];
-  machine.progress = new ApplyProgress({ read: () => range, write() {}, close() {} }, warn);
+  machine.progress = new ApplyProgress(range, warn);
   machine.progress.begin({ applied: machine.applied.index, last: info!.index }, index =>
     machine.userCommandIn(entries[index - entries[0]!.index]),
   );

@@ -592,7 +592,8 @@ describe('after a crash', () => {
     let logged = '';
     const commands = { pay: () => void (logged ||= `before: ${s.warnings}`) };
     await s.add({ machine: objectMachine({ state: {}, commands }) });
-    expect(logged).toMatch(/of the type "pay".*skipCommands: \[\d+\]/);
+    expect(logged).toMatch(/applying the command at index \d+ of the type "pay"/);
+    expect(logged).not.toContain('skipCommands');
   });
 });
 

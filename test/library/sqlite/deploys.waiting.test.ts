@@ -1,7 +1,7 @@
 // Careless releases of a SQLite state machine, on real files.
 
 import { randomUUID } from 'node:crypto';
-import { cpSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { cpSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { backupDirectory } from '../../../src/library/entry/index.ts';
@@ -96,7 +96,7 @@ describe.skipIf(!HAS_SQLITE)('a careless release', { timeout: 180_000 }, () => {
     expect(await restored!.read(balances)).toEqual({ a: 5, b: 101 });
   });
 
-  test('the next start names the command within which the process has ended', async () => {
+  test('a start names the command within which two processes have ended', async () => {
     const cluster = await filled([1]);
     const directory = cluster.directory(1);
     const copy = join(cluster.root, 'copy');
@@ -106,8 +106,15 @@ describe.skipIf(!HAS_SQLITE)('a careless release', { timeout: 180_000 }, () => {
     await cluster.restart(1);
     await cluster.stop(1);
     expect(cluster.log.join()).not.toContain('skipCommands');
-    rmSync(directory, { recursive: true });
-    cpSync(copy, directory, { recursive: true });
+    const putCopyBack = () => {
+      rmSync(directory, { recursive: true });
+      renameSync(copy, directory);
+    };
+    putCopyBack();
+    await (await cluster.start(1)).read(balances);
+    await cluster.stop(1);
+    expect(cluster.log.join(), 'after one crash').not.toContain('skipCommands');
+    putCopyBack();
     cluster.machine = bank;
     await cluster.start(1);
     expect(cluster.log.join()).toMatch(/index (\d+) of the type "transfer".*skipCommands: \[\1\]/);

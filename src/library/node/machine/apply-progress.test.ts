@@ -31,26 +31,58 @@ test.each([
   expect(lengths).toEqual(Array(count).fill(length));
 });
 
-test('the first warning after a crash joins the commands of one type', () => {
+/** Starts a process on the file, with commands at the indexes 1 to 3. */
+function restart(disk: { range: IndexRange }) {
   const warnings: string[] = [];
-  const file = { read: (): IndexRange => [10, 265], write() {}, close() {} };
-  new ApplyProgress(file, text => warnings.push(text)).begin({ applied: 19, last: 99 }, index => ({
+  const write = (...range: IndexRange) => void (disk.range = range);
+  const file = { read: () => disk.range, write, close() {} };
+  const progress = new ApplyProgress(file, text => warnings.push(text));
+  progress.begin({ applied: 0, last: 3 }, () => ({ command: null }));
+  const apply = (...indexes: number[]): void => {
+    for (const index of indexes) progress.applying(index, null);
+  };
+  return { warnings, apply };
+}
+
+test('the start after one crash logs nothing', async () => {
+  const { warnings, apply } = restart({ range: [1, 16] });
+  apply(1, 2, 3);
+  await null;
+  expect(warnings).toEqual([]);
+});
+
+test.each([
+  ['before it applies a command', []],
+  ['after the commands have returned', [1, 2, 3]],
+])('a second crash %s accuses no command', async (_, indexes) => {
+  const disk = { range: [1, 16] as IndexRange };
+  restart(disk).apply(...indexes);
+  await null;
+  expect(restart(disk).warnings).toEqual([]);
+});
+
+test('the start after a second crash within a command advises to skip that command', () => {
+  const disk = { range: [1, 16] as IndexRange };
+  restart(disk).apply(1, 2);
+  expect(restart(disk).warnings).toEqual([expect.stringContaining('skipCommands: [2]')]);
+});
+
+test('the advice to skip is withdrawn once the command has returned', async () => {
+  const { warnings, apply } = restart({ range: [2, 2] });
+  apply(1, 2, 3);
+  await null;
+  expect(warnings.slice(1)).toEqual([expect.stringContaining('none of them has hung')]);
+});
+
+test("an instance's first line after a crash joins the commands of one type", () => {
+  const warnings: string[] = [];
+  const progress = new ApplyProgress([10, 265], text => warnings.push(text));
+  progress.begin({ applied: 19, last: 99 }, index => ({
     command: { type: index === 50 ? 'b' : 'a' },
   }));
   expect(warnings).toEqual([
     expect.stringContaining(
-      'at index 20 to 49 of the type "a", or index 50 of the type "b", or index 51 to 99 of the type "a".',
+      'index 20 to 49 of the type "a", index 50 of the type "b", index 51 to 99 of the type "a".',
     ),
   ]);
-});
-
-test('the advice to skip is withdrawn once, after the last suspect has returned', async () => {
-  const warnings: string[] = [];
-  const file = { read: (): IndexRange => [1, 16], write() {}, close() {} };
-  const progress = new ApplyProgress(file, text => warnings.push(text));
-  progress.begin({ applied: 0, last: 2 }, () => ({ command: null }));
-  for (const index of [1, 2, 3]) progress.applying(index, null);
-  expect(warnings.splice(0).at(-1)).toContain('skipCommands: [2]');
-  await null;
-  expect(warnings).toEqual([expect.stringContaining('has another cause')]);
 });

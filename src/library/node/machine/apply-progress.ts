@@ -1,17 +1,19 @@
-// Records in a file which commands the state machine is applying, so that the next start can name one that hangs or ends the
-// process. A write for each command or batch would slow a busy node down. So one write covers a range of indexes, and the
-// next start logs each command of that range before it applies it.
+// Finds the command that hangs or ends the process. A file records which commands the state machine is applying. A
+// write for each command or batch would slow a busy node down, so one write covers a range of indexes. Any crash leaves
+// such a range, so the next start logs nothing, and only records the commands of that range one by one. If the process
+// ends again within one of them, the start after that names it.
+// Instances have no file that outlives their process, so they log each command of the range before they apply it.
 
 import type { LogIndex } from '../../../core/raft/types.ts';
 import { show } from '../formats/reply.ts';
 import { typeOf } from '../interfaces/state-machine.ts';
 
-/** The length of a range grows with the load. It also bounds the warnings after an ordinary crash. */
+/** The length of a range grows with the load. */
 const RANGE_LENGTH = { min: 16, max: 256 };
 const WRITES_PER_TICK = 128;
 const NONE: IndexRange = [0, 0];
 const ALL_RETURNED =
-  'none of those commands has hung or ended the process. A crash after this line has another cause.';
+  'the commands of the previous process are applied, and none of them has hung or ended this one.';
 
 export type IndexRange = readonly [first: LogIndex, last: LogIndex];
 
@@ -26,25 +28,25 @@ export interface ProgressFile {
 }
 
 export class ApplyProgress {
-  readonly #file: ProgressFile;
+  readonly #file: ProgressFile | null;
   readonly #warn: (text: string) => void;
   /** The part of the previous process's range that this process has yet to apply. */
   #suspects: IndexRange;
   /** The range that this process has written since it was last idle. */
   #written = NONE;
-  #isOnlySuspectNamed = false;
+  #hasWarned = false;
   #rangeLength = RANGE_LENGTH.min;
   #commandsInTick = 0;
 
-  constructor(file: ProgressFile, warn: (text: string) => void) {
-    this.#file = file;
+  /** @param source The file, or for an instance the range that its journal leaves in doubt. */
+  constructor(source: ProgressFile | IndexRange, warn: (text: string) => void) {
+    this.#file = 'read' in source ? source : null;
     this.#warn = warn;
-    this.#suspects = file.read();
+    this.#suspects = 'read' in source ? source.read() : source;
   }
 
   /**
-   * Names all suspects at once, because an asynchronous logger loses a line that a hanging command follows.
-   *
+   * Finds the commands within which the previous process may have ended.
    * @param commandAt Returns null for an entry that is not a user's command, or is skipped.
    */
   begin(
@@ -58,15 +60,20 @@ export class ApplyProgress {
       if (entry !== null) found.push({ index, type: typeText(entry.command) });
     }
     this.#suspects = found.length === 0 ? NONE : [found[0]!.index, found.at(-1)!.index];
-    this.#isOnlySuspectNamed = found.length === 1;
-    if (first !== 0) this.#reset();
-    if (found.length === 0) return;
-    const step = this.#isOnlySuspectNamed
-      ? `start all nodes with skipCommands: [${found[0]!.index}], provided that the next start names the same index`
-      : 'add the last index that it has logged to skipCommands on all nodes';
-    this.#warn(
-      `the previous process may have ended within the command at ${describe(found)}. After an ordinary crash that means nothing. If this node now hangs or ends again, correct the program, or ${step}.`,
-    );
+    if (found.length === 0) {
+      if (first !== 0) this.#reset();
+    } else if (this.#file === null) {
+      // One line names all of them, because an asynchronous logger loses a line that a hanging command follows.
+      this.#hasWarned = true;
+      this.#warn(
+        `the previous process has not closed, so its last commands are applied again: ${describe(found)}. That needs no action, unless this node hangs or ends within one of them (docs/operate/divergence.md).`,
+      );
+    } else if (first === end) {
+      this.#hasWarned = true;
+      this.#warn(
+        `the last two processes have ended while they applied commands, and the second within the command at ${describe(found)}. If this node hangs or ends there again, correct the program, or start all nodes with skipCommands: [${first}].`,
+      );
+    }
   }
 
   /** Called before each command of the user. */
@@ -75,14 +82,11 @@ export class ApplyProgress {
     const first = this.#suspects[0];
     const last = this.#suspects[1];
     if (index >= first) this.#suspects = index < last ? [index + 1, last] : NONE;
-    // Once the command has returned. Otherwise any later crash of the application would seem to confirm the advice.
-    if (last !== 0 && index >= last) void Promise.resolve().then(() => this.#warn(ALL_RETURNED));
+    if (last !== 0 && index >= last) void Promise.resolve().then(() => this.#suspectsReturned());
     if (index >= first && index <= last) {
       this.#write(index, index);
-      if (!this.#isOnlySuspectNamed)
-        this.#warn(
-          `applying the command at index ${index}${typeText(command)}. If the node hangs or ends here, start all nodes with skipCommands: [${index}].`,
-        );
+      if (this.#file === null)
+        this.#warn(`applying the command at index ${index}${typeText(command)} again.`);
     } else if (index < this.#written[0] || index > this.#written[1]) {
       this.#write(index, index + this.#rangeLength - 1);
     }
@@ -98,17 +102,24 @@ export class ApplyProgress {
 
   close(): void {
     this.clear();
-    this.#file.close();
+    this.#file?.close();
+  }
+
+  /** Clears the last suspect, or any later crash of the application would be blamed on that command. */
+  #suspectsReturned(): void {
+    const [first, last] = this.#written;
+    if (first !== 0 && first === last) this.#reset();
+    if (this.#hasWarned) this.#warn(ALL_RETURNED);
   }
 
   #reset(): void {
     this.#written = NONE;
-    this.#file.write(...this.#suspects);
+    this.#file?.write(...this.#suspects);
   }
 
   #write(first: LogIndex, last: LogIndex): void {
     this.#written = [first, last];
-    this.#file.write(first, last);
+    this.#file?.write(first, last);
   }
 }
 
@@ -128,5 +139,5 @@ function describe(suspects: readonly Suspect[]): string {
   }
   return runs
     .map(({ first, last, type }) => `index ${first}${last > first ? ` to ${last}` : ''}${type}`)
-    .join(', or ');
+    .join(', ');
 }

@@ -24,8 +24,10 @@ import { type Change, type LeaderView, remove } from './next-change.ts';
 import type { DeclaredNotice, DeclaredWait, Mismatch } from './notices.ts';
 import { formerMembers } from './recovered-cluster.ts';
 
-/** A difference that lasts this long is reported. A restart or a resize causes shorter ones. */
+/** A difference that lasts this long is reported. A resize causes shorter ones. */
 const LASTING_MS = 10_000;
+/** The same for members that are only down. Until then they may be restarting, and count only as unreachable. */
+const RESTART_MS = 120_000;
 const REMIND_MS = 600_000;
 /** A rollout that makes no progress for this long, while a removed node applies with the old list, was rolled back. */
 const ROLLBACK_MS = 30_000;
@@ -117,8 +119,16 @@ export class AutoMembers {
   /** The comparison, once it has shown a difference for longer than a restart takes; otherwise null. */
   lastingMismatch(links: readonly Link[], now: number): Mismatch | null {
     const mismatch = this.compare(links);
-    const isLasting = now - (this.#differsSince ?? now) >= LASTING_MS;
-    return isLasting && mismatch !== null && differs(mismatch) ? mismatch : null;
+    if (mismatch === null || !differs(mismatch)) return null;
+    const limitMs = this.#hasOnlyMembersDown(mismatch) ? RESTART_MS : LASTING_MS;
+    return now - (this.#differsSince ?? now) >= limitMs ? mismatch : null;
+  }
+
+  #hasOnlyMembersDown({ absent, undeclared, isOwnListInForce }: Mismatch): boolean {
+    const addresses = [...this.#node.book.committed.members.values()].map(({ address }) => address);
+    return (
+      isOwnListInForce && undeclared.length === 0 && absent.every(one => addresses.includes(one))
+    );
   }
 
   /** The node has a list, but the cluster's upgrade is not finished. */

@@ -507,12 +507,8 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
   },
   SIZE_MISMATCH: {
     severity: 'warning',
-    meaning: {
-      server:
-        'The members differ from --initial-cluster. That is normal during a rollout; otherwise a member is down, or kubectl scale was used.',
-      library:
-        'The members differ from KONTIKI_PEERS. That is normal during a rollout; otherwise a member is down, or kubectl scale was used.',
-    },
+    meaning:
+      'The running members differ from the declared list in --initial-cluster or KONTIKI_PEERS. That is normal during a resize. Otherwise a member has been down for two minutes, or members were added or stopped without changing the list.',
     advice: {
       server: serverText('SIZE_MISMATCH'),
       library:

@@ -132,7 +132,8 @@ test(
     await using set = await StatefulSet.create();
     await set.apply(3);
     await set.delete(2);
-    await set.pod(0).waitForOutput('kontiki member scale-down', 60_000);
+    // For two minutes the member may only be restarting.
+    await set.pod(0).waitForOutput('kontiki member scale-down', 180_000);
     await until(
       'the status names the remedy',
       async () => (await set.cli('status', '-o=table')).stdout.includes('scale-down'),
@@ -148,7 +149,7 @@ test(
     expect((await set.cli('member', 'scale-down', '--keep=m0,m1,m2')).code).toBe(0);
     expect((await set.cli('member', 'scale-down', '--keep=m0')).code).not.toBe(0);
   },
-  TEST_MS,
+  TEST_MS + 120_000,
 );
 
 test(

@@ -185,9 +185,11 @@ test('a rollout from five to three keeps the quorum, because each node waits for
   await service.close();
 });
 
-test('a declared member that stays away is reported by its name', async () => {
+test('a declared member that is down is only unreachable, and a mismatch after two minutes', async () => {
   const service = await started('abc');
   await service.stop(idOfName('c'));
+  await service.clock.advance(110_000);
+  expect(service.at('a').health().problems).toMatchObject([{ name: 'MEMBER_UNREACHABLE' }]);
   await service.clock.advance(15_000);
   const problems = service
     .at('a')

@@ -4,6 +4,7 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
 import { expect, test, vi } from 'vitest';
 import { shellWord } from '../../../src/core/base/shell-word.ts';
 import { selfSignedFiles } from '../../../src/core/tls/self-signed.ts';
@@ -227,6 +228,9 @@ test.concurrent('a member that starts a cluster of its own, and so is missing fr
   await using cluster = await start(['--auto-members']);
   const { dataDir, name, peerUrl } = cluster.member(2);
   await cluster.kill(2);
+  await finds(cluster, [0, 1], 'degraded MEMBER_UNREACHABLE');
+  // A member that is only down counts as missing after two minutes.
+  await pause(120_000);
   await finds(cluster, [0, 1], 'degraded MEMBER_UNREACHABLE SIZE_MISMATCH');
   expect(await runs(cluster, 'SIZE_MISMATCH')).toMatch(/n3.*exit 0/s);
   rmSync(dataDir, { recursive: true });
@@ -236,7 +240,7 @@ test.concurrent('a member that starts a cluster of its own, and so is missing fr
   await cluster.serving(2);
   for (const member of [0, 1]) cluster.member(member).resume();
   await finds(cluster, [0, 1], 'degraded MEMBER_UNREACHABLE SIZE_MISMATCH TWO_CLUSTERS');
-});
+}, 700_000);
 
 test.concurrent('a member of the previous release, which also answers the current command', async () => {
   const ports = await freePorts(6);

@@ -13,7 +13,7 @@ import { onQuietMachine } from '../../../support/proof.ts';
 import { hasProgram, hasSqlite } from '../../../support/requirements.ts';
 
 const PAGE = 'docs/operate/continuous-backup.md';
-const [turnOn, copyBack] = samplesOf(PAGE, 'js').map(({ text }) => text);
+const [turnOn] = samplesOf(PAGE, 'js').map(({ text }) => text);
 const commands = commandsIn(samplesOf(PAGE, 'sh'));
 
 /** Has the settings of the page, and evaluates each line of its input. */
@@ -23,7 +23,7 @@ const serverFor = (bucket: string) => `
   import { joinCluster } from 'kontiki';
   import { backupBucket } from 'kontiki/s3';
   import { database, sqliteDatabase } from 'kontiki/sqlite';
-  import { copyBack } from './copy-back.mjs';
+  import { DatabaseSync } from 'node:sqlite';
   const store = backupBucket({ client: new S3Client({ forcePathStyle: true }), bucket: '${bucket}', prefix: 'seats' });
   ${turnOn!.match(/^const (backups|start) = .*/gm)!.join('\n')}
   const node = await start();
@@ -47,7 +47,6 @@ test.skipIf(!hasSqlite() || !hasProgram('minio'))(
     await using sandbox = new Sandbox();
     const bucket = await minio.newBucket();
     sandbox.write('server.mjs', serverFor(bucket));
-    sandbox.write('copy-back.mjs', copyBack!);
     const { endpoint, region, credentials } = minio.config;
     const env = {
       PATH: process.env['PATH'],
@@ -97,9 +96,10 @@ test.skipIf(!hasSqlite() || !hasProgram('minio'))(
     const [before, , rows] = (await stored(find!)).split('\t');
     expect(rows).toBe('3');
     await start(exportBefore, before).ended();
-    // A migration since the DELETE.
-    await ask(server, "db.exec('ALTER TABLE seats ADD price')");
-    await ask(server, 'copyBack(node)');
+    // ../orms/web-app.ts runs the script that copies the rows back.
+    const exported = "new DatabaseSync('before.db').prepare('SELECT id FROM seats').all()";
+    expect(await ask(server, exported)).toEqual([{ id: 1 }, { id: 2 }, { id: 3 }]);
+    for (const id of [1, 2, 3]) await ask(server, `book(${id})`);
     expect(await values('SELECT id FROM seats')).toEqual([1, 2, 3, 4]);
 
     await ask(server, 'void setInterval(() => book(null), 20)');
@@ -107,7 +107,7 @@ test.skipIf(!hasSqlite() || !hasProgram('minio'))(
     const killedAt = Date.now();
     await server.kill();
     const [cluster] = (await start(listRanges).ended()).split('\t');
-    rmSync(join(sandbox.folder, 'data'), { recursive: true });
+    rmSync(join(sandbox.folder, 'shop-data'), { recursive: true });
     server = start();
     const [count, last, lastAt] = await values('SELECT count(*), max(id), max(at) FROM seats');
     expect(count).toBe(last);
@@ -129,7 +129,7 @@ test.skipIf(!hasSqlite() || !hasProgram('minio'))(
     expect(listing.log).toContain(`The present cluster is ${present}`);
     await server.kill();
 
-    rmSync(join(sandbox.folder, 'data'), { recursive: true });
+    rmSync(join(sandbox.folder, 'shop-data'), { recursive: true });
     server = start(drill, `${cluster}@${afterMistake}`);
     expect(await values('SELECT id FROM seats')).toEqual([4]);
     await server.kill();

@@ -103,6 +103,7 @@ export const NIGHTLY_PARTS = {
       node('scripts/lab.mjs', '--seeds', '10'),
     ),
     'lab-mutants': step(60, tsx('test/verify/lab-kit/mutation/measure.ts')),
+    'storage-mutants': step(60, node('test/verify/mutation/measure.ts', 'storage')),
     coverage: step(60, tsx('scripts/sim-coverage.ts', '--seeds', '1-200')),
   },
   'more-nodes': {

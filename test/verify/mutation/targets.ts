@@ -25,6 +25,24 @@ export const TARGETS: Readonly<Record<string, Target>> = {
       },
     },
   },
+  storage: {
+    sampleSize: 200,
+    // The goal is 0.95.
+    shareMin: 0.75,
+    passesMs: [30, 300, 3000],
+    parts: {
+      // Without the two implementations of `Disk`: one is the tests' own tool, and a mutant of the other could harm real files.
+      storage: {
+        sources: [/^src\/core\/storage\/(?!memory|system)/],
+        tests: [
+          /^src\/core\/storage\/(?!memory|system)/,
+          /core\/conformance\/log-store\./,
+          /compat\/samples\/newer\./,
+          /core\/scenarios\/(salvage|auto-repair)\./,
+        ],
+      },
+    },
+  },
   library: {
     sampleSize: 300,
     shareMin: 0.9,

@@ -116,3 +116,14 @@ test('a flipped bit anywhere in the body is noticed, in the padding as well', ()
     }
   }
 });
+
+test('a stray byte anywhere in the padding makes a batch unreadable', () => {
+  const intact = sealed(Uint8Array.of(1, 2, 3), 512);
+  const header = readBatchHeader(intact, 0)!;
+  const unnoticed: number[] = [];
+  for (let at = BATCH_HEADER_BYTES + 3; at < intact.length; at++) {
+    const bytes = intact.with(at, intact[at]! ^ 1);
+    if (readPayload(readBytes(bytes), 0, bytes.length, header, slab) !== null) unnoticed.push(at);
+  }
+  expect(unnoticed).toEqual([]);
+});

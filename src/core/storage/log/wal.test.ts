@@ -404,3 +404,16 @@ test('options that make no sense are refused', async () => {
     await expect(openLogStore(request)).rejects.toBeInstanceOf(RangeError);
   }
 });
+
+test('releasing compacted segments before the log has begun does nothing', async () => {
+  const store = await open(new MemoryDisk());
+  await expect(store.releaseCompacted()).resolves.toBeUndefined();
+});
+
+test('a note that is replaced many times in one turn is written at most twice', async () => {
+  const { disk, store } = await begun();
+  const renames = counted(disk, 'rename');
+  await Promise.all(['a', 'b', 'c', 'd'].map(text => store.keepNote('answers', text)));
+  expect(renames()).toBeLessThanOrEqual(2);
+  expect(new TextDecoder().decode(disk.peek('answers')!)).toBe('d');
+});

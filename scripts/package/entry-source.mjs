@@ -21,5 +21,6 @@ const MODULES = {
  */
 export function sourceOf(entry) {
   if (entry === 'node/index') return 'library/entry/index';
+  if (entry === 'node/thread') return 'library/entry/thread';
   return entry.replace(/^[^/]+/, folder => MODULES[folder]);
 }

@@ -31,7 +31,7 @@ export class BundledService {
     const common = { ...settings, alias: sources, packages: 'external' } as const;
     await build({ ...common, stdin, outfile: service.file });
     if (!text.includes('thread')) return service;
-    const thread = join(root, 'src/library/node/thread.ts');
+    const thread = join(root, 'src/library/entry/thread.ts');
     await build({ ...common, entryPoints: [thread], outdir: service.#directory });
     return service;
   }

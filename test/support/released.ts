@@ -46,7 +46,9 @@ const WORKERS: Readonly<Record<string, Readonly<Record<string, readonly string[]
       'etcd/server/backup/scheduled/verify-worker',
     ],
   },
-  'node/index': { 'node/thread.js': ['node/thread', 'library/node/thread'] },
+  'node/index': {
+    'node/thread.js': ['node/thread', 'library/node/thread', 'library/entry/thread'],
+  },
 };
 
 const builds = new Map<string, Promise<string>>();

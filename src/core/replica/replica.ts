@@ -82,7 +82,7 @@ export type NodeDriver = Pick<
   | 'stop'
   | 'kill'
 > & {
-  /** @internal Only with a replica in this thread. */
+  /** @internal Only with a disk. */
   readonly history?: Driver['history'];
   /** @internal Missing where `isLeader` covers it. */
   readonly isCutOff?: boolean;
@@ -168,6 +168,8 @@ export type NodeReplica = DiskReplica | InstanceReplica | ClientReplica;
 export interface DiskReplica extends ReplicaBase, ChecksumFile {
   readonly kind: 'disk';
   readonly control: ServiceControl;
+  /** @internal Keeps the entries and the lineage of a replica in another thread readable after close(). */
+  keepLogUntil?(done: Promise<unknown>): void;
 }
 
 /** An interchangeable instance, which may be a guest without the state. */

@@ -1,7 +1,7 @@
 // createNode(): opens one node of a cluster in this process, on the system clock.
 
 import { checkSignal } from '../../core/base/call.ts';
-import { checkNames, wrongValue } from '../../core/base/check-options.ts';
+import { checkNames } from '../../core/base/check-options.ts';
 import type { InstanceOptions } from '../instances/options.ts';
 import { openSystemInstance } from '../instances/system-instances.ts';
 import { type NoMachine, noMachine } from '../node/interfaces/no-machine.ts';
@@ -10,10 +10,11 @@ import type {
   NotPromised,
   Synchronous,
 } from '../node/interfaces/state-machine.ts';
-import { OPEN_OPTIONS, type OpenOptions, openNode } from '../node/open/open-node.ts';
+import { OPEN_OPTIONS, type OpenOptions } from '../node/open/open-node.ts';
 import { nodeSurroundings, systemSurroundings } from '../node/open/system-surroundings.ts';
 import { warnWithoutLogger } from '../node/open/without-logger.ts';
 import type { KontikiNode } from '../node/runtime/node.ts';
+import { checkThread, openFixedNode } from './open-fixed-node.ts';
 
 export interface NodeOptions<M extends AnyStateMachine> extends OpenOptions<M> {
   /** Closes the node when aborted; createNode() rejects with its reason when that comes first. */
@@ -79,13 +80,11 @@ function isInstanceOptions(
 
 async function openNamed(given: NamedNodeOptions): Promise<KontikiNode<AnyStateMachine>> {
   checkNames(given, [...OPEN_OPTIONS, 'signal', 'thread', 'instances']);
-  const { signal, thread = false, ...rest } = given;
-  if (typeof thread !== 'boolean' && !(thread instanceof URL)) {
-    throw wrongValue('thread', thread, 'true, false, or the URL of the bundled kontiki/thread');
-  }
-  const options: OpenOptions<AnyStateMachine> = { machine: noMachine(), ...rest };
-  if (thread === false) return openNode(options, { ...nodeSurroundings(), signal });
-  // Imported lazily: most nodes use no thread.
-  const { openNodeInThread } = await import('../node/thread/system-thread.ts');
-  return openNodeInThread(options, thread === true ? undefined : thread);
+  const { signal, thread, ...rest } = given;
+  checkThread(thread);
+  return openFixedNode(
+    { machine: noMachine(), ...rest },
+    { ...nodeSurroundings(), signal },
+    thread,
+  );
 }

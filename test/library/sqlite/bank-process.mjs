@@ -3,7 +3,7 @@
 import { createNode, fileStorage, tcpTransport } from 'kontiki';
 import { sqliteMachine } from 'kontiki/sqlite';
 
-const { id, peers, directory, version } = JSON.parse(process.argv[2]);
+const { id, peers, directory, version, thread } = JSON.parse(process.argv[2]);
 const MIGRATIONS = [
   `CREATE TABLE accounts (id INTEGER PRIMARY KEY, balance INTEGER NOT NULL);
    INSERT INTO accounts VALUES (0, 0), (1, 0);
@@ -26,6 +26,7 @@ const machine = sqliteMachine({
 });
 const node = await createNode({
   ...{ id, peers, machine, snapshotCount: 200, trailingEntries: 50, compareMs: 500 },
+  thread,
   storage: fileStorage(directory),
   transport: tcpTransport(),
 });

@@ -11,6 +11,8 @@ import {
   memoryTransport,
   type NodeOptions,
 } from '../../../src/library/entry/index.ts';
+import { checkOpenOptions } from '../../../src/library/node/open/open-node.ts';
+import { nodeSurroundings } from '../../../src/library/node/open/system-surroundings.ts';
 import {
   type Database,
   type SqliteContext,
@@ -19,6 +21,7 @@ import {
 import { removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { until } from '../../support/process-wait.ts';
 import { hasSqlite } from '../../support/requirements.ts';
+import { openInVirtualThread, testMode } from '../../support/virtual-thread.ts';
 
 export const HAS_SQLITE = hasSqlite();
 
@@ -104,7 +107,11 @@ export class FileCluster {
   }
 
   async start(id: number, more: Partial<NodeOptions<Bank>> = {}): Promise<BankNode> {
-    const node = await createNode({ ...SETTINGS, ...this.#options, ...this.options(id, more) });
+    const options = { ...SETTINGS, ...this.#options, ...this.options(id, more) };
+    if (testMode.usesThread) checkOpenOptions(options);
+    const node = await (testMode.usesThread
+      ? openInVirtualThread(options, nodeSurroundings())
+      : createNode(options));
     this.nodes.set(id, node);
     return node;
   }

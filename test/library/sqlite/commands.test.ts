@@ -4,12 +4,10 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import {
   createNode,
   devCluster,
-  fileStorage,
   joinCluster,
   MemoryNetwork,
   memoryStorage,
   memoryTransport,
-  tcpTransport,
 } from '../../../src/library/entry/index.ts';
 import { type Database, type SqlValue, sqliteMachine } from '../../../src/library/sqlite/index.ts';
 import {
@@ -335,8 +333,6 @@ describe.skipIf(!HAS_SQLITE)('sqliteMachine()', { timeout: 120_000 }, () => {
     const noDisk = /needs createNode\(\) with a fixed id, peers and storage: fileStorage/;
     await expect(createNode({ ...options, storage: memoryStorage() })).rejects.toThrow(noDisk);
     await expect(joinCluster({ name: 'bank', machine: bank() })).rejects.toThrow(noDisk);
-    const inThread = { storage: fileStorage('unused'), transport: tcpTransport(), thread: true };
-    await expect(createNode({ ...options, ...inThread })).rejects.toThrow(/`thread` can't be used/);
     await expect(checkMachine({ create: bank, command: () => TRANSFER })).rejects.toThrow(
       /checkDurableMachine/,
     );

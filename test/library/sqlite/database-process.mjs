@@ -8,7 +8,7 @@ import { createNode, fileStorage, tcpTransport } from 'kontiki';
 import { drizzle, migrate } from 'kontiki/drizzle';
 import { database, sqliteDatabase } from 'kontiki/sqlite';
 
-const { id, peers, directory, version } = JSON.parse(process.argv[2]);
+const { id, peers, directory, version, thread } = JSON.parse(process.argv[2]);
 const MIGRATIONS = [
   `CREATE TABLE accounts (id INTEGER PRIMARY KEY, balance INTEGER NOT NULL);
    INSERT INTO accounts VALUES (0, 0), (1, 0);
@@ -43,6 +43,7 @@ const node = await createNode({
     trailingEntries: 50,
     compareMs: 500,
   },
+  thread,
   storage: fileStorage(directory),
   transport: tcpTransport(),
 });

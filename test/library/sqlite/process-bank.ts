@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
 import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { pause, until } from '../../support/process-wait.ts';
+import { testMode } from '../../support/virtual-thread.ts';
 
 export const IDS = [1, 2, 3];
 export const WAIT_MS = 90_000;
@@ -40,16 +41,26 @@ export class Bank {
     });
   }
 
-  async begin(bytes: number, transfers?: number): Promise<void> {
+  async startAll(): Promise<void> {
     const ports = await freePorts(3);
     this.#peers = Object.fromEntries(IDS.map((id, i) => [id, `127.0.0.1:${ports[i]}`]));
     await Promise.all(IDS.map(id => this.start(id)));
+  }
+
+  async begin(bytes: number, transfers?: number): Promise<void> {
+    await this.startAll();
     this.#callers = Promise.all(Array.from({ length: 8 }, () => this.#transfer(bytes)));
     await this.progress(transfers);
   }
 
   async start(id: number, version = 1): Promise<void> {
-    const options = { id, version, peers: this.#peers, directory: join(this.root, `${id}`) };
+    const options = {
+      id,
+      version,
+      thread: testMode.usesThread,
+      peers: this.#peers,
+      directory: join(this.root, `${id}`),
+    };
     const file = join(import.meta.dirname, this.#program);
     const child = fork(file, [JSON.stringify(options)], { silent: true, execArgv: [] });
     this.#processes.set(id, child.setMaxListeners(100));

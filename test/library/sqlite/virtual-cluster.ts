@@ -5,6 +5,7 @@ import { DevCluster } from '../../../src/library/node/dev/dev-cluster.ts';
 import { systemSurroundings } from '../../../src/library/node/open/system-surroundings.ts';
 import { sqliteDatabase } from '../../../src/library/sqlite/index.ts';
 import { seededRandom, VirtualClock } from '../../../src/verify/testing/virtual-clock.ts';
+import { openInVirtualThread, testMode } from '../../support/virtual-thread.ts';
 
 export async function virtualCluster(messageMs: number | (() => number)) {
   const clock = new VirtualClock();
@@ -23,6 +24,7 @@ export async function virtualCluster(messageMs: number | (() => number)) {
     clock,
     random: seededRandom(1),
     schedule,
+    ...(testMode.usesThread && { open: openInVirtualThread }),
   });
   const run = async <T>(promise: Promise<T>): Promise<T> => {
     let isSettled = false;

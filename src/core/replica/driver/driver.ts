@@ -135,6 +135,11 @@ export class Driver {
     return this.#running?.lag.isLate ?? false;
   }
 
+  /** @internal The entries that wait for the state machine, as a share of the limit at which backpressure starts. */
+  get backlogShare(): number {
+    return this.#running?.lag.backlogShare ?? 0;
+  }
+
   /** @internal Whether the driver has work for the end of this turn of the event loop. */
   get hasWork(): boolean {
     return this.#running?.isScheduled ?? false;

@@ -46,8 +46,14 @@ export interface Machine {
    * Returns null when a command needs more than one turn of the event loop. resume() is then called once in each later
    * turn until it returns the results. Meanwhile the machine appears to be at its former index: reads see no part of
    * the command, close() abandons it, and snapshot() and restore() are not called.
+   *
+   * @param entries The whole batch, for a durable machine in another thread. A rebuild leaves it out.
    */
-  apply(commands: readonly Entry[], awaited: AwaitedResults): unknown[] | null;
+  apply(
+    commands: readonly Entry[],
+    awaited: AwaitedResults,
+    entries?: readonly Entry[],
+  ): unknown[] | null;
   /**
    * Resets to the state before the first command. Needed by a machine whose apply() throws a HalfAppliedError: it is
    * reset or restored, gets all commands again, and must then skip the one that broke it.

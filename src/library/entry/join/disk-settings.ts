@@ -39,5 +39,5 @@ export function namedMembersOf(
     rehearsal: 'KONTIKI_REHEARSAL=true',
     token: '`name`',
   };
-  return { declares: declared?.map(({ address }) => address), words };
+  return { declares: declared?.map(({ address }) => address), words, recipe: { self, declared } };
 }

@@ -5,13 +5,13 @@ import { networkInterfaces, tmpdir } from 'node:os';
 import { isAbsolute, join, resolve } from 'node:path';
 import { invalid } from '../../../core/base/check-options.ts';
 import { KontikiError, messageOf } from '../../../core/base/errors.ts';
+import { hasCode } from '../../../core/base/files.ts';
 import type { Logger } from '../../../core/base/log.ts';
 import { isInside } from '../../../core/base/system-path.ts';
 import type { TransportKind } from '../../../core/replica/kinds.ts';
 import { fileStorage } from '../../../core/replica/system-storage.ts';
 import { memoryTransport, tcpTransport } from '../../../core/replica/system-transport.ts';
 import { readIdentity } from '../../../core/storage/identity.ts';
-import { StorageError } from '../../../core/storage/log-store.ts';
 import { DATABASE_DIR } from '../../../core/storage/set-aside.ts';
 import { NodeDisk } from '../../../core/storage/system/disk.ts';
 import { formatAddress, isLoopback, parseAddress } from '../../../core/transport/address.ts';
@@ -20,10 +20,11 @@ import { isDurable } from '../../node/interfaces/durable-state-machine.ts';
 import { noMachine } from '../../node/interfaces/no-machine.ts';
 import type { AnyStateMachine } from '../../node/interfaces/state-machine.ts';
 import { TRANSACTION_ENGINE } from '../../node/interfaces/transaction-engine.ts';
-import { type OpenOptions, openNode } from '../../node/open/open-node.ts';
+import type { OpenOptions } from '../../node/open/open-node.ts';
 import { nodeSurroundings } from '../../node/open/system-surroundings.ts';
 import type { KontikiNode } from '../../node/runtime/node.ts';
 import { identityOf } from '../../stores/store-identity.ts';
+import { openFixedNode } from '../open-fixed-node.ts';
 import {
   DISK_GUIDE,
   type DiskMembers,
@@ -60,8 +61,10 @@ export async function openOnDisk(
     members,
     id => node?.members.list().find(one => one.id === id)?.address,
   );
+  // A node without peers has no connections, and nobody waits for it.
+  const thread = members.declared !== null && options.thread;
   try {
-    node = await openNode(all, { ...nodeSurroundings(), signal, named });
+    node = await openFixedNode(all, { ...nodeSurroundings(), signal, named }, thread);
   } catch (error) {
     if (
       error instanceof KontikiError &&
@@ -71,10 +74,7 @@ export async function openOnDisk(
       throw mismatch(
         `${resolve(dataDir!)} has a database, but \`machine\` is no SQLite state machine. Start the release that has written the data. If this one is right, the data is damaged: ${messageOf(error)}`,
       );
-    const isHeld =
-      error instanceof KontikiError &&
-      error.cause instanceof StorageError &&
-      error.cause.code === 'LOCKED';
+    const isHeld = error instanceof KontikiError && hasCode(error.cause, 'LOCKED');
     if (isHeld && TRANSACTION_ENGINE in all.machine) {
       const text = `another node is running on ${resolve(dataDir!)}. To restart the service, stop that node first. ${SCRIPT_ADVICE}`;
       throw new KontikiError(error.code, error.outcome, text);

@@ -9,6 +9,7 @@ import type { NoMachine } from '../../node/interfaces/no-machine.ts';
 import type { AnyStateMachine } from '../../node/interfaces/state-machine.ts';
 import { needsDiskError } from '../../node/open/check-node-options.ts';
 import type { CheckpointSettings, CheckpointStore } from '../../stores/checkpoint-options.ts';
+import { checkThread } from '../open-fixed-node.ts';
 
 /** The options that go to createNode() unchanged. */
 const NODE_OPTIONS = [
@@ -45,6 +46,11 @@ export interface JoinOptions<M extends AnyStateMachine = NoMachine>
    * Default: `KONTIKI_REFUSE_EMPTY_CLUSTER`, or false.
    */
   readonly refuseEmptyCluster?: boolean | undefined;
+  /**
+   * With `dataDir` and peers: runs the log, consensus and peer connections in a worker thread, so that a busy event loop
+   * delays no other node. Default false. With a bundler, pass the URL of the bundled `kontiki/thread` module.
+   */
+  readonly thread?: boolean | URL | undefined;
   /** The replicas' shared secret, of 16 characters or more. Default: `KONTIKI_SECRET` or `KONTIKI_SECRET_FILE`. */
   readonly secret?: string | { readonly file: string } | undefined;
   /** Certificates for mutual TLS, in place of the secret. */
@@ -89,6 +95,7 @@ const INSTANCE_OPTIONS = ['checkpoint', 'zone', 'voters', 'handOverMs', 'onYield
 export const JOIN_OPTIONS = [
   ...['name', 'peers', 'secret', 'tls', 'store', 'checkpoint', 'role', 'zone', 'drainMs', 'logger'],
   'dataDir',
+  'thread',
   ...SWITCHES,
   ...NODE_OPTIONS,
 ];
@@ -105,6 +112,8 @@ export function checkJoinOptions(options: AnyJoinOptions): void {
   if ('dataDir' in options) checkDiskOptions(options);
   else if (isDurable(options.machine)) throw needsDiskError();
   else if (options.refuseEmptyCluster === true) throw invalid('refuseEmptyCluster needs dataDir.');
+  else if (options.thread) throw invalid('thread needs dataDir.');
+  checkThread(options.thread);
   checkNames(checkpoint, ['leaseMs', 'everyMs', 'timeoutMs']);
   for (const option of SWITCHES) {
     const { [option]: value = false } = options;

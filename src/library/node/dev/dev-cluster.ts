@@ -50,6 +50,8 @@ export interface DevClusterOptions<M extends AnyStateMachine> extends Settings {
 interface ClusterProcess extends Surroundings {
   /** Schedules the delivery of a message between nodes. */
   schedule(run: () => void): void;
+  /** @internal Lets tests run the nodes as with `thread`. */
+  readonly open?: typeof openNode;
 }
 
 const systemProcess: ClusterProcess = { ...systemSurroundings, schedule: systemClock.endOfTurn };
@@ -205,7 +207,8 @@ export class DevCluster<M extends AnyStateMachine = NoMachine> {
     const where = { id, peers: this.#peers, storage, transport, machine: machine() };
     const devChecks = { create: machine, states: this.#states };
     const surroundings = { ...this.#process, devChecks };
-    const node = await openNode<M>({ ...TIMING, ...settings, ...where }, surroundings);
+    const { open = openNode } = this.#process;
+    const node = await open<M>({ ...TIMING, ...settings, ...where }, surroundings);
     this.#nodes.set(id, node);
     return node;
   }

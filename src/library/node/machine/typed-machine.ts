@@ -104,6 +104,8 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
   hasNewShape = false;
   /** The index of the restored snapshot if an older version has written it, and 0 otherwise. */
   inheritedIndex: LogIndex = 0;
+  /** With `thread`: the error for queries after a batch has failed, which the replica learns of only later. */
+  refusal: KontikiError | null = null;
   progress: MachineSettings['progress'];
   readonly hasher: ResultHasher;
   readonly #settings: MachineSettings;
@@ -198,6 +200,7 @@ export class TypedMachine<M extends AnyStateMachine> implements Machine {
 
   /** Runs a query of the application. */
   query<T>(query: (machine: M) => T): T {
+    if (this.refusal !== null) throw this.refusal;
     this.tables.agreement?.recordRead();
     return query(this.user);
   }

@@ -143,6 +143,8 @@ export interface NamedMembers {
   /** Turns automatic membership on (docs/adr/0033): the addresses of all members. */
   readonly declares: readonly string[] | undefined;
   readonly words: Wording;
+  /** Plain data from which another thread can recreate these settings. */
+  readonly recipe?: unknown;
 }
 
 /** The process-level dependencies of a node, which tests and the simulator replace. */
@@ -193,46 +195,38 @@ export async function openNode<M extends AnyStateMachine>(
   surroundings: Surroundings,
 ): Promise<KontikiNode<M>> {
   checkOpenOptions(options);
-  const { machine, storage } = options;
-  const { machineDirectory = null } = storage;
-  const durable = isDurable(machine) ? machine : null;
-  if (durable && machineDirectory === null && !surroundings.devChecks) throw needsDiskError();
-  let durableState: OpenedState | undefined;
-  const openMachine = async () => {
-    durableState = await openState(durable!, machineDirectory, surroundings.recordLimits);
-  };
-  // SQLite removes what a crash has left of drafts and copies when it opens.
-  const makeRoom = () => openState(durable!, machineDirectory).then(() => durable!.close());
+  const state = stateOpenerOf(options, surroundings);
   let node: KontikiNode<M>;
   try {
     const parts = await openReplica(
       {
         ...options,
-        ...backupPartsOf(options.backups, surroundings.clock, {
-          replayable: describeMachine(machine).replayable,
-          log: logOrWarn(options, logTo(options.logger), surroundings.warn),
-        }),
+        ...backupPartsFor(options, surroundings),
         ...importPartsOf(
-          describeMachine(machine).importSource,
+          describeMachine(options.machine).importSource,
           surroundings.clock,
           logTo(options.logger),
         ),
-        ...(durable && { openMachine, makeRoom }),
+        ...(state && { openMachine: state.openMachine, makeRoom: state.makeRoom }),
       },
       surroundings,
       logTo(options.logger),
     );
     node = await closingOnError(parts.store, () =>
-      createNodeOn({ ...options, durableState }, surroundings, (machine, events) => {
-        surroundings.observeMachine?.(machine);
-        // In development, a failure should end the test at once.
-        const stalls = !surroundings.devChecks;
-        const historyId = (cluster: number) => historyIn(machine, cluster);
-        return new Replica({ ...parts, stalls, historyId }, machine, events);
-      }),
+      createNodeOn(
+        { ...options, durableState: state?.opened() },
+        surroundings,
+        (machine, events) => {
+          surroundings.observeMachine?.(machine);
+          // In development, a failure should end the test at once.
+          const stalls = !surroundings.devChecks;
+          const historyId = (cluster: number) => historyIn(machine, cluster);
+          return new Replica({ ...parts, stalls, historyId }, machine, events);
+        },
+      ),
     );
   } catch (error) {
-    if (durableState !== undefined) await durable?.close();
+    await state?.close();
     throw startError(error);
   }
   try {
@@ -241,6 +235,45 @@ export async function openNode<M extends AnyStateMachine>(
   } catch (error) {
     throw startError(error);
   }
+}
+
+/** Opens a durable state machine, once the directory is locked. */
+export interface StateOpener {
+  openMachine(): Promise<void>;
+  makeRoom(): Promise<void>;
+  opened(): OpenedState | undefined;
+  /** For a start that fails before the node exists. */
+  close(): Promise<void>;
+}
+
+/** Null for a state machine in memory. */
+export function stateOpenerOf(
+  { machine, storage }: Pick<OpenOptions<AnyStateMachine>, 'machine' | 'storage'>,
+  { devChecks, recordLimits }: Surroundings,
+): StateOpener | null {
+  if (!isDurable(machine)) return null;
+  const { machineDirectory = null } = storage;
+  if (machineDirectory === null && !devChecks) throw needsDiskError();
+  let opened: OpenedState | undefined;
+  return {
+    async openMachine() {
+      opened = await openState(machine, machineDirectory, recordLimits);
+    },
+    // SQLite removes what a crash has left of drafts and copies when it opens.
+    makeRoom: () => openState(machine, machineDirectory).then(() => machine.close()),
+    opened: () => opened,
+    close: async () => opened && machine.close(),
+  };
+}
+
+export function backupPartsFor(
+  options: Pick<OpenOptions<AnyStateMachine>, 'machine' | 'backups' | 'logger'>,
+  { clock, warn }: Surroundings,
+): BackupParts {
+  return backupPartsOf(options.backups, clock, {
+    replayable: describeMachine(options.machine).replayable,
+    log: logOrWarn(options, logTo(options.logger), warn),
+  });
 }
 
 export function checkOpenOptions(options: object): void {

@@ -360,6 +360,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
       if (this.#backups === undefined || this.#hasEnded) return closeWithUploader();
       const node = { ...parts, random: this.#random };
       this.lastBackupWrites = closeAndRecord(node, this.#backups, closeWithUploader);
+      if (this.replica.kind === 'disk') this.replica.keepLogUntil?.(this.lastBackupWrites);
       return this.lastBackupWrites;
     });
     await this.#closing;

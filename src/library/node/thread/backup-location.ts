@@ -1,7 +1,8 @@
-// The backup store is the user's code, so it stays in the service's thread. The replica's thread reads from it by RPC.
+// The backup store and the source of an import stay in the service's thread. The replica's thread reads from them by RPC.
 
 import type { BackupLocation } from '../../../core/replica/backup-location.ts';
-import type { RestoreCalls } from './calls.ts';
+import type { ImportContext, ImportSource } from '../interfaces/import-source.ts';
+import type { NodeCalls, RestoreCalls } from './calls.ts';
 import type { RpcChannel } from './rpc.ts';
 import { readRemoteStream, type SnapshotStreams, type StreamCalls } from './snapshot-stream.ts';
 
@@ -32,6 +33,23 @@ export function backupLocationProxy(rpc: RpcChannel<RestoreCalls & StreamCalls>)
     async open(request) {
       const { index, content } = await rpc.call('openBackup', request);
       return { index, content: readRemoteStream(rpc, content) };
+    },
+  };
+}
+
+export function serveImportSource(
+  source: ImportSource,
+  streams: SnapshotStreams,
+  context: ImportContext,
+): Pick<NodeCalls, 'openImport'> {
+  return { openImport: () => streams.openStream(source.read(context)) };
+}
+
+export function importSourceProxy(rpc: RpcChannel<NodeCalls>, name: string): ImportSource {
+  return {
+    name,
+    async *read() {
+      yield* readRemoteStream(rpc, await rpc.call('openImport'));
     },
   };
 }

@@ -44,14 +44,21 @@ export class MachineProxy implements Machine {
     return this.#working;
   }
 
-  apply(commands: readonly Entry[]): unknown[] | null {
+  apply(
+    commands: readonly Entry[],
+    _awaited: unknown,
+    _entries?: readonly Entry[],
+  ): unknown[] | null {
     if (commands.length === 0) return [];
+    return this.awaitReplies(this.#rpc.call('apply', ownEntries(commands)));
+  }
+
+  protected awaitReplies(answer: Promise<readonly Uint8Array[]>): null {
     const done = (outcome: Outcome) => {
       this.#outcome = outcome;
       this.#working = null;
     };
-    const own = commands.map(entry => ({ ...entry, data: ownBytes(entry.data) }));
-    this.#working = this.#rpc.call('apply', own).then(
+    this.#working = answer.then(
       replies => done({ replies }),
       error => done({ replies: null, error }),
     );
@@ -67,12 +74,16 @@ export class MachineProxy implements Machine {
   }
 
   commit(last: LogId, names: BookkeepingChanges): void {
+    this.recordCommit(last, names);
+    this.#rpc.notify('commit', last, names);
+  }
+
+  protected recordCommit(last: LogId, names: BookkeepingChanges): void {
     for (const [name, value] of names) {
       if (value === null) this.#names.delete(name);
       else this.#names.set(name, value);
     }
     this.#applied = last;
-    this.#rpc.notify('commit', last, names);
   }
 
   async flush(): Promise<LogId> {
@@ -99,23 +110,28 @@ export class MachineProxy implements Machine {
   ): Promise<void> {
     const streamId = this.#contents.openStream(content);
     try {
-      this.#begin(last, await this.#rpc.call('restore', last, streamId, isOptional));
+      this.begin(last, await this.#rpc.call('restore', last, streamId, isOptional));
     } catch (error) {
       throw this.#contents.takeError(streamId) ?? error;
     }
   }
 
   async reset(): Promise<void> {
-    this.#begin(ORIGIN, await this.#rpc.call('reset'));
+    this.begin(ORIGIN, await this.#rpc.call('reset'));
   }
 
   async close(): Promise<void> {}
 
-  #begin(last: LogId, names: Names): void {
+  /** Records a state that was loaded, or has replaced the previous one. */
+  begin(last: LogId, names: Names): void {
     this.#names = new Map(names);
     this.#applied = last;
     this.#restored(last, names);
   }
+}
+
+export function ownEntries(entries: readonly Entry[]): Entry[] {
+  return entries.map(entry => ({ ...entry, data: ownBytes(entry.data) }));
 }
 
 async function* contentOf(

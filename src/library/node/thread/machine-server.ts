@@ -3,34 +3,53 @@
 import type { Clock } from '../../../core/base/clock.ts';
 import type { Entry, LogId } from '../../../core/raft/types.ts';
 import type { BookkeepingChanges, Machine } from '../../../core/replica/driver/machine.ts';
-import type { MachineCalls, Names, ReplicaCalls } from './calls.ts';
+import type { MachineCalls, Names, ReplicaCalls, StoredState } from './calls.ts';
 import type { RpcChannel } from './rpc.ts';
 import { readRemoteStream, SnapshotStreams } from './snapshot-stream.ts';
 
 const SLICE_MS = 2;
 const EVERY_RESULT = { has: () => true };
 
+export interface MachineEvents {
+  /** Called with entries of all kinds, if the machine gets those. */
+  applying(entries: readonly Entry[]): void;
+  /** Called with commands once they are part of the state. */
+  applied(commands: readonly Entry[], replies: readonly unknown[]): void;
+}
+
 export class MachineServer extends SnapshotStreams implements MachineCalls {
   readonly #machine: Machine;
   readonly #clock: Clock;
   readonly #rpc: RpcChannel<ReplicaCalls>;
-  readonly #applied: (commands: readonly Entry[], replies: readonly unknown[]) => void;
+  readonly #events: MachineEvents;
   /** Commands that were applied and not committed yet. */
   #commands: readonly Entry[] = [];
   #replies: Uint8Array[] = [];
 
-  /** @param applied Called with commands once they are part of the state. */
   constructor(
     machine: Machine,
     clock: Clock,
     rpc: RpcChannel<ReplicaCalls>,
-    applied: (commands: readonly Entry[], replies: readonly unknown[]) => void,
+    events: MachineEvents,
   ) {
     super();
     this.#machine = machine;
     this.#clock = clock;
     this.#rpc = rpc;
-    this.#applied = applied;
+    this.#events = events;
+  }
+
+  /** Called before the replica starts. A state in memory begins empty. */
+  start(): StoredState | null {
+    return null;
+  }
+
+  /** Called when the replica has stopped. */
+  stop(): void {}
+
+  /** Releases the machine's files. It may be called again. */
+  async closeMachine(): Promise<void> {
+    this.closeStreams();
   }
 
   /** Applies the commands in time slices, so that the service's other work can run. */
@@ -54,7 +73,7 @@ export class MachineServer extends SnapshotStreams implements MachineCalls {
     const replies = this.#replies;
     this.#commands = [];
     this.#replies = [];
-    if (commands.length > 0) this.#applied(commands, replies);
+    if (commands.length > 0) this.#events.applied(commands, replies);
   }
 
   async restore(last: LogId, content: number, isOptional: boolean): Promise<Names> {

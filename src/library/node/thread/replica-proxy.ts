@@ -1,21 +1,23 @@
 // A proxy for a replica that runs in a worker thread, with the interface of a local replica.
 
-import type { Signal } from '../../../core/base/abort.ts';
-import { onAbort } from '../../../core/base/abort.ts';
 import type { Clock } from '../../../core/base/clock.ts';
 import { endedError, KontikiError, type Outcome } from '../../../core/base/errors.ts';
 import type { Log } from '../../../core/base/log.ts';
 import type { Lineage } from '../../../core/members/lineage.ts';
-import type { Configuration, Entry, LogIndex, NodeId, Term } from '../../../core/raft/types.ts';
+import type {
+  Configuration,
+  Entry,
+  History,
+  LogIndex,
+  NodeId,
+  Term,
+} from '../../../core/raft/types.ts';
+import type { AbsentPeers } from '../../../core/replica/driver/driver-types.ts';
 import type { ClosingSnapshot } from '../../../core/replica/driver/machine.ts';
 import type { MemberChange } from '../../../core/replica/members/changes.ts';
+import type { MemberCalls } from '../../../core/replica/members/members.ts';
 import type {
-  AddOptions,
-  MemberCalls,
-  MemberInfo,
-  RemoveOptions,
-} from '../../../core/replica/members/members.ts';
-import type {
+  DeclaredMembership,
   DiskReplica,
   NodeDriver,
   NodeMembership,
@@ -24,46 +26,37 @@ import type {
   ReplicaEvents,
   ServiceControl,
 } from '../../../core/replica/replica.ts';
-import type { MachineCalls, NodeCalls, ReplicaCalls, RestoreCalls, SyncQueries } from './calls.ts';
+import type { ReplicaCalls, ReplicaNotifications, ReplicaThread } from './calls.ts';
 import { forwardDriverCalls, type Sender } from './forwarded.ts';
+import { LogProxy } from './log-proxy.ts';
+import type { MachineServer } from './machine-server.ts';
+import { declaredProxy, MembersProxy } from './members-proxy.ts';
 import type { RpcChannel } from './rpc.ts';
-import type { SharedStatus } from './shared-status.ts';
 import { Watchdog } from './watchdog.ts';
 
-/** The thread that a replica runs in. */
-export interface ReplicaThread {
-  readonly rpc: RpcChannel<ReplicaCalls>;
-  readonly status: SharedStatus;
-  /** Blocks until the other thread has answered; undefined when it does not. */
-  querySync<Name extends keyof SyncQueries>(
-    name: Name,
-    ...args: Parameters<SyncQueries[Name]>
-  ): ReturnType<SyncQueries[Name]> | undefined;
-  /** Terminates the thread, whatever it is doing. */
-  end(): Promise<void>;
-}
-
 interface ProxyOptions {
+  readonly id: NodeId;
   readonly clock: Clock;
   readonly log: Log;
   readonly electionMs: number;
   readonly requestTimeoutMs: number;
+  /** Set if the members follow a declared list. */
+  readonly declared: Pick<DeclaredMembership, 'peers' | 'nameOf'> | undefined;
 }
-
-/** The calls by which the replica's thread reports its own state; the state machine answers the others. */
-type ReplicaNotifications = Omit<NodeCalls, keyof MachineCalls | keyof RestoreCalls | 'log'>;
 
 export class ReplicaProxy implements DiskReplica, NodeMembership, ReplicaNotifications {
   readonly kind = 'disk';
+  readonly id: NodeId;
   readonly driver: NodeDriver;
   readonly membership = this;
   readonly ready: Promise<void>;
   readonly closed: Promise<KontikiError | null>;
   readonly members: MemberCalls;
+  readonly declared: DeclaredMembership | undefined;
+  readonly #log: LogProxy;
   /** Empty once the thread has ended, or while it does not answer. */
   readonly statuses: NodeReplica['statuses'] = {
-    all: (...args) =>
-      (this.#mayAnswer ? this.#thread.querySync('statuses', ...args) : undefined) ?? [],
+    all: (...args) => this.#query('statuses', ...args) ?? [],
   };
   readonly control: ServiceControl & { birth: number } = {
     birth: 0,
@@ -75,6 +68,7 @@ export class ReplicaProxy implements DiskReplica, NodeMembership, ReplicaNotific
   #hasClosed = false;
   readonly #thread: ReplicaThread;
   readonly #rpc: RpcChannel<ReplicaCalls>;
+  readonly #machine: MachineServer;
   readonly #events: ReplicaEvents;
   readonly #options: ProxyOptions;
   readonly #watchdog: Watchdog;
@@ -83,8 +77,26 @@ export class ReplicaProxy implements DiskReplica, NodeMembership, ReplicaNotific
   /** The error that ended the replica. */
   #error: KontikiError | null = null;
   #lastReport: NodeReport | null = null;
+  #lineage: Lineage | undefined;
+  #hasThread = true;
+  /** Never rejects. */
+  #logNeededUntil: Promise<unknown> | null = null;
 
-  constructor(thread: ReplicaThread, events: ReplicaEvents, options: ProxyOptions) {
+  readonly #query: ReplicaThread['querySync'] = (name, ...args) =>
+    this.#isOver ? undefined : this.#queryLog(name, ...args);
+
+  /** For queries that a stopped replica still answers. */
+  readonly #queryLog: ReplicaThread['querySync'] = (name, ...args) =>
+    this.#hasThread && !this.#watchdog.isSilent ? this.#thread.querySync(name, ...args) : undefined;
+
+  constructor(
+    thread: ReplicaThread,
+    machine: MachineServer,
+    events: ReplicaEvents,
+    options: ProxyOptions,
+  ) {
+    this.id = options.id;
+    this.#machine = machine;
     this.#thread = thread;
     this.#rpc = thread.rpc;
     this.#events = events;
@@ -92,14 +104,17 @@ export class ReplicaProxy implements DiskReplica, NodeMembership, ReplicaNotific
     this.driver = Object.assign(this, forwardDriverCalls(this.#sender()));
     this.#watchdog = new Watchdog(options.clock, thread.status, options.electionMs, {
       silent: now => this.#rpc.failOverdue(now, silentError),
-      lost: why => this.lost(why),
+      lost: why => this.lost(threadError(why)),
     });
     this.closed = new Promise(resolve => {
       this.#resolveClosed = resolve;
     });
     this.ready = this.#rpc.call('ready');
     this.ready.catch(() => {});
-    this.members = new MembersProxy(thread, () => this.#isOver);
+    const running = { rpc: thread.rpc, querySync: this.#query };
+    this.members = new MembersProxy(running);
+    this.declared = options.declared && declaredProxy(running, options.declared);
+    this.#log = new LogProxy(this.#queryLog);
   }
 
   // -------------------------------------------------------------------------- the replica
@@ -108,27 +123,31 @@ export class ReplicaProxy implements DiskReplica, NodeMembership, ReplicaNotific
     try {
       this.keptAnswers = await this.#rpc.call('keptAnswers');
       this.control.birth = await this.#rpc.call('birth');
-      this.#lastReport = await this.#rpc.call('start');
+      this.#lastReport = await this.#rpc.call('start', this.#machine.start());
       if (!this.#isOver) this.#watchdog.begin();
     } catch (error) {
       throw this.#error ?? error;
     }
   }
 
-  get #mayAnswer(): boolean {
-    return !this.#isOver && !this.#watchdog.isSilent;
-  }
-
   report(): NodeReport {
     const { isSilent } = this.#watchdog;
-    const report = this.#mayAnswer ? this.#thread.querySync('report') : undefined;
-    this.#lastReport = report ?? this.#lastReport;
+    this.#lastReport = this.#query('report') ?? this.#lastReport;
     if (this.#lastReport !== null) return { ...this.#lastReport, isSilent };
     throw new KontikiError('STOPPED', 'not-applied', 'the node has not started.');
   }
 
   keepAnswers(text: string): void {
     if (!this.#isOver) this.#rpc.notify('keepAnswers', text);
+  }
+
+  /** Called with the committed entries that the state machine is about to get. */
+  applying(entries: readonly Entry[]): void {
+    this.#log.recent = entries;
+  }
+
+  keepLogUntil(done: Promise<unknown>): void {
+    this.#logNeededUntil = done.catch(() => {});
   }
 
   close(snapshot: ClosingSnapshot | null = null): Promise<void> {
@@ -151,8 +170,12 @@ export class ReplicaProxy implements DiskReplica, NodeMembership, ReplicaNotific
 
   // -------------------------------------------------------------------------- the driver
 
-  get id(): NodeId {
-    return this.report().raft.id;
+  get hasWork(): boolean {
+    return this.#rpc.hasUnsent;
+  }
+
+  get history(): History | undefined {
+    return this.#log.history;
   }
 
   get leader(): NodeId {
@@ -172,7 +195,11 @@ export class ReplicaProxy implements DiskReplica, NodeMembership, ReplicaNotific
   }
 
   entryAt(index: LogIndex): Entry | undefined {
-    return this.#isOver ? undefined : this.#thread.querySync('entryAt', index);
+    return this.#log.entryAt(index);
+  }
+
+  fail(error: KontikiError): void {
+    this.#rpc.notify('failDriver', error);
   }
 
   campaign(): void {
@@ -193,11 +220,13 @@ export class ReplicaProxy implements DiskReplica, NodeMembership, ReplicaNotific
   // -------------------------------------------------------------------------- membership
 
   get cluster(): number {
-    return this.#isOver ? 0 : (this.#thread.querySync('cluster') ?? 0);
+    return this.#thread.status.cluster;
   }
 
+  /** The last known one while the thread does not answer. */
   get lineage(): Lineage | undefined {
-    return this.#isOver ? undefined : this.#thread.querySync('lineage');
+    this.#lineage = this.#queryLog('lineage') ?? this.#lineage;
+    return this.#lineage;
   }
 
   get formats(): number {
@@ -222,6 +251,14 @@ export class ReplicaProxy implements DiskReplica, NodeMembership, ReplicaNotific
     this.#events.leaderReached?.();
   }
 
+  presenceChanged(absent: AbsentPeers): void {
+    this.#events.presenceChanged?.(absent);
+  }
+
+  historyChanged(history: History | undefined): void {
+    this.#log.history = history;
+  }
+
   joined(index: LogIndex): void {
     this.#events.joined(index);
   }
@@ -238,6 +275,7 @@ export class ReplicaProxy implements DiskReplica, NodeMembership, ReplicaNotific
     if (this.#isOver) return;
     this.#isOver = true;
     this.#watchdog.end();
+    this.#machine.stop();
     this.#error = error;
     const last = report ?? this.#lastReport;
     const state = error === null ? 'stopped' : 'failed';
@@ -246,11 +284,18 @@ export class ReplicaProxy implements DiskReplica, NodeMembership, ReplicaNotific
   }
 
   /** Called when the thread has exited unexpectedly, or hangs. */
-  lost(why: string): void {
+  lost(error: KontikiError): void {
     if (this.#hasClosed) return;
-    const error = threadError(why);
     this.#options.log('error', error.message);
+    this.#logNeededUntil = null;
     void this.ended(error);
+  }
+
+  /** Ends a node that could not start. */
+  async abandon(error: KontikiError): Promise<void> {
+    // A replica that has stopped by itself is closing its files.
+    if (!this.#isOver) await this.ended(error);
+    await this.closed;
   }
 
   async ended(error: KontikiError | null): Promise<void> {
@@ -258,54 +303,20 @@ export class ReplicaProxy implements DiskReplica, NodeMembership, ReplicaNotific
     this.#hasClosed = true;
     this.stopped(error, null);
     this.#rpc.end(outcome => endedError(error, outcome));
-    await this.#thread.end();
+    // The replica has logged a failure, unless its thread was lost.
+    await this.#machine.closeMachine().catch(() => {});
+    if (this.#logNeededUntil === null) await this.#endThread();
+    else void this.#logNeededUntil.then(() => this.#endThread());
     this.#resolveClosed(error);
   }
-}
 
-class MembersProxy implements MemberCalls {
-  readonly #thread: ReplicaThread;
-  readonly #isOver: () => boolean;
-  #known: MemberInfo[] = [];
-
-  constructor(thread: ReplicaThread, isOver: () => boolean) {
-    this.#thread = thread;
-    this.#isOver = isOver;
-  }
-
-  /** Returns the last known members once the thread has ended. */
-  list(): MemberInfo[] {
-    const members = this.#isOver() ? undefined : this.#thread.querySync('members');
-    this.#known = members ?? this.#known;
-    return [...this.#known];
-  }
-
-  add(id: NodeId, { signal, ...options }: AddOptions = {}): Promise<void> {
-    return abortable(signal, this.#thread.rpc.call('add', id, options));
-  }
-
-  replace(id: NodeId, { signal, ...options }: AddOptions = {}): Promise<void> {
-    return abortable(signal, this.#thread.rpc.call('replace', id, options));
-  }
-
-  remove(id: NodeId, options?: RemoveOptions): Promise<void> {
-    return this.#thread.rpc.call('remove', id, { force: options?.force === true });
-  }
-
-  move(id: NodeId, address: string): Promise<void> {
-    return this.#thread.rpc.call('move', id, address);
+  #endThread(): Promise<void> {
+    this.#hasThread = false;
+    return this.#thread.end();
   }
 }
 
-/** The signal cancels only the wait, not the operation. */
-function abortable(signal: Signal | undefined, answer: Promise<void>): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const forget = onAbort(signal, () => reject(signal?.reason));
-    answer.then(resolve, reject).finally(forget);
-  });
-}
-
-function threadError(why: string): KontikiError {
+export function threadError(why: string): KontikiError {
   return new KontikiError('INTERNAL', 'unknown', `the node's thread has failed: ${why}.`);
 }
 

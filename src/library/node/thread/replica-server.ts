@@ -1,13 +1,25 @@
 // Runs a replica in the worker thread: serves the calls of the node in the service's thread, and sends it events.
 
 import { supports } from '../../../core/members/features.ts';
+import type { Entry, LogId, LogIndex } from '../../../core/raft/types.ts';
+import { readBriefly } from '../../../core/replica/backup-location.ts';
+import { handOver } from '../../../core/replica/hand-over.ts';
 import { type NodeReport, Replica, type ReplicaParts } from '../../../core/replica/replica.ts';
 import type { CreateCalendar } from '../../../shared/coordination/schedules/calendar.ts';
+import { historyOfChain } from '../backups/log/current-chain.ts';
 import type { LeaderDriver } from '../calls/typed-driver.ts';
-import type { LifecycleCalls, NodeCalls, SyncQueries } from './calls.ts';
+import type {
+  DurableFacts,
+  LifecycleCalls,
+  Names,
+  NodeCalls,
+  StoredState,
+  SyncQueries,
+} from './calls.ts';
 import { CommittedTables } from './committed-tables.ts';
+import { DurableMachineProxy } from './durable-machine-proxy.ts';
 import { serveForwardedCalls } from './forwarded.ts';
-import { MachineProxy } from './machine-proxy.ts';
+import { MachineProxy, ownEntries } from './machine-proxy.ts';
 import type { RpcChannel } from './rpc.ts';
 import type { SharedStatus } from './shared-status.ts';
 import { SnapshotStreams } from './snapshot-stream.ts';
@@ -16,13 +28,21 @@ import { SnapshotStreams } from './snapshot-stream.ts';
 const STATUS_VALID_FRACTION = 0.25;
 /** The most entries per message; the other thread applies them in time slices. */
 const APPLY_ENTRIES_MAX = 2048;
+/** The size after which the answer to committedFrom() takes no further entry. */
+const QUERY_BYTES = 1024 * 1024;
+/** A leader whose service is blocked hands over when its backlog has this share of the limit at which it refuses writes. */
+const HAND_OVER_SHARE = 0.5;
 
 export class ReplicaServer extends SnapshotStreams implements LifecycleCalls {
   readonly queries: SyncQueries;
+  readonly #rpc: RpcChannel<NodeCalls>;
   readonly #status: SharedStatus;
   readonly #parts: ReplicaParts;
   readonly #replica: Replica;
   readonly #committedTables: CommittedTables;
+  /** Null for a state machine in memory. */
+  readonly #durable: DurableMachineProxy | null;
+  #isHandingOver = false;
   /** Resolves when the files are closed after kill(). */
   #killing: Promise<void> | null = null;
 
@@ -31,8 +51,10 @@ export class ReplicaServer extends SnapshotStreams implements LifecycleCalls {
     status: SharedStatus,
     parts: ReplicaParts,
     createCalendar: CreateCalendar,
+    isDurable: boolean,
   ) {
     super();
+    this.#rpc = rpc;
     this.#status = status;
     this.#parts = parts;
     this.#committedTables = new CommittedTables({
@@ -40,21 +62,35 @@ export class ReplicaServer extends SnapshotStreams implements LifecycleCalls {
       createCalendar,
       supports: feature => supports(this.#replica.membership.formats, feature),
     });
-    const machine = new MachineProxy(rpc, this, (last, names) => {
-      this.#committedTables.restored(last, names, index => this.#replica.driver.entryAt(index));
-    });
+    const restored = (last: LogId, names: Names) => this.#loadTables(last, names);
+    const durable = isDurable ? new DurableMachineProxy(rpc, this, restored, parts.clock) : null;
+    this.#durable = durable;
+    const machine = durable ?? new MachineProxy(rpc, this, restored);
+    const historyId = (cluster: number) => historyOfChain(durable?.facts.chain ?? '', cluster);
     const limits = { ...parts.driver.limits, applyEntriesMax: APPLY_ENTRIES_MAX };
     const driver = { ...parts.driver, limits };
-    this.#replica = new Replica({ ...parts, driver, stalls: true }, machine, {
-      committed: entries => this.#committedTables.committed(entries),
+    this.#replica = new Replica({ ...parts, driver, historyId }, machine, {
+      committed: entries => {
+        this.#committedTables.committed(entries);
+        if (entries.some(({ kind }) => kind === 'noop')) this.#sendHistory();
+      },
+      configAppended: () => this.#publishStatus(),
+      configApplied: () => this.#publishStatus(),
       leaderChanged: (leader, term) => {
         this.#publishStatus();
         rpc.notify('leaderChanged', leader, term);
       },
       leaderReached: () => rpc.notify('leaderReached'),
-      presenceChanged: () => this.#publishStatus(),
+      presenceChanged: absent => {
+        this.#publishStatus();
+        rpc.notify('presenceChanged', absent);
+      },
       joined: index => rpc.notify('joined', index),
-      restored: meta => rpc.notify('restored', meta),
+      restored: meta => {
+        this.#publishStatus();
+        this.#sendHistory();
+        rpc.notify('restored', meta);
+      },
       stalled: (error, index) => rpc.notify('stalled', error, index),
       stopped: error => {
         this.#committedTables.stop();
@@ -63,23 +99,32 @@ export class ReplicaServer extends SnapshotStreams implements LifecycleCalls {
       },
     });
     void this.#replica.driver.closed.then(async error => {
-      await this.#killing;
+      if (this.#killing !== null) await this.#killing;
+      // The write goes through the other thread, which answers no call after the end.
+      else if (error === null) await readBriefly(parts.clock, () => membership.contestWritten);
       rpc.notify('ended', error);
     });
     rpc.serve(this, serveForwardedCalls(this.#replica));
     const { membership } = this.#replica;
     this.queries = {
       report: () => ({ ...this.#replica.report(), error: null }),
-      cluster: () => membership.cluster,
       lineage: () => membership.lineage,
       members: () => membership.members.list(),
       statuses: (...args) => this.#replica.statuses.all(...args),
       entryAt: index => this.#replica.driver.entryAt(index),
+      committedFrom: index => this.#committedFrom(index),
+      rolloutWait: () => membership.rolloutWait,
+      lastingMismatch: () => membership.lastingMismatch,
     };
   }
 
-  async start(): Promise<NodeReport> {
+  async start(stored: StoredState | null): Promise<NodeReport> {
+    if (stored !== null) {
+      this.#durable!.begin(stored.last, stored.names);
+      this.#loadTables(stored.last, stored.tables);
+    }
     await this.#replica.start();
+    this.#sendHistory();
     const { driver } = this.#replica;
     const leader: LeaderDriver = {
       get isLeader() {
@@ -95,9 +140,46 @@ export class ReplicaServer extends SnapshotStreams implements LifecycleCalls {
     return this.queries.report();
   }
 
+  machineChanged(facts: DurableFacts): void {
+    this.#durable!.changed(facts);
+  }
+
   kill(): Promise<void> {
     this.#killing = this.#replica.kill();
     return this.#killing;
+  }
+
+  #loadTables(last: LogId, names: Names): void {
+    this.#committedTables.restored(last, names, index => this.#replica.driver.entryAt(index));
+  }
+
+  #sendHistory(): void {
+    this.#rpc.notify('historyChanged', this.#replica.driver.history);
+  }
+
+  #committedFrom(first: LogIndex): Entry[] {
+    const { driver } = this.#replica;
+    const last = Math.min(driver.history?.commitIndex ?? 0, first + APPLY_ENTRIES_MAX);
+    const entries: Entry[] = [];
+    for (let index = first, bytes = 0; index <= last && bytes < QUERY_BYTES; index++) {
+      const entry = driver.entryAt(index);
+      if (entry === undefined) break;
+      entries.push(entry);
+      bytes += entry.data.length;
+    }
+    return ownEntries(entries);
+  }
+
+  /** The backlog of a durable machine is short, so a blocked service would soon stop the writes of all nodes. */
+  #handOverIfBlocked(): void {
+    const { driver } = this.#replica;
+    if (this.#isHandingOver || !driver.isLeader || driver.backlogShare < HAND_OVER_SHARE) return;
+    const { raft, tickMs } = this.#parts.driver;
+    if ((this.#durable?.silentMs ?? 0) < raft.heartbeatTicks * tickMs) return;
+    this.#isHandingOver = true;
+    void handOver(driver).then(() => {
+      this.#isHandingOver = false;
+    });
   }
 
   #lastReport() {
@@ -113,6 +195,7 @@ export class ReplicaServer extends SnapshotStreams implements LifecycleCalls {
     const { clock, driver } = this.#parts;
     this.#publishStatus();
     if (this.#replica.report().state !== 'running') return;
+    this.#handOverIfBlocked();
     clock.after(driver.tickMs, () => this.#keepPublishing());
   }
 
@@ -127,6 +210,7 @@ export class ReplicaServer extends SnapshotStreams implements LifecycleCalls {
       term,
       hasJoined: membership.waitsFor === null,
       formats: membership.formats,
+      cluster: membership.cluster,
       leadsForMs,
     });
   }

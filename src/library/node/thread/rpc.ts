@@ -35,6 +35,8 @@ interface PackedError {
   /** The fields of a KontikiError; null for other errors. */
   readonly own: Pick<KontikiError, 'code' | 'outcome' | 'text'> | null;
   readonly isHalfApplied: boolean;
+  /** The code of another error, such as one of the storage or the system. */
+  readonly code: string | undefined;
 }
 
 /**
@@ -54,6 +56,11 @@ export class RpcChannel<RemoteCalls> {
   constructor(post: (messages: readonly unknown[]) => void, endOfTurn: (run: () => void) => void) {
     this.#post = post;
     this.#endOfTurn = endOfTurn;
+  }
+
+  /** Whether messages wait for the end of this turn. */
+  get hasUnsent(): boolean {
+    return this.#outbox.length > 0;
   }
 
   /** Sets this side's handlers: a call goes to the first that has a method of its name. */
@@ -170,6 +177,7 @@ export function unpacked(value: unknown): unknown {
 
 function packError(error: Error): PackedError {
   const { name, message, stack, cause } = error;
+  const { code } = error as { code?: unknown };
   const isOurs = error instanceof KontikiError;
   return {
     name,
@@ -178,10 +186,19 @@ function packError(error: Error): PackedError {
     cause: cause === undefined ? null : packError(asError(cause)),
     own: isOurs ? { code: error.code, outcome: error.outcome, text: error.text } : null,
     isHalfApplied: error instanceof HalfAppliedError,
+    code: !isOurs && typeof code === 'string' ? code : undefined,
   };
 }
 
-function unpackError({ name, message, stack, cause, own, isHalfApplied }: PackedError): Error {
+function unpackError({
+  name,
+  message,
+  stack,
+  cause,
+  own,
+  isHalfApplied,
+  code,
+}: PackedError): Error {
   const options = cause === null ? {} : { cause: unpackError(cause) };
   const Class = isHalfApplied ? HalfAppliedError : KontikiError;
   const error =
@@ -190,7 +207,7 @@ function unpackError({ name, message, stack, cause, own, isHalfApplied }: Packed
       : new Class(own.code, own.outcome, own.text, options);
   error.name = name;
   if (stack !== undefined) error.stack = stack;
-  return error;
+  return code === undefined ? error : Object.assign(error, { code });
 }
 
 function asError(cause: unknown): Error {

@@ -17,6 +17,7 @@ export interface ReplicaStatus {
   readonly term: Term;
   readonly hasJoined: boolean;
   readonly formats?: number;
+  readonly cluster?: number;
   /** No election timeout can end its leadership within this time; 0 for a node that does not lead. */
   readonly leadsForMs: number;
 }
@@ -29,7 +30,8 @@ const LEADS_UNTIL_WALL = 4;
 const ANSWERS = 5;
 const UPDATE_COUNT = 6;
 const FORMATS = 7;
-const FIELDS = 8;
+const CLUSTER = 8;
+const FIELDS = 9;
 
 export class SharedStatus {
   readonly memory: SharedArrayBuffer;
@@ -62,13 +64,18 @@ export class SharedStatus {
     return this.#get(FORMATS);
   }
 
+  get cluster(): number {
+    return this.#get(CLUSTER);
+  }
+
   /** Also false if the other thread's last update is too old to be sure. */
   get isLeader(): boolean {
     const { now, wall } = this.#clocks;
     return now() < this.#get(LEADS_UNTIL) && wall() < this.#get(LEADS_UNTIL_WALL);
   }
 
-  publish({ leader, term, hasJoined, formats = 0, leadsForMs }: ReplicaStatus): void {
+  publish({ leader, term, hasJoined, formats = 0, cluster = 0, leadsForMs }: ReplicaStatus): void {
+    this.#set(CLUSTER, cluster);
     this.#set(FORMATS, formats);
     this.#set(LEADER, leader);
     this.#set(TERM, term);

@@ -32,8 +32,17 @@ export class SnapshotStreams implements StreamCalls {
   }
 
   closeStream(content: number): void {
-    void this.#contents.get(content)?.return?.();
+    // The reader has had its error, or needs no more.
+    this.#contents
+      .get(content)
+      ?.return?.()
+      .catch(() => {});
     this.#contents.delete(content);
+  }
+
+  /** For streams whose reader has ended with its thread. */
+  closeStreams(): void {
+    for (const content of this.#contents.keys()) this.closeStream(content);
   }
 
   /** The error that ended the reading of this content, with its class intact; undefined if there was none. */

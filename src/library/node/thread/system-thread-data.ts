@@ -1,20 +1,16 @@
 // The data passed to a node's worker thread at startup.
 
 import type { MessagePort } from 'node:worker_threads';
-import type { BackupParts } from '../../../core/replica/backup-location.ts';
 import type { TcpTransportOptions } from '../../../core/replica/system-transport.ts';
-import type { ReplicaOptions } from '../open/open-node.ts';
+import type { WorkerSettings } from './calls.ts';
 import type { SharedClocks } from './shared-status.ts';
 
-export interface ThreadOptions
-  extends Omit<ReplicaOptions, 'storage' | 'transport'>,
-    Omit<BackupParts, 'backupLocation'> {
+export interface ThreadOptions {
+  readonly settings: WorkerSettings;
   readonly directory: string;
   readonly links: TcpTransportOptions;
-  /** Whether the node's logger has a warn() method. */
-  readonly logsWarnings: boolean;
-  /** Whether the service's thread has a backup store. */
-  readonly hasBackupLocation: boolean;
+  /** The recipe of the NamedMembers, for a node of joinCluster(). */
+  readonly named: unknown;
 }
 
 export interface ThreadData {

@@ -11,22 +11,14 @@ import {
 } from 'node:worker_threads';
 import { invalid } from '../../../core/base/check-options.ts';
 import { KontikiError, messageOf } from '../../../core/base/errors.ts';
-import { type Log, logTo } from '../../../core/base/log.ts';
 import { systemClock } from '../../../core/base/system-clock.ts';
 import { hasPermissionModel } from '../../../core/base/system-permissions.ts';
-import type { BackupLocation } from '../../../core/replica/backup-location.ts';
-import { startError } from '../../../core/replica/driver/errors.ts';
-import { ELECTION_MS, REQUEST_TIMEOUT_MS } from '../../../core/replica/settings.ts';
-import { backupPartsOf } from '../backups/location.ts';
-import { isDurable } from '../interfaces/durable-state-machine.ts';
 import type { AnyStateMachine } from '../interfaces/state-machine.ts';
-import { checkOpenOptions, createNodeOn, type OpenOptions } from '../open/open-node.ts';
-import { nodeSurroundings } from '../open/system-surroundings.ts';
+import { checkOpenOptions, type OpenOptions, type Surroundings } from '../open/open-node.ts';
 import type { KontikiNode } from '../runtime/node.ts';
-import { serveBackupLocation } from './backup-location.ts';
-import type { ReplicaCalls } from './calls.ts';
-import { MachineServer } from './machine-server.ts';
-import { ReplicaProxy, type ReplicaThread } from './replica-proxy.ts';
+import type { ReplicaCalls, ReplicaThread } from './calls.ts';
+import { openWithThread } from './open-with-thread.ts';
+import { threadError } from './replica-proxy.ts';
 import { RpcChannel } from './rpc.ts';
 import { SharedStatus } from './shared-status.ts';
 import { sharedClocks, type ThreadData, type ThreadOptions } from './system-thread-data.ts';
@@ -41,72 +33,32 @@ const OUTSIDE_MODEL =
 /** @param file The worker's script, if it is not at its default location. */
 export async function openNodeInThread<M extends AnyStateMachine>(
   options: OpenOptions<M>,
+  surroundings: Surroundings,
   file = workerFile(),
 ): Promise<KontikiNode<M>> {
   checkOpenOptions(options);
-  if (isDurable(options.machine))
-    throw invalid("`thread` can't be used with a state machine that keeps its state on disk.");
-  const {
-    machine,
-    codecs,
-    skipCommands,
-    compareMs,
-    logger,
-    storage,
-    transport,
-    backups,
-    ...plain
-  } = options;
-  const surroundings = nodeSurroundings();
-  const { clock } = surroundings;
-  const { backupLocation, ...backupSettings } = backupPartsOf(backups, clock);
-  const threadOptions: ThreadOptions = {
-    ...plain,
-    directory: recipeOf('storage', storage, 'fileStorage()') as string,
-    links: recipeOf('transport', transport, 'tcpTransport()') as ThreadOptions['links'],
-    logsWarnings: logger?.warn !== undefined,
-    ...backupSettings,
-    hasBackupLocation: backupLocation !== undefined,
+  const places = {
+    directory: recipeOf('storage', options.storage, 'fileStorage()') as string,
+    links: recipeOf('transport', options.transport, 'tcpTransport()') as ThreadOptions['links'],
   };
-  const log = logTo(logger);
-  const { electionMs = ELECTION_MS, requestTimeoutMs = REQUEST_TIMEOUT_MS } = options;
-  const limits = { electionMs, requestTimeoutMs };
   if (hasPermissionModel() && !process.permission.has('worker'))
     throw invalid("Node's permission model forbids `thread` without --allow-worker.");
-  if (hasPermissionModel() && isPermitted(threadOptions)) surroundings.warn?.(OUTSIDE_MODEL);
+  if (hasPermissionModel() && isPermitted(places)) surroundings.warn?.(OUTSIDE_MODEL);
   if (!existsSync(file)) throw missingScriptError(file);
-  const thread = new ReplicaWorker(file, threadOptions);
-  try {
-    const node = createNodeOn(
-      options,
-      surroundings,
-      (typed, events) => {
-        const replica = new ReplicaProxy(thread, events, { clock, log, ...limits });
-        const served = new MachineServer(typed, clock, thread.rpc, (commands, replies) =>
-          events.applied(commands, replies),
-        );
-        thread.begin(replica, served, log, backupLocation);
-        return replica;
-      },
-      false,
-    );
-    await Promise.race([node.start(), thread.wrongScript]);
-    return node;
-  } catch (error) {
-    const failure = startError(error);
-    await thread.abandon(failure);
-    throw failure;
-  }
+  const named = surroundings.named?.recipe;
+  return openWithThread(
+    options,
+    surroundings,
+    settings => new ReplicaWorker(file, { ...places, settings, named }),
+  );
 }
 
 class ReplicaWorker implements ReplicaThread {
   readonly status = new SharedStatus(sharedClocks);
   readonly rpc: RpcChannel<ReplicaCalls>;
-  /** Rejects if the worker sends no first message, which means that it runs the wrong script. */
-  readonly wrongScript: Promise<never>;
+  readonly failed: Promise<KontikiError>;
   readonly #worker: Worker;
   readonly #queries = new MessageChannel();
-  #replica: ReplicaProxy | null = null;
   #lastCallId = 0;
 
   constructor(file: URL, options: ThreadOptions) {
@@ -124,22 +76,13 @@ class ReplicaWorker implements ReplicaThread {
       systemClock.endOfTurn,
     );
     this.#worker.on('message', messages => this.rpc.receive(messages));
-    this.wrongScript = new Promise((_, reject) => {
-      const timer = setTimeout(() => reject(wrongScriptError(file)), FIRST_MESSAGE_MS);
+    this.failed = new Promise(failed => {
+      // A worker that sends no first message runs the wrong script.
+      const timer = setTimeout(() => failed(wrongScriptError(file)), FIRST_MESSAGE_MS);
       for (const event of ['message', 'exit']) this.#worker.once(event, () => clearTimeout(timer));
+      this.#worker.on('error', error => failed(threadError(messageOf(error))));
+      this.#worker.on('exit', code => failed(threadError(`it exited with code ${code}`)));
     });
-    this.wrongScript.catch(() => {});
-  }
-
-  begin(replica: ReplicaProxy, machine: MachineServer, log: Log, source?: BackupLocation): void {
-    this.#replica = replica;
-    const stopped = new AbortController();
-    void replica.closed.then(() => stopped.abort());
-    const restore =
-      source === undefined ? {} : serveBackupLocation(source, machine, stopped.signal);
-    this.rpc.serve(machine, { log }, replica, restore);
-    this.#worker.on('error', error => replica.lost(messageOf(error)));
-    this.#worker.on('exit', code => replica.lost(`it exited with code ${code}`));
   }
 
   querySync: ReplicaThread['querySync'] = (name, ...args) => {
@@ -161,12 +104,6 @@ class ReplicaWorker implements ReplicaThread {
     return undefined;
   };
 
-  /** Ends the thread of a node that could not start. The replica is told first, or it would report a crashed thread. */
-  async abandon(error: KontikiError): Promise<void> {
-    await this.#replica?.ended(error);
-    await this.end();
-  }
-
   async end(): Promise<void> {
     this.#queries.port1.close();
     await this.#worker.terminate();
@@ -185,7 +122,10 @@ function workerOptions(file: URL, options: ThreadOptions): WorkerOptions {
 }
 
 /** Whether the permission model grants the node's files and the network. Otherwise the thread inherits its limits, and fails. */
-function isPermitted({ directory, links: { tls } }: ThreadOptions): boolean {
+function isPermitted({
+  directory,
+  links: { tls },
+}: Pick<ThreadOptions, 'directory' | 'links'>): boolean {
   const { permission, allowedNodeEnvironmentFlags } = process;
   const mayConnect = !allowedNodeEnvironmentFlags.has('--allow-net') || permission.has('net');
   const file = resolve(directory, 'any');
@@ -194,10 +134,10 @@ function isPermitted({ directory, links: { tls } }: ThreadOptions): boolean {
   return mayConnect && mayRead && permission.has('fs.write', file);
 }
 
-/** The worker's script: next to this file in src/, and in a sibling folder of every module in dist/. */
+/** The worker's script: among the entry points in src/, and in a sibling folder of every module in dist/. */
 function workerFile(): URL {
   const isSource = import.meta.url.endsWith('.ts');
-  return new URL(isSource ? '../thread.ts' : '../node/thread.js', import.meta.url);
+  return new URL(isSource ? '../../entry/thread.ts' : '../node/thread.js', import.meta.url);
 }
 
 function recipeOf(option: string, kind: { readonly recipe?: unknown }, known: string): unknown {

@@ -7,27 +7,16 @@ import { expect, test, vi } from 'vitest';
 import { giveCrashHints } from '../../../../test/support/crash-hints.ts';
 import { Counter, NodeCluster } from '../../../../test/support/node-cluster.ts';
 import { removeDirectory, temporaryDirectory } from '../../../../test/support/process-ports.ts';
+import { openInVirtualThread } from '../../../../test/support/virtual-thread.ts';
 import { fileStorage, memoryStorage } from '../../../core/replica/system-storage.ts';
 import { memoryTransport, tcpTransport } from '../../../core/replica/system-transport.ts';
 import { MemoryNetwork } from '../../../core/transport/memory.ts';
 import { createNode } from '../../entry/create-node.ts';
-import {
-  createNodeOn,
-  type OpenOptions,
-  openReplica,
-  type Surroundings,
-} from '../open/open-node.ts';
+import type { OpenOptions, Surroundings } from '../open/open-node.ts';
 import type { KontikiNode } from '../runtime/node.ts';
-import type { NodeCalls, ReplicaCalls } from './calls.ts';
-import { MachineServer } from './machine-server.ts';
-import { ReplicaProxy, type ReplicaThread } from './replica-proxy.ts';
-import { ReplicaServer } from './replica-server.ts';
-import { RpcChannel } from './rpc.ts';
-import { SharedStatus } from './shared-status.ts';
 
 type Node = KontikiNode<Counter>;
 const nowhere = new URL('file:///nowhere/thread.js');
-type GuestLinks = (hear: () => void) => void;
 
 class Threads extends NodeCluster {
   /** What the event loops of the services hear only when they go on; null while they run. */
@@ -47,54 +36,14 @@ class Threads extends NodeCluster {
     for (const hear of missed) hear();
   }
 
-  protected override async open(options: OpenOptions<Counter>, surroundings: Surroundings) {
-    const { clock, createCalendar } = surroundings;
-    const send = <RemoteCalls>(
-      to: () => RpcChannel<never>,
-      post: GuestLinks,
-    ): RpcChannel<RemoteCalls> =>
-      new RpcChannel<RemoteCalls>(
-        messages => {
-          const copy = structuredClone(messages);
-          post(() => to().receive(copy));
-        },
-        run => clock.endOfTurn(run),
-      );
-    const later: GuestLinks = hear => clock.endOfTurn(hear);
-    const here: RpcChannel<ReplicaCalls> = send<ReplicaCalls>(
-      () => there as never,
-      hear => (this.areStuck ? undefined : later(hear)),
-    );
-    const there: RpcChannel<NodeCalls> = send<NodeCalls>(
-      () => here as never,
-      hear => (this.#unheard === null ? later(hear) : void this.#unheard.push(hear)),
-    );
-    const parts = await openReplica(options, surroundings, () => {});
-    const status = new SharedStatus({ now: () => clock.now(), wall: () => clock.now() });
-    const { publish } = status;
-    status.publish = sight => (this.areStuck ? undefined : publish.call(status, sight));
-    const served = new ReplicaServer(there, status, parts, createCalendar);
-    const querySync: ReplicaThread['querySync'] = (name, ...args) =>
-      this.areBusy ? undefined : (served.queries[name] as (...args: unknown[]) => never)(...args);
-    const thread = { rpc: here, status, querySync, end: async () => {} };
-    const node = createNodeOn(
-      options,
-      surroundings,
-      (machine, events) => {
-        const replica = new ReplicaProxy(thread, events, {
-          clock,
-          log: () => {},
-          electionMs: 100,
-          requestTimeoutMs: 5000,
-        });
-        const applied = events.applied.bind(events);
-        here.serve(new MachineServer(machine, clock, here, applied), { log() {} }, replica);
-        return replica;
-      },
-      false,
-    );
-    await node.start();
-    return node;
+  protected override open(options: OpenOptions<Counter>, surroundings: Surroundings) {
+    const later = (hear: () => void) => surroundings.clock.endOfTurn(hear);
+    return openInVirtualThread(options, surroundings, {
+      toWorker: hear => (this.areStuck ? undefined : later(hear)),
+      toService: hear => (this.#unheard === null ? later(hear) : void this.#unheard.push(hear)),
+      answersQueries: () => !this.areBusy,
+      publishesStatus: () => !this.areStuck,
+    });
   }
 }
 

@@ -230,7 +230,9 @@ export class Applier {
     if (this.#stopped || phase.kind === 'paused') return false;
     if (phase.kind === 'midBatch') {
       if (this.#pauseIfBacklogged(phase.batch)) return false;
-      if (!this.#resume(phase.batch)) return true;
+      // A machine in another thread is always in the middle of a batch under load, unless a snapshot gets a turn.
+      const isAwaited = this.#whenSettled.length > 0 && this.#machine.working !== undefined;
+      if (!this.#resume(phase.batch) || isAwaited) return true;
     }
     if (this.#queue.isEmpty || this.#waitsForDisk()) return false;
     const until = this.#clock.now() + this.#limits.applySliceMs;
@@ -321,7 +323,7 @@ export class Applier {
     this.#batchSize.begin();
     const from = this.#clock.now();
     try {
-      results = this.#callMachine(slice.commands);
+      results = this.#callMachine({ entries, slice });
       const isInternal = this.#machine.isInternal?.(slice.commands);
       this.#batchSize.recordDuration(slice.commands.length, this.#clock.now() - from, isInternal);
     } catch (error) {
@@ -426,12 +428,12 @@ export class Applier {
     this.#host.applied(index);
   }
 
-  /** Applies the commands or, given null, resumes the batch in flight. */
-  #callMachine(commands: readonly Entry[] | null): unknown[] | null {
+  /** Applies the batch or, given null, resumes the batch in flight. */
+  #callMachine(batch: UnfinishedBatch | null): unknown[] | null {
     try {
-      return commands === null
+      return batch === null
         ? this.#machine.resume!()
-        : this.#machine.apply(commands, this.#awaited);
+        : this.#machine.apply(batch.slice.commands, this.#awaited, batch.entries);
     } catch (error) {
       throw machineError(error);
     }

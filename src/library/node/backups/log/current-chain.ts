@@ -19,7 +19,11 @@ export function recordedChain({ maps }: Pick<Machine, 'maps'>): string {
 
 /** The id that the cluster's history has taken at its last fork; undefined if there was none. */
 export function historyIn(machine: Pick<Machine, 'maps'>, cluster: number): number | undefined {
-  const chain = parseChain(recordedChain(machine));
+  return historyOfChain(recordedChain(machine), cluster);
+}
+
+export function historyOfChain(name: string, cluster: number): number | undefined {
+  const chain = parseChain(name);
   return chain?.cluster === cluster ? chain.history : undefined;
 }
 

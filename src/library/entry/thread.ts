@@ -1,0 +1,47 @@
+// The entry point of the worker for the `thread` option. It runs the log, consensus and peer connections, but not the
+// user's state machine.
+
+import { parentPort, workerData } from 'node:worker_threads';
+import { systemClock } from '../../core/base/system-clock.ts';
+import { fileStorage } from '../../core/replica/system-storage.ts';
+import { tcpTransport } from '../../core/replica/system-transport.ts';
+import { systemSurroundings } from '../node/open/system-surroundings.ts';
+import type { NodeCalls, SyncQueries } from '../node/thread/calls.ts';
+import { ReplicaOpener } from '../node/thread/replica-opener.ts';
+import { RpcChannel } from '../node/thread/rpc.ts';
+import { SharedStatus } from '../node/thread/shared-status.ts';
+import { sharedClocks, type ThreadData } from '../node/thread/system-thread-data.ts';
+import type { DiskMembers } from './join/disk-members.ts';
+import { namedMembersOf } from './join/disk-settings.ts';
+
+const port = parentPort!;
+// The first message tells the parent thread that this is the right program.
+port.postMessage([]);
+const { options, memory, queries } = workerData as ThreadData;
+const rpc = new RpcChannel<NodeCalls>(
+  messages => port.postMessage(messages),
+  systemClock.endOfTurn,
+);
+const status = new SharedStatus(sharedClocks, memory);
+const members = options.named as DiskMembers | undefined;
+const opener: ReplicaOpener = new ReplicaOpener({
+  rpc,
+  status,
+  settings: options.settings,
+  surroundings: { ...systemSurroundings, named: members && namedMembersOf(members, addressOf) },
+  kinds: () => ({
+    storage: fileStorage(options.directory),
+    transport: tcpTransport(options.links),
+  }),
+});
+
+function addressOf(id: number): string | undefined {
+  return opener.server?.queries.members().find(member => member.id === id)?.address;
+}
+
+port.on('message', messages => rpc.receive(messages));
+queries.on('message', ([number, name, args]: [number, keyof SyncQueries, never[]]) => {
+  const call = opener.server?.queries[name] as ((...args: never[]) => unknown) | undefined;
+  queries.postMessage([number, call?.(...args)]);
+  status.answered();
+});

@@ -1,0 +1,78 @@
+// Opens a node as with `thread`, but with both sides on one event loop. Their messages are copied and delayed, so the
+// node works in virtual time and on a memory network.
+
+import type { Clock } from '../../src/core/base/clock.ts';
+import type { AnyStateMachine } from '../../src/library/node/interfaces/state-machine.ts';
+import type { OpenOptions, Surroundings } from '../../src/library/node/open/open-node.ts';
+import type { KontikiNode } from '../../src/library/node/runtime/node.ts';
+import type {
+  NodeCalls,
+  ReplicaCalls,
+  ReplicaThread,
+} from '../../src/library/node/thread/calls.ts';
+import { openWithThread } from '../../src/library/node/thread/open-with-thread.ts';
+import { ReplicaOpener } from '../../src/library/node/thread/replica-opener.ts';
+import { RpcChannel } from '../../src/library/node/thread/rpc.ts';
+import { SharedStatus } from '../../src/library/node/thread/shared-status.ts';
+
+/** The means by which a test blocks either side. */
+export interface ThreadControls {
+  /** The worker's clock. Default: the service's. */
+  readonly clock?: Clock;
+  toWorker?(deliver: () => void): void;
+  toService?(deliver: () => void): void;
+  answersQueries?(): boolean;
+  publishesStatus?(): boolean;
+}
+
+/** Set by the test files that repeat others with `thread`. */
+export const testMode = { usesThread: false };
+
+export function openInVirtualThread<M extends AnyStateMachine>(
+  options: OpenOptions<M>,
+  surroundings: Surroundings,
+  controls: ThreadControls = {},
+): Promise<KontikiNode<M>> {
+  const { clock = surroundings.clock, answersQueries, publishesStatus } = controls;
+  const soon = (deliver: () => void) => clock.endOfTurn(deliver);
+  const { toWorker = soon, toService = soon } = controls;
+  let hasEnded = false;
+  const channel = <Calls>(own: Clock, post: typeof soon, receive: (copy: unknown[]) => void) =>
+    new RpcChannel<Calls>(
+      messages => {
+        const copy = structuredClone([...messages]);
+        post(() => hasEnded || receive(copy));
+      },
+      run => own.endOfTurn(run),
+    );
+  const service: RpcChannel<ReplicaCalls> = channel(surroundings.clock, toWorker, copy =>
+    worker.receive(copy),
+  );
+  const worker: RpcChannel<NodeCalls> = channel(clock, toService, copy => service.receive(copy));
+  const status = new SharedStatus({ now: () => clock.now(), wall: () => clock.now() });
+  const publish = status.publish.bind(status);
+  status.publish = next => void (publishesStatus?.() === false || publish(next));
+  const { storage, transport } = options;
+  return openWithThread(options, surroundings, (settings): ReplicaThread => {
+    const opener = new ReplicaOpener({
+      rpc: worker,
+      status,
+      settings: structuredClone(settings),
+      surroundings: { ...surroundings, clock },
+      kinds: () => ({ storage, transport }),
+    });
+    return {
+      rpc: service,
+      status,
+      failed: new Promise(() => {}),
+      querySync(name, ...args) {
+        if (hasEnded || answersQueries?.() === false) return undefined;
+        const query = opener.server?.queries[name] as ((...args: unknown[]) => never) | undefined;
+        return structuredClone(query?.(...args));
+      },
+      async end() {
+        hasEnded = true;
+      },
+    };
+  });
+}

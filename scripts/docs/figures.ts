@@ -30,6 +30,28 @@ const COPIES: Readonly<Record<string, readonly string[]>> = {
     '繁忙副本上的单条插入',
   ],
   'transaction, in a scope': ['a transaction of four statements'],
+  'page, in a scope, 60 % busy': [
+    'on replicas that are 60 % busy: the page',
+    'on replicas that are 60 % busy: the page',
+    '副本繁忙 60 % 时的页面',
+  ],
+  'insert, in a scope, 60 % busy': [
+    'on replicas that are 60 % busy: one insert',
+    'on replicas that are 60 % busy: the insert',
+    '副本繁忙 60 % 时的单条插入',
+  ],
+  'with `thread`: page, in a scope, 60 % busy': ['with `thread` at 60 %: the page'],
+  'with `thread`: insert, in a scope, 60 % busy': [
+    'with `thread` at 60 %: one insert',
+    'the same insert with',
+    '同一插入',
+  ],
+  '2 ms apart: page, in a scope': ['nodes 2 ms apart: the page'],
+  '2 ms apart: insert, in a scope': ['nodes 2 ms apart: one insert'],
+  '2 ms apart: transaction, in a scope': ['nodes 2 ms apart: a transaction'],
+  'transactions, 64 callers on three replicas': ['transactions that only run SQL'],
+  'transactions with an `await` of 2 ms, 64 callers': ['transactions that also `await`'],
+  'point reads, 64 callers on three replicas': ['reads of one row'],
   'puts a second, 64 clients': [
     'puts a second, 64 clients',
     'server puts, 64 clients',

@@ -7,14 +7,13 @@ const SECRET = "'only-for-this-trial'";
 function contentType(name: string, attributes: object): Record<string, string> {
   const uid = `'api::${name}.${name}'`;
   const factories = "module.exports = require('@strapi/strapi').factories";
-  const open = '{ config: { find: { auth: false }, create: { auth: false } } }';
   const info = { singularName: name, pluralName: `${name}s`, displayName: name };
   const schema = { kind: 'collectionType', collectionName: `${name}s`, info, attributes };
   return {
     [`src/api/${name}/content-types/${name}/schema.json`]: JSON.stringify(schema),
     [`src/api/${name}/controllers/${name}.js`]: `${factories}.createCoreController(${uid});`,
     [`src/api/${name}/services/${name}.js`]: `${factories}.createCoreService(${uid});`,
-    [`src/api/${name}/routes/${name}.js`]: `${factories}.createCoreRouter(${uid}, ${open});`,
+    [`src/api/${name}/routes/${name}.js`]: `${factories}.createCoreRouter(${uid});`,
   };
 }
 
@@ -28,6 +27,10 @@ const FILES = {
     connection: { client: 'sqlite', connection: { filename: 'data.db' }, useNullAsDefault: true } };`,
   'config/middlewares.js': `module.exports =
     ['errors', 'security', 'cors', 'query', 'body', 'session', 'favicon', 'public'].map(name => 'strapi::' + name);`,
+  // A route without authentication would refuse the relation.
+  'src/index.js': `module.exports = { register({ strapi }) {
+    strapi.get('auth').register('content-api', { name: 'anyone', authenticate: () => ({ authenticated: true }), verify() {} });
+  } };`,
   'public/uploads/.keep': '',
   'favicon.png': '',
   ...contentType('author', { name: { type: 'string' } }),

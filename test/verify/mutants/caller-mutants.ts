@@ -48,4 +48,13 @@ export const CALLER_MUTANTS: readonly DirectedMutant[] = [
     `${SESSION}/session.ts`,
     'this.#wasRolledBack = true;',
   ),
+  {
+    ...planted(
+      'deferred-reads-are-not-repeated',
+      'a deferred transaction writes what it has computed from an old snapshot',
+      `${SESSION}/deferred-transaction.ts`,
+      'await this.#repeat(transaction);',
+    ),
+    scene: [SCENE[0], 'strictly serializable'],
+  },
 ];

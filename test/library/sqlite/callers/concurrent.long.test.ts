@@ -1,18 +1,21 @@
 // Many requests at once on shared clients. KONTIKI_SEED=501-1000 runs other seeds.
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { describe, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { pause } from '../../../../src/core/base/clock.ts';
 import { Prng } from '../../../../src/verify/sim/time/prng.ts';
 import { seedRange } from '../../../support/proof.ts';
 import { seedsIn } from '../../../support/storm-seeds.ts';
 import { HAS_SQLITE } from '../bank.ts';
 import { fileCluster } from '../database.ts';
+import { freezableCluster } from '../freezable-cluster.ts';
 import { virtualCluster } from '../virtual-cluster.ts';
+import { Ledger } from './ledger.ts';
 import { Shop } from './shop.ts';
 
 const MESSAGE_MS = [0.1, 0.1, 0.1, 0.5, 1, 8];
-const SEEDS = seedsIn(seedRange({ ci: '1-2', proof: '1-12' }));
+const SEEDS = seedsIn(seedRange({ ci: '3-4', proof: '1-12' }));
+const LEDGER_SEEDS = seedsIn(seedRange({ ci: '1-2', proof: '1-40' }));
 
 describe.runIf(HAS_SQLITE)('concurrent requests get their own data', { timeout: 120_000 }, () => {
   describe.each(SEEDS)('with seed %i', seed => {
@@ -33,4 +36,18 @@ describe.runIf(HAS_SQLITE)('concurrent requests get their own data', { timeout: 
         await new Shop(nodes, { pause: sleep, render }).serve(seed);
       });
   });
+});
+
+describe.runIf(HAS_SQLITE)('nodes that freeze', { timeout: 120_000 }, () => {
+  test.each(LEDGER_SEEDS)(
+    'deferred transactions, imports and migrations are strictly serializable with seed %i',
+    async seed => {
+      const delays = Prng.stream(seed, 'delays');
+      const { replicas, run } = await freezableCluster(() => delays.pick(MESSAGE_MS));
+      const ledger = new Ledger(replicas);
+      await run(ledger.serve(seed));
+      for (const name of ['conflicts', 'upgrades', 'imports', 'migrations'] as const)
+        expect(ledger.counts[name], name).toBeGreaterThan(0);
+    },
+  );
 });

@@ -52,6 +52,12 @@ describe.runIf(HAS_SQLITE)('withMigrationLock() with a release', () => {
     expect(await run(pausesWrites('v1')), 'a rollback').toBe(true);
   });
 
+  test('stores the name in its recorded form', async () => {
+    const { cluster, run } = await open();
+    const entries = await run(cluster.node(2).map('kontiki/migrations').entries());
+    expect(JSON.stringify(entries)).toBe('[["release",{"release":"v1"}]]');
+  });
+
   test('pauses writes once if two replicas of a new release start together', async () => {
     const { run, pausesWrites } = await open();
     const paused = await run(Promise.all([1, 2].map(id => pausesWrites('v2', id))));

@@ -11,7 +11,7 @@ import { LoneWriter, outcomeOf, type Scope } from './lone-writer.ts';
 const adds = (row: string) => (draft: { added: string[] }) => void draft.added.push(row);
 
 describe('a batch', () => {
-  test('lets each transaction see the earlier ones, and rolls back only those that throw', async () => {
+  test('a batch lets each transaction see the earlier ones, and rolls back only those that throw', async () => {
     const w = new LoneWriter();
     const throws = (scope: Scope) =>
       scope.use(adds('x')).then(() => Promise.reject(new Error('mine')));
@@ -26,20 +26,20 @@ describe('a batch', () => {
     [20, 1, 2],
     [0, 2 ** 20 - 1, 1],
     [0, 2 ** 20, 2],
-  ])('ends after 20 ms or a mebibyte: %d ms, %d bytes', async (ms, bytes, commits) => {
+  ])('a batch ends after 20 ms or a mebibyte: %d ms, %d bytes', async (ms, bytes, commits) => {
     const w = new LoneWriter();
     await w.done(Promise.all([w.add('a'.repeat(bytes), ms), w.add('b')]));
     expect(w.sent.slice(1)).toEqual(commits === 1 ? ['pass a b'] : ['queue a', 'pass b']);
   });
 
-  test('counts the results that it stores with keys as its size', async () => {
+  test('the results that a batch stores with idempotency keys count towards its size', async () => {
     const w = new LoneWriter();
     const large = (key: string) => w.writer.run(() => 'x'.repeat(2 ** 19), { key });
     await w.done(Promise.all([large('a'), large('b'), w.add('c')]));
     expect(w.sent.slice(1)).toEqual(['queue', 'pass c']);
   });
 
-  test('frees the database before its commit, which has no empty fields', async () => {
+  test('a batch discards its drafts before it commits, and its commit has no empty fields', async () => {
     const w = new LoneWriter();
     await w.done(w.writer.run(Number));
     expect([w.discardedAfter, w.commands[1]]).toStrictEqual([
@@ -48,7 +48,7 @@ describe('a batch', () => {
     ]);
   });
 
-  test('calls no further callback on a version that it has lost', async () => {
+  test('a batch runs no further callback once its node has lost the lock', async () => {
     const w = new LoneWriter();
     const takenOver = (scope: Scope) => scope.use(() => w.takeOver()).then(() => JSON.parse('{'));
     const calls = [w.writer.run(takenOver), w.writer.run(() => w.rows.push('ran'))];
@@ -58,7 +58,7 @@ describe('a batch', () => {
     ]);
   });
 
-  test('calls no callback whose signal was aborted while it announced the hold', async () => {
+  test('a batch calls no callback whose signal was aborted while it announced the hold', async () => {
     const w = new LoneWriter();
     const controller = new AbortController();
     w.clock.after(1.5, () => controller.abort());
@@ -66,7 +66,7 @@ describe('a batch', () => {
     expect([await w.done(outcomeOf(call)), w.rows]).toEqual(['ABORTED not-applied', []]);
   });
 
-  test('does not take its own renewal for a takeover while the answer is on its way', async () => {
+  test('a batch does not mistake its own renewal for a takeover while the answer is in flight', async () => {
     const w = new LoneWriter();
     const calls = [w.add('a'), w.add('b', 100)];
     await w.clock.advance(5);
@@ -74,7 +74,7 @@ describe('a batch', () => {
     expect(await w.done(Promise.all(calls))).toEqual(['', 'a']);
   });
 
-  test('commits the earlier transactions while one is slow, and renews the lock', async () => {
+  test('a batch commits the earlier transactions while one is slow, and renews the lock', async () => {
     const w = new LoneWriter();
     const first = w.add('a');
     const slow = w.add('b', 600);
@@ -84,7 +84,7 @@ describe('a batch', () => {
     expect(w.sent).toEqual(['acquire', 'keep a', 'keep', 'keep', 'pass b', 'release']);
   });
 
-  test('has one commit in flight, and runs no step meanwhile', async () => {
+  test('a batch has one commit in flight at a time, and runs no statement meanwhile', async () => {
     const w = new LoneWriter();
     w.cluster.delayMs = 600;
     void w.add('a');
@@ -94,7 +94,7 @@ describe('a batch', () => {
     expect(w.sent).toEqual(['acquire', 'keep a', 'pass']);
   });
 
-  test('lets a retry wait for the commit in flight, which has its key', async () => {
+  test('a retry waits for the commit in flight that has its idempotency key', async () => {
     const w = new LoneWriter();
     const alone = (scope: Scope) => void scope.commit().catch(() => {});
     await w.done(
@@ -103,14 +103,14 @@ describe('a batch', () => {
     expect(w.rows).toEqual(['a']);
   });
 
-  test('runs no callback if its hold is refused', async () => {
+  test('a batch runs no callback if its hold is refused', async () => {
     const w = new LoneWriter();
     w.clock.after(1.5, () => w.takeOver());
     const call = outcomeOf(w.writer.run(() => w.rows.push('ran'), { holdMs: 100 }));
     expect([await w.done(call), w.rows]).toEqual(['LOCK_LOST not-applied', []]);
   });
 
-  test('with a hold announces it first, has no other transaction, and may take longer to commit', async () => {
+  test('a batch with holdMs announces the hold first, takes no other transaction, and gets a longer timeout for its commit', async () => {
     const w = new LoneWriter();
     const long = (scope: Scope) => {
       w.cluster.delayMs = 2500;
@@ -129,7 +129,7 @@ describe('a batch', () => {
     ]);
   });
 
-  test('waits while the engine is paused, and keeps the order of the steps', async () => {
+  test('a batch waits while the engine is paused, and keeps the order of the steps', async () => {
     const w = new LoneWriter();
     const callback = async (scope: Scope) => {
       w.engine.paused = pause(w.clock, 7).then(() => {
@@ -141,7 +141,7 @@ describe('a batch', () => {
     expect([await w.msOf(w.writer.run(callback)), w.rows.join('')]).toEqual([9, 'abc']);
   });
 
-  test('lets the event loop turn after 20 ms of steps', async () => {
+  test('a batch lets the event loop turn after 20 ms of steps', async () => {
     const w = new LoneWriter();
     const turnsAfter: number[] = [];
     const callback = async (scope: Scope) => {
@@ -158,7 +158,7 @@ describe('a batch', () => {
     ['a takeover', w => w.takeOver()],
     ['a replaced state', w => w.writer.restored()],
   ])(
-    'fails as a whole after %s, and later transactions run on the next version',
+    'a batch fails as a whole after %s, and later transactions run on the next version',
     async (_, event) => {
       const w = new LoneWriter();
       const calls = [w.add('a'), w.add('b', 900), w.add('c')];
@@ -174,7 +174,7 @@ describe('a batch', () => {
     },
   );
 
-  test('whose commit gets no answer has an unknown outcome only for writes and keys', async () => {
+  test('if a commit gets no answer, only transactions with writes or keys get an unknown outcome', async () => {
     const w = new LoneWriter();
     const calls = [
       w.add('a'),
@@ -196,13 +196,13 @@ describe('a transaction', () => {
   test.each([
     [100, ''],
     [101, 'TIMEOUT not-applied'],
-  ])('may take its hold of 100 ms, and no more: %d', async (ms, outcome) => {
+  ])('a transaction may take its hold of 100 ms, and no more: %d', async (ms, outcome) => {
     const w = new LoneWriter();
     expect(await w.done(w.add('a', ms, { holdMs: 100 }))).toBe(outcome);
     expect(w.warnings).toEqual(outcome ? [expect.stringContaining('(called here; adds a)')] : []);
   });
 
-  test('that was aborted gets that error for its later steps, and does not disturb the next', async () => {
+  test('a transaction that was aborted gets that error for its later steps, and does not disturb the next', async () => {
     const w = new LoneWriter();
     const controller = new AbortController();
     let late: unknown;
@@ -225,7 +225,7 @@ describe('a transaction', () => {
     expect([w.sent, w.writer.waits.count]).toEqual([['acquire', 'pass a b'], 3]);
   });
 
-  test('that has returned takes no step, and its signal no longer counts', async () => {
+  test('once its callback has returned, a transaction refuses statements and ignores its signal', async () => {
     const w = new LoneWriter();
     const controller = new AbortController();
     const first = w.writer.run(scope => scope, { signal: controller.signal });
@@ -233,7 +233,7 @@ describe('a transaction', () => {
     await expect((await first).use(adds('x'))).rejects.toThrow('has ended');
   });
 
-  test('that notices no input during a slow step reads it before the commit', async () => {
+  test('after a slow statement, a transaction notices an aborted signal before it commits', async () => {
     const w = new LoneWriter();
     const controller = new AbortController();
     const callback = () => {
@@ -248,7 +248,7 @@ describe('a transaction', () => {
   test.each([
     ['', 'queue b,pass c'],
     ['a', 'keep a,queue b,pass c'],
-  ])('can run alone, after the commit of "%s"', async (before, sent) => {
+  ])('useAlone() first commits the earlier transactions "%s"', async (before, sent) => {
     const w = new LoneWriter();
     await w.done(
       Promise.all([
@@ -260,7 +260,7 @@ describe('a transaction', () => {
     expect(w.sent.slice(1).join()).toBe(sent);
   });
 
-  test('can commit and roll back under one lock, with a new hold for each part', async () => {
+  test('a transaction can commit and roll back under one lock, with a new hold for each part', async () => {
     const w = new LoneWriter();
     const callback = async (scope: Scope) => {
       await scope.use(adds('a')).then(() => pause(w.clock, 10));
@@ -272,7 +272,7 @@ describe('a transaction', () => {
     expect([w.rows, w.open.drafts]).toEqual([['a', 'b'], 0]);
   });
 
-  test('with a key runs once, within a batch and after it', async () => {
+  test('a transaction with a key runs once, within a batch and after it', async () => {
     const w = new LoneWriter();
     const keyed = (key: string, request: number) => w.add(key, 0, { key, request });
     const calls = () =>
@@ -282,7 +282,7 @@ describe('a transaction', () => {
     expect(w.rows).toEqual(['a', 'b']);
   });
 
-  test('has the same request whatever the order of its properties, but not of its lists', () => {
+  test("a key's request is the same whatever the order of its properties, but not of its lists", () => {
     const of = (request: unknown) => jsonCodec.decode(keyOf({ key: 'k', request })!.request);
     expect(JSON.stringify(of([{ b: [2, 1], c: 0, a: { z: 1, y: 'text' } }]))).toBe(
       '[{"a":{"y":"text","z":1},"b":[2,1],"c":0}]',
@@ -291,7 +291,7 @@ describe('a transaction', () => {
     expect(() => keyOf({ key: '' })).toThrow('key');
   });
 
-  test('can store a result of up to a mebibyte', () => {
+  test('a transaction can store a result of up to a mebibyte', () => {
     const fits = 2 ** 20 - encodeResult('').length;
     expect(encodeResult('x'.repeat(fits))).toHaveLength(2 ** 20);
     expect(() => encodeResult('x'.repeat(fits + 1))).toThrow('more than');
@@ -299,7 +299,7 @@ describe('a transaction', () => {
   });
 
   test.each([{ holdMs: 0 }, { holdMs: 600_001 }, { timeoutMs: 0 }, { signal: 1 }, { hold: 1 }])(
-    'refuses %j',
+    'a transaction refuses %j',
     async options => {
       expect(await new LoneWriter().add('a', 0, options as never)).toBe(
         'INVALID_OPTION not-applied',
@@ -310,7 +310,7 @@ describe('a transaction', () => {
 });
 
 describe('each node', () => {
-  test('keeps the lock in its bookkeeping, and the version of a skipped commit', () => {
+  test('each node stores the lock in its bookkeeping, and a skipped commit still raises its version', () => {
     const w = new LoneWriter();
     w.table.load();
     w.other('acquire');
@@ -327,19 +327,19 @@ describe('each node', () => {
     expect(w.rows).toEqual([]);
   });
 
-  test('ignores a repeated request of the holder, which would otherwise wait for itself', () => {
+  test('a repeated request of the holder is ignored, or the holder would wait for itself', () => {
     const w = new LoneWriter();
     expect([w.other('acquire'), w.other('acquire')]).toEqual([true, false]);
   });
 
-  test('stops at a commit that it can not repeat, and names its index', () => {
+  test('each node stops at a commit that it can not repeat, and names its index', () => {
     const w = new LoneWriter();
     expect(() => w.other('commit', { takes: true, next: 'free', writes: 5 })).toThrow(
       'skipCommands: [9]',
     );
   });
 
-  test('reports a failure of its own disk as that, and advises no skipped command', () => {
+  test('a node reports a failure of its disk as a disk failure, and does not advise skipCommands', () => {
     const w = new LoneWriter();
     const full = Object.assign(new Error('no space'), { syscall: 'write' });
     w.engine.repeat = () => {
@@ -348,7 +348,7 @@ describe('each node', () => {
     expect(() => w.other('commit', { takes: true, next: 'free', writes: [] })).toThrow(full);
   });
 
-  test('lets a key expire by the times in later commits', async () => {
+  test('each node lets a key expire by the times in later commits', async () => {
     const w = new LoneWriter();
     const rowsAfter = async (hours: number) => {
       for (let hour = 0; hour < hours; hour++) {
@@ -361,7 +361,7 @@ describe('each node', () => {
     expect([await rowsAfter(0), await rowsAfter(23), await rowsAfter(4)]).toEqual([1, 1, 2]);
   });
 
-  test('refuses the command of another kind of machine, or stops if that has written first', () => {
+  test('a node refuses the command of another kind of state machine, or stops if that kind has written first', () => {
     const w = new LoneWriter();
     const foreign = () =>
       Buffer.from(w.table.apply({ isTransaction: false } as never, 1)).toString();
@@ -370,7 +370,7 @@ describe('each node', () => {
     expect(foreign()).toContain('belongs to sqliteDatabase()');
   });
 
-  test('counts each client that lacks a rollback once, until it has one', () => {
+  test('a client that lacks a ROLLBACK is counted once, until it sends one', () => {
     const { failedTransactions } = new LoneWriter().writer;
     const a = { hasFailed: true };
     const b = { hasFailed: true };

@@ -3,7 +3,7 @@ import { retryOptionsOf } from '../../../src/library/node/transactions/request.t
 import { failure, LoneWriter, outcomeOf, type Scope } from './lone-writer.ts';
 
 describe('a writer', () => {
-  test('keeps an idle lock for 100 ms, and only after several batches in a row', async () => {
+  test('a writer keeps an idle lock for 100 ms, and only after several batches in a row', async () => {
     const w = new LoneWriter();
     w.other('commit', { takes: true, next: 'free' });
     for (const row of 'abcde') await w.done(w.add(row));
@@ -15,7 +15,7 @@ describe('a writer', () => {
     expect(w.sent).toEqual(['release']);
   });
 
-  test('gives an idle lock to a waiter at once', async () => {
+  test('a writer gives an idle lock to a waiter at once', async () => {
     const w = new LoneWriter();
     for (const row of 'ab') await w.done(w.add(row));
     w.other('acquire');
@@ -28,7 +28,7 @@ describe('a writer', () => {
     [3000, 0, 3050],
     [1000, 1000, 2550],
   ])(
-    'takes over from a silent holder: election %d ms, hold %d ms',
+    'a writer takes over from a silent holder: election %d ms, hold %d ms',
     async (electionMs, holdMs, ms) => {
       const w = new LoneWriter(electionMs);
       w.heldElsewhere(holdMs);
@@ -39,7 +39,7 @@ describe('a writer', () => {
     },
   );
 
-  test('takes over from a removed member at once, whatever its hold', async () => {
+  test('a writer takes over from a removed member at once, whatever its hold', async () => {
     const w = new LoneWriter();
     w.heldElsewhere(600_000);
     const call = w.add('a');
@@ -51,7 +51,7 @@ describe('a writer', () => {
   });
 
   test.each(['a renewal', 'a new leader', 'a time without a leader'])(
-    'counts the silence again after %s',
+    "a waiter measures the holder's silence again after %s",
     async event => {
       const w = new LoneWriter();
       w.heldElsewhere(0);
@@ -65,27 +65,30 @@ describe('a writer', () => {
     },
   );
 
-  test('frees the lock of its earlier process without a transaction of its own', async () => {
+  test('a restarted node frees the lock of its earlier process, even if it has no transaction', async () => {
     const w = new LoneWriter();
     w.other('acquire', {}, 1);
     await w.clock.advance(5);
     expect(w.sent).toEqual(['takeOver', 'release']);
   });
 
-  test.each(['its start', 'a snapshot'])('finds such a lock at %s', async event => {
-    const earlier = new LoneWriter();
-    const w = new LoneWriter();
-    earlier.writer.stop(null);
-    earlier.other('acquire', {}, 1);
-    for (const [name, bytes] of earlier.names) w.names.set(name, bytes);
-    if (event === 'its start') w.table.onChanged = () => {};
-    w.table.load();
-    if (event === 'its start') w.writer.begin();
-    await w.clock.advance(5);
-    expect(w.sent).toEqual(['takeOver', 'release']);
-  });
+  test.each(['its start', 'a snapshot'])(
+    'a node finds the lock of its earlier process at %s',
+    async event => {
+      const earlier = new LoneWriter();
+      const w = new LoneWriter();
+      earlier.writer.stop(null);
+      earlier.other('acquire', {}, 1);
+      for (const [name, bytes] of earlier.names) w.names.set(name, bytes);
+      if (event === 'its start') w.table.onChanged = () => {};
+      w.table.load();
+      if (event === 'its start') w.writer.begin();
+      await w.clock.advance(5);
+      expect(w.sent).toEqual(['takeOver', 'release']);
+    },
+  );
 
-  test('runs no transaction on a version whose release may still be applied', async () => {
+  test('a writer runs no transaction on a version whose release may still be applied', async () => {
     const w = new LoneWriter();
     for (const row of 'ab') await w.done(w.add(row));
     w.sent.length = 0;
@@ -100,7 +103,7 @@ describe('a writer', () => {
     expect(w.sent).toEqual(['release', 'release', 'acquire', 'pass c']);
   });
 
-  test('uses a lock that it was granted although its request has failed', async () => {
+  test('a writer uses a lock that it was granted although its request has failed', async () => {
     const w = new LoneWriter();
     w.error = failure('TIMEOUT', 'unknown');
     const call = w.add('a');
@@ -110,7 +113,7 @@ describe('a writer', () => {
     expect([await w.msOf(call), w.sent]).toEqual([1, ['acquire', 'pass a']]);
   });
 
-  test('asks again at once when a takeover has dropped it from the queue', async () => {
+  test('a writer asks again at once when a takeover has dropped it from the queue', async () => {
     const w = new LoneWriter();
     w.heldElsewhere();
     void w.add('a');
@@ -120,7 +123,7 @@ describe('a writer', () => {
     expect(w.table.lock).toMatchObject({ holder: [3, 7], waiting: [[1, 0]] });
   });
 
-  test('sends nothing before a read has shown the format of the cluster', async () => {
+  test('a writer sends nothing before a read has shown the format of the cluster', async () => {
     const w = new LoneWriter();
     w.cluster.readError = failure('NO_LEADER');
     const call = w.writer.runStatements(scope => scope.use(draft => draft.added.push('a')));
@@ -131,7 +134,7 @@ describe('a writer', () => {
     expect(w.rows).toEqual(['a']);
   });
 
-  test('uses no command of cluster format 9 before the upgrade is finished', async () => {
+  test('a writer uses no command of cluster format 9 before the upgrade is finished', async () => {
     const w = new LoneWriter();
     w.cluster.hasUnlockedCommits = false;
     w.other('acquire');
@@ -140,13 +143,13 @@ describe('a writer', () => {
     expect(w.sent).toEqual(['acquire', 'pass a']);
   });
 
-  test('refuses a transaction while its node is out of service', async () => {
+  test('a writer refuses a transaction while its node is out of service', async () => {
     const w = new LoneWriter();
     w.cluster.outage = failure('NO_LEADER');
     expect([await w.done(w.add('a')), w.sent]).toEqual(['NO_LEADER not-applied', []]);
   });
 
-  test.each(['idle', 'stopped'])('has no timer while it is %s', async state => {
+  test.each(['idle', 'stopped'])('a writer has no timer while it is %s', async state => {
     const w = new LoneWriter();
     if (state === 'stopped') w.heldElsewhere();
     void w.add('a');
@@ -157,7 +160,7 @@ describe('a writer', () => {
     expect(w.clock.firedTimers).toBe(0);
   });
 
-  test('asks again after a pause, or as soon as a leader is reached', async () => {
+  test('a writer asks again after a pause, or as soon as a leader is reached', async () => {
     const w = new LoneWriter();
     w.error = failure('NO_LEADER');
     const call = w.add('a');
@@ -168,7 +171,7 @@ describe('a writer', () => {
     expect(await w.msOf(call)).toBe(2);
   });
 
-  test('fails its waiting transactions at a lasting error, as not applied', async () => {
+  test('an error that is not transient fails the waiting transactions as not applied', async () => {
     const w = new LoneWriter();
     w.cluster.isSupported = false;
     expect([await w.done(w.add('a')), w.sent]).toEqual(['VERSION_AHEAD not-applied', []]);
@@ -178,7 +181,7 @@ describe('a writer', () => {
     expect([(await w.msOf(call)) < 200, await call]).toEqual([true, 'STOPPED not-applied']);
   });
 
-  test('as the leader releases absent writers once, waiters first, and retries only at the next report', async () => {
+  test('the leader releases absent writers once, waiters first, and retries only at the next report', async () => {
     const w = new LoneWriter();
     const report = () =>
       w.writer.presenceChanged(
@@ -211,7 +214,7 @@ describe('a writer', () => {
     [1501, 0, false, 2],
     [1501, 9000, true, 2],
   ])(
-    'as the leader releases a silent holder only for a waiter: %d ms, hold %d ms, waiter %s',
+    'the leader releases a silent holder only if a node waits: %d ms, hold %d ms, waiter %s',
     async (ms, holdMs, hasWaiter, holder) => {
       const w = new LoneWriter();
       w.heldElsewhere(holdMs);
@@ -234,13 +237,16 @@ describe('the wait for the lock', () => {
     [{ holdMs: 3000 }, 7000],
     [{ timeoutMs: 100 }, 100],
     [{ timeoutMs: 101 }, 150],
-  ])('ends with %j, and the node then leaves the queue', async (options, ms) => {
-    const w = new LoneWriter();
-    w.heldElsewhere();
-    expect(await w.msOf(w.add('a', 0, options))).toBe(ms);
-    await w.clock.advance(5);
-    expect(w.table.lock.waiting).toEqual([]);
-  });
+  ])(
+    'the wait for the lock ends with %j, and the node then leaves the queue',
+    async (options, ms) => {
+      const w = new LoneWriter();
+      w.heldElsewhere();
+      expect(await w.msOf(w.add('a', 0, options))).toBe(ms);
+      await w.clock.advance(5);
+      expect(w.table.lock.waiting).toEqual([]);
+    },
+  );
 
   test.each<[RegExp, (w: LoneWriter) => unknown]>([
     [/^LOCK_HELD.*node 2\. /, w => w.heldElsewhere(0)],
@@ -256,7 +262,7 @@ describe('the wait for the lock', () => {
         w.clock.after(20, () => (w.error = null)),
       ],
     ],
-  ])('names its present cause: %s', async (text, arrange) => {
+  ])('the error of a wait that times out names its cause: %s', async (text, arrange) => {
     const w = new LoneWriter();
     arrange(w);
     await expect(w.done(w.writer.run(() => {}, { timeoutMs: 200 }))).rejects.toThrow(text);
@@ -265,28 +271,28 @@ describe('the wait for the lock', () => {
   test.each([
     [2, 'held by node 1'],
     [3, 'overloaded'],
-  ])('counts as overload after several batches of this node: %d', async (count, text) => {
+  ])('a wait counts as overload after several batches of its own node: %d', async (count, text) => {
     const w = new LoneWriter();
     await w.done(w.add('a'));
     for (let i = 0; i <= count; i++) void w.add('b', i < count ? 30 : 400);
     await expect(w.done(w.writer.run(() => {}, { timeoutMs: 200 }))).rejects.toThrow(text);
   });
 
-  test('names an announced hold, also after many batches', async () => {
+  test('the error of a wait names an announced hold, also after many batches', async () => {
     const w = new LoneWriter();
     for (const _ of [1, 2, 3]) void w.add('a', 30);
     void w.add('b', 400, { holdMs: 900 });
     await expect(w.done(w.writer.run(Number, { timeoutMs: 200 }))).rejects.toThrow('up to 900 ms');
   });
 
-  test('is no problem of the lock while nobody holds that', () => {
+  test('a wait does not raise WRITE_LOCK_HELD while the lock is free', () => {
     const w = new LoneWriter();
     void w.add('a');
     w.clock.skip(5001);
     expect(w.writer.problems).toEqual([]);
   });
 
-  test('is a problem after five seconds, unless the lack of a leader explains it', async () => {
+  test('a wait raises WRITE_LOCK_HELD after five seconds, unless the cluster has no leader', async () => {
     const w = new LoneWriter();
     w.heldElsewhere();
     const counts = [w.writer.problems.length];
@@ -299,7 +305,7 @@ describe('the wait for the lock', () => {
     expect([...counts, w.writer.problems.length]).toEqual([0, 0, 1, 0]);
   });
 
-  test('ends with its signal', async () => {
+  test('the wait for the lock ends when its signal is aborted', async () => {
     const w = new LoneWriter();
     const controller = new AbortController();
     w.heldElsewhere();
@@ -307,7 +313,7 @@ describe('the wait for the lock', () => {
     expect(await w.done(w.add('a', 0, { signal: controller.signal }))).toBe('ABORTED not-applied');
   });
 
-  test('has room for 10,000 transactions', async () => {
+  test('up to 10,000 transactions can wait for the lock', async () => {
     const { writer } = new LoneWriter();
     for (let i = 0; i < 10_000; i++) void writer.run(Number);
     expect(await outcomeOf(writer.run(Number))).toBe('OVERLOADED not-applied');
@@ -315,7 +321,7 @@ describe('the wait for the lock', () => {
 });
 
 describe('close()', () => {
-  test('lets accepted transactions finish, refuses new ones, and releases the lock at once', async () => {
+  test('close() lets accepted transactions finish, refuses new ones, and releases the lock at once', async () => {
     const w = new LoneWriter();
     await w.done(w.add('a'));
     void w.add('b', 30);
@@ -329,7 +335,7 @@ describe('close()', () => {
     [1, 2001],
     [900, 2500],
   ])(
-    'aborts them after two seconds, and waits half a second for a release of %d ms',
+    'close() aborts transactions after two seconds, and waits half a second for a release that takes %d ms',
     async (delayMs, ms) => {
       const w = new LoneWriter();
       const calls = Promise.all([w.add('a', 4000), w.add('b')]);
@@ -339,14 +345,14 @@ describe('close()', () => {
     },
   );
 
-  test('without a leader does not wait for a release', async () => {
+  test('close() does not wait for the release of the lock if the cluster has no leader', async () => {
     const w = new LoneWriter();
     Object.assign(w.cluster, { hasLeader: false, delayMs: 9000 });
     void w.add('a');
     expect(await w.msOf(w.writer.close())).toBe(2000);
   });
 
-  test('has nothing to do after a stop, which fails all transactions and sends no more', async () => {
+  test('a stop fails all transactions and sends no more commands, so close() returns at once', async () => {
     const w = new LoneWriter();
     const calls = [w.add('a', 100), w.add('b')];
     await w.clock.advance(5);
@@ -381,14 +387,17 @@ describe('single statements', () => {
     [{}, 'takes queue a b,pass c'],
     [{ hasUnlockedCommits: false }, 'acquire,pass a b c'],
     [{ hasLeader: false }, 'acquire,pass a b c'],
-  ])('take a free lock with their commit, but callbacks do not: %j', async (facts, sent) => {
-    const { w, run } = await caughtUp();
-    Object.assign(w.cluster, facts);
-    await w.done(Promise.all([run('a'), run('b'), w.add('c')]));
-    expect(w.sent.join()).toBe(sent);
-  });
+  ])(
+    'single statements take a free lock with their commit, but callbacks ask for it first: %j',
+    async (facts, sent) => {
+      const { w, run } = await caughtUp();
+      Object.assign(w.cluster, facts);
+      await w.done(Promise.all([run('a'), run('b'), w.add('c')]));
+      expect(w.sent.join()).toBe(sent);
+    },
+  );
 
-  test('that another node has overtaken run again under the lock, before later ones', async () => {
+  test('single statements that another node has overtaken run again under the lock, before later ones', async () => {
     const { w, run } = await caughtUp();
     w.cluster.delayMs = 600;
     void run('a');
@@ -401,19 +410,22 @@ describe('single statements', () => {
   test.each([
     [499, 'free a'],
     [500, 'keep 60000'],
-  ])('that lose the lock after %d ms get a hold only if they were slow', async (ms, command) => {
-    const { w, run } = await caughtUp();
-    let runs = 0;
-    const once = () => {
-      if (++runs > 1) return;
-      w.other('commit', { takes: true, next: 'free' });
-      w.clock.skip(ms);
-    };
-    expect(await w.done(run('a', once))).toBeUndefined();
-    expect([w.sent.slice(0, 2), w.warnings]).toEqual([['acquire', command], []]);
-  });
+  ])(
+    'single statements that lose the lock after %d ms get a hold only if they were slow',
+    async (ms, command) => {
+      const { w, run } = await caughtUp();
+      let runs = 0;
+      const once = () => {
+        if (++runs > 1) return;
+        w.other('commit', { takes: true, next: 'free' });
+        w.clock.skip(ms);
+      };
+      expect(await w.done(run('a', once))).toBeUndefined();
+      expect([w.sent.slice(0, 2), w.warnings]).toEqual([['acquire', command], []]);
+    },
+  );
 
-  test('get no hold for a slow commit', async () => {
+  test('single statements get no hold for a slow commit', async () => {
     const { w, run } = await caughtUp();
     Object.assign(w.cluster, { hasUnlockedCommits: false, delayMs: 600 });
     const call = run('a');
@@ -424,13 +436,13 @@ describe('single statements', () => {
     expect(w.sent).toEqual(['acquire', 'pass a', 'acquire', 'pass a']);
   });
 
-  test('that exceed the hold run again with a longer one, without a warning', async () => {
+  test('single statements that exceed the hold run again with a longer one, without a warning', async () => {
     const { w, run } = await caughtUp();
     expect(await w.done(run('a', () => w.clock.skip(5001)))).toBeUndefined();
     expect([w.rows, w.warnings]).toEqual([['0', 'a'], []]);
   });
 
-  test('that are refused after a stop fail, and do not wait again', async () => {
+  test('single statements whose commit is refused after a stop fail, and do not queue again', async () => {
     const { w, run } = await caughtUp();
     const call = run('a');
     await w.clock.settle();
@@ -439,7 +451,7 @@ describe('single statements', () => {
     expect(await w.done(call)).toBe('STOPPED not-applied');
   });
 
-  test('that ran without the lock are not run again after an unknown outcome', async () => {
+  test('single statements that ran without the lock are not run again after an unknown outcome', async () => {
     const { w, run } = await caughtUp();
     w.error = failure('STOPPED', 'unknown');
     expect(await w.done(run('a'))).toBe('STOPPED unknown');
@@ -448,7 +460,7 @@ describe('single statements', () => {
     expect(w.sent).toEqual(['takes free a', 'acquire', 'pass b']);
   });
 
-  test('keep their order if a later one learns of the refusal first', async () => {
+  test('single statements keep their order if a later one learns of the refusal first', async () => {
     const { w, run } = await caughtUp();
     let runs = 0;
     const overtake = () => ++runs === 1 && w.other('commit', { takes: true, next: 'free' });
@@ -456,7 +468,7 @@ describe('single statements', () => {
     expect(w.rows.join('')).toBe('0ab');
   });
 
-  test('get no second attempt after their own error, or with an aborted signal', async () => {
+  test('single statements get no second attempt after their own error, or with an aborted signal', async () => {
     const { w, run } = await caughtUp();
     let runs = 0;
     expect(await w.done(run('a', () => Promise.reject(new Error(`run ${++runs}`))))).toBe('run 1');
@@ -471,7 +483,10 @@ describe('single statements', () => {
     [failure('TIMEOUT', 'unknown'), 900, null],
     [failure('STOPPED'), 900, null],
     [Object.assign(new Error('mine'), { code: 'LOCK_LOST', outcome: 'not-applied' }), 0, null],
-  ])('are retried only if nothing was applied: %s after %d ms', (error, ms, options) => {
-    expect(retryOptionsOf(error, ms)).toEqual(options);
-  });
+  ])(
+    'single statements are retried only if nothing was applied: %s after %d ms',
+    (error, ms, options) => {
+      expect(retryOptionsOf(error, ms)).toEqual(options);
+    },
+  );
 });

@@ -33,7 +33,7 @@ function reading() {
 }
 
 describe('results', () => {
-  test('let other work run after each 5 ms', async () => {
+  test('the queue lets other work run after each 5 ms of results', async () => {
     const { w, read } = reading();
     const turnsAfter = new Set<number>();
     let delivered = 0;
@@ -45,7 +45,7 @@ describe('results', () => {
     expect([...turnsAfter]).toEqual([5, 10, 12]);
   });
 
-  test('do not overtake a caller that pauses', async () => {
+  test('results do not overtake a caller that pauses', async () => {
     const { w, results, read } = reading();
     const first = read()
       .then(() => results.pause())
@@ -53,7 +53,7 @@ describe('results', () => {
     expect(await w.done(Promise.all([first, read()]))).toEqual([1, 1]);
   });
 
-  test('of reads that precede a write are computed at their barrier, for up to 5 ms of each turn', async () => {
+  test('results of reads that precede a write are computed at their barrier, for up to 5 ms of each turn', async () => {
     const { w, results, read } = reading();
     for (const _ of [1, 2]) {
       w.rows.length = 0;
@@ -63,13 +63,13 @@ describe('results', () => {
     }
   });
 
-  test('get a new barrier if the state was replaced while they waited', async () => {
+  test('a read gets a new barrier if the state was replaced while its result waited', async () => {
     const { w, node, read } = reading();
     void read().then(() => w.writer.restored());
     expect([await w.done(read()), node.barriers]).toEqual([0, 3]);
   });
 
-  test('of one group have no write between them, and each its own error', async () => {
+  test('no write comes between the reads of one group, and each read gets its own error', async () => {
     const { w, node, results, count } = reading();
     const group = new Set<() => void>();
     const reads = [count(), () => JSON.parse('{'), count()].map(query =>
@@ -84,7 +84,7 @@ describe('results', () => {
     [1001, 1002, 0],
     [1001, 1003, 'OVERLOADED not-applied'],
   ])(
-    'that are late refuse new requests after 1,000 more, and no other call: %d ms, %d waiting',
+    'while results are late, new requests are refused after 1,000 more, and no other call is: %d ms, %d waiting',
     async (ms, size, outcome) => {
       const { w, node, results } = reading();
       const write = () => results.write(async () => 0);
@@ -110,7 +110,7 @@ describe('results', () => {
     },
   );
 
-  test('are computed before the database closes', async () => {
+  test('results are computed before the database closes', async () => {
     const { w, read } = reading();
     void read().then(() => {
       void w.writer.close();
@@ -119,7 +119,7 @@ describe('results', () => {
     expect(await w.done(read())).toBe(0);
   });
 
-  test('of a closing node are computed at their barrier', async () => {
+  test('results of a closing node are computed at their barrier', async () => {
     const { w, node, results, count } = reading();
     results.close();
     const read = (query: (rows: string[]) => unknown) =>
@@ -128,7 +128,7 @@ describe('results', () => {
   });
 
   test.each(['close', 'stop'] as const)(
-    'all arrive in one turn after %s(), also behind a caller that pauses',
+    'results all arrive in one turn after %s(), also behind a caller that pauses',
     async end => {
       const { w, results } = reading();
       let delivered = 0;
@@ -142,7 +142,7 @@ describe('results', () => {
     },
   );
 
-  test('have room for 100,000', async () => {
+  test('up to 100,000 results can wait for their callers', async () => {
     const { w, results } = reading();
     const write = () => results.write(async () => {});
     void results.pause();
@@ -156,7 +156,7 @@ describe('results', () => {
     expect(outcomes).toEqual(['OVERLOADED not-applied']);
   });
 
-  test('of a group see one state, also if a write was called after some of them', async () => {
+  test('results of a group see one state, also if a write was called after some of them', async () => {
     const { w, node, results, count } = reading();
     const group = new Set<() => void>();
     const first = results.read(node, count(), ownerOf(group));
@@ -166,7 +166,7 @@ describe('results', () => {
     expect(await w.done(Promise.all([first, second]))).toEqual([1, 1]);
   });
 
-  test('cover the newest request also after a slower barrier of an earlier one', async () => {
+  test('the newest request stays covered when the slower barrier of an earlier request ends', async () => {
     const { w, node, results, count, read } = reading();
     const slowly = (query: (rows: string[]) => unknown) =>
       pause(w.clock, 5).then(() => query(w.rows));
@@ -176,13 +176,13 @@ describe('results', () => {
     expect(results.coversAllRequests).toBe(true);
   });
 
-  test('arrive also on a clock without tasks', async () => {
+  test('results arrive also on a clock without tasks', async () => {
     const { w, read } = reading();
     Object.assign(w.clock, { task: undefined });
     expect(await w.done(read())).toBe(0);
   });
 
-  test('of a read that has moved to another node come from there', async () => {
+  test('a read that has moved to another node gets its result from that node', async () => {
     const { w, node, results, count } = reading();
     results.requestBegins();
     expect(
@@ -205,7 +205,7 @@ describe('the second read of a request', () => {
     ['a lock and a replaced state', 2, ({ w }) => [w.cluster.lockRequests++, w.writer.restored()]],
     ['a stop', 2, ({ w }) => w.writer.stop(null)],
     ['close()', 2, ({ node }) => (node.isClosing = true)],
-  ])('after %s makes %d barriers', async (_, barriers, between) => {
+  ])('after %s, two reads of a request need %d barriers', async (_, barriers, between) => {
     const parts = reading();
     const scope = new RequestScope(parts.node as never);
     await parts.w.done(
@@ -220,13 +220,16 @@ describe('the second read of a request', () => {
   test.each([
     [900, 2],
     [1000, 3],
-  ])('is local only within a second of the first result: %d ms', async (ms, barriers) => {
-    const { w, node } = reading();
-    const scope = new RequestScope(node as never);
-    w.clock.skip(5000);
-    await w.done(scope.read(Number));
-    w.clock.skip(ms);
-    await w.done(scope.read(Number).then(() => scope.read(Number)));
-    expect(node.barriers).toBe(barriers);
-  });
+  ])(
+    'the second read of a request is local only within a second of the first result: %d ms',
+    async (ms, barriers) => {
+      const { w, node } = reading();
+      const scope = new RequestScope(node as never);
+      w.clock.skip(5000);
+      await w.done(scope.read(Number));
+      w.clock.skip(ms);
+      await w.done(scope.read(Number).then(() => scope.read(Number)));
+      expect(node.barriers).toBe(barriers);
+    },
+  );
 });

@@ -1,4 +1,5 @@
-// On the leader, carries out releasesOfAbsent() of write-lock.ts. It works beside the node's own transactions.
+// The leader releases the write lock for nodes that are absent, as releasesOfAbsent() of write-lock.ts decides. These commands
+// do not wait for the leader's own transactions.
 
 import type { Clock } from '../../../core/base/clock.ts';
 import type { AbsentPeers } from '../../../core/replica/driver/driver-types.ts';
@@ -36,7 +37,7 @@ export class AbsentWriters {
     return releasesOfAbsent(this.#host.lock(), this.#absent, this.#host.takeoverMs);
   }
 
-  /** After a failure, the next attempt comes with the driver's periodic report. */
+  /** A release that fails is tried again when the driver next reports the absent peers. */
   async #release(): Promise<void> {
     const results = await Promise.allSettled(this.#releases().map(this.#host.propose));
     this.#isBusy = false;

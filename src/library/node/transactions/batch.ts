@@ -1,5 +1,5 @@
-// The transactions that the holder of the write lock runs in a row and commits together. Each sees the drafts of the earlier
-// ones, so no caller is answered before the commit, not even with a refusal or the result of a read.
+// The transactions that the holder of the write lock runs in a row and commits together. Each transaction sees the uncommitted
+// writes of the earlier ones. So no caller is answered before the commit, not even with an error or the result of a read.
 
 import { onAbort } from '../../../core/base/abort.ts';
 import { type Clock, every, pause } from '../../../core/base/clock.ts';
@@ -28,7 +28,7 @@ import type { WaitingWrites } from './waiting-writes.ts';
 const BATCH_MS = 20;
 const BATCH_BYTES = 1024 * 1024;
 const RENEW_MS = 250;
-/** A transaction with `extendHold` announces its hold after this time. Shorter ones treat the other writers as any does. */
+/** A transaction with `extendHold` announces its hold only after this time, so a shorter one costs other writers nothing. */
 const EXTEND_AFTER_MS = 4000;
 
 export interface BatchHost<D extends Draft> {
@@ -38,10 +38,10 @@ export interface BatchHost<D extends Draft> {
   version(): number;
   keys(): KeyTable;
   stamp(): Stamp;
-  /** Takes the next waiting transaction, unless it has announced a long hold. */
+  /** Removes and returns the next waiting transaction, unless that transaction has a `holdMs` and so needs its own batch. */
   takeShort(): Request<D> | undefined;
   readonly waitingWrites: WaitingWrites;
-  /** The batch has begun without the lock, which its first commit takes. */
+  /** True if the batch begins while the lock is free. Its first commit then takes the lock. */
   readonly isUnlocked: boolean;
   afterLastCommit(): AfterCommit;
   /**
@@ -72,7 +72,7 @@ export class Batch<D extends Draft> {
   #isFull: boolean;
   /** The hold that each renewal of the lock announces; 0 for none. */
   #holdMs: number;
-  /** The commit in progress. Never rejects. */
+  /** The commit that is in flight. This promise never rejects. */
   #sending: Promise<void> | null = null;
   #sentAt: number;
   #turnAt: number;
@@ -94,7 +94,7 @@ export class Batch<D extends Draft> {
     this.#sentAt = this.#turnAt = host.clock.now();
   }
 
-  /** Resolves when all its callers are answered. Never rejects. */
+  /** Resolves when all callers of the batch are answered. Never rejects. */
   async run(): Promise<void> {
     const { clock, engine, takeShort, afterLastCommit } = this.#host;
     if (this.#first.holdMs > 0) await this.#commit('keep');
@@ -129,7 +129,7 @@ export class Batch<D extends Draft> {
     if (isAwaited || now - this.#sentAt >= RENEW_MS) void this.#commit('keep');
   }
 
-  /** The draft may have to be built again when it becomes long, so that waits until the others know of the hold. */
+  /** A draft that becomes long runs its statements again, which may block. So the other nodes must know of the hold first. */
   async #extendHold(): Promise<void> {
     this.#holdMs = HOLD_MS;
     await this.#commit('keep');
@@ -137,7 +137,7 @@ export class Batch<D extends Draft> {
   }
 
   async #runOne(request: Request<D>): Promise<void> {
-    // A commit in progress has taken keys that the table does not have yet.
+    // The table of idempotency keys lacks the keys of a commit in flight, so a retry must wait for that commit.
     while (this.#sending !== null) await this.#sending;
     if (this.#host.version() !== this.base) this.fail(lockLostError());
     if (this.error !== null) return request.reject(ownError(this.error));
@@ -183,7 +183,7 @@ export class Batch<D extends Draft> {
     ended();
   }
 
-  /** The error does not depend on any draft, so the caller gets it at once. */
+  /** Rolls the open transaction back. Its caller gets the error at once, because the error reveals no uncommitted write. */
   #abort(error: KontikiError): void {
     if (this.#open === null) return;
     const { request, transaction } = this.#open;
@@ -217,7 +217,7 @@ export class Batch<D extends Draft> {
       const now = clock.now();
       this.#checkOpen(now);
       if (this.#open !== null) this.#open.usedAt = now;
-      // Statements resolve at once, so a long loop over them would keep the node from its timers and messages.
+      // Statements resolve at once, so a long loop over them would block the node's timers and messages.
       return (
         this.#sending ?? engine.paused ?? (now - this.#turnAt > BATCH_MS ? this.#turn() : null)
       );
@@ -239,7 +239,7 @@ export class Batch<D extends Draft> {
 
   async #turn(): Promise<void> {
     const { clock } = this.#host;
-    // The caller may have left during a slow statement. Input is read between a timer and the end of its turn.
+    // A client may have disconnected during a slow statement. A timer lets Node read that input before the turn ends.
     if (this.#open?.request.signal && clock.now() - this.#turnAt >= SLOW_MS) await pause(clock, 0);
     await new Promise<void>(resolve => clock.endOfTurn(resolve));
     this.#turnAt = clock.now();
@@ -314,7 +314,7 @@ export function lockLostError(): KontikiError {
   return new KontikiError('LOCK_LOST', 'not-applied', text);
 }
 
-/** For a transaction that has no writes in a commit whose outcome is unknown. */
+/** The error for a transaction without writes, if the outcome of its batch's commit is unknown. */
 function unconfirmedError(cause: KontikiError): KontikiError {
   const text =
     'the transaction has changed nothing, because the cluster did not confirm the write lock of this node. Try again.';

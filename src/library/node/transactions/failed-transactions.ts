@@ -1,4 +1,4 @@
-// The clients of a node that refuse writes, because their shared transaction has failed and still waits for its ROLLBACK.
+// Counts the clients of a node that refuse writes, because their shared transaction has failed and has had no ROLLBACK.
 
 import type { LocalProblem } from '../../../core/base/member-status.ts';
 import { localProblem } from '../../../shared/health/problems.ts';
@@ -8,7 +8,7 @@ interface Connection {
 }
 
 export class FailedTransactions {
-  /** Weak, because a program may drop a client without closing it. */
+  /** The references are weak, because a program may drop a client without closing it. */
   #connections: WeakRef<Connection>[] = [];
 
   add(connection: Connection): void {

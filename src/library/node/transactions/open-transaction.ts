@@ -1,5 +1,5 @@
-// A transaction while its callback runs. Its steps use the draft in the order of their calls, and wait while the batch can't
-// let them.
+// A transaction whose callback is running. Its steps use the draft in the order of their calls, and wait while the batch reports
+// an obstacle, such as a commit in flight.
 
 import { KontikiError } from '../../../core/base/errors.ts';
 import type { Draft } from '../interfaces/transaction-engine.ts';
@@ -9,7 +9,7 @@ export interface TransactionScope<D extends Draft> {
   /** False once the transaction has finished or was aborted. */
   readonly isOpen: boolean;
   use<T>(run: (draft: D) => T): Promise<T>;
-  /** As use(), once the earlier transactions of the batch are committed. No later one joins the batch. */
+  /** As use(), but first commits the earlier transactions of the batch. No later transaction joins the batch. */
   useAlone<T>(run: (draft: D) => T): Promise<T>;
   /** Commits the writes so far, and continues as a new transaction without giving up the write lock. */
   commit(): Promise<void>;
@@ -18,7 +18,7 @@ export interface TransactionScope<D extends Draft> {
 }
 
 export interface OpenHost<D extends Draft> {
-  /** Returns a promise while no step may run. It may also abort the transaction. */
+  /** Returns null if a step may run now, and otherwise a promise to wait for. The call aborts a transaction that is overdue. */
   obstacle(): Promise<void> | null;
   begin(): D;
   isolate(): Promise<void>;
@@ -78,7 +78,7 @@ export class OpenTransaction<D extends Draft> implements TransactionScope<D> {
     });
   }
 
-  /** @param abortedBy The error for later steps, if the callback has not ended by itself. */
+  /** @param abortedBy The error that later steps get, if the transaction was aborted before its callback returned. */
   end(abortedBy: unknown = null): void {
     this.#isOpen = false;
     this.#abortedBy = abortedBy;

@@ -1,4 +1,4 @@
-// A caller's transaction until it is answered, and its options.
+// The request for a transaction, with its options, its time limits and its idempotency key.
 
 import type { Signal } from '../../../core/base/abort.ts';
 import { checkSignal } from '../../../core/base/call.ts';
@@ -14,7 +14,7 @@ import { checkKey } from '../formats/envelope.ts';
 import type { Draft } from '../interfaces/transaction-engine.ts';
 import type { TransactionScope } from './open-transaction.ts';
 
-/** The time for which a callback may hold the write lock, unless it announces another. */
+/** The time for which a callback may hold the write lock, unless its transaction has a `holdMs`. */
 export const HOLD_MS = 5000;
 /** The default hold of a migration, the limit of an extended hold, and the least that a slow statement gets for its retry. */
 export const LONG_HOLD_MS = 60_000;
@@ -74,7 +74,7 @@ export function checkTransactionOptions(options: TransactionOptions): void {
   checkSignal(signal);
 }
 
-/** The options for a second attempt of statements that have failed after running for `tookMs`; null if they get none. */
+/** Returns the options for retrying statements that have failed after `tookMs`, or null if they must not be retried. */
 export function retryOptionsOf(error: unknown, tookMs: number): TransactionOptions | null {
   if (!(error instanceof KontikiError) || error.outcome !== 'not-applied') return null;
   const isSlow = tookMs >= SLOW_MS;
@@ -96,7 +96,7 @@ export function keyOf({ key, request }: TransactionOptions): Request<Draft>['key
   }
 }
 
-/** A retry may have its properties in another order. */
+/** Sorts the properties of objects, because a retry may list the same properties in another order. */
 function sorted(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(sorted);
   if (Object.prototype.toString.call(value) !== '[object Object]') return value;

@@ -11,11 +11,11 @@ import { inOwnTask, type Task } from './tasks.ts';
 
 const TURN_MS = 5;
 const TASKS_PER_TURN = 128;
-/** Twice the reads that can wait for a barrier. */
+/** This limit is twice the number of reads that can wait for a read barrier. */
 const WAITING_MAX = 100_000;
 /**
- * While results wait longer than this, new requests may add only a few more. A fixed limit would either refuse a large
- * Promise.all(), or let lasting overload fill the heap with open requests.
+ * While results wait for longer than LATE_MS, new requests may add only GROWTH_MAX more. A fixed limit on the queue would
+ * either refuse a large Promise.all(), or let lasting overload fill the heap with open requests.
  */
 const LATE_MS = 1000;
 const GROWTH_MAX = 1000;
@@ -23,7 +23,7 @@ const GROWTH_MAX = 1000;
 export interface ResultHost extends NodeWork {
   readonly clock: Clock;
   machine(): unknown;
-  /** Changes when the local state may no longer be as new as an earlier read has found it. */
+  /** Returns a number that changes whenever the local state may have become older than an earlier read has found it. */
   epoch(): number;
 }
 
@@ -38,12 +38,12 @@ export type QueryGroup = Set<() => void>;
 /** The request scope that makes a read. */
 export interface ReadOwner {
   readonly group?: QueryGroup;
-  /** The longest wait in the queue after which the read still gets its result. It may rise while the read waits. */
+  /** The longest wait in the queue after which the read still gets its result. The value may rise while the read waits. */
   timeoutMs(): number;
 }
 
 interface Waiting {
-  /** Runs the query of a read, unless that has happened. */
+  /** Runs the query of a read, unless the query has already run. Null for the result of a write. */
   readonly query: (() => void) | null;
   readonly deliver: (waitedMs: number) => void;
   readonly since: number;
@@ -56,18 +56,18 @@ export class ResultQueue {
   #first: Waiting | null = null;
   #last: Waiting | null = null;
   #size = 0;
-  /** The largest size while no result was late, since the queue was last empty. */
+  /** The largest size that the queue has had while no result was late. It is reset when the queue is empty. */
   #timelySize = 0;
   #scheduledTasks = 0;
   #waitsForNode = false;
   /** The start of the running task, if it has delivered a result. */
   #deliveredAt: number | null = null;
   #turnBeganAt: number | null = null;
-  /** The time of the queries that have run at their barrier in this turn. */
+  /** The time that this turn has spent on queries that ran at their barrier instead of at their delivery. */
   #earlyMs = 0;
   #writesCalled = 0;
   #requestsBegun = 0;
-  /** The requests that had begun when the newest finished barrier began. */
+  /** The number of requests that had begun before the newest finished barrier was started. */
   #requestsCovered = 0;
   #pauses = 0;
   #isClosed = false;
@@ -93,7 +93,7 @@ export class ResultQueue {
     this.#schedule();
   }
 
-  /** Lets the node's timers and messages run, but no other result overtake that of the caller. */
+  /** Lets the node's timers and messages run. No other result is delivered meanwhile, so none overtakes the caller's. */
   async pause(): Promise<void> {
     this.#pauses += 1;
     await pause(this.#host.clock, 0);
@@ -101,13 +101,13 @@ export class ResultQueue {
     this.#schedule();
   }
 
-  /** Throws if the queue keeps growing while its results are late. For the first call of a request. */
+  /** Refuses the first call of a request if the queue keeps growing while its results are late. */
   checkGrowth(): void {
     if (this.#size >= this.#timelySize + GROWTH_MAX && this.#delayMs() > LATE_MS)
       throw fullError(this.#size);
   }
 
-  /** Throws if the oldest result has waited for longer. For a write, whose result can't be refused. */
+  /** Refuses a write if the oldest result has waited for longer than `timeoutMs`. Once a write has run, it can't be refused. */
   checkDelay(timeoutMs: number): void {
     if (this.#delayMs() > timeoutMs) throw lateError(timeoutMs);
   }
@@ -123,7 +123,10 @@ export class ResultQueue {
     });
   }
 
-  /** A linearizable read. Its query normally runs in the task that delivers it, and so within the budget. */
+  /**
+   * Makes a linearizable read. The query normally runs in the task that delivers its result, so it counts towards the turn's
+   * budget.
+   */
   read<M, T>(reader: Reader<M>, query: (machine: M) => T, owner?: ReadOwner): Promise<T> {
     return new Promise((resolve, reject) => {
       this.#checkRoom();
@@ -174,7 +177,7 @@ export class ResultQueue {
     });
   }
 
-  /** Refuses a call before it runs. */
+  /** Refuses a call before it runs, if the queue is full. */
   #checkRoom(): void {
     if (this.#size >= WAITING_MAX) throw fullError(this.#size);
   }

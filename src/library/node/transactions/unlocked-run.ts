@@ -1,5 +1,5 @@
-// The statements of a batch that runs before its node has the write lock. If another node commits first, their callers
-// have seen nothing, not even an error, and they can run again.
+// Tracks the statements of a batch that runs before its node has the write lock. If another node commits first, the statements
+// can run again, because their callers have seen neither a result nor an error.
 
 import type { Clock } from '../../../core/base/clock.ts';
 import { KontikiError } from '../../../core/base/errors.ts';
@@ -14,12 +14,15 @@ export class UnlockedRun<D extends Draft, R extends Request<D>> {
     this.#clock = clock;
   }
 
-  /** The requests that are still unanswered, in their order. */
+  /** The requests whose commit was refused and whose callers are still unanswered, in the order of their calls. */
   get refused(): R[] {
     return [...this.#isRefused.keys()].filter(request => this.#isRefused.get(request));
   }
 
-  /** Returns the request for the batch. A slow one gets its refusal, because its next attempt needs a hold. */
+  /**
+   * Wraps the request, so that a lost lock is hidden from its caller. A slow request gets the error, because its retry needs a
+   * hold.
+   */
   add(request: R | undefined): R | undefined {
     if (request === undefined) return undefined;
     const from = this.#clock.now();

@@ -1,7 +1,8 @@
-// The writes of a node that have not begun. If a transaction runs out of time, it has often awaited one of them.
+// The writes of a node that wait for the lock. The error of a transaction that times out names them, because the transaction has
+// often awaited one of them.
 
 const NAMED_MAX = 3;
-/** Bounds the time for a message. */
+/** describe() looks at no more writes than this, so that it stays quick under overload. */
 const EXAMINED_MAX = 100;
 
 export class WaitingWrites {
@@ -16,7 +17,7 @@ export class WaitingWrites {
     return result;
   }
 
-  /** The sentences for the error of a transaction, after a space. Empty if no write waits. */
+  /** Returns sentences to append to a transaction's error, with a leading space. Returns '' if no write waits. */
   describe(): string {
     if (this.#writes.size === 0) return '';
     const names = new Set([...this.#writes].slice(0, EXAMINED_MAX).map(nameOf => nameOf()));

@@ -5,7 +5,7 @@ export function originOf(): () => string | null {
   const error = new Error();
   return () => {
     const [own = '', ...frames] = (error.stack ?? '').split('\n    at ').slice(1);
-    // This file is one folder below the root of the package's code, also when that is not in node_modules.
+    // The package's own frames are found by this file's path, because the package need not be in node_modules.
     const root = /([^\s(]+)[\\/][^\\/]+[\\/][^\\/]+$/.exec(own)?.[1] ?? own;
     const isLibrary = (frame: string) =>
       frame.includes(root) || /node_modules|node:|<anonymous>\)/.test(frame);

@@ -24,15 +24,15 @@ import {
 import { reactionsTo } from './unawaited.ts';
 
 export interface ClientSettings extends DriverOptions {
-  /** With these, reads are outside the request scope and the queue of results. */
+  /** If these options are set, reads bypass the request scope and the queue of results. */
   readonly readOptions?: CallOptions;
   /** The migrator of withMigrationLock() whose callback has got this client as its argument. */
   readonly migrator?: Migrator;
-  /** Ends the writes and transactions of a session that are not yet proposed. */
+  /** Aborts the writes and transactions of a session, unless they are already proposed. */
   readonly signal?: AbortSignal;
-  /** The caller is on a socket, so a read that may take long runs as a report. */
+  /** True if the caller is on a socket. A read that may take long then runs in a child process. */
   readonly isRemote?: boolean;
-  /** For such a caller: the reads of the transaction that it is beginning, as far as they are known. */
+  /** Returns the reads of the transaction that a remote caller is beginning, as far as they are known. */
   readonly upcomingReads?: () => UpcomingReads | null;
 }
 
@@ -56,7 +56,7 @@ export abstract class Client implements SqlClient {
     options?: TransactionOptions,
   ): Promise<T>;
 
-  /** For a driver that begins a transaction without a callback: the rest of the calling function counts as one. */
+  /** Begins a transaction for a driver that has no callback. The rest of the calling function counts as its callback. */
   transactionHere(
     callback: (transaction: TransactionClient) => Promise<void>,
     options?: TransactionOptions,
@@ -64,7 +64,10 @@ export abstract class Client implements SqlClient {
     return this.transaction(callback, options);
   }
 
-  /** For a callback that only reads. It takes the write lock if it gets no snapshot, or must follow a write, as in Promise.all(). */
+  /**
+   * Runs a callback that only reads on a snapshot. It takes the write lock instead if the node has no snapshot to give, or if
+   * it must follow a write that was called with it, as in Promise.all().
+   */
   readTransaction(
     callback: (transaction: TransactionClient | ReadTransaction) => Promise<void>,
     options: TransactionOptions,
@@ -73,17 +76,17 @@ export abstract class Client implements SqlClient {
     return this.transaction(callback, options);
   }
 
-  /** Null unless independent callers share this client, as they do that of database(node). */
+  /** The node or cluster, if independent callers share this client as they share database(node). Otherwise null. */
   get source(): SqlNode | null {
     return null;
   }
 
-  /** Whether the caller is the callback of an open transaction, and this is its outer database. */
+  /** Whether the callback of an open transaction is calling this client in place of the transaction's own. */
   get isInCallback(): boolean {
     return this.source !== null && openScopeOf(this.source) !== null;
   }
 
-  /** Null unless the caller takes part in a withMigrationLock(). */
+  /** The migrator, if the caller is in the callback of a withMigrationLock(). Otherwise null. */
   get migrator(): Migrator | null {
     return null;
   }
@@ -98,7 +101,10 @@ export abstract class Client implements SqlClient {
     return false;
   }
 
-  /** For the transaction of a migration: a client whose reads do not wait for its nested transactions. Otherwise null. */
+  /**
+   * If this client is a transaction of a migration, returns a client whose reads do not wait for nested transactions.
+   * Otherwise null.
+   */
   unnested(): Client | null {
     return null;
   }
@@ -113,7 +119,7 @@ export abstract class Client implements SqlClient {
     return this.with({ readOptions: {} });
   }
 
-  /** Has no effect without a `source`. */
+  /** Returns a client with these settings. A client without a `source` returns itself. */
   with(_settings: ClientSettings): Client {
     return this;
   }
@@ -129,7 +135,7 @@ export abstract class Client implements SqlClient {
     return this.with(options);
   }
 
-  /** Null without a `source`. */
+  /** The node's clock, or null for a client without a `source`. */
   get clock(): Clock | null {
     return this.source && nodeOf(this.source).inspector.clock;
   }
@@ -137,7 +143,7 @@ export abstract class Client implements SqlClient {
   /** Resolves when the node has joined its cluster and has its state. Its log and health() say what it waits for. */
   async started(): Promise<void> {}
 
-  /** Returns the promise that the user gets for a call. A transaction fails with a call that nobody awaits. */
+  /** Returns the promise that the user gets for a call. If nobody awaits the call and it fails, its transaction fails too. */
   watch<T>(call: Promise<T>): Promise<T> {
     return call;
   }
@@ -162,7 +168,7 @@ export abstract class Client implements SqlClient {
     return this.watch(this.#exec(script));
   }
 
-  /** Runs all or none. */
+  /** Runs the statements in one transaction. */
   protected executeAll(queries: readonly Query[]): Promise<void> {
     return this.transaction(async transaction => {
       for (const query of queries) await transaction.execute(query);
@@ -205,8 +211,8 @@ export class TransactionClient extends Client {
   }
 
   /**
-   * Also waits for the calls that the callback has not awaited, and for those that follow them directly, as in
-   * forEach(async ...), so that no part of them is committed.
+   * Runs the callback, and then waits for the calls that it has not awaited and for those that follow them directly. Otherwise
+   * a forEach(async ...) would have only some of its writes committed.
    */
   async call<T>(callback: (transaction: TransactionClient) => T | PromiseLike<T>): Promise<T> {
     const result = await callback(this);
@@ -269,7 +275,7 @@ export class TransactionClient extends Client {
       return result;
     } catch (error) {
       await this.#level.fail();
-      // The user's own RELEASE may have ended the savepoint. Its writes must not be committed then.
+      // The user's own RELEASE may have ended the savepoint. Its writes can't be undone then, so the whole transaction fails.
       await run('ROLLBACK TO')
         .then(() => run('RELEASE'))
         .catch(cause => this.scope.use(draft => draft.fail(cause)))

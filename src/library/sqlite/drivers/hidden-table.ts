@@ -29,12 +29,12 @@ const CLAUSES = [...AFTER_WHERE, ...QUERY_VERBS, 'FROM', 'WHERE'];
 interface Mention {
   readonly name: string;
   readonly level: readonly Token[];
-  /** The position of `main`, or else of the name. */
+  /** The position of the prefix `main`, or of the list's name if it has no prefix. */
   readonly start: number;
   readonly at: number;
 }
 
-/** Adds a text, and leaves out the query's own up to `until`. */
+/** An edit of the query: it inserts a text, and drops the query's own text up to `until`. */
 interface Edit {
   readonly at: number;
   readonly until?: number;
@@ -49,7 +49,7 @@ interface Filter {
   readonly conditions: string[];
 }
 
-/** Takes the text of a read. Pass the names of its columns through withoutAddedText(). */
+/** Returns the text of a read with the conditions added. Pass the names of its columns through withoutAddedText(). */
 export function hidingRecordsTable(given: string): string {
   if (!MAY_READ_LIST.test(given)) return given;
   const pragma = pragmaOf(given);
@@ -71,7 +71,7 @@ export function hidingRecordsTable(given: string): string {
     );
 }
 
-/** SQLite names the column of a subquery by its text. */
+/** Restores a column's name. SQLite names the column of a subquery by its text, which would include the added conditions. */
 export function withoutAddedText(column: string): string {
   return column.includes('/*+*/') ? column.replace(ADDED_TEXT, '') : column;
 }

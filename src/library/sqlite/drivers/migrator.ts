@@ -35,7 +35,10 @@ export abstract class Migrator {
     this.#source = source;
   }
 
-  /** Stays true after the loss of the lock, so that the rest of the callback fails and does not run unlocked. */
+  /**
+   * Whether the running code is this migrator's. That stays true after the loss of the lock, so that later writes fail and do
+   * not run unlocked.
+   */
   serves(source: SqlNode): boolean {
     return this.#isCalling && nodesOf(source).some(node => nodesOf(this.#source).includes(node));
   }
@@ -167,12 +170,12 @@ export class UnlockedMigrator extends Migrator {
   };
 }
 
-/** Null unless the scope is that of a transaction within withMigrationLock(). */
+/** Returns the migration's setting of foreign keys, or null if the scope is not within withMigrationLock(). */
 export function migrationOf(scope: Scope): { readonly hasKeysOff: boolean } | null {
   return scope instanceof MigrationScope ? scope : null;
 }
 
-/** One transaction's access to the lock. A late statement must not join the next transaction. */
+/** One transaction's access to the lock. It ends with the transaction, so that a late statement can't join the next one. */
 class MigrationScope implements Scope {
   readonly #lock: Scope;
   readonly #keysOff: Query | null;

@@ -23,7 +23,10 @@ export class Level {
     this.depth = parent === null ? 0 : parent.depth + 1;
   }
 
-  /** Runs a call in its turn. One that a nested callback makes on an outer transaction belongs to the nested one. */
+  /**
+   * Runs a call once no nested transaction runs. If a nested callback makes the call on an outer transaction, it runs at once,
+   * as part of the nested one.
+   */
   inTurn<T>(run: (level: Level) => Promise<T>): Promise<T> {
     if (this.#isRolledBack()) return Promise.reject(rolledBackError());
     if (this.#nested === null) return run(this);
@@ -60,7 +63,10 @@ export class Level {
     });
   }
 
-  /** A branch of Promise.all() goes on after another has failed, and would write to the outer transaction. */
+  /**
+   * Whether the caller's nested transaction has failed. A branch of Promise.all() goes on after another branch has failed, and
+   * would otherwise write to the outer transaction.
+   */
   #isRolledBack(): boolean {
     let hasCallerFailed = false;
     for (let level = calling.getStore() ?? null; level !== null; level = level.#parent) {
@@ -72,7 +78,7 @@ export class Level {
     return false;
   }
 
-  /** The innermost open level from `caller` upwards, if that is within this one. */
+  /** Returns the innermost open level from `caller` upwards, or this level if `caller` is not within it. */
   #innermost(caller: Level | undefined): Level {
     let open: Level | null = null;
     for (let level = caller ?? null; level !== null; level = level.#parent) {

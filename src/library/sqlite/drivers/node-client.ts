@@ -42,7 +42,7 @@ export function database(source: SqlSource): SqlClient {
   return new NodeClient(node);
 }
 
-/** For the drivers, which also take a transaction or reports(). */
+/** Returns the client for a driver's source, which may also be a transaction or reports(). */
 export function clientOf(source: SqlSource | SqlClient): Client {
   return (
     typeof (source as Client)?.execute === 'function' ? source : database(source as SqlNode)
@@ -97,11 +97,11 @@ class NodeClient extends Client {
       const attempt = () =>
         read(this.#source, query, ({ database }) => {
           const running = run(database, ended);
-          // It may fail while it waits in the queue of results.
+          // The read may fail while its result waits in the queue, which must not be an unhandled rejection.
           running.catch(() => {});
           return running;
         });
-      // The processes also stop when another node's copy replaces the database.
+      // A child process also stops when another node's copy replaces the database, so the read gets a second attempt.
       return attempt().catch(error =>
         error.code === 'STOPPED' ? attempt() : Promise.reject(error),
       );
@@ -206,7 +206,7 @@ class NodeClient extends Client {
     return transaction?.run(callback, options) ?? this.transaction(callback, options);
   }
 
-  /** A child process takes its snapshot before this one does, so a migration may come between them. */
+  /** Opens the snapshots. A child process takes its snapshot before this process does, so a migration may come between the two. */
   async #beginRead(
     upcoming: UpcomingReads | null,
     isDeferred: boolean,
@@ -252,7 +252,7 @@ class NodeClient extends Client {
 
   readonly #cluster = (): number => nodeOf(this.#source).cluster;
 
-  /** The write counts as waiting, under the name from `nameOf`, until it calls `endWait` or fails. */
+  /** Runs a write on the node's writer or migrator. Error messages list it under `nameOf()` until it calls `endWait` or fails. */
   #withWriter<T>(
     nameOf: () => string,
     run: (
@@ -274,7 +274,7 @@ class NodeClient extends Client {
   }
 }
 
-/** With OR FAIL, the rows before a failed constraint stay. Any other error rolls the transaction back. */
+/** Returns the error of a constraint under OR FAIL, whose earlier rows are kept. Throws any other error, which rolls back. */
 function keptError({ sql }: Query, error: Error): Error {
   if (resultCodeOf(error) === SQLITE_CONSTRAINT && /\bOR\s+FAIL\b/i.test(keywordsIn(sql)))
     return error;

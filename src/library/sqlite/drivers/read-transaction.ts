@@ -10,11 +10,11 @@ import type { ProcessSnapshot } from '../storage/process-snapshots.ts';
 import type { ReadSnapshot } from '../storage/read-snapshots.ts';
 import { type ReportLimits, withinLimits } from './report-limits.ts';
 
-/** Statements resolve at once, so a loop over them would keep the node from its timers and messages. */
+/** Statements resolve at once, so a long loop over them would block the node's timers and messages. */
 const TURN_MS = 20;
 const PROCESS_ENDED: ReadonlySet<string> = new Set(['STOPPED', 'TIMEOUT', 'ABORTED']);
 
-/** With `remote`, all rows are read in that child process, and `local` only gives the schema. */
+/** If `remote` is set, all rows are read in that child process, and `local` only supplies the schema. */
 export interface Snapshots {
   readonly local: ReadSnapshot;
   readonly remote: { readonly snapshot: ProcessSnapshot; readonly limits: ReportLimits } | null;
@@ -65,7 +65,7 @@ export class ReadTransaction {
     }
   }
 
-  /** The session refuses writes, so savepoints and deferred keys have no effect. */
+  /** Runs a read. Savepoints and deferred keys are ignored, because no write reaches this transaction. */
   async execute(query: Query): Promise<Result> {
     if (this.#clock.now() - this.#turnAt > TURN_MS) {
       await this.#results.pause();

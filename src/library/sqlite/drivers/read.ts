@@ -13,7 +13,7 @@ import { openScopeOf } from './enclosing.ts';
 import { nodeOf, type SqlNode } from './sql-client.ts';
 import { requestScopeOf } from './with-request.ts';
 
-/** With `options`, the read is outside the request scope and the queue of results. */
+/** If `options` are given, the read bypasses the request scope and the queue of results. */
 export async function read<T>(
   source: SqlNode,
   { sql }: Pick<Query, 'sql'>,
@@ -24,7 +24,7 @@ export async function read<T>(
     throw invalid(
       'last_insert_rowid() and changes() work only within a transaction. run() resolves to both.',
     );
-  // A callback may write what it has read here, so the read must see the transactions before it.
+  // A callback may base its writes on this read, so the earlier transactions of its batch must be committed first.
   const scope = openScopeOf(source);
   if (scope !== null) {
     warnOfOuterRead(nodeOf(source), sql);

@@ -5,7 +5,10 @@ import { currentTask } from '../../node/transactions/tasks.ts';
 
 let otherTask: object | null = null;
 
-/** A task that Kontiki has not started counts until its promise reactions have run. */
+/**
+ * Returns an object that stands for the running task. A task that Kontiki has not started ends when its promise reactions have
+ * run.
+ */
 export function runningTask(): object {
   const known = currentTask() ?? otherTask;
   if (known !== null) return known;

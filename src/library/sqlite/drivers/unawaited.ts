@@ -1,6 +1,6 @@
-// Finds the calls of a transaction that fail while nobody waits for them. Without this, the others would be committed.
+// Finds the calls of a transaction that fail while nobody awaits them. Otherwise the transaction would commit its other writes.
 
-/** `await` calls then() on a subclass of Promise, but not on a plain one. */
+/** A subclass of Promise can tell whether it is awaited, because `await` calls its then(). On a plain promise it does not. */
 class WatchedPromise<T> extends Promise<T> {
   static override readonly [Symbol.species] = Promise;
   onHandled: () => void = ignore;
@@ -49,10 +49,13 @@ export class UnawaitedCalls {
   }
 }
 
-/** More than an ORM needs from a result to its caller's next statement. */
+/** No ORM needs this many microtasks to pass a result to its caller and to send the caller's next statement. */
 const REACTION_MICROTASKS = 32;
 
-/** Lets the code that awaits a call make its next one. A turn of the event loop for each transaction would be slow. */
+/**
+ * Waits some microtasks, so that the code that awaits a call can make its next call. A whole turn of the event loop for each
+ * transaction would be too slow.
+ */
 export async function reactionsTo(call: Promise<unknown> | undefined): Promise<void> {
   const settled = Promise.resolve(call).catch(ignore);
   for (let i = 0; i < REACTION_MICROTASKS; i++) await settled;

@@ -109,7 +109,7 @@ export class SessionsClient implements LibsqlClient {
         const close = this.#register(session, shared, caller);
         const { hasKeysOff } = session;
         await session.runScript(script).finally(() => close(caller));
-        // Not after an error: a failed rebuild would leave the whole application without foreign keys.
+        // This line is skipped after an error, or a failed rebuild would leave the whole application without foreign keys.
         if (session.hasKeysOff !== hasKeysOff) shared.session.hasKeysOff = session.hasKeysOff;
       };
       const leavesKeysOff = kinds.lastIndexOf('keysOff') > kinds.lastIndexOf('keysOn');
@@ -139,7 +139,7 @@ export class SessionsClient implements LibsqlClient {
     return Promise.reject(clientClosedError());
   }
 
-  /** The caller's transaction, which may have ended. */
+  /** The transaction that the caller has begun, if any. It may have ended by now. */
   get #own(): Session | undefined {
     return this.#options.isFollowed
       ? followedTransaction(this.#client.source)
@@ -149,13 +149,14 @@ export class SessionsClient implements LibsqlClient {
   #read(query: Query): Promise<Answer> {
     const own = this.#own;
     const holdsLock = (own?.holdsWriteLock && this.#others.has(own)) || this.#client.isInCallback;
-    // A transaction may write what it has read here, so the read must see the transactions before it.
+    // A transaction may base its writes on this read, so the earlier transactions of its batch must be committed first.
     return this.#shared.read(query, holdsLock, own?.isolate() ?? null);
   }
 
   /**
-   * A write waits here for its caller's open transaction, so that it is not committed alone if the two wait for each
-   * other. It can't be refused at once: without a callback, a caller may have begun it beside the transaction.
+   * Makes a write wait for its caller's open transaction, so that the write is not committed alone if the two wait for each
+   * other. The write can't be refused at once, because the caller may have begun it beside the transaction without awaiting it
+   * there.
    */
   #afterOwn(sql: string): Promise<void> | null {
     const session = this.#own;
@@ -193,7 +194,10 @@ export class SessionsClient implements LibsqlClient {
     return shared.run('write', run, this.#afterOwn(queries[0]?.sql ?? begin));
   }
 
-  /** Gives the session the state of the shared one. The returned function closes it, and passes its counters back. */
+  /**
+   * Copies foreign keys and counters from the shared session to a new one. The returned function closes it, and copies its
+   * counters back.
+   */
   #register(session: Session, connection: SharedConnection, opener: CounterOwner): Close {
     if (this.closed || connection !== this.#shared) throw clientClosedError();
     const shared = connection.session;

@@ -18,13 +18,13 @@ const BODY_BYTES_MAX = 16 * 1024 * 1024;
 const STREAMS_MAX = 256;
 const IDLE_MS = 30_000;
 const TOKEN = /^[!-~]{16,}$/;
-/** The stock client reads an error only with exactly this type. */
+/** The stock client parses the body of an error only if it has exactly this content type. */
 const HEADERS = { 'content-type': 'application/json', 'cache-control': 'no-store' };
 
 /** A listener for node:http or Express. */
 export interface LibsqlHandler {
   (request: IncomingMessage, response: ServerResponse): void;
-  /** The same for the `fetch` option of @libsql/client, or a route of Next.js. It needs the token too. */
+  /** The handler in the form of fetch(), for that option of @libsql/client or for a route of Next.js. It needs the token too. */
   readonly fetch: (
     request: Request | URL | string,
     init?: RequestInit & { params?: unknown },
@@ -107,7 +107,10 @@ class HranaServer {
   readonly #node: SqlNode;
   readonly #client: Client;
   readonly #tokenHash: Buffer;
-  /** The streams with a transaction or stored texts, by batons that are used once. The baton of any other stream is its state. */
+  /**
+   * The streams that have a transaction or stored texts, by their batons, each of which is valid once. Any other stream is not
+   * kept, because its baton encodes its whole state.
+   */
   readonly #idle = new Map<string, { stream: Stream; timer: NodeJS.Timeout }>();
   #running = 0;
 
@@ -208,14 +211,14 @@ class HranaServer {
   }
 }
 
-/** The socket's `end` comes some turns before the response's `close`, in which a write would be proposed. */
+/** Listens for the socket's `end`. The response's `close` comes some turns later, and a write could be proposed meanwhile. */
 function onDisconnect(
   request: IncomingMessage,
   response: ServerResponse,
   left: () => void,
 ): () => void {
   const { socket } = request;
-  // Adapters and test tools pass imitations.
+  // Adapters and test tools pass imitations of a request, which may have no socket.
   if (!(socket instanceof Socket)) return () => {};
   const check = (): void => {
     if (socket.writableEnded || response.destroyed) left();

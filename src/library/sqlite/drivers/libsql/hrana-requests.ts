@@ -5,7 +5,7 @@ import type { SqlValue } from '../../database.ts';
 const CONDITION_DEPTH_MAX = 20;
 const STATEMENTS_MAX = 50_000;
 
-/** Refuses a whole HTTP request. */
+/** An error that refuses the whole HTTP request, and not only one of its statements. */
 export class HttpError extends Error {
   readonly status: number;
   readonly code: string;

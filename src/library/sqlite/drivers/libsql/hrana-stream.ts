@@ -53,14 +53,14 @@ export class Stream {
     );
   }
 
-  /** All that restore() needs to continue this stream. Null while it has a transaction or stored texts. */
+  /** The state from which restore() can continue this stream. Null while the stream has a transaction or stored texts. */
   get state(): string | null {
     const { isInTransaction, counters, hasKeysOff, allowsRollback } = this.#session;
     if (isInTransaction || this.#texts.size > 0) return null;
     return `${counters.rowId}:${counters.changes}:${Number(hasKeysOff)}${Number(allowsRollback)}`;
   }
 
-  /** Returns false if the text is no `state`. */
+  /** Continues from a `state`. Returns false if the text is not a valid state. */
   restore(state: string): boolean {
     const [, rowId, changes, hasKeysOff, allowsRollback] = STATE.exec(state) ?? [];
     if (rowId === undefined) return false;
@@ -137,7 +137,7 @@ export class Stream {
     }
   }
 
-  /** Other statements than queries and changes have no columns, and are checked when they run. */
+  /** Describes a statement. Only queries and changes have columns; any other statement is checked when it runs. */
   async #describe(sql: string): Promise<object> {
     const query = queryOf(sql, [], 'none');
     const answer =
@@ -219,7 +219,7 @@ export class Stream {
       try {
         yield this.#queryOf(statement);
       } catch {
-        // The step fails when it runs.
+        // An invalid step is ignored here, because it reports its error when it runs.
       }
     }
   }

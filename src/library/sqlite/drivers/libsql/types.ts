@@ -12,7 +12,7 @@ export interface LibsqlRow {
 
 export interface ResultSet {
   columns: string[];
-  /** The declared types. An expression has the empty string. */
+  /** The declared type of each column, or the empty string for an expression. */
   columnTypes: string[];
   rows: LibsqlRow[];
   rowsAffected: number;
@@ -39,7 +39,7 @@ export interface LibsqlClient {
   batch(statements: BatchStatement[], mode?: TransactionMode): Promise<ResultSet[]>;
   /** As batch(), with foreign keys off. */
   migrate(statements: BatchStatement[]): Promise<ResultSet[]>;
-  /** Every mode takes the cluster's write lock. */
+  /** Takes the cluster's write lock, except in the mode `read`, or in the mode `deferred` with the option `deferredBegin`. */
   transaction(mode?: TransactionMode): Promise<LibsqlTransaction>;
   /** Commits each statement by itself, unless the script has BEGIN and COMMIT. */
   executeMultiple(script: string): Promise<void>;

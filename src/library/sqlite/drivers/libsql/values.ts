@@ -26,7 +26,7 @@ export class Results implements ResultSet {
   }
 }
 
-/** Only the names are enumerable. A position, `length` and the first column of a name take precedence. */
+/** Builds a row in which only the column names are enumerable. If names collide, a position, `length` and the first column win. */
 function rowOf(names: readonly string[], cells: readonly SqlValue[], intMode: IntMode): LibsqlRow {
   const row = Object.defineProperty({} as Record<string, Value>, 'length', { value: cells.length });
   for (const [at, name] of names.entries()) {

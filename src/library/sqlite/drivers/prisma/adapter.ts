@@ -110,7 +110,7 @@ function transactionOn(
     rollback() {
       // Prisma's timer may come before the node's, and a write that the transaction awaits must fail then too.
       if (clock && clock.now() - beganAt >= PRISMA_TIMEOUT_MS) transaction.timedOut();
-      // Prisma reports the callback's error in any case.
+      // An error of the rollback is dropped, because Prisma reports the callback's error in any case.
       return transaction.rollback().catch(() => {});
     },
     createSavepoint: savepoint('SAVEPOINT'),

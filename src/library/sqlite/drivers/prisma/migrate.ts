@@ -92,7 +92,7 @@ async function apply(db: SqlClient, { name, bytes }: Migration): Promise<void> {
   }
 }
 
-/** Git may have changed the ends of the lines. */
+/** Compares a script with its checksum, with either kind of line ending, because Git may have converted them. */
 function matches(bytes: Buffer, checksum: string): boolean {
   const texts = ['$&', '\n', '\r\n'].map(end => bytes.toString().replace(/\r?\n/g, end));
   return [bytes, ...texts].some(script => checksumOf(script) === checksum);

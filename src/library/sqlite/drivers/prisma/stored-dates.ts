@@ -5,7 +5,7 @@ import { invalid } from '../../../../core/base/check-options.ts';
 import { quoted } from '../../sql/tokens.ts';
 import type { SqlClient } from '../sql-client.ts';
 
-/** The first rows of a table are usually its oldest. */
+/** Only the first rows of a table are checked, because they are usually its oldest. */
 const SAMPLED_ROWS = 100;
 const DATE_COLUMNS = `SELECT t.name AS owner, c.name FROM sqlite_schema t, pragma_table_info(t.name) c
   WHERE t.type = 'table' AND t.name <> '_prisma_migrations' AND upper(c.type) IN ('DATETIME', 'TIMESTAMP')`;

@@ -76,7 +76,7 @@ function parse(text: string, type: string | undefined): unknown {
   return type === 'bytes' ? Buffer.from(text, 'base64') : text;
 }
 
-/** Takes a result whose integers are BigInts. */
+/** Converts a result for Prisma. Its integers must be BigInts, so that they can be told from floats. */
 export function rowsOf({ columns, columnTypes: declared, rows }: ResultSet): PrismaRows {
   const columnTypes = declared.map(
     (name, at) =>

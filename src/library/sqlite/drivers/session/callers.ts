@@ -1,5 +1,6 @@
-// Lets many callers share one client as they would share a synchronous connection, where nobody comes between a result and
-// the call that directly follows it. The calls of one task count as one caller, who continues in the task of each result.
+// Lets many callers share one client as they would share a synchronous connection, on which no other caller comes between a
+// result and the call that directly follows it. The calls of one task count as one caller, and that caller continues in the task
+// of each of its results.
 //
 // Each caller has its own counters, so independent calls run side by side. A caller that begins a transaction or turns
 // foreign keys off reserves the connection, until it has undone that or waits for something else.
@@ -19,11 +20,11 @@ const WAITING_MAX = 10_000;
 export interface Caller extends CounterOwner {
   readonly task: object;
   reservation: Reservation | null;
-  /** Set once a withRequest() asks to reserve. Each other request of the task is then a caller of its own. */
+  /** Null until a withRequest() asks to reserve the connection. From then on, each request of the task is a caller of its own. */
   byRequest?: Map<object, Caller>;
 }
 
-/** `reserve` may change the state of the shared connection, and `beside` does not use that connection. */
+/** The kind of a call. `reserve` may change the state of the shared connection, and `beside` does not use that connection. */
 export type Access = 'read' | 'write' | 'reserve' | 'beside';
 
 interface Reservation {
@@ -47,10 +48,10 @@ export class Callers {
   #reservation: Reservation | null = null;
   /** The withRequest() that has begun the open transaction. */
   #request: object | undefined;
-  /** The callers whose calls have not been answered, with the number of those. */
+  /** For each caller, the number of its calls that have not been answered. */
   readonly #running = new Map<Caller, number>();
 
-  /** @param onOverlap Called when a transaction that is not reserved meets several callers. */
+  /** @param onOverlap Called when several callers use an open transaction that none of them has reserved. */
   constructor(session: Session, clock: Clock, onOverlap: () => void) {
     this.#session = session;
     this.#clock = clock;
@@ -71,7 +72,7 @@ export class Callers {
     return this.#reservation !== null && caller.reservation === this.#reservation;
   }
 
-  /** @param within The transaction to which the code after the result belongs, if it holds the write lock by then. */
+  /** @param within The transaction to which the code after the result belongs, if that transaction has the write lock by then. */
   run<T>(caller: Caller, access: Access, call: () => Promise<T>, within?: Followed): Promise<T> {
     const request = access === 'reserve' && !this.hasReserved(caller) && currentRequest();
     if (request) caller.byRequest ??= new Map([[request, caller]]);
@@ -94,8 +95,8 @@ export class Callers {
   }
 
   /**
-   * A waiting write may belong to a BEGIN that was not awaited, and must not be committed alone. Other transactions would
-   * each wait as long for the same failure.
+   * Fails the waiting writes after a BEGIN has failed. A write may have been sent without awaiting that BEGIN, and must not be
+   * committed alone. The queued transactions fail too, or each would wait for its own timeout.
    */
   beginFailed(error: unknown): void {
     for (const [caller, calls] of this.#waiting) {
@@ -126,7 +127,8 @@ export class Callers {
       hasSucceeded = true;
       return result;
     } finally {
-      // These results may not have passed the node's queue, and then share their task with other callers.
+      // These results may have bypassed the node's queue. They need a task of their own, or other callers would count as this
+      // one.
       const mayShare =
         (hasWaited || joins || reservation !== null) && caller.task !== currentTask();
       const isFollowed = within?.session.holdsWriteLock;
@@ -165,13 +167,13 @@ export class Callers {
     follower.reservation = reservation;
     const session = this.#session;
     const isNeeded = session.isInTransaction || (session.hasKeysOff && !reservation.hadKeysOff);
-    // The ROLLBACK that may follow an error must not reach the transaction of the next caller.
+    // After an error the caller keeps the reservation, so that its ROLLBACK can't reach the transaction of the next caller.
     if (hasSucceeded && !isNeeded) return this.#release();
     if (reservation.isCheckDue) return;
     reservation.isCheckDue = true;
     inOwnTask(this.#clock, ({ beganAt }) => {
       reservation.isCheckDue = false;
-      // A transaction has its own time limit.
+      // The reservation of a live transaction does not expire, because the transaction has its own time limit.
       const isLive = session.isInTransaction && !session.hasFailed;
       const isOver = reservation.calls === 0 || (beganAt >= reservation.endsAt && !isLive);
       if (isOver && reservation === this.#reservation) this.#release();

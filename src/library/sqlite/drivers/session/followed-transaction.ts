@@ -13,7 +13,10 @@ export interface Followed {
 
 const byTask = new WeakMap<Task, Followed & { readonly request: object | undefined }>();
 
-/** Assigns the running task, which inOwnTask() must have started for this result, to the transaction. */
+/**
+ * Records that the running task belongs to the transaction. inOwnTask() must have started the task for the transaction's
+ * result.
+ */
 export function follow({ source, session }: Followed): void {
   const task = currentTask();
   if (task !== null) byTask.set(task, { source, session, request: currentRequest() });

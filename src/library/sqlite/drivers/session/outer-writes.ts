@@ -1,5 +1,5 @@
-// A write of the outer client waits for its caller's transaction. If that transaction awaits the write, all writers of the
-// cluster wait until its time limit. No caller shows what it awaits, so a deadlock is recognized only when it comes again.
+// Makes a write of the outer client wait for its caller's transaction. If that transaction awaits the write, all writers of the
+// cluster wait until its time limit. Kontiki can't see what a caller awaits, so it recognizes a deadlock only the second time.
 
 import { every } from '../../../../core/base/clock.ts';
 import { KontikiError } from '../../../../core/base/errors.ts';
@@ -13,14 +13,14 @@ import type { Session } from './session.ts';
 export const WRITES: readonly string[] = ['change', 'write', 'boundary', 'savepoint'];
 
 const IDLE_MS = 100;
-/** A transaction that has awaited a refused write goes on within this time. */
+/** A transaction that was awaiting a refused write sends its next statement, or ends, within this time. */
 const REACTION_MS = 10;
 const REMEMBERED_MAX = 200;
 
 /** For each node, the writes that have deadlocked, each with the last statement of its transaction. */
 const deadlocks = new WeakMap<object, Set<string>>();
 
-/** Resolves when the write `sql` may run. Null if the session does not hold the write lock. */
+/** Resolves when the write `sql` may run. Returns null if it may run at once, because the session does not hold the write lock. */
 export function afterTransaction(
   client: Client,
   session: Session,
@@ -34,7 +34,7 @@ export function afterTransaction(
   deadlocks.set(source, known);
   const turn = new Promise<void>((resolve, reject) => {
     let last = session.idleAfter;
-    /** Null unless the transaction was idle for the last interval. */
+    /** Identifies the write and the transaction's last statement. Null unless the transaction was idle for the last interval. */
     let key: string | null = null;
     const timer = every(clock, IDLE_MS, () => {
       const before = last;
@@ -46,7 +46,8 @@ export function afterTransaction(
       timer.cancel();
       reject(deadlockError(sql));
       clock.after(REACTION_MS, () => {
-        // The transaction waits for something else, and probably did so the first time too.
+        // The transaction has not reacted, so it waits for something else. The first timeout was then probably no deadlock
+        // either.
         if (session.idleAfter === last) known.delete(refused);
       });
     });

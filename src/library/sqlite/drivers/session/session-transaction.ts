@@ -7,18 +7,21 @@ import type { ReadTransaction } from '../read-transaction.ts';
 import type { DeferredTransaction } from './deferred-transaction.ts';
 
 export interface Transaction {
-  /** Null until it has the write lock or a snapshot. */
+  /** Null until the transaction has the write lock or a snapshot. */
   client: TransactionClient | ReadTransaction | DeferredTransaction | null;
   readonly isReadOnly: boolean;
-  /** The release of the first savepoint commits it. */
+  /** If true, the release of the first savepoint commits the transaction. */
   readonly beganWithSavepoint: boolean;
   readonly savepoints: string[];
-  /** A new object for each statement. */
+  /** The last statement. Each statement is a new object, so a comparison by identity shows whether the transaction is idle. */
   last: Pick<Query, 'sql'>;
-  /** Set when it was aborted, or its BEGIN or COMMIT has failed. Every statement but ROLLBACK then gets this error. */
+  /**
+   * Set when the transaction was aborted, or its BEGIN or COMMIT has failed. Every statement but ROLLBACK then gets this
+   * error.
+   */
   failure: unknown;
   hasReportedFailure: boolean;
-  /** The calls of whenEnded(). Each gets the error that has aborted the transaction, if any. */
+  /** The calls of Session.whenEnded() that wait. Each gets the error that has aborted the transaction, if there is one. */
   readonly waiters: ((error?: unknown) => void)[];
   end(commits: boolean): Promise<void>;
 }

@@ -1,5 +1,5 @@
-// A session behaves as one connection of SQLite: statements begin and end its transactions, and it has its own
-// foreign_keys and last_insert_rowid(). The client and the HTTP handler both run on it.
+// A session behaves as one connection of SQLite: statements begin and end its transactions, and it has its own foreign_keys and
+// last_insert_rowid(). The drivers for libSQL, sqlite3, TypeORM and Prisma all run on it.
 
 import { invalid } from '../../../../core/base/check-options.ts';
 import { KontikiError } from '../../../../core/base/errors.ts';
@@ -25,7 +25,7 @@ import { adaptedSql, type Counters, originalName } from './sql-text.ts';
 
 export interface Answer {
   readonly columns: readonly Column[];
-  /** An integer is a BigInt. */
+  /** Each integer in the rows is a BigInt. */
   readonly rows: readonly SqlValue[][];
   readonly changes: number;
   /** Undefined for a read. */
@@ -34,18 +34,21 @@ export interface Answer {
 
 /** One of the callers of a session. */
 export interface CounterOwner {
-  /** Null before its first change. The session's counters apply until then. */
+  /** Null before the caller's first change. Until then, the caller sees the session's counters. */
   counters: Counters | null;
 }
 
 export interface SessionOptions {
   /** The caller may send statements before it has seen that their BEGIN has failed. */
   readonly isPipelined?: boolean;
-  /** The session is that of a transaction() or batch(), so no statement may run alone after a rollback. */
+  /** The session belongs to a transaction() or batch(). After a rollback, its later statements must not be committed alone. */
   readonly isTransaction?: boolean;
-  /** For the pools of ORMs: Knex sends no ROLLBACK after a failed COMMIT, and Sequelize sends one after a failed BEGIN. */
+  /**
+   * The session is in the pool of an ORM. Knex sends no ROLLBACK after a failed COMMIT, and Sequelize sends one after a failed
+   * BEGIN.
+   */
   readonly isPooled?: boolean;
-  /** Called when a BEGIN has failed, or its transaction has and is still open. */
+  /** Called when a BEGIN has failed, or when an open transaction has failed and now needs a ROLLBACK. */
   readonly onFailure?: (error: unknown, hadBegun: boolean) => void;
 }
 
@@ -55,7 +58,10 @@ const ignore = (): void => {};
 export class Session {
   hasKeysOff = false;
   counters: Counters = { rowId: 0n, changes: 0 };
-  /** A failed COMMIT has ended its transaction, and many programs still send ROLLBACK. */
+  /**
+   * Whether a ROLLBACK without a transaction succeeds. Many programs send one after a failed COMMIT has ended their
+   * transaction.
+   */
   allowsRollback = false;
   readonly #client: Client;
   readonly #options: SessionOptions;
@@ -63,7 +69,7 @@ export class Session {
   #attempt: BatchAttempt | null = null;
   #isClosed = false;
   #wasRolledBack = false;
-  /** The calls that run in order, and the end of the last one. */
+  /** The number of calls that run in order and have not ended. `#last` settles when the last of them has. */
   #queued = 0;
   #last: Promise<unknown> = Promise.resolve();
 
@@ -72,7 +78,7 @@ export class Session {
     this.#options = options;
   }
 
-  /** Also true while a BEGIN waits. */
+  /** This is also true while a BEGIN waits for the lock. */
   get isInTransaction(): boolean {
     return this.#open !== null || this.#queued > 0;
   }
@@ -101,7 +107,7 @@ export class Session {
     const mayBegin = query.kind === 'boundary' || query.kind === 'savepoint';
     if (!mayBegin && !this.isInTransaction) return this.#run(query, owner);
     return this.#inOrder(async () => {
-      // Behind a COMMIT it must not hold up the queue, which would never drain under load.
+      // A statement behind a COMMIT runs outside the queue. If it held up the queue, the queue would never drain under load.
       const holdsQueue = mayBegin || this.#open !== null;
       const answer = this.#run(query, owner);
       await (holdsQueue ? answer : void answer.catch(ignore));
@@ -113,7 +119,10 @@ export class Session {
     return this.execute(queryOf(sql, [], 'none'));
   }
 
-  /** Stops at the first error, which gets the `statementIndex`. No other call runs in between. */
+  /**
+   * Runs the statements with no other call between them. Stops at the first error, and adds the `statementIndex` to that
+   * error.
+   */
   executeAll(queries: readonly Query[], owner: CounterOwner = this): Promise<Answer[]> {
     return this.#inOrder(async () => {
       const answers: Answer[] = [];
@@ -136,7 +145,7 @@ export class Session {
     });
   }
 
-  /** Gives a batch that is one whole transaction the second attempt of a single statement. No other call may run meanwhile. */
+  /** Retries a batch that is one whole transaction, by the rules for a single statement. No other call may run meanwhile. */
   async withRetry<T>(batch: () => Promise<T>): Promise<T> {
     const { clock } = this.#client;
     if (clock === null || this.isInTransaction) return batch();
@@ -155,12 +164,15 @@ export class Session {
     }
   }
 
-  /** Resolves when the transactions before the open one are committed. Null if none is open. */
+  /** Resolves when the transactions before the open one are committed. Returns null unless the open one has the write lock. */
   isolate(): Promise<void> | null {
     return this.#open?.client?.scope?.useAlone(ignore).catch(ignore) ?? null;
   }
 
-  /** Null unless a transaction holds the write lock. Rejects if that transaction runs out of time. */
+  /**
+   * Resolves when the open transaction has ended, and rejects if it runs out of time. Returns null unless it holds the write
+   * lock.
+   */
   whenEnded(): Promise<void> | null {
     const open = this.#open;
     if (!open?.client?.scope?.isOpen || open.failure) return null;
@@ -184,7 +196,7 @@ export class Session {
     });
   }
 
-  /** Rolls back after the earlier calls, and refuses later ones. Rejects as ROLLBACK does. */
+  /** Rolls an open transaction back once the earlier calls have ended, and refuses later calls. Rejects where a ROLLBACK would. */
   close(): Promise<void> {
     return this.#inOrder(async () => {
       this.#isClosed = true;
@@ -195,7 +207,8 @@ export class Session {
   #inOrder<T>(run: () => Promise<T>): Promise<T> {
     this.#queued += 1;
     const result = this.#last.then(run).finally(() => {
-      // A failed BEGIN needs no ROLLBACK, but the statements that have waited for it must not be committed alone.
+      // A failed BEGIN needs no ROLLBACK. It stays open until the statements behind it have failed, so that they are not
+      // committed alone.
       if (--this.#queued === 0 && this.#open?.client === null && !this.#options.isPipelined)
         this.#open = null;
     });
@@ -268,7 +281,7 @@ export class Session {
   #setKeysOff(areOff: boolean): void {
     const { migrator, holdsMigrationLock } = this.#client;
     if (migrator !== null) migrator.hasKeysOff = areOff;
-    // Other clients outlive the migration, and must have their foreign keys again then.
+    // Other clients outlive the migration and need their foreign keys afterwards, so only the migrator remembers their OFF.
     if (migrator === null || holdsMigrationLock || !areOff) this.hasKeysOff = areOff;
   }
 
@@ -348,7 +361,8 @@ export class Session {
         attempt?.holdMs ?? 0,
         client =>
           new Promise<void>((commit, rollBack) => {
-            // Not assigned directly: V8 would create it in the old generation, where it keeps the whole transaction alive.
+            // V8 would allocate this closure in the old generation if it were assigned directly, and it would keep the whole
+            // transaction alive.
             const end = (commits: boolean) => {
               attempt?.ended();
               if (commits) commit();
@@ -388,14 +402,20 @@ export class Session {
     this.#open = null;
   }
 
-  /** After an error of SQLite the transaction stays open, as it does there. Knex sends nothing after any failed COMMIT. */
+  /**
+   * After an error of SQLite the transaction stays open, as it does on a file. In a pool it ends, because Knex sends no
+   * ROLLBACK then.
+   */
   #commitFailed(error: unknown): void {
     if (!(error instanceof KontikiError) && !this.#options.isPooled) return;
     this.#open = null;
     this.#wasRolledBack = this.allowsRollback = true;
   }
 
-  /** Always ends the transaction. Rejects only if the caller has yet to learn that it may have read uncommitted rows. */
+  /**
+   * Always ends the transaction. Rejects only if its batch has failed and the caller does not know yet: its reads may have
+   * seen uncommitted rows.
+   */
   async #rollBack(): Promise<void> {
     const open = this.#open;
     if (open === null) {

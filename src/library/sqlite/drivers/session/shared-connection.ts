@@ -1,4 +1,5 @@
-// The session that the single statements of a libsqlClient() share, with its callers and its reports to the node.
+// The session that the single statements of one client share. It tells the client's callers apart, and reports a missing
+// ROLLBACK to the node.
 
 import type { KontikiNode } from '../../../node/runtime/node.ts';
 import { writerOf } from '../../../node/transactions/writer.ts';
@@ -14,7 +15,7 @@ const RESERVES = ['boundary', 'savepoint', 'keysOff'];
 const warned = new WeakSet<object>();
 
 export interface ConnectionOptions extends Pick<SessionOptions, 'isPooled'> {
-  /** Its transactions can be found by followedTransaction(). */
+  /** Whether followedTransaction() can find the transactions of this connection. */
   readonly isFollowed?: boolean;
 }
 
@@ -22,7 +23,10 @@ export class SharedConnection {
   readonly session: Session;
   readonly #client: Client;
   readonly #isFollowed: boolean;
-  /** Null for the client of a transaction or a migrator, which has one caller, and for that of reports(). */
+  /**
+   * Null if the client has only one caller, as that of a transaction or migrator does, or only reads, as that of reports()
+   * does.
+   */
   readonly #callers: Callers | null;
 
   constructor(client: Client, { isFollowed = false, ...options }: ConnectionOptions = {}) {
@@ -46,7 +50,7 @@ export class SharedConnection {
     if (callers === null) return turn?.then(() => call(this.session)) ?? call(this.session);
     const caller = callers.current;
     const source = this.#client.source!;
-    // A transaction also continues after a read on another connection.
+    // The code after a read on this connection still belongs to the caller's transaction on another connection.
     const outer = this.#isFollowed ? followedTransaction(source) : undefined;
     const within = this.#isFollowed ? { source, session: own ?? outer ?? this.session } : undefined;
     const run = () => callers.run(caller, access, () => call(caller), within);

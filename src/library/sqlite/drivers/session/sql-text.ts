@@ -15,7 +15,10 @@ export interface Counters {
 const MAY_CHANGE = /last_insert_rowid|changes|sqlite_|table_list/i;
 const REPLACED_CALL = /\(\/\*=([^*]+)\*\/.*?\/\*=\*\/\)/g;
 
-/** A definition keeps its text, because a trigger or a view calls its functions later. */
+/**
+ * Writes the session's counters into a statement. A definition keeps its text, because a trigger or a view calls its functions
+ * later.
+ */
 export function adaptedSql({ sql, kind }: Query, { rowId, changes }: Counters): string {
   if ((kind !== 'read' && kind !== 'change') || !MAY_CHANGE.test(sql)) return sql;
   const isRead = kind === 'read';
@@ -47,7 +50,7 @@ export function parameterNamesOf(sql: string): (string | null)[] {
   return Array.from(names, name => name ?? null);
 }
 
-/** SQLite names the column of an expression by its text. */
+/** Restores a column's name. SQLite names the column of an expression by its text, which adaptedSql() may have changed. */
 export function originalName(column: string): string {
   return withoutAddedText(column.includes('/*=') ? column.replace(REPLACED_CALL, '$1') : column);
 }

@@ -1,5 +1,5 @@
-// Before a query, Sequelize asks for the types of its columns, and ignores an error of that. It would then return JSON and
-// dates as text, and a later update would store the damaged value. So the query gets that error.
+// Before a query, Sequelize asks for the types of its columns, and ignores a failure of that request. It would then return JSON
+// and dates as text, and a later update would store the damaged value. So the query fails with the same error.
 
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { KontikiError } from '../../../../core/base/errors.ts';

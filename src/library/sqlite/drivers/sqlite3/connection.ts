@@ -49,7 +49,10 @@ export class Sqlite3Connection extends SharedConnection {
     );
   }
 
-  /** Within a migration's own transaction, Sequelize reads the schema on another connection, and awaits that. */
+  /**
+   * Within a migration's nested transaction, Sequelize awaits a read of the schema on another connection, so that read must
+   * not wait.
+   */
   #read(query: Query): Promise<Answer> {
     const client = this.session.isInTransaction ? null : this.#client.unnested();
     if (client === null) return this.read(query, false, null);
@@ -77,7 +80,7 @@ function argumentsOf(parameters: readonly unknown[]): unknown {
   );
 }
 
-/** As a float, 7 would be stored in a TEXT column as '7.0'. */
+/** Binds a whole number as an integer. As a float, 7 would be stored in a TEXT column as '7.0'. */
 function boundValueOf(value: unknown = null): unknown {
   return Number.isSafeInteger(value) ? BigInt(value as number) : value;
 }

@@ -76,7 +76,10 @@ export function sqlite3Driver(
   return driver;
 }
 
-/** Of the ORMs, only TypeORM 0.3 calls verbose(). It would hide an error of that call itself. */
+/**
+ * Of the ORMs, only TypeORM 0.3 calls verbose(). The refusal comes from `Database`, because TypeORM would hide an error of
+ * verbose().
+ */
 function refuseTypeorm(): never {
   throw invalid(
     "TypeORM needs typeormDataSource() in place of sqlite3Driver(), or a rollback could undo other requests' writes. Without TypeORM, leave out verbose().",
@@ -89,7 +92,10 @@ class Database extends EventEmitter implements Sqlite3Database {
   readonly #connection: Sqlite3Connection;
   readonly #setUp: SetUp;
   readonly #running = new Set<Promise<void>>();
-  /** The last call of the code that runs now, for each withRequest(). Other calls run side by side, because Sequelize's requests share a connection. */
+  /**
+   * For each withRequest(), the last call that the running code has made. Only such calls keep their order. All others run
+   * side by side, because Sequelize's requests share one connection.
+   */
   readonly #previous = new Map<object | undefined, Promise<void>>();
 
   constructor(client: Client, filename: string, mode?: number | Callback, callback?: Callback) {
@@ -182,7 +188,8 @@ class Database extends EventEmitter implements Sqlite3Database {
     const turn = result.then(ignore, error => {
       const hasNotBegun =
         error instanceof KontikiError && !this.#connection.session.isInTransaction;
-      // Rejects if this statement has been refused for an earlier BEGIN. Any other failure concerns only its own call.
+      // Only a failed BEGIN, which `previous` passes on, fails the later statements. Any other failure concerns only its own
+      // call.
       if (!hasNotBegun || typeof sql !== 'string' || !beginsTransaction(sql)) return previous;
       // The statements behind a BEGIN that has failed must not be committed alone.
       throw new KontikiError(

@@ -92,7 +92,7 @@ function withCheckedCommit(trx: Transactor): Transactor {
   return trx;
 }
 
-/** A migrator is the pool's only caller, so it gets the same connection again. */
+/** Refuses statements that need the same connection again. A migrator may send them, because it is the pool's only caller. */
 function refusingState(runner: Runner, client: Client): Runner {
   const query = runner.query.bind(runner);
   runner.query = statement => {

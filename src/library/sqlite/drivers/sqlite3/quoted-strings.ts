@@ -4,7 +4,7 @@
 import { messageOf } from '../../../../core/base/errors.ts';
 import { kindOf } from '../../sql/statements.ts';
 
-/** SQLite has no code for this error. */
+/** The error is recognized by its text, because SQLite has no code for it. */
 const UNKNOWN_NAME = /no such column: "([^"']*)" - should this be a string literal/;
 const STRINGS_MAX = 20;
 
@@ -20,7 +20,7 @@ export async function withQuotedStrings<T>(
     const text = UNKNOWN_NAME.exec(messageOf(error))?.[1];
     if (text === undefined || left === 0 || kindOf(sql) !== 'read') throw error;
     const parts = sql.split(`"${text}"`);
-    // A second occurrence could be a column of another table.
+    // A name that occurs twice is left alone, because the second could be a column of another table.
     if (parts.length !== 2) throw error;
     return withQuotedStrings(parts.join(`'${text}'`), run, left - 1);
   }

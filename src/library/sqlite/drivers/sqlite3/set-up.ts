@@ -1,4 +1,4 @@
-// The PRAGMAs with which Sequelize and the pools of Knex set up each new connection.
+// Filters the PRAGMAs with which Sequelize and the pools of Knex set up each new connection.
 
 import { pragmaOf } from '../../sql/control-statements.ts';
 import { kindOf, statementsOf } from '../../sql/statements.ts';

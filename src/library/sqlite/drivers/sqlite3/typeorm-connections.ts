@@ -23,7 +23,7 @@ export class Connections {
   readonly #client: Client;
   /** As on a file, the OFF of dataSource.query() applies to all runners, until the next ON of any. */
   #hasKeysOff = false;
-  /** The runners that send such an OFF. */
+  /** The runners on which dataSource.query() is sending PRAGMA foreign_keys = OFF. */
   readonly #settingAll = new WeakSet<QueryRunner>();
 
   constructor(client: Client) {

@@ -44,7 +44,7 @@ export function typeormDataSource<Options, Source extends { readonly driver: obj
       "typeormDataSource(node, DataSource, options) needs TypeORM's class and its options.",
     );
   const client = clientOf(source).withOptions(options);
-  // The runners do not use this connection.
+  // TypeORM opens this dummy connection at its start. The query runners have their own, and never use it.
   const openDatabaseAsync = async () => ({ runAsync: nothing, closeAsync: nothing });
   const dataSource = new DataSource({
     ...options,

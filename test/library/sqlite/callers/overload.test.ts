@@ -50,7 +50,7 @@ describe('pages of two calls and 10 ms', () => {
     return { clock, seen, page, drained, overload };
   }
 
-  test('are refused before their first call while an overload lasts, and all served in a short one', async () => {
+  test('pages are refused before their first call while an overload lasts, and all served in a short one', async () => {
     const { seen, overload } = serving();
     expect(await overload(20_000)).toEqual(new Set(['ok', 'OVERLOADED not-applied']));
     expect(seen.mostOpen).toBeLessThan(1500);
@@ -58,7 +58,7 @@ describe('pages of two calls and 10 ms', () => {
     expect(await overload(8000)).toEqual(new Set(['ok']));
   });
 
-  test('of a large Promise.all() are all served, and do not raise the later limit', async () => {
+  test('pages of a large Promise.all() are all served, and do not raise the later limit', async () => {
     const { clock, seen, page, drained, overload } = serving();
     for (let i = 0; i < 2000; i++) void page(() => pause(clock, 1));
     await drained();

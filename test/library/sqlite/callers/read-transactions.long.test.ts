@@ -20,7 +20,7 @@ async function setUp(ids = [1], options = {}) {
 }
 
 describe.runIf(HAS_SQLITE)('a read transaction', { timeout: 120_000 }, () => {
-  test('keeps its rows while others write, and sees no draft', async () => {
+  test('a read transaction keeps its rows while others write, and sees no draft', async () => {
     const { db, node, client } = await setUp();
     const writer = await libsqlClient(node, { holdMs: 100_000 }).transaction();
     await writer.execute('UPDATE t SET n = 2');
@@ -33,7 +33,7 @@ describe.runIf(HAS_SQLITE)('a read transaction', { timeout: 120_000 }, () => {
     await expect(client.batch([ALL], 'read')).rejects.toThrow('no such table');
   });
 
-  test('has a write that was called with it and before it, and no later one', async () => {
+  test('a read transaction has a write that was called with it and before it, and no later one', async () => {
     const { client } = await setUp();
     const add = () => client.batch(['UPDATE t SET n = n + 1']);
     const [, [seen]] = await Promise.all([add(), client.batch([ALL], 'read'), add()]);
@@ -41,7 +41,7 @@ describe.runIf(HAS_SQLITE)('a read transaction', { timeout: 120_000 }, () => {
   });
 
   // Its rows would otherwise stay in a cache that the write has just cleared.
-  test('that is slow arrives before a write that it has missed', async () => {
+  test('a read transaction that is slow arrives before a write that it has missed', async () => {
     const { client } = await setUp();
     const slow =
       'WITH n AS (SELECT 1 UNION ALL SELECT 1 FROM n LIMIT 100000) SELECT count(*) FROM n';
@@ -51,7 +51,7 @@ describe.runIf(HAS_SQLITE)('a read transaction', { timeout: 120_000 }, () => {
     await write;
   });
 
-  test('takes the lock if 16 are open, and ends with its time or its node', async () => {
+  test('a read transaction takes the lock if 16 are open, and ends with its time or its node', async () => {
     const { cluster, db, node, client } = await setUp();
     const brief = await libsqlClient(node, { holdMs: 20 }).transaction('read');
     const loop = async () => {
@@ -70,7 +70,7 @@ describe.runIf(HAS_SQLITE)('a read transaction', { timeout: 120_000 }, () => {
     client.close();
   });
 
-  test('gets no snapshot until a large WAL has begun again', async () => {
+  test('a read transaction gets no snapshot until a large WAL has begun again', async () => {
     const { cluster, db, node, client } = await setUp();
     const takesLock = async () => {
       const before = node.inspector.appliedIndex();

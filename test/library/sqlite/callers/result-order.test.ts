@@ -32,7 +32,7 @@ async function serving(role = 'follower') {
 }
 
 describe.skipIf(!hasSqlite())('results', () => {
-  test('reach each caller in a task of its own', async () => {
+  test('results reach each caller in a task of its own', async () => {
     const { run, db } = await serving();
     const steps: string[] = [];
     const react = async () => {
@@ -46,7 +46,7 @@ describe.skipIf(!hasSqlite())('results', () => {
   });
 
   test.each(['callback', 'transaction()', 'BEGIN'])(
-    'within the transaction of a %s do not wait for pages',
+    'results within the transaction of a %s do not wait for pages',
     async kind => {
       const { node, db, pages, behindPages } = await serving();
       const client = libsqlClient(node);
@@ -72,12 +72,12 @@ describe.skipIf(!hasSqlite())('results', () => {
     expect(rows).toEqual([[1]]);
   });
 
-  test('miss a write that was called later, and arrive before it', async () => {
+  test('the results of reads miss a write that was called later, and arrive before it', async () => {
     const { db, behindPages } = await serving();
     expect(await behindPages(() => Promise.race([db.values(SELECT), db.run(INSERT)]))).toEqual([]);
   });
 
-  test('of parallel reads in a scope have no write between them', async () => {
+  test('results of parallel reads in a scope have no write between them', async () => {
     const { run, node, db, burst } = await serving();
     const request = () => {
       const first = db.values(SELECT);
@@ -87,7 +87,7 @@ describe.skipIf(!hasSqlite())('results', () => {
     expect((await run(withRequest(node, request))).slice(0, 2)).toEqual([[], []]);
   });
 
-  test('of parallel reads share the failure of their barrier, but not that of a query', async () => {
+  test('results of parallel reads share the failure of their barrier, but not that of a query', async () => {
     const { clock, cluster, run, node, db } = await serving();
     const both = () => Promise.allSettled([db.values('SELECT typo'), db.values(SELECT)]);
     expect(await run(withRequest(node, both))).toMatchObject([
@@ -103,13 +103,13 @@ describe.skipIf(!hasSqlite())('results', () => {
   test.each([
     ['close', []],
     ['kill', 'STOPPED'],
-  ] as const)('that wait arrive at %s()', async (end, answer) => {
+  ] as const)('results that wait arrive at %s()', async (end, answer) => {
     const { run, node, db, burst } = await serving();
     void burst().then(() => node[end]());
     expect(await run(db.values(SELECT).catch(error => error.code))).toEqual(answer);
   });
 
-  test('need a new barrier if the state was replaced while they waited', async () => {
+  test('reads need a new barrier if the state was replaced while their results waited', async () => {
     const { cluster, run, node, db, burst } = await serving();
     void burst().then(() => {
       writerOf(node)!.restored();

@@ -204,7 +204,7 @@ describe('a session', () => {
     ['no commit, BEGIN, COMMIT, write', 'ok STOPPED ok', '[ undone] write'],
     ['bad keys, BEGIN, COMMIT, write, ROLLBACK', 'ok CONSTRAINT CONSTRAINT ok', '[ undone]'],
     ['bad keys, BEGIN, COMMIT, write', 'ok CONSTRAINT ok', '[ undone] write', { isPooled: true }],
-  ])('answers %s with %s', async (steps, codes, calls, options) => {
+  ])('a session answers %s with %s', async (steps, codes, calls, options) => {
     const { client, play } = sessionWith(options);
     expect([await play(steps), client.calls.join(' ')]).toEqual([codes, calls]);
   });
@@ -214,7 +214,7 @@ describe('a session', () => {
     ['ROLLBACK', 'cannot rollback - no transaction is active'],
     ['RELEASE a', 'no such savepoint: a'],
     ['BEGIN; SAVEPOINT a; ROLLBACK TO b', 'no such savepoint: b'],
-  ])('refuses %s with the words of SQLite', async (script, text) => {
+  ])('a session refuses %s with the words of SQLite', async (script, text) => {
     await expect(sessionWith().session.runScript(script)).rejects.toThrow(text);
   });
 
@@ -223,7 +223,7 @@ describe('a session', () => {
     ['SAVEPOINT a', 'RELEASE a', false, true],
     ['SAVEPOINT a, SAVEPOINT b', 'RELEASE b', true, true],
   ])(
-    'ends with a failed statement only if that was to commit, and the lock is gone: %s, %s, %s',
+    'a session ends with a failed statement only if that was to commit, and the lock is gone: %s, %s, %s',
     async (before, statement, losesLock, staysOpen) => {
       const { client, session, play } = sessionWith();
       await play(before);
@@ -235,7 +235,7 @@ describe('a session', () => {
     },
   );
 
-  test('lets the statements behind a COMMIT run side by side, but not those before it', async () => {
+  test('a session lets the statements behind a COMMIT run side by side, but not those before it', async () => {
     const { client, play } = sessionWith();
     await play('BEGIN + write + write + COMMIT + write + write + write');
     expect(client.running).toEqual([1, 1, 1, 2, 3]);
@@ -249,7 +249,7 @@ describe('a session', () => {
     expect(client.options).toStrictEqual([{}, { signal }]);
   });
 
-  test('has the counters of its last change', async () => {
+  test('a session has the counters of its last change', async () => {
     const { session } = sessionWith();
     expect(session.counters).toEqual({ rowId: 0n, changes: 0 });
     const answers = await session.executeAll(['write', 'DELETE FROM t', 'read', 'on'].map(query));
@@ -281,7 +281,7 @@ describe('a session', () => {
     ['COMMIT', 'ok'],
     ['lock lost', 'ok'],
     ['time out', 'TIMEOUT'],
-  ])('tells a write that waits for its transaction of %s', async (end, code) => {
+  ])('a session tells a write that waits for its transaction of %s', async (end, code) => {
     const { session, play } = sessionWith();
     await play('BEGIN');
     const writing = play('write');
@@ -304,7 +304,7 @@ describe('a session', () => {
     ['BEGIN, COMMIT, BEGIN', 0, 0, '[ ] [ undone]'],
     ['write, write, BEGIN', 0, 0, 'write write [ undone]'],
   ])(
-    'repeats a batch only if it was one transaction: %s, for %d ms',
+    'a session repeats a batch only if it was one transaction: %s, for %d ms',
     async (steps, ms, holdMs, calls) => {
       const { client, session, play } = sessionWith();
       client.settings.holdMs = holdMs;
@@ -323,7 +323,7 @@ describe('a session', () => {
     },
   );
 
-  test('repeats no batch that began within a transaction', async () => {
+  test('a session repeats no batch that began within a transaction', async () => {
     const { client, session, play } = sessionWith();
     await play('BEGIN');
     await session.withRetry(() => play('write, COMMIT, BEGIN, lock lost, read, ROLLBACK'));
@@ -392,7 +392,7 @@ describe('two callers of one connection', () => {
     ['a devCluster()', {}, ['overlap']],
     ['a pool', { isPooled: true }, []],
   ])(
-    'that meet in a transaction are reported, unless it is pooled: %s',
+    'two callers of one connection that meet in a transaction are reported, unless it is pooled: %s',
     async (of, options, reports) => {
       const client = new RecordingClient();
       const node = client.source;
@@ -408,7 +408,7 @@ describe('two callers of one connection', () => {
 });
 
 describe('the callers that wait for a connection', () => {
-  test('may be 10,000, each with any number of calls', async () => {
+  test('the callers that wait for a connection may be 10,000, each with any number of calls', async () => {
     const client = new RecordingClient();
     const callers = new Callers(new Session(client as never), client.clock, () => {});
     const all = Array.from({ length: 10_002 }, () => ({

@@ -27,7 +27,7 @@ async function setUp(messageMs = 1) {
 }
 
 describe.skipIf(!hasSqlite())('a shared client', () => {
-  test('keeps the transaction and the counters of a script across other waits', async () => {
+  test('a shared client keeps the transaction and the counters of a script across other waits', async () => {
     const { clock, node, run, db, caller, send } = await setUp();
     const warn = vi.spyOn(node.inspector, 'warn');
     const child = 'INSERT INTO t (parent) VALUES (last_insert_rowid())';
@@ -40,7 +40,7 @@ describe.skipIf(!hasSqlite())('a shared client', () => {
     expect(warn.mock.calls).toEqual([[expect.stringContaining('Use transaction()')]]);
   });
 
-  test('warns if another request joins an open transaction', async () => {
+  test('a shared client warns if another request joins an open transaction', async () => {
     const { node, send } = await setUp();
     const warn = vi.spyOn(node.inspector, 'warn');
     await withRequest(node, () => send('BEGIN').then(() => send(ADD)));
@@ -49,22 +49,25 @@ describe.skipIf(!hasSqlite())('a shared client', () => {
     expect(warn).toHaveBeenCalledOnce();
   });
 
-  test.each([0, 1])('keeps apart the requests of one task, behind %i others', async others => {
-    const { clock, node, run, client, caller, count } = await setUp();
-    const undone = ['BEGIN', ADD, 'ROLLBACK'];
-    const earlier = Array.from({ length: others }, () => caller(...undone));
-    const loaded = pause(clock, 0);
-    const requests = [undone, [ADD], ['BEGIN', ADD, 'COMMIT'], undone, [ADD]].map(texts =>
-      withRequest(node, async () => {
-        await loaded;
-        for (const text of texts) await client.execute(text);
-      }),
-    );
-    await run(Promise.all([...earlier, ...requests]));
-    expect(await count()).toBe(3);
-  });
+  test.each([0, 1])(
+    'a shared client keeps apart the requests of one task, behind %i others',
+    async others => {
+      const { clock, node, run, client, caller, count } = await setUp();
+      const undone = ['BEGIN', ADD, 'ROLLBACK'];
+      const earlier = Array.from({ length: others }, () => caller(...undone));
+      const loaded = pause(clock, 0);
+      const requests = [undone, [ADD], ['BEGIN', ADD, 'COMMIT'], undone, [ADD]].map(texts =>
+        withRequest(node, async () => {
+          await loaded;
+          for (const text of texts) await client.execute(text);
+        }),
+      );
+      await run(Promise.all([...earlier, ...requests]));
+      expect(await count()).toBe(3);
+    },
+  );
 
-  test('gives each caller the row id of its own insert', async () => {
+  test('a shared client gives each caller the row id of its own insert', async () => {
     const { clock, run, client } = await setUp();
     const insert = async () => {
       await pause(clock, 0);
@@ -92,14 +95,14 @@ describe.skipIf(!hasSqlite())('a shared client', () => {
     await expect(within(KEYS_OFF, ADD)).rejects.toThrow('withMigrationLock()');
   });
 
-  test('shares commits between independent callers', async () => {
+  test('a shared client shares commits between independent callers', async () => {
     const { node, run, caller } = await setUp();
     const before = node.inspector.appliedIndex();
     await run(Promise.all(Array.from({ length: 30 }, () => caller(ADD, ADD))));
     expect(node.inspector.appliedIndex() - before).toBeLessThan(10);
   });
 
-  test('lets others in after five seconds with the keys off', async () => {
+  test('a shared client lets others in after five seconds with the keys off', async () => {
     const { clock, run, client, caller } = await setUp(50);
     let isServed = false;
     const endless = async () => {
@@ -111,7 +114,7 @@ describe.skipIf(!hasSqlite())('a shared client', () => {
     expect(Math.floor((clock.now() - from) / 1000)).toBe(5);
   });
 
-  test('lets nobody into a transaction that has waited long for the write lock', async () => {
+  test('a shared client lets nobody into a transaction that has waited long for the write lock', async () => {
     const { clock, run, db, caller, count } = await setUp();
     const slow = db.transaction(() => pause(clock, 7000), { holdMs: 10_000 });
     const undone = caller('BEGIN', ADD, 'ROLLBACK');
@@ -119,7 +122,7 @@ describe.skipIf(!hasSqlite())('a shared client', () => {
     expect(await count()).toBe(1);
   });
 
-  test('refuses the writes that have waited for a failed BEGIN, but not the reads', async () => {
+  test('a shared client refuses the writes that have waited for a failed BEGIN, but not the reads', async () => {
     const { clock, run, db, caller, count } = await setUp();
     const slow = db.transaction(() => pause(clock, 11_000), { holdMs: 20_000 });
     const calls = ['BEGIN', ADD, 'SELECT 1'].map(text => caller(text).catch(error => error.code));
@@ -128,7 +131,7 @@ describe.skipIf(!hasSqlite())('a shared client', () => {
     expect(await count()).toBe(0);
   });
 
-  test('answers the read of a transaction() for which a BEGIN waits', async () => {
+  test('a shared client answers the read of a transaction() for which a BEGIN waits', async () => {
     const { clock, run, client, caller, count } = await setUp();
     const other = caller('BEGIN', ADD, 'COMMIT');
     const reader = async () => {
@@ -141,7 +144,7 @@ describe.skipIf(!hasSqlite())('a shared client', () => {
     expect(await count()).toBe(1);
   });
 
-  test('refuses the waiting calls when it is closed', async () => {
+  test('a shared client refuses the waiting calls when it is closed', async () => {
     const { clock, run, client, caller, count } = await setUp();
     const later = (call: () => unknown) => pause(clock, 0).then(call);
     const calls = [caller('BEGIN', ADD), caller(ADD), later(() => client.batch([ADD]))];
@@ -158,16 +161,19 @@ describe.skipIf(!hasSqlite())('a failed transaction', () => {
     ['BEGIN', 'COMMIT'],
     ['BEGIN', 'COMMIT', 'ROLLBACK'],
     ['SAVEPOINT a', 'RELEASE a'],
-  ])('of %s ends with the %s that reports its abort (%#)', async (begin, commit, ...after) => {
-    const { clock, send, count } = await setUp();
-    await send(begin, ADD);
-    await clock.advance(6000);
-    await expect(send(commit)).rejects.toMatchObject(ABORT);
-    await send(...after, ADD, 'BEGIN', ADD, 'COMMIT');
-    expect(await count()).toBe(2);
-  });
+  ])(
+    'a failed transaction of %s ends with the %s that reports its abort (%#)',
+    async (begin, commit, ...after) => {
+      const { clock, send, count } = await setUp();
+      await send(begin, ADD);
+      await clock.advance(6000);
+      await expect(send(commit)).rejects.toMatchObject(ABORT);
+      await send(...after, ADD, 'BEGIN', ADD, 'COMMIT');
+      expect(await count()).toBe(2);
+    },
+  );
 
-  test('ends with a COMMIT whose outcome is unknown, and its ROLLBACK spares the next one', async () => {
+  test('a failed transaction ends with a COMMIT whose outcome is unknown, and its ROLLBACK spares the next one', async () => {
     const { cluster, node, run, client, caller, send, db } = await setUp();
     await send('BEGIN', ADD);
     cluster.network.isolate(node.id);
@@ -182,7 +188,7 @@ describe.skipIf(!hasSqlite())('a failed transaction', () => {
     expect(await run(db.values('SELECT max(id) FROM t'))).toEqual([[7]]);
   });
 
-  test('stays open after a COMMIT that SQLite refuses', async () => {
+  test('a failed transaction stays open after a COMMIT that SQLite refuses', async () => {
     const { send, count } = await setUp();
     await send('BEGIN', 'PRAGMA defer_foreign_keys = ON', 'INSERT INTO t VALUES (1, 9)');
     for (const text of ['COMMIT', ADD]) await expect(send(text)).rejects.toThrow('FOREIGN KEY');
@@ -190,7 +196,7 @@ describe.skipIf(!hasSqlite())('a failed transaction', () => {
     expect(await count()).toBe(1);
   });
 
-  test('without ROLLBACK lets reads go on, and shows in the verdict', async () => {
+  test('a failed transaction without ROLLBACK lets reads go on, and shows in the verdict', async () => {
     const { clock, node, send, count } = await setUp();
     const verdict = async () => {
       await clock.advance(6000);

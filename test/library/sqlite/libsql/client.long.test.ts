@@ -34,7 +34,7 @@ async function virtual() {
 }
 
 describe.runIf(HAS_SQLITE)('libsqlClient()', { timeout: 60_000 }, () => {
-  test('commits no statement that has waited for a failed BEGIN', async () => {
+  test('libsqlClient() commits no statement that has waited for a failed BEGIN', async () => {
     const { cluster, client, run, count } = await virtual();
     cluster.partition([2, 3]);
     const calls = [client.execute('BEGIN').finally(() => cluster.heal()), client.execute(ADD)];
@@ -45,7 +45,7 @@ describe.runIf(HAS_SQLITE)('libsqlClient()', { timeout: 60_000 }, () => {
     expect(await count()).toBe(3);
   });
 
-  test('shares commits between independent calls, also behind a transaction', async () => {
+  test('libsqlClient() shares commits between independent calls, also behind a transaction', async () => {
     const { cluster, client, count } = await virtual();
     const before = cluster.node(1).inspector.appliedIndex();
     const texts = ['BEGIN', ADD, 'ROLLBACK', ...Array(50).fill(ADD)];
@@ -54,7 +54,7 @@ describe.runIf(HAS_SQLITE)('libsqlClient()', { timeout: 60_000 }, () => {
     expect(await count()).toBe(52);
   });
 
-  test('loses no update if a transaction reads through the outer client', async () => {
+  test('libsqlClient() loses no update if a transaction reads through the outer client', async () => {
     const { cluster, client, count } = await virtual();
     const orm = drizzle({ client });
     const add = () =>
@@ -64,7 +64,7 @@ describe.runIf(HAS_SQLITE)('libsqlClient()', { timeout: 60_000 }, () => {
   });
 
   test.each(['execute', 'executeMultiple', 'batch', 'transaction'] as const)(
-    'commits nothing, and names the cause, if a transaction waits for %s() of the outer client',
+    'libsqlClient() commits nothing, and names the cause, if a transaction waits for %s() of the outer client',
     async method => {
       const { cluster, client, count } = await virtual();
       const orm = drizzle({ client });
@@ -78,7 +78,7 @@ describe.runIf(HAS_SQLITE)('libsqlClient()', { timeout: 60_000 }, () => {
     },
   );
 
-  test('commits a write of the outer client for which the transaction does not wait', async () => {
+  test('libsqlClient() commits a write of the outer client for which the transaction does not wait', async () => {
     const { cluster, client, count } = await virtual();
     for (const end of ['commit', 'rollback'] as const) {
       const tx = await cluster.run(client.transaction());
@@ -87,7 +87,7 @@ describe.runIf(HAS_SQLITE)('libsqlClient()', { timeout: 60_000 }, () => {
     expect(await count()).toBe(5);
   });
 
-  test('runs a query once on a testCluster(), and a transaction once for its key', async () => {
+  test('libsqlClient() runs a query once on a testCluster(), and a transaction once for its key', async () => {
     const { cluster, db, count } = await virtual();
     await cluster.run(
       drizzle({ client: libsqlClient(cluster) })
@@ -103,7 +103,7 @@ describe.runIf(HAS_SQLITE)('libsqlClient()', { timeout: 60_000 }, () => {
     expect(await count()).toBe(4);
   });
 
-  test('keeps foreign_keys between calls, and refuses a drop that cascades', async () => {
+  test('libsqlClient() keeps foreign_keys between calls, and refuses a drop that cascades', async () => {
     const { cluster, client, run, count } = await virtual();
     await expect(
       cluster.run(client.batch(['PRAGMA foreign_keys = OFF', ...REBUILD])),
@@ -128,7 +128,7 @@ describe.runIf(HAS_SQLITE)('libsqlClient()', { timeout: 60_000 }, () => {
     );
   });
 
-  test('rolls back when it is closed', async () => {
+  test('libsqlClient() rolls back when it is closed', async () => {
     const { cluster, client, run, count } = await virtual();
     const tx = await cluster.run(client.transaction());
     await cluster.run(tx.execute(ADD));
@@ -161,7 +161,7 @@ describe.runIf(HAS_SQLITE)('libsqlClient()', { timeout: 60_000 }, () => {
     expect(rows).toEqual([{ author: 1n }, { author: 2n }]);
   });
 
-  test('commits only the finished transactions of a migrator', async () => {
+  test('libsqlClient() commits only the finished transactions of a migrator', async () => {
     const { cluster, count } = await virtual();
     const migrated = withMigrationLock(cluster, async client => {
       const orphan = ['PRAGMA defer_foreign_keys = ON', 'INSERT INTO posts VALUES (9, 0)'];
@@ -176,7 +176,7 @@ describe.runIf(HAS_SQLITE)('libsqlClient()', { timeout: 60_000 }, () => {
 });
 
 describe.runIf(HAS_SQLITE)('the other drivers', { timeout: 60_000 }, () => {
-  test('answer PRAGMAs that only read, and let no write use them', async () => {
+  test('the other drivers answer PRAGMAs that only read, and let no write use them', async () => {
     const cluster = await fileCluster({}, [1]);
     const db = cluster.db(1);
     await db.exec('CREATE TABLE t (n); CREATE VIRTUAL TABLE words USING fts5(word)');
@@ -204,14 +204,14 @@ describe.runIf(HAS_SQLITE)('the other drivers', { timeout: 60_000 }, () => {
       expect(JSON.stringify((await list.execute(db)).rows)).not.toContain('_kontiki');
   });
 
-  test('answer tuning PRAGMAs without running them', async () => {
+  test('the other drivers answer tuning PRAGMAs without running them', async () => {
     const { db } = await memoryCluster(1);
     await db.exec('PRAGMA synchronous = OFF; PRAGMA cache_size = -64000; PRAGMA busy_timeout(1)');
     expect(await db.get('PRAGMA journal_mode = OFF')).toEqual({ journal_mode: 'wal' });
     expect(await db.get('PRAGMA synchronous')).toEqual({ synchronous: 2 });
   });
 
-  test('refuse a rebuild that loses child rows, and log any other drop that does', async () => {
+  test('the other drivers refuse a rebuild that loses child rows, and log any other drop that does', async () => {
     const { db, log } = await memoryCluster(1);
     await db.exec(SCHEMA);
     await expect(db.exec(REBUILD.join(';'))).rejects.toThrow('rows of posts');
@@ -223,7 +223,7 @@ describe.runIf(HAS_SQLITE)('the other drivers', { timeout: 60_000 }, () => {
     expect(log.join()).toContain('rows of posts');
   });
 
-  test('give Kysely the codes and Buffers of better-sqlite3 on request', async () => {
+  test('the other drivers give Kysely the codes and Buffers of better-sqlite3 on request', async () => {
     const { db } = await memoryCluster(1);
     await db.exec(SCHEMA);
     for (const [likeBetterSqlite3, code] of [

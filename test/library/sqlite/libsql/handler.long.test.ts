@@ -42,7 +42,7 @@ async function open() {
 }
 
 describe.runIf(HAS_SQLITE)('libsqlHandler()', { timeout: 60_000 }, () => {
-  test('needs its token on node:http, behind express.json() and as fetch', async () => {
+  test('libsqlHandler() needs its token on node:http, behind express.json() and as fetch', async () => {
     const { cluster, handler, url } = await open();
     for (const options of [undefined, {}, { token: '' }, { token: 'short' }])
       expect(() => libsqlHandler(cluster, options as never)).toThrow('needs a `token`');
@@ -55,14 +55,14 @@ describe.runIf(HAS_SQLITE)('libsqlHandler()', { timeout: 60_000 }, () => {
     }
   });
 
-  test('is named by a command that has expected a console', async () => {
+  test('libsqlHandler() is named by a command that has expected a console', async () => {
     const command = ['sql', 'SELECT 7', '--url', (await open()).url];
     const env = { KONTIKI_SQL_TOKEN: TOKEN };
     expect((await runHere(command, { env })).stderr).toContain('kontiki sql --write');
     expect((await runHere([...command, '--write'], { env })).stdout).toBe('7\n');
   });
 
-  test('refuses a misspelt argument of a write, and the command any parameter', async () => {
+  test('libsqlHandler() refuses a misspelt argument of a write, and the command any parameter', async () => {
     const { client, url } = await open();
     const select = (args: Record<string, number>) =>
       client.execute({ sql: 'SELECT :a AS a, :b AS b', args });
@@ -77,7 +77,7 @@ describe.runIf(HAS_SQLITE)('libsqlHandler()', { timeout: 60_000 }, () => {
     );
   });
 
-  test('sends a BLOB without padding', async () => {
+  test('libsqlHandler() sends a BLOB without padding', async () => {
     const { client, post } = await open();
     expect(JSON.stringify(await post({ requests: [execute("SELECT x'ff'")] }))).toContain(
       '"base64":"/w"',
@@ -87,7 +87,7 @@ describe.runIf(HAS_SQLITE)('libsqlHandler()', { timeout: 60_000 }, () => {
     ]);
   });
 
-  test('changes nothing for a large body, a large result, or a drop that cascades', async () => {
+  test('libsqlHandler() changes nothing for a large body, a large result, or a drop that cascades', async () => {
     const { client, countPosts } = await open();
     for (const sql of [
       `DELETE FROM posts -- ${'x'.repeat(17 << 20)}`,
@@ -100,7 +100,7 @@ describe.runIf(HAS_SQLITE)('libsqlHandler()', { timeout: 60_000 }, () => {
     expect(await countPosts()).toBe(2);
   });
 
-  test('commits nothing of a stream that reaches another handler, and frees its lock', async () => {
+  test('libsqlHandler() commits nothing of a stream that reaches another handler, and frees its lock', async () => {
     const { cluster, post, countPosts } = await open();
     const commit = {
       baton: (await post(UNFINISHED)).baton,
@@ -117,7 +117,7 @@ describe.runIf(HAS_SQLITE)('libsqlHandler()', { timeout: 60_000 }, () => {
     expect(await countPosts()).toBe(2);
   });
 
-  test('continues a stream without a transaction or texts on a handler that does not have it', async () => {
+  test('libsqlHandler() continues a stream without a transaction or texts on a handler that does not have it', async () => {
     const { cluster, post } = await open();
     const other = libsqlHandler(cluster, { token: TOKEN });
     const { baton } = await post({
@@ -159,7 +159,7 @@ describe.runIf(HAS_SQLITE)('libsqlHandler()', { timeout: 60_000 }, () => {
     expect(await countPosts()).toBe(2);
   });
 
-  test('describes a statement without running it, and knows whether a transaction is open', async () => {
+  test('libsqlHandler() describes a statement without running it, and knows whether a transaction is open', async () => {
     const { post, countPosts } = await open();
     const described = {
       type: 'describe',
@@ -193,7 +193,7 @@ describe.runIf(HAS_SQLITE)('libsqlHandler()', { timeout: 60_000 }, () => {
     expect(await countPosts()).toBe(2);
   });
 
-  test('is a route of Next.js, and names a body that a framework has read', async () => {
+  test('libsqlHandler() is a route of Next.js, and names a body that a framework has read', async () => {
     const { handler, url } = await open();
     const ask = (config: object) =>
       createClient({ url, authToken: TOKEN, ...config }).execute('SELECT 1');
@@ -215,7 +215,7 @@ describe.runIf(HAS_SQLITE)('libsqlHandler()', { timeout: 60_000 }, () => {
     expect((await ask({ url: `${base}/early/` })).rows).toHaveLength(1);
   });
 
-  test('bounds the open streams, and closes idle ones', async () => {
+  test('libsqlHandler() bounds the open streams, and closes idle ones', async () => {
     const { cluster, post } = await open();
     await cluster.close();
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
@@ -226,7 +226,7 @@ describe.runIf(HAS_SQLITE)('libsqlHandler()', { timeout: 60_000 }, () => {
     expect((await post({ requests: [] })).status).toBe(200);
   });
 
-  test('answers or refuses any malformed request', async () => {
+  test('libsqlHandler() answers or refuses any malformed request', async () => {
     const { post, countPosts } = await open();
     const random = new Prng(1);
     const args = [

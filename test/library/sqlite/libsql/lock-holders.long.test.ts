@@ -52,7 +52,7 @@ describe.runIf(HAS_SQLITE).each(['client', 'handler'])('the %s', { timeout: 60_0
     expect(await rows()).toEqual([1, 2]);
   });
 
-  test('does not repeat a batch of which a part is committed', async () => {
+  test('a batch of which a part is committed is not repeated', async () => {
     const { run, client, rows, slowDown } = await setUp(way);
     slowDown();
     await expect(run<unknown>(client.batch([ADD, 'COMMIT', 'BEGIN', SLOW]))).rejects.toThrow(
@@ -61,7 +61,7 @@ describe.runIf(HAS_SQLITE).each(['client', 'handler'])('the %s', { timeout: 60_0
     expect(await rows()).toEqual([1]);
   });
 
-  test('gives a transaction its holdMs', async () => {
+  test('a transaction gets the holdMs of its client or handler', async () => {
     const { clock, run, client, rows } = await setUp(way, { holdMs: 30_000 });
     const slow = async (ms: number) => {
       const tx = await client.transaction('write');
@@ -84,7 +84,7 @@ describe.runIf(HAS_SQLITE)('a client that leaves', { timeout: 60_000 }, () => {
     signal,
   });
 
-  test('gets no second attempt of its slow statement', async () => {
+  test('a client that leaves gets no second attempt of its slow statement', async () => {
     const { run, fetch, rows, slowDown } = await setUp();
     const left = new AbortController();
     slowDown(() => left.abort());
@@ -96,7 +96,7 @@ describe.runIf(HAS_SQLITE)('a client that leaves', { timeout: 60_000 }, () => {
     expect(await rows()).toEqual([]);
   });
 
-  test('no longer waits for the lock', async () => {
+  test('a client that leaves no longer waits for the lock', async () => {
     const { cluster, db } = await memoryCluster(1);
     const left = new AbortController();
     await db.run('CREATE TABLE t (n)');
@@ -130,7 +130,7 @@ describe.runIf(HAS_SQLITE)('a write of the outer client', { timeout: 60_000 }, (
     return { clock, rows, call: (first: string, workMs?: number) => run(route(first, workMs)) };
   }
 
-  test('is refused early where it has deadlocked, and works where it is not awaited', async () => {
+  test('a write of the outer client is refused early where it has deadlocked, and works where it is not awaited', async () => {
     const { clock, call, rows } = await routes();
     expect(await call('SELECT 0')).toContain('ran out of time');
     const from = clock.now();
@@ -140,7 +140,7 @@ describe.runIf(HAS_SQLITE)('a write of the outer client', { timeout: 60_000 }, (
     expect(await rows()).toEqual([1, 1]);
   });
 
-  test('works again if its transaction was only slow', async () => {
+  test('a write of the outer client works again if its transaction was only slow', async () => {
     const { call } = await routes();
     for (const ms of [6000, 500]) await call('SELECT 0', ms);
     expect(await call('SELECT 0', 500)).toBe('ok');

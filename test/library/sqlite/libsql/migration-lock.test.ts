@@ -37,7 +37,7 @@ describe.runIf(HAS_SQLITE)('other clients within withMigrationLock()', () => {
     },
   );
 
-  test('keep their foreign keys after a failed script', async () => {
+  test('other clients within withMigrationLock() keep their foreign keys after a failed script', async () => {
     const { cluster, client } = await open();
     await withMigrationLock(cluster, async () => {
       await expect(client.executeMultiple('PRAGMA foreign_keys = OFF; wrong')).rejects.toThrow(
@@ -47,7 +47,7 @@ describe.runIf(HAS_SQLITE)('other clients within withMigrationLock()', () => {
     });
   });
 
-  test('leave out a request, later work and another database', async () => {
+  test('other clients within withMigrationLock() leave out a request, later work and another database', async () => {
     const { cluster, db, count } = await open();
     const other = await open();
     const later: Promise<unknown>[] = [];
@@ -64,7 +64,7 @@ describe.runIf(HAS_SQLITE)('other clients within withMigrationLock()', () => {
     expect([await count(), await count('posts')]).toEqual([1, 0]);
   });
 
-  test('keep their transactions apart, and lose one that is left open', async () => {
+  test('other clients within withMigrationLock() keep their transactions apart, and lose one that is left open', async () => {
     const { cluster, db, client, count } = await open();
     const left = await withMigrationLock(cluster, async () => {
       await expect(db.transaction(() => db.run(ADD))).rejects.toThrow("callback's argument");
@@ -81,7 +81,7 @@ describe.runIf(HAS_SQLITE)('other clients within withMigrationLock()', () => {
     expect(await count()).toBe(4);
   });
 
-  test('write nothing once the lock has run out of time', async () => {
+  test('other clients within withMigrationLock() write nothing once the lock has run out of time', async () => {
     const { cluster, client, count } = await open();
     const outcomeOf = () =>
       database(cluster)

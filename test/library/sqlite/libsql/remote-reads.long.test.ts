@@ -25,7 +25,7 @@ async function setUp() {
 }
 
 describe.runIf(HAS_SQLITE)('a read over a socket', { timeout: 60_000 }, () => {
-  test('has the results and errors of a read in the process', async () => {
+  test('a read over a socket has the results and errors of a read in the process', async () => {
     const { config, handler, client } = await setUp();
     const local = createClient({ ...config, fetch: handler.fetch });
     await client.execute("UPDATE users SET data = x'00ff'");
@@ -47,7 +47,7 @@ describe.runIf(HAS_SQLITE)('a read over a socket', { timeout: 60_000 }, () => {
     await expect(client.execute('SELECT * FROM pragma_secure_delete')).rejects.toThrow("can't use");
   });
 
-  test('needs no process for a lookup, and works if none can start', async () => {
+  test('a read over a socket needs no process for a lookup, and works if none can start', async () => {
     const { client, reports } = await setUp();
     for (const key of ['id = 1', "email = 'a'"])
       await client.execute(`SELECT * FROM users WHERE ${key}`);
@@ -60,7 +60,7 @@ describe.runIf(HAS_SQLITE)('a read over a socket', { timeout: 60_000 }, () => {
     expect(reports).toHaveBeenCalledOnce();
   });
 
-  test('leaves its node free, and ends with its client', async () => {
+  test('a read over a socket leaves its node free, and ends with its client', async () => {
     const { config, client, reports } = await setUp();
     const left = new AbortController();
     const tool = createClient({

@@ -37,7 +37,7 @@ async function open() {
 }
 
 describe.runIf(HAS_SQLITE)('sqlite3Driver()', () => {
-  test('runs calls that are made together in order, with the values of sqlite3', async () => {
+  test('sqlite3Driver() runs calls that are made together in order, with the values of sqlite3', async () => {
     const { cluster, call } = await open();
     const calls = [
       call('run', 'INSERT INTO users VALUES (?, ?, ?)', undefined, 7, Buffer.of(1)),
@@ -49,7 +49,7 @@ describe.runIf(HAS_SQLITE)('sqlite3Driver()', () => {
     ]);
   });
 
-  test('takes a string in double quotes only in a read, and only if it is unambiguous', async () => {
+  test('sqlite3Driver() takes a string in double quotes only in a read, and only if it is unambiguous', async () => {
     const { cluster, call } = await open();
     const get = (sql: string) => cluster.run(call('get', sql));
     expect(
@@ -59,7 +59,7 @@ describe.runIf(HAS_SQLITE)('sqlite3Driver()', () => {
       expect(String(await get(sql))).toContain('no such column');
   });
 
-  test('commits nothing that was sent with a failed BEGIN', async () => {
+  test('sqlite3Driver() commits nothing that was sent with a failed BEGIN', async () => {
     const { cluster, call, count } = await open();
     cluster.partition([2, 3]);
     const calls = [call('run', 'BEGIN').finally(() => cluster.heal()), call('run', ADD)];
@@ -71,7 +71,7 @@ describe.runIf(HAS_SQLITE)('sqlite3Driver()', () => {
     expect(await count()).toBe(3);
   });
 
-  test('goes on after a failed COMMIT, and close() rolls back', async () => {
+  test('sqlite3Driver() goes on after a failed COMMIT, and close() rolls back', async () => {
     const { cluster, db, call, count } = await open();
     db.exec('BEGIN; PRAGMA defer_foreign_keys = ON; INSERT INTO posts VALUES (9, 0)');
     expect(await cluster.run(call('run', 'COMMIT'))).toMatchObject({ errno: 19 });
@@ -81,7 +81,7 @@ describe.runIf(HAS_SQLITE)('sqlite3Driver()', () => {
     expect(await cluster.run(call('run', ADD))).toMatchObject({ code: 'CLIENT_CLOSED' });
   });
 
-  test('lets no failure but that of a BEGIN spread to the calls that were made with it', async () => {
+  test('sqlite3Driver() lets no failure but that of a BEGIN spread to the calls that were made with it', async () => {
     const { cluster, call, count } = await open();
     const large = call('run', 'INSERT INTO users (data) VALUES (?)', Buffer.alloc(9e6));
     const calls = [large, call('run', ADD), call('run', ADD)];
@@ -93,7 +93,7 @@ describe.runIf(HAS_SQLITE)('sqlite3Driver()', () => {
     expect(await count()).toBe(4);
   });
 
-  test('logs a failed COMMIT, whose error Knex may hide', async () => {
+  test('sqlite3Driver() logs a failed COMMIT, whose error Knex may hide', async () => {
     const { cluster, log } = await memoryCluster(1);
     const db = new (sqlite3Driver(cluster).Database)('any');
     await promisify(db.exec.bind(db))(
@@ -103,7 +103,7 @@ describe.runIf(HAS_SQLITE)('sqlite3Driver()', () => {
     expect(log.join()).toMatch(/COMMIT of sqlite3Driver\(\) has failed.*knexClient.*FOREIGN KEY/);
   });
 
-  test('ignores a password, and warns once without showing it', async () => {
+  test('sqlite3Driver() ignores a password, and warns once without showing it', async () => {
     const { cluster, log } = await memoryCluster(1);
     const { Database } = sqlite3Driver(cluster);
     for (const db of [new Database('any'), new Database('any')])
@@ -118,7 +118,7 @@ describe.runIf(HAS_SQLITE)('sqlite3Driver()', () => {
       expect(() => knexClient(cluster, wrong as never)).toThrow('dialects/sqlite3');
   });
 
-  test('refuses a database in memory, and a mode that only reads', async () => {
+  test('sqlite3Driver() refuses a database in memory, and a mode that only reads', async () => {
     const { Database } = await open();
     expect(() => new Database(':memory:')).toThrow('one connection');
     expect(() => new Database('any', 1)).toThrow('reports(node)');

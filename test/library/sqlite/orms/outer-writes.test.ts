@@ -76,7 +76,7 @@ describe.runIf(HAS_SQLITE).each(Object.entries({ sqlite3, prisma }))('%s', (_, c
     expect(await count()).toBe(0);
   });
 
-  test('commits the same write for other requests, also if they resume with the transaction', async () => {
+  test('the outer client commits the same write for other requests, also if they resume with the transaction', async () => {
     const { cluster, node, db, within, pause, count } = await open(connect);
     for (let round = 0; round < 2; round++) {
       const shared = pause(50).then(() => db.run('SELECT 1'));
@@ -118,7 +118,7 @@ describe.runIf(HAS_SQLITE).each(Object.entries({ sqlite3, prisma }))('%s', (_, c
     expect(error).toContain(named);
   });
 
-  test('commits a write that the transaction does not await', async () => {
+  test('the outer client commits a write that the transaction does not await', async () => {
     const { cluster, db, within, pause, count } = await open(connect);
     let write!: Promise<unknown>;
     const slow = within(() => {

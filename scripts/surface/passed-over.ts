@@ -5,8 +5,9 @@ const names = (list: string): string[] => list.trim().split(/\s+/);
 
 export const PASSED_OVER: ReadonlySet<string> = new Set([
   // Arguments of constructors that only createNode(), devCluster() and EtcdClient call.
-  ...names(`NodeParts DriverOptions ClusterProcess DevChecksParts TypedDriver MembersHost Self MembersChange
-    SessionTarget PendingBytes Caller LeasesParts LeaseHost MapHost MapStore Renewals Sessions StreamConnector WatchHost`),
+  ...names(`NodeParts ConsistencyParts DriverOptions ClusterProcess DevChecksParts TypedDriver MembersHost Self
+    MembersChange SessionTarget PendingBytes Caller LeasesParts LeaseHost MapHost MapStore Renewals Sessions
+    StreamConnector WatchHost`),
   // Arguments and results of methods marked @internal.
   ...names('HeldLease RenewedGrant Claim Wait'),
   // The type of a property marked @internal.

@@ -13,7 +13,7 @@ export type {
   SqlValue,
   Statement,
 } from './database.ts';
-export type { DriverOptions } from './drivers/driver-options.ts';
+export type { SqlDriverOptions } from './drivers/driver-options.ts';
 export { libsqlClient } from './drivers/libsql/client.ts';
 export { type LibsqlHandler, libsqlHandler } from './drivers/libsql/handler.ts';
 export { withMigrationLock } from './drivers/libsql/migration-lock.ts';

@@ -12,10 +12,11 @@ import { kindOf, statementsOf } from '../../sqlite/sql/statements.ts';
 import { tuningOf } from '../../sqlite/sql/tuning.ts';
 import { FileStatement } from './file-statement.ts';
 import type { ReplicatedFile } from './replicated-file.ts';
+import type { StartConnection } from './start-activity.ts';
 
 export type Callback = (this: unknown, error: Error | null, result?: unknown) => void;
 type Method = 'run' | 'get' | 'all' | 'exec';
-type Connection = InstanceType<Sqlite3Driver['Database']>;
+type Connection = InstanceType<Sqlite3Driver['Database']> & StartConnection;
 
 export interface ConnectionSettings {
   readonly isReadOnly: boolean;
@@ -173,7 +174,7 @@ export class FileConnection extends EventEmitter {
 
   /** Outside the lock, so that the state of foreign keys belongs to this connection, and outlasts the start. */
   #connect(): Connection {
-    const connection = new this.#replicated.driver.Database(this.filename);
+    const connection = new this.#replicated.driver.Database(this.filename) as Connection;
     if (!this.#hasKeysOn) connection.run('PRAGMA foreign_keys = OFF', ignore);
     return connection;
   }

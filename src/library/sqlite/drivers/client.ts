@@ -8,7 +8,7 @@ import type { SqlParameters } from '../database.ts';
 import { type Query, queryOf, type Result } from '../engine/query.ts';
 import type { SqlDraft } from '../machine/drafts.ts';
 import { statementsOf, withoutBoundaries } from '../sql/statements.ts';
-import { checkedDriverOptions, type DriverOptions } from './driver-options.ts';
+import { checkedDriverOptions, type SqlDriverOptions } from './driver-options.ts';
 import { openScopeOf } from './enclosing.ts';
 import { type Migrator, migrationOf } from './migrator.ts';
 import { Level } from './nesting.ts';
@@ -23,7 +23,7 @@ import {
 } from './sql-client.ts';
 import { reactionsTo } from './unawaited.ts';
 
-export interface ClientSettings extends DriverOptions {
+export interface ClientSettings extends SqlDriverOptions {
   /** If these options are set, reads bypass the request scope and the queue of results. */
   readonly readOptions?: CallOptions;
   /** The migrator of withMigrationLock() whose callback has got this client as its argument. */
@@ -125,7 +125,7 @@ export abstract class Client implements SqlClient {
   }
 
   /** Checks the user's options, and returns a client whose sessions follow them. */
-  withOptions(given: DriverOptions): Client {
+  withOptions(given: SqlDriverOptions): Client {
     const options = checkedDriverOptions(given);
     const [name] = Object.keys(options);
     if (name === undefined) return this;

@@ -13,7 +13,7 @@ export interface HoldOptions {
   readonly extendHold?: boolean;
 }
 
-export interface DriverOptions extends HoldOptions {
+export interface SqlDriverOptions extends HoldOptions {
   /**
    * Lets a plain `BEGIN` read on a snapshot, and take the write lock only at its first write. That write fails with
    * `SQLITE_BUSY` if a result of the earlier reads has changed.
@@ -29,7 +29,7 @@ export function checkedDriverOptions({
   holdMs,
   extendHold,
   deferredBegin,
-}: DriverOptions): DriverOptions {
+}: SqlDriverOptions): SqlDriverOptions {
   if (holdMs !== undefined) checkTransactionOptions({ holdMs });
   checkBoolean('extendHold', extendHold);
   checkBoolean('deferredBegin', deferredBegin);

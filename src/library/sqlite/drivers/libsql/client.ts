@@ -5,7 +5,7 @@ import { checkNames, wrongValue } from '../../../../core/base/check-options.ts';
 import type { Query } from '../../engine/query.ts';
 import { kindOf, statementsOf } from '../../sql/statements.ts';
 import type { Client } from '../client.ts';
-import { DRIVER_OPTIONS, type DriverOptions } from '../driver-options.ts';
+import { DRIVER_OPTIONS, type SqlDriverOptions } from '../driver-options.ts';
 import { clientOf } from '../node-client.ts';
 import type { Arguments, BatchStatement, LibsqlStatement } from '../session/arguments.ts';
 import { queryFor } from '../session/arguments.ts';
@@ -31,7 +31,7 @@ import { Results } from './values.ts';
  */
 export function libsqlClient(
   source: SqlSource | SqlClient,
-  options: DriverOptions & { readonly intMode?: IntMode } = {},
+  options: SqlDriverOptions & { readonly intMode?: IntMode } = {},
 ): LibsqlClient {
   checkNames(options, ['intMode', ...DRIVER_OPTIONS]);
   const { intMode = 'number' } = options;

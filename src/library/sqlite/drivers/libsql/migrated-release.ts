@@ -2,7 +2,6 @@
 // the name by a token, so that no start skips the lock after a migration that is in progress or was interrupted.
 
 import { KontikiError, TRANSIENT_CODES } from '../../../../core/base/errors.ts';
-import type { SharedMap } from '../../../../shared/coordination/maps/shared-map.ts';
 import { nodeOf, type SqlNode, warnOn } from '../sql-client.ts';
 
 const MAP = 'kontiki/migrations';
@@ -12,6 +11,8 @@ const ATTEMPTS = 3;
 
 /** A stored format. `migrating` is the token: the id of the migrating node, and its time. */
 type Stored = { readonly release: string } | { readonly migrating: string };
+
+const mapOf = (source: SqlNode) => nodeOf(source).map<Stored>(MAP);
 
 export class MigratedRelease {
   readonly #source: SqlNode;
@@ -55,10 +56,10 @@ export class MigratedRelease {
     );
   }
 
-  async #call<T>(run: (map: SharedMap<Stored>) => Promise<T>): Promise<T> {
+  async #call<T>(run: (map: ReturnType<typeof mapOf>) => Promise<T>): Promise<T> {
     for (let attempt = 1; ; attempt++) {
       try {
-        return await run(nodeOf(this.#source).map<Stored>(MAP));
+        return await run(mapOf(this.#source));
       } catch (error) {
         const isTransient = error instanceof KontikiError && TRANSIENT_CODES.has(error.code);
         if (!isTransient || attempt === ATTEMPTS) throw error;

@@ -5,7 +5,7 @@ import { checkNames, invalid } from '../../../../core/base/check-options.ts';
 import { KontikiError, messageOf } from '../../../../core/base/errors.ts';
 import { boundaryOf } from '../../sql/control-statements.ts';
 import type { Client } from '../client.ts';
-import { DRIVER_OPTIONS, type DriverOptions } from '../driver-options.ts';
+import { DRIVER_OPTIONS, type SqlDriverOptions } from '../driver-options.ts';
 import { clientOf } from '../node-client.ts';
 import type { SqlClient, SqlSource } from '../sql-client.ts';
 import { currentRequest } from '../with-request.ts';
@@ -20,8 +20,6 @@ type Callback = (error: Error | null, result?: unknown) => void;
 /** One connection. A call without a callback emits its error as `error`. */
 interface Sqlite3Database extends EventEmitter {
   readonly filename: string;
-  /** @internal Also true while a BEGIN waits. */
-  readonly isInTransaction: boolean;
   /** The callback's `this` has `lastID` and `changes`. */
   run(sql: string, ...parametersAndCallback: unknown[]): this;
   get(sql: string, ...parametersAndCallback: unknown[]): this;
@@ -63,7 +61,7 @@ const ignore = (): void => {};
  */
 export function sqlite3Driver(
   source: SqlSource | SqlClient,
-  options: DriverOptions = {},
+  options: SqlDriverOptions = {},
 ): Sqlite3Driver {
   checkNames(options, DRIVER_OPTIONS);
   const client = clientOf(source).withOptions(options);
@@ -118,6 +116,7 @@ class Database extends EventEmitter implements Sqlite3Database {
     });
   }
 
+  /** For the start of a preloaded application. Also true while a BEGIN waits. */
   get isInTransaction(): boolean {
     return this.#connection.session.isInTransaction;
   }

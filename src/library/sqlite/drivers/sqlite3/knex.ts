@@ -3,7 +3,7 @@
 import { invalid } from '../../../../core/base/check-options.ts';
 import { excerptOf } from '../../sql/excerpt.ts';
 import type { Client } from '../client.ts';
-import type { DriverOptions } from '../driver-options.ts';
+import type { SqlDriverOptions } from '../driver-options.ts';
 import { clientOf } from '../node-client.ts';
 import type { SqlClient, SqlSource } from '../sql-client.ts';
 import { readsCounters, setsState } from './connection-state.ts';
@@ -48,7 +48,7 @@ interface KnexClient {
 export function knexClient<Class extends abstract new (...given: never[]) => object>(
   source: SqlSource | SqlClient,
   SqliteClient: Class,
-  options: DriverOptions = {},
+  options: SqlDriverOptions = {},
 ): Class {
   if (typeof SqliteClient !== 'function' || SqliteClient.prototype?.dialect !== 'sqlite3')
     throw invalid(

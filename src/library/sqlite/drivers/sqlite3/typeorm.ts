@@ -2,7 +2,7 @@
 // for SQLite share one query runner, in which the transactions of concurrent requests would become each other's savepoints.
 
 import { invalid } from '../../../../core/base/check-options.ts';
-import type { DriverOptions } from '../driver-options.ts';
+import type { SqlDriverOptions } from '../driver-options.ts';
 import { clientOf } from '../node-client.ts';
 import type { SqlClient, SqlSource } from '../sql-client.ts';
 import { Connections, type QueryRunner, type RunsQueries } from './typeorm-connections.ts';
@@ -37,7 +37,7 @@ const nothing = async (): Promise<void> => {};
 export function typeormDataSource<Options, Source extends { readonly driver: object }>(
   source: SqlSource | SqlClient,
   DataSource: new (options: Options) => Source,
-  options: Omit<Options, 'type' | 'database' | 'driver'> & DriverOptions,
+  options: Omit<Options, 'type' | 'database' | 'driver'> & SqlDriverOptions,
 ): Source {
   if (typeof DataSource !== 'function' || typeof options !== 'object' || options === null)
     throw invalid(

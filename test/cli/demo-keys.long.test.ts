@@ -1,14 +1,15 @@
 // The demo's keys, with a pipe in place of the terminal.
 
+import { setTimeout } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { until } from '../support/process-wait.ts';
 import { freeBasePort, Program } from './program.ts';
 
 const AS_TERMINAL = 'Object.assign(process.stdin, { isTTY: true, setRawMode() {} })';
 
-async function startDemo(): Promise<Program> {
+async function startDemo(...flags: string[]): Promise<Program> {
   const env = { NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(AS_TERMINAL)}` };
-  const demo = new Program(['demo', '--base-port', String(await freeBasePort(6))], env);
+  const demo = new Program(['demo', '--base-port', String(await freeBasePort(6)), ...flags], env);
   onTestFinished(() => demo.end());
   return demo;
 }
@@ -28,4 +29,39 @@ test('the key f freezes the leader, which follows its successor afterwards', asy
   demo.type('f');
   await until('the frozen leader follows', () => demo.stdout.includes('is a follower'), 50_000);
   expect(demo.stdout).toMatch(/froze (\w) \(leader.* is leader of term .*\1 has learned/s);
+});
+
+test('the key f promises no election if a partition leaves no majority, and l names the frozen node', async () => {
+  const demo = await startDemo();
+  // On a busy machine, there may be no leader at the moment of a key.
+  const pressUntil = (key: string, text: string) =>
+    until(
+      `the demo says "${text}"`,
+      async () => {
+        if (demo.stdout.includes(text)) return true;
+        const from = demo.stdout.length;
+        demo.type(key);
+        await until(
+          'the key is answered',
+          () => demo.stdout.includes(`] ${key[0]}  `, from),
+          50_000,
+        );
+        return demo.stdout.includes(text);
+      },
+      50_000,
+    );
+  await pressUntil('p', 'p  cut off');
+  await demo.said(/"put demo\/side majority"/);
+  await pressUntil('fl', 'f  froze');
+  await demo.said(/the end of each log \(frozen: \w\)/);
+  expect(demo.stdout).toContain('no majority is left without it');
+});
+
+test('a single node that runs again is not announced as a new leader', async () => {
+  const demo = await startDemo('--nodes', '1');
+  demo.type('f');
+  await demo.said(/a runs again/);
+  // The demo looks for a new leader every 20 ms.
+  await setTimeout(200);
+  expect(demo.stdout).not.toContain('is leader of term');
 });

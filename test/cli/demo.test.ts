@@ -20,7 +20,7 @@ afterAll(() => demo.end());
 test('a demo shows its nodes, its leader and what to do next', () => {
   const { stdout } = demo;
   expect(stdout).toMatch(
-    /^kontiki \d+\.\d+\.\d+ demo · 3 nodes in this process · data on disk in /,
+    /^kontiki \d+\.\d+\.\d+ demo · 3 nodes in this process .*\ndata on disk in /,
   );
   expect(stdout).toMatch(/ leader {4}http:\/\/127\.0\.0\.1:\d+ /);
   expect(stdout).toMatch(/Leader elected in \d+ ms \(term \d+\)\. Can lose 1 of 3\./);

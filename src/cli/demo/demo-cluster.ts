@@ -142,6 +142,13 @@ export class DemoCluster {
     return this.running.length - (Math.floor(this.nodes.length / 2) + 1);
   }
 
+  /** Whether the running nodes that are not cut off could elect a leader without this node. */
+  hasMajorityWithout(node: DemoNode): boolean {
+    const { running, network, nodes } = this;
+    const others = running.filter(one => one !== node && !network.cutOff.has(one.driver!.id));
+    return others.length > nodes.length / 2;
+  }
+
   /** Stops the node's timers and messages until thaw(). */
   freeze(node: DemoNode): void {
     this.network.silent = node.driver!.id;

@@ -25,7 +25,7 @@ function log(name: string, written: readonly Written[], commitIndex = written.le
 
 const rowOf = (command: Uint8Array): string => logsText([log('a', [[1, command]])]).split('\n')[1]!;
 
-test('conflicting entries at one index get a row each, and an uncommitted one is in brackets', () => {
+test('conflicting entries at one index get a row each, and an uncommitted one is in parentheses', () => {
   const shared: Written = [1, putCommand('greeting', 'hello')];
   const majority: Written[] = [shared, [2], [2, putCommand('side', 'majority')]];
   const minority: Written[] = [shared, [1, putCommand('side', 'minority')]];
@@ -35,7 +35,7 @@ test('conflicting entries at one index get a row each, and an uncommitted one is
   2      (1)            put side minority
   2            2    2   [no-op of a new leader]
   3            2   (2)  put side majority
-  A cell is the entry's term, in brackets until that server knows it committed.
+  A cell is the entry's term, in ( ) until that server knows it is committed.
   * is a leader. ... stands for other entries, such as the servers' own checks.
 `);
 });
@@ -62,6 +62,12 @@ test('a long value is cut at 80 columns', () => {
 test('a Chinese character counts as two of the 80 columns', () => {
   const row = rowOf(putCommand('k', '值'.repeat(50)));
   expect(row.replaceAll('值', 'xx').length).toBeLessThanOrEqual(80);
+});
+
+test('only the start of a large value is decoded, up to a whole character', () => {
+  const command = putCommand('k', '值'.repeat(1000));
+  command[command.length - 1] = 0xff;
+  expect(rowOf(command)).toContain('put k 值值');
 });
 
 test.each([

@@ -9,11 +9,13 @@ import { CommandTag } from '../../etcd/kv/commands/command-tag.ts';
 import { formatTable, printableBytes } from '../terminal/table.ts';
 
 const COLUMNS = 80;
+/** Enough to fill a line with characters of four bytes. */
+const BYTES_SHOWN = 4 * COLUMNS;
 const INDENT = '  ';
 const ENTRIES_SHOWN = 6;
 const INTERNAL = '[internal command]';
 const LEGEND = [
-  "A cell is the entry's term, in brackets until that server knows it committed.",
+  "A cell is the entry's term, in ( ) until that server knows it is committed.",
   "* is a leader. ... stands for other entries, such as the servers' own checks.",
 ];
 
@@ -106,8 +108,8 @@ function describeCommand(command: Uint8Array): string {
     if (tag === CommandTag.APPEND) return `append ${keyAndValue(decodeAppendRequest(request))}`;
     if (tag !== CommandTag.DELETE_RANGE) return COMMAND_NAMES[tag] ?? INTERNAL;
     const { key, rangeEnd } = decodeDeleteRangeRequest(request);
-    const range = rangeEnd.length > 0 ? ` up to ${printableBytes(rangeEnd)}` : '';
-    return `del ${printableBytes(key)}${range}`;
+    const range = rangeEnd.length > 0 ? ` up to ${startOf(rangeEnd)}` : '';
+    return `del ${startOf(key)}${range}`;
   } catch (error) {
     if (error instanceof ProtoError) return '[malformed command]';
     throw error;
@@ -115,7 +117,15 @@ function describeCommand(command: Uint8Array): string {
 }
 
 function keyAndValue({ key, value }: { key: Uint8Array; value: Uint8Array }): string {
-  return `${printableBytes(key)} ${printableBytes(value)}`;
+  return `${startOf(key)} ${startOf(value)}`;
+}
+
+/** Escaping a whole large value would block the event loop, which all of the demo's servers share, and cause an election. */
+function startOf(bytes: Uint8Array): string {
+  let end = BYTES_SHOWN;
+  // Ends before a character of UTF-8, whose further bytes begin with the bits 10.
+  while (end > BYTES_SHOWN - 3 && (bytes[end] ?? 0) >> 6 === 0b10) end--;
+  return printableBytes(bytes.subarray(0, end));
 }
 
 /** Cuts a line to the terminal's usual width. A character from U+1100 on may take two columns, as Chinese ones do. */

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { ownCommand } from '../terminal/own-command.ts';
 import { NO_STYLE } from '../terminal/style.ts';
 import { defaultPorts, portsFrom } from './demo-ports.ts';
-import { type BannerFacts, banner, eventLine } from './demo-text.ts';
+import { type BannerFacts, banner, eventLine, HELP_LINES } from './demo-text.ts';
 
 function facts(overrides: Partial<BannerFacts> = {}): BannerFacts {
   const nodes = defaultPorts(3).map(({ client, peer }, i) => ({
@@ -30,7 +30,8 @@ describe('the banner', () => {
   test('tells where everything is and what to do next', () => {
     expect(
       banner(facts(), NO_STYLE),
-    ).toBe(`kontiki 0.4.1 demo · 3 nodes in this process · data on disk in /tmp/kontiki-demo-x, removed at exit · loopback only
+    ).toBe(`kontiki 0.4.1 demo · 3 nodes in this process · loopback only
+data on disk in /tmp/kontiki-demo-x, removed at exit
 
   NODE  ROLE      CLIENT (etcd API)       PEER
   a     leader    http://127.0.0.1:2379   127.0.0.1:2380
@@ -39,7 +40,9 @@ describe('the banner', () => {
 
   Leader elected in 214 ms (term 1). Can lose 1 of 3.
   Try    export KONTIKI_ENDPOINTS=127.0.0.1:2379,127.0.0.1:22379,127.0.0.1:32379
-         kontiki put greeting hello      kontiki status      etcdctl get greeting
+         kontiki put greeting hello
+         kontiki status
+         etcdctl get greeting
   Open   http://127.0.0.1:2379/ui   (the web console; every node serves it)
   Learn  http://127.0.0.1:4000/
   Keys   k kill leader · f freeze leader · r restart · p partition/heal
@@ -49,7 +52,7 @@ describe('the banner', () => {
 
   test('suggests npx when npm has started the demo', () => {
     const command = ownCommand({ npm_execpath: 'npm-cli.js' });
-    expect(banner(facts({ command }), NO_STYLE)).toMatch(/npx kontiki put .* npx kontiki status/);
+    expect(banner(facts({ command }), NO_STYLE)).toMatch(/npx kontiki put .* npx kontiki status/s);
   });
 
   test('says why the ports are others, and how to stop without a terminal', () => {
@@ -81,4 +84,10 @@ test('events carry the time and the key that caused them', () => {
   const time = new Date(2026, 0, 2, 14, 2, 7);
   expect(eventLine(time, 'k', 'killed a')).toBe('[14:02:07] k  killed a');
   expect(eventLine(time, '', 'b is leader')).toBe('[14:02:07]    b is leader');
+});
+
+test('the banner and the help fit 80 columns', () => {
+  const text = banner(facts({ command: 'npx kontiki' }), NO_STYLE);
+  const help = HELP_LINES.map(line => eventLine(new Date(), '', line));
+  expect([...text.split('\n'), ...help].filter(line => line.length > 80)).toEqual([]);
 });

@@ -35,7 +35,7 @@ const KEYS = [
 export function banner(facts: BannerFacts, style: Style): string {
   const { version, dir, nodes, takenPort } = facts;
   const count = nodes.length === 1 ? '1 node' : `${nodes.length} nodes`;
-  const title = `${style.bold(`kontiki ${version} demo`)} · ${count} in this process · data on disk in ${dir}, removed at exit · loopback only`;
+  const title = `${style.bold(`kontiki ${version} demo`)} · ${count} in this process · loopback only`;
   const table = formatTable(
     ['NODE', 'ROLE', 'CLIENT (etcd API)', 'PEER'],
     nodes.map(({ name, role, clientUrl, peerAddress }) => [name, role, clientUrl, peerAddress]),
@@ -46,6 +46,7 @@ export function banner(facts: BannerFacts, style: Style): string {
       : [`  Port ${takenPort} is in use, so these are free ports (--base-port N chooses).`, ''];
   return [
     title,
+    `data on disk in ${dir}, removed at exit`,
     '',
     ...indented(table),
     '',
@@ -71,9 +72,13 @@ function exampleCommands({ nodes, command }: BannerFacts): string[] {
   const [first] = addresses;
   const isUsual = first === `127.0.0.1:${BASE_PORT}`;
   const etcdctl = isUsual ? '' : `--endpoints=${first} `;
-  const commands = `${command} put greeting hello      ${command} status      etcdctl ${etcdctl}get greeting`;
-  if (nodes.length === 1 && isUsual) return [commands];
-  return [`export KONTIKI_ENDPOINTS=${addresses.join(',')}`, commands];
+  const commands = [
+    `${command} put greeting hello`,
+    `${command} status`,
+    `etcdctl ${etcdctl}get greeting`,
+  ];
+  if (nodes.length === 1 && isUsual) return commands;
+  return [`export KONTIKI_ENDPOINTS=${addresses.join(',')}`, ...commands];
 }
 
 /** `[14:02:07] k  killed a (leader, term 1)` */
@@ -85,10 +90,11 @@ export function eventLine(time: Date, key: string, text: string): string {
 }
 
 export const HELP_LINES = [
-  'k  kills the leader as a crash would, and times a put of demo/killed',
-  'f  freezes the leader for three seconds, so that the others must wait for their election timeout',
-  'r  restarts the node that was killed first; it reads its files and catches up',
-  'p  cuts the leader off with a minority and puts demo/side on both sides; p again heals the network',
+  'k  kills the leader, as a crash would, and times a put',
+  'f  freezes the leader for 3 s, so that the others time out',
+  'r  restarts the node that was killed first, from its files',
+  'p  cuts the leader off with a minority, and writes on both sides',
+  '   p again heals the network',
   "l  shows the end of each server's log, side by side",
   'o  opens the playground: Raft step by step, in your browser',
   'h  shows this help',

@@ -80,7 +80,7 @@ class Demo {
   #term = 0;
   /** The time at which the last leader was lost. Used to report the duration of the election. */
   #leaderlessAt = 0;
-  /** The leader that was frozen, and its term, until that node has learned of a later term. */
+  /** The leader that was frozen, and its term, until that node has learned of a later leader. */
   #thawed: { readonly node: DemoNode; readonly term: number } | null = null;
   #busy = false;
   #closed = false;
@@ -162,7 +162,7 @@ class Demo {
     this.#partition.poll();
   }
 
-  /** Prints a line if the leader or term has changed. */
+  /** Prints a line for each new term that has a leader. */
   #reportLeaderChange(): void {
     const { leader } = this.#cluster;
     if (leader === null) {
@@ -170,7 +170,9 @@ class Demo {
       return;
     }
     const { term } = leader;
-    if (leader === this.#leader && term === this.#term) return;
+    // A term has one leader, so a leader that returns from a pause within its term was not elected again.
+    if (term === this.#term) this.#leader = leader;
+    if (term <= this.#term) return;
     // A leader that is cut off steps down late, which would make the election look short.
     const isTimed = this.#leader === null && !this.#partition.awaitsNewLeader;
     const after = isTimed ? ` after ${ms(performance.now() - this.#leaderlessAt)}` : '';
@@ -182,9 +184,11 @@ class Demo {
   #reportStepDown(): void {
     if (this.#thawed === null) return;
     const { node, term } = this.#thawed;
-    if (node.term <= term) return;
+    const { leader } = this.#cluster;
+    // Until the later term has a leader, the node may be a candidate, and win.
+    if (node.term <= term || node.term !== leader?.term) return;
     this.#thawed = null;
-    if (node.role === 'follower')
+    if (node !== leader)
       this.#printEvent(`${node.name} has learned of term ${node.term}, and is a follower`);
   }
 
@@ -205,7 +209,7 @@ class Demo {
       p: () => this.#partition.toggle(),
     }[key];
     if (work === undefined) return;
-    if (this.#busy) return this.#printEvent('ignored, because the last key is still at work', key);
+    if (this.#busy) return this.#printEvent('ignored, because the last key has not finished', key);
     this.#busy = true;
     work()
       .then(() => this.#reportLostMajority())
@@ -225,9 +229,9 @@ class Demo {
     const { nodes } = this.#cluster;
     const logs = nodes.flatMap(({ log }) => log ?? []);
     if (logs.length === 0) return this.#printEvent('all nodes are down', 'l');
-    const down = nodes.filter(({ server }) => server === null).map(({ name }) => name);
-    const without = down.length === 0 ? '' : ` (down: ${down.join(', ')})`;
-    this.#printEvent(`the end of each log${without}`, 'l');
+    const down = nodes.filter(({ server }) => server === null);
+    const frozen = nodes.filter(({ freezer }) => freezer.isFrozen);
+    this.#printEvent(`the end of each log${noteOn('down', down)}${noteOn('frozen', frozen)}`, 'l');
     this.#context.process.stdout.write(logsText(logs));
   }
 
@@ -238,7 +242,7 @@ class Demo {
     this.#killed.push(leader);
     this.#markLeaderless();
     this.#printEvent(`killed ${leader.name} (leader, term ${term})`, 'k');
-    if (this.#cluster.canLose > 0)
+    if (this.#cluster.hasMajorityWithout(leader))
       this.#printEvent('its connections close, so the others skip the election timeout');
     const killing = leader.kill();
     void this.#reportPause(leader, 'demo/killed');
@@ -246,7 +250,7 @@ class Demo {
   }
 
   async #freeze(): Promise<void> {
-    const { leader, canLose } = this.#cluster;
+    const { leader } = this.#cluster;
     if (leader === null) return this.#printEvent('there is no leader to freeze', 'f');
     const { name, term } = leader;
     this.#cluster.freeze(leader);
@@ -254,8 +258,8 @@ class Demo {
     this.#printEvent(`froze ${name} (leader, term ${term}) for ${FREEZE_MS / 1000} s`, 'f');
     const timeouts = `${TIMING.electionTimeoutMs} to ${ms(2 * TIMING.electionTimeoutMs)}`;
     this.#printEvent(
-      canLose > 0
-        ? `it is only silent, so the others wait for a timeout of ${timeouts}`
+      this.#cluster.hasMajorityWithout(leader)
+        ? `it is silent, so the others wait for a timeout of ${timeouts}`
         : 'no majority is left without it, so writes wait',
     );
     void this.#reportPause(leader, 'demo/frozen');
@@ -280,9 +284,7 @@ class Demo {
     if (this.#cluster.canLose < 0) {
       this.#printEvent('no majority is left: writes wait until you restart a node with r');
     } else if (this.#partition.blocksMajority) {
-      this.#printEvent(
-        'neither side has a majority: writes wait until you heal the network with p',
-      );
+      this.#printEvent('neither side has a majority: writes wait until you heal with p');
     }
   }
 
@@ -292,6 +294,10 @@ class Demo {
     await node.start(why => this.nodeFailed(node, why));
     this.#printEvent(`started ${node.name} again from its files`, 'r');
   }
+}
+
+function noteOn(state: string, nodes: readonly DemoNode[]): string {
+  return nodes.length === 0 ? '' : ` (${state}: ${nodes.map(({ name }) => name).join(', ')})`;
 }
 
 function ms(time: number): string {

@@ -16,7 +16,7 @@ async function startDemo(...flags: string[]): Promise<Program> {
 
 test('the key k kills the leader, and prints how long writes paused', async () => {
   const demo = await startDemo();
-  demo.type('k');
+  demo.press('k');
   await demo.said(/writes paused for \d+ ms/);
   expect(demo.stdout).toMatch(/killed \w \(leader.* is leader of term .*writes paused/s);
 });
@@ -24,9 +24,9 @@ test('the key k kills the leader, and prints how long writes paused', async () =
 test('the key f freezes the leader, which follows its successor afterwards', async () => {
   const demo = await startDemo();
   // On a busy machine, there may be no leader to freeze, or no election within the freeze.
-  const pressing = setInterval(() => demo.type('f'), 5000);
+  const pressing = setInterval(() => demo.press('f'), 5000);
   onTestFinished(() => clearInterval(pressing));
-  demo.type('f');
+  demo.press('f');
   await until('the frozen leader follows', () => demo.stdout.includes('is a follower'), 50_000);
   expect(demo.stdout).toMatch(/froze (\w) \(leader.* is leader of term .*\1 has learned/s);
 });
@@ -40,7 +40,7 @@ test('the key f promises no election if a partition leaves no majority, and l na
       async () => {
         if (demo.stdout.includes(text)) return true;
         const from = demo.stdout.length;
-        demo.type(key);
+        demo.press(key);
         await until(
           'the key is answered',
           () => demo.stdout.includes(`] ${key[0]}  `, from),
@@ -59,7 +59,7 @@ test('the key f promises no election if a partition leaves no majority, and l na
 
 test('a single node that runs again is not announced as a new leader', async () => {
   const demo = await startDemo('--nodes', '1');
-  demo.type('f');
+  demo.press('f');
   await demo.said(/a runs again/);
   // The demo looks for a new leader every 20 ms.
   await setTimeout(200);

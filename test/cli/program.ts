@@ -67,6 +67,11 @@ export class Program {
     this.#child.stdin.end(input);
   }
 
+  /** Unlike type(), leaves the input open. */
+  press(keys: string): void {
+    this.#child.stdin.write(keys);
+  }
+
   /** Nobody reads any more what it says. */
   closeOutput(): void {
     this.#child.stdout.destroy();

@@ -241,6 +241,8 @@ export interface ReplicaParts
   hasRunBefore?(): boolean;
   /** Whether the owner handles the event `stalled`. */
   readonly stalls?: boolean;
+  /** @internal Whether the state machine runs in another thread. */
+  readonly hasThread?: boolean;
   /** Supplies the facts about this process for its status. */
   describe?(report: NodeReport): Partial<ProcessStatus>;
   /** The report that the status is made from. Default: the replica's own. */
@@ -272,6 +274,7 @@ export class Replica implements DiskReplica {
       clock,
       transport: parts.transport,
       report: parts.statusReport ?? (() => this.report()),
+      hasThread: parts.hasThread === true,
       canAnswer: peer => this.membership.formatReadBy(peer) >= STATUS_VERSION_MIN,
     });
     if (parts.describe !== undefined) this.statuses.describe(parts.describe);

@@ -30,6 +30,8 @@ export interface StatusParts {
   readonly id: NodeId;
   readonly clock: Clock;
   readonly transport: Transport;
+  /** Whether the state machine runs in another thread. */
+  readonly hasThread?: boolean;
   report(): NodeReport;
   /** Whether the peer's release knows status messages. */
   canAnswer(peer: NodeId): boolean;
@@ -53,7 +55,7 @@ export class PeerStatuses {
   readonly #received = new Map<NodeId, { readonly status: MemberStatus; readonly at: number }>();
   #describe: (report: NodeReport) => Partial<ProcessStatus> = () => ({});
   #service: ServiceStatus = { problems: [], lastBackupAt: null };
-  readonly #progress = new ProgressCheck();
+  readonly #progress: ProgressCheck;
   #askedAt = Number.NEGATIVE_INFINITY;
   /** The peers that have asked for all statuses since the last periodic round, with the time. */
   readonly #watchers = new Map<NodeId, number>();
@@ -62,6 +64,7 @@ export class PeerStatuses {
 
   constructor(parts: StatusParts) {
     this.#parts = parts;
+    this.#progress = new ProgressCheck(parts.hasThread);
     this.#piggyback = new Piggyback(parts.transport, parts.clock);
   }
 

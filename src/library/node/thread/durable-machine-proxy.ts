@@ -11,6 +11,8 @@ import type { SnapshotStreams } from './snapshot-stream.ts';
 
 export class DurableMachineProxy extends MachineProxy {
   facts: DurableFacts = { isOnDisk: false, obsoleteIndex: 0, hasLongDraft: false, chain: '' };
+  /** The last entry that the other thread was given. */
+  sentIndex: LogIndex = 0;
   readonly runsAlone = ({ data }: Entry): boolean => runsAlone(data);
   readonly isUrgent = ({ data }: Entry): boolean => isUrgent(data);
   readonly #rpc: RpcChannel<DurableMachineCalls>;
@@ -53,6 +55,7 @@ export class DurableMachineProxy extends MachineProxy {
 
   override apply(_commands: readonly Entry[], _awaited: unknown, entries?: readonly Entry[]): null {
     this.#heardAt = this.#clock.now();
+    this.sentIndex = entries!.at(-1)!.index;
     return this.awaitReplies(this.#rpc.call('applyEntries', ownEntries(entries!)));
   }
 

@@ -3,11 +3,11 @@
 import { supports } from '../../../core/members/features.ts';
 import type { Entry, LogId, LogIndex } from '../../../core/raft/types.ts';
 import { readBriefly } from '../../../core/replica/backup-location.ts';
-import { handOver } from '../../../core/replica/hand-over.ts';
 import { type NodeReport, Replica, type ReplicaParts } from '../../../core/replica/replica.ts';
 import type { CreateCalendar } from '../../../shared/coordination/schedules/calendar.ts';
 import { historyOfChain } from '../backups/log/current-chain.ts';
 import type { LeaderDriver } from '../calls/typed-driver.ts';
+import { BlockedLeader } from './blocked-leader.ts';
 import type {
   DurableFacts,
   LifecycleCalls,
@@ -30,8 +30,6 @@ const STATUS_VALID_FRACTION = 0.25;
 const APPLY_ENTRIES_MAX = 2048;
 /** The size after which the answer to committedFrom() takes no further entry. */
 const QUERY_BYTES = 1024 * 1024;
-/** A leader whose service is blocked hands over when its backlog has this share of the limit at which it refuses writes. */
-const HAND_OVER_SHARE = 0.5;
 
 export class ReplicaServer extends SnapshotStreams implements LifecycleCalls {
   readonly queries: SyncQueries;
@@ -42,7 +40,7 @@ export class ReplicaServer extends SnapshotStreams implements LifecycleCalls {
   readonly #committedTables: CommittedTables;
   /** Null for a state machine in memory. */
   readonly #durable: DurableMachineProxy | null;
-  #isHandingOver = false;
+  readonly #blockedLeader: BlockedLeader | null;
   /** Resolves when the files are closed after kill(). */
   #killing: Promise<void> | null = null;
 
@@ -69,7 +67,7 @@ export class ReplicaServer extends SnapshotStreams implements LifecycleCalls {
     const historyId = (cluster: number) => historyOfChain(durable?.facts.chain ?? '', cluster);
     const limits = { ...parts.driver.limits, applyEntriesMax: APPLY_ENTRIES_MAX };
     const driver = { ...parts.driver, limits };
-    this.#replica = new Replica({ ...parts, driver, historyId }, machine, {
+    this.#replica = new Replica({ ...parts, driver, historyId, hasThread: true }, machine, {
       committed: entries => {
         this.#committedTables.committed(entries);
         if (entries.some(({ kind }) => kind === 'noop')) this.#sendHistory();
@@ -98,6 +96,7 @@ export class ReplicaServer extends SnapshotStreams implements LifecycleCalls {
         rpc.notify('stopped', error, this.#lastReport());
       },
     });
+    this.#blockedLeader = durable && new BlockedLeader(this.#replica, durable, parts.driver);
     void this.#replica.driver.closed.then(async error => {
       if (this.#killing !== null) await this.#killing;
       // The write goes through the other thread, which answers no call after the end.
@@ -170,18 +169,6 @@ export class ReplicaServer extends SnapshotStreams implements LifecycleCalls {
     return ownEntries(entries);
   }
 
-  /** The backlog of a durable machine is short, so a blocked service would soon stop the writes of all nodes. */
-  #handOverIfBlocked(): void {
-    const { driver } = this.#replica;
-    if (this.#isHandingOver || !driver.isLeader || driver.backlogShare < HAND_OVER_SHARE) return;
-    const { raft, tickMs } = this.#parts.driver;
-    if ((this.#durable?.silentMs ?? 0) < raft.heartbeatTicks * tickMs) return;
-    this.#isHandingOver = true;
-    void handOver(driver).then(() => {
-      this.#isHandingOver = false;
-    });
-  }
-
   #lastReport() {
     try {
       return this.queries.report();
@@ -195,7 +182,7 @@ export class ReplicaServer extends SnapshotStreams implements LifecycleCalls {
     const { clock, driver } = this.#parts;
     this.#publishStatus();
     if (this.#replica.report().state !== 'running') return;
-    this.#handOverIfBlocked();
+    this.#blockedLeader?.check();
     clock.after(driver.tickMs, () => this.#keepPublishing());
   }
 

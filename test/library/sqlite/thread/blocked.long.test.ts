@@ -16,7 +16,7 @@ const INSERT = 'INSERT INTO t VALUES (1)';
 async function withBlockedLeader() {
   const clock = new VirtualClock();
   const held: (() => void)[] = [];
-  let blockedId = 0;
+  const blocked = new Set<number>();
   const cluster = new DevCluster(
     3,
     { machine: () => sqliteDatabase(), electionMs: 1000, heartbeatMs: 200 },
@@ -27,7 +27,7 @@ async function withBlockedLeader() {
       schedule: deliver => void clock.after(MESSAGE_MS, deliver),
       open(options, surroundings) {
         const post = (deliver: () => void) =>
-          options.id === blockedId ? void held.push(deliver) : clock.endOfTurn(deliver);
+          blocked.has(options.id) ? void held.push(deliver) : clock.endOfTurn(deliver);
         return openInVirtualThread(options, surroundings, { toService: post, toWorker: post });
       },
     },
@@ -39,7 +39,7 @@ async function withBlockedLeader() {
     return promise;
   };
   const resume = () => {
-    blockedId = 0;
+    blocked.clear();
     for (const deliver of held.splice(0)) deliver();
   };
   await run(cluster.start());
@@ -47,8 +47,8 @@ async function withBlockedLeader() {
   const leader = await run(cluster.leader());
   const followers = cluster.nodes.filter(node => node !== leader);
   for (const node of followers) await run(database(node).run('CREATE TABLE IF NOT EXISTS t (n)'));
-  blockedId = leader.id;
-  return { clock, run, resume, leader, followers };
+  blocked.add(leader.id);
+  return { clock, run, resume, blocked, leader, followers };
 }
 
 function filesWithThread(options = {}): FileCluster {
@@ -70,6 +70,46 @@ describe.runIf(HAS_SQLITE)('a leader whose service is blocked', () => {
     }
     expect(Math.max(...times) / MESSAGE_MS).toBeLessThanOrEqual(16);
     expect(leader.isLeader).toBe(true);
+  });
+
+  test('is reported as lagging, because the writes of the other nodes do not wait', async () => {
+    const { clock, run, followers } = await withBlockedLeader();
+    await run(database(followers[0]!).run(INSERT));
+    let problems: unknown;
+    for (let second = 0; second < 9; second++) {
+      await clock.advance(1000);
+      problems = followers[0]!.inspector.clusterReport().problems;
+    }
+    expect(problems).toMatchObject([
+      { name: 'MEMBER_LAGGING', detail: expect.stringContaining('main thread') },
+    ]);
+  });
+
+  test.each([0, 1])(
+    'hands over after ten seconds to the node that runs, so that backups continue (%i)',
+    async running => {
+      const { clock, run, blocked, leader, followers } = await withBlockedLeader();
+      const { term } = leader.driver;
+      blocked.add(followers[1 - running]!.id);
+      await run(followers[running]!.map('counts').set('one', 1));
+      await clock.advance(12_000);
+      expect(followers[running]!.isLeader).toBe(true);
+      expect(leader.driver.term).toBe(term + 1);
+    },
+  );
+
+  test('keeps leading while all nodes are blocked, as by one slow statement', async () => {
+    const { clock, run, resume, blocked, leader, followers } = await withBlockedLeader();
+    const { term } = leader.driver;
+    resume();
+    // The expiry of this lock is an entry that no node applies.
+    await run(leader.lock('expires', { ttlMs: 1000 }));
+    await clock.advance(10);
+    for (const { id } of [leader, ...followers]) blocked.add(id);
+    await clock.advance(15_000);
+    const { appliedIndex, commitIndex } = leader.report().raft;
+    expect(appliedIndex).toBeLessThan(commitIndex);
+    expect(leader.driver.term).toBe(term);
   });
 
   test('hands over before its backlog would refuse their writes, and catches up', async () => {

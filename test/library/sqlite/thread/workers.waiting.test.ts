@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { Authority, hasOpenssl } from '../../../support/certificates.ts';
 import { until } from '../../../support/process-wait.ts';
+import { onQuietMachine } from '../../../support/proof.ts';
 import { HAS_SQLITE } from '../bank.ts';
 import { Bank, IDS, WAIT_MS } from '../process-bank.ts';
 
@@ -38,7 +39,8 @@ describe.runIf(HAS_SQLITE && hasOpenssl())('members with `thread`', { timeout: 3
     rmSync(file);
     await blocked;
     expect(await cluster.call(leader, 'count')).toBe(20);
-    expect(await cluster.call(leader, 'term')).toBe(term);
+    const laterTerm = await cluster.call(leader, 'term');
+    onQuietMachine(() => expect(laterTerm).toBe(term));
   });
 
   test('repair a damaged database, and restore the last write after the loss of all disks', async () => {

@@ -17,8 +17,19 @@ await first.close();
 process.send({ codes, logged });
 `;
 
-test('a node with a thread that finds its directory or port taken says so, and logs no failed thread', async () => {
-  const program = await BundledService.build(PROGRAM);
+const OWN_SCRIPT = `
+import { isMainThread } from 'node:worker_threads';
+import { createNode, fileStorage, tcpTransport } from 'kontiki';
+const started = createNode({
+  id: 1, peers: { 1: '127.0.0.1:1' }, storage: fileStorage('data'), transport: tcpTransport(),
+  thread: new URL(import.meta.url),
+});
+await (isMainThread ? started.catch(({ message }) => process.send(message)) : started);
+`;
+
+/** Resolves to the first message of the program. */
+async function outcomeOf(text: string): Promise<unknown> {
+  const program = await BundledService.build(text);
   const directory = temporaryDirectory();
   const [port] = await freePorts(1);
   const child = program.start([`127.0.0.1:${port}`], directory, console.error);
@@ -28,5 +39,14 @@ test('a node with a thread that finds its directory or port taken says so, and l
     program.remove();
   });
   const [outcome] = await once(child, 'message');
-  expect(outcome).toEqual({ codes: ['STORAGE_LOCKED', 'TRANSPORT_FAILED'], logged: [] });
+  return outcome;
+}
+
+test('a node with a thread that finds its directory or port taken says so, and logs no failed thread', async () => {
+  const codes = ['STORAGE_LOCKED', 'TRANSPORT_FAILED'];
+  expect(await outcomeOf(PROGRAM)).toEqual({ codes, logged: [] });
+});
+
+test('a service that passes its own script as `thread` is refused', async () => {
+  expect(await outcomeOf(OWN_SCRIPT)).toContain('`thread` names the service itself');
 });

@@ -14,6 +14,8 @@ export interface ThreadOptions {
 }
 
 export interface ThreadData {
+  /** Tells this data from that of the service's own workers. */
+  readonly isKontikiThread: true;
   readonly options: ThreadOptions;
   /** The memory of the SharedStatus. */
   readonly memory: SharedArrayBuffer;

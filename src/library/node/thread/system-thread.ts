@@ -8,6 +8,7 @@ import {
   receiveMessageOnPort,
   Worker,
   type WorkerOptions,
+  workerData,
 } from 'node:worker_threads';
 import { invalid } from '../../../core/base/check-options.ts';
 import { KontikiError, messageOf } from '../../../core/base/errors.ts';
@@ -37,6 +38,11 @@ export async function openNodeInThread<M extends AnyStateMachine>(
   file = workerFile(),
 ): Promise<KontikiNode<M>> {
   checkOpenOptions(options);
+  // Otherwise each copy of the service would start another, until the memory is full.
+  if ((workerData as Partial<ThreadData> | null)?.isKontikiThread === true)
+    throw invalid(
+      "`thread` names the service itself. Pass the URL of the bundled 'kontiki/thread'.",
+    );
   const places = {
     directory: recipeOf('storage', options.storage, 'fileStorage()') as string,
     links: recipeOf('transport', options.transport, 'tcpTransport()') as ThreadOptions['links'],
@@ -63,9 +69,10 @@ class ReplicaWorker implements ReplicaThread {
 
   constructor(file: URL, options: ThreadOptions) {
     const { port1, port2 } = this.#queries;
-    const workerData: ThreadData = { options, memory: this.status.memory, queries: port2 };
+    const { memory } = this.status;
+    const data: ThreadData = { isKontikiThread: true, options, memory, queries: port2 };
     this.#worker = new Worker(file, {
-      workerData,
+      workerData: data,
       transferList: [port2],
       ...workerOptions(file, options),
     });

@@ -249,7 +249,7 @@ describe('the wait for the lock', () => {
   );
 
   test.each<[RegExp, (w: LoneWriter) => unknown]>([
-    [/^LOCK_HELD.*node 2\. /, w => w.heldElsewhere(0)],
+    [/^LOCK_HELD.*app-2\. /, w => w.heldElsewhere(0)],
     [/^LOCK_HELD.*up to 60000 ms/, w => w.heldElsewhere()],
     [/^NO_LEADER.*majority/, w => Object.assign(w.cluster, { hasLeader: false, delayMs: 500 })],
     [/^OVERLOADED.*the log says no/, w => (w.error = failure('OVERLOADED'))],
@@ -269,7 +269,7 @@ describe('the wait for the lock', () => {
   });
 
   test.each([
-    [2, 'held by node 1'],
+    [2, 'held by app-1'],
     [3, 'overloaded'],
   ])('a wait counts as overload after several batches of its own node: %d', async (count, text) => {
     const w = new LoneWriter();

@@ -128,6 +128,7 @@ export class LoneWriter {
       stamp: () => ({ time: clock.now() }) as never,
       warn: text => void this.warnings.push(text),
       machine: () => this.rows,
+      nameOf: node => `app-${node}`,
       catchUp: async () => cluster.readError && Promise.reject(cluster.readError),
       checkServes() {
         if (cluster.outage) throw cluster.outage;

@@ -186,6 +186,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
           ...parts,
           commands: this.commands,
           machine: () => this.machine.user,
+          nameOf: node => this.replica.membership.declared?.nameOf(node) ?? `node ${node}`,
           keys: () => this.machine.tables.keys,
           stamp: () => this.stamp(),
           hasWork: () => this.driver.hasWork === true,

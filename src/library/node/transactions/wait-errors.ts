@@ -1,6 +1,7 @@
 // Explains why a transaction has not got the write lock.
 
 import { KontikiError } from '../../../core/base/errors.ts';
+import type { NodeId } from '../../../core/raft/types.ts';
 import type { WriteLock } from '../tables/write-lock.ts';
 
 /** A transaction that has waited for this many batches of its own node is late from overload, not from a slow holder. */
@@ -8,6 +9,7 @@ const OVERLOAD_BATCHES = 3;
 
 export interface Wait {
   readonly lock: WriteLock;
+  nameOf(node: NodeId): string;
   readonly hasLeader: boolean;
   /** The error of this node's last command for the lock. */
   readonly cause: KontikiError | null;
@@ -34,9 +36,9 @@ export function timeoutError(wait: Wait, timeoutMs: number): KontikiError {
 }
 
 /** The lock must have a holder. */
-export function describeWait({ lock: { holder, holdMs }, batches, waiting }: Wait): string {
+export function describeWait({ lock: { holder, holdMs }, batches, waiting, nameOf }: Wait): string {
   if (holdMs === 0 && batches >= OVERLOAD_BATCHES)
     return `The database is overloaded: transactions arrive faster than they run, and ${waiting} wait on this node.`;
   const hold = holdMs > 0 ? `, which has announced a hold of up to ${holdMs} ms` : '';
-  return `The lock is held by node ${holder![0]}${hold}.`;
+  return `The lock is held by ${nameOf(holder![0])}${hold}.`;
 }

@@ -7,6 +7,7 @@ import { endedError, type KontikiError, TRANSIENT_CODES } from '../../../core/ba
 import type { LocalProblem } from '../../../core/base/member-status.ts';
 import { ownError } from '../../../core/base/own-error.ts';
 import { assert } from '../../../core/raft/assert.ts';
+import type { NodeId } from '../../../core/raft/types.ts';
 import type { AbsentPeers } from '../../../core/replica/driver/driver-types.ts';
 import { localProblem } from '../../../shared/health/problems.ts';
 import { SessionClient } from '../calls/session-client.ts';
@@ -45,6 +46,7 @@ export interface WriterHost
     Pick<BatchHost<Draft>, 'keys' | 'stamp' | 'warn'> {
   readonly requestTimeoutMs: number;
   machine(): unknown;
+  nameOf(node: NodeId): string;
   /** The number of distributed locks that this node has asked for, including those of jobs. */
   lockRequests(): number;
   /** Throws while the node is out of service. */
@@ -356,6 +358,7 @@ export class Writer<D extends Draft = Draft> {
   #waitOf({ batches }: Waiting<D>): Wait {
     return {
       lock: this.#table.lock,
+      nameOf: this.#host.nameOf,
       hasLeader: this.#host.hasLeader(),
       cause: this.#lock.lastError,
       batches: this.#batches - batches,

@@ -4,8 +4,12 @@ import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { request } from 'node:http';
+import { connect } from 'node:http2';
+import { get } from 'node:https';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { selfSigned } from '../../../src/core/tls/self-signed.ts';
 import { sqlite } from '../../../src/library/sqlite/native.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { until } from '../../support/process-wait.ts';
@@ -17,8 +21,11 @@ import {
   FAILING_START,
   KNEX_BLOG,
   LISTENS_FIRST,
+  MIGRATION_SCRIPT,
   OPENS_FILES,
   POLLING_WORKER,
+  REOPENING_WORKER,
+  SECURE_SERVER,
   SEQUELIZE,
 } from './programs.ts';
 
@@ -114,7 +121,7 @@ describe.runIf(hasSqlite())('replicateSqliteFile()', { timeout: 120_000 }, () =>
     await refusing.kill('SIGTERM');
 
     const importing = await (await application.start({ importFrom: 'app.db' })).ready();
-    await importing.says('remove importFrom from all nodes now');
+    await importing.says('only a new cluster imports');
     await importing.json('/posts/new', 'POST');
     await importing.kill('SIGTERM');
     const later = await (await application.start({ importFrom: '' })).ready();
@@ -198,6 +205,48 @@ describe.runIf(hasSqlite())('replicateSqliteFile()', { timeout: 120_000 }, () =>
     expect(replica.log).not.toContain('exits before its node has closed');
   });
 
+  test.each(['https', 'request', 'stream'])(
+    'a server for HTTPS or HTTP/2 (%s) has probes and scopes, and finishes its requests on SIGTERM',
+    async KIND => {
+      const { cert: ca, key: KEY } = selfSigned(['127.0.0.1'], 1);
+      const application = new Application(packages, SECURE_SERVER);
+      const replica = await application.start({}, { KIND, CERT: ca, KEY });
+      await replica.says(RELEASED);
+      const url = `https://127.0.0.1:${replica.port}`;
+      const session = KIND === 'https' ? null : connect(url, { ca });
+      const fetch = async (path: string): Promise<string> =>
+        session === null
+          ? text((await once(get(url + path, { ca, agent: false }), 'response'))[0])
+          : text(session.request({ ':path': path }));
+      expect(await fetch('/ready')).toBe('ok');
+      const slow = fetch('/');
+      await replica.says('has read');
+      const killed = replica.kill('SIGTERM');
+      if (session !== null) await once(session, 'goaway');
+      replica.type('\n');
+      expect(await slow).toBe('SQLITE_BUSY');
+      await killed;
+    },
+  );
+
+  test('a script that closes its database exits, and the next command of its release may migrate too', async () => {
+    const application = new Application(packages, MIGRATION_SCRIPT);
+    for (const TABLE of ['a', 'b']) {
+      const script = await application.start({}, { TABLE });
+      await script.ended();
+      expect(script.log).toContain(LOCKS);
+    }
+  });
+
+  test('a worker that has closed its database gets its node back', async () => {
+    const [adminPort] = await freePorts(1);
+    const worker = await new Application(packages, REOPENING_WORKER).start({ adminPort });
+    await worker.says('the node closes');
+    worker.type('\n');
+    await worker.says('2 jobs');
+    expect((await fetch(`http://127.0.0.1:${adminPort}/`)).status).toBe(200);
+  });
+
   test("the admin port serves the operator's commands, and the application's own command says what to do", async () => {
     const application = new Application(packages, KNEX_BLOG);
     const [port] = await freePorts(1);
@@ -232,7 +281,7 @@ describe.runIf(hasSqlite())('replicateSqliteFile()', { timeout: 120_000 }, () =>
     expect(await program.ended()).toBe('["a"]\n');
   });
 
-  test('synchronous drivers and TypeORM 0.3 are refused the file, and open others', async () => {
+  test('synchronous drivers, forks of drivers and TypeORM 0.3 are refused the file, and open others', async () => {
     const application = new Application(packages, OPENS_FILES);
     const program = await application.start();
     const synchronous = expect.stringContaining('synchronous');
@@ -243,6 +292,8 @@ describe.runIf(hasSqlite())('replicateSqliteFile()', { timeout: 120_000 }, () =>
       libsql: synchronous,
       hook: synchronous,
       typeorm: expect.stringContaining('typeormDataSource()'),
+      fork: expect.stringContaining('would not be replicated'),
+      otherFork: 'opens',
       otherBetter: 'opens',
       otherKnex: 'opens',
       otherBuiltin: 'opens',

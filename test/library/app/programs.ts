@@ -128,7 +128,8 @@ export const SEQUELIZE = `
 
 /** Prints the outcome of each way to open a file. The native part of `sqlite3` is not installed. */
 export const OPENS_FILES = `
-  import { symlinkSync } from 'node:fs';
+  import { cpSync, symlinkSync } from 'node:fs';
+  import { createRequire } from 'node:module';
   import { DatabaseSync } from 'node:sqlite';
   import Better from 'better-sqlite3';
   import knex from 'knex';
@@ -136,6 +137,8 @@ export const OPENS_FILES = `
   import sqlite3 from 'sqlite3';
   import { DataSource } from 'typeorm';
   symlinkSync('app.db', 'link.db');
+  cpSync('../node_modules/better-sqlite3', 'node_modules/fork', { recursive: true, filter: path => !/deps$/.test(path) });
+  const Fork = createRequire(import.meta.url)('fork');
   const withKnex = (filename, pool) => knex({ client: 'better-sqlite3', connection: { filename }, pool, useNullAsDefault: true });
   const ways = {
     better: () => new Better('app.db'),
@@ -144,6 +147,8 @@ export const OPENS_FILES = `
     libsql: () => new Libsql('file:app.db'),
     typeorm: () => new DataSource({ type: 'sqlite', database: 'app.db' }).initialize(),
     hook: () => withKnex('app.db', { afterCreate: connection => connection.function('f', () => 1) }).raw('SELECT 1'),
+    fork: () => new Fork('app.db'),
+    otherFork: () => new Fork('other.db').prepare('SELECT 1').get(),
     otherBetter: () => new Better('other.db').exec('CREATE TABLE t (n)'),
     otherKnex: () => withKnex('other.db')('t').insert({ n: 1 }),
     otherBuiltin: () => new DatabaseSync('other.db').exec('DELETE FROM t'),
@@ -167,3 +172,47 @@ export const FAILING_START = `
     process.exitCode = 2;
   });
   await db.destroy();`;
+
+/** A command that migrates with Knex, and leaves its exit to an empty event loop. */
+export const MIGRATION_SCRIPT = `
+  import knex from 'knex';
+  const db = knex({ client: 'sqlite3', connection: { filename: 'app.db' }, useNullAsDefault: true });
+  const migrationSource = {
+    getMigrations: async () => [process.env.TABLE],
+    getMigrationName: name => name,
+    getMigration: async name => ({ up: tx => tx.raw('CREATE TABLE ?? (n)', name), down() {} }),
+  };
+  await db.migrate.latest({ migrationSource, disableMigrationsListValidation: true });
+  await db.destroy();`;
+
+/** It opens and closes its database for each line of its input. */
+export const REOPENING_WORKER = `
+  import sqlite3 from 'sqlite3';
+  ${INPUT}
+  for (;;) {
+    const db = new sqlite3.Database('app.db');
+    await new Promise(done => db.exec('CREATE TABLE IF NOT EXISTS jobs (n); INSERT INTO jobs VALUES (1)', done));
+    db.get('SELECT count(*) AS n FROM jobs', (error, row) => console.log(error ?? \`\${row.n} jobs\`)).close();
+    await input();
+  }`;
+
+/** Its requests get SQLITE_BUSY if their BEGIN is deferred, which shows that they have a scope. */
+export const SECURE_SERVER = `
+  import http2 from 'node:http2';
+  import https from 'node:https';
+  import knex from 'knex';
+  ${INPUT}
+  const { KIND, PORT, CERT: cert, KEY: key } = process.env;
+  const db = knex({ client: 'sqlite3', connection: { filename: 'app.db' }, useNullAsDefault: true, pool: { max: 2 } });
+  await db.raw('CREATE TABLE t (n)');
+  const conflict = () => db.transaction(async tx => {
+    await tx('t').count();
+    console.log('has read');
+    await input();
+    await db('t').insert({ n: 1 });
+    await tx('t').insert({ n: 2 });
+  }).catch(error => error.code);
+  const server = KIND === 'https' ? https.createServer({ cert, key }) : http2.createSecureServer({ cert, key });
+  if (KIND === 'stream') server.on('stream', async stream => (stream.respond(), stream.end(await conflict())));
+  else server.on('request', async (_, response) => response.end(await conflict()));
+  server.listen(PORT, '127.0.0.1', () => console.log('listens'));`;

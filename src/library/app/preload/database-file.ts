@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url';
 
 /** SQLite's limit. */
 const LINKS_MAX = 200;
+const WATCH_MS = 10_000;
 
 export class DatabaseFile {
   readonly path: string;
@@ -21,9 +22,29 @@ export class DatabaseFile {
 
   /** An empty file, as a container's mount may need, has no data to lose. */
   get hasData(): boolean {
-    return ['', '-wal'].some(end => {
+    return this.#versions().length > 0;
+  }
+
+  /** Calls `onWrite` after something has written to the file. Its removal does not count. */
+  watch(onWrite: () => void): void {
+    let known = this.#versions();
+    const check = (): void => {
+      const before = known;
+      try {
+        known = this.#versions();
+      } catch {
+        // The node does not need the file, so its volume may be gone.
+      }
+      if (known.some(version => !before.includes(version))) onWrite();
+    };
+    setInterval(check, WATCH_MS).unref();
+  }
+
+  /** Describes the file and its WAL, if they have data. */
+  #versions(): string[] {
+    return ['', '-wal'].flatMap(end => {
       const stats = statSync(realPathOf(this.path) + end, { throwIfNoEntry: false });
-      return stats?.isFile() === true && stats.size > 0;
+      return stats?.isFile() && stats.size > 0 ? `${end} ${stats.size} ${stats.mtimeMs}` : [];
     });
   }
 

@@ -23,6 +23,10 @@ interface WithHooks {
 type Replace = (replicated: ReplicatedFile, load: () => never) => unknown;
 
 const KEY = 'kontiki.replicateSqliteFile';
+const SYNCHRONOUS =
+  'its calls are synchronous, and those of a replicated database wait for other nodes. Use sqlite3 or Knex';
+const UNKNOWN =
+  'its writes would not be replicated. Use sqlite3 or Knex, under these names in node_modules and outside any bundle';
 const REPLACED: readonly (readonly [path: RegExp, replace: Replace])[] = [
   [/\/node_modules\/sqlite3\/lib\/sqlite3\.js$/, sqlite3Module],
   [
@@ -69,6 +73,19 @@ export function replaceDrivers(replicated: ReplicatedFile): void {
   const builtin = process.getBuiltinModule('node:sqlite') as { DatabaseSync: object };
   builtin.DatabaseSync = refusingFile(replicated, 'node:sqlite', builtin.DatabaseSync);
   syncBuiltinESMExports();
+  guardAddons(replicated);
+}
+
+/** A fork, an alias or a bundled copy of a driver has another path than those above, but still loads its native part. */
+function guardAddons(replicated: ReplicatedFile): void {
+  const { dlopen } = process;
+  process.dlopen = (...values) => {
+    dlopen.apply(process, values);
+    const [module, path] = values;
+    const { exports } = module as { readonly exports?: { readonly Database?: unknown } };
+    if (typeof exports?.Database !== 'function') return;
+    Reflect.set(exports, 'Database', refusingFile(replicated, path, exports.Database, UNKNOWN));
+  };
 }
 
 function indexOf(url: string): number {
@@ -86,21 +103,27 @@ function refusingFile<Class extends object>(
   { file }: ReplicatedFile,
   driver: string,
   Database: Class,
+  reason = SYNCHRONOUS,
 ): Class {
   const check = (name: unknown): void => {
     if (!file.isNamedBy(name)) return;
     throw invalid(
-      `${driver} can't open ${file.path}, because its calls are synchronous, and those of a replicated database wait for other nodes. Use sqlite3 or Knex, or connect your ORM to a node (docs/guide/orms.md).`,
+      `${driver} can't open ${file.path}, because ${reason}, or connect your ORM to a node (docs/guide/orms.md).`,
     );
   };
-  return new Proxy(Database, {
+  const proxy: Class = new Proxy(Database, {
     apply(target, self, values) {
       check(values[0]);
       return Reflect.apply(target as () => unknown, self, values);
     },
     construct(target, values, newTarget) {
       check(values[0]);
-      return Reflect.construct(target as new () => object, values, newTarget);
+      return Reflect.construct(
+        target as new () => object,
+        values,
+        newTarget === proxy ? (target as never) : newTarget,
+      );
     },
   });
+  return proxy;
 }

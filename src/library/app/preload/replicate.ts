@@ -21,8 +21,8 @@ export interface FileOptions {
    */
   readonly importFrom?: string | URL | undefined;
   /**
-   * An application that does not begin to listen has ended its start after this long without work. Above a minute, it is
-   * also the time for each migration. Default 60,000.
+   * An application that does not begin to listen has ended its start after this long without work, or after a tenth of it
+   * if it has listened before. Above a minute, it is also the time for each migration. Default 60,000.
    */
   readonly holdMs?: number | undefined;
 }

@@ -12,6 +12,10 @@ import { Start } from './start.ts';
 
 /** A node that has data, or whose peers have, usually joins within this time. */
 const JOIN_MS = 2000;
+/** A script has ended when it has closed its database for this long. */
+const UNUSED_MS = 1000;
+/** A process that is still running this long after its node has closed is no script. */
+const EXIT_MS = 5000;
 
 export interface FileSettings {
   readonly file: string;
@@ -37,6 +41,11 @@ export class ReplicatedFile {
   #connections = 0;
   #hasOtherFile = false;
   #isStopping = false;
+  #isListening = false;
+  #isWatching = false;
+  /** True until the node has once closed without a signal. An isolated node would lose its data by that. */
+  #mayBeScript = true;
+  #unused: NodeJS.Timeout | undefined;
 
   constructor(settings: FileSettings) {
     this.#settings = settings;
@@ -49,7 +58,10 @@ export class ReplicatedFile {
       );
     });
     this.#service = new Service(settings.serve, {
-      listening: () => this.#start?.listening(),
+      listening: () => {
+        this.#isListening = true;
+        this.#start?.listening();
+      },
       isReady: () => this.#isReady(),
       stopping: drainMs => this.#stop(drainMs),
     });
@@ -58,8 +70,14 @@ export class ReplicatedFile {
   /** The first use joins the cluster. Until then the application loads its modules, which would freeze a node. */
   get start(): Start {
     const { release, holdMs } = this.#settings;
-    const log = this.#log;
-    this.#start ??= new Start({ release, holdMs, log, node: this.#joined(), fail: this.#fail });
+    this.#start ??= new Start({
+      release,
+      holdMs,
+      log: this.#log,
+      node: this.#joined(),
+      isListening: () => this.#isListening,
+      fail: this.#fail,
+    });
     return this.#start;
   }
 
@@ -71,6 +89,7 @@ export class ReplicatedFile {
 
   opened(): void {
     void this.start;
+    clearTimeout(this.#unused);
     this.#connections += 1;
   }
 
@@ -80,7 +99,29 @@ export class ReplicatedFile {
 
   /** After a signal, an application closes its database and then exits. So the node closes within that call. */
   async closeIfUnused(): Promise<void> {
-    if (this.#isStopping && this.#connections === 0) await this.#node?.close().catch(() => {});
+    if (this.#connections > 0) return;
+    if (this.#isStopping) return this.#node?.close().catch(() => {});
+    clearTimeout(this.#unused);
+    this.#unused = setTimeout(() => this.#letExit(), UNUSED_MS).unref();
+  }
+
+  /**
+   * A script closes its database, and leaves its exit to an empty event loop. Only closing the node shows whether anything else
+   * keeps the process running. If so, the node joins again, and stays.
+   */
+  async #letExit(): Promise<void> {
+    const node = await this.#joining;
+    const isUsed = this.#connections > 0 || this.#isListening || this.#isStopping;
+    if (node === null || isUsed || !this.#mayBeScript) return;
+    this.#mayBeScript = false;
+    this.#log('info', 'the node closes, because the application has closed its database.');
+    const start = this.#start;
+    this.#joining = this.#node = this.#driver = this.#start = null;
+    this.#service.detach();
+    const closed = node.close().catch(() => {});
+    start?.abandon();
+    await closed;
+    setTimeout(() => this.#isStopping || this.#joined(), EXIT_MS).unref();
   }
 
   /** A server that connects in its first request gets none before it is ready, so the probe joins in its place. */
@@ -119,13 +160,30 @@ export class ReplicatedFile {
     const node = (await joined.node) as SqliteNode;
     this.#node = node;
     await this.#service.attach(node);
-    if (joined.options.isolated === true) return node;
+    if (joined.options.isolated === true) {
+      this.#mayBeScript = false;
+      return node;
+    }
     const explaining = refusesEmpty ? setTimeout(() => this.#explainRefusal(), JOIN_MS) : undefined;
     node.ready
-      .then(() => imports && this.#askToEndImport())
+      .then(() => {
+        if (imports) this.#askToEndImport();
+        this.#watchFile();
+      })
       .catch(() => {})
       .finally(() => clearTimeout(explaining));
     return node;
+  }
+
+  #watchFile(): void {
+    if (this.#isWatching) return;
+    this.#isWatching = true;
+    this.file.watch(() =>
+      this.#log(
+        'error',
+        `${this.file.path} has changed, and the cluster does not have these writes. Stop any program that still uses the file, and preload replicateSqliteFile() in every command of the application.`,
+      ),
+    );
   }
 
   #explainRefusal(): void {
@@ -138,14 +196,14 @@ export class ReplicatedFile {
   #askToEndImport(): void {
     this.#log(
       'warn',
-      'the cluster has its data, so remove importFrom from all nodes now, and set KONTIKI_REFUSE_EMPTY_CLUSTER=true. Otherwise the loss of all disks would bring the old file back.',
+      'the cluster has a database. Check that it has your data, because only a new cluster imports. Then remove importFrom from all nodes, and set KONTIKI_REFUSE_EMPTY_CLUSTER=true. Otherwise the loss of all disks would bring the old file back.',
     );
   }
 
   #explain(error: unknown): string {
     if (!(error instanceof KontikiError && error.code === 'STORAGE_LOCKED'))
       return messageOf(error);
-    return `another process is running the node of ${this.#settings.join.dataDir}, and only one can. To run a command of the application, stop that process, run the command with the same variables, and start the process again. The other nodes keep serving meanwhile. A second process of the application needs a dataDir and an address of its own.`;
+    return `another process or thread is running the node of ${this.#settings.join.dataDir}, and only one can. To run a command of the application, stop that process, run the command with the same variables, and start the process again. The other nodes keep serving meanwhile. A second process of the application, also a worker of node:cluster, needs a dataDir and an address of its own, and only one of its threads can use the database.`;
   }
 
   readonly #fail = (text: string): never => {

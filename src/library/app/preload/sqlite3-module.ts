@@ -24,8 +24,8 @@ const FLAGS = {
   OPEN_SHAREDCACHE: 0x2_0000,
   OPEN_PRIVATECACHE: 0x4_0000,
 };
-/** Loaders and `await` ask every module for these. */
-const PROBED: readonly unknown[] = ['__esModule', 'default', 'then', 'module.exports'];
+/** The names of the real module's other exports. Loaders and Knex's migrator ask for more, which must not load it. */
+const EXPORTED = /^[A-Z]/;
 
 export function sqlite3Module(replicated: ReplicatedFile, load: () => RealModule): object {
   let loaded: RealModule | undefined;
@@ -65,7 +65,7 @@ export function sqlite3Module(replicated: ReplicatedFile, load: () => RealModule
   };
   const module: object = new Proxy(own, {
     get: (target, name) =>
-      name in target || typeof name === 'symbol' || PROBED.includes(name)
+      name in target || typeof name === 'symbol' || !EXPORTED.test(name)
         ? Reflect.get(target, name)
         : Reflect.get(real(), name),
   });

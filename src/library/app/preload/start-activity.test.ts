@@ -56,3 +56,33 @@ test('an application that keeps writing ends its start after ten times holdMs', 
   run('INSERT INTO jobs VALUES (1)', 1);
   expect(reasonAt(10 * HOLD_MS)).toBe('limit');
 });
+
+test('a statement that differs only in its values is a repetition', () => {
+  const { reasonAt, run } = begun();
+  run("SELECT * FROM jobs WHERE due < '10:00' AND id > 7");
+  reasonAt(1000);
+  run("SELECT * FROM jobs WHERE due < '10:01' AND id > 8");
+  expect(reasonAt(HOLD_MS)).toBe('idle');
+});
+
+test('a server that has listened before ends its start after a tenth of holdMs', () => {
+  const { activity, reasonAt, run } = begun();
+  activity.begin(true);
+  expect(reasonAt(400)).toBe(null);
+  run('CREATE TABLE a (n)');
+  expect(reasonAt(899)).toBe(null);
+  expect(reasonAt(900)).toBe('idle');
+});
+
+test.each([
+  ['before it connects', (activity: StartActivity) => activity.begin(true)],
+  ['without awaiting its statements', (activity: StartActivity) => activity.listening(false)],
+])("a timer's writes do not keep the lock of a server that listens %s", (_, listen) => {
+  const { activity, reasonAt, run } = begun();
+  listen(activity);
+  for (let now = 0; now < 1000; now += 100) {
+    reasonAt(now);
+    run('UPDATE visits SET n = n + 1', 1);
+  }
+  expect(reasonAt(1000)).not.toBe(null);
+});

@@ -5,6 +5,10 @@ const UNAWAITED_MS = 1000;
 /** A worker that writes all the time would never be idle, and the cluster would have no other writer. */
 const HOLDS_MAX = 10;
 const TEXTS_MAX = 10_000;
+/** A server that has listened before may never do so again, and so only gets this part of `holdMs` for a pause. */
+const LISTENED_SHARE = 0.1;
+/** Sequelize writes values such as the time into the text. */
+const LITERALS = /'[^']*'|\b\d+\b/g;
 
 export interface StartConnection {
   readonly isInTransaction: boolean;
@@ -18,16 +22,22 @@ export class StartActivity {
   #running = 0;
   #beganAt = 0;
   #workedAt = 0;
-  /** Null until the application listens. */
+  /** Null until the application begins to listen. */
   #quietMs: number | null = null;
+  #hasListenedBefore = false;
 
   constructor(holdMs: number, now: () => number = () => performance.now()) {
     this.#holdMs = holdMs;
     this.#now = now;
   }
 
-  /** Starts the times, which do not include a wait for the cluster or the lock. */
-  begin(): void {
+  /**
+   * Starts the times, which do not include a wait for the cluster or the lock.
+   *
+   * @param isListening The application has a server already.
+   */
+  begin(isListening = false): void {
+    this.#hasListenedBefore = isListening;
     this.#beganAt = this.#workedAt = this.#now();
   }
 
@@ -39,22 +49,29 @@ export class StartActivity {
 
   /** Returns the function to call when the statement has ended, with the number of rows that it has changed. */
   sent(connection: StartConnection, sql: string): (changes: number) => void {
-    const isNew = !this.#texts.has(sql);
-    if (this.#texts.size < TEXTS_MAX) this.#texts.add(sql);
+    const text = sql.replace(LITERALS, '?');
+    const isNew = !this.#texts.has(text);
+    if (this.#texts.size < TEXTS_MAX) this.#texts.add(text);
     this.#connections.add(connection);
     this.#running += 1;
     return changes => {
       this.#running -= 1;
-      // A worker that polls repeats statements without an effect.
-      if (isNew || changes > 0) this.#workedAt = this.#now();
+      // A worker that polls repeats statements without an effect. The timers and WebSockets of a server repeat writes too.
+      const isServer = this.#hasListenedBefore || this.#quietMs !== null;
+      if (isNew || (changes > 0 && !isServer)) this.#workedAt = this.#now();
     };
+  }
+
+  /** The time without work that ends the start. */
+  get pauseMs(): number {
+    return this.#quietMs ?? this.#holdMs * (this.#hasListenedBefore ? LISTENED_SHARE : 1);
   }
 
   /** Null while the start goes on. The end of the start would roll an open transaction back. */
   reasonToEnd(): 'listens' | 'idle' | 'limit' | null {
     if (this.#hasTransaction) return null;
     const now = this.#now();
-    const isQuiet = this.#running === 0 && now - this.#workedAt >= (this.#quietMs ?? this.#holdMs);
+    const isQuiet = this.#running === 0 && now - this.#workedAt >= this.pauseMs;
     if (isQuiet) return this.#quietMs === null ? 'idle' : 'listens';
     return now - this.#beganAt >= HOLDS_MAX * this.#holdMs ? 'limit' : null;
   }

@@ -5,7 +5,6 @@
 //       '------------ only requests for holdMs -----------^
 
 import { AsyncLocalStorage } from 'node:async_hooks';
-import type { ServerResponse } from 'node:http';
 import { setTimeout as pause } from 'node:timers/promises';
 import { KontikiError, messageOf } from '../../../core/base/errors.ts';
 import type { Log } from '../../../core/base/log.ts';
@@ -14,6 +13,7 @@ import type { LibsqlClient } from '../../sqlite/drivers/libsql/types.ts';
 import { LockedMigrator, migratorOf } from '../../sqlite/drivers/migrator.ts';
 import { migrateWhenFree } from '../migrate-when-free.ts';
 import { currentResponse, type SqliteNode } from '../serve/service.ts';
+import type { WebResponse } from '../serve/web-servers.ts';
 import { StartActivity } from './start-activity.ts';
 
 const TICK_MS = 50;
@@ -27,12 +27,13 @@ export interface StartHost {
   readonly holdMs: number;
   readonly log: Log;
   readonly node: Promise<SqliteNode>;
+  isListening(): boolean;
   /** Ends the process. */
   fail(text: string): void;
 }
 
 interface Waiter {
-  readonly response: ServerResponse | undefined;
+  readonly response: WebResponse | undefined;
   readonly resume: () => void;
 }
 
@@ -50,7 +51,7 @@ export class Start {
   #endCallback = (): void => {};
   #waiters: Waiter[] = [];
   /** The open requests that have used the database in the phase `unlocked`. They may hold a connection, and so go on. */
-  readonly #admitted = new Set<ServerResponse>();
+  readonly #admitted = new Set<WebResponse>();
   readonly #timers: NodeJS.Timeout[];
   #isRenewing = false;
 
@@ -74,6 +75,12 @@ export class Start {
     this.#endIfDue();
   }
 
+  /** For a node that closes. The release is not recorded, because the next command of a deploy may migrate too. */
+  abandon(): void {
+    this.#lock = null;
+    this.#end();
+  }
+
   /** Calls `resume` in the caller's context, once the caller may use the database. Callers of one kind keep their order. */
   whenAdmitted(resume: () => void): void {
     if (this.#phase === 'ended') return resume();
@@ -94,7 +101,7 @@ export class Start {
   }
 
   /** A request must wait, because it could share a connection with the migrator, and so join its transaction or starve it. */
-  #admits(response: ServerResponse | undefined): boolean {
+  #admits(response: WebResponse | undefined): boolean {
     if (this.#phase === 'ended') return true;
     if (response === undefined) return this.#phase === 'running';
     if (this.#admitted.has(response)) return true;
@@ -141,7 +148,7 @@ export class Start {
       this.#lock = client;
       log('info', `release ${release} starts under the migration lock, so other writes wait.`);
     }
-    this.activity.begin();
+    this.activity.begin(this.#host.isListening());
     return new Promise(resolve => {
       this.#endCallback = resolve;
       this.#resumeWaiters();
@@ -153,19 +160,19 @@ export class Start {
     const reason = this.activity.reasonToEnd();
     if (reason === null) return;
     if (this.#phase === 'unlocked') return this.#end();
-    const { log, holdMs, fail } = this.#host;
+    const { log, fail, isListening } = this.#host;
     // The release must not be recorded as migrated.
     if (reason !== 'listens' && process.exitCode)
       return fail(`the application has set the exit code ${process.exitCode} during its start.`);
-    if (reason === 'idle')
+    if (reason === 'idle' && !isListening())
       log(
         'info',
-        `the start has ended, because the application has been idle for ${holdMs} ms (holdMs). The node keeps this process running until SIGTERM.`,
+        `the start has ended, because the application has been idle for ${this.activity.pauseMs} ms (holdMs). The node keeps this process running until SIGTERM, or until the application closes its database.`,
       );
     if (reason === 'limit')
       log(
         'warn',
-        'the start has ended after ten times holdMs, although the application still writes and has not begun to listen. If it is still migrating, raise holdMs. If it is a worker, lower it.',
+        'the start has ended after ten times holdMs, although the application still writes. If it is still migrating, raise holdMs. If it is a worker, lower it.',
       );
     this.#phase = 'ending';
     this.#endCallback();
@@ -181,16 +188,17 @@ export class Start {
 
   /** Another replica may have migrated since the lock was lost, so the application must start again. */
   #failed(error: unknown): void {
-    for (const timer of this.#timers) clearInterval(timer);
     // After a signal, the waiting statements fail as all calls of a closed node do.
-    if (error instanceof KontikiError && error.code === 'STOPPED') {
-      this.#lock = null;
-      this.#end();
-    } else this.#host.fail(`the application's start has failed: ${messageOf(error)}`);
+    if (error instanceof KontikiError && error.code === 'STOPPED') return this.abandon();
+    const what =
+      this.#lock === null
+        ? "the application's start has failed"
+        : 'the application has lost the migration lock during its start, so start it again';
+    this.#host.fail(`${what}: ${messageOf(error)}`);
   }
 
   #remind(): void {
-    const { log, holdMs } = this.#host;
+    const { log } = this.#host;
     if (this.#node === null || this.#phase === 'waiting') {
       void this.#host.node.then(node =>
         log('warn', `the application waits for ${describeWait(node)}`),
@@ -199,7 +207,7 @@ export class Start {
     if (this.#phase !== 'running' || this.#lock === null) return;
     log(
       'warn',
-      `all other writes wait for this start, which ends when the application begins to listen, or has been idle for ${holdMs} ms. Lower holdMs for a worker, or for a server that listens before it connects.`,
+      `all other writes wait for this start, which ends when the application begins to listen, or has been idle for ${this.activity.pauseMs} ms. Lower holdMs for a worker.`,
     );
     if (this.#isRenewing) return;
     this.#isRenewing = true;

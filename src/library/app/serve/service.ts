@@ -2,7 +2,6 @@
 
 import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks';
 import type { EventEmitter } from 'node:events';
-import type { IncomingMessage, ServerResponse } from 'node:http';
 import { checkNumber, wrongValue } from '../../../core/base/check-options.ts';
 import { waitAtMost } from '../../../core/base/clock.ts';
 import { messageOf } from '../../../core/base/errors.ts';
@@ -15,7 +14,7 @@ import { withRequest } from '../../sqlite/drivers/with-request.ts';
 import type { SqliteDatabase } from '../../sqlite/machine/sqlite-database.ts';
 import { openAdminPort } from './admin-port.ts';
 import { beforeSignal } from './before-signal.ts';
-import { WebServers } from './web-servers.ts';
+import { type WebRequest, type WebResponse, WebServers } from './web-servers.ts';
 
 export interface ServeOptions {
   /** The `timeoutMs` of each request's withRequest(), beyond which an overloaded node refuses new requests. Default 1,000. */
@@ -50,10 +49,10 @@ export const SERVE_OPTIONS = ['timeoutMs', 'probes', 'adminPort'];
 const TIMEOUT_MS = 1000;
 const READING_METHODS = ['GET', 'HEAD'];
 
-const responding = new AsyncLocalStorage<ServerResponse>();
+const responding = new AsyncLocalStorage<WebResponse>();
 
 /** The response to the HTTP request to which the running code belongs. */
-export function currentResponse(): ServerResponse | undefined {
+export function currentResponse(): WebResponse | undefined {
   return responding.getStore();
 }
 
@@ -75,6 +74,7 @@ export class Service {
   readonly #hooks: ServiceHooks | undefined;
   readonly #servers: WebServers;
   #node: SqliteNode | null = null;
+  #handlesSignals = false;
 
   /** With `hooks`, the plain BEGIN of a GET or HEAD request is deferred. */
   constructor(settings: ServeSettings, hooks?: ServiceHooks) {
@@ -82,7 +82,7 @@ export class Service {
     this.#hooks = hooks;
     this.#servers = new WebServers({
       listening: () => hooks?.listening(),
-      request: (request, response, handle) => this.#serve(request, response, handle),
+      request: (request, handle) => this.#serve(request, handle),
     });
   }
 
@@ -93,11 +93,12 @@ export class Service {
       process.exit(1);
     });
     const joined = [...processState().joined.values()].find(({ opened }) => opened === node);
-    if (joined !== undefined && joined.options.handleSignals !== false) {
+    if (joined !== undefined && joined.options.handleSignals !== false && !this.#handlesSignals) {
+      this.#handlesSignals = true;
       const { requestsMs = REQUESTS_MS_MAX } = joined;
       const finishRequests = async (): Promise<void> => {
         // Jobs and requests finish side by side, so that both fit into the platform's grace period.
-        void node.drainJobs();
+        void this.#node?.drainJobs();
         await waitAtMost(systemClock, requestsMs, this.#servers.close());
       };
       beforeSignal(finishRequests, () => this.#hooks?.stopping(joined.options.drainMs));
@@ -107,15 +108,19 @@ export class Service {
       await openAdminPort(node, adminPort, variable('KONTIKI_SQL_TOKEN'));
   }
 
-  #serve(request: IncomingMessage, response: ServerResponse, handle: () => void): void {
-    const isReading = READING_METHODS.includes(request.method!);
-    const passes = isReading ? this.#probe(request.url!.split('?', 1)[0]!) : null;
+  /** For a node that closes while the process may go on. attach() can follow. */
+  detach(): void {
+    this.#node = null;
+  }
+
+  #serve({ method, url, body, response, answer }: WebRequest, handle: () => void): void {
+    const isReading = READING_METHODS.includes(method!);
+    const passes = isReading ? this.#probe(url!.split('?', 1)[0]!) : null;
     // The body has no details, because the port may be public.
-    if (passes !== null)
-      return void response.writeHead(passes ? 200 : 503).end(passes ? 'ok' : 'unavailable');
+    if (passes !== null) return answer(passes ? 200 : 503, passes ? 'ok' : 'unavailable');
     const run = (): void => {
-      keepContext(request);
-      keepContext(response);
+      keepContext(body);
+      if (response !== body) keepContext(response);
       handle();
     };
     const { timeoutMs } = this.#settings;

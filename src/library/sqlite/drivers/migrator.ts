@@ -246,6 +246,6 @@ function endedError(): Error {
 
 function schemaChangeError(sql: string, release: string): Error {
   return invalid(
-    `${excerptOf(sql)} would change the schema, so its transaction has changed nothing. The release ${JSON.stringify(release)} has already migrated this database, and therefore runs without the migration lock. If the application's schema has changed, change the name of its release. If another release has migrated meanwhile, start this process again.`,
+    `${excerptOf(sql)} would change the schema, so its transaction has changed nothing. The release ${JSON.stringify(release)} has already migrated this database, and therefore runs without the migration lock. If the application's schema has changed, change the name of its release. An application that rebuilds tables at every start needs a new name each time. If another release has migrated meanwhile, start this process again.`,
   );
 }

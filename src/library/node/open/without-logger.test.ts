@@ -1,4 +1,3 @@
-import { once } from 'node:events';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { TransportKind } from '../../../core/replica/kinds.ts';
 import { memoryStorage } from '../../../core/replica/system-storage.ts';
@@ -12,22 +11,31 @@ const kinds = () => {
 };
 const machine = { apply: (): unknown => Promise.resolve(1), snapshot: () => 1, restore() {} };
 
+/** Resolves to the next process warning, which is not printed. */
+function nextWarning(): Promise<{ name: unknown; message: unknown }> {
+  return new Promise(resolve => {
+    const emitted = vi.spyOn(process, 'emitWarning');
+    emitted.mockImplementation((message, name) => resolve({ name, message }));
+    onTestFinished(() => emitted.mockRestore());
+  });
+}
+
 test('a node without a logger tells its process why it has failed', async () => {
   const node = await createNode({ id: 1, peers: { 1: 'one' }, machine, ...kinds() });
-  const warned = once(process, 'warning');
+  const warned = nextWarning();
   await node.propose(1 as never).catch(() => {});
-  const [{ name, message }] = await warned;
+  const { name, message } = await warned;
   expect(name).toBe('KontikiWarning');
   expect(message).toContain('node 1 has failed: MACHINE_FAILED: apply() returned a promise');
 });
 
-test('and, after a while, why it is not ready', async () => {
+test('a node without a logger tells its process after a while why it is not ready', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   try {
     const node = await createNode({ id: 1, peers: { 1: 'one', 2: 'two' }, ...kinds() });
-    const warned = once(process, 'warning');
+    const warned = nextWarning();
     await vi.advanceTimersByTimeAsync(10_000);
-    const [{ message }] = await warned;
+    const { message } = await warned;
     expect(message).toContain('node 1 is not ready: the node is waiting to join a cluster');
     expect(message).toContain('nobody listens at two');
     await node.close();

@@ -10,6 +10,8 @@ import {
   snapshotAt,
 } from '../../../test/core/conformance/storage-fixtures.ts';
 import { ByteWriter } from '../wire/bytes.ts';
+import { writeIdentity } from './identity.ts';
+import { decodeSegmentHeader, segmentPath } from './log/segment.ts';
 import { MemoryDisk } from './memory/disk.ts';
 import { openLogStore } from './open.ts';
 import { inspectDirectory } from './salvage/inspect.ts';
@@ -60,6 +62,13 @@ test('a snapshot is as large after a restart as its file', async () => {
   expect(reader!.size).toBe(disk.peek(path)!.length);
 });
 
+test('a snapshot that ends within its header is ignored', async () => {
+  const { disk, store, path } = await withSnapshot();
+  await store.close();
+  await truncate(disk, path, 20);
+  expect((await open(disk)).newestSnapshot).toBeNull();
+});
+
 test('a read beyond the end of a snapshot returns no bytes', async () => {
   const reader = (await (await withSnapshot()).store.openSnapshot(META))!;
   expect(await reader.read(reader.size + 10, 10)).toHaveLength(0);
@@ -80,6 +89,39 @@ test('a recovery record that is no longer text is reported as damage', async () 
   await store.close();
   disk.poke('followed', 0, new Uint8Array(20));
   await expect(open(disk)).rejects.toMatchObject({ code: 'CORRUPT' });
+});
+
+test('a damaged header of the last batch before a crash is not taken for a torn write', async () => {
+  const { disk, store } = await begun();
+  const at = store.logBytes;
+  await append(store, { hardState: hardState(2), entries: entries(1, 3, 2) });
+  disk.crash();
+  disk.poke(segmentPath(1), at + 24, Uint8Array.of(0xff));
+  await expect(open(disk)).rejects.toThrow('was written, but its header is not readable');
+});
+
+test("a segment's header is not intact if it is short or has another magic number", async () => {
+  const { disk } = await begun();
+  const sector = disk.peek(segmentPath(1))!.slice(0, 512);
+  const decode = (bytes: Uint8Array) =>
+    decodeSegmentHeader(bytes, { identity: IDENTITY, number: 1, name: 'the segment' });
+  expect(decode(sector)).not.toBeNull();
+  expect(decode(sector.subarray(0, 511))).toBeNull();
+  expect(decode(sector.with(0, 0))).toBeNull();
+});
+
+test('a scan ends with a gap if the last segment has nothing but a damaged header', async () => {
+  const { disk, store } = await begun();
+  await store.close();
+  await (await disk.open(segmentPath(2), 'new')).write(0, new Uint8Array(512).fill(1));
+  expect((await scanLog(disk, IDENTITY)).records.at(-1)).toEqual({ kind: 'gap' });
+});
+
+test('an inspection has the identity of a node that crashed directly after its first batch', async () => {
+  const { disk, store } = await begun();
+  await store.close();
+  await writeIdentity(disk, { ...IDENTITY, begun: false });
+  expect((await inspectDirectory(disk)).identity).toMatchObject(IDENTITY);
 });
 
 test('entries are found in a segment whose header is lost', async () => {

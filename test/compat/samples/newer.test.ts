@@ -148,6 +148,11 @@ describe('data with a version one higher', () => {
     expect(text).toMatch(/was written by a newer Kontiki: start version 7\.8\.9 or later/);
   });
 
+  test('a snapshot file: both versions are named', async () => {
+    const { text } = await problemOf(openSnapshotFile);
+    expect(text).toContain('it has format 2, and this release reads up to 1');
+  });
+
   test.each<[string, () => unknown]>([
     ['a file of LMDB', openFileOfLmdb],
     ['a command of a server', () => applyBatch(new KvMachine(new MemoryBackend()), AT, [later()])],

@@ -28,6 +28,10 @@ test('the base, the marks and the last entry below the commit index are committe
   expect(committedHistory(records).marks).toEqual([FIRST, { index: 3, term: 2, value: 22 }]);
 });
 
+test('no entry is committed without a commit index', () => {
+  expect(committed(leads(3, 2), writes(2, 4), GAP, leads(5, 3), writes(3, 6))).toEqual([]);
+});
+
 test('an entry that was overwritten is not committed', () => {
   expect(committed(leads(3, 2), writes(2, 4), leads(3, 3), commit(4))).toEqual(['3/3']);
   expect(committed(GAP, writes(2, 7, 8), leads(5, 3), commit(8))).toEqual(['5/3']);

@@ -52,6 +52,15 @@ async function setAside(disk: MemoryDisk): Promise<void> {
 
 test.each<[string, (disk: MemoryDisk) => Promise<void>]>([
   ['a restart', async disk => (await open(disk)).close()],
+  [
+    'a log that grows by several segments',
+    async disk => {
+      const store = await open(disk);
+      for (const index of [4, 5, 6])
+        await append(store, { entries: entries(index, index, 2, 9000) });
+      await store.close();
+    },
+  ],
   ['an inspection', async disk => (await inspectDirectory(disk)).close()],
   ['setting files aside', setAside],
   [

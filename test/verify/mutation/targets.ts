@@ -27,8 +27,7 @@ export const TARGETS: Readonly<Record<string, Target>> = {
   },
   storage: {
     sampleSize: 200,
-    // The goal is 0.95.
-    shareMin: 0.75,
+    shareMin: 0.95,
     passesMs: [30, 300, 3000],
     parts: {
       // Without the two implementations of `Disk`: one is the tests' own tool, and a mutant of the other could harm real files.

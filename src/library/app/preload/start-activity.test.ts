@@ -80,9 +80,20 @@ test.each([
 ])("a timer's writes do not keep the lock of a server that listens %s", (_, listen) => {
   const { activity, reasonAt, run } = begun();
   listen(activity);
-  for (let now = 0; now < 1000; now += 100) {
+  for (let now = 0; now < 1000; now += 600) {
     reasonAt(now);
     run('UPDATE visits SET n = n + 1', 1);
   }
   expect(reasonAt(1000)).not.toBe(null);
+});
+
+// Without the lock, another replica of the release could begin the same migration.
+test('a server that has listened before keeps the lock while it migrates row by row', () => {
+  const { activity, reasonAt, run } = begun();
+  activity.begin(true);
+  for (let now = 0; now < HOLD_MS; now += 100) {
+    expect(reasonAt(now)).toBe(null);
+    run(`UPDATE prices SET cents = cents * 100 WHERE id = ${now}`, 1);
+  }
+  expect(reasonAt(HOLD_MS + 500)).toBe('idle');
 });

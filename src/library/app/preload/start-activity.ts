@@ -7,6 +7,8 @@ const HOLDS_MAX = 10;
 const TEXTS_MAX = 10_000;
 /** A server that has listened before may never do so again, and so only gets this part of `holdMs` for a pause. */
 const LISTENED_SHARE = 0.1;
+/** A server's write that is repeated within this time is taken for a migration of rows, and a rarer one for a timer's. */
+const LOOP_MS = 500;
 /** Sequelize writes values such as the time into the text. */
 const LITERALS = /'[^']*'|\b\d+\b/g;
 
@@ -17,7 +19,8 @@ export interface StartConnection {
 export class StartActivity {
   readonly #holdMs: number;
   readonly #now: () => number;
-  readonly #texts = new Set<string>();
+  /** The time at which each statement was last sent. */
+  readonly #texts = new Map<string, number>();
   readonly #connections = new Set<StartConnection>();
   #running = 0;
   #beganAt = 0;
@@ -50,15 +53,17 @@ export class StartActivity {
   /** Returns the function to call when the statement has ended, with the number of rows that it has changed. */
   sent(connection: StartConnection, sql: string): (changes: number) => void {
     const text = sql.replace(LITERALS, '?');
-    const isNew = !this.#texts.has(text);
-    if (this.#texts.size < TEXTS_MAX) this.#texts.add(text);
+    const lastAt = this.#texts.get(text);
+    const isNew = lastAt === undefined;
+    const isLoop = !isNew && this.#now() - lastAt < LOOP_MS;
+    if (!isNew || this.#texts.size < TEXTS_MAX) this.#texts.set(text, this.#now());
     this.#connections.add(connection);
     this.#running += 1;
     return changes => {
       this.#running -= 1;
-      // A worker that polls repeats statements without an effect. The timers and WebSockets of a server repeat writes too.
+      // A worker that polls repeats statements without an effect. The timers of a server repeat writes too.
       const isServer = this.#hasListenedBefore || this.#quietMs !== null;
-      if (isNew || (changes > 0 && !isServer)) this.#workedAt = this.#now();
+      if (isNew || (changes > 0 && (isLoop || !isServer))) this.#workedAt = this.#now();
     };
   }
 

@@ -8,14 +8,19 @@ export const DIRECTUS: Product = {
   name: 'directus',
   manifest: {
     name: 'directus-trial',
-    dependencies: { directus: '12.4.1', '@directus/app': 'file:stubs/app' },
-    overrides: { '@directus/app': '$@directus/app' },
+    dependencies: {
+      directus: '12.4.1',
+      '@directus/app': 'file:stubs/app',
+      'isolated-vm': 'file:stubs/isolated-vm',
+    },
+    overrides: { '@directus/app': '$@directus/app', 'isolated-vm': '$isolated-vm' },
   },
   stubs: {
     'stubs/app/package.json': '{ "name": "@directus/app", "version": "18.0.1" }',
     'stubs/app/index.js': '',
     // Its install script downloads a binary. Only the scripts of flows and sandboxed extensions use it.
-    'node_modules/isolated-vm/isolated-vm.js': 'module.exports = {};',
+    'stubs/isolated-vm/package.json': '{ "name": "isolated-vm", "version": "5.0.3" }',
+    'stubs/isolated-vm/index.js': '',
     // The check for updates has no switch.
     'node_modules/@directus/update-check/dist/index.js': 'export async function updateCheck() {}',
   },

@@ -10,7 +10,8 @@ let basePort: number;
 let demo: Program;
 
 beforeAll(async () => {
-  basePort = await freeBasePort(PORTS);
+  // One test needs the port below the demo's to be free too.
+  basePort = (await freeBasePort(PORTS + 1)) + 1;
   demo = new Program(['demo', '--base-port', String(basePort)]);
   await demo.said(/Stop {3}with SIGTERM/);
 });

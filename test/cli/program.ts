@@ -7,7 +7,6 @@ import { dirname, join } from 'node:path';
 import type { Readable, Writable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import { runCli } from '../../src/cli/app.ts';
-import { takenPort } from '../../src/cli/terminal/ports.ts';
 import { freePorts } from '../support/process-ports.ts';
 import { until } from '../support/process-wait.ts';
 
@@ -109,9 +108,8 @@ export class Program {
 /** The first of `count` consecutive free ports, for the demo's --base-port. */
 export async function freeBasePort(count: number): Promise<number> {
   for (;;) {
-    const [base] = await freePorts(1);
-    const ports = Array.from({ length: count }, (_, i) => base! + i);
-    if ((await takenPort(ports)) === null) return base!;
+    const ports = await freePorts(count);
+    if (ports.every((port, i) => port === ports[0]! + i)) return ports[0]!;
   }
 }
 

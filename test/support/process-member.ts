@@ -11,6 +11,7 @@ import { until, WaitError } from './process-wait.ts';
 const NODE_COMPILE_CACHE = join(import.meta.dirname, '../../.cache/compiled');
 
 const LOG_SHOWN_CHARS = 6000;
+const REASON_CHARS = 300;
 const EXIT_MS_MAX = 20_000;
 
 export interface MemberFlags {
@@ -41,6 +42,7 @@ export class MemberProcess {
   readonly #launch: MemberLaunch;
   #child: ChildProcess | null = null;
   #exited: Promise<void> = Promise.resolve();
+  #exitStatus: unknown = null;
   #paused = false;
   #startedAtByte = 0;
 
@@ -84,7 +86,8 @@ export class MemberProcess {
     endWithThisProcess(child);
     this.#child = child;
     this.#exited = new Promise(resolve => {
-      const ended = () => {
+      const ended = (codeOrError: unknown, signal?: unknown) => {
+        this.#exitStatus = codeOrError ?? signal;
         if (this.#child === child) this.#child = null;
         this.#paused = false;
         resolve();
@@ -146,8 +149,14 @@ export class MemberProcess {
     return `--- ${this.name} (${this.logFile})\n${text}`;
   }
 
+  /** How the last run ended, with its last output, in one line: the summary of a test run keeps only that much. */
+  ending(): string {
+    const reason = this.output().slice(-REASON_CHARS).replace(/\s+/g, ' ');
+    return `${this.name} has ended with ${this.#exitStatus}: ${reason}`;
+  }
+
   #throwIfEnded(): boolean {
-    if (this.#child === null) throw new WaitError(`${this.name} has ended`);
+    if (this.#child === null) throw new WaitError(this.ending());
     return false;
   }
 }

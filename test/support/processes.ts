@@ -138,7 +138,7 @@ export class ProcessCluster implements AsyncDisposable {
       return response.ok ? 'healthy' : null;
     };
     const state = await until(`${member.name} is healthy`, isHealthy, timeoutMs);
-    if (state === 'ended') throw new WaitError(`${member.name} has ended\n${member.tail()}`);
+    if (state === 'ended') throw new WaitError(`${member.ending()}\n${member.tail()}`);
   }
 
   /** What a member says of itself; rejects if it does not answer. */

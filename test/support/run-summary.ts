@@ -8,7 +8,7 @@ import type { Reporter, TestModule, Vitest } from 'vitest/node';
 import { IS_PROOF } from './proof.ts';
 import { MISSING } from './requirements.ts';
 
-const MESSAGE_LENGTH_MAX = 200;
+const MESSAGE_LENGTH_MAX = 400;
 const SLOWEST_SHOWN = 5;
 const SKIPPED_FILES_SHOWN = 3;
 const TIMES_FOLDER = '.cache/test-times';

@@ -2,15 +2,22 @@
 
 import { setTimeout } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
+import { removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
 import { until } from '../support/process-wait.ts';
 import { freeBasePort, Program } from './program.ts';
 
 const AS_TERMINAL = 'Object.assign(process.stdin, { isTTY: true, setRawMode() {} })';
 
 async function startDemo(...flags: string[]): Promise<Program> {
-  const env = { NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(AS_TERMINAL)}` };
-  const demo = new Program(['demo', '--base-port', String(await freeBasePort(6)), ...flags], env);
-  onTestFinished(() => demo.end());
+  // A demo that is killed can't remove its data.
+  const TMPDIR = temporaryDirectory();
+  const NODE_OPTIONS = `--import=data:text/javascript,${encodeURIComponent(AS_TERMINAL)}`;
+  const args = ['demo', '--base-port', String(await freeBasePort(6)), ...flags];
+  const demo = new Program(args, { NODE_OPTIONS, TMPDIR });
+  onTestFinished(async () => {
+    await demo.end();
+    removeDirectory(TMPDIR);
+  });
   return demo;
 }
 

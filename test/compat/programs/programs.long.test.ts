@@ -76,12 +76,11 @@ const AROUND: Readonly<Record<string, readonly [before: string, after: string]>>
  * These programs start two node-cron tasks, and end when one of them skips a run. If a due time falls between the two
  * starts, the first task runs once more, alone.
  */
+const NODE_CRON_PROGRAMS = ['cron.ts', 'from-redis-1.ts'];
 const NODE_CRON_RUNS = /^(runs\n){1,2}$/;
 
-/** Of those whose documentation does not say, or shows only the usual output. */
+/** Only for a program whose documentation shows no output, because another release may use its name for another program. */
 const PRINTS: Readonly<Record<string, RegExp>> = {
-  'cron.ts': NODE_CRON_RUNS,
-  'from-redis-1.ts': NODE_CRON_RUNS,
   'counter.ts': /leader: \d \(term \d+\)\ncounter = 1\nkilled \d; counter = 2\nleader: \d, read: 2/,
   'inventory.ts': /Map\(2\) \{ 'nails' => 19, 'screws' => 1 \}/,
   'checkers.ts': /5/,
@@ -136,8 +135,8 @@ describe.each(sampledInCi(RELEASED, commit => commit === LAST_RELEASE))('of %s',
       // The README's command sets this variable.
       const env = name.startsWith('readme') ? { KONTIKI_ONE_MACHINE: 'true' } : {};
       const output = await sandbox.start(name, [], env).ended();
-      const pattern = PRINTS[name];
-      if (pattern) expect(output).toMatch(pattern);
+      if (NODE_CRON_PROGRAMS.includes(name)) expect(output).toMatch(NODE_CRON_RUNS);
+      else if (prints === '') expect(output).toMatch(PRINTS[name]!);
       else expect(output).toBe(prints);
     },
     120_000,

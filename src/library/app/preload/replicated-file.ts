@@ -40,6 +40,7 @@ export class ReplicatedFile {
   #start: Start | null = null;
   #connections = 0;
   #hasOtherFile = false;
+  #expectsUse = false;
   #isStopping = false;
   #isListening = false;
   #isWatching = false;
@@ -87,6 +88,11 @@ export class ReplicatedFile {
     return this.#driver;
   }
 
+  /** The application has made a pool for the file, which may connect only in its first request. */
+  expectUse(): void {
+    this.#expectsUse = true;
+  }
+
   opened(): void {
     void this.start;
     clearTimeout(this.#unused);
@@ -128,7 +134,7 @@ export class ReplicatedFile {
   #isReady(): boolean {
     if (this.#start !== null) return !this.#start.blocksRequests;
     // The option `file` may be wrong.
-    if (this.#hasOtherFile) return false;
+    if (this.#hasOtherFile && !this.#expectsUse) return false;
     void this.#joined();
     return true;
   }

@@ -21,6 +21,7 @@ export const RELEASED = [
   'be93170',
   '30784ae',
   'f36a7b3',
+  '346d8cb',
 ] as const;
 export type Released = (typeof RELEASED)[number];
 /** CI runs the programs and rollbacks of this release, and the proof those of all. */

@@ -54,6 +54,7 @@ describe.skipIf(!hasHistory())('the lock of a data directory', () => {
     ['today', 'be93170'],
     ['today', '30784ae'],
     ['today', 'f36a7b3'],
+    ['today', '346d8cb'],
     ['today', 'today without LMDB'],
     ['today without LMDB', '18599c6'],
     ['today without LMDB', 'today without flock'],

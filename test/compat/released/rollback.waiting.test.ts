@@ -115,6 +115,7 @@ const FORMATS = [
   ['be93170', 8],
   ['30784ae', 9],
   ['f36a7b3', 10],
+  ['346d8cb', 11],
 ] as const;
 
 describe.each(sampledInCi(FORMATS, ([commit]) => commit === LAST_RELEASE))(

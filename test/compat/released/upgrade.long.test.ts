@@ -90,6 +90,7 @@ test.skipIf(!hasHistory()).each(
       ['be93170', 8],
       ['30784ae', 9],
       ['f36a7b3', 10],
+      ['346d8cb', 11],
     ] as const,
     ([commit]) => commit === LAST_RELEASE,
   ),

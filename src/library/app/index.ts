@@ -1,5 +1,5 @@
 /**
- * What a web application needs around its SQLite node: one call for an unedited application, and the parts for your own.
+ * What a web application needs around its node: one call for an unedited application, and the parts for your own.
  *
  * @module kontiki/app
  */

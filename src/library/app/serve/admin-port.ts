@@ -5,24 +5,25 @@ import { createServer } from 'node:http';
 import { invalid } from '../../../core/base/check-options.ts';
 import { messageOf } from '../../../core/base/errors.ts';
 import { createConsole, type HttpRequest } from '../../frameworks/console.ts';
+import type { AnyStateMachine } from '../../node/interfaces/state-machine.ts';
 import type { KontikiNode } from '../../node/runtime/node.ts';
 import { libsqlHandler } from '../../sqlite/drivers/libsql/handler.ts';
-import type { SqliteDatabase } from '../../sqlite/machine/sqlite-database.ts';
-import { ignoreServer } from './web-servers.ts';
+import { ignoreServer } from './find-servers.ts';
+import { hasDatabase } from './sqlite-node.ts';
 
 const HOST = '127.0.0.1';
 const LIBSQL_PATH = /^\/v[23]/;
 
-/** Serves the console, and with a token libSQL's protocol, until the node closes. */
+/** Serves the console, and with a token and a database libSQL's protocol, until the node closes. */
 export async function openAdminPort(
-  node: KontikiNode<SqliteDatabase>,
+  node: KontikiNode<AnyStateMachine>,
   port: number,
   token: string | undefined,
 ): Promise<void> {
   // A web page can reach loopback through a DNS name of its own, which then stands in this header.
   const authorize = ({ headers }: HttpRequest): boolean => headers['host'] === `${HOST}:${port}`;
   const admin = createConsole(node, { authorize, admin: true });
-  const sql = token === undefined ? null : libsqlHandler(node, { token });
+  const sql = token !== undefined && hasDatabase(node) ? libsqlHandler(node, { token }) : null;
   const server = createServer((request, response) => {
     if (sql !== null && LIBSQL_PATH.test(request.url!)) sql(request, response);
     else void admin(request, response);

@@ -1,10 +1,12 @@
 // Runs steps before the listeners of SIGTERM and SIGINT. An application's listener may cut its connections or exit at once,
 // and nothing but process.emit() comes before it.
 
+import { isatty } from 'node:tty';
+
 const SIGNALS = ['SIGTERM', 'SIGINT'] as const;
 
 /**
- * @param finish SIGTERM reaches its listeners once this has resolved, and a repetition meanwhile is dropped. SIGINT does not wait.
+ * @param finish A signal reaches its listeners once this has resolved, and a repetition meanwhile is dropped. Ctrl-C does not wait.
  * @param onPass Called directly before a signal reaches its listeners.
  */
 export function beforeSignal(finish: () => Promise<void>, onPass: () => void): void {
@@ -16,7 +18,9 @@ export function beforeSignal(finish: () => Promise<void>, onPass: () => void): v
       onPass();
       return emit.call(process, name, ...values);
     };
-    if (name === 'SIGINT' || phase === 'finished') return pass();
+    // PM2 and Fly.io stop a process with SIGINT too.
+    const isCtrlC = name === 'SIGINT' && isatty(0);
+    if (isCtrlC || phase === 'finished') return pass();
     if (phase === 'finishing') return true;
     phase = 'finishing';
     void finish().then(() => {

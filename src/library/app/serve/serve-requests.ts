@@ -1,9 +1,8 @@
 // serveRequests(): ties the HTTP servers of a process to its node.
 
 import { checkNames, invalid, wrongValue } from '../../../core/base/check-options.ts';
+import type { AnyStateMachine } from '../../node/interfaces/state-machine.ts';
 import type { KontikiNode } from '../../node/runtime/node.ts';
-import { writerOf } from '../../node/transactions/writer.ts';
-import type { SqliteDatabase } from '../../sqlite/machine/sqlite-database.ts';
 import { SERVE_OPTIONS, type ServeOptions, Service, settingsOf } from './service.ts';
 
 export type { ServeOptions };
@@ -11,17 +10,18 @@ export type { ServeOptions };
 let served: { readonly node: object; readonly attached: Promise<void> } | null = null;
 
 /**
- * Runs each request of this process's HTTP servers within withRequest(), and answers the probes. On SIGTERM the requests
- * finish before the node closes, and a node that fails ends the process. A second call for the same node has no effect.
+ * Answers the probes on this process's HTTP servers, and with sqliteDatabase() runs each request within withRequest(). On
+ * SIGTERM or SIGINT the requests finish before the node closes, and a node that fails ends the process. A second call for
+ * the same node has no effect.
  *
- * @param node The result of joinCluster() with sqliteDatabase().
+ * @param node The result of joinCluster(). With createNode(), the signals are left to the application.
  */
-export async function serveRequests(
-  node: KontikiNode<SqliteDatabase>,
+export async function serveRequests<M extends AnyStateMachine>(
+  node: KontikiNode<M>,
   options: ServeOptions = {},
 ): Promise<void> {
-  if (typeof node?.health !== 'function' || writerOf(node) === null)
-    throw wrongValue('node', node, 'the result of `await joinCluster()` with sqliteDatabase()');
+  if (typeof node?.health !== 'function')
+    throw wrongValue('node', node, 'the result of `await joinCluster()`');
   checkNames(options, SERVE_OPTIONS);
   served ??= { node, attached: new Service(settingsOf(options)).attach(node) };
   if (served.node !== node) throw invalid('serveRequests() serves one node in a process.');

@@ -1,28 +1,28 @@
-// The requests, probes, admin port and shutdown of a process with one SQLite node.
+// The requests, probes, admin port and shutdown of a process with one node.
 
 import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks';
 import type { EventEmitter } from 'node:events';
 import { checkNumber, wrongValue } from '../../../core/base/check-options.ts';
-import { waitAtMost } from '../../../core/base/clock.ts';
 import { messageOf } from '../../../core/base/errors.ts';
-import { systemClock } from '../../../core/base/system-clock.ts';
 import { processState } from '../../entry/join/process-state.ts';
 import { REQUESTS_MS_MAX } from '../../entry/join/signals.ts';
 import { type ProbeRoutes, probePathsOf } from '../../frameworks/probes.ts';
+import type { AnyStateMachine } from '../../node/interfaces/state-machine.ts';
+import { type Readiness, readiness } from '../../node/open/system-readiness.ts';
 import type { KontikiNode } from '../../node/runtime/node.ts';
 import { withRequest } from '../../sqlite/drivers/with-request.ts';
-import type { SqliteDatabase } from '../../sqlite/machine/sqlite-database.ts';
 import { openAdminPort } from './admin-port.ts';
 import { beforeSignal } from './before-signal.ts';
+import { hasDatabase } from './sqlite-node.ts';
 import { type WebRequest, type WebResponse, WebServers } from './web-servers.ts';
 
 export interface ServeOptions {
-  /** The `timeoutMs` of each request's withRequest(), beyond which an overloaded node refuses new requests. Default 1,000. */
+  /** With sqliteDatabase(), the `timeoutMs` of each request's withRequest(), beyond which an overloaded node refuses new requests. Default 1,000. */
   readonly timeoutMs?: number | undefined;
   /** The paths at which every HTTP server answers the probes. Default `/ready` and `/live`. */
   readonly probes?: ProbeRoutes | undefined;
   /**
-   * A port on 127.0.0.1 for the console and the operator's commands. With `KONTIKI_SQL_TOKEN` it also serves scripts and
+   * A port on 127.0.0.1 for the console and the operator's commands. With a database and `KONTIKI_SQL_TOKEN` it also serves scripts and
    * `kontiki sql --write`. Default: `KONTIKI_ADMIN_PORT`, or no port.
    */
   readonly adminPort?: number | undefined;
@@ -43,7 +43,7 @@ export interface ServiceHooks {
   stopping(drainMs: number | undefined): void;
 }
 
-export type SqliteNode = KontikiNode<SqliteDatabase>;
+export type { SqliteNode } from './sqlite-node.ts';
 
 export const SERVE_OPTIONS = ['timeoutMs', 'probes', 'adminPort'];
 const TIMEOUT_MS = 1000;
@@ -51,7 +51,7 @@ const READING_METHODS = ['GET', 'HEAD'];
 
 const responding = new AsyncLocalStorage<WebResponse>();
 
-/** The response to the HTTP request to which the running code belongs. */
+/** The response to the HTTP request to which the running code belongs, or its upgraded socket. */
 export function currentResponse(): WebResponse | undefined {
   return responding.getStore();
 }
@@ -73,7 +73,9 @@ export class Service {
   readonly #settings: ServeSettings;
   readonly #hooks: ServiceHooks | undefined;
   readonly #servers: WebServers;
-  #node: SqliteNode | null = null;
+  #node: KontikiNode<AnyStateMachine> | null = null;
+  /** Null with a database, which the requests need. Other services can answer while their cluster has trouble. */
+  #readiness: Readiness | null = null;
   #handlesSignals = false;
 
   /** With `hooks`, the plain BEGIN of a GET or HEAD request is deferred. */
@@ -83,12 +85,21 @@ export class Service {
     this.#servers = new WebServers({
       listening: () => hooks?.listening(),
       request: (request, handle) => this.#serve(request, handle),
+      // A request scope would last as long as the socket.
+      upgrade: (socket, handle) =>
+        responding.run(socket, () => {
+          keepContext(socket);
+          handle();
+        }),
     });
   }
 
-  async attach(node: SqliteNode): Promise<void> {
+  async attach(node: KontikiNode<AnyStateMachine>): Promise<void> {
     this.#node = node;
-    node.closed.catch(error => {
+    this.#readiness = hasDatabase(node) ? null : readiness(node);
+    // The code after the application's `await node.close()` comes first, and may close them in order.
+    const closeEndless = () => setImmediate(() => this.#servers.closeEndless());
+    node.closed.then(closeEndless, error => {
       node.inspector.logError(`the process ends, because its node has failed: ${messageOf(error)}`);
       process.exit(1);
     });
@@ -99,7 +110,7 @@ export class Service {
       const finishRequests = async (): Promise<void> => {
         // Jobs and requests finish side by side, so that both fit into the platform's grace period.
         void this.#node?.drainJobs();
-        await waitAtMost(systemClock, requestsMs, this.#servers.close());
+        await this.#servers.close(requestsMs);
       };
       beforeSignal(finishRequests, () => this.#hooks?.stopping(joined.options.drainMs));
     }
@@ -127,7 +138,9 @@ export class Service {
     const deferredBegin = isReading && this.#hooks !== undefined;
     const node = this.#node;
     responding.run(response, () =>
-      node === null ? run() : withRequest(node, run, { timeoutMs, deferredBegin }),
+      node !== null && hasDatabase(node)
+        ? withRequest(node, run, { timeoutMs, deferredBegin })
+        : run(),
     );
   }
 
@@ -137,11 +150,11 @@ export class Service {
     if (path === live) return this.#node?.health().isLive ?? true;
     if (path !== ready) return null;
     const isAccepting = !this.#servers.isClosing && this.#hooks?.isReady() !== false;
-    return isAccepting && this.#node?.health().isReady === true;
+    return isAccepting && (this.#readiness ?? this.#node?.health())?.isReady === true;
   }
 }
 
-/** Node emits the events of a body in the context of the connection, so their listeners would run outside the request. */
+/** Node emits the events of a body or a socket in the context of the connection, so their listeners would run outside the request. */
 function keepContext(emitter: EventEmitter): void {
   const resource = new AsyncResource('KontikiRequest');
   const { emit } = emitter;

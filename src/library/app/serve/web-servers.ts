@@ -1,13 +1,20 @@
-// Observes the HTTP servers of this process. A framework creates its server out of the application's reach, so this
-// replaces emit() for all of them.
+// Observes the requests of this process's HTTP servers, and stops those servers for a shutdown.
 
 import type { EventEmitter } from 'node:events';
-import { Server as HttpServer, type IncomingMessage, type ServerResponse } from 'node:http';
-import type { IncomingHttpHeaders, ServerHttp2Session, ServerHttp2Stream } from 'node:http2';
-import { Server as HttpsServer } from 'node:https';
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import type {
+  Http2ServerRequest,
+  Http2Session,
+  IncomingHttpHeaders,
+  ServerHttp2Stream,
+} from 'node:http2';
 import { Server } from 'node:net';
+import type { Duplex } from 'node:stream';
+import { setTimeout as pause } from 'node:timers/promises';
+import { findServers } from './find-servers.ts';
+import { OpenResponses } from './open-responses.ts';
 
-/** A ServerResponse, or a stream of HTTP/2. */
+/** A ServerResponse, a stream of HTTP/2, or an upgraded socket. */
 export type WebResponse = EventEmitter & {
   readonly writableEnded: boolean;
   readonly destroyed: boolean;
@@ -25,40 +32,28 @@ export interface ServerObserver {
   listening(): void;
   /** `handle` calls the application's listeners. */
   request(request: WebRequest, handle: () => void): void;
+  /** For a WebSocket or a tunnel. */
+  upgrade(socket: WebResponse, handle: () => void): void;
 }
 
-const ignored = new WeakSet<Server>();
-
-export function ignoreServer(server: Server): void {
-  ignored.add(server);
-}
+/** Closing an idle connection could cross a new request, so a shutdown waits until none has been open for this long. */
+const QUIET_MS = 1000;
+const POLL_MS = 10;
 
 export class WebServers {
+  readonly #observer: ServerObserver;
   readonly #open = new Set<Server>();
-  readonly #sessions = new Set<ServerHttp2Session>();
+  readonly #sessions = new Set<Http2Session>();
+  readonly #responses = new OpenResponses();
   #isClosing = false;
+  #lastRequestAt = 0;
 
   constructor(observer: ServerObserver) {
-    const { emit } = Server.prototype as { emit(...values: unknown[]): boolean };
-    const onEvent = (server: Server, name: string, values: unknown[]): boolean => {
-      const handle = (): boolean => emit.call(server, name, ...values);
-      if (!isWebServer(server)) return handle();
-      if (name === 'close') this.#open.delete(server);
-      // A server that listened before this object was made is found by its connections.
-      else if (server.listening) this.#open.add(server);
-      if (name === 'listening') observer.listening();
-      if (name === 'session') this.#addSession(values[0] as ServerHttp2Session);
-      if (name === 'request' || name === 'checkContinue')
-        observer.request(this.#requestOf(...(values as [never, never])), handle);
-      // With a listener for `request`, each stream of HTTP/2 becomes such an event.
-      else if (name === 'stream' && server.listenerCount('request') === 0)
-        observer.request(requestOfStream(...(values as [never, never])), handle);
-      else return handle();
-      return true;
-    };
-    Server.prototype.emit = function (this: Server, name: string, ...values: unknown[]): boolean {
-      return onEvent(this, name, values);
-    };
+    this.#observer = observer;
+    findServers(server => {
+      if (server.listening) this.#open.add(server);
+      return (name, values, emit) => this.#onEvent(server, name, values, emit);
+    });
   }
 
   get isClosing(): boolean {
@@ -66,25 +61,92 @@ export class WebServers {
   }
 
   /**
-   * Stops listening, and resolves when all connections have ended. Unlike close() of an HTTP server, it leaves idle
-   * connections to their timeout, because closing one could cross a new request. Each later request ends its connection.
-   * HTTP/2 has no such race, and its sessions get GOAWAY.
+   * Stops listening, and resolves when the requests have finished, or after `limitMs`. Idle connections, WebSockets and
+   * event streams may remain. Each later request ends its connection, and the sessions of HTTP/2 get GOAWAY.
    */
-  async close(): Promise<void> {
+  async close(limitMs: number): Promise<void> {
     this.#isClosing = true;
+    this.#lastRequestAt = performance.now();
+    const until = this.#lastRequestAt + limitMs;
+    this.#responses.endKeepAlive();
     for (const session of this.#sessions) session.close();
-    await Promise.all([...this.#open].map(stopListening));
+    let hasConnections = true;
+    void Promise.all([...this.#open].map(stopListening)).then(() => (hasConnections = false));
+    while (performance.now() < until) {
+      await pause(POLL_MS);
+      if (this.#responses.isBusy) this.#lastRequestAt = performance.now();
+      else if (!hasConnections || performance.now() - this.#lastRequestAt >= QUIET_MS) return;
+    }
   }
 
-  #addSession(session: ServerHttp2Session): void {
-    if (this.#isClosing) return queueMicrotask(() => session.close());
+  /** After close(), ends the WebSockets and event streams, which would keep the process alive. */
+  closeEndless(): void {
+    if (this.#isClosing) this.#responses.closeEndless();
+  }
+
+  #onEvent(server: Server, name: string, values: unknown[], emit: () => boolean): boolean {
+    switch (name) {
+      case 'listening':
+        this.#open.add(server);
+        this.#observer.listening();
+        return emit();
+      case 'close':
+        this.#open.delete(server);
+        return emit();
+      case 'session':
+        this.#addSession(values[0] as Http2Session);
+        return emit();
+      case 'stream': {
+        const [stream, headers] = values as [ServerHttp2Stream, IncomingHttpHeaders];
+        this.#addStream(stream, headers);
+        // With a listener for `request`, each stream of HTTP/2 becomes such an event.
+        if (server.listenerCount('request') > 0) return emit();
+        this.#observer.request(requestOfStream(stream, headers), emit);
+        return true;
+      }
+      case 'request':
+      case 'checkContinue':
+        this.#observer.request(this.#requestOf(...(values as [never, never])), emit);
+        return true;
+      case 'upgrade':
+      case 'connect':
+        if (server.listenerCount(name) === 0) return emit();
+        this.#observer.upgrade(this.#socketOf(...(values as [never, never])), emit);
+        return true;
+      default:
+        return emit();
+    }
+  }
+
+  #addSession(session: Http2Session): void {
+    if (this.#sessions.has(session)) return;
     this.#sessions.add(session.once('close', () => this.#sessions.delete(session)));
+    if (this.#isClosing) queueMicrotask(() => session.close());
+  }
+
+  #addStream(stream: ServerHttp2Stream, headers: IncomingHttpHeaders): void {
+    if (stream.destroyed) return;
+    // The session may be older than the discovery of its server.
+    this.#addSession(stream.session!);
+    this.#responses.add(stream, { method: headers[':method'], response: stream });
   }
 
   #requestOf(body: IncomingMessage, response: ServerResponse): WebRequest {
-    if (this.#isClosing && body.httpVersionMajor === 1) response.setHeader('connection', 'close');
+    const { method, url, socket } = body;
+    if (this.#isClosing) this.#lastRequestAt = performance.now();
+    if (body.httpVersionMajor === 1) {
+      if (this.#isClosing) response.setHeader('connection', 'close');
+      // An application may emit a request that has no connection.
+      if (socket?.destroyed === false) this.#responses.add(socket, { method, response });
+    }
     const answer = (status: number, text: string) => response.writeHead(status).end(text);
-    return { method: body.method, url: body.url, body, response, answer };
+    return { method, url, body, response, answer };
+  }
+
+  #socketOf(request: IncomingMessage | Http2ServerRequest, socket: Duplex): WebResponse {
+    if ('stream' in request && request.httpVersionMajor === 2) return request.stream;
+    if (!socket.destroyed) this.#responses.add(socket, { method: request.method, response: null });
+    return socket;
   }
 }
 
@@ -98,13 +160,6 @@ function requestOfStream(stream: ServerHttp2Stream, headers: IncomingHttpHeaders
   };
   const { ':method': method, ':path': url } = headers;
   return { method, url, body: stream, response: stream, answer };
-}
-
-/** The class of HTTP/2's servers is not exported. */
-function isWebServer(server: Server): boolean {
-  const isWeb =
-    server instanceof HttpServer || server instanceof HttpsServer || 'updateSettings' in server;
-  return isWeb && !ignored.has(server);
 }
 
 function stopListening(server: Server): Promise<unknown> {

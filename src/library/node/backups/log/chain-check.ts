@@ -1,5 +1,5 @@
 // The leader's periodic checks of the chain that it continues. They notice files that were removed, and files that a clone
-// of the cluster has added. The uploader's next step then decides what to do.
+// of the cluster has added. The uploader's next attempt then decides what to do.
 
 import type { Clock } from '../../../../core/base/clock.ts';
 import type { Lineage } from '../../../../core/members/lineage.ts';

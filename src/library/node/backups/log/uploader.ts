@@ -14,7 +14,7 @@ import {
 import { messageOf } from '../../../../core/base/errors.ts';
 import type { Log } from '../../../../core/base/log.ts';
 import type { LocalProblem } from '../../../../core/base/member-status.ts';
-import type { Entry, LogIndex } from '../../../../core/raft/types.ts';
+import type { LogIndex } from '../../../../core/raft/types.ts';
 import { readBriefly } from '../../../../core/replica/backup-location.ts';
 import type { NodeReplica } from '../../../../core/replica/replica.ts';
 import { localProblem } from '../../../../shared/health/problems.ts';
@@ -27,10 +27,18 @@ import { ChainCheck } from './chain-check.ts';
 import { type Survey, surveyChain } from './chain-end.ts';
 import { CHAIN_KEY, currentChain, recordedChain } from './current-chain.ts';
 import { recordForks } from './fork-record.ts';
-import { lastTimeIn } from './logged-transactions.ts';
 import { OwnHistory } from './own-history.ts';
+import { SegmentWriter } from './segment-writer.ts';
 import { logUser, type StoredLog, type UseLog } from './stored-log.ts';
 import { UploadQueue } from './upload-queue.ts';
+import {
+  FIRST_UPLOAD_STATE,
+  isAttemptDue,
+  type OpenChain,
+  openChainOf,
+  stepUpload,
+  type UploadEvent,
+} from './upload-state.ts';
 
 export interface UploaderHost {
   readonly clock: Clock;
@@ -48,12 +56,8 @@ export interface UploaderHost {
 }
 
 const TICK_MS = 250;
-const UPLOAD_EVERY_MS = 3000;
-const RETRY_MS = { first: 1000, max: 15_000 };
-/** A step that takes longer is a problem in the verdict. */
+/** An attempt that takes longer is a problem in the verdict. */
 const SLOW_MS = 10_000;
-/** An upload is repeated if it takes SLOW_MS longer than at this rate. Each failure doubles that limit. */
-const BYTES_PER_MS_MIN = 64;
 /** The longest delay of close(), and of a full backup. */
 const WAIT_MS = 5000;
 const BACKUP_UNFINISHED = 'the full backup that they need is not finished';
@@ -61,47 +65,42 @@ const BACKUP_UNFINISHED = 'the full backup that they need is not finished';
 const LACKS_ENTRIES = 'the stored log has entries that this cluster lacks';
 
 export class LogUploader {
-  /** The time of the last segment that this node has stored or found as the leader; 0 before that. */
-  lastSegmentAt = 0;
   readonly #host: UploaderHost;
   readonly #own: OwnHistory;
   readonly #withLog: UseLog;
+  readonly #writer: SegmentWriter;
   readonly #stopped = new AbortController();
+  #state = FIRST_UPLOAD_STATE;
   #timer: Timer | null = null;
-  #queue: UploadQueue | null = null;
-  /** The chain of the queue needs a backup of this index or a later one. */
-  #backupFrom: LogIndex | null = null;
   /** `done` never rejects. */
-  #step: { readonly since: number; readonly done: Promise<void> } | null = null;
-  #failure: { readonly text: string; readonly count: number } | null = null;
-  #openedAt = 0;
-  #dueAt = 0;
-  #check: ChainCheck | null = null;
-  /** Set when the chain needs a closer look: the stored points that this node had not applied. */
-  #doubted: readonly LogPoint[] | null = null;
+  #attempt: { readonly since: number; readonly done: Promise<void> } | null = null;
   /** The history whose record this node has written or found. A cluster's first history has none. */
   #recordedHistory: number | undefined;
-  #hasReadBack = false;
   #hasLoggedFormat = false;
-  /** The time at which close() gives up. */
-  #deadline: number | null = null;
+  #isClosing = false;
 
   constructor(host: UploaderHost, settings: BackupSettings) {
     this.#host = host;
     this.#own = new OwnHistory(host.machine, host.replica);
     this.#withLog = logUser(host.clock, settings, this.#stopped.signal);
+    this.#writer = new SegmentWriter(host.clock, this.#withLog);
+  }
+
+  get lastSegmentAt(): number {
+    return this.#writer.lastAt;
   }
 
   get needsBackup(): boolean {
-    return this.#queue !== null && this.#backupFrom !== null;
+    return this.#state.is === 'awaitingBackup';
   }
 
   get problems(): LocalProblem[] {
     const { clock, replica } = this.#host;
-    const isSlow = this.#step !== null && clock.now() - this.#step.since > SLOW_MS;
-    const lacksBackup = this.needsBackup && clock.now() - this.#openedAt > SLOW_MS;
+    const state = this.#state;
+    const isSlow = this.#attempt !== null && clock.now() - this.#attempt.since > SLOW_MS;
+    const lacksBackup = state.is === 'awaitingBackup' && clock.now() - state.since > SLOW_MS;
     const why =
-      this.#failure?.text ||
+      state.failure?.text ||
       (isSlow && 'the store is slow or does not answer') ||
       (lacksBackup && BACKUP_UNFINISHED);
     const detail = replica.driver.isLeader && why && `recent writes are not backed up: ${why}`;
@@ -115,28 +114,26 @@ export class LogUploader {
   /** Queues the entries that were applied. */
   collect(): void {
     const { machine, replica } = this.#host;
-    const queue = this.#queue;
-    if (queue === null) return;
+    const queue = this.#open?.queue;
+    if (queue === undefined) return;
     if (queue.chain !== this.#chain || !queue.fill(machine.applied.index, replica.driver))
-      this.#queue = null;
+      this.#step({ kind: 'interrupted' });
   }
 
   /** Begins a chain if one is needed, so that the backup can be its first. */
   async beforeBackup(): Promise<void> {
-    if (this.#queue === null && this.#isSupported)
+    if (this.#open === null && this.#isSupported)
       await readBriefly(this.#host.clock, () => this.#run(), WAIT_MS);
   }
 
   backupSaved({ index }: Backup): void {
-    if (index < (this.#backupFrom ?? 0)) return;
-    this.#backupFrom = null;
-    this.#check?.checkWholeSoon();
+    this.#step({ kind: 'backupSaved', index });
+    if (this.#state.is === 'continuing') this.#state.chain.check.checkWholeSoon();
   }
 
-  /** Has the next step look at the chain again. `lacked` are stored points that this node has not applied. */
+  /** Has the next attempt look at the chain again. `lacked` are stored points that this node has not applied. */
   doubt(lacked: readonly LogPoint[]): void {
-    this.#doubted = lacked;
-    this.#queue = null;
+    this.#step({ kind: 'doubted', lacked });
   }
 
   /**
@@ -146,13 +143,13 @@ export class LogUploader {
   async close(closeReplica: () => Promise<void>): Promise<void> {
     const { clock, replica } = this.#host;
     this.#timer?.cancel();
-    this.#deadline = clock.now() + WAIT_MS;
-    if (replica.driver.isLeader) await this.#flush();
-    const leftMs = this.#deadline - clock.now();
+    this.#isClosing = true;
+    const deadline = clock.now() + WAIT_MS;
+    if (replica.driver.isLeader) await this.#flush(WAIT_MS);
+    const leftMs = Math.max(0, deadline - clock.now());
     try {
       await closeReplica();
-      this.#deadline = clock.now() + leftMs;
-      const why = await this.#flush();
+      const why = await this.#flush(leftMs);
       if (why !== null) this.#report(`the backup location may lack the last writes: ${why}`);
     } finally {
       this.stop();
@@ -160,13 +157,21 @@ export class LogUploader {
   }
 
   replicaStopped(): void {
-    if (this.#deadline === null) this.stop();
+    if (!this.#isClosing) this.stop();
   }
 
   stop(): void {
     this.#timer?.cancel();
-    this.#queue = null;
+    this.#step({ kind: 'interrupted' });
     this.#stopped.abort(new Error('the node has stopped'));
+  }
+
+  #step(event: UploadEvent): void {
+    this.#state = stepUpload(this.#state, event, this.#host.clock.now());
+  }
+
+  get #open(): OpenChain | null {
+    return openChainOf(this.#state);
   }
 
   get #chain(): string | null {
@@ -180,17 +185,11 @@ export class LogUploader {
 
   #tick(): void {
     const { clock, replica } = this.#host;
-    if (!replica.driver.isLeader) {
-      this.#queue = this.#failure = this.#doubted = null;
-      return;
-    }
+    if (!replica.driver.isLeader) return this.#step({ kind: 'notLeader' });
     if (!this.#isSupported) return this.#logFormat();
     this.collect();
-    const queue = this.#queue;
-    const isDue = clock.now() >= this.#dueAt || (queue?.fillsSegment && this.#failure === null);
-    const hasWork = queue === null || queue.hasChanges || queue.fillsSegment || this.#failure;
-    if (isDue && hasWork) void this.#run();
-    if (queue !== null && !this.needsBackup) this.#check?.tick();
+    if (isAttemptDue(this.#state, clock.now())) void this.#run();
+    if (this.#state.is === 'continuing') this.#state.chain.check.tick();
   }
 
   #logFormat(): void {
@@ -203,29 +202,30 @@ export class LogUploader {
   }
 
   /** Resolves to the reason if entries may be left. */
-  async #flush(): Promise<string | null> {
+  async #flush(waitMs: number): Promise<string | null> {
     const { clock, replica } = this.#host;
     if (!this.#isSupported || this.#stopped.signal.aborted) return null;
+    const leadsAndWorks = () => replica.driver.isLeader && this.#state.failure === null;
     const flush = async (signal: AbortSignal) => {
-      await this.#step?.done;
+      await this.#attempt?.done;
       if (!signal.aborted) await this.#run();
-      if (replica.driver.isLeader && this.#queue !== null && this.#failure === null) {
-        await this.#check?.checkEnd();
-        if (this.#queue === null && !signal.aborted) await this.#run();
+      if (leadsAndWorks() && this.#open !== null) {
+        await this.#open.check.checkEnd();
+        if (this.#open === null && !signal.aborted) await this.#run();
       }
-      while (this.needsBackup && !this.#failure && replica.driver.isLeader && !signal.aborted)
+      while (this.needsBackup && leadsAndWorks() && !signal.aborted)
         await pause(clock, TICK_MS / 5);
       return true;
     };
-    const isDone = await readBriefly(clock, flush, Math.max(0, this.#deadline! - clock.now()));
-    if (this.#failure !== null) return this.#failure.text;
+    const isDone = await readBriefly(clock, flush, waitMs);
+    if (this.#state.failure !== null) return this.#state.failure.text;
     if (this.needsBackup) return BACKUP_UNFINISHED;
     return isDone ? null : `the store did not finish within ${WAIT_MS} ms`;
   }
 
-  /** Starts a step, unless one is running. */
+  /** Starts an attempt, unless one is running. */
   #run(): Promise<void> {
-    this.#step ??= {
+    this.#attempt ??= {
       since: this.#host.clock.now(),
       done: this.#withLog(log => this.#advance(log))
         .then(
@@ -233,17 +233,21 @@ export class LogUploader {
           error => this.#failed(error),
         )
         .finally(() => {
-          this.#step = null;
+          this.#attempt = null;
         }),
     };
-    return this.#step.done;
+    return this.#attempt.done;
   }
 
   async #advance(log: StoredLog): Promise<void> {
     this.collect();
-    if (this.#queue === null) await this.#resumeOrBegin(log);
-    const queue = this.#queue;
-    if (queue?.hasChanges || queue?.fillsSegment) await this.#upload(queue);
+    if (this.#open === null) await this.#resumeOrBegin(log);
+    const queue = this.#open?.queue;
+    if (queue?.hasChanges || queue?.fillsSegment) {
+      const replayable = this.#host.machine.state.description.replayable!;
+      this.#step({ kind: 'uploading' });
+      await this.#writer.write(queue, replayable, this.#state.failure?.count ?? 0);
+    }
     const { history } = this.#own;
     if (history === this.#recordedHistory || !this.#host.replica.driver.isLeader) return;
     await this.#recordForks(log);
@@ -272,9 +276,10 @@ export class LogUploader {
     const chain = this.#chain;
     if (!lineage || (chain === null && !replica.driver.isLeader))
       return { end: 'no stored log leads to the present state', points: [] };
-    const near = this.#doubted === null ? machine.applied.index : 0;
+    const near = this.#state.is === 'doubting' ? 0 : machine.applied.index;
     const { end, points } = await surveyChain(log, { chain, own: this.#own, lineage, near });
-    return { end, points: [...points, ...(this.#doubted ?? [])] };
+    const lacked = this.#state.is === 'doubting' ? this.#state.lacked : [];
+    return { end, points: [...points, ...lacked] };
   }
 
   /** Creates the queue for the cluster's chain. Returns the reason if that chain can't be continued. */
@@ -284,9 +289,10 @@ export class LogUploader {
     const isOwn = own.hasApplied(end.backup) && own.hasApplied(end.last);
     if (chain === null || !isOwn || points.some(point => own.lacks(point)))
       return "the stored log can't be matched with this cluster's entries";
-    this.lastSegmentAt = Math.max(this.lastSegmentAt, end.time);
-    this.#open(chain, end.last, null);
-    return this.#queue === null ? `the entries after ${end.last.index} are compacted` : null;
+    this.#writer.lastAt = Math.max(this.#writer.lastAt, end.time);
+    this.#step({ kind: 'resumed', chain: this.#openAfter(chain, end.last) });
+    this.collect();
+    return this.#open === null ? `the entries after ${end.last.index} are compacted` : null;
   }
 
   async #beginChain(why: string, isFork: boolean): Promise<void> {
@@ -297,7 +303,9 @@ export class LogUploader {
     const history = isFork ? randomId(random) : this.#own.history;
     const chain = chainName(replica.membership.cluster, index, randomId(random), history);
     await record(CHAIN_KEY, chain);
-    this.#open(chain, { index, mark: this.#own.markAt(index) }, machine.applied.index);
+    const opened = this.#openAfter(chain, { index, mark: this.#own.markAt(index) });
+    this.#step({ kind: 'begun', chain: opened, from: machine.applied.index });
+    this.collect();
     log('info', `continuous backup begins ${chain} with a full backup, because ${why}`);
     if (isFork)
       this.#report(
@@ -305,7 +313,7 @@ export class LogUploader {
       );
   }
 
-  #open(chain: string, stored: LogPoint, backupFrom: LogIndex | null): void {
+  #openAfter(chain: string, stored: LogPoint): OpenChain {
     const { clock, replica } = this.#host;
     const queue = new UploadQueue(chain, stored);
     const host = {
@@ -315,15 +323,10 @@ export class LogUploader {
       lineage: () => replica.membership.lineage!,
       recordForks: (log: StoredLog) => this.#recordForks(log),
       doubt: (lacked: readonly LogPoint[]) => {
-        if (this.#queue === queue) this.doubt(lacked);
+        if (this.#open?.queue === queue) this.doubt(lacked);
       },
     };
-    this.#queue = queue;
-    this.#check = new ChainCheck(host, queue);
-    this.#backupFrom = backupFrom;
-    this.#doubted = null;
-    this.#openedAt = clock.now();
-    this.collect();
+    return { queue, check: new ChainCheck(host, queue) };
   }
 
   #recordForks(log: StoredLog): Promise<void> {
@@ -331,42 +334,16 @@ export class LogUploader {
     return recordForks(log, replica.membership.lineage!, this.#own.history, wallOf(clock));
   }
 
-  async #upload(queue: UploadQueue): Promise<void> {
-    const { clock, machine } = this.#host;
-    const replayable = machine.state.description.replayable!;
-    this.#dueAt = clock.now() + UPLOAD_EVERY_MS;
-    for (const { lastIndex } = queue; queue.stored.index < lastIndex; ) {
-      const { entries, ...range } = queue.peek();
-      const storedAt = Math.max(0, Math.floor(wallOf(clock)));
-      const segment = { ...range, time: lastTimeIn(entries, replayable) ?? storedAt };
-      await this.#withLog(async log => {
-        await log.write(queue.chain, segment, { engine: replayable.engine, storedAt, entries });
-        // The store's rights may allow only writing.
-        if (!this.#hasReadBack) for await (const _ of log.read(queue.chain, [segment]));
-      }, this.#uploadLimitMs(entries));
-      this.#hasReadBack = true;
-      this.lastSegmentAt = storedAt;
-      queue.removeUpTo(segment.last);
-    }
-  }
-
-  /** One request on a dead connection must not hold back all later writes. */
-  #uploadLimitMs(entries: readonly Entry[]): number {
-    const bytes = entries.reduce((sum, { data }) => sum + data.length, 0);
-    return (SLOW_MS + Math.floor(bytes / BYTES_PER_MS_MIN)) * 2 ** (this.#failure?.count ?? 0);
-  }
-
   #succeeded(): void {
-    if (this.#failure !== null) this.#host.log('info', 'continuous backup works again');
-    this.#failure = null;
+    if (this.#state.failure !== null) this.#host.log('info', 'continuous backup works again');
+    this.#step({ kind: 'succeeded' });
   }
 
   #failed(error: unknown): void {
     const text = messageOf(error);
-    const count = this.#failure?.count ?? 0;
-    this.#dueAt = this.#host.clock.now() + Math.min(RETRY_MS.first * 2 ** count, RETRY_MS.max);
-    this.#failure = { text, count: count + 1 };
-    if (count === 0 && this.#deadline === null)
+    const isFirst = this.#state.failure === null;
+    this.#step({ kind: 'failed', text });
+    if (isFirst && !this.#isClosing)
       this.#report(`continuous backup failed, and is retried until it works: ${text}`);
   }
 

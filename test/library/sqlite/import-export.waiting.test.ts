@@ -196,6 +196,28 @@ describe.runIf(HAS_SQLITE)('the file to import', { timeout: 180_000 }, () => {
     expect(rowsOf(await imported(source), 'SELECT count(*) FROM accounts')).toEqual([3]);
   });
 
+  test('is logged with its rows, and a -wal file that comes later causes a warning', async () => {
+    const source = databaseFile(
+      'PRAGMA journal_mode = WAL; CREATE TABLE t AS SELECT 1 UNION SELECT 2',
+    );
+    const db = new (sqlite().DatabaseSync)(source);
+    onTestFinished(() => db.close());
+    db.exec('INSERT INTO t VALUES (3)');
+    const copy = fileOf(readFileSync(source));
+    const [early, whole]: [string[], string[]] = [[], []];
+    await imported(copy, early);
+    expect(early.at(-1)).toContain('read 2 rows in 1 tables, without a -wal file');
+    copyFileSync(`${source}-wal`, `${copy}-wal`);
+    await imported(copy, whole);
+    expect(whole.at(-1)).toContain('read 3 rows in 1 tables, with its -wal file');
+    const warns = (log: string[]) => log.at(-1)!.includes('-wal has appeared or changed');
+    await until('the first import warns', () => warns(early));
+    expect(warns(whole)).toBe(false);
+    db.exec('INSERT INTO t VALUES (4)');
+    copyFileSync(`${source}-wal`, `${copy}-wal`);
+    await until('the second import warns', () => warns(whole));
+  });
+
   test('may have rows without a parent, which the log names', async () => {
     const log: string[] = [];
     await imported(fileOf(DUMP.replace('clerk VALUES(1,1)', 'clerk VALUES(1,5)')), log);

@@ -8,14 +8,16 @@ import { pathToFileURL } from 'node:url';
 import { messageOf } from '../../../core/base/errors.ts';
 import type { ImportContext } from '../../node/interfaces/import-source.ts';
 import { resultCodeOf, sqlite } from '../native.ts';
+import { RECORDS_TABLE } from '../sql/allowed-sql.ts';
 import { encodingOf } from '../sql/encoding.ts';
 import { excerptOf } from '../sql/excerpt.ts';
 import { kindOf } from '../sql/statements.ts';
-import { trimStart } from '../sql/tokens.ts';
+import { quoted, trimStart } from '../sql/tokens.ts';
 import { Background } from '../storage/background.ts';
 import { CREATE_RECORDS, WITHOUT_RECORDS } from '../storage/storage.ts';
 import { DumpStatements } from './dump-statements.ts';
 import { checkSchema } from './imported-schema.ts';
+import { type WalFile, walFileOf, watchWal } from './wal-watch.ts';
 
 const MAGIC = 'SQLite format 3\0';
 /** The byte of the header that is 2 in WAL mode. */
@@ -27,6 +29,10 @@ const PIECE_BYTES = 1024 * 1024;
 const PAGES_PER_STEP = 4096;
 const LOCK_WAIT_MS = 5000;
 const PROGRESS_MS = 5000;
+
+/** A virtual table keeps its rows in shadow tables, which are not counted. */
+const TABLES = `SELECT json_group_array(name) AS names FROM pragma_table_list
+  WHERE schema = 'main' AND type = 'table' AND name NOT GLOB 'sqlite_*' AND name != '${RECORDS_TABLE}'`;
 
 interface Work extends ImportContext {
   readonly source: string;
@@ -54,9 +60,14 @@ export async function* importedBytes(
   };
   try {
     await writeFile(copy, '', { mode: 0o600 });
-    await convert({ source, copy, background, signal, log, progress });
+    const wal = await convert({ source, copy, background, signal, log, progress });
+    log(
+      'info',
+      `importing ${source}: read ${await rowsText(copy, background)}, ${originText(wal)}`,
+    );
     await background.close();
     yield* createReadStream(copy, { highWaterMark: PIECE_BYTES });
+    if (wal !== null) void watchWal(wal, { signal, log });
   } finally {
     await background.close();
     for (const end of [...SIDE_FILES, '-shm']) await rm(copy + end, { force: true });
@@ -64,11 +75,31 @@ export async function* importedBytes(
   }
 }
 
-async function convert(work: Work): Promise<void> {
+async function rowsText(copy: string, background: Background): Promise<string> {
+  const { names } = (await background.run(copy, [[TABLES]]))!;
+  const tables = JSON.parse(String(names)) as string[];
+  let rows = 0;
+  for (const table of tables) {
+    // An index may need a collation that only the old program has.
+    const count = `SELECT count(*) AS n FROM ${quoted(table)} NOT INDEXED`;
+    rows += Number((await background.run(copy, [[count]]))!['n']);
+  }
+  return `${rows} rows in ${tables.length} tables`;
+}
+
+function originText(wal: WalFile | null): string {
+  if (wal === null) return 'from a dump';
+  return wal.version === null ? 'without a -wal file' : 'with its -wal file';
+}
+
+/** Resolves to the `-wal` file as it was before the copy; null for a dump. */
+async function convert(work: Work): Promise<WalFile | null> {
   const { source, copy, background, log } = work;
   const { head, size } = await headOf(source);
   if (size === 0) throw new Error('the file is empty');
-  if (head.toString('latin1').startsWith(MAGIC)) await copyDatabase(work, head[MODE_AT] === 2);
+  const isDatabase = head.toString('latin1').startsWith(MAGIC);
+  const wal = isDatabase ? await walFileOf(await realpath(source)) : null;
+  if (isDatabase) await copyDatabase(work, head[MODE_AT] === 2);
   else await loadDump(work, encodingOf(head), size);
   log('info', `importing ${source}: checking the database`);
   await background.run(copy, [...WITHOUT_RECORDS, [CREATE_RECORDS]]);
@@ -89,6 +120,7 @@ async function convert(work: Work): Promise<void> {
       'warn',
       `importing ${source}: ${orphan}. All rows are imported, but foreign keys are enforced from now on.`,
     );
+  return wal;
 }
 
 async function headOf(path: string): Promise<{ head: Buffer; size: number }> {

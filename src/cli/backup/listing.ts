@@ -6,7 +6,6 @@ import { isMissing } from '../../core/base/files.ts';
 import { sourceOf } from '../../core/members/histories.ts';
 import type { DeclaredCluster, StoredBackup } from '../../core/members/start/choose-backup.ts';
 import type { BackupLocation } from '../../core/replica/backup-location.ts';
-import { backupFor } from '../../library/node/backups/log/replay-plan.ts';
 import { parseTarget } from '../../library/node/backups/log/target.ts';
 import { describeVoter, type Forecast, forecast } from './forecast.ts';
 import type { BackupFormat } from './formats.ts';
@@ -105,7 +104,7 @@ async function readLocation({
     );
     const newest = backups.find(({ id }) => id === file);
     if (newest?.cluster) present = format.clusterName(sourceOf(newest, backups));
-    return { candidates, present, restore: await withLog(restore, candidates, location, signal) };
+    return { candidates, present, restore: await withLog(restore, location, signal) };
   } catch (error) {
     const notes = [messageOf(error)];
     return {
@@ -119,16 +118,14 @@ async function readLocation({
 /** If the members choose a point of a stored log, names its backup. Throws if they could not reach the point. */
 async function withLog(
   restore: Forecast,
-  backups: readonly StoredBackup[],
   location: BackupLocation,
   signal: AbortSignal,
 ): Promise<Forecast> {
-  const target = parseTarget(restore.file ?? '');
-  if (target === null) return restore;
-  const { name } = await location.verify(restore.file!, signal);
+  if (parseTarget(restore.file ?? '') === null) return restore;
+  const { name, baseId } = await location.verify(restore.file!, signal);
   return {
     ...restore,
-    file: backupFor(target, backups)!.id,
+    file: baseId!,
     notes: [`they restore ${name}`, ...restore.notes],
   };
 }

@@ -1,6 +1,7 @@
 // `kontiki backup log` and `kontiki backup export`.
 
 import { systemClock } from '../../core/base/system-clock.ts';
+import { DateCheck } from '../../library/node/backups/dates.ts';
 import { type Range, rangesIn, statementsIn } from '../../library/node/backups/log/inspect.ts';
 import { StoredLog } from '../../library/node/backups/log/stored-log.ts';
 import { parseTime, targetName } from '../../library/node/backups/log/target.ts';
@@ -69,7 +70,7 @@ export function showLog(this: CliContext, flags: LogFlags, location: string): Pr
       });
       let doing = 'listing the segments';
       progress.start(() => doing);
-      const ranges = await rangesIn(stored, since);
+      const ranges = await rangesIn(stored, since, systemClock.wall());
       const onProgress = (text: string) => {
         doing = text;
       };
@@ -96,9 +97,12 @@ async function search(
   const matches: Match[] = [];
   let done = 0;
   for (const range of ranges) {
+    const dates = datesAfter(range);
     for await (const statements of statementsIn(range, stored, sqliteReplay().unpack)) {
       for (const one of statements) {
-        if (one.time < since || !searchable(one.sql).includes(wanted)) continue;
+        // A statement with a wrong date may have run at any later time.
+        const isEarlier = dates.add(one.time) && one.time < since;
+        if (isEarlier || !searchable(one.sql).includes(wanted)) continue;
         const before = targetName(range.source, one.index - 1, one.earlierInEntry);
         const sql = one.sql.replace(/\s+/g, ' ').trim().slice(0, SQL_CHARS_MAX);
         if (matches.push({ before, ...one, time: isoOf(one.time), sql }) === MATCHES_MAX)
@@ -115,11 +119,20 @@ function searchable(sql: string): string {
   return sql.toLowerCase().replace(/["`]/g, '').replace(/\s+/g, ' ');
 }
 
-function describeRange({ source, backup, segments, end, problem }: Range) {
+function datesAfter({ backup }: Range): DateCheck {
+  const dates = new DateCheck(systemClock.wall(), 0);
+  dates.add(backup.time);
+  return dates;
+}
+
+function describeRange(range: Range) {
+  const { source, backup, segments, end, problem } = range;
+  const dates = datesAfter(range);
+  const last = segments.filter(({ time }) => dates.add(time)).at(-1);
   return {
     cluster: String(source),
     from: { index: backup.position, time: isoOf(backup.time) },
-    to: { index: end.index, time: isoOf(Math.max(backup.time, segments.at(-1)?.time ?? 0)) },
+    to: { index: end.index, time: isoOf(Math.max(backup.time, last?.time ?? 0)) },
     problem,
   };
 }

@@ -25,6 +25,8 @@ export interface VerifiedBackup {
   readonly checksum: string;
   /** The backup, as messages name it. */
   readonly name: string;
+  /** For a point of a stored log: the id of the backup with which its replay begins. */
+  readonly baseId?: string;
 }
 
 /** A backup as the first snapshot of a new cluster. */

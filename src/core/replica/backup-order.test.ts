@@ -58,6 +58,18 @@ test.each<[string, object, object, boolean]>([
   expect(misdatedFirst(backups, 1000)).toEqual(givesWay ? backups.toReversed() : backups);
 });
 
+test('a backup from the future stays after the earlier states of its cluster', () => {
+  const at = (position: number, time: number) => ({
+    id: '',
+    cluster: 1,
+    lineage: null,
+    position,
+    time,
+  });
+  const [first, future, last] = [at(1, 1), at(2, 1e9), at(3, 3)];
+  expect(misdatedFirst([first, last, future], 1000)).toEqual([first, future, last]);
+});
+
 test.each([
   [100_000, 100_000],
   [10_000, 60_000],

@@ -39,16 +39,19 @@ export function obsoleteMarkers(sequence: Sequence, removed: readonly string[]):
     .map(([name, key]) => markerOf(name, key));
 }
 
-/** A copy of the directory may lack the markers. A future date must then not outrank a later state of the same cluster. */
+/**
+ * A copy of the directory may lack the markers. A future date must then not outrank a later state of the same cluster, so
+ * such a backup moves before the first of those.
+ */
 export function misdatedFirst(backups: readonly StoredBackup[], wall: number): StoredBackup[] {
   const isFuture = ({ time }: StoredBackup) => time > wall + SKEW_MS_MAX;
   const isLater = (a: StoredBackup, b: StoredBackup) =>
     a.cluster === b.cluster &&
     (a.position - b.position || (a.lineage?.index ?? 0) - (b.lineage?.index ?? Infinity)) > 0;
-  const misdated = backups.filter(
-    one => isFuture(one) && backups.some(other => !isFuture(other) && isLater(other, one)),
-  );
-  return [...new Set([...misdated, ...backups])];
+  const future = backups.filter(isFuture);
+  const withEarlier = (one: StoredBackup) =>
+    isFuture(one) ? [one] : [...future.filter(other => isLater(one, other)), one];
+  return [...new Set(backups.flatMap(withEarlier))];
 }
 
 function markerOf(name: string, key: string): string {

@@ -112,6 +112,7 @@ function locationOf(
     const isMoving = rehearsal === true && id !== restoreFrom;
     return {
       checksum: isMoving ? checksum : `${checksum}-${index}`,
+      baseId: backup.id,
       name: `the backup ${backup.id} and its log up to ${describePoint(source, index, time)}`,
     };
   };

@@ -137,6 +137,7 @@ test("a copy with a shorter schedule deletes nothing within the original's windo
   const location = new Location();
   location.add(1, { isTimed: true, keepMs: 30 * DAY });
   expect(location.deploy().timed(10, 11, 12, 13).ids).toContain('1:1');
+  for (let day = 14; day < 31; day++) expect(location.timed(day).ids).toContain('1:1 ');
   expect(location.timed(31).ids).not.toContain('1:1');
 });
 
@@ -165,4 +166,26 @@ test('the length of the periods does not depend on the time within one', () => {
   expect([0.1, 0.9].map(day => lengthOfPeriods(8, daily, day * DAY))).toEqual([8 * DAY, 8 * DAY]);
   expect(lengthOfPeriods(5000, time => time + 1000, 7)).toBe(5_000_000);
   expect(lengthOfPeriods(2, () => Number.POSITIVE_INFINITY, 7)).toBe(Number.MAX_SAFE_INTEGER);
+});
+
+test('a backdated backup pushes out no other, and stays as long as the backup before it', () => {
+  const location = new Location().timed(11, 12, 13);
+  location.add(3, { isTimed: true });
+  location.add(4);
+  expect(location.timed(14, 15).ids).toBe('1:13 1:3 1:4 1:14 1:15');
+  expect(location.timed(16).ids).toBe('1:14 1:15 1:16');
+});
+
+test("a backdated backup expires although its predecessor's backups stay", () => {
+  const location = new Location().timed(11).deploy({ isAutomatic: false });
+  location.add(3);
+  expect(location.timed(12, 13, 14).ids).toBe('1:11 2:3 2:12 2:13 2:14');
+  expect(location.timed(15).ids).toBe('1:11 2:13 2:14 2:15');
+});
+
+test('a clock that is ahead does not age the backups by hand, or those of a predecessor', () => {
+  const location = new Location().timed(1).deploy();
+  for (const day of [1.1, 1.2, 1.3, 1.4]) location.add(day);
+  expect(location.timed(90).ids).toBe('1:1 2:1.1 2:1.2 2:1.3 2:1.4 2:90');
+  expect(location.timed(2, 3, 4, 5).ids).toBe('2:3 2:4 2:5');
 });

@@ -10,6 +10,7 @@ import {
 } from '../../../core/members/lineage.ts';
 import type { BackupTimes } from '../../../core/replica/backup-policy.ts';
 import type { CatalogBackup } from './catalog.ts';
+import { misdatedBackups } from './dates.ts';
 
 export interface RetentionFacts {
   readonly own: OfHistory;
@@ -104,13 +105,34 @@ export function expiredBackups(
   const related = backups.filter(
     one => isOwn(one) || replaced.some(({ cluster }) => cluster === one.cluster),
   );
-  const surplus = related.filter(one => isOwn(one) && one.isTimed).slice(0, -keep);
-  const isExpired = (one: CatalogBackup) => {
-    if (isOwn(one)) return one.isTimed ? surplus.includes(one) : now - one.time >= keepMs;
+  const misdated = misdatedBackups(backups, now);
+  const isBackdated = (one: CatalogBackup) => misdated.has(one) && one.time < now;
+  const dated = related.filter(one => !isBackdated(one));
+  const surplus = dated.filter(one => isOwn(one) && one.isTimed).slice(0, -keep);
+  const today = boundedNow(dated, { keep, keepMs, now });
+  const isExpired = (one: CatalogBackup): boolean => {
+    if (!isOwn(one) && isPermanent(one, facts)) return false;
+    if (isBackdated(one)) {
+      // It goes with the backup that shows its date to be wrong, because a target by time would trust it afterwards.
+      const next = related.slice(related.indexOf(one)).find(other => !isBackdated(other));
+      return dated.some(other => [misdated.get(one), next].includes(other) && isExpired(other));
+    }
+    if (isOwn(one)) return one.isTimed ? surplus.includes(one) : today - one.time >= keepMs;
     // The predecessor's own schedule counts too, because a copy may run with a shorter one before it is contested.
-    return !isPermanent(one, facts) && now - one.time >= Math.max(keepMs, one.keepMs!);
+    return today - one.time >= Math.max(keepMs, one.keepMs!);
   };
   return withoutNeededLinks(related.slice(0, -keep).filter(isExpired), backups);
+}
+
+/** The clock may be ahead, so each of the newest backups adds at most one period to the age of the others. */
+function boundedNow(
+  backups: readonly CatalogBackup[],
+  { keep, keepMs, now }: RetentionWindow,
+): number {
+  return backups
+    .slice(-keep - 1, -1)
+    .reverse()
+    .reduce((min, { time }, i) => Math.min(min, time + ((i + 1) * keepMs) / keep), now);
 }
 
 /**

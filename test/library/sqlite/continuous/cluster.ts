@@ -2,6 +2,7 @@
 
 import { cpSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { onTestFinished } from 'vitest';
 import {
   type BackupSettings,
   backupDirectory,
@@ -12,6 +13,17 @@ import { exportDatabase } from '../../../../src/library/sqlite/index.ts';
 import { sqlite } from '../../../../src/library/sqlite/native.ts';
 import { until } from '../../../support/process-wait.ts';
 import { DatabaseCluster } from '../database.ts';
+
+export const DAY = 86_400_000;
+const realNow = Date.now;
+
+/** Sets the clock of all nodes off by this much, until the test ends. `new Date()` keeps the real time. */
+export function shiftClock(offsetMs: number): void {
+  Date.now = () => realNow() + offsetMs;
+  onTestFinished(() => {
+    Date.now = realNow;
+  });
+}
 
 export class BackedUpCluster extends DatabaseCluster {
   readonly location: string;
@@ -117,8 +129,9 @@ export class BackedUpCluster extends DatabaseCluster {
 
   /** The alarms of all nodes that say that there are two clusters or histories. */
   get alarm(): string {
-    const problems = [...this.nodes.values()].flatMap(node => node.report().problems ?? []);
-    return problems.flatMap(({ name, detail }) => (name === 'TWO_CLUSTERS' ? detail : [])).join();
+    const problems = [...this.nodes.values()].flatMap(node => node.health().problems);
+    const details = problems.flatMap(({ name, detail }) => (name === 'TWO_CLUSTERS' ? detail : []));
+    return details.join();
   }
 
   /** Waits for the alarm of a fork, and reads the local history and the ids to ignore from it. */

@@ -15,6 +15,7 @@ import { Bookkeeping } from '../../tables/bookkeeping.ts';
 import { WRITE_LOCK } from '../../tables/transaction-table.ts';
 import { FREE_LOCK, mayCommit, stepLock, type WriteLock } from '../../tables/write-lock.ts';
 import type { CatalogBackup } from '../catalog.ts';
+import { misdatedBackups } from '../dates.ts';
 import { markAt, type Path } from './chain.ts';
 import { chainIdOf } from './choose-history.ts';
 import { transactionCommandOf } from './logged-transactions.ts';
@@ -39,13 +40,14 @@ export interface LoggedStatement {
 }
 
 /** @param since Leaves out the backups that no later point needs. */
-export async function rangesIn(stored: StoredLog, since = 0): Promise<Range[]> {
+export async function rangesIn(stored: StoredLog, since: number, wall: number): Promise<Range[]> {
   const backups = (await stored.backups()).filter(one => one.cluster !== UNKNOWN_CLUSTER);
+  const misdated = misdatedBackups(backups, wall);
   const ranges: Range[] = [];
   for (const [i, backup] of backups.entries()) {
     const { position, log } = backup;
     const later = backups.slice(i + 1).filter(one => historyOf(one) === historyOf(backup));
-    if (later.some(({ time }) => time <= since)) continue;
+    if (later.some(one => one.time <= since && !misdated.has(one))) continue;
     const covers = (range: Range) =>
       range.backup.log?.chain === log?.chain &&
       range.backup.position <= position &&

@@ -10,13 +10,8 @@ import { REPLIES } from '../../formats/reply.ts';
 import type { AnyStateMachine } from '../../interfaces/state-machine.ts';
 import { TypedMachine } from '../../machine/typed-machine.ts';
 import { withFirstTransactions } from './logged-transactions.ts';
-import {
-  isDamage,
-  progressLog,
-  type ReplayContext,
-  type ReplayPlan,
-  stoppedError,
-} from './replay-plan.ts';
+import { progressLog, type ReplayContext, type ReplayPlan, stoppedError } from './replay-plan.ts';
+import { isDamage } from './segment-format.ts';
 import { targetName } from './target.ts';
 
 type Machine = TypedMachine<AnyStateMachine>;

@@ -4,7 +4,6 @@ import { sourceOf } from '../../../../core/members/histories.ts';
 import { newestOfEachHistory } from '../../../../core/members/start/choose-backup.ts';
 import type { CatalogBackup } from '../catalog.ts';
 import { backupsBefore, chainIdOf, isNamedBy, rivalChains } from './choose-history.ts';
-import { backupFor } from './replay-plan.ts';
 import type { StoredLog } from './stored-log.ts';
 import { parseTarget, targetName } from './target.ts';
 
@@ -46,7 +45,8 @@ export async function withRestorePoints(
   if (target === null || all.some(({ id }) => id === restoreFrom)) return all;
   // A target before the oldest backup is listed too, so that its verification says what can be reached.
   const base =
-    backupFor(target, backups) ?? backups.findLast(one => isNamedBy(target.cluster, one));
+    backupsBefore(target, backups).at(-1) ??
+    backups.findLast(one => isNamedBy(target.cluster, one));
   if (base === undefined) return all;
   return all.toSpliced(all.indexOf(base), 0, {
     ...base,

@@ -70,3 +70,7 @@ async function decodeBody(bytes: Uint8Array): Promise<SegmentContent> {
   const body = new ByteReader(await decompress(bytes, BODY_BYTES_MAX));
   return { ...JSON.parse(textOf(body.bytes())), entries: decodeEntries(body) };
 }
+
+export function isDamage(error: unknown): error is KontikiError {
+  return error instanceof KontikiError && error.code === 'STORAGE_CORRUPT';
+}

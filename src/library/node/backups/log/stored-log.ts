@@ -2,7 +2,7 @@
 
 import { invalid } from '../../../../core/base/check-options.ts';
 import { type Clock, pause } from '../../../../core/base/clock.ts';
-import { messageOf } from '../../../../core/base/errors.ts';
+import { KontikiError, messageOf } from '../../../../core/base/errors.ts';
 import { hasCode, isMissing } from '../../../../core/base/files.ts';
 import type { LineageRecord } from '../../../../core/members/lineage.ts';
 import type { LogIndex } from '../../../../core/raft/types.ts';
@@ -47,6 +47,22 @@ export function logUser(clock: Clock, settings: BackupSettings, stopped: AbortSi
       limit.end();
     }
   };
+}
+
+export function expiredError(file: string, cause?: unknown): KontikiError {
+  const text = `this point has expired: ${file} was removed from the backup location while it was being read. \`kontiki backup log\` shows the ranges that are left.`;
+  return new KontikiError('INVALID_STATE', 'not-applied', text, { cause });
+}
+
+async function* untilExpired(
+  bytes: AsyncIterable<Uint8Array>,
+  file: string,
+): AsyncGenerator<Uint8Array, void> {
+  try {
+    yield* bytes;
+  } catch (error) {
+    throw isMissing(error) ? expiredError(file, error) : error;
+  }
 }
 
 /** One use of the location, within one time limit. */
@@ -101,7 +117,8 @@ export class StoredLog {
 
   async openBackup(id: string): Promise<BackupReader> {
     const bytes = (await this.#limit.race(this.#catalog.only(id).load({ signal: this.signal })))!;
-    return new BackupReader(ArrayBuffer.isView(bytes) ? bytes : this.#limit.stream(bytes));
+    if (ArrayBuffer.isView(bytes)) return new BackupReader(bytes);
+    return new BackupReader(untilExpired(this.#limit.stream(bytes), id));
   }
 
   /** The segments that end at `from` or later, in the order of their ends. */
@@ -132,13 +149,15 @@ export class StoredLog {
         reads.push(this.#files.read(chain, segmentName(next)));
         reads.at(-1)!.catch(() => {});
       }
+      const path = `${chain}/${segmentName(segment)}`;
       const readAgain = () => this.#limit.race(this.#files.read(chain, segmentName(segment)));
       const bytes = await this.#limit
         .race(reads.shift()!)
-        .catch(error =>
-          this.#mayRetry(error) ? this.#retrying(readAgain) : Promise.reject(error),
-        );
-      yield await decodeSegment(bytes, `${chain}/${segmentName(segment)}`);
+        .catch(error => (this.#mayRetry(error) ? this.#retrying(readAgain) : Promise.reject(error)))
+        .catch(error => {
+          throw this.#retries !== undefined && isMissing(error) ? expiredError(path, error) : error;
+        });
+      yield await decodeSegment(bytes, path);
     }
   }
 

@@ -42,9 +42,12 @@ export class MemoryDirectory extends MemoryBackups {
       ...(await describeBackup(bytes)),
       id: `${i}`,
     });
+    const list = () => reach().then(() => Promise.all(this.saved.map(describe)));
     CATALOGS.set(this.load, {
-      list: () => reach().then(() => Promise.all(this.saved.map(describe))),
-      newestFirst: noLog,
+      list,
+      async *newestFirst() {
+        yield* (await list()).reverse();
+      },
       segments: () => ({ ...NO_SEGMENTS, folders: async () => [] }),
       removeRecord: async cluster => {
         this.records = this.records.filter(one => one.cluster !== cluster);

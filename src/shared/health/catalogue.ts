@@ -304,10 +304,11 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
   BACKUP_FAILING: {
     severity: 'warning',
     meaning:
-      'Backups, or the record of a restore, cannot be written. More writes than planned may be lost.',
+      'Backups, or the record of a restore, cannot be written or would not be restored. More writes than planned may be lost.',
     advice: {
       server: serverText('BACKUP_FAILING'),
-      library: 'Check that the store is reachable and has room. Saving is retried automatically.',
+      library:
+        'Check that all nodes share one store, and that it is reachable and has room. Saving is retried automatically.',
     },
     command: { server: plain('kontiki snapshot save backup.db'), library: none },
   },

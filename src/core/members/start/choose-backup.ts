@@ -133,7 +133,7 @@ export function chooseBackup(content: LocationContent, declared: DeclaredCluster
   return { ...chosen(one, content, declared), ...passedOver(one, open, declared), restoredBefore };
 }
 
-function backupsThatCount(
+export function backupsThatCount(
   { backups, records }: LocationContent,
   ignored: readonly number[],
 ): StoredBackup[] {

@@ -97,7 +97,7 @@ function explainFork(
       words,
     );
   return explain(
-    `the backup location has several histories of this cluster, because its disks were cloned or rolled back. This node has the history ${describe(history)}, and may lack writes of ${rivals.map(describe).join(' and ')}. No backup is deleted or restored until you choose one; \`kontiki backup log\` shows their ranges`,
+    `the backup location has several histories of this cluster, because its disks were cloned or rolled back. This node has the history ${describe(history)}, and may lack writes of ${rivals.map(describe).join(' and ')}. No backup is deleted or restored until you choose one; \`kontiki backup log\` shows their ranges. Keep the backups of the other histories, because those from before the fork are among them`,
     [
       { when: 'keepThisData', action: 'ignoreHistories', clusters: rivals },
       { action: 'restoreOtherHistory' },

@@ -65,7 +65,7 @@ export function explainRestoreWait(wait: RestoreWait, words: Wording): Explanati
   }
 }
 
-const UNDECIDED = {
+export const UNDECIDED: Record<NoChoice['why'], string> = {
   foreign: 'the backup location holds only backups of other clusters',
   ambiguous:
     'the backup location holds backups of several clusters that could be this one, or of a copy of it',

@@ -19,6 +19,7 @@ import { Locks } from '../../../shared/coordination/locks/log-locks.ts';
 import { CronWarnings } from '../../../shared/coordination/schedules/cron-warnings.ts';
 import { Schedules } from '../../../shared/coordination/schedules/log-schedules.ts';
 import type { ScheduleStamp } from '../backups/format.ts';
+import { LocationWatch } from '../backups/location-watch.ts';
 import { OwnHistory } from '../backups/log/own-history.ts';
 import { LogUploader } from '../backups/log/uploader.ts';
 import {
@@ -83,6 +84,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
   readonly #staggeredSnapshots: StaggeredSnapshots;
   readonly timedBackups: TimedBackups | null;
   readonly #uploader: LogUploader | null;
+  readonly #locationWatch: LocationWatch | null;
   readonly #backups: BackupSettings | undefined;
   /** Set by close(), which still writes the last segment and the record of the stop after the replica has closed. */
   lastBackupWrites: Promise<void> | undefined;
@@ -149,6 +151,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
     this.replica = parts.createReplica(this.machine, this.#replicaEvents());
     this.driver = this.replica.driver;
     this.#uploader = this.#createUploader(parts);
+    this.#locationWatch = parts.backups ? this.#createLocationWatch(parts.backups) : null;
     this.consistency.attach({
       ...{ machine: this.machine, replica: this.replica },
       serviceStatus: () => this.#serviceStatus(),
@@ -269,6 +272,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
     this.schedules.begin(leader);
     this.timedBackups?.begin();
     this.#uploader?.begin();
+    this.#locationWatch?.begin();
     this.#migrator?.begin();
     this.writer?.begin();
     this.#monitor.cluster.start();
@@ -312,9 +316,11 @@ export class NodeRuntime<M extends AnyStateMachine> {
   }
 
   #serviceStatus(): ServiceStatus {
-    const { problems = [], lastBackupAt = null } = this.timedBackups?.status ?? {};
+    const { problems: timed = [], lastBackupAt = null } = this.timedBackups?.status ?? {};
+    const problems = [timed, this.#uploader?.problems, this.#locationWatch?.problems]
+      .flatMap(some => some ?? [])
+      .filter(({ name }, i, all) => all.findIndex(one => one.name === name) === i);
     const ofMachine = [
-      ...(problems.length === 0 ? (this.#uploader?.problems ?? []) : []),
       ...this.consistency.problems,
       ...this.forgottenKeys.problems,
       ...(this.#migrator?.problems ?? []),
@@ -371,6 +377,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
     this.consistency.stop();
     this.timedBackups?.stop();
     this.#uploader?.stop();
+    this.#locationWatch?.stop();
     this.#monitor.cluster.stop();
     await this.replica.kill();
     // A killed process would release the files too.
@@ -429,6 +436,17 @@ export class NodeRuntime<M extends AnyStateMachine> {
       record: (key: string, value: string) => this.access.map(LAST_BACKUP.map).set(key, value),
     };
     return new LogUploader(host, backups);
+  }
+
+  #createLocationWatch(backups: BackupSettings): LocationWatch {
+    const host = {
+      ...{ clock: this.clock, failed: this.#logError },
+      isLeader: () => this.driver.isLeader,
+      lineage: () => this.replica.membership.lineage,
+      lastBackupAt: () => this.timedBackups?.status.lastBackupAt ?? 0,
+      hasRival: () => !!this.replica.report().problems?.some(one => one.name === 'TWO_CLUSTERS'),
+    };
+    return new LocationWatch(host, backups);
   }
 
   #createMigrator(
@@ -526,6 +544,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
     this.writer?.stop(error);
     this.schedules.stop();
     this.#uploader?.replicaStopped();
+    this.#locationWatch?.stop();
     this.timedBackups?.stop();
     this.#monitor.cluster.stop();
     this.machine.stopped();

@@ -3,6 +3,7 @@
 import { cpSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { CATALOGS } from '../../../../src/library/node/backups/catalog.ts';
 import { runHere } from '../../../cli/program.ts';
 import { until } from '../../../support/process-wait.ts';
 import { hasSqlite } from '../../../support/requirements.ts';
@@ -83,13 +84,43 @@ describe.skipIf(!hasSqlite())('a backup location', { timeout: 120_000 }, () => {
     );
     expect(listing.library.present).toBe(own);
 
-    // The manual's steps to remove the other history make the setting unnecessary.
+    // Without any backup of the other history, the setting is unnecessary.
     for (const { file, history } of listing.library.backups)
       if (history !== own) rmSync(join(cluster.location, file));
     cluster.settings = { everyMs: 1000, keep: 1 };
     await cluster.startAll();
     await until('its segments expire', () => !files().some(name => earlier.includes(name)));
     await until('the alarm ends', () => cluster.alarm === '', 60_000);
+  });
+
+  test("keeps production's past if the backups after the present history's first are removed", async () => {
+    const { cluster, snapshot: clone } = await withSnapshot();
+    const [{ to }] = (await kontiki('log', cluster)).ranges;
+    await clone.startAll();
+    await clone.write(insert(9));
+    // The clone has written first, so production takes the new id, and its earlier backups have the id to ignore.
+    await cluster.withBackup(() => cluster.startAll());
+    const { own, ignoreClusters } = await cluster.fork();
+    expect(cluster.alarm).toContain('Keep the backups of the other histories');
+    await clone.store.save(await clone.node(1).backup());
+    await clone.stop();
+    await cluster.stop();
+    const flags = ['--quick', '--backup-ignore-clusters', ignoreClusters.join()];
+    const { backups, present } = (await kontiki('list', cluster, ...flags)).library;
+    const ids: string[] = backups.map((one: { history: string }) => one.history);
+    expect([present, ids[0]]).toEqual([own, String(ignoreClusters[0])]);
+
+    // The rule of docs/reference/backups.md.
+    const removed = backups.filter(
+      (_: unknown, i: number) => i > ids.indexOf(own) && ids[i] !== own,
+    );
+    expect(removed).not.toEqual([]);
+    for (const { file } of removed) rmSync(join(cluster.location, file));
+    cluster.settings = { everyMs: 1000, keep: 1, ignoreClusters };
+    await cluster.startAll();
+    await nextBackups(cluster, 2);
+    expect(cluster.alarm).toBe('');
+    expect(await cluster.exported(`${ids[0]}@${to.index}`, ROWS)).toEqual([1]);
   });
 
   test('shows an idle cluster that a clone continues its log, and restores the chosen history', async () => {
@@ -157,6 +188,29 @@ describe.skipIf(!hasSqlite())('a backup location', { timeout: 120_000 }, () => {
     expect(cluster.files('.kbackup')).toEqual(expect.arrayContaining(files));
     expect(cluster.alarm).toMatch(new RegExp(`history ${own} .*which its settings ignore`));
   });
+
+  test.each([
+    ['the backup', 'only', '.kbackup'],
+    ['a segment', 'only', '.klog'],
+    ['a backup with its log, before the plan,', 'segments', ''],
+  ] as const)(
+    'says that a point has expired if %s is removed during an export',
+    async (_, call, end) => {
+      const { cluster } = await withSnapshot();
+      const [{ cluster: id, to }] = (await kontiki('log', cluster)).ranges;
+      const catalog = CATALOGS.get(cluster.store.load)!;
+      const original = catalog[call];
+      catalog[call] = ((argument: never) => {
+        for (const name of [...cluster.files('.kbackup'), ...cluster.files('.klog')])
+          if (name.endsWith(end)) rmSync(join(cluster.location, name));
+        return original(argument);
+      }) as never;
+      await expect(cluster.exported(`${id}@${to.index}`, ROWS)).rejects.toMatchObject({
+        code: 'INVALID_STATE',
+        message: expect.stringContaining('this point has expired'),
+      });
+    },
+  );
 
   test('loses the files of expired predecessors, and still keeps their data from serving', async () => {
     const cluster = new BackedUpCluster();

@@ -1,14 +1,16 @@
 // Seeded writes and faults. Each restore and export must give the rows that a plain Map had at that point, no
-// backup within the window may be deleted, and only a clone or a rollback of the disks may raise an alarm.
+// backup within the window may be deleted, and only a clone, a rollback of the disks, or a write
+// that a deploy has left behind may raise an alarm.
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { seededRandom } from '../../../../src/verify/testing/virtual-clock.ts';
+import { until } from '../../../support/process-wait.ts';
 import { sampledInCi } from '../../../support/proof.ts';
 import { hasSqlite } from '../../../support/requirements.ts';
-import { BackedUpCluster } from './cluster.ts';
+import { BackedUpCluster, DAY, shiftClock } from './cluster.ts';
 
 /** The table has no key, so that the test also depends on row ids. */
 const ROWS = 'SELECT rowid, n FROM t ORDER BY rowid';
@@ -23,17 +25,20 @@ interface Point {
 const flat = (rows: Point['rows']) => [...rows].sort(([a], [b]) => a - b).flat();
 
 class Run {
-  readonly cluster = new BackedUpCluster([1, 2, 3]);
+  cluster = new BackedUpCluster([1, 2, 3]);
   readonly random: () => number;
   /** The points that must be restorable. */
   readonly points: Point[] = [];
+  /** The points around a wrong clock, which are all checked at the end. */
+  readonly nearWrongClock: Point[] = [];
   /** Every full backup that the location has had. The run is shorter than a period, so all must stay. */
   readonly backups = new Set<string>();
   rows = new Map<number, number>();
 
   constructor(seed: number) {
     this.random = seededRandom(seed);
-    this.cluster.settings = { keep: 2 };
+    // Each change of the clock causes a timed backup.
+    this.cluster.settings = { keep: 5 };
   }
 
   pick<T>(items: readonly T[]): T {
@@ -104,6 +109,37 @@ class Run {
     await this.restore([last]);
   }
 
+  /** Starts the next deploy on empty disks while the nodes still run, and returns the old cluster. */
+  async overlap(): Promise<BackedUpCluster> {
+    const old = this.cluster;
+    await old.stored(this.points.at(-1)!.targets[0]);
+    const next = new BackedUpCluster(old.ids, {}, old.location);
+    next.settings = old.settings;
+    await next.withBackup(() => next.startAll());
+    this.cluster = next;
+    expect((await next.db(1).values(ROWS)).flat()).toEqual(flat(this.rows));
+    return old;
+  }
+
+  /** Boots all nodes with a wrong clock, which is corrected after some writes. */
+  async withWrongClock(offsetMs: number): Promise<void> {
+    const { cluster, points } = this;
+    const before = points.at(-1)!;
+    await cluster.stop();
+    shiftClock(offsetMs);
+    await cluster.withBackup(() => cluster.startAll());
+    await cluster.store.save(await cluster.node(1).backup());
+    await this.write(4);
+    // The time of these writes is unknown, so a target among them gives the state before the first.
+    for (const { targets, rows } of points.splice(-4)) {
+      points.push({ targets: [targets[0], targets[0]], rows });
+      this.nearWrongClock.push({ targets: [before.targets[0], targets[1]], rows: before.rows });
+    }
+    await cluster.withBackup(async () => shiftClock(0));
+    await this.write(2);
+    this.nearWrongClock.push(before, points.at(-3)!, points.at(-2)!);
+  }
+
   checkLocation(): void {
     const files = this.cluster.files('.kbackup');
     expect(files).toEqual(expect.arrayContaining([...this.backups]));
@@ -124,6 +160,9 @@ class Run {
     );
   }
 }
+
+const closeTogether = ({ nodes }: BackedUpCluster) =>
+  Promise.all([...nodes.values()].map(node => node.close()));
 
 const FAULTS: Record<string, (run: Run, cluster: BackedUpCluster) => Promise<unknown>> = {
   async crashOfLeaderDuringOutage(run, cluster) {
@@ -151,9 +190,34 @@ const FAULTS: Record<string, (run: Run, cluster: BackedUpCluster) => Promise<unk
     await cluster.store.save(await cluster.node(run.pick(cluster.ids)).backup());
   },
   async move(run, cluster) {
-    await Promise.all([...cluster.nodes.values()].map(node => node.close()));
+    await closeTogether(cluster);
     await run.restore(run.points.slice(-1));
   },
+  async idleOverlap(run) {
+    await closeTogether(await run.overlap());
+    // On a slow machine the old nodes have contested the new ones, until they stopped.
+    await until('no alarm is left', () => run.cluster.alarm === '', 90_000);
+    await FAULTS['move']!(run, run.cluster);
+  },
+  async overlapWithWrite(run) {
+    const old = await run.overlap();
+    const { cluster } = run;
+    const id = old.node(1).cluster;
+    await old.db(1).exec('INSERT INTO t VALUES (-7)');
+    await closeTogether(old);
+    const pattern = /lacks the writes from (\d+)@(\d+) to (\d+@\d+)/;
+    const named = () => pattern.exec(cluster.alarm) ?? undefined;
+    const has = async (target: string) => (await cluster.exported(target, ROWS)).includes(-7);
+    const [, source, first] = await until('the alarm', named, 90_000);
+    expect(await has(`${source}@${Number(first) - 1}`)).toBe(false);
+    await until('the alarm names the write', () => has(named()![3]!), 90_000);
+    await cluster.stop();
+    const ignoreClusters = [...(cluster.settings.ignoreClusters ?? []), id];
+    cluster.settings = { ...cluster.settings, ignoreClusters };
+    await run.restore(run.points.slice(-1));
+  },
+  clockBehind: run => run.withWrongClock(-3 * DAY),
+  clockAhead: run => run.withWrongClock(3 * DAY),
   async lossOfEverything(run, cluster) {
     const safe = run.points.length;
     await cluster.stored(run.points.at(-1)!.targets[0]);
@@ -209,9 +273,8 @@ test.skipIf(!hasSqlite()).each(seeds)(
   'seed %i: random points have exactly their rows',
   async seed => {
     const run = new Run(seed);
-    const { cluster } = run;
-    await cluster.withBackup(() => cluster.startAll());
-    await cluster.write('CREATE TABLE t (n)');
+    await run.cluster.withBackup(() => run.cluster.startAll());
+    await run.cluster.write('CREATE TABLE t (n)');
     let forkCount = 0;
     const forks = new Set(Object.values(FORKS));
     for (const faults = new Set([...Object.values(FAULTS), ...forks]); faults.size > 0; ) {
@@ -219,15 +282,20 @@ test.skipIf(!hasSqlite()).each(seeds)(
       faults.delete(fault);
       await run.write();
       run.checkLocation();
-      await fault(run, cluster);
+      await fault(run, run.cluster);
+      const { cluster } = run;
       expect(cluster.alarm, fault.name).toBe('');
+      // A log line stays, even if the problem has ended.
+      if (fault !== FAULTS['overlapWithWrite'])
+        expect(cluster.log.join(), fault.name).not.toMatch(/lacks the writes|does not see/);
       if (forks.has(fault)) forkCount += 1;
       expect(forkRecordsIn(cluster), fault.name).toBe(forkCount);
     }
     await run.write();
-    await cluster.stop();
+    await run.cluster.stop();
     run.checkLocation();
-    expect(forkRecordsIn(cluster)).toBe(forkCount);
+    expect(forkRecordsIn(run.cluster)).toBe(forkCount);
+    for (const point of run.nearWrongClock) await run.expectRows(point, point.targets[1]);
     for (let i = 0; i < 16; i++) {
       const point = run.pick(run.points);
       await run.expectRows(point, run.pick(point.targets));

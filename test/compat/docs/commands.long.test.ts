@@ -233,8 +233,6 @@ test(
 );
 
 test('no command of the manual is left out', () => {
-  // test/library/sqlite/continuous/manual.long.test.ts runs these.
-  for (const line of commandsOf('docs/operate/continuous-backup.md')) tried.add(line);
   // The proofs in test/platforms have a Kubernetes.
   const local = commandsIn(allSamples('sh')).filter(line => !line.startsWith('kubectl '));
   expect(local.filter(line => !tried.has(line))).toEqual([]);

@@ -85,8 +85,8 @@ export async function liveOnKubernetes(lab: Lab, example: string) {
     await manual('kubectl scale statefulset/seats --replicas=0');
     await manual('kubectl delete pvc -l app=seats');
     const beforeLoss = bookings.acknowledged.length;
-    await manual('kubectl set env statefulset/seats KONTIKI_RESTORE_FROM=NAME', {
-      NAME: bucket.backups().at(-2)!,
+    await manual('kubectl set env statefulset/seats KONTIKI_RESTORE_FROM=TARGET', {
+      TARGET: bucket.backups().at(-2)!,
     });
     await manual('kubectl scale statefulset/seats --replicas=3');
     await isHealthy(3);

@@ -1,4 +1,4 @@
-// Follows docs/operate/continuous-backup.md with the built package, one real process and a real MinIO.
+// Follows docs/operate/library-backup.md with the built package, one real process and a real MinIO.
 
 import { spawn } from 'node:child_process';
 import { rmSync } from 'node:fs';
@@ -8,25 +8,28 @@ import { commandsIn, samplesOf } from '../../../compat/docs/pages.ts';
 import { RunningProgram, Sandbox } from '../../../compat/programs/sandbox.ts';
 import { startMinio } from '../../../support/minio.ts';
 import { endWithThisProcess } from '../../../support/process-children.ts';
+import { freePorts } from '../../../support/process-ports.ts';
 import { until } from '../../../support/process-wait.ts';
 import { onQuietMachine } from '../../../support/proof.ts';
 import { hasProgram, hasSqlite } from '../../../support/requirements.ts';
 
-const PAGE = 'docs/operate/continuous-backup.md';
-const [turnOn] = samplesOf(PAGE, 'js').map(({ text }) => text);
-const commands = commandsIn(samplesOf(PAGE, 'sh'));
+const PAGE = 'docs/operate/library-backup.md';
+const [, turnOn] = samplesOf(PAGE, 'js').map(({ text }) => text);
+// test/platforms/seats/kubernetes.ts runs the others.
+const commands = commandsIn(samplesOf(PAGE, 'sh')).filter(line => !line.startsWith('kubectl '));
 
 /** Has the settings of the page, and evaluates each line of its input. */
 const serverFor = (bucket: string) => `
   import { createInterface } from 'node:readline';
   import { S3Client } from '@aws-sdk/client-s3';
   import { joinCluster } from 'kontiki';
+  import { serveRequests } from 'kontiki/app';
   import { backupBucket } from 'kontiki/s3';
   import { database, sqliteDatabase } from 'kontiki/sqlite';
   import { DatabaseSync } from 'node:sqlite';
-  const store = backupBucket({ client: new S3Client({ forcePathStyle: true }), bucket: '${bucket}', prefix: 'seats' });
-  ${turnOn!.match(/^const (backups|start) = .*/gm)!.join('\n')}
-  const node = await start();
+  const store = backupBucket({ client: new S3Client({ forcePathStyle: true }), bucket: '${bucket}', prefix: 'shop' });
+  ${turnOn}
+  await serveRequests(node);
   await node.ready;
   const db = database(node);
   const book = id => db.run('INSERT INTO seats (id, at) VALUES (?, ?)', id, Date.now());
@@ -48,7 +51,9 @@ test.skipIf(!hasSqlite() || !hasProgram('minio'))(
     const bucket = await minio.newBucket();
     sandbox.write('server.mjs', serverFor(bucket));
     const { endpoint, region, credentials } = minio.config;
+    const [port] = await freePorts(1);
     const env = {
+      KONTIKI_ADMIN_PORT: String(port),
       PATH: process.env['PATH'],
       HOME: sandbox.folder,
       AWS_ENDPOINT_URL: endpoint,
@@ -57,29 +62,22 @@ test.skipIf(!hasSqlite() || !hasProgram('minio'))(
       AWS_SECRET_ACCESS_KEY: credentials.secretAccessKey,
       AWS_EC2_METADATA_DISABLED: 'true',
     };
+    /** Fills in only the place of the program, the bucket, the port and the target. */
     const start = (line = 'node server.mjs', target = '') => {
       const here = line
         .replace('npx kontiki', `node ${resolve('dist/cli/main.js')}`)
         .replace('node ', `${process.execPath} `)
         .replace('s3://backups', `s3://${bucket}`)
-        .replace(/\d+@\S+/, target);
+        .replace(':3001', `:${port}`)
+        .replace('TARGET', target);
       const child = spawn('sh', ['-c', `exec env ${here}`], { cwd: sandbox.folder, env });
       endWithThisProcess(child);
       const program = new RunningProgram(child);
       onTestFinished(() => program.kill());
       return program;
     };
-    const [
-      find,
-      exportBefore,
-      _backUpNow,
-      listRanges,
-      moveAway,
-      restore,
-      drill,
-      listBackups,
-      ...untried
-    ] = commands;
+    const [backUpNow, listBackups, listRanges, moveAway, restore, listAgain, ...others] = commands;
+    const [find, exportBefore, drill, ...untried] = others;
     expect(untried).toEqual([]);
     const values = async (sql: string) =>
       ((await ask(server, `db.values('${sql}')`)) as number[][]).flat();
@@ -106,7 +104,6 @@ test.skipIf(!hasSqlite() || !hasProgram('minio'))(
     await stored(`${listRanges} --find insert --since ${new Date().toISOString()}`);
     const killedAt = Date.now();
     await server.kill();
-    const [cluster] = (await start(listRanges).ended()).split('\t');
     rmSync(join(sandbox.folder, 'shop-data'), { recursive: true });
     server = start();
     const [count, last, lastAt] = await values('SELECT count(*), max(id), max(at) FROM seats');
@@ -114,24 +111,28 @@ test.skipIf(!hasSqlite() || !hasProgram('minio'))(
     expect(count).toBeGreaterThan(4);
     onQuietMachine(() => expect(killedAt - lastAt!).toBeLessThan(10_000));
 
-    await ask(server, 'node.close()');
+    // The numbered steps, with a target by time.
+    await start(backUpNow).ended();
+    const saved = (await start(listBackups).ended()).trim().split('\n').at(-1)!.split('\t')[0]!;
+    const [cluster] = (await start(listRanges).ended()).split('\t');
     await server.kill();
     await start(moveAway).ended();
     server = start(restore, `${cluster}@${afterMistake}`);
     expect(await values('SELECT id FROM seats')).toEqual([4]);
     await server.says(new RegExp(`its log up to ${cluster}@\\d+ \\(20`));
-    await ask(server, 'node.backup().then(backup => store.save(backup))');
     const present = await ask(server, 'node.cluster');
-    const listing = start(listBackups);
-    expect(await listing.ended()).toMatch(
-      new RegExp(`kbackup\\t.*\\t${present}\\t.*\\t\\d+\\tok,chosen`),
+    const lists = new RegExp(`kbackup\\t.*\\t${present}\\t.*\\t\\d+\\tok,chosen`);
+    await until(
+      'the new cluster is listed',
+      async () => lists.test(await stored(listAgain!)),
+      60_000,
     );
-    expect(listing.log).toContain(`The present cluster is ${present}`);
     await server.kill();
 
+    // The backup of the first step has the writes that the restore has dropped.
     rmSync(join(sandbox.folder, 'shop-data'), { recursive: true });
-    server = start(drill, `${cluster}@${afterMistake}`);
-    expect(await values('SELECT id FROM seats')).toEqual([4]);
+    server = start(drill, saved);
+    expect(await values('SELECT count(*) FROM seats')).toEqual([count]);
     await server.kill();
   },
   240_000,

@@ -1,6 +1,7 @@
 // Running nodes report a backup location from which a restore would not give their data.
 
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import { CATALOGS } from '../../../src/library/node/backups/catalog.ts';
 import { MemoryDirectory } from '../../support/memory-backups.ts';
 import { IDS, production, Site } from './lineage-site.ts';
 
@@ -45,6 +46,18 @@ test('a shared location is reported only once its backups are gone', async () =>
   await site.save();
   await site.clock.advance(15_000);
   expect(problemsOf(site)).toBe('');
+});
+
+test('a location that hangs gets no second read, which would take another thread', async () => {
+  const site = new Site(new MemoryDirectory());
+  await site.up([1], { everyMs: 86_400_000, timeoutMs: 10_000 }, [1]);
+  await site.add(1);
+  await site.clock.advance(15_000);
+  site.store.fault = 'hanging';
+  const catalog = CATALOGS.get(site.store.load)!;
+  const reads = [vi.spyOn(catalog, 'list'), vi.spyOn(catalog, 'newestFirst')];
+  await site.clock.advance(400_000);
+  expect(reads.flatMap(({ mock }) => mock.calls)).toHaveLength(1);
 });
 
 test('a backup that the old process of a deploy has made last raises the alarm, until it is ignored', async () => {

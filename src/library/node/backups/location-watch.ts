@@ -12,6 +12,7 @@ import { type Obstacle, obstacleToRestore } from './location-forecast.ts';
 import { withRestorePoints } from './log/restore-points.ts';
 import { logUser, type StoredLog, type UseLog } from './log/stored-log.ts';
 import type { BackupSettings } from './options.ts';
+import { NO_LIMIT_MS } from './time-limit.ts';
 
 export interface WatchHost {
   readonly clock: Clock;
@@ -26,7 +27,6 @@ export interface WatchHost {
 }
 
 const TICK_MS = 1000;
-const READ_LIMIT_MS = 60_000;
 /** A network file system may show a new file this late. */
 const UNSEEN_MS = 60_000;
 /** A bucket bills each request, so a backup that was seen is looked for less often. */
@@ -43,8 +43,9 @@ export class LocationWatch {
   readonly #stopped = new AbortController();
   readonly #useLog: UseLog;
   #timer: Timer | null = null;
+  #isReading = false;
   /** The end of the last look, and the date of the cluster's newest backup then. */
-  #look = { at: Number.NEGATIVE_INFINITY, date: 0, isReading: false };
+  #look = { at: Number.NEGATIVE_INFINITY, date: 0 };
   /** The first backup that this node has not found. A later one counts too. */
   #unseen: { readonly date: number; readonly since: number; readonly why: string } | null = null;
   /** Null unless this node leads. */
@@ -53,7 +54,12 @@ export class LocationWatch {
   constructor(host: WatchHost, settings: BackupSettings) {
     this.#host = host;
     this.#settings = settings;
-    this.#useLog = logUser(host.clock, settings, this.#stopped.signal);
+    // No read is given up and repeated: on a volume that hangs, each would take a thread of the pool that also writes the log.
+    this.#useLog = logUser(
+      host.clock,
+      { ...settings, timeoutMs: NO_LIMIT_MS },
+      this.#stopped.signal,
+    );
   }
 
   get problems(): LocalProblem[] {
@@ -73,10 +79,7 @@ export class LocationWatch {
   begin(): void {
     const { store, rehearsal } = this.#settings;
     if (rehearsal === true || !CATALOGS.has(store.load)) return;
-    this.#timer = every(this.#host.clock, TICK_MS, () => {
-      void this.#lookIfDue();
-      void this.#forecastIfDue();
-    });
+    this.#timer = every(this.#host.clock, TICK_MS, () => void this.#tick());
   }
 
   stop(): void {
@@ -84,41 +87,45 @@ export class LocationWatch {
     this.#stopped.abort(new Error('the node has stopped'));
   }
 
+  async #tick(): Promise<void> {
+    if (!this.#host.isLeader()) this.#forecast = null;
+    if (this.#isReading) return;
+    this.#isReading = true;
+    await this.#lookIfDue();
+    if (!this.#stopped.signal.aborted) await this.#forecastIfDue();
+    this.#isReading = false;
+  }
+
   async #lookIfDue(): Promise<void> {
     const { clock, lastBackupAt } = this.#host;
     const date = lastBackupAt();
     const isSeen = this.#unseen === null && date === this.#look.date;
     const pauseMs = isSeen ? LOOK_MS.seen : LOOK_MS.unseen;
-    if (date === 0 || this.#look.isReading || clock.now() < this.#look.at + pauseMs) return;
-    this.#look.isReading = true;
+    if (date === 0 || clock.now() < this.#look.at + pauseMs) return;
     const wanted = Math.min(date, this.#unseen?.date ?? date);
-    const why = await this.#useLog(log => hasBackupSince(log, wanted), READ_LIMIT_MS).then(
+    const why = await this.#useLog(log => hasBackupSince(log, wanted)).then(
       isFound => (isFound ? null : 'its location has no such file'),
       messageOf,
     );
     const at = clock.now();
-    this.#look = { at, date, isReading: false };
+    this.#look = { at, date };
     this.#unseen = why === null ? null : { date: wanted, since: this.#unseen?.since ?? at, why };
   }
 
   async #forecastIfDue(): Promise<void> {
     const { clock, isLeader, lineage, hasRival, failed } = this.#host;
     const { restore, ignoreClusters = [] } = this.#settings;
-    if (restore === false || !isLeader()) {
-      this.#forecast = null;
-      return;
-    }
+    if (restore === false || !isLeader()) return;
     this.#forecast ??= { obstacle: null, since: clock.now(), dueAt: 0 };
     const forecast = this.#forecast;
     const own = clock.now() < forecast.dueAt ? undefined : lineage();
     if (own === undefined) return;
-    forecast.dueAt = Number.POSITIVE_INFINITY;
     const before = forecast.obstacle;
     // A location that can't be read takes back nothing that it has shown.
     const found = await this.#useLog(async log => {
       const backups = await withRestorePoints(await log.backups(), log);
       return obstacleToRestore({ backups, records: await log.records() }, own, ignoreClusters);
-    }, FORECAST_MS.max).catch(() => before);
+    }).catch(() => before);
     const obstacle = found?.kind === 'other' && hasRival() ? null : found;
     if (obstacle?.kind !== before?.kind) {
       forecast.since = clock.now();

@@ -186,8 +186,8 @@ describe('a writer', () => {
     const report = () =>
       w.writer.presenceChanged(
         new Map([
-          [2, Infinity],
-          [3, Infinity],
+          [2, { isGone: true, ms: Infinity }],
+          [3, { isGone: true, ms: 200 }],
         ]),
       );
     w.heldElsewhere();
@@ -221,8 +221,8 @@ describe('a writer', () => {
       if (hasWaiter) w.other('acquire', {}, 3);
       w.writer.presenceChanged(
         new Map([
-          [2, ms],
-          [3, 1500],
+          [2, { isGone: false, ms }],
+          [3, { isGone: false, ms: 1500 }],
         ]),
       );
       await w.clock.advance(5);

@@ -115,11 +115,19 @@ export const LIMITS: DriverLimits = {
   sessionsMax: 1024,
 };
 
-/**
- * @internal The peers that a leader misses; empty on other nodes. One that is gone has Infinity. One that has never answered
- * this leader has the milliseconds since the previous leader was last heard.
- */
-export type AbsentPeers = ReadonlyMap<NodeId, number>;
+/** @internal The peers that a leader misses; empty on other nodes. */
+export type AbsentPeers = ReadonlyMap<NodeId, Absence>;
+
+/** @internal */
+export interface Absence {
+  /** The peer has closed its connections and opened no new one. Otherwise it has never answered this leader. */
+  readonly isGone: boolean;
+  /**
+   * For a peer that is gone, the time since it closed its connections, or Infinity if its process is known to have ended.
+   * For another, the time since the previous leader was last heard.
+   */
+  readonly ms: number;
+}
 
 /** The driver's events. All handlers are optional and called synchronously, so keep them short. */
 export interface DriverEvents {

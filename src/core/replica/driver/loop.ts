@@ -175,7 +175,7 @@ export class Loop implements TransportEvents {
     });
     this.#presence = new PeerPresence(core, options, {
       tick: () => this.#ticks.stepped,
-      stayedClosed: peer => this.presence(peer, 'gone'),
+      stayedClosed: peer => this.#peerGone(peer),
     });
     this.#leaderChanges = new LeaderChanges({
       core,
@@ -367,9 +367,12 @@ export class Loop implements TransportEvents {
   presence(peer: NodeId, presence: Presence): void {
     if (this.#halted) return;
     this.#presence.set(peer, presence);
-    if (peer !== this.core.leader) return;
-    if (presence === 'gone') this.step({ kind: 'gone', peer });
-    if (presence === 'connected') this.#resend();
+    if (presence === 'gone') this.#peerGone(peer);
+    if (presence === 'connected' && peer === this.core.leader) this.#resend();
+  }
+
+  #peerGone(peer: NodeId): void {
+    if (!this.#halted && peer === this.core.leader) this.step({ kind: 'gone', peer });
   }
 
   /** Sends the waiting calls to a leader that has just become known or reachable. */

@@ -5,7 +5,7 @@ import { every, type Timer } from '../../base/clock.ts';
 import { isMember, membersOf, quorumHolds } from '../../raft/quorum.ts';
 import { type Configuration, NO_NODE, type NodeId } from '../../raft/types.ts';
 import type { Presence } from '../../transport/transport.ts';
-import type { AbsentPeers, LoopOptions, RaftCore } from './driver-types.ts';
+import type { Absence, AbsentPeers, LoopOptions, RaftCore } from './driver-types.ts';
 
 /** The time that each peer gets to answer a new leader, or to connect again after it has closed its connection. */
 const GRACE_HEARTBEATS = 2;
@@ -28,6 +28,8 @@ export class PeerPresence {
   readonly #lost = new Map<NodeId, Exclude<Presence, 'connected'>>();
   /** A timer for each peer that is `closed`. */
   readonly #closed = new Map<NodeId, Timer>();
+  /** For each peer that is `gone` without a refusal, the tick at which it closed. Its event loop may only be blocked. */
+  readonly #closedTicks = new Map<NodeId, number>();
   /** The members that have sent nothing since this node became the leader. */
   #unheard = new Set<NodeId>();
   #electedTick = 0;
@@ -50,9 +52,15 @@ export class PeerPresence {
     return this.#core.membership ?? this.#core.report().config;
   }
 
-  set(peer: NodeId, presence: Presence): void {
+  set(peer: NodeId, presence: Presence, closedTick?: number): void {
     this.isReported = true;
-    for (const id of this.#lost.keys()) if (!isMember(this.#membership, id)) this.#lost.delete(id);
+    for (const id of this.#lost.keys()) {
+      if (isMember(this.#membership, id)) continue;
+      this.#lost.delete(id);
+      this.#closedTicks.delete(id);
+    }
+    if (closedTick === undefined) this.#closedTicks.delete(peer);
+    else this.#closedTicks.set(peer, closedTick);
     if (presence === 'connected') this.#lost.delete(peer);
     else this.#lost.set(peer, presence);
     this.#endWait(peer);
@@ -91,9 +99,12 @@ export class PeerPresence {
   #waitForReconnect(peer: NodeId): void {
     const { clock, raft, tickMs } = this.#options;
     const stepMs = (GRACE_HEARTBEATS * raft.heartbeatTicks * tickMs) / RECONNECT_STEPS;
+    const closedTick = this.#host.tick();
     let steps = 0;
     const timer = every(clock, stepMs, () => {
-      if (++steps === RECONNECT_STEPS) this.#host.stayedClosed(peer);
+      if (++steps < RECONNECT_STEPS) return;
+      this.set(peer, 'gone', closedTick);
+      this.#host.stayedClosed(peer);
     });
     this.#closed.set(peer, timer);
   }
@@ -112,13 +123,17 @@ export class PeerPresence {
   }
 
   #absent(): AbsentPeers {
-    const absent = new Map<NodeId, number>();
+    const absent = new Map<NodeId, Absence>();
     if (!this.#core.isLeader || this.isCutOff) return absent;
     const { raft, tickMs } = this.#options;
     const tick = this.#host.tick();
     if (tick - this.#electedTick >= GRACE_HEARTBEATS * raft.heartbeatTicks)
-      for (const id of this.#unheard) absent.set(id, (tick - this.#ledTick) * tickMs);
-    for (const [id, presence] of this.#lost) if (presence === 'gone') absent.set(id, Infinity);
+      for (const id of this.#unheard)
+        absent.set(id, { isGone: false, ms: (tick - this.#ledTick) * tickMs });
+    for (const [id, presence] of this.#lost) {
+      const closedTick = this.#closedTicks.get(id) ?? -Infinity;
+      if (presence === 'gone') absent.set(id, { isGone: true, ms: (tick - closedTick) * tickMs });
+    }
     return absent;
   }
 }

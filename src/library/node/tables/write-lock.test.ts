@@ -110,13 +110,25 @@ test('a commit takes a free lock on its version, and otherwise asks for the lock
 
 test('the release of an absent holder keeps the other waiters, and fails after a renewal', () => {
   const queued = [acquire(), acquire(B), acquire(C)];
-  const gone = new Map([A, B].map(([node]) => [node, Infinity]));
+  const gone = new Map([A, B].map(([node]) => [node, { isGone: true, ms: Infinity }]));
   const releases = releasesOfAbsent(after(...queued), gone, 1500);
   expect(after(...queued, ...releases)).toMatchObject({ holder: C, waiting: [] });
   expect(after(...queued, commit(1, 'keep'), ...releases)).toMatchObject({
     holder: A,
     waiting: [C],
   });
-  expect(releasesOfAbsent(after(acquire()), new Map([[A[0], 9000]]), 1500)).toEqual([]);
+  expect(
+    releasesOfAbsent(after(acquire()), new Map([[A[0], { isGone: false, ms: 9000 }]]), 1500),
+  ).toEqual([]);
   expect(releasesOfAbsent(FREE_LOCK, gone, 1500)).toEqual([]);
+});
+
+test.each([
+  [0, 200, 1],
+  [60_000, 9999, 0],
+  [60_000, 10_000, 1],
+  [60_000, Infinity, 1],
+])('a hold of %d ms whose node has been gone for %d ms gets %d releases', (holdMs, ms, count) => {
+  const lock = { ...after(acquire()), holdMs };
+  expect(releasesOfAbsent(lock, new Map([[A[0], { isGone: true, ms }]]), 1500)).toHaveLength(count);
 });

@@ -6,6 +6,7 @@
 
 import { unreachable } from '../../../core/raft/assert.ts';
 import type { NodeId } from '../../../core/raft/types.ts';
+import type { AbsentPeers } from '../../../core/replica/driver/driver-types.ts';
 
 /** A stored format. `process` is random, so that a restarted node does not inherit the lock. */
 export type WriterId = readonly [node: NodeId, process: number];
@@ -104,21 +105,30 @@ function isSame(one: WriterId | null, other: WriterId): boolean {
   return one !== null && one[0] === other[0] && one[1] === other[1];
 }
 
+/** A holder whose statement blocks its event loop can't connect again, as it must after the reload of a proxy. */
+const ANNOUNCED_RECONNECT_MS = 10_000;
+
 /**
  * The releases that the leader proposes for writers that it misses. The waiters come first, or one would get the lock. If the
  * holder runs after all, either its commit or the release finds another version, and is refused.
- * @param absentMs For each absent node the time of its absence, or Infinity if its process is gone.
  */
 export function releasesOfAbsent(
   { holder, waiting, version, holdMs }: WriteLock,
-  absentMs: ReadonlyMap<NodeId, number>,
+  absent: AbsentPeers,
   takeoverMs: number,
 ): LockCommand[] {
-  const msOf = ([node]: WriterId): number => absentMs.get(node) ?? 0;
-  const writers = waiting.filter(writer => msOf(writer) > takeoverMs);
-  const mayExpire = holdMs === 0 && waiting.length > writers.length;
-  if (holder !== null && (mayExpire ? msOf(holder) > takeoverMs : msOf(holder) === Infinity))
-    writers.push(holder);
+  const absenceOf = ([node]: WriterId) => absent.get(node) ?? { isGone: false, ms: 0 };
+  const writers = waiting.filter(
+    writer => absenceOf(writer).isGone || absenceOf(writer).ms > takeoverMs,
+  );
+  if (holder !== null) {
+    const { isGone, ms } = absenceOf(holder);
+    const isWanted = waiting.length > writers.length;
+    if (
+      holdMs > 0 ? isGone && ms >= ANNOUNCED_RECONNECT_MS : isGone || (isWanted && ms > takeoverMs)
+    )
+      writers.push(holder);
+  }
   return writers.map(writer => ({ do: 'release', writer, base: version }));
 }
 

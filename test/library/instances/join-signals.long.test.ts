@@ -70,8 +70,10 @@ const FASTIFY = `const app = require('fastify')();
 test.concurrent.each([
   ['alone', JOIN],
   ['with Fastify', FASTIFY],
-])('SIGTERM ends an election, and waits for the work under a lock, %s', async (_, setUp) => {
-  const work = `const lock = await node.lock('order');
+])(
+  'SIGTERM ends an election after the jobs, and waits for the work under a lock, %s',
+  async (_, setUp) => {
+    const work = `const lock = await node.lock('order');
     const { signal } = await new Promise(elected => node.elect('mail', held => (elected(held), once(held.signal, 'abort'))));
     signal.addEventListener('abort', async () => {
       console.log('election ended');
@@ -80,19 +82,20 @@ test.concurrent.each([
       console.error(lock.signal.aborted ? 'lock aborted' : 'lock held');
       await lock.release();
     });`;
-  const program = await start(`${setUp} ${work}`);
-  const ended = program.kill('SIGTERM');
-  await program.says('election ended');
-  program.type('\n');
-  await program.says('lock held');
-  await ended;
-  expect(program.output.trim().split('\n')).toEqual([
-    'began',
-    'election ended',
-    'finished',
-    'closed',
-  ]);
-});
+    const program = await start(`${setUp} ${work}`);
+    const ended = program.kill('SIGTERM');
+    await program.says('draining');
+    program.type('\n');
+    await program.says('lock held');
+    await ended;
+    expect(program.output.trim().split('\n')).toEqual([
+      'began',
+      'finished',
+      'election ended',
+      'closed',
+    ]);
+  },
+);
 
 test.concurrent('with a handler of the application, the node works until that closes it', async () => {
   const handler = `process.once('SIGTERM', async () => {

@@ -69,6 +69,7 @@ function open(given: AnyJoinOptions): Joined {
     closers: [],
     stopWaiting: () => stopping.abort(),
     requestsMs: plan.stop?.requestsMs,
+    hasDefaultDrain: given.drainMs === undefined,
   };
   const forget = (): void => {
     joined.delete(given.name);

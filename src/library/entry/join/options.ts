@@ -72,7 +72,7 @@ export interface JoinOptions<M extends AnyStateMachine = NoMachine>
   readonly isolated?: boolean | undefined;
   /** Votes are spread over zones, then over hosts. Default: `KONTIKI_ZONE`. */
   readonly zone?: string | undefined;
-  /** How long a shutdown waits for the runs of jobs that have no `drainMs` of their own, and after a signal that joinCluster() handles, for held locks. Default 20,000, or less on a platform with a short grace period. */
+  /** How long a shutdown waits for the runs of jobs that have no `drainMs` of their own, and after a signal that joinCluster() handles, for held locks. Default 20,000, or less on a platform with a short grace period. Unless it is set, a lock that is older than that gets only 5 seconds. */
   readonly drainMs?: number | undefined;
   /** With false, SIGTERM, SIGINT and SIGUSR2 are left to the application. Default true. */
   readonly handleSignals?: boolean | undefined;

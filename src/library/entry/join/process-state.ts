@@ -20,6 +20,8 @@ export interface Joined {
   readonly stopWaiting?: () => void;
   /** How long the closers may take after the drain, on a platform with a short grace period. */
   readonly requestsMs?: number | undefined;
+  /** The program has not set `drainMs`, although a platform's may stand in `options`. Missing before 0.11. */
+  readonly hasDefaultDrain?: boolean;
 }
 
 export interface ProcessState {

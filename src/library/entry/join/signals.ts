@@ -58,7 +58,9 @@ function install(): () => void {
     } else if (firstAt === null) void closeAll();
   };
   const onUncaught = (error: unknown): void => {
-    const joined = handled().find(({ opened }) => opened?.isClosing);
+    // The drain refuses a late lock() before the node closes.
+    const isRefusal = closing !== undefined && isStopped(error);
+    const joined = handled().find(({ opened }) => isRefusal || opened?.isClosing);
     if (joined !== undefined && isShuttingDown()) survive(error, joined);
   };
   const onExit = (): void => {
@@ -86,10 +88,14 @@ function install(): () => void {
 function survive(error: unknown, { log }: Joined): void {
   if (process.listenerCount('uncaughtException') > 0) return;
   process.once('uncaughtException', () => {
-    if (error instanceof KontikiError && error.code === 'STOPPED') return;
+    if (isStopped(error)) return;
     process.exitCode = 1;
     log('error', `the node continues to close after an uncaught error: ${inspect(error)}`);
   });
+}
+
+function isStopped(error: unknown): boolean {
+  return error instanceof KontikiError && error.code === 'STOPPED';
 }
 
 /** The package signal-exit, which many others use, acts only when it is alone, so each would wait for the other. */
@@ -120,7 +126,7 @@ async function close(joined: Joined): Promise<void> {
   const { requestsMs = REQUESTS_MS_MAX } = joined;
   const limit = node.drainJobs().then(() => pause(requestsMs, null, { signal: done.signal }));
   // The node may belong to a copy of the package before 0.10, which drains no locks.
-  node.beginLockDrain?.();
+  node.beginLockDrain?.(joined.hasDefaultDrain);
   await Promise.race([Promise.allSettled(joined.closers.map(async run => run())), limit]);
   await node.finishLockDrain?.();
   // A disconnected worker ends only when it has no timers.

@@ -111,7 +111,7 @@ async function clusterWith(drainMs: number): Promise<NodeCluster> {
   return cluster;
 }
 
-test('a drain ends elections at once, and renews locks until their release', async () => {
+test('a drain without jobs ends elections at once, and renews locks until their release', async () => {
   const cluster = await clusterWith(20_000);
   const node = cluster.node(1);
   const book = [] as string[];

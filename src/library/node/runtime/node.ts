@@ -371,12 +371,12 @@ export class KontikiNode<M extends AnyStateMachine = NoMachine> {
     return this.#runtime.schedules.drain();
   }
 
-  /** @internal Ends the elections, and starts the `drainMs` that work under locks gets. */
-  beginLockDrain(): void {
-    this.#runtime.beginLockDrain();
+  /** @internal Starts the `drainMs` that work under locks gets. `isDefault` says that the program has not set it. */
+  beginLockDrain(isDefault = false): void {
+    this.#runtime.beginLockDrain(isDefault);
   }
 
-  /** @internal After beginLockDrain(), waits for the jobs and then for the held locks. Otherwise it does nothing. */
+  /** @internal After beginLockDrain(), waits for the jobs, ends the elections and waits for the held locks. Otherwise it does nothing. */
   finishLockDrain(): Promise<void> {
     return this.#runtime.finishLockDrain();
   }

@@ -339,8 +339,8 @@ export class NodeRuntime<M extends AnyStateMachine> {
     return this.#closing !== null || this.#hasEnded;
   }
 
-  beginLockDrain(): void {
-    this.locks.drain.begin(this.#drainMs);
+  beginLockDrain(isDefault: boolean): void {
+    this.locks.drain.begin(this.#drainMs, isDefault);
   }
 
   async finishLockDrain(): Promise<void> {

@@ -1,23 +1,43 @@
 // The drain of a node's locks and elections, between a signal and close().
+//
+// Work under an old lock can't be told from a lock that is held for good, or from elected work that sleeps. Waiting for those
+// would outlast a platform's grace period, and the kill would cost the last backup. So the default drain goes by a lock's age.
 
 import type { Clock } from '../../../core/base/clock.ts';
 import { stoppedError } from '../../../core/base/errors.ts';
 
+/** The time that the default drain gives an old lock. With close(), it fits into Docker's 10 seconds. */
+const OLD_LOCK_MS = 5000;
 /** A wait for locks that lasts this long is logged. */
 const REMIND_MS = 3000;
 const NAMES_MAX = 5;
 
+export interface HeldLock {
+  readonly id: string;
+  readonly name: string;
+  readonly acquiredAt: number;
+}
+
 interface LockDrainParts {
   readonly clock: Clock;
-  /** The names of the locks and elections that the user holds. */
-  held(): readonly string[];
+  /** The locks and elections that the user holds. */
+  held(): readonly HeldLock[];
   warn(text: string): void;
+}
+
+interface Period {
+  readonly from: number;
+  readonly drainMs: number;
+  /** The program has not set `drainMs`. */
+  readonly isDefault: boolean;
 }
 
 export class LockDrain {
   readonly #parts: LockDrainParts;
-  #elections = new AbortController();
-  #period: { readonly halfAt: number; readonly endsAt: number } | null = null;
+  readonly #elections = new AbortController();
+  #period: Period | null = null;
+  /** The ids of the locks that were held when the jobs and requests had finished. Null until then. */
+  #earlier: ReadonlySet<string> | null = null;
   #waiting: Promise<void> | null = null;
   #wake: () => void = () => {};
 
@@ -29,31 +49,39 @@ export class LockDrain {
     return this.#period !== null;
   }
 
-  /** The signal that ends an election that is called now. */
+  /** Ends all elections. It is aborted after the jobs and requests, because their work may run within an election. */
   get electionSignal(): AbortSignal {
     return this.#elections.signal;
   }
 
   /**
-   * Whether new requests are held back. The work that drains may need another lock, so the first half of the drain grants
-   * them. If the second half did too, a busy process would always hold a lock, and close() would cut off that work.
+   * Whether new requests are held back. Work that drains may need another lock. But if all were granted, a busy process would
+   * always hold one, and close() would cut off that work.
    */
   get holdsBackRequests(): boolean {
-    return this.#waiting !== null && this.#parts.clock.now() >= this.#period!.halfAt;
-  }
-
-  /** Ends the present elections. A job or request that is draining may still call a new one. */
-  begin(drainMs: number): void {
+    const earlier = this.#earlier;
+    if (earlier === null) return false;
+    const { from, drainMs, isDefault } = this.#period!;
     const now = this.#parts.clock.now();
-    this.#period ??= { halfAt: now + drainMs / 2, endsAt: now + drainMs };
-    const present = this.#elections;
-    this.#elections = new AbortController();
-    present.abort(stoppedError('not-applied'));
+    if (!isDefault && now < from + drainMs / 2) return false;
+    return !this.#parts
+      .held()
+      .some(lock => earlier.has(lock.id) && now < lock.acquiredAt + drainMs);
   }
 
-  /** Ends all elections, and waits until the user holds no lock or the time is up. Call it after the jobs and requests. */
+  /** The time after which a request that is held back fails. Its caller may hold a lock for which the drain waits. */
+  get holdBackMs(): number {
+    return this.#period!.isDefault ? OLD_LOCK_MS : Number.POSITIVE_INFINITY;
+  }
+
+  /** Starts the `drainMs` after which no lock is waited for. */
+  begin(drainMs: number, isDefault: boolean): void {
+    this.#period ??= { from: this.#parts.clock.now(), drainMs, isDefault };
+  }
+
+  /** Ends all elections, and waits until each lock is released or its time is up. Call it after the jobs and requests. */
   finish(): Promise<void> {
-    this.#waiting ??= this.#waitUntil(this.#period!.endsAt);
+    this.#waiting ??= this.#wait();
     return this.#waiting;
   }
 
@@ -62,26 +90,40 @@ export class LockDrain {
     this.#wake();
   }
 
-  async #waitUntil(endsAt: number): Promise<void> {
+  async #wait(): Promise<void> {
     const { clock, held } = this.#parts;
+    const abortedAt = clock.now();
+    this.#earlier = new Set(held().map(({ id }) => id));
     this.#elections.abort(stoppedError('not-applied'));
-    let isOver = clock.now() >= endsAt;
-    const limit = clock.after(Math.max(0, endsAt - clock.now()), () => {
-      isOver = true;
-      this.#wake();
-    });
-    const reminder = clock.after(REMIND_MS, () => this.#remind(endsAt));
-    while (!isOver && held().length > 0) await new Promise<void>(resolve => (this.#wake = resolve));
-    limit.cancel();
+    const reminder = clock.after(REMIND_MS, () => this.#remind(abortedAt));
+    for (let ms = this.#leftMs(abortedAt); ms > 0; ms = this.#leftMs(abortedAt)) {
+      const limit = clock.after(ms, () => this.#wake());
+      await new Promise<void>(resolve => (this.#wake = resolve));
+      limit.cancel();
+    }
     reminder.cancel();
   }
 
-  #remind(endsAt: number): void {
-    const { clock, held, warn } = this.#parts;
-    const names = JSON.stringify(held().slice(0, NAMES_MAX));
-    const seconds = Math.ceil((endsAt - clock.now()) / 1000);
+  /** How much longer the locks that are held now are waited for. */
+  #leftMs(abortedAt: number): number {
+    const { from, drainMs, isDefault } = this.#period!;
+    const held = this.#parts.held();
+    if (held.length === 0) return 0;
+    const newestAt = held.reduce((at, lock) => Math.max(at, lock.acquiredAt), -Infinity);
+    const byAge = isDefault ? Math.max(newestAt + drainMs, abortedAt + OLD_LOCK_MS) : Infinity;
+    return Math.min(byAge, from + drainMs) - this.#parts.clock.now();
+  }
+
+  #remind(abortedAt: number): void {
+    const { held, warn } = this.#parts;
+    const names = JSON.stringify(
+      held()
+        .slice(0, NAMES_MAX)
+        .map(({ name }) => name),
+    );
+    const seconds = Math.ceil(this.#leftMs(abortedAt) / 1000);
     warn(
-      `the shutdown waits up to ${seconds} s more (drainMs) for the release of ${names}. For a lock that a process holds for its whole life, use elect(), and end the work when its signal is aborted.`,
+      `the shutdown waits up to ${seconds} s more (drainMs) for the release of ${names}. For a lock that a process holds for its whole life, use elect(), and end the work when its signal is aborted. If the work needs more time, set drainMs.`,
     );
   }
 }

@@ -3,7 +3,7 @@
 import { eitherSignal, onAbort, type Signal } from '../../../core/base/abort.ts';
 import { checkSignal } from '../../../core/base/call.ts';
 import { checkNames, invalid, wrongValue } from '../../../core/base/check-options.ts';
-import type { Clock, Random } from '../../../core/base/clock.ts';
+import { type Clock, type Random, waitAtMost } from '../../../core/base/clock.ts';
 import { endedError, KontikiError, stoppedError } from '../../../core/base/errors.ts';
 import { nodeLabel } from '../../../core/base/node-label.ts';
 import type { LeaderProposer } from '../host.ts';
@@ -20,7 +20,7 @@ import {
   WAIT_MS,
 } from './lock.ts';
 import { LockClock } from './lock-clock.ts';
-import { LockDrain } from './lock-drain.ts';
+import { type HeldLock, LockDrain } from './lock-drain.ts';
 import { ELECTION_PREFIX, publicLock, requestInfo } from './lock-list.ts';
 import { LockRequest, type LockRequestHost, type ProposeClaim } from './lock-request.ts';
 import type { LockTable } from './lock-table.ts';
@@ -96,7 +96,7 @@ export class Locks {
     checkLockName(name);
     checkLockTimes(ttlMs, waitMs);
     checkSignal(signal);
-    if (this.drain.holdsBackRequests && publicLock(name) !== null) await this.#untilEnded(signal);
+    if (this.drain.holdsBackRequests && publicLock(name) !== null) await this.#holdBack(signal);
     if (isAborted(signal)) throw aborted(signal);
     const request = this.#newRequest(name, ttlMs);
     const askedAt = this.#parts.clock.now();
@@ -193,9 +193,20 @@ export class Locks {
     return this.#end !== null && this.#end.cause === undefined;
   }
 
-  #held(): string[] {
+  #held(): HeldLock[] {
     const inUse = [...this.#requests.values()].filter(({ grant }) => grant.isInUse);
-    return inUse.flatMap(({ name }) => publicLock(name)?.name ?? []);
+    return inUse.flatMap(({ id, name, grant }) => {
+      const lock = publicLock(name);
+      return lock === null ? [] : { id, name: lock.name, acquiredAt: grant.heldSince };
+    });
+  }
+
+  /** Does not fail at once, because the caller's code for STOPPED may exit the process while other work drains. */
+  async #holdBack(signal: Signal | undefined): Promise<void> {
+    const { holdBackMs } = this.drain;
+    const ended = this.#untilEnded(signal);
+    await (Number.isFinite(holdBackMs) ? waitAtMost(this.#parts.clock, holdBackMs, ended) : ended);
+    if (!isAborted(signal)) throw this.#end ?? stoppedError('not-applied');
   }
 
   /** Resolves when the node closes or fails, or when `signal` is aborted. */

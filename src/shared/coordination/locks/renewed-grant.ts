@@ -30,6 +30,7 @@ export class RenewedGrant {
   #ttlMs: number;
   /** Whether work relies on the grant, which makes its expiry a failure. Until then it can be requested again. */
   #isHeld = false;
+  #heldSince = 0;
   #error: Error | null = null;
   #released: Promise<void> | null = null;
   #renewal: Timer | null = null;
@@ -55,6 +56,11 @@ export class RenewedGrant {
     return this.#isHeld;
   }
 
+  /** The time at which work began to rely on the grant. */
+  get heldSince(): number {
+    return this.#heldSince;
+  }
+
   /** Whether the grant is held, and neither lost nor released. */
   get isInUse(): boolean {
     return this.#isHeld && !this.#hasEnded;
@@ -76,6 +82,7 @@ export class RenewedGrant {
   hold(): boolean {
     if (this.#time.isOver) return false;
     this.#isHeld = true;
+    this.#heldSince = this.#grantor.clock.now();
     if (!this.#hasEnded) this.#time.watch();
     return true;
   }

@@ -1,13 +1,14 @@
 import express from 'express';
-import { joinCluster, readiness } from 'kontiki';
+import { joinCluster } from 'kontiki';
+import { serveRequests } from 'kontiki/app';
 import { sendInvoices } from './invoices.js';
 
 const { HOST = '127.0.0.1', PORT = 3000 } = process.env;
 
 const node = await joinCluster({ name: 'orders' });
 node.schedule('invoices', '0 3 * * *', run => sendInvoices(run.key));
-const probe = readiness(node);
+await serveRequests(node);
 
 const app = express();
-app.get('/ready', (_, response) => response.sendStatus(probe.isReady ? 200 : 503));
+app.get('/', (_, response) => response.send('orders'));
 app.listen(Number(PORT), HOST);

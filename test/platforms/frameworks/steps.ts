@@ -12,7 +12,8 @@ import { dueMs } from './journal.ts';
 export const STEPS = { lines, development, 'rolling-update': rollingUpdate };
 
 const LINES_MAX = 5;
-const FOR_KONTIKI = /kontiki|joinCluster|\bnode\.|probe|@Cron|ShutdownHooks|NEXT_[A-Z]/i;
+const FOR_KONTIKI =
+  /kontiki|joinCluster|serveRequests|\bnode\.|probe|@Cron|ShutdownHooks|NEXT_[A-Z]/i;
 const DEADLINE_MS = 240_000;
 const POLL_MS = 300;
 /** Longer than the second that a run gets without a drain. */

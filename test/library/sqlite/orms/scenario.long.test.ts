@@ -17,6 +17,7 @@ const PACKAGES = [
   ...['drizzle-orm@0.45.4', 'drizzle-kit@0.31.11', '@libsql/client@0.18.0', 'express@5.3.0'],
   ...[`prisma@${PRISMA_VERSION}`, `@prisma/client@${PRISMA_VERSION}`],
   ...['kysely@0.29.10', 'knex@3.3.0', 'sequelize@6.37.8', 'umzug@3.8.3', 'typeorm@1.1.4'],
+  ...['ws@8.23.4', '@opentelemetry/api@1.10.0', '@opentelemetry/instrumentation-http@0.303.0'],
 ];
 const COMMON = `
   import assert from 'node:assert/strict';

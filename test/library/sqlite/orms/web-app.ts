@@ -2,14 +2,17 @@
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { Agent, request } from 'node:http';
 import { connect } from 'node:net';
 import { dirname, resolve } from 'node:path';
+import { text as textOf } from 'node:stream/consumers';
 import { expect, onTestFinished } from 'vitest';
 import { commandsIn, samplesOf } from '../../../compat/docs/pages.ts';
 import { RunningProgram } from '../../../compat/programs/sandbox.ts';
 import { endWithThisProcess } from '../../../support/process-children.ts';
 import { freePorts } from '../../../support/process-ports.ts';
 import { until } from '../../../support/process-wait.ts';
+import { onQuietMachine } from '../../../support/proof.ts';
 import type { Project } from './project.ts';
 
 const PAGE = 'docs/guide/web-app.md';
@@ -75,6 +78,61 @@ export async function followWebGuide(project: Project, orm: string): Promise<voi
     }
   }
   expect(lists).toEqual(['First', 'First,Second', 'First,Second,Third']);
+
+  const server = files.find(({ text }) => text.startsWith('// server.js'))!.text;
+  project.write('tracing.cjs', TRACING);
+  project.write('server.js', server.replace('app.listen(PORT, HOST)', 'withSockets($&)') + SOCKETS);
+  await nodes.get('1')!.kill('SIGTERM');
+  for (const signal of ['SIGTERM', 'SIGINT'] as const) {
+    const node = start(
+      script!.text.replaceAll('$1', '1').replace('exec node', '$& -r ./tracing.cjs'),
+    );
+    await node.says('serves port');
+    await stopWithTraffic(node, Number(withPorts('8001')), signal);
+  }
+}
+
+const TRACING = `
+  const { HttpInstrumentation } = require('@opentelemetry/instrumentation-http');
+  new HttpInstrumentation({ requestHook: (_, { url }) => console.log('traced', url) });`;
+const SOCKETS = `
+  import { WebSocketServer } from 'ws';
+  function withSockets(server) {
+    new WebSocketServer({ server });
+    return server;
+  }`;
+
+/** Each client sends requests on one connection, until the server has ended that and refuses a new one. */
+async function stopWithTraffic(
+  node: RunningProgram,
+  port: number,
+  signal: NodeJS.Signals,
+): Promise<void> {
+  const socket: EventTarget = new (Reflect.get(globalThis, 'WebSocket'))(`ws://127.0.0.1:${port}`);
+  await once(socket, 'open');
+  const statuses: unknown[] = [];
+  const client = async (method: string): Promise<string> => {
+    const headers = { 'content-type': 'application/x-www-form-urlencoded' };
+    const options = { method, headers, agent: new Agent({ keepAlive: true }) };
+    for (;;) {
+      const sent = request(`http://127.0.0.1:${port}/posts`, options);
+      const [response] = await once(
+        sent.end(method === 'POST' ? 'email=a&title=b' : ''),
+        'response',
+      );
+      await textOf(response);
+      statuses.push(response.statusCode);
+    }
+  };
+  const ends = ['GET', 'POST', 'POST'].map(method => client(method).catch(({ code }) => code));
+  await until('requests are answered', () => statuses.length > 20, 60_000);
+  const from = performance.now();
+  await node.kill(signal);
+  onQuietMachine(() => expect(performance.now() - from).toBeLessThan(8000));
+  expect(node.signal).toBe(signal);
+  expect(node.output).toContain('traced /posts');
+  expect(new Set(await Promise.all(ends))).toEqual(new Set(['ECONNREFUSED']));
+  expect(new Set(statuses)).toEqual(new Set([200]));
 }
 
 /** A connection that is busy at the signal must be told to close, or a proxy would use it forever. */
@@ -82,6 +140,14 @@ async function stopUnderLoad(node: RunningProgram, port: number): Promise<void> 
   const socket = connect(port, '127.0.0.1');
   onTestFinished(() => void socket.destroy());
   const head = 'HEAD /posts HTTP/1.1\r\nHost: blog\r\n';
+  // A request whose body is missing keeps the shutdown waiting, however slow this machine is.
+  const form = { 'content-type': 'application/x-www-form-urlencoded', expect: '100-continue' };
+  const open = request(`http://127.0.0.1:${port}/none`, {
+    method: 'POST',
+    headers: form,
+    agent: false,
+  });
+  await once(open, 'continue');
   socket.write(`${head}\r\n${head}`);
   await once(socket, 'data');
   const killed = node.kill('SIGTERM');
@@ -93,6 +159,7 @@ async function stopUnderLoad(node: RunningProgram, port: number): Promise<void> 
   await until('the server stops listening', isRefused, 60_000);
   socket.write('\r\n');
   expect(`${await once(socket, 'data')}`).toMatch(/200 OK.*connection: close/is);
+  (await once(open.end('a=b'), 'response'))[0].resume();
   await killed;
   expect(node.signal).toBe('SIGTERM');
 }

@@ -3,7 +3,7 @@ import { KontikiError } from '../../core/base/errors.ts';
 import { migrateWhenFree } from './migrate-when-free.ts';
 
 const { lock, warn } = vi.hoisted(() => ({ lock: vi.fn(), warn: vi.fn() }));
-vi.mock('../sqlite/drivers/libsql/migration-lock.ts', () => ({ withMigrationLock: lock }));
+vi.mock('../sqlite/drivers/libsql/migration-lock.ts', () => ({ migrate: lock }));
 vi.mock('../sqlite/drivers/node-client.ts', () => ({ clientOf: () => ({ warn }) }));
 vi.mock('node:timers/promises', () => ({ setTimeout: async () => {} }));
 

@@ -1,7 +1,10 @@
 // runMigrations(): the migration lock, with foreign keys off.
 
 import { invalid } from '../../core/base/check-options.ts';
-import type { MigrationOptions } from '../sqlite/drivers/libsql/migration-lock.ts';
+import {
+  checkMigrationOptions,
+  type MigrationOptions,
+} from '../sqlite/drivers/libsql/migration-lock.ts';
 import type { SqlSource } from '../sqlite/drivers/sql-client.ts';
 import { migrateWhenFree } from './migrate-when-free.ts';
 
@@ -16,6 +19,7 @@ export async function runMigrations<T>(
 ): Promise<T> {
   if (typeof migrator !== 'function')
     throw invalid('runMigrations(node, migrator) needs a function that runs the migrations.');
+  checkMigrationOptions(options ?? {});
   return migrateWhenFree(
     node,
     async client => {

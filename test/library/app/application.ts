@@ -14,7 +14,7 @@ export const WAIT_MS = 60_000;
 const PRELOAD = `
   import { replicateSqliteFile } from 'kontiki/app';
   const options = JSON.parse(process.env.OPTIONS);
-  replicateSqliteFile({ name: 'blog', file: 'app.db', release: 'r1', dataDir: 'data', timeoutMs: ${WAIT_MS}, ...options });`;
+  replicateSqliteFile({ name: 'blog', file: 'app.db', dataDir: 'data', timeoutMs: ${WAIT_MS}, ...options });`;
 
 export class Application {
   readonly folder: string;

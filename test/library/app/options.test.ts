@@ -12,14 +12,14 @@ import { hasSqlite } from '../../support/requirements.ts';
 
 describe.runIf(hasSqlite())('replicateSqliteFile()', () => {
   test.each([
-    ['release', undefined],
+    ['release', 7],
     ['dataDir', undefined],
     ['file', ':memory:'],
     ['holdMs', 0],
     ['adminPort', 'x'],
     ['machine', {}],
   ])('refuses the %s %j at once', (name, value) => {
-    const options = { name: 'blog', file: 'app.db', release: 'r1', dataDir: 'data', [name]: value };
+    const options = { name: 'blog', file: 'app.db', dataDir: 'data', [name]: value };
     expect(() => replicateSqliteFile(options)).toThrow(name);
   });
 });

@@ -2,24 +2,28 @@
 
 import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { request } from 'node:http';
 import { connect } from 'node:http2';
 import { get } from 'node:https';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { selfSigned } from '../../../src/core/tls/self-signed.ts';
 import { sqlite } from '../../../src/library/sqlite/native.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { until } from '../../support/process-wait.ts';
+import { onQuietMachine } from '../../support/proof.ts';
 import { hasSqlite } from '../../support/requirements.ts';
 import { installIn } from '../sqlite/orms/packages.ts';
 import { Application, type Replica, WAIT_MS } from './application.ts';
 import {
+  BUSY_SERVER,
   CALLBACKS,
   FAILING_START,
   KNEX_BLOG,
+  LAZY_POOL,
   LISTENS_FIRST,
   MIGRATION_SCRIPT,
   OPENS_FILES,
@@ -33,7 +37,7 @@ const PACKAGES = [
   ...['express@5.3.0', 'knex@3.3.0', 'sequelize@6.37.8', 'typeorm@0.3'],
   ...['sqlite3@6.0.1', 'better-sqlite3@13.2.0', 'libsql@0.5'],
 ];
-const LOCKS = 'starts under the migration lock';
+const LOCKS = 'other writes wait for the end of this start';
 const RELEASED = 'the migration lock is released';
 
 const filesOf = ({ folder }: Application): string[] =>
@@ -87,7 +91,7 @@ describe.runIf(hasSqlite())('replicateSqliteFile()', { timeout: 120_000 }, () =>
     expect(filesOf(application)).toEqual([]);
   });
 
-  test('only the first start of a release takes the lock, and may change the schema', async () => {
+  test('a start stops writers if it changes the schema, or is the first of a named release', async () => {
     const application = new Application(packages, KNEX_BLOG);
     const variables = { CLIENT: 'better-sqlite3' };
     const first = await (await application.start({}, variables)).ready();
@@ -100,17 +104,21 @@ describe.runIf(hasSqlite())('replicateSqliteFile()', { timeout: 120_000 }, () =>
     expect(again.log).not.toContain(LOCKS);
     await again.kill('SIGTERM');
     const changed = { ...variables, COLUMN: 'likes' };
-    expect(await (await application.start({}, changed)).failure()).toMatch(/release/);
-    const next = await (await application.start({ release: 'r2' }, changed)).ready();
+    const next = await (await application.start({}, changed)).ready();
+    expect(next.log).toContain(`${LOCKS}, because it changes the schema`);
     expect(await next.json('/posts')).toEqual(['a']);
+    await next.kill('SIGTERM');
+
+    const named = await (await application.start({ release: 'r2' }, variables)).ready();
+    expect(named.log).toContain(`${LOCKS}, because the release r2`);
   });
 
   test('a failed commit rejects, and a start that has failed does not count for its release', async () => {
     const application = new Application(packages, FAILING_START);
-    const first = await application.start({ holdMs: 500 });
+    const first = await application.start({ holdMs: 500, release: 'r1' });
     expect(await first.failure()).toContain('has set the exit code 2');
     expect(first.output).toContain('SQLITE_CONSTRAINT');
-    await (await application.start()).says(LOCKS);
+    await (await application.start({ release: 'r1' })).says(LOCKS);
   });
 
   test('an existing file is imported only on request, stays as it is, and does not return', async () => {
@@ -166,6 +174,51 @@ describe.runIf(hasSqlite())('replicateSqliteFile()', { timeout: 120_000 }, () =>
     const rows = await replica.fetch('/', { method: 'POST', body: 'SELECT 1 AS n' });
     expect(await rows.json()).toEqual([{ n: 1 }]);
     expect(replica.log).not.toContain(LOCKS);
+  });
+
+  test('a server joins when it listens, and is ready beside another file if it has a pool for this one', async () => {
+    const application = new Application(packages, LAZY_POOL);
+    const replica = await application.start();
+    await until('the node joins', () => existsSync(join(application.folder, 'data')), WAIT_MS);
+    await replica.ready();
+  });
+
+  test('a server that has opened only another file does not join, and its probe logs why', async () => {
+    const application = new Application(packages, LAZY_POOL);
+    const replica = await application.start({ file: 'misspelt.db' });
+    await replica.says('listens');
+    expect((await replica.fetch('/ready')).status).toBe(503);
+    await replica.says(/the readiness probe fails, because .* but not .*misspelt\.db/);
+    expect(existsSync(join(application.folder, 'data'))).toBe(false);
+  });
+
+  test.each(['before', 'after'])(
+    'a server that connects %s listen(), and then writes ten times a second, gets ready',
+    async CONNECTS => {
+      const application = new Application(packages, BUSY_SERVER);
+      writeOldFile(application);
+      const options = { importFrom: 'app.db', holdMs: 20_000 };
+      const replica = await application.start(options, { CONNECTS });
+      await replica.says('listens');
+      const from = performance.now();
+      await replica.ready();
+      if (CONNECTS === 'before')
+        onQuietMachine(() => expect(performance.now() - from).toBeLessThan(3000));
+    },
+  );
+
+  test('a migration in the callback of listen() stops writers, and keeps its server unready', async () => {
+    const application = new Application(packages, BUSY_SERVER);
+    const replica = await application.start(
+      { holdMs: 5000 },
+      { CONNECTS: 'before', MIGRATES: 'true' },
+    );
+    await replica.says('migrates');
+    await sleep(1500);
+    expect((await replica.fetch('/ready')).status).toBe(503);
+    replica.type('\n');
+    await replica.ready();
+    expect(replica.log.split(LOCKS)).toHaveLength(2);
   });
 
   test.each([

@@ -85,6 +85,30 @@ export const LISTENS_FIRST = `
     await all('ROLLBACK');
   }`;
 
+/** It keeps a cache in a second file, and its pool would connect in the first request. */
+export const LAZY_POOL = `
+  import { createServer } from 'node:http';
+  import { DatabaseSync } from 'node:sqlite';
+  import knex from 'knex';
+  new DatabaseSync('cache.db');
+  knex({ client: 'better-sqlite3', connection: { filename: 'app.db' }, useNullAsDefault: true });
+  createServer().listen(process.env.PORT, '127.0.0.1', () => console.log('listens'));`;
+
+/** From listen() on it writes ten times a second, or migrates. It changes no schema before. */
+export const BUSY_SERVER = `
+  import { createServer } from 'node:http';
+  import knex from 'knex';
+  ${INPUT}
+  const { CONNECTS, MIGRATES, PORT } = process.env;
+  const db = knex({ client: 'sqlite3', connection: { filename: 'app.db' }, useNullAsDefault: true });
+  if (CONNECTS === 'before') await db.raw('SELECT 1');
+  createServer().listen(PORT, '127.0.0.1', async () => {
+    console.log('listens');
+    if (!MIGRATES) return setInterval(() => db('posts').insert({ title: 'a' }).then(), 100);
+    await db.raw('CREATE TABLE posts (title)');
+    await db.transaction(async () => (console.log('migrates'), await input()));
+  });`;
+
 export const POLLING_WORKER = `
   import sqlite3 from 'sqlite3';
   const db = new sqlite3.Database('app.db');

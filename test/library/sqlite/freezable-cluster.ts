@@ -1,7 +1,7 @@
 // Three nodes in virtual time, each of which can freeze: its timers and turns then wait, as in a stopped process.
 
 import { onTestFinished } from 'vitest';
-import type { Clock } from '../../../src/core/base/clock.ts';
+import { type Clock, pause } from '../../../src/core/base/clock.ts';
 import { clockInContext } from '../../../src/core/base/system-context.ts';
 import { memoryStorage } from '../../../src/core/replica/system-storage.ts';
 import { memoryTransport } from '../../../src/core/replica/system-transport.ts';
@@ -44,7 +44,7 @@ export class FreezableClock implements Clock {
     this.#held = held;
     this.#clock.after(ms, () => {
       this.#held = null;
-      for (const run of held) this.#clock.after(0, run);
+      for (const run of held) this.#clock.endOfTurn(run);
     });
   }
 
@@ -66,25 +66,38 @@ export async function freezableCluster(messageMs: () => number) {
     return promise;
   };
   const devChecks = { create: () => sqliteDatabase(), states: new SharedStates() };
+  const storages = IDS.map(() => memoryStorage());
+  let starts = 0;
   const open = async (id: number) => {
     const own = new FreezableClock(clock);
     const node = await openNode(
       {
         id,
         peers,
-        storage: memoryStorage(),
+        storage: storages[id - 1]!,
         transport: memoryTransport(network),
         machine: sqliteDatabase(),
         electionMs: 1000,
         heartbeatMs: 200,
         logger: { warn() {}, error() {} },
       },
-      { ...systemSurroundings, clock: clockInContext(own), random: seededRandom(id), devChecks },
+      {
+        ...systemSurroundings,
+        clock: clockInContext(own),
+        random: seededRandom(++starts),
+        devChecks,
+      },
     );
     return { node, clock: own };
   };
   const replicas = await run(Promise.all(IDS.map(open)));
   onTestFinished(() => run(Promise.all(replicas.map(({ node }) => node.kill()))).then(() => {}));
   await run(Promise.all(replicas.map(({ node }) => node.ready)));
-  return { replicas, run };
+  /** Kills the node, and puts a new one in its place in `replicas` after `downMs`. */
+  const crash = async (id: number, downMs: number): Promise<void> => {
+    await replicas[id - 1]!.node.kill();
+    await pause(clock, downMs);
+    replicas[id - 1] = await open(id);
+  };
+  return { clock, network, replicas, run, crash };
 }

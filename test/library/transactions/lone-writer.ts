@@ -19,6 +19,7 @@ import {
 import type { TransactionScope } from '../../../src/library/node/transactions/open-transaction.ts';
 import type { TransactionOptions } from '../../../src/library/node/transactions/request.ts';
 import { Writer } from '../../../src/library/node/transactions/writer.ts';
+import { LockTable } from '../../../src/shared/coordination/locks/lock-table.ts';
 import { VirtualClock } from '../../../src/verify/testing/virtual-clock.ts';
 
 export interface ListDraft extends Draft {
@@ -139,6 +140,9 @@ export class LoneWriter {
       hasUnlockedCommits: () => cluster.hasUnlockedCommits,
       hasWork: () => false,
       logWritten: () => null,
+      lockTable: () => new LockTable(),
+      proposeLock: async () => {},
+      hasRemoved: () => false,
       lockRequests: () => cluster.lockRequests,
     });
     this.writer.begin();

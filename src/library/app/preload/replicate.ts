@@ -4,6 +4,7 @@ import { resolve } from 'node:path';
 import { checkNames, checkNumber, wrongValue } from '../../../core/base/check-options.ts';
 import { checkJoinOptions, JOIN_OPTIONS, type JoinOptions } from '../../entry/join/options.ts';
 import { HOLD_MS_MAX, LONG_HOLD_MS } from '../../node/transactions/request.ts';
+import { checkMigrationOptions } from '../../sqlite/drivers/libsql/migration-lock.ts';
 import { pathOf } from '../../sqlite/import-export/path-of.ts';
 import { sqliteDatabase } from '../../sqlite/machine/sqlite-database.ts';
 import { SERVE_OPTIONS, type ServeOptions, settingsOf } from '../serve/service.ts';
@@ -13,8 +14,11 @@ import { ReplicatedFile } from './replicated-file.ts';
 export interface FileOptions {
   /** The path with which the application opens its database. The file need not exist, and is never changed or created. */
   readonly file: string | URL;
-  /** The name of the application's release, such as its commit. Only the first start of a release may migrate. */
-  readonly release: string;
+  /**
+   * The name of the application's release, such as its commit. The first start of a new name stops other writers from its
+   * beginning. Only a migration that reads and rewrites rows outside a transaction needs that.
+   */
+  readonly release?: string | undefined;
   /**
    * The file or dump with which a new cluster begins, usually `file` itself. It must be set on all nodes or on none. Without
    * it, no empty cluster starts while `file` has data.
@@ -44,21 +48,17 @@ const OPTIONS = [
  */
 export function replicateSqliteFile(options: ReplicateOptions): void {
   if (typeof options !== 'object' || options === null)
-    throw wrongValue('options', options, 'an object with name, file, release and dataDir');
+    throw wrongValue('options', options, 'an object with name, file and dataDir');
   checkNames(options, OPTIONS);
-  const { file, release, importFrom, holdMs = LONG_HOLD_MS, ...rest } = options;
+  const { file, release: name, importFrom, holdMs = LONG_HOLD_MS, ...rest } = options;
   const { timeoutMs, probes, adminPort, ...given } = rest;
   if (!(file instanceof URL) && (typeof file !== 'string' || ['', ':memory:'].includes(file)))
     throw wrongValue('file', file, "the path of the application's database file");
-  if (typeof release !== 'string' || release.trim() === '')
-    throw wrongValue(
-      'release',
-      release,
-      "the name of the application's release, such as its commit",
-    );
+  // A variable that is set to nothing is the usual way to remove a setting.
+  const release = name === '' ? undefined : name;
+  checkMigrationOptions({ release });
   const isHold = holdMs > 0 && holdMs <= HOLD_MS_MAX;
   checkNumber('holdMs', holdMs, isHold, `positive, and at most ${HOLD_MS_MAX}`);
-  // A variable that is set to nothing is the usual way to remove the setting.
   const source = importFrom ? resolve(pathOf('importFrom', importFrom)) : undefined;
   const machine = sqliteDatabase({ importFrom: source });
   checkJoinOptions({ ...given, dataDir: given.dataDir, machine });

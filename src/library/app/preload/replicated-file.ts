@@ -1,4 +1,4 @@
-// The node behind an unedited application's file: its join at the first connection, and its end.
+// The node behind an unedited application's file: its join at the first connection or at listen(), and its end.
 
 import { KontikiError, messageOf } from '../../../core/base/errors.ts';
 import { type Log, logTo } from '../../../core/base/log.ts';
@@ -19,7 +19,7 @@ const EXIT_MS = 5000;
 
 export interface FileSettings {
   readonly file: string;
-  readonly release: string;
+  readonly release: string | undefined;
   readonly holdMs: number;
   readonly imports: boolean;
   readonly serve: ServeSettings;
@@ -44,6 +44,8 @@ export class ReplicatedFile {
   #isStopping = false;
   #isListening = false;
   #isWatching = false;
+  /** The reason for which the last readiness probe has failed, or null. */
+  #unready: string | null = null;
   /** True until the node has once closed without a signal. An isolated node would lose its data by that. */
   #mayBeScript = true;
   #unused: NodeJS.Timeout | undefined;
@@ -62,13 +64,14 @@ export class ReplicatedFile {
       listening: () => {
         this.#isListening = true;
         this.#start?.listening();
+        this.#joinIfServer();
       },
       isReady: () => this.#isReady(),
       stopping: drainMs => this.#stop(drainMs),
     });
   }
 
-  /** The first use joins the cluster. Until then the application loads its modules, which would freeze a node. */
+  /** The first use joins the cluster, unless listen() has done so. Until then the application loads its modules, which would freeze a node. */
   get start(): Start {
     const { release, holdMs } = this.#settings;
     this.#start ??= new Start({
@@ -91,6 +94,7 @@ export class ReplicatedFile {
   /** The application has made a pool for the file, which may connect only in its first request. */
   expectUse(): void {
     this.#expectsUse = true;
+    this.#joinIfServer();
   }
 
   opened(): void {
@@ -117,8 +121,9 @@ export class ReplicatedFile {
    */
   async #letExit(): Promise<void> {
     const node = await this.#joining;
-    const isUsed = this.#connections > 0 || this.#isListening || this.#isStopping;
-    if (node === null || isUsed || !this.#mayBeScript) return;
+    if (node === null || this.#isUsed || !this.#mayBeScript) return;
+    await this.#start?.endScript();
+    if (this.#isUsed || !this.#mayBeScript) return;
     this.#mayBeScript = false;
     this.#log('info', 'the node closes, because the application has closed its database.');
     const start = this.#start;
@@ -130,13 +135,36 @@ export class ReplicatedFile {
     setTimeout(() => this.#isStopping || this.#joined(), EXIT_MS).unref();
   }
 
-  /** A server that connects in its first request gets none before it is ready, so the probe joins in its place. */
+  get #isUsed(): boolean {
+    return this.#connections > 0 || this.#isListening || this.#isStopping;
+  }
+
+  /** If the application has only opened another file, the option `file` may be wrong, and no cluster must start for it. */
+  get #mayJoin(): boolean {
+    return this.#start !== null || this.#expectsUse || !this.#hasOtherFile;
+  }
+
+  /** A server may connect only in its first request, but the cluster needs its vote before. */
+  #joinIfServer(): void {
+    if (this.#isListening && this.#mayJoin && !this.#isStopping) void this.#joined();
+  }
+
   #isReady(): boolean {
-    if (this.#start !== null) return !this.#start.blocksRequests;
-    // The option `file` may be wrong.
-    if (this.#hasOtherFile && !this.#expectsUse) return false;
-    void this.#joined();
-    return true;
+    if (this.#mayJoin) void this.#joined();
+    const reason = this.#whyUnready();
+    if (reason !== null && reason !== this.#unready)
+      this.#log(this.#mayJoin ? 'info' : 'warn', `the readiness probe fails, because ${reason}`);
+    this.#unready = reason;
+    return reason === null;
+  }
+
+  #whyUnready(): string | null {
+    if (!this.#mayJoin)
+      return `the application has opened another SQLite file, but not ${this.file.path}. Check the option \`file\`. If that is right, let the application connect at its start.`;
+    if (this.#node === null) return 'the node is starting.';
+    const { isReady, problem } = this.#node.health();
+    if (!isReady) return `the node is not ready: ${problem ?? 'see its log.'}`;
+    return this.#start?.obstacle ?? null;
   }
 
   /** An application's own signal handler knows nothing of the node, which would keep the process alive. */

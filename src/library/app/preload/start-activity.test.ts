@@ -15,12 +15,42 @@ function begun() {
   return { activity, connection, reasonAt, run };
 }
 
-test('a start that has awaited its statements ends when the application listens', () => {
+test('a start that has awaited its statements ends a second after listen(), whatever it writes', () => {
   const { activity, reasonAt, run } = begun();
   run('CREATE TABLE a (n)');
-  expect(reasonAt(1)).toBe(null);
+  activity.schemaChanged();
   activity.listening(true);
-  expect(reasonAt(1)).toBe('listens');
+  for (let now = 0; now < 1000; now += 100) {
+    expect(reasonAt(now)).toBe(null);
+    run(`INSERT INTO t${now} VALUES (1)`, 1);
+  }
+  expect(reasonAt(1000)).toBe('listens');
+});
+
+test('a schema change that begins in that second lets the start end as after an earlier listen()', () => {
+  const { activity, connection, reasonAt, run } = begun();
+  activity.listening(true);
+  connection.isInTransaction = true;
+  run('BEGIN');
+  expect(reasonAt(3000)).toBe(null);
+  activity.schemaChanged();
+  connection.isInTransaction = false;
+  run('COMMIT');
+  expect(reasonAt(3499)).toBe(null);
+  expect(reasonAt(3500)).toBe('idle');
+});
+
+test('transactions that begin after that second do not prolong the start, even without a gap', () => {
+  const { activity, connection, reasonAt, run } = begun();
+  activity.listening(true);
+  const send = (sql: string) => {
+    connection.isInTransaction = sql === 'BEGIN';
+    run(sql);
+  };
+  send('BEGIN');
+  expect(reasonAt(1000)).toBe(null);
+  for (const sql of ['COMMIT', 'BEGIN']) send(sql);
+  expect(reasonAt(1001)).toBe('listens');
 });
 
 test('a migration that was not awaited keeps the lock across its pauses', () => {
@@ -32,12 +62,13 @@ test('a migration that was not awaited keeps the lock across its pauses', () => 
   expect(reasonAt(1900)).toBe('listens');
 });
 
-test('a running statement is work, and an open transaction outlasts even the limit', () => {
+test('a running statement and an open transaction are work', () => {
   const { activity, connection, reasonAt } = begun();
-  activity.sent(connection, 'BEGIN');
+  const ended = activity.sent(connection, 'BEGIN');
   expect(reasonAt(2 * HOLD_MS)).toBe(null);
   connection.isInTransaction = true;
-  expect(reasonAt(20 * HOLD_MS)).toBe(null);
+  ended(0);
+  expect(reasonAt(9 * HOLD_MS)).toBe(null);
 });
 
 test('a repeated statement is work only if it changes rows', () => {
@@ -94,6 +125,7 @@ test('a server that has listened before keeps the lock while it migrates row by 
   for (let now = 0; now < HOLD_MS; now += 100) {
     expect(reasonAt(now)).toBe(null);
     run(`UPDATE prices SET cents = cents * 100 WHERE id = ${now}`, 1);
+    expect(activity.onlyLoops).toBe(now >= 500);
   }
   expect(reasonAt(HOLD_MS + 500)).toBe('idle');
 });

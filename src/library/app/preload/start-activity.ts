@@ -2,7 +2,9 @@
 
 /** An application that begins to listen while it is still migrating has ended its start after this long without work. */
 const UNAWAITED_MS = 1000;
-/** A worker that writes all the time would never be idle, and the cluster would have no other writer. */
+/** An application that has awaited its statements may still migrate in the callback of listen(), within this time. */
+const AFTER_LISTEN_MS = 1000;
+/** A worker that writes all the time would never be idle, and no other replica could start. */
 const HOLDS_MAX = 10;
 const TEXTS_MAX = 10_000;
 /** A server that has listened before may never do so again, and so only gets this part of `holdMs` for a pause. */
@@ -22,11 +24,16 @@ export class StartActivity {
   /** The time at which each statement was last sent. */
   readonly #texts = new Map<string, number>();
   readonly #connections = new Set<StartConnection>();
-  #running = 0;
+  readonly #running = new Set<object>();
   #beganAt = 0;
   #workedAt = 0;
-  /** Null until the application begins to listen. */
+  #newStatementAt = 0;
+  /** Null unless the application has begun to listen without awaiting its statements. */
   #quietMs: number | null = null;
+  /** Null unless it has begun to listen after them, and has not changed the schema since. */
+  #listenedAt: number | null = null;
+  /** The statements and transactions that had begun at the end of AFTER_LISTEN_MS, and may still change the schema. */
+  #undecided: Set<object> | null = null;
   #hasListenedBefore = false;
 
   constructor(holdMs: number, now: () => number = () => performance.now()) {
@@ -41,13 +48,21 @@ export class StartActivity {
    */
   begin(isListening = false): void {
     this.#hasListenedBefore = isListening;
-    this.#beganAt = this.#workedAt = this.#now();
+    this.#beganAt = this.#workedAt = this.#newStatementAt = this.#now();
   }
 
   /** @param isAdmitted The application's statements have been able to run. */
   listening(isAdmitted: boolean): void {
-    const hasAwaited = isAdmitted && this.#running === 0 && !this.#hasTransaction;
-    this.#quietMs ??= hasAwaited ? 0 : Math.min(UNAWAITED_MS, this.#holdMs);
+    if (this.#quietMs !== null || this.#listenedAt !== null) return;
+    const hasAwaited = isAdmitted && this.#running.size === 0 && this.#inTransaction.length === 0;
+    if (hasAwaited) this.#listenedAt = this.#now();
+    else this.#quietMs = Math.min(UNAWAITED_MS, this.#holdMs);
+  }
+
+  schemaChanged(): void {
+    if (this.#listenedAt === null) return;
+    this.#listenedAt = this.#undecided = null;
+    this.#hasListenedBefore = true;
   }
 
   /** Returns the function to call when the statement has ended, with the number of rows that it has changed. */
@@ -58,12 +73,15 @@ export class StartActivity {
     const isLoop = !isNew && this.#now() - lastAt < LOOP_MS;
     if (!isNew || this.#texts.size < TEXTS_MAX) this.#texts.set(text, this.#now());
     this.#connections.add(connection);
-    this.#running += 1;
+    const statement = {};
+    this.#running.add(statement);
     return changes => {
-      this.#running -= 1;
+      this.#running.delete(statement);
+      this.#undecided?.delete(statement);
+      if (!connection.isInTransaction) this.#undecided?.delete(connection);
+      if (isNew) this.#newStatementAt = this.#now();
       // A worker that polls repeats statements without an effect. The timers of a server repeat writes too.
-      const isServer = this.#hasListenedBefore || this.#quietMs !== null;
-      if (isNew || (changes > 0 && (isLoop || !isServer))) this.#workedAt = this.#now();
+      if (isNew || (changes > 0 && (isLoop || !this.#isServer))) this.#workedAt = this.#now();
     };
   }
 
@@ -72,16 +90,30 @@ export class StartActivity {
     return this.#quietMs ?? this.#holdMs * (this.#hasListenedBefore ? LISTENED_SHARE : 1);
   }
 
-  /** Null while the start goes on. The end of the start would roll an open transaction back. */
-  reasonToEnd(): 'listens' | 'idle' | 'limit' | null {
-    if (this.#hasTransaction) return null;
-    const now = this.#now();
-    const isQuiet = this.#running === 0 && now - this.#workedAt >= this.pauseMs;
-    if (isQuiet) return this.#quietMs === null ? 'idle' : 'listens';
-    return now - this.#beganAt >= HOLDS_MAX * this.#holdMs ? 'limit' : null;
+  /** Whether only a server's loop of writes keeps the start from ending. It may migrate rows, or never end. */
+  get onlyLoops(): boolean {
+    return this.#isServer && this.#workedAt - this.#newStatementAt >= this.pauseMs;
   }
 
-  get #hasTransaction(): boolean {
-    return [...this.#connections].some(({ isInTransaction }) => isInTransaction);
+  /** Null while the start goes on. */
+  reasonToEnd(): 'listens' | 'idle' | 'limit' | null {
+    const now = this.#now();
+    if (this.#listenedAt !== null) {
+      if (now - this.#listenedAt < AFTER_LISTEN_MS) return null;
+      this.#undecided ??= new Set([...this.#running, ...this.#inTransaction]);
+      if (this.#undecided.size === 0) return 'listens';
+    }
+    if (now - this.#beganAt >= HOLDS_MAX * this.#holdMs) return 'limit';
+    const isBusy = this.#running.size > 0 || this.#inTransaction.length > 0;
+    if (isBusy || now - this.#workedAt < this.pauseMs) return null;
+    return this.#quietMs === null ? 'idle' : 'listens';
+  }
+
+  get #isServer(): boolean {
+    return this.#hasListenedBefore || this.#quietMs !== null || this.#listenedAt !== null;
+  }
+
+  get #inTransaction(): StartConnection[] {
+    return [...this.#connections].filter(({ isInTransaction }) => isInTransaction);
   }
 }

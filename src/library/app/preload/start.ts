@@ -1,29 +1,29 @@
 // The start of an unedited application. Nothing tells when it migrates, so all statements outside HTTP requests run within
 // withMigrationLock(), from the first one until the application listens or is idle.
 //
-//   unlocked ---> waiting ---> running ---> ending ---> ended
-//       '------------ only requests for holdMs -----------^
+//   unlocked ---> waiting ---> running ---> verifying ---> ending ---> ended
+//       '------------------- only requests for holdMs -------------------^
 
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { setTimeout as pause } from 'node:timers/promises';
 import { KontikiError, messageOf } from '../../../core/base/errors.ts';
 import type { Log } from '../../../core/base/log.ts';
 import { LONG_HOLD_MS } from '../../node/transactions/request.ts';
-import type { LibsqlClient } from '../../sqlite/drivers/libsql/types.ts';
-import { LockedMigrator, migratorOf } from '../../sqlite/drivers/migrator.ts';
+import type { MigrationHold } from '../../sqlite/drivers/migration-hold.ts';
+import { migratorOf } from '../../sqlite/drivers/migrator.ts';
 import { migrateWhenFree } from '../migrate-when-free.ts';
 import { currentResponse, type SqliteNode } from '../serve/service.ts';
 import type { WebResponse } from '../serve/web-servers.ts';
 import { StartActivity } from './start-activity.ts';
 
 const TICK_MS = 50;
-/** The interval of the log lines about a long start, and of the commits that begin the lock's `holdMs` again. */
+/** The interval of the log lines about a long start, and of the calls that begin the lock's `holdMs` again. */
 const REMIND_MS = 10_000;
 /** The longest wait for the requests that were using the database before the application's first own statement. */
 const REQUESTS_MS = 5000;
 
 export interface StartHost {
-  readonly release: string;
+  readonly release: string | undefined;
   readonly holdMs: number;
   readonly log: Log;
   readonly node: Promise<SqliteNode>;
@@ -42,18 +42,21 @@ type InContext = (call: () => void) => void;
 export class Start {
   readonly activity: StartActivity;
   readonly #host: StartHost;
-  #phase: 'unlocked' | 'waiting' | 'running' | 'ending' | 'ended' = 'unlocked';
+  #phase: 'unlocked' | 'waiting' | 'running' | 'verifying' | 'ending' | 'ended' = 'unlocked';
   /** Null until it has joined its cluster. */
   #node: SqliteNode | null = null;
   #inCallback: InContext = call => call();
-  /** The client of the lock. Null also if this release has started before, and so runs without the lock. */
-  #lock: LibsqlClient | null = null;
+  #hold: MigrationHold | null = null;
+  #hasSaidStop = false;
+  /** True once only a loop of writes has been left of the start, which may last for minutes. */
+  #servesMeanwhile = false;
   #endCallback = (): void => {};
+  /** Resolves when the locks are released, or the start has failed. */
+  #called: Promise<void> = Promise.resolve();
   #waiters: Waiter[] = [];
   /** The open requests that have used the database in the phase `unlocked`. They may hold a connection, and so go on. */
   readonly #admitted = new Set<WebResponse>();
   readonly #timers: NodeJS.Timeout[];
-  #isRenewing = false;
 
   constructor(host: StartHost) {
     this.#host = host;
@@ -65,19 +68,32 @@ export class Start {
     host.node.then(node => this.#follow(node)).catch(error => this.#failed(error));
   }
 
-  /** Whether the statements of a new request would wait. */
-  get blocksRequests(): boolean {
-    return this.#node === null || this.#phase === 'waiting' || this.#lock !== null;
+  /** The reason for which the statements of a new request would wait; null if they would not. */
+  get obstacle(): string | null {
+    if (this.#node === null) return 'the application waits for its database.';
+    if (this.#phase === 'unlocked' || this.#phase === 'ended') return null;
+    if (this.#phase === 'waiting') return 'the application waits for the migration lock.';
+    return this.#servesMeanwhile && !this.#stopsWriters ? null : 'the application is starting.';
   }
 
   listening(): void {
     this.activity.listening(this.#phase === 'running');
-    this.#endIfDue();
   }
 
-  /** For a node that closes. The release is not recorded, because the next command of a deploy may migrate too. */
+  /**
+   * For a script that has closed its database. Its release is not recorded, so that the next command of the deploy gets the
+   * same lock.
+   */
+  async endScript(): Promise<void> {
+    if (this.#phase !== 'running' || this.#host.release !== undefined || process.exitCode) return;
+    this.#phase = 'verifying';
+    this.#endCallback();
+    await this.#called;
+  }
+
+  /** For a node that closes. */
   abandon(): void {
-    this.#lock = null;
+    this.#hold = null;
     this.#end();
   }
 
@@ -87,7 +103,7 @@ export class Start {
     const response = currentResponse();
     if (response === undefined && this.#phase === 'unlocked') {
       this.#phase = 'waiting';
-      this.#runCallback().catch(error => this.#failed(error));
+      this.#called = this.#runCallback().catch(error => this.#failed(error));
     }
     if (this.#admits(response)) return resume();
     const inContext = AsyncLocalStorage.snapshot();
@@ -103,9 +119,9 @@ export class Start {
   /** A request must wait, because it could share a connection with the migrator, and so join its transaction or starve it. */
   #admits(response: WebResponse | undefined): boolean {
     if (this.#phase === 'ended') return true;
-    if (response === undefined) return this.#phase === 'running';
+    if (response === undefined) return this.#phase === 'running' || this.#phase === 'ending';
     if (this.#admitted.has(response)) return true;
-    if (this.blocksRequests) return false;
+    if (this.obstacle !== null) return false;
     if (this.#phase === 'unlocked' && !response.writableEnded && !response.destroyed) {
       this.#admitted.add(response);
       response.once('close', () => this.#admitted.delete(response));
@@ -135,33 +151,42 @@ export class Start {
     for (let ms = 0; this.#admitted.size > 0 && ms < REQUESTS_MS; ms += TICK_MS)
       await pause(TICK_MS);
     this.#admitted.clear();
-    const options = { release, holdMs: Math.max(holdMs, LONG_HOLD_MS) };
-    await migrateWhenFree(node, client => this.#run(node, client), options);
+    const settings = { release, holdMs: Math.max(holdMs, LONG_HOLD_MS), isStart: true };
+    await migrateWhenFree(node, () => this.#run(node), settings);
     this.#end();
   }
 
-  #run(node: SqliteNode, client: LibsqlClient): Promise<void> {
-    const { release, log } = this.#host;
+  async #run(node: SqliteNode): Promise<void> {
+    const migrator = migratorOf(node)!;
+    const { hold } = migrator;
+    migrator.awaitsTransactions = true;
+    hold.onSchemaChange = () => {
+      this.activity.schemaChanged();
+      this.#sayStop('it changes the schema');
+    };
+    this.#hold = hold;
     this.#phase = 'running';
     this.#inCallback = AsyncLocalStorage.snapshot();
-    if (migratorOf(node) instanceof LockedMigrator) {
-      this.#lock = client;
-      log('info', `release ${release} starts under the migration lock, so other writes wait.`);
-    }
+    if (this.#stopsWriters) this.#sayStop(`the release ${this.#host.release} has not migrated yet`);
     this.activity.begin(this.#host.isListening());
-    return new Promise(resolve => {
+    await new Promise<void>(resolve => {
       this.#endCallback = resolve;
       this.#resumeWaiters();
     });
+    // A process that was frozen looks idle, and must not go on migrating after another replica has done so.
+    await hold.verify();
+    if (this.#hold === null) return;
+    this.#phase = 'ending';
+    this.#resumeWaiters();
   }
 
   #endIfDue(): void {
     if (this.#node === null || (this.#phase !== 'unlocked' && this.#phase !== 'running')) return;
     const reason = this.activity.reasonToEnd();
-    if (reason === null) return;
+    if (reason === null) return this.#serveIfLooping();
     if (this.#phase === 'unlocked') return this.#end();
     const { log, fail, isListening } = this.#host;
-    // The release must not be recorded as migrated.
+    // The migration must not be recorded as finished.
     if (reason !== 'listens' && process.exitCode)
       return fail(`the application has set the exit code ${process.exitCode} during its start.`);
     if (reason === 'idle' && !isListening())
@@ -174,14 +199,30 @@ export class Start {
         'warn',
         'the start has ended after ten times holdMs, although the application still writes. If it is still migrating, raise holdMs. If it is a worker, lower it.',
       );
-    this.#phase = 'ending';
+    this.#phase = 'verifying';
     this.#endCallback();
   }
 
+  #serveIfLooping(): void {
+    if (this.#servesMeanwhile || this.#phase !== 'running' || !this.activity.onlyLoops) return;
+    this.#servesMeanwhile = true;
+    this.#resumeWaiters();
+  }
+
+  get #stopsWriters(): boolean {
+    return this.#hold !== null && this.#hold.keptLock !== null;
+  }
+
+  #sayStop(reason: string): void {
+    if (!this.#hasSaidStop)
+      this.#host.log('info', `other writes wait for the end of this start, because ${reason}.`);
+    this.#hasSaidStop = true;
+  }
+
   #end(): void {
-    if (this.#lock !== null) this.#host.log('info', 'the migration lock is released.');
+    if (this.#hold !== null) this.#host.log('info', 'the migration lock is released.');
     this.#phase = 'ended';
-    this.#lock = null;
+    this.#hold = null;
     for (const timer of this.#timers) clearInterval(timer);
     this.#resumeWaiters();
   }
@@ -191,33 +232,26 @@ export class Start {
     // After a signal, the waiting statements fail as all calls of a closed node do.
     if (error instanceof KontikiError && error.code === 'STOPPED') return this.abandon();
     const what =
-      this.#lock === null
+      this.#hold === null
         ? "the application's start has failed"
         : 'the application has lost the migration lock during its start, so start it again';
     this.#host.fail(`${what}: ${messageOf(error)}`);
   }
 
+  /** The wait for another replica's start is logged by the node. */
   #remind(): void {
     const { log } = this.#host;
-    if (this.#node === null || this.#phase === 'waiting') {
-      void this.#host.node.then(node =>
-        log('warn', `the application waits for ${describeWait(node)}`),
-      );
-    }
-    if (this.#phase !== 'running' || this.#lock === null) return;
+    void this.#host.node.then(node => {
+      const { problem } = node.health();
+      if (problem !== null && this.obstacle !== null)
+        log('warn', `the application waits for its database: ${problem}`);
+    });
+    if (this.#phase !== 'running') return;
+    const waiting = this.#stopsWriters ? 'all other writes' : 'the starts of other replicas';
     log(
-      'warn',
-      `all other writes wait for this start, which ends when the application begins to listen, or has been idle for ${this.activity.pauseMs} ms. Lower holdMs for a worker.`,
+      this.#stopsWriters ? 'warn' : 'info',
+      `${waiting} wait for this start, which ends when the application begins to listen, or has been idle for ${this.activity.pauseMs} ms. Lower holdMs for a worker.`,
     );
-    if (this.#isRenewing) return;
-    this.#isRenewing = true;
-    // A loss of the lock is reported by withMigrationLock().
-    const done = (): void => void (this.#isRenewing = false);
-    this.#lock.executeMultiple('BEGIN IMMEDIATE; COMMIT').then(done, done);
+    void this.#hold!.prolong();
   }
-}
-
-function describeWait(node: SqliteNode): string {
-  const { problem } = node.health();
-  return problem === null ? 'a replica that migrates' : `its database: ${problem}`;
 }

@@ -201,6 +201,10 @@ export class NodeRuntime<M extends AnyStateMachine> {
           hasUnlockedCommits: () => allows('unlockedCommits'),
           lockRequests: () => this.locks.requestCount,
           checkServes: () => this.consistency.checkServes(),
+          lockTable: () => this.machine.locks,
+          proposeLock: order => propose({ kind: 'lock', order }, {}),
+          hasRemoved: node =>
+            this.driver.isLeader && !isMember(this.replica.report().raft.config, node),
         })
       : null;
     this.machine.state.description.warnWith(parts.warn);
@@ -518,6 +522,7 @@ export class NodeRuntime<M extends AnyStateMachine> {
       applied: (commands, results) => {
         this.consistency.results.applied();
         this.#uploader?.collect();
+        this.writer?.migrationTurns.applied();
         this.changes.publish(commands, results, this.#pastIndex ?? 0);
       },
       membersChanged: () => this.consistency.types.membersChanged(),

@@ -7,7 +7,6 @@ import { endedError, type KontikiError, TRANSIENT_CODES } from '../../../core/ba
 import type { LocalProblem } from '../../../core/base/member-status.ts';
 import { ownError } from '../../../core/base/own-error.ts';
 import { assert } from '../../../core/raft/assert.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
 import type { AbsentPeers } from '../../../core/replica/driver/driver-types.ts';
 import { localProblem } from '../../../shared/health/problems.ts';
 import { SessionClient } from '../calls/session-client.ts';
@@ -17,6 +16,7 @@ import type { AfterCommit } from '../tables/write-lock.ts';
 import { Batch, type BatchHost, lockLostError } from './batch.ts';
 import { FailedTransactions } from './failed-transactions.ts';
 import { dataOf, LockClient, type LockHost, TICK_MS } from './lock-client.ts';
+import { MigrationTurns, type TurnsHost } from './migration-turns.ts';
 import type { NodeWork } from './node-priority.ts';
 import {
   checkTransactionOptions,
@@ -43,10 +43,10 @@ const RELEASE_MS = 500;
 export interface WriterHost
   extends LockHost,
     NodeWork,
+    TurnsHost,
     Pick<BatchHost<Draft>, 'keys' | 'stamp' | 'warn'> {
   readonly requestTimeoutMs: number;
   machine(): unknown;
-  nameOf(node: NodeId): string;
   /** The number of distributed locks that this node has asked for, including those of jobs. */
   lockRequests(): number;
   /** Throws while the node is out of service. */
@@ -59,6 +59,7 @@ export class Writer<D extends Draft = Draft> {
   readonly results: ResultQueue;
   readonly failedTransactions: FailedTransactions = new FailedTransactions();
   readonly waitingWrites: WaitingWrites = new WaitingWrites();
+  readonly migrationTurns: MigrationTurns;
   readonly #host: WriterHost;
   readonly #table: TransactionTable;
   readonly #queue: TransactionQueue<D>;
@@ -87,6 +88,7 @@ export class Writer<D extends Draft = Draft> {
     this.#table = table;
     this.#queue = new TransactionQueue(clock);
     this.#lock = new LockClient(table, host);
+    this.migrationTurns = new MigrationTurns(host);
     this.#session = this.#openSession(0);
     this.results = new ResultQueue({
       clock,
@@ -114,7 +116,7 @@ export class Writer<D extends Draft = Draft> {
     isRetried = false,
   ): Promise<Awaited<T>> {
     return new Promise((resolve, reject) => {
-      const { clock, requestTimeoutMs, checkServes } = this.#host;
+      const { clock, checkServes } = this.#host;
       checkTransactionOptions(options);
       if (this.#ended !== null || this.#onDrained !== null)
         throw ownError(this.#ended ?? endedError(null, 'not-applied'));
@@ -135,7 +137,7 @@ export class Writer<D extends Draft = Draft> {
         isRetried,
         mayRunUnlocked: isRetried,
         callback: scope => inContext(() => callback(scope)),
-        timeoutMs: options.timeoutMs ?? requestTimeoutMs + Math.max(HOLD_MS, 2 * holdMs),
+        timeoutMs: options.timeoutMs ?? this.waitMsFor(holdMs),
         spareMs: options.timeoutMs === undefined ? LONG_HOLD_MS : 0,
         forget() {},
       });
@@ -173,6 +175,11 @@ export class Writer<D extends Draft = Draft> {
     }
   }
 
+  /** The default wait for the lock of a transaction with this hold. */
+  waitMsFor(holdMs: number): number {
+    return this.#host.requestTimeoutMs + Math.max(HOLD_MS, 2 * holdMs);
+  }
+
   /** The number and the total time of the waits for the lock that have ended. */
   get waits(): { readonly count: number; readonly ms: number } {
     return this.#queue.waits;
@@ -187,7 +194,8 @@ export class Writer<D extends Draft = Draft> {
     const { first } = this.#queue;
     const isLong = first !== undefined && this.#host.clock.now() - first.since > HOLD_MS;
     const isHeld = isLong && this.#table.lock.holder !== null && this.#host.hasLeader();
-    return localProblem('WRITE_LOCK_HELD', isHeld && describeWait(this.#waitOf(first)));
+    const wait = isHeld ? describeWait(this.#waitOf(first)) : this.migrationTurns.longWait;
+    return localProblem('WRITE_LOCK_HELD', wait ?? false);
   }
 
   leaderChanged(): void {
@@ -204,6 +212,7 @@ export class Writer<D extends Draft = Draft> {
 
   presenceChanged(absent: AbsentPeers): void {
     this.#lock.absentWriters.set(absent);
+    this.migrationTurns.presenceChanged(absent);
   }
 
   /** Another node's snapshot has replaced the state. The batch fails, because after a repair its version may have other rows. */
@@ -215,6 +224,11 @@ export class Writer<D extends Draft = Draft> {
   /** Lets the accepted transactions finish or aborts them, and gives up the lock, so that no other node waits for a takeover. */
   async close(): Promise<void> {
     if (this.#ended !== null) return;
+    await this.#drain();
+    await this.migrationTurns.close();
+  }
+
+  async #drain(): Promise<void> {
     this.results.close();
     const drained = new Promise<void>(resolve => {
       this.#onDrained = resolve;
@@ -231,6 +245,7 @@ export class Writer<D extends Draft = Draft> {
     this.#ended ??= endedError(error, 'not-applied');
     this.#interruptions += 1;
     this.results.close();
+    this.migrationTurns.stop(error);
     this.#abortAll(this.#ended);
     this.#rest();
   }

@@ -260,10 +260,7 @@ class NodeClient extends Client {
       endWait: () => void,
     ) => Promise<T>,
   ): Promise<T> {
-    if (this.isInCallback)
-      throw invalid(
-        "this write would wait for the transaction whose callback makes it. Use the callback's argument instead of the outer database, or write after the transaction.",
-      );
+    if (this.isInCallback) throw inCallbackError();
     const node = nodeOf(this.#source);
     const writer = writerOf<SqlDraft>(node)!;
     taskOfLastWrite = runningTask();
@@ -272,6 +269,12 @@ class NodeClient extends Client {
       writer.waitingWrites.track(nameOf, endWait => run(migrator ?? writer, endWait)),
     );
   }
+}
+
+export function inCallbackError(): Error {
+  return invalid(
+    "this write would wait for the transaction whose callback makes it. Use the callback's argument instead of the outer database, or write after the transaction.",
+  );
 }
 
 /** Returns the error of a constraint under OR FAIL, whose earlier rows are kept. Throws any other error, which rolls back. */

@@ -17,7 +17,6 @@ import { RowIdError } from '../engine/user-statement.ts';
 import { isOfVirtualTable, resultCodeOf, SQLITE_CONSTRAINT } from '../native.ts';
 import { excerptOf } from '../sql/excerpt.ts';
 import { verbOf } from '../sql/tokens.ts';
-import { SCHEMA_VERSIONS } from '../storage/read-snapshots.ts';
 import { DroppedParents } from './dropped-parents.ts';
 import { keySwitchError, MissedActions } from './key-actions.ts';
 import type { OpenDatabase } from './open-database.ts';
@@ -44,8 +43,9 @@ const STEP_BYTES = 24;
 const NO_VACUUM =
   "a replicated database can't use VACUUM. New rows reuse free pages, and exportDatabase() writes a compact file (docs/guide/sqlite-data.md).";
 
-/** Returns the error for a statement that has changed the schema. */
-export type SchemaRefusal = (sql: string) => Error;
+/** ANALYZE creates its tables of statistics when it first needs them, so they do not count. */
+const SCHEMA_TEXT = `SELECT (SELECT user_version FROM pragma_user_version) || ' ' || json_group_array(sql) AS text
+  FROM (SELECT sql FROM sqlite_schema WHERE name NOT GLOB 'sqlite_stat*' ORDER BY type, name)`;
 
 interface SqlWrites extends Writes {
   readonly recording: Recording;
@@ -119,7 +119,9 @@ export class SqlDraft implements Draft {
   #hasOpenBegin = false;
   /** After this error the transaction can only be rolled back. */
   #failure: Error | null = null;
-  #schemaErrorOf: SchemaRefusal | null = null;
+  #watchesSchema = false;
+  /** The schema before the first statement that may change it. */
+  #schemaBefore: unknown = null;
 
   constructor(
     database: OpenDatabase,
@@ -168,7 +170,9 @@ export class SqlDraft implements Draft {
         this.#build();
         return this.#run(query, -++this.#reads, runQuery);
       default:
-        return query.kind === 'write' ? this.#writeSchema(query) : this.#write(query);
+        if (query.kind === 'write' && this.#watchesSchema)
+          this.#schemaBefore ??= this.#schemaText();
+        return this.#write(query);
     }
   }
 
@@ -219,9 +223,18 @@ export class SqlDraft implements Draft {
     this.#database.writes.abandonDraft();
   }
 
-  /** Lets the transaction fail with `errorOf` at a statement that changes the schema or `user_version`. */
-  keepSchema(errorOf: SchemaRefusal): void {
-    this.#schemaErrorOf = errorOf;
+  /** Call this before the first statement, for schemaEffect(). */
+  watchSchema(): void {
+    this.#watchesSchema = true;
+  }
+
+  /**
+   * The effect of the statements so far on the schema and `user_version`. It is `same` after a statement such as CREATE TABLE
+   * IF NOT EXISTS, and after a rebuild that gives the same text.
+   */
+  schemaEffect(): 'none' | 'same' | 'changed' {
+    if (this.#schemaBefore === null || this.#failure !== null) return 'none';
+    return this.#schemaText() === this.#schemaBefore ? 'same' : 'changed';
   }
 
   /** Lets all further statements and the commit fail. */
@@ -237,19 +250,9 @@ export class SqlDraft implements Draft {
     return this.#recording.format === undefined;
   }
 
-  /** Only SQLite knows whether a statement such as CREATE TABLE IF NOT EXISTS changes anything, so the statement runs first. */
-  #writeSchema(query: Query): Result {
-    // ANALYZE creates its tables of statistics when it first needs them.
-    if (this.#schemaErrorOf === null || verbOf(query.sql) === 'ANALYZE') return this.#write(query);
-    const versions = (): unknown => {
-      this.#build();
-      return this.#database.writes.own(writer => writer.own(SCHEMA_VERSIONS).get()!['versions']);
-    };
-    const before = versions();
-    const result = this.#write(query);
-    if (versions() === before) return result;
-    this.#failure = this.#schemaErrorOf(query.sql);
-    throw this.#failure;
+  #schemaText(): unknown {
+    this.#build();
+    return this.#database.writes.own(writer => writer.own(SCHEMA_TEXT).get()!['text']);
   }
 
   #write(query: Query): Result {

@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
 import { pause } from '../../../../src/core/base/clock.ts';
 import { Prng } from '../../../../src/verify/sim/time/prng.ts';
+import { giveCrashHints } from '../../../support/crash-hints.ts';
 import { seedRange } from '../../../support/proof.ts';
 import { seedsIn } from '../../../support/storm-seeds.ts';
 import { HAS_SQLITE } from '../bank.ts';
@@ -11,10 +12,12 @@ import { fileCluster } from '../database.ts';
 import { freezableCluster } from '../freezable-cluster.ts';
 import { virtualCluster } from '../virtual-cluster.ts';
 import { Ledger } from './ledger.ts';
+import { Migrators } from './migrators.ts';
 import { Shop } from './shop.ts';
 
 const MESSAGE_MS = [0.1, 0.1, 0.1, 0.5, 1, 8];
 const SEEDS = seedsIn(seedRange({ ci: '3-4', proof: '1-12' }));
+const MIGRATOR_SEEDS = seedsIn(seedRange({ ci: '3-4', proof: '1-40' }));
 const LEDGER_SEEDS = seedsIn(seedRange({ ci: '1-2', proof: '1-40' }));
 
 describe.runIf(HAS_SQLITE)('concurrent requests get their own data', { timeout: 120_000 }, () => {
@@ -50,4 +53,15 @@ describe.runIf(HAS_SQLITE)('nodes that freeze', { timeout: 120_000 }, () => {
         expect(ledger.counts[name], name).toBeGreaterThan(0);
     },
   );
+
+  test.each(MIGRATOR_SEEDS)('among migrators that crash and freeze, with seed %i', async seed => {
+    if (seed % 2 === 0) giveCrashHints();
+    const delays = Prng.stream(seed, 'delays');
+    // The times are exact in binary, because the ticks of a restarted node would otherwise stall on a rounding error.
+    const cluster = await freezableCluster(() => delays.pick([0.125, 0.125, 0.5, 1, 8]));
+    const migrators = new Migrators(cluster);
+    await cluster.run(migrators.deploy(seed));
+    for (const [name, count] of Object.entries(migrators.counts))
+      expect(count, name).toBeGreaterThan(0);
+  });
 });

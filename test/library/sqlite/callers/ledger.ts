@@ -112,9 +112,8 @@ export class Ledger {
       call.outcome = 'committed';
       call.ended = this.#events++;
     } catch (error) {
-      const { code, outcome, message } = Object(error);
-      if (!TRANSIENT.includes(code) && !message.includes('another release has migrated'))
-        throw error;
+      const { code, outcome } = Object(error);
+      if (!TRANSIENT.includes(code)) throw error;
       if (code === 'SQLITE_BUSY') this.counts.conflicts += 1;
       if (outcome !== 'unknown') call.outcome = 'refused';
     }
@@ -182,14 +181,10 @@ export class Ledger {
       const found = String(tables.rows[0]![0]);
       if (found === release) return;
       const count = async () => (await client.execute('SELECT count(*) FROM entries')).rows[0]![0];
+      await pause(clock, r.below(300));
+      await client.execute(`ALTER TABLE ${found} RENAME TO ${release}`);
       const before = await count();
       await pause(clock, r.below(300));
-      await client.execute(`ALTER TABLE ${found} RENAME TO ${release}`).catch(error => {
-        // Without the lock, another release may have renamed the table meanwhile.
-        throw error.message.includes('no such table')
-          ? new Error('another release has migrated')
-          : error;
-      });
       expect(await count(), `the entries during the migration ${call.tag}`).toBe(before);
       this.counts.migrations += 1;
     };

@@ -12,7 +12,8 @@ import { HAS_SQLITE } from '../bank.ts';
 import { virtualCluster } from '../virtual-cluster.ts';
 
 const CREATE = 'CREATE TABLE IF NOT EXISTS posts (title)';
-const ADVICE = 'change the name of its release';
+
+type Way = (own: LibsqlClient) => Promise<unknown>;
 
 async function open() {
   const { clock, cluster, run } = await virtualCluster(1);
@@ -23,10 +24,11 @@ async function open() {
     id = 1,
   ) => withMigrationLock(cluster.node(id), callback, { release });
   /** Starts the release, and resolves to whether a write of node 3 had to wait for its callback. */
-  const pausesWrites = (release: string | undefined, id = 1) =>
+  const pausesWrites = (release: string | undefined, id = 1, first?: Way) =>
     start(
       release,
-      async () => {
+      async own => {
+        await first?.(own);
         let isDone = false;
         void database(cluster.node(3))
           .run('DELETE FROM posts WHERE 0')
@@ -44,7 +46,7 @@ async function open() {
 }
 
 describe.runIf(HAS_SQLITE)('withMigrationLock() with a release', () => {
-  test('takes the lock for a new name, and not for the same name again', async () => {
+  test('stops writers for a new name, and not for the same name again', async () => {
     const { run, pausesWrites } = await open();
     expect(await run(pausesWrites('v1', 2)), 'a restart').toBe(false);
     expect(await run(pausesWrites('v2')), 'a deploy').toBe(true);
@@ -64,13 +66,13 @@ describe.runIf(HAS_SQLITE)('withMigrationLock() with a release', () => {
     expect(paused.sort()).toEqual([false, true]);
   });
 
-  test('takes the lock again after a migration without a name', async () => {
+  test('stops writers again after a migration without a name', async () => {
     const { run, pausesWrites } = await open();
     expect(await run(pausesWrites(undefined))).toBe(true);
     expect(await run(pausesWrites('v1'))).toBe(true);
   });
 
-  test.each(['v1', 'v2'])('takes the lock for %s after v2 has failed halfway', async release => {
+  test.each(['v1', 'v2'])('stops writers for %s after v2 has failed halfway', async release => {
     const { run, start, pausesWrites } = await open();
     const failing = start('v2', own => own.executeMultiple('CREATE TABLE half (a); wrong'));
     await expect(run(failing)).rejects.toThrow('syntax');
@@ -86,38 +88,45 @@ describe.runIf(HAS_SQLITE)('withMigrationLock() with a release', () => {
     expect(await run(pausesWrites('v2'))).toBe(true);
   });
 
-  test('lets a restart write rows, turn foreign keys off, and run DDL that changes nothing', async () => {
-    const { run, db, start } = await open();
+  test('stops no writer for a restart that writes rows, turns foreign keys off, and keeps the schema', async () => {
+    const { run, db, pausesWrites } = await open();
     await run(db.run('CREATE TABLE cards (post REFERENCES accounts (id))'));
     const texts = [CREATE, 'DROP TABLE IF EXISTS old', 'PRAGMA user_version = 0', 'ANALYZE'];
     const restart = async () => {
       for (const sql of [...texts, 'PRAGMA foreign_keys = OFF']) await db.run(sql);
       await db.run('INSERT INTO cards VALUES (1)');
+      await db.exec('DROP TABLE posts; CREATE TABLE posts (title)');
+      await db.exec('CREATE TABLE half (a); wrong').catch(() => {});
     };
-    await run(start('v1', restart));
+    expect(await run(pausesWrites('v1', 1, restart))).toBe(false);
     expect(await run(db.values('SELECT * FROM cards'))).toEqual([[1]]);
   });
 
   test.each([
-    'CREATE TABLE tags (name)',
-    'ALTER TABLE posts ADD body',
-    'CREATE INDEX titles ON posts (title)',
-    'DROP TABLE posts',
-    'PRAGMA user_version = 7',
-  ])('refuses %s at a restart, through every client', async sql => {
-    const { cluster, run, db, start } = await open();
-    const schema = () =>
-      run(db.values('SELECT sql FROM sqlite_schema UNION SELECT * FROM pragma_user_version'));
-    const before = await schema();
-    const ways: ((own: LibsqlClient) => Promise<unknown>)[] = [
+    ['CREATE TABLE tags (name)', 'DROP TABLE tags'],
+    ['ALTER TABLE posts ADD body', 'ALTER TABLE posts DROP body'],
+    ['CREATE INDEX titles ON posts (title)', 'DROP INDEX titles'],
+    ['PRAGMA user_version = 7', 'PRAGMA user_version = 0'],
+  ])('stops writers from %s on at a restart, through every client', async (sql, undo) => {
+    const { cluster, run, db, pausesWrites } = await open();
+    const ways: Way[] = [
       own => own.execute(sql),
       own => own.batch([sql]),
       () => db.run(sql),
-      () => db.transaction(tx => tx.run(sql).catch(() => {})),
+      () => db.transaction(tx => tx.run(sql)),
       () => withMigrationLock(cluster.node(1), nested => nested.execute(sql)),
     ];
-    for (const way of ways) await expect(run(start('v1', way))).rejects.toThrow(ADVICE);
-    expect(await schema()).toEqual(before);
+    for (const way of ways) {
+      expect(await run(pausesWrites('v1', 1, way))).toBe(true);
+      await run(db.run(undo));
+    }
+    expect(await run(pausesWrites('v1')), 'the next restart').toBe(false);
+  });
+
+  test('stops no writer for a nested call without a name', async () => {
+    const { cluster, run, start, pausesWrites } = await open();
+    expect(await run(start('v1', () => pausesWrites(undefined)))).toBe(false);
+    expect(await run(cluster.node(1).locks.list())).toEqual([]);
   });
 
   test('lets requests and later code change the schema beside a restart', async () => {

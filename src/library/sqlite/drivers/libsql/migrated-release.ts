@@ -1,5 +1,5 @@
 // The name of the application's release that has last migrated the database, in a replicated map. A migration first replaces
-// the name by a token, so that no start skips the lock after a migration that is in progress or was interrupted.
+// the name by a token, so that the next start knows if that migration was interrupted.
 
 import { KontikiError, TRANSIENT_CODES } from '../../../../core/base/errors.ts';
 import { nodeOf, type SqlNode, warnOn } from '../sql-client.ts';
@@ -31,27 +31,32 @@ export class MigratedRelease {
     return stored !== undefined && 'release' in stored && stored.release === this.#release;
   }
 
-  /** Call this with the write lock, before the first statement of the migration. */
+  /** Whether the last migration has not finished. */
+  async wasInterrupted(): Promise<boolean> {
+    const stored = await this.#call(map => map.get(KEY));
+    return stored !== undefined && 'migrating' in stored;
+  }
+
+  /** Call this with the write lock, before the migration's first commit. */
   async begin(): Promise<void> {
-    if (this.#release === undefined) {
-      // A migration without a name may change the schema too.
-      if (await this.#call(map => map.get(KEY))) await this.#call(map => map.delete(KEY));
-      return;
-    }
     const node = nodeOf(this.#source);
     const token = { migrating: `${node.id} ${node.inspector.clock.now()}` };
     await this.#call(map => map.set(KEY, token));
     this.#token = token;
   }
 
-  /** Has no effect if a later migration has begun. After a failure the next start takes the lock again, so that is no error. */
+  /**
+   * Records the name. A migration without one leaves none, because it may have changed the schema too. The call has no effect
+   * if a later migration has begun. After a failure the next start stops writers, so that is no error.
+   */
   async finish(): Promise<void> {
+    if (this.#token === undefined) return;
     const release = this.#release;
-    if (release === undefined) return;
-    await this.#call(map => map.compareAndSet(KEY, this.#token, { release })).catch(error =>
+    const stored = release === undefined ? undefined : { release };
+    await this.#call(map => map.compareAndSet(KEY, this.#token, stored)).catch(error =>
       warnOn(
         this.#source,
-        `the migration has finished, but its release was not recorded, so the next start takes the migration lock again: ${error.message}`,
+        `the migration has finished, but that was not recorded, so the next start may stop other writers: ${error.message}`,
       ),
     );
   }

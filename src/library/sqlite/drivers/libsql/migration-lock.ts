@@ -2,79 +2,104 @@
 
 import { checkNames, invalid, wrongValue } from '../../../../core/base/check-options.ts';
 import { checkTransactionOptions, LONG_HOLD_MS } from '../../../node/transactions/request.ts';
+import { writerOf } from '../../../node/transactions/writer.ts';
 import type { Query, Result } from '../../engine/query.ts';
+import type { SqlDraft } from '../../machine/drafts.ts';
 import { Client, executeIn, TransactionClient } from '../client.ts';
 import { enclosing } from '../enclosing.ts';
-import { LockedMigrator, type Migrator, UnlockedMigrator } from '../migrator.ts';
+import { MigrationHold } from '../migration-hold.ts';
+import { Migrator } from '../migrator.ts';
 import { Level } from '../nesting.ts';
-import { clientOf, database } from '../node-client.ts';
-import type { SqlSource } from '../sql-client.ts';
+import { clientOf, database, inCallbackError } from '../node-client.ts';
+import { nodeOf, type Scope, type SqlSource } from '../sql-client.ts';
 import { libsqlClient } from './client.ts';
 import { MigratedRelease } from './migrated-release.ts';
 import type { LibsqlClient } from './types.ts';
 
-const FINISHED = Symbol('finished');
 const RELEASE_LENGTH_MAX = 255;
 
 export interface MigrationOptions {
-  /** The time for each transaction while the lock is held. Default: a minute. */
+  /** The time for each transaction, and for a pause between two. Default: a minute. */
   readonly holdMs?: number;
   /**
-   * The name of the application's release, such as its commit. If the last migration has finished and had this name, the
-   * callback runs without the lock, and a statement of it that would change the schema is refused.
+   * The name of the application's release, such as its commit. If the last migration has finished and had this name, other
+   * nodes keep writing until the callback changes the schema.
    */
   readonly release?: string | undefined;
 }
 
+export interface MigrationSettings extends MigrationOptions {
+  /** The callback is the whole start of an unedited application. Even without a name, it stops writers only if it migrates. */
+  readonly isStart?: boolean;
+}
+
+type Callback<T> = (client: LibsqlClient) => T | PromiseLike<T>;
+
 /**
- * Runs a migrator while no other node writes, once this node has joined its cluster. The callback may use its argument, or
- * any other client of this node, and they share one `foreign_keys` until it ends. Each transaction is committed by itself,
- * and stays if a later one fails.
+ * Runs a migrator while no other migrator runs and no other node writes, once this node has joined its cluster. The callback
+ * may use its argument, or any other client of this node, and they share one `foreign_keys` until it ends. Each transaction
+ * is committed by itself, and stays if a later one fails.
  */
 export async function withMigrationLock<T>(
   node: SqlSource,
   callback: (client: LibsqlClient) => T | PromiseLike<T>,
   options: MigrationOptions = {},
 ): Promise<T> {
-  checkNames(options, ['holdMs', 'release']);
+  checkMigrationOptions(options);
   if (typeof callback !== 'function') throw invalid('withMigrationLock() needs a callback.');
+  return migrate(node, callback, options);
+}
+
+export function checkMigrationOptions(options: MigrationOptions): void {
+  checkNames(options, ['holdMs', 'release']);
   const { holdMs = LONG_HOLD_MS, release } = options;
   checkTransactionOptions({ holdMs });
   checkRelease(release);
-  const client = clientOf(database(node));
+}
+
+/** withMigrationLock(), with options that have been checked. */
+export async function migrate<T>(
+  given: SqlSource,
+  callback: Callback<T>,
+  { holdMs = LONG_HOLD_MS, release, isStart = false }: MigrationSettings,
+): Promise<T> {
+  const client = clientOf(database(given));
   const source = client.source!;
   await client.started();
-  // A nested call belongs to the migration around it, whose release counts.
+  // The holder of the turn may be waiting for the write lock of that transaction.
+  if (client.isInCallback) throw inCallbackError();
   const outer = client.migrator;
-  if (outer instanceof UnlockedMigrator)
-    return callback(libsqlClient(client.with({ migrator: outer })));
-  const migrated = outer === null ? new MigratedRelease(source, release) : null;
-  const call = (migrator: Migrator, own: Client): Promise<T> =>
-    migrator.call(() => enclosing.run(undefined, callback, libsqlClient(own)));
-  let outcome: { readonly result: T } | undefined;
-  let migrator: LockedMigrator | undefined;
-  const run = async (holder: TransactionClient): Promise<never> => {
-    // The reads of other clients must see the transactions before this one.
-    await holder.scope.useAlone(() => {});
-    // Another node of this release may have migrated while this one waited for the lock.
-    if (await migrated?.isCurrent()) throw FINISHED;
-    await migrated?.begin();
-    migrator = new LockedMigrator(source, holder.scope);
-    outcome = { result: await call(migrator, new HoldingClient(holder, migrator)) };
-    // Without the lock, the callback may have swallowed the failures of its statements.
-    if (holder.scope.isOpen) await migrated?.finish();
-    // The callback has committed or rolled back all its transactions, so this rollback undoes nothing.
-    throw FINISHED;
-  };
-  if (!(await migrated?.isCurrent()))
-    await client.transaction(run, { holdMs }).catch(error => {
-      if (error === FINISHED) return;
-      migrator?.abort(error);
-      throw error;
-    });
-  if (outcome !== undefined) return outcome.result;
-  const unlocked = new UnlockedMigrator(source, release!);
-  return call(unlocked, client.with({ migrator: unlocked }));
+  if (outer !== null) return outer.nest(nested => callWith(nested, client, callback));
+  const node = nodeOf(source);
+  const writer = writerOf<SqlDraft>(node)!;
+  const waitMs = writer.waitMsFor(holdMs);
+  const isPatient = isStart || release !== undefined;
+  const turn = await writer.migrationTurns.take(holdMs, isPatient ? Infinity : waitMs);
+  const migrated = new MigratedRelease(source, release);
+  const beforeSchemaChange = (): Promise<void> => migrated.begin();
+  const { clock } = node.inspector;
+  const hold = new MigrationHold({ writer, clock, turn, holdMs, beforeSchemaChange });
+  let result: T;
+  try {
+    await hold.begin(waitMs);
+    if (isStart && release === undefined)
+      hold.followsInterruption = await migrated.wasInterrupted();
+    else if (!(await migrated.isCurrent())) await hold.stopWriters().then(() => migrated.begin());
+    result = await callWith(new Migrator(source, hold), client, callback);
+    // After the loss of the lock, the callback may have swallowed the failures of its statements.
+    if (hold.keptLock?.isOpen) await migrated.finish();
+  } catch (error) {
+    await hold.end().catch(() => {});
+    throw error;
+  }
+  await hold.end();
+  return result;
+}
+
+function callWith<T>(migrator: Migrator, client: Client, callback: Callback<T>): Promise<T> {
+  const lock = migrator.hold.keptLock;
+  const own = lock === null ? client.with({ migrator }) : new HoldingClient(lock, migrator);
+  return migrator.call(() => enclosing.run(undefined, callback, libsqlClient(own)));
 }
 
 function checkRelease(release: unknown): void {
@@ -83,14 +108,14 @@ function checkRelease(release: unknown): void {
     throw wrongValue('release', release, `a string of 1 to ${RELEASE_LENGTH_MAX} characters`);
 }
 
-/** The callback's argument, which needs no async context. */
+/** The callback's argument if writers have stopped from the beginning. It needs no async context. */
 class HoldingClient extends Client {
-  readonly #holder: TransactionClient;
+  readonly #lock: Scope;
   readonly #migrator: Migrator;
 
-  constructor(holder: TransactionClient, migrator: Migrator) {
+  constructor(lock: Scope, migrator: Migrator) {
     super();
-    this.#holder = holder;
+    this.#lock = lock;
     this.#migrator = migrator;
   }
 
@@ -103,7 +128,7 @@ class HoldingClient extends Client {
   }
 
   execute(query: Query): Promise<Result> {
-    if (query.kind === 'read') return this.#holder.execute(query);
+    if (query.kind === 'read') return executeIn(this.#lock, query);
     return this.#migrator.runStatements(scope => executeIn(scope, query));
   }
 

@@ -1,0 +1,182 @@
+// One migration's use of the write lock, during its turn (docs/adr/0044). Each transaction takes that lock for itself, until one
+// changes the schema or stopWriters() is called. From then on the lock is kept, because a rebuild of a table in several
+// transactions would lose the rows that others write meanwhile.
+
+import type { Clock } from '../../../core/base/clock.ts';
+import { KontikiError } from '../../../core/base/errors.ts';
+import type { MigrationTurn } from '../../node/transactions/migration-turns.ts';
+import type { TransactionOptions } from '../../node/transactions/request.ts';
+import type { Writer } from '../../node/transactions/writer.ts';
+import type { SqlDraft } from '../machine/drafts.ts';
+import type { Scope } from './sql-client.ts';
+
+/** An election can take the write lock away before a transaction has begun. */
+const ACQUIRE_ATTEMPTS = 3;
+const ignore = (): void => {};
+
+export interface HoldHost {
+  readonly writer: Writer<SqlDraft>;
+  readonly clock: Clock;
+  readonly turn: MigrationTurn;
+  readonly holdMs: number;
+  /** The first commit that changes the schema waits for this, unless writers have stopped already. */
+  beforeSchemaChange(): Promise<void>;
+}
+
+/** The write lock, within one transaction of the writer. */
+interface HeldLock {
+  readonly scope: Scope;
+  /** Resolves after release(), and rejects if the lock is lost. */
+  readonly ended: Promise<void>;
+  release(): Promise<void>;
+}
+
+export class MigrationHold {
+  /** Called after each commit that changes the schema. Writers have stopped by then. */
+  onSchemaChange: () => void = ignore;
+  /**
+   * If true, a statement such as CREATE TABLE IF NOT EXISTS stops writers even if it changes nothing, because it may repeat
+   * the first step of an interrupted rebuild.
+   */
+  followsInterruption = false;
+  /** Rejects when the write lock is lost after writers have stopped. */
+  readonly lost: Promise<never>;
+  readonly #host: HoldHost;
+  #onLost: (error: unknown) => void = ignore;
+  #kept: HeldLock | null = null;
+  #last: Promise<unknown> = Promise.resolve();
+  #pending = 0;
+  #usedAt: number;
+
+  constructor(host: HoldHost) {
+    this.#host = host;
+    this.#usedAt = host.clock.now();
+    // A callback that hangs must not keep all other nodes from starting. The kept write lock has the same limit.
+    host.turn.yieldWhen(() => this.#pending === 0 && host.clock.now() - this.#usedAt > host.holdMs);
+    this.lost = new Promise((_, reject) => (this.#onLost = reject));
+    this.lost.catch(ignore);
+  }
+
+  /** The write lock, from the time at which writers have stopped. */
+  get keptLock(): Scope | null {
+    return this.#kept?.scope ?? null;
+  }
+
+  /** Resolves when the last transaction of the previous migrator has committed, or can no longer commit. */
+  async begin(timeoutMs: number): Promise<void> {
+    await this.#inOrder(async () => (await this.#acquire({ timeoutMs })).release());
+  }
+
+  async stopWriters(): Promise<void> {
+    await this.#inOrder(async () => this.#keep(await this.#acquire({ holdMs: this.#host.holdMs })));
+  }
+
+  /** Runs one transaction at a time. */
+  run<T>(callback: (lock: Scope) => Promise<T>): Promise<T> {
+    return this.#inOrder(async () => {
+      const held = this.#kept ?? (await this.#acquire({ holdMs: this.#host.holdMs }));
+      try {
+        const running = callback(held.scope);
+        // The loss of a kept lock is reported by `lost`.
+        if (this.#kept === null) await Promise.race([running, held.ended]);
+        const result = await running;
+        await this.#commit(held);
+        return result;
+      } catch (error) {
+        if (held.scope.isOpen) await held.scope.rollBack();
+        throw error;
+      } finally {
+        if (this.#kept === null) await held.release().catch(ignore);
+      }
+    });
+  }
+
+  /** Begins `holdMs` again, for a migrator that has its own limits. Never rejects. */
+  async prolong(): Promise<void> {
+    await this.#inOrder(async () => this.#kept?.scope.commit()).catch(ignore);
+  }
+
+  /** Throws LOCK_LOST if another migrator may have run since this one began. */
+  async verify(): Promise<void> {
+    if (this.#kept === null) await this.#host.turn.verify();
+  }
+
+  /** Resolves when the transactions that were called so far have ended. */
+  async settled(): Promise<void> {
+    await this.#last;
+  }
+
+  /** Releases both locks. Rejects if the kept write lock was lost. */
+  async end(): Promise<void> {
+    try {
+      await this.#kept?.release();
+    } finally {
+      await this.#host.turn.release();
+    }
+  }
+
+  /** The kept write lock keeps the next migrator out, so the turn needs no further check then. */
+  async #commit(held: HeldLock): Promise<void> {
+    const { turn, beforeSchemaChange } = this.#host;
+    const effect = await held.scope.use(draft => draft.schemaEffect());
+    const isChange = effect === 'changed' || (effect === 'same' && this.followsInterruption);
+    if (this.#kept === null) {
+      await turn.confirm();
+      if (isChange) await beforeSchemaChange();
+    }
+    await held.scope.commit();
+    if (!isChange) return;
+    if (this.#kept === null) this.#keep(held);
+    this.onSchemaChange();
+  }
+
+  #keep(held: HeldLock): void {
+    this.#kept = held;
+    held.ended.catch(this.#onLost);
+  }
+
+  #inOrder<T>(run: () => Promise<T>): Promise<T> {
+    this.#pending += 1;
+    const ended = this.#last.then(run).finally(() => {
+      this.#pending -= 1;
+      this.#usedAt = this.#host.clock.now();
+    });
+    this.#last = ended.catch(ignore);
+    return ended;
+  }
+
+  async #acquire(options: TransactionOptions): Promise<HeldLock> {
+    const { writer, turn } = this.#host;
+    for (let attempt = 1; ; attempt++) {
+      turn.check();
+      try {
+        return await holdLock(writer, options, turn.check);
+      } catch (error) {
+        const isLost = error instanceof KontikiError && error.code === 'LOCK_LOST';
+        if (!isLost || attempt === ACQUIRE_ATTEMPTS) throw error;
+      }
+    }
+  }
+}
+
+function holdLock(
+  writer: Writer<SqlDraft>,
+  options: TransactionOptions,
+  check: () => void,
+): Promise<HeldLock> {
+  return new Promise((acquired, failed) => {
+    const hold = async (scope: Scope): Promise<void> => {
+      // The reads of other clients must see the transactions before this one.
+      await scope.useAlone(check);
+      await new Promise<void>(end => {
+        const release = (): Promise<void> => {
+          end();
+          return ended;
+        };
+        acquired({ scope, ended, release });
+      });
+    };
+    const ended: Promise<void> = writer.run(hold, options);
+    ended.catch(failed);
+  });
+}

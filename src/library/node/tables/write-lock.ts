@@ -106,7 +106,7 @@ function isSame(one: WriterId | null, other: WriterId): boolean {
 }
 
 /** A holder whose statement blocks its event loop can't connect again, as it must after the reload of a proxy. */
-const ANNOUNCED_RECONNECT_MS = 10_000;
+export const ANNOUNCED_RECONNECT_MS = 10_000;
 
 /**
  * The releases that the leader proposes for writers that it misses. The waiters come first, or one would get the lock. If the

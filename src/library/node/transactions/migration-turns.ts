@@ -11,6 +11,7 @@ import type { NodeId } from '../../../core/raft/types.ts';
 import type { AbsentPeers } from '../../../core/replica/driver/driver-types.ts';
 import { requestInfo } from '../../../shared/coordination/locks/lock-list.ts';
 import type { LockCommand, LockTable } from '../../../shared/coordination/locks/lock-table.ts';
+import { ANNOUNCED_RECONNECT_MS } from '../tables/write-lock.ts';
 import { type LockHost, TICK_MS } from './lock-client.ts';
 import { HOLD_MS } from './request.ts';
 
@@ -192,8 +193,8 @@ export class MigrationTurns {
   #isAbandoned(id: string, node: NodeId, isHolder: boolean): boolean {
     // This process has given the request up, or an earlier process of this node has made it.
     if (node === this.#host.id) return !this.#requests.has(id);
-    const absentMs = this.#absent.get(node) ?? 0;
-    const isAbsent = isHolder ? absentMs === Infinity : absentMs > ABSENT_WAITER_MS;
+    const { isGone = false, ms = 0 } = this.#absent.get(node) ?? {};
+    const isAbsent = isHolder ? isGone && ms >= ANNOUNCED_RECONNECT_MS : ms > ABSENT_WAITER_MS;
     return isAbsent || this.#host.hasRemoved(node);
   }
 

@@ -4,7 +4,8 @@ import { join } from 'node:path';
 import { drizzle } from 'drizzle-orm/libsql';
 import { migrate } from 'drizzle-orm/libsql/migrator';
 import { backupDirectory, joinCluster } from 'kontiki';
-import { database, libsqlClient, sqliteDatabase, withMigrationLock } from 'kontiki/sqlite';
+import { runMigrations } from 'kontiki/app';
+import { database, libsqlClient, sqliteDatabase } from 'kontiki/sqlite';
 
 const { DATA_DIR = 'data', BACKUP_BUCKET, BACKUP_DIR } = process.env;
 
@@ -17,9 +18,9 @@ export const node = await joinCluster({ name: 'seats', machine, dataDir: DATA_DI
 export const db = drizzle({ client: libsqlClient(node) });
 
 /** Waits for the cluster. One process migrates, and the others then find nothing to do. */
-export function runMigrations() {
+export function migrateDatabase() {
   const migrationsFolder = join(import.meta.dirname, 'drizzle');
-  return withMigrationLock(node, () => migrate(db, { migrationsFolder }));
+  return runMigrations(node, () => migrate(db, { migrationsFolder }));
 }
 
 /** A transaction whose retry with the same key, on any node, gets the first result. */

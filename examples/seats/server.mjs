@@ -4,14 +4,14 @@
 import { createServer } from 'node:http';
 import { serveRequests } from 'kontiki/app';
 import { app, recordOccupancy } from './app.mjs';
-import { node, runMigrations } from './db.mjs';
+import { migrateDatabase, node } from './db.mjs';
 
 const { HOST = '127.0.0.1', PORT = 3000, ADMIN_PORT = 3001, CRON = '* * * * *' } = process.env;
 
 // This adds request scopes, the probes and the graceful shutdown. Only processes of this machine or pod reach the admin
 // port. With KONTIKI_SQL_TOKEN, seed.mjs and `kontiki sql --write` can change the database through it.
 await serveRequests(node, { adminPort: Number(ADMIN_PORT) });
-await runMigrations();
+await migrateDatabase();
 node.schedule('occupancy', CRON, recordOccupancy);
 
 createServer(app).listen(PORT, HOST, () =>

@@ -71,6 +71,7 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /data }
           # A rolling update waits until the pod has caught up and votes. The process exits if its node fails.
+          # There is no liveness probe, because a pod does not listen while it waits for another's migration.
           readinessProbe:
             httpGet: { path: /ready, port: http }
             periodSeconds: 2

@@ -31,7 +31,12 @@ export class RequestScope<M extends AnyStateMachine> {
   readonly #clock: Clock;
   readonly #epoch: number;
   readonly #admission: Admission;
-  readonly #owner: ReadOwner = { group: new Set(), timeoutMs: () => this.#admission.timeoutMs };
+  readonly #owner: ReadOwner = {
+    group: new Set(),
+    writes: () => this.#writes,
+    timeoutMs: () => this.#admission.timeoutMs,
+  };
+  #writes = 0;
   #endsAt = Infinity;
   /** The task that has delivered the last result. */
   #task: Task | null = null;
@@ -52,9 +57,9 @@ export class RequestScope<M extends AnyStateMachine> {
 
   async read<T>(query: (machine: M) => T, reader: Reader<M> = this.node): Promise<T> {
     const { results } = this.#writer;
+    const { writes, timeoutMs } = this.#owner;
     this.#admit();
-    if (!this.#isValid)
-      return this.#follow(results.read(reader, query, { timeoutMs: this.#owner.timeoutMs }));
+    if (!this.#isValid) return this.#follow(results.read(reader, query, { writes, timeoutMs }));
     // A queue or a loader makes the reads of newer requests in this scope.
     if (this.#followsResult && results.coversAllRequests) return this.node.localRead(query);
     return this.#follow(results.read(reader, query, this.#owner));
@@ -65,6 +70,7 @@ export class RequestScope<M extends AnyStateMachine> {
     results.checkDelay(this.#admission.timeoutMs);
     this.#admit();
     this.#admission.timeoutMs = Infinity;
+    this.#writes += 1;
     return this.#follow(results.write(run));
   }
 

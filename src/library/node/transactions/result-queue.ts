@@ -38,6 +38,8 @@ export type QueryGroup = Set<() => void>;
 /** The request scope that makes a read. */
 export interface ReadOwner {
   readonly group?: QueryGroup;
+  /** The number of writes that the request has called. */
+  writes(): number;
   /** The longest wait in the queue after which the read still gets its result. The value may rise while the read waits. */
   timeoutMs(): number;
 }
@@ -133,6 +135,7 @@ export class ResultQueue {
       const host = this.#host;
       const group = owner?.group;
       const writes = this.#writesCalled;
+      const ownWrites = owner?.writes();
       const requests = this.#requestsBegun;
       const epoch = host.epoch();
       let answer: (() => void) | null = null;
@@ -164,8 +167,11 @@ export class ResultQueue {
         const isHere = machine === host.machine();
         if (isHere) this.#requestsCovered = Math.max(this.#requestsCovered, requests);
         // As in Promise.all([select, delete]), a write that was called later must not overtake the query in the queue.
+        // A scope tells which writes are its own. Without one, any write may be the caller's.
         const precedesWrite = group === undefined && writes !== this.#writesCalled;
-        if (!isHere || this.#isClosed || (precedesWrite && this.#earlyMs < TURN_MS)) {
+        const precedesOwnWrite = ownWrites !== owner?.writes();
+        const isEarly = precedesOwnWrite || (precedesWrite && this.#earlyMs < TURN_MS);
+        if (!isHere || this.#isClosed || isEarly) {
           const from = host.clock.now();
           run(() => query(machine));
           this.#earlyMs += host.clock.now() - from;

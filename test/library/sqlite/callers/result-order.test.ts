@@ -77,6 +77,18 @@ describe.skipIf(!hasSqlite())('results', () => {
     expect(await behindPages(() => Promise.race([db.values(SELECT), db.run(INSERT)]))).toEqual([]);
   });
 
+  test.each(['leader', 'follower'])(
+    'a scoped read on a %s misses a later write of its request',
+    async role => {
+      const { node, db, run, burst } = await serving(role);
+      const request = () => {
+        void withRequest(node, burst);
+        return Promise.all([db.values(SELECT), db.values(SELECT), db.run(INSERT)]);
+      };
+      expect((await run(withRequest(node, request))).slice(0, 2)).toEqual([[], []]);
+    },
+  );
+
   test('results of parallel reads in a scope have no write between them', async () => {
     const { run, node, db, burst } = await serving();
     const request = () => {

@@ -223,6 +223,21 @@ describe.runIf(HAS_SQLITE)('the other drivers', { timeout: 60_000 }, () => {
     expect(log.join()).toContain('rows of posts');
   });
 
+  // A message can arrive between a result and the task that ends its caller's reservation.
+  test('a single caller that awaits a message between its statements is not warned of several', async () => {
+    const { cluster, log } = await memoryCluster(1);
+    const client = libsqlClient(cluster);
+    const { port1, port2 } = new MessageChannel();
+    const inserts = Array<string>(20).fill('INSERT INTO t VALUES (1)');
+    for (const sql of ['CREATE TABLE t (a)', 'BEGIN', ...inserts, 'COMMIT']) {
+      await client.execute(sql);
+      port1.postMessage('next');
+      await new Promise(received => port2.once('message', received));
+    }
+    port1.close();
+    expect(log.join()).not.toContain('several callers');
+  });
+
   test('the other drivers give Kysely the codes and Buffers of better-sqlite3 on request', async () => {
     const { db } = await memoryCluster(1);
     await db.exec(SCHEMA);

@@ -77,18 +77,20 @@ export class Callers {
     const request = access === 'reserve' && !this.hasReserved(caller) && currentRequest();
     if (request) caller.byRequest ??= new Map([[request, caller]]);
     if (access === 'beside' || this.#reservation === null || this.hasReserved(caller))
-      return this.#start(caller, access, call, false, within);
+      return this.#start(caller, access, call, 'none', within);
     const calls = this.#waiting.get(caller) ?? [];
     if (calls.length === 0 && this.#waiting.size >= WAITING_MAX)
       return Promise.reject(overloadedError());
     this.#waiting.set(caller, calls);
     const inContext = contextOf(this.#clock);
+    // Without a running call, this may be the reserving caller itself, back from another wait before its reservation has ended.
+    const wait = this.#reservation.calls > 0 ? 'behindCall' : 'behindPause';
     return new Promise(resolve => {
       const start = (refusal?: unknown): void =>
         resolve(
           refusal === undefined
-            ? inContext(() => this.#start(caller, access, call, true, within))
-            : this.#start(caller, 'beside', () => Promise.reject(ownError(refusal)), true),
+            ? inContext(() => this.#start(caller, access, call, wait, within))
+            : this.#start(caller, 'beside', () => Promise.reject(ownError(refusal)), wait),
         );
       calls.push({ access, start });
     });
@@ -110,11 +112,11 @@ export class Callers {
     caller: Caller,
     access: Access,
     call: () => Promise<T>,
-    hasWaited: boolean,
+    wait: 'none' | 'behindCall' | 'behindPause',
     within?: Followed,
   ): Promise<T> {
     const joins = access !== 'beside' && this.#session.isInTransaction;
-    if (joins && this.#reservation === null && (hasWaited || this.#overlaps(caller)))
+    if (joins && this.#reservation === null && (wait === 'behindCall' || this.#overlaps(caller)))
       this.#onOverlap();
     if (access === 'reserve' && !joins) this.#request = currentRequest();
     if (access === 'reserve' && this.#reservation === null) this.#reserve(caller);
@@ -130,7 +132,7 @@ export class Callers {
       // These results may have bypassed the node's queue. They need a task of their own, or other callers would count as this
       // one.
       const mayShare =
-        (hasWaited || joins || reservation !== null) && caller.task !== currentTask();
+        (wait !== 'none' || joins || reservation !== null) && caller.task !== currentTask();
       const isFollowed = within?.session.holdsWriteLock;
       if (mayShare || (isFollowed && followedTransaction(within.source) !== within.session)) {
         await new Promise(resolve => inOwnTask(this.#clock, resolve));

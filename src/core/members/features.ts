@@ -87,6 +87,8 @@ const FIRST_FORMAT = {
   logBackups: 10,
   /** The members' stops in a lineage record. An older release would start again without reopening the contest. */
   orderlyStops: 11,
+  /** SQLite: the steps of a transaction that switch PRAGMA legacy_alter_table. */
+  legacyAlterTable: 12,
 } as const;
 
 export type Feature = keyof typeof FIRST_FORMAT;

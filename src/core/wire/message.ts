@@ -26,12 +26,12 @@ import { beginFrame, endFrame } from './frame.ts';
  * - 4: the cluster records its format version, and leaderships have marks.
  * - 5: reverse connections and status requests between peers; the log may have more schedule commands.
  * - 6: instances hold a lease in the checkpoint store; handshakes carry the commit index and the marks.
- * - 7 to 11: the features that src/core/members/features.ts lists for them. From 10 on, an append's code says whether its
+ * - 7 to 12: the features that src/core/members/features.ts lists for them. From 10 on, an append's code says whether its
  *   sender serves lease reads.
  */
-export const WIRE_VERSION = 11;
-/** The newest format version of the previous release, 0.9. */
-export const FORMATS_PREVIOUS = 10;
+export const WIRE_VERSION = 12;
+/** The newest format version of the previous release, 0.10. */
+export const FORMATS_PREVIOUS = 11;
 /** The format version of 0.3, the first release with instances. */
 export const FORMATS_INSTANCES_MIN = 4;
 /** The format version of a cluster that does not record one. */

@@ -123,9 +123,10 @@ class NodeClient extends Client {
       this.migrator.hasKeysOff = kind === 'keysOff';
       return NO_RESULT;
     }
-    if (kind === 'ignored' || kind === 'keysOn' || kind === 'endDeferral') return NO_RESULT;
+    if (kind === 'ignored' || kind === 'keysOn' || kind === 'endDeferral' || kind === 'legacyOff')
+      return NO_RESULT;
     if (kind === 'boundary' || kind === 'savepoint') throw boundaryError();
-    if (kind === 'keysOff' || kind === 'deferKeys')
+    if (kind === 'keysOff' || kind === 'deferKeys' || kind === 'legacyOn')
       throw invalid(
         'this PRAGMA lasts for one transaction. Run it in the same transaction() or exec() as the statements that need it.',
       );

@@ -63,6 +63,7 @@ export class Connection {
   /** SQLite prepares a statement again after a change of the schema, so this is set while one runs too. */
   #current: UserStatement | null = null;
   #isReading = false;
+  #hasLegacyAlter = false;
   #denial: string | null = null;
   #mayHaveVirtualTables: boolean | undefined;
   #actions: Action[] | null = null;
@@ -134,6 +135,11 @@ export class Connection {
   setKeysOff(areOff: boolean): void {
     if (areOff !== this.hasKeysOff) this.native.exec(`PRAGMA foreign_keys = ${!areOff}`);
     this.hasKeysOff = areOff;
+  }
+
+  setLegacyAlter(isOn: boolean): void {
+    if (isOn !== this.#hasLegacyAlter) this.native.exec(`PRAGMA legacy_alter_table = ${isOn}`);
+    this.#hasLegacyAlter = isOn;
   }
 
   rollBackTo(savepoint: string): void {

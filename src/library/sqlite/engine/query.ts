@@ -25,6 +25,8 @@ export interface Query {
   readonly budget?: Budget | undefined;
   /** A session's foreign_keys. `off` allows rows without a parent, and `on` refuses a DROP TABLE that cascades. */
   readonly keys?: 'on' | 'off' | undefined;
+  /** Set if the session has PRAGMA legacy_alter_table on. */
+  readonly hasLegacyAlter?: boolean | undefined;
   /** For a statement that is repeated: its count at the first run. Only `changes` of the result is then needed. */
   readonly expected?: number;
 }

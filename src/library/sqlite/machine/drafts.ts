@@ -40,6 +40,8 @@ import type { DraftMode, DraftState } from './write-connection.ts';
 /** The statements and parameters that one transaction writes with, as JSON. */
 const TRANSACTION_BYTES_MAX = 8 * 1024 * 1024;
 const STEP_BYTES = 24;
+const LEGACY_ON = queryOf('PRAGMA legacy_alter_table = ON', [], 'none');
+const LEGACY_OFF = queryOf('PRAGMA legacy_alter_table = OFF', [], 'none');
 const NO_VACUUM =
   "a replicated database can't use VACUUM. New rows reuse free pages, and exportDatabase() writes a compact file (docs/guide/sqlite-data.md).";
 
@@ -110,6 +112,8 @@ export class SqlDraft implements Draft {
   /** The user's last PRAGMA foreign_keys. The mode `keysOff` outlasts it. */
   #wantsKeys = true;
   #allowsOrphans = false;
+  /** The transaction's own last PRAGMA legacy_alter_table. That of a session comes with each query. */
+  #wantsLegacyAlter = false;
   /** Null until a table is dropped with keys on. */
   #drops: DroppedParents | null = null;
   /** Set in the mode `keysOff`. */
@@ -155,6 +159,11 @@ export class SqlDraft implements Draft {
         this.#wantsKeys = query.kind === 'keysOn';
         if (!this.#wantsKeys && this.#mode !== 'keysOff') this.#turnKeysOff();
         return NO_RESULT;
+      case 'legacyOn':
+      case 'legacyOff':
+        if (query.kind === 'legacyOn') this.#database.checkLegacyAlter();
+        this.#wantsLegacyAlter = query.kind === 'legacyOn';
+        return NO_RESULT;
       case 'boundary':
         // The usual steps of a rebuild have their own transaction.
         if (this.#mode !== 'keysOff') throw boundaryError();
@@ -172,7 +181,9 @@ export class SqlDraft implements Draft {
       default:
         if (query.kind === 'write' && this.#watchesSchema)
           this.#schemaBefore ??= this.#schemaText();
-        return this.#write(query);
+        return (query.hasLegacyAlter || this.#wantsLegacyAlter) && verbOf(query.sql) === 'ALTER'
+          ? this.#alterAsLegacy(query)
+          : this.#write(query);
     }
   }
 
@@ -248,6 +259,17 @@ export class SqlDraft implements Draft {
 
   get #isFormat8(): boolean {
     return this.#recording.format === undefined;
+  }
+
+  /** The setting is on only for this statement, so no rollback to a savepoint and no later transaction can depend on it. */
+  #alterAsLegacy(query: Query): Result {
+    this.#database.checkLegacyAlter();
+    this.#write(LEGACY_ON);
+    try {
+      return this.#write(query);
+    } finally {
+      if (this.#failure === null) this.#write(LEGACY_OFF);
+    }
   }
 
   #schemaText(): unknown {

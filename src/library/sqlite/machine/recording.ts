@@ -55,6 +55,8 @@ export function unpack({ texts, transactions }: Packed): Recording[] {
 export function runStep(connection: Connection, query: Query): Result {
   if (query.kind === 'deferKeys') connection.deferredKeys!.deferAll();
   else if (query.kind === 'endDeferral') connection.deferredKeys!.endDeferral();
+  else if (query.kind === 'legacyOn' || query.kind === 'legacyOff')
+    connection.setLegacyAlter(query.kind === 'legacyOn');
   else if (query.kind === 'savepoint') connection.runSavepoint(query.sql);
   else return runQuery(connection, query);
   return NO_RESULT;

@@ -150,6 +150,8 @@ export class WriteConnection {
       assert(this.state === 'applying' || this.state === 'draft', 'only batches and drafts write');
       writer.schema.useFormat(isFormat8);
       writer.runOwn(RESET_COUNTERS);
+      // A draft may have failed before its step that turns this off.
+      writer.setLegacyAlter(false);
       if (hasSavepoint) writer.runOwn(BEGIN_COMMAND);
     });
   }

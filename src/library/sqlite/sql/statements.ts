@@ -7,6 +7,7 @@ import { outlineOf, Scanner, tokensOf, trimStart, verbOf } from './tokens.ts';
 /**
  * `change` has a count of changed rows, and `write` is any other statement that may write. `boundary` begins or ends a
  * transaction. `ignored` is PRAGMA optimize, whose choice of tables would depend on the past of a connection.
+ * `legacyOn` and `legacyOff` set PRAGMA legacy_alter_table.
  */
 export type StatementKind =
   | 'read'
@@ -18,6 +19,8 @@ export type StatementKind =
   | 'deferKeys'
   | 'keysOn'
   | 'endDeferral'
+  | 'legacyOn'
+  | 'legacyOff'
   | 'ignored';
 
 /** Every node tells the kind of each statement that it repeats, so the usual ones take a short way. */
@@ -92,6 +95,7 @@ function kindOfPragma(sql: string): StatementKind {
   const isOn = /^(on|yes|true|[1-9]\d*)$/i.test(value);
   if (name === 'defer_foreign_keys') return isOn ? 'deferKeys' : 'endDeferral';
   if (name === 'foreign_keys') return isOn ? 'keysOn' : 'keysOff';
+  if (name === 'legacy_alter_table') return isOn ? 'legacyOn' : 'legacyOff';
   return name === 'user_version' ? 'write' : 'read';
 }
 

@@ -195,19 +195,22 @@ export class SessionsClient implements LibsqlClient {
   }
 
   /**
-   * Copies foreign keys and counters from the shared session to a new one. The returned function closes it, and copies its
-   * counters back.
+   * Copies the settings and counters from the shared session to a new one. The returned function closes it, and copies its
+   * counters and legacy_alter_table back.
    */
   #register(session: Session, connection: SharedConnection, opener: CounterOwner): Close {
     if (this.closed || connection !== this.#shared) throw clientClosedError();
     const shared = connection.session;
     if (shared.isInTransaction) throw nestedBeginError();
     const counters = opener.counters ?? shared.counters;
-    Object.assign(session, { hasKeysOff: shared.hasKeysOff, counters });
+    const { hasKeysOff, hasLegacyAlter } = shared;
+    Object.assign(session, { hasKeysOff, hasLegacyAlter, counters });
     this.#others.add(session);
     return closer =>
       session.close().finally(() => {
         if (!this.#others.delete(session)) return;
+        if (session.hasLegacyAlter !== hasLegacyAlter)
+          shared.hasLegacyAlter = session.hasLegacyAlter;
         const hasChanged = session.counters !== counters;
         closer.counters = hasChanged ? session.counters : opener.counters;
         if (hasChanged && !shared.isInTransaction) shared.counters = session.counters;

@@ -53,10 +53,10 @@ export class Stream {
     );
   }
 
-  /** The state from which restore() can continue this stream. Null while the stream has a transaction or stored texts. */
+  /** The state from which restore() can continue this stream. Null with a transaction, stored texts or legacy_alter_table. */
   get state(): string | null {
     const { isInTransaction, counters, hasKeysOff, allowsRollback } = this.#session;
-    if (isInTransaction || this.#texts.size > 0) return null;
+    if (isInTransaction || this.#texts.size > 0 || this.#session.hasLegacyAlter) return null;
     return `${counters.rowId}:${counters.changes}:${Number(hasKeysOff)}${Number(allowsRollback)}`;
   }
 

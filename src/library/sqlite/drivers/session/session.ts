@@ -3,13 +3,16 @@
 
 import { invalid } from '../../../../core/base/check-options.ts';
 import { KontikiError } from '../../../../core/base/errors.ts';
+import { supports } from '../../../../core/members/features.ts';
 import type { SqlValue } from '../../database.ts';
 import { SQLITE_READONLY } from '../../engine/failures.ts';
 import { type Column, type Query, queryOf } from '../../engine/query.ts';
+import { legacyAlterError } from '../../sql/allowed-sql.ts';
 import { boundaryOf, pragmaOf, savepointOf } from '../../sql/control-statements.ts';
 import { statementsOf } from '../../sql/statements.ts';
 import { trimStart } from '../../sql/tokens.ts';
 import { type Client, TransactionClient } from '../client.ts';
+import { nodeOf } from '../sql-client.ts';
 import { BatchAttempt } from './batch-attempt.ts';
 import { type BeginMode, begin, modeOf } from './begin.ts';
 import {
@@ -57,6 +60,7 @@ const ignore = (): void => {};
 
 export class Session {
   hasKeysOff = false;
+  hasLegacyAlter = false;
   counters: Counters = { rowId: 0n, changes: 0 };
   /**
    * Whether a ROLLBACK without a transaction succeeds. Many programs send one after a failed COMMIT has ended their
@@ -149,14 +153,14 @@ export class Session {
   async withRetry<T>(batch: () => Promise<T>): Promise<T> {
     const { clock } = this.#client;
     if (clock === null || this.isInTransaction) return batch();
-    const { hasKeysOff, counters } = this;
+    const { hasKeysOff, hasLegacyAlter, counters } = this;
     this.#attempt = new BatchAttempt(clock);
     try {
       const first = batch();
       await first.catch(ignore);
       const { retry } = this.#attempt;
       if (retry === null || this.isInTransaction) return await first;
-      Object.assign(this, { hasKeysOff, counters });
+      Object.assign(this, { hasKeysOff, hasLegacyAlter, counters });
       this.#attempt = new BatchAttempt(clock, retry.holdMs);
       return await batch();
     } finally {
@@ -261,17 +265,35 @@ export class Session {
         // As in SQLite, this has no effect within a transaction.
         if (open === null && !this.#client.hasKeysOff) this.#setKeysOff(kind === 'keysOff');
         return;
+      case 'legacyOn':
+      case 'legacyOff':
+        return void this.#setLegacyAlter(kind === 'legacyOn');
       case 'deferKeys':
       case 'endDeferral':
         return open === null ? undefined : this.#send(query, owner);
       case 'read':
-        if (pragmaOf(text)?.name !== 'foreign_keys') return this.#send(query, owner);
-        return this.#send({ ...query, sql: `SELECT ${this.#hasKeysOn} AS foreign_keys` }, owner);
+        return this.#send(this.#withOwnSetting(query), owner);
       default:
         if (open?.isReadOnly)
           throw new LibsqlError(SQLITE_READONLY, 'attempt to write a readonly database');
         return this.#send(query, owner);
     }
+  }
+
+  /** Replaces a PRAGMA that asks for a setting of this session. */
+  #withOwnSetting(query: Query): Query {
+    const name = pragmaOf(query.sql)?.name;
+    if (name !== 'foreign_keys' && name !== 'legacy_alter_table') return query;
+    const isOn = name === 'foreign_keys' ? this.#hasKeysOn : this.hasLegacyAlter;
+    return { ...query, sql: `SELECT ${isOn} AS ${name}` };
+  }
+
+  /** The draft would refuse only the ALTER TABLE, when a migration may be half done. */
+  #setLegacyAlter(isOn: boolean): void {
+    const { source } = this.#client;
+    if (isOn && source !== null && !supports(nodeOf(source).clusterFormat, 'legacyAlterTable'))
+      throw legacyAlterError();
+    this.hasLegacyAlter = isOn;
   }
 
   get #hasKeysOn(): boolean {
@@ -306,6 +328,7 @@ export class Session {
       isDescription: query.isDescription,
       isTyped: true,
       keys: isRead ? undefined : keys,
+      hasLegacyAlter: this.hasLegacyAlter,
     });
     const { columns = [], changes, lastInsertRowid } = result;
     if (query.kind === 'change')

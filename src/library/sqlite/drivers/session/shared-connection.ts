@@ -74,9 +74,9 @@ export class SharedConnection {
       // could on a file, and must not read outside its transaction.
       const isBeside = holdsLock || (session.hasFailed && !hasReserved && !session.hasConflict);
       if (!isBeside) return session.execute(query, caller);
-      const { hasKeysOff, counters } = session;
+      const { hasKeysOff, hasLegacyAlter, counters } = session;
       const own = new Session(holdsLock ? this.#client.unqueued() : this.#client);
-      return Object.assign(own, { hasKeysOff, counters }).execute(query, caller);
+      return Object.assign(own, { hasKeysOff, hasLegacyAlter, counters }).execute(query, caller);
     };
     return this.run(holdsLock ? 'beside' : 'read', run, turn);
   }

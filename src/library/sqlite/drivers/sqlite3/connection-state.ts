@@ -11,12 +11,11 @@ export function beginsTransaction(script: string): boolean {
   return last === 'BEGIN' || last === 'SAVEPOINT';
 }
 
-/** Whether later statements depend on this one: it begins a transaction, or turns foreign keys off. */
+/** Whether later statements depend on this one: it begins a transaction, turns foreign keys off or legacy_alter_table on. */
 export function setsState(sql: string): boolean {
   const kind = kindOf(sql);
-  return (
-    kind === 'keysOff' || ((kind === 'boundary' || kind === 'savepoint') && beginsTransaction(sql))
-  );
+  if (kind === 'keysOff' || kind === 'legacyOn') return true;
+  return (kind === 'boundary' || kind === 'savepoint') && beginsTransaction(sql);
 }
 
 /** Whether it asks for the result of an earlier statement. A RETURNING clause and a trigger's definition do not. */

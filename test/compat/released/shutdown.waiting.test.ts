@@ -105,9 +105,9 @@ test.concurrent('a lock() that the drain refuses does not end the process before
       process.kill(process.pid, 'SIGTERM');
       await once(signal, 'abort');
       const second = await node.lock('second');
-      pause(100)
-        .then(() => node.lock('third'))
-        .finally(() => pause(100).then(() => (console.log('held', !second.signal.aborted), second.release())));
+      const end = () => pause(100).then(() => (console.log('held', !second.signal.aborted), second.release()));
+      // Nothing handles the rejection.
+      pause(100).then(() => node.lock('third')).finally(() => void end());
     });`,
   );
   const program = sandbox.start('refused.mjs');

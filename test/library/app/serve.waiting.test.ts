@@ -93,7 +93,6 @@ test.each([
   const killed = program.kill(signal);
   await stopsListening();
   program.type('\n');
-  expect((await slow).headers.connection).toBe('close');
   expect(await text(await slow)).toBe('done');
   await killed;
   expect(program.signal).toBe(signal);

@@ -29,14 +29,6 @@ export class OpenResponses {
     return [...this.#last.values()].some(one => !isEndless(one) && !one.response!.writableFinished);
   }
 
-  /** Tells the clients of HTTP/1 to send no further request, unless the headers have been sent. */
-  endKeepAlive(): void {
-    for (const { response } of this.#last.values()) {
-      if (response !== null && 'setHeader' in response && !response.headersSent)
-        response.setHeader('connection', 'close');
-    }
-  }
-
   /** Destroys the connections, because the application's next write would fail after end(). */
   closeEndless(): void {
     for (const [connection, exchange] of this.#last) if (isEndless(exchange)) connection.destroy();

@@ -68,7 +68,6 @@ export class WebServers {
     this.#isClosing = true;
     this.#lastRequestAt = performance.now();
     const until = this.#lastRequestAt + limitMs;
-    this.#responses.endKeepAlive();
     for (const session of this.#sessions) session.close();
     let hasConnections = true;
     void Promise.all([...this.#open].map(stopListening)).then(() => (hasConnections = false));

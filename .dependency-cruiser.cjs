@@ -123,8 +123,39 @@ const NODE_LAYERS = [
   ['thread', 'dev'],
 ];
 
-/** The folders of `library/sqlite/drivers`. They all stand on the loose files beside them. */
-const DRIVER_LAYERS = [['session'], ['libsql', 'sqlite3'], ['prisma']];
+const INSTANCE_LAYERS = [
+  ['base'],
+  ['lease'],
+  ['core'],
+  ['state', 'calls', 'peers'],
+  ['guests', 'journal'],
+  ['standby'],
+  ['clients'],
+  ['replica'],
+  ['agreement'],
+  ['host'],
+  ['open'],
+];
+
+/** Stands for the files beside the folders, which are one layer. */
+const LOOSE = '*.ts';
+
+const SERVER_LAYERS = [
+  ['config', 'formats', 'scheduling', 'system'],
+  ['audit', 'files', 'metrics', 'network'],
+  ['access'],
+  ['corruption'],
+  ['member'],
+  ['backup', 'gateway'],
+  ['http', 'services'],
+  ['startup'],
+  ['console'],
+  ['runtime'],
+  ['advice'],
+  [LOOSE],
+];
+
+const DRIVER_LAYERS = [[LOOSE], ['session'], ['libsql', 'sqlite3'], ['prisma']];
 
 /** The tests of `node` and `stores` use the whole library, and `testCluster()`. */
 const ABOVE_NODE = '^src/library/(node|stores)/.*\\.test\\.ts$';
@@ -146,21 +177,19 @@ const importsOnly = (path, allowed) => ({
   to: { path: '^src/', pathNot: `^src/(${[path, ...allowed].join('|')})/` },
 });
 
-/** Rules for the folders in `path`. A folder that is not listed may not import the others, and they may not import it. */
+/** Rules for the folders and loose files in `path`. What is not listed may not import the others, and they may not import it. */
 function layered(path, layers) {
   const folders = readdirSync(`${__dirname}/src/${path}`).filter(name => !name.includes('.'));
-  return folders.map(folder => {
-    const row = layers.findIndex(names => names.includes(folder));
+  const patternOf = name => `^src/${path}/${name === LOOSE ? '[^/]+$' : `${name}/`}`;
+  return [...folders, LOOSE].map(name => {
+    const row = layers.findIndex(names => names.includes(name));
     const below = layers.slice(0, Math.max(0, row)).flat();
     return {
-      name: `${path}/${folder}-layer`,
-      comment: `of the folders in src/${path}, ${folder} may import: ${below.join(', ') || 'none'}`,
+      name: `${path}/${name}-layer`,
+      comment: `in src/${path}, ${name} may import: ${below.join(', ') || 'nothing'}`,
       severity: 'error',
-      from: { path: `^src/${path}/${folder}/`, pathNot: '\\.test\\.ts$' },
-      to: {
-        path: `^src/${path}/[^/]+/`,
-        pathNot: `^src/${path}/(${[folder, ...below].join('|')})/`,
-      },
+      from: { path: patternOf(name), pathNot: '\\.test\\.ts$' },
+      to: { path: `^src/${path}/`, pathNot: [name, ...below].map(patternOf) },
     };
   });
 }
@@ -178,6 +207,8 @@ module.exports = {
       ),
     ),
     ...layered('library/node', NODE_LAYERS),
+    ...layered('library/instances', INSTANCE_LAYERS),
+    ...layered('etcd/server', SERVER_LAYERS),
     ...layered('library/sqlite/drivers', DRIVER_LAYERS),
     {
       name: 'the-core-of-instances-knows-no-host',

@@ -23,7 +23,7 @@ const OPTIONS: Readonly<Record<string, readonly string[]>> = {
     'library/entry/create-node NodeOptions',
   ],
   'createNode() with instances': [
-    'library/instances/options InstanceOptions',
+    'library/instances/base/options InstanceOptions',
     'library/entry/create-node InstanceNodeOptions',
   ],
   'readiness()': ['library/node/open/system-readiness ReadinessOptions'],

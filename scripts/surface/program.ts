@@ -35,7 +35,11 @@ export async function programOf(root: string): Promise<string[][]> {
   const { etcdErrors } = await at('etcd/api/errors.ts', 'api/errors.ts');
   const { EtcdServer } = await at('etcd/server/server.ts', 'etcd/server.ts');
   const http = ['probes', 'http']
-    .flatMap(name => ['etcd/server', 'etcd'].map(folder => join(root, 'src', folder, `${name}.ts`)))
+    .flatMap(name =>
+      ['etcd/server/http', 'etcd/server', 'etcd'].map(folder =>
+        join(root, 'src', folder, `${name}.ts`),
+      ),
+    )
     .filter(existsSync)
     .map(path => readFileSync(path, 'utf8'))
     .join('');

@@ -73,7 +73,7 @@ test("the server's workers keep the limits", () => {
   mkdirSync(join(dir, 'shared'));
   const outfile = join(dir, 'start.mjs');
   buildSync({
-    entryPoints: ['src/etcd/server/start-worker.ts'],
+    entryPoints: ['src/etcd/server/system/start-worker.ts'],
     outfile,
     bundle: true,
     platform: 'node',

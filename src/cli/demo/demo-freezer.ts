@@ -1,7 +1,7 @@
 // Freezes one of the demo's servers. They share a process, so a signal would freeze all of them.
 
 import type { WallClock } from '../../core/base/host.ts';
-import type { ServerHost } from '../../etcd/server/host.ts';
+import type { ServerHost } from '../../etcd/server/startup/host.ts';
 
 export class Freezer {
   /** The callbacks that have become due since the freeze; null while the server runs. */

@@ -2,7 +2,7 @@
 
 import { NO_NODE, type NodeId } from '../../core/raft/types.ts';
 import type { TransportKind } from '../../core/replica/kinds.ts';
-import type { ServerHost } from '../../etcd/server/host.ts';
+import type { ServerHost } from '../../etcd/server/startup/host.ts';
 import { systemServerHost } from '../../etcd/server/system-host.ts';
 
 export class DemoNetwork {

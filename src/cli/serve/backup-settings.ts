@@ -9,7 +9,7 @@ import {
   splitList,
 } from '../../etcd/server/config/config.ts';
 import { innerId } from '../../etcd/server/config/identity.ts';
-import { memberDir } from '../../etcd/server/startup/data-dir.ts';
+import { memberDir } from '../../etcd/server/files/data-dir.ts';
 import { systemCalendar } from '../../shared/coordination/system-calendar.ts';
 import { usageError } from '../terminal/report.ts';
 import { dataDirOf } from './given-settings.ts';

@@ -6,7 +6,7 @@ import { systemHost } from '../../core/base/system-host.ts';
 import { dnsInstances } from '../../core/replica/system-dns.ts';
 import { ConfigError, parseUrl, type ServerConfig } from '../../etcd/server/config/config.ts';
 import type { Logger } from '../../etcd/server/config/logger.ts';
-import { hasMember } from '../../etcd/server/startup/data-dir.ts';
+import { hasMember } from '../../etcd/server/files/data-dir.ts';
 import { usageError } from '../terminal/report.ts';
 import type { Given } from './serve-flags.ts';
 

@@ -5,7 +5,7 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { systemHost } from '../../core/base/system-host.ts';
 import { literalValueWarning, plainValue } from '../../core/base/variables.ts';
-import { hasMember } from '../../etcd/server/startup/data-dir.ts';
+import { hasMember } from '../../etcd/server/files/data-dir.ts';
 import type { Environment } from '../terminal/context.ts';
 import { readConfigFile } from './config-file.ts';
 import { environmentFlags, parseFlags } from './go-flags.ts';

@@ -6,7 +6,7 @@ import { KontikiError } from '../../core/base/errors.ts';
 import type { MemberProof } from '../../core/replica/peer-options.ts';
 import { DATABASE_DIR } from '../../core/storage/set-aside.ts';
 import { ConfigError } from '../../etcd/server/config/config.ts';
-import { hasMemberFiles } from '../../etcd/server/startup/data-dir.ts';
+import { hasMemberFiles } from '../../etcd/server/files/data-dir.ts';
 import { describeLoss } from '../../etcd/server/startup/loss-report.ts';
 import { type NamedLoss, recoverData } from '../../etcd/server/startup/recover.ts';
 import { systemServerHost } from '../../etcd/server/system-host.ts';

@@ -2,7 +2,7 @@
 // must keep working, so such a value is dropped with a warning.
 
 import { systemHost } from '../../core/base/system-host.ts';
-import { hasMember } from '../../etcd/server/startup/data-dir.ts';
+import { hasMember } from '../../etcd/server/files/data-dir.ts';
 import { CliError } from '../terminal/report.ts';
 import { progressInterval, retention } from './compaction-settings.ts';
 import { dataDirOf, type GivenSettings } from './given-settings.ts';

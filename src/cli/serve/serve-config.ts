@@ -12,15 +12,15 @@ import {
   type ServerConfig,
   socketFileOf,
 } from '../../etcd/server/config/config.ts';
-import { sharePort } from '../../etcd/server/shared-port.ts';
-import { checkAutoMembers } from '../../etcd/server/startup/auto-members.ts';
+import { openPeersWarnings } from '../../etcd/server/config/open-peers.ts';
 import {
   hasMember,
   holdsEtcdData,
   isFile,
   unfinishedRestore,
-} from '../../etcd/server/startup/data-dir.ts';
-import { openPeersWarnings } from '../../etcd/server/startup/open-peers.ts';
+} from '../../etcd/server/files/data-dir.ts';
+import { sharePort } from '../../etcd/server/network/shared-port.ts';
+import { checkAutoMembers } from '../../etcd/server/startup/auto-members.ts';
 import { usageError } from '../terminal/report.ts';
 import { backupConfig } from './backup-settings.ts';
 import { progressInterval, retention } from './compaction-settings.ts';

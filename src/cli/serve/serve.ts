@@ -3,7 +3,7 @@
 import { KontikiError } from '../../core/base/errors.ts';
 import { ConfigError } from '../../etcd/server/config/config.ts';
 import type { Logger } from '../../etcd/server/config/logger.ts';
-import { serveUntilEnd } from '../../etcd/server/serve-loop.ts';
+import { serveUntilEnd } from '../../etcd/server/runtime/serve-loop.ts';
 import { EtcdServer } from '../../etcd/server/server.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';

@@ -10,7 +10,7 @@ import {
   type SnapshotSummary,
   withSnapshot,
 } from '../../etcd/server/backup/snapshot-file.ts';
-import { renameDurably } from '../../etcd/server/startup/durable-files.ts';
+import { renameDurably } from '../../etcd/server/files/durable-files.ts';
 import type { CliContext } from '../terminal/context.ts';
 import { usageError } from '../terminal/report.ts';
 import { type ClientFlags, request, runClientCommand, type Session } from '../terminal/session.ts';

@@ -9,25 +9,25 @@ import { GRPC_OVERHEAD_BYTES, isSecure, type ServerConfig } from './config/confi
 import type { Logger } from './config/logger.ts';
 import { consoleEndpoint } from './console/endpoint.ts';
 import { ServerSource } from './console/source.ts';
-import { ConnectionLimiter, clientSocketsMax } from './descriptors.ts';
 import { Gateway } from './gateway/gateway.ts';
-import { clientHttpHandler, httpHandler } from './http.ts';
-import { httpSockets, type Listener, listenAtUrls } from './listen.ts';
+import { clientHttpHandler, httpHandler } from './http/http.ts';
 import {
   grpcMetricsText,
   healthMetricsText,
   socketMetricsText,
   watchMetricsText,
-} from './metrics/metrics.ts';
+} from './http/metrics.ts';
+import { httpSockets, type Listener, listenAtUrls } from './network/listen.ts';
+import { SecureSockets } from './network/secure-sockets.ts';
 import {
   type ClientPorts,
   type Frontend,
   type RunningServer,
   type Served,
   startServer,
-} from './running-server.ts';
-import { SecureSockets } from './secure-sockets.ts';
+} from './runtime/running-server.ts';
 import type { OpenOptions } from './startup/start.ts';
+import { ConnectionLimiter, clientSocketsMax } from './system/descriptors.ts';
 import { systemServerHost } from './system-host.ts';
 
 const HTTP_1 = ['http/1.1', 'http/1.0'];

@@ -5,8 +5,8 @@ import { systemCalendar } from '../../shared/coordination/system-calendar.ts';
 import { systemDatabaseHost } from '../kv/lmdb/system-host.ts';
 import { runBackupCommand } from './backup/scheduled/system-command.ts';
 import { readLineages, verifyBackup } from './backup/scheduled/system-verify.ts';
-import type { ServerHost } from './host.ts';
 import { systemMemberHost } from './member/system-host.ts';
+import type { ServerHost } from './startup/host.ts';
 import { systemPeers } from './startup/system-peers.ts';
 
 export const systemServerHost: ServerHost = {

@@ -2,8 +2,8 @@
 
 import { checkSignal } from '../../core/base/call.ts';
 import { checkNames } from '../../core/base/check-options.ts';
-import type { InstanceOptions } from '../instances/options.ts';
-import { openSystemInstance } from '../instances/system-instances.ts';
+import type { InstanceOptions } from '../instances/base/options.ts';
+import { openSystemInstance } from '../instances/open/system-instances.ts';
 import { type NoMachine, noMachine } from '../node/interfaces/no-machine.ts';
 import type {
   AnyStateMachine,

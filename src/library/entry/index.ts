@@ -60,8 +60,8 @@ export type {
   UpsertOptions,
 } from '../../shared/coordination/schedules/stored/options.ts';
 export type { ClusterHealth, Problem, ProblemName } from '../../shared/health/report.ts';
-export type { InstanceSource } from '../instances/options.ts';
-export { localInstances } from '../instances/system-local-instances.ts';
+export type { InstanceSource } from '../instances/base/options.ts';
+export { localInstances } from '../instances/open/system-local-instances.ts';
 export type { BackupBytes } from '../node/backups/format.ts';
 export type {
   Backup,

@@ -7,7 +7,7 @@ import { expect, test, vi } from 'vitest';
 import { systemHost } from '../../../src/core/base/system-host.ts';
 import { EtcdClient } from '../../../src/etcd/client/index.ts';
 import { backupFileName, listBackups } from '../../../src/etcd/server/backup/backup-dir.ts';
-import { importingDir } from '../../../src/etcd/server/startup/data-dir.ts';
+import { importingDir } from '../../../src/etcd/server/files/data-dir.ts';
 import { freePorts } from '../../support/process-ports.ts';
 import { until } from '../../support/process-wait.ts';
 import { ProcessCluster } from '../../support/processes.ts';

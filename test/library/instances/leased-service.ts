@@ -1,7 +1,7 @@
 // Instances in virtual time that share a store with a lease, each through a connection that can fail by itself.
 
 import { type CheckpointSettings, memoryTransport } from '../../../src/library/entry/index.ts';
-import type { InstanceOptions } from '../../../src/library/instances/options.ts';
+import type { InstanceOptions } from '../../../src/library/instances/base/options.ts';
 import { MemoryJournal } from '../../../src/verify/sim/instances/memory-journal.ts';
 import { type Connection, StoreWithLease } from './memory-store.ts';
 import { type Node, Service, type Sum } from './virtual-service.ts';

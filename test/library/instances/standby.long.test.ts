@@ -1,7 +1,7 @@
 // Instances that share a store with a journal and cannot reach each other, in virtual time.
 
 import { expect, test, vi } from 'vitest';
-import type { InstanceOptions } from '../../../src/library/instances/options.ts';
+import type { InstanceOptions } from '../../../src/library/instances/base/options.ts';
 import { isHeld } from '../../../src/shared/coordination/locks/lock.ts';
 import { JournaledService } from './leased-service.ts';
 import { Sum } from './virtual-service.ts';

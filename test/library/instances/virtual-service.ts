@@ -3,9 +3,9 @@
 import { onTestFinished, vi } from 'vitest';
 import { pause } from '../../../src/core/base/clock.ts';
 import { MemoryNetwork, memoryTransport } from '../../../src/library/entry/index.ts';
-import { openClient } from '../../../src/library/instances/clients/open-client.ts';
-import { openInstance } from '../../../src/library/instances/open-instance.ts';
-import type { InstanceOptions } from '../../../src/library/instances/options.ts';
+import type { InstanceOptions } from '../../../src/library/instances/base/options.ts';
+import { openClient } from '../../../src/library/instances/open/open-client.ts';
+import { openInstance } from '../../../src/library/instances/open/open-instance.ts';
 import { UserState } from '../../../src/library/node/machine/user-state.ts';
 import type { KontikiNode } from '../../../src/library/node/runtime/node.ts';
 import { systemCalendar } from '../../../src/shared/coordination/system-calendar.ts';

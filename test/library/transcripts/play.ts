@@ -23,7 +23,7 @@ import type {
 } from '../../../src/library/instances/core/io.ts';
 import { isReadable, pastIndex } from '../../../src/library/instances/core/local-state.ts';
 import { NO_COPY } from '../../../src/library/instances/core/status.ts';
-import { waitText } from '../../../src/library/instances/texts.ts';
+import { waitText } from '../../../src/library/instances/host/texts.ts';
 
 const TICK_MS = 100;
 const TIMES = { quietMs: 2000, leaderWaitMs: 4000, silentMs: 5000, lostAfterMs: 30_000 };

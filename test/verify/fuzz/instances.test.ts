@@ -5,6 +5,7 @@ import { KontikiError } from '../../../src/core/base/errors.ts';
 import { EMPTY_CONFIG, membersAndGuests } from '../../../src/core/members/address-book.ts';
 import { isVoter } from '../../../src/core/raft/quorum.ts';
 import { NO_DATA } from '../../../src/core/raft/types.ts';
+import { callerOf, perform } from '../../../src/library/instances/calls/requests.ts';
 import {
   encodeStatus,
   type InstanceStatus,
@@ -17,7 +18,6 @@ import {
   encodeGuestMessage,
   type GuestMessage,
 } from '../../../src/library/instances/guests/messages.ts';
-import { callerOf, perform } from '../../../src/library/instances/guests/requests.ts';
 import {
   decodeMessage as decodeStandbyMessage,
   encodeMessage as encodeStandbyMessage,

@@ -82,7 +82,7 @@ export const CARELESS_MUTANTS: readonly Mutant[] = [
   onInstances(
     'stop-without-hand-over',
     'an instance stops before its successor has its state',
-    'instances/instance.ts',
+    'instances/host/instance.ts',
     'handOverMs / 2',
     '0',
   ),
@@ -120,14 +120,14 @@ export const CARELESS_MUTANTS: readonly Mutant[] = [
   onInstances(
     'replay-not-compared',
     'after a crash, a changed constant rewrites acknowledged commands in silence',
-    'instances/first-state.ts',
+    'instances/host/first-state.ts',
     'own === stored.results',
     'true',
   ),
   onInstances(
     'journal-not-set-aside',
     'the copy after a crash lacks the commands whose results have changed',
-    'instances/first-state.ts',
+    'instances/host/first-state.ts',
     'encodeJournal(records)',
     'encodeJournal([])',
   ),

@@ -90,7 +90,7 @@ export const INSTANCE_MUTANTS: readonly DirectedMutant[] = [
     'stale-writer-overwrites',
     'a late save of an earlier cluster replaces a newer checkpoint',
     [
-      'library/instances/checkpoints',
+      'library/instances/state/checkpoints',
       '.content(), version);',
       '.content(), { ...version, generation: Infinity });',
     ],
@@ -99,7 +99,7 @@ export const INSTANCE_MUTANTS: readonly DirectedMutant[] = [
   bug(
     'no-save-at-the-last-stop',
     'a graceful stop loses the latest writes',
-    ['library/instances/instance', 'mayBeLast && !this.#lacksState', 'false'],
+    ['library/instances/host/instance', 'mayBeLast && !this.#lacksState', 'false'],
     [CHECKPOINTS, 'keeps its address'],
   ),
   {
@@ -203,7 +203,7 @@ export const INSTANCE_MUTANTS: readonly DirectedMutant[] = [
     trap: 'a guest reports a call that the leader may have made as not applied',
     edits: [
       {
-        file: 'src/library/instances/pending-calls.ts',
+        file: 'src/library/instances/calls/pending-calls.ts',
         find: "isHarmless ? 'not-applied' : 'unknown'",
         replace: "'not-applied'",
       },

@@ -64,7 +64,7 @@ export const JOURNAL_MUTANTS: readonly DirectedMutant[] = [
   bug(
     'lost-checkpoint-goes-unnoticed',
     'J3: the leader appends to a journal whose checkpoint is gone',
-    ['library/instances/journal/host', 'isMissing && writer', 'false && writer'],
+    ['library/instances/host/journal-host', 'isMissing && writer', 'false && writer'],
     [JOURNAL, 'only the checkpoint'],
   ),
   bug(
@@ -158,13 +158,13 @@ export const JOURNAL_MUTANTS: readonly DirectedMutant[] = [
   bug(
     'handover-from-an-old-state',
     'a standby takes over without the end of the journal',
-    ['library/instances/first-state', 'header.index !== head.last', 'false'],
+    ['library/instances/host/first-state', 'header.index !== head.last', 'false'],
     [STANDBY, 'lacks the end'],
   ),
   bug(
     'blind-instance-takes-over',
     'an instance that cannot read the journal starts from the checkpoint alone',
-    ['library/instances/first-state', '!isReadable && needsJournal()', 'false'],
+    ['library/instances/host/first-state', '!isReadable && needsJournal()', 'false'],
     [JOURNAL, 'cannot read the journal'],
   ),
   bug(
@@ -176,7 +176,7 @@ export const JOURNAL_MUTANTS: readonly DirectedMutant[] = [
   bug(
     'other-code-decides-an-outcome',
     'J8: a changed program refuses a command whose outcome the journal lacks',
-    ['library/instances/first-state', 'code !== machine.state.codeChecksum', 'false'],
+    ['library/instances/host/first-state', 'code !== machine.state.codeChecksum', 'false'],
     [DEPLOYS, 'must not refuse'],
   ),
 ];

@@ -25,7 +25,7 @@ export const LEASE_MUTANTS: readonly DirectedMutant[] = [
   bug(
     'any-voter-releases',
     'lease, rule 1: an instance that is cut off frees the lease of a working cluster',
-    ['library/instances/store-host', 'maySave && isOnlyVoter', 'maySave'],
+    ['library/instances/host/store-host', 'maySave && isOnlyVoter', 'maySave'],
     [LEASE, 'stops while cut off'],
   ),
   bug(
@@ -83,7 +83,11 @@ export const LEASE_MUTANTS: readonly DirectedMutant[] = [
   bug(
     'result-skips-the-lease',
     'lease, rule 3: a call from before a pause is acknowledged after it',
-    ['library/instances/lease/gate', 'if (this.#isFree) sink.applied', 'if (true) sink.applied'],
+    [
+      'library/instances/calls/lease-gate',
+      'if (this.#isFree) sink.applied',
+      'if (true) sink.applied',
+    ],
     [LEASE, 'in flight'],
   ),
   bug(

@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest';
 import { textOf } from '../../../src/core/base/bytes.ts';
-import type { ServerHost } from '../../../src/etcd/server/host.ts';
+import type { ServerHost } from '../../../src/etcd/server/startup/host.ts';
 import { recoverData } from '../../../src/etcd/server/startup/recover.ts';
 import { keptProblems } from '../../../src/verify/sim/oracles/verdict.ts';
 import {

@@ -13,8 +13,8 @@ import { compareBytes, EMPTY } from '../../kv/bytes.ts';
 import { rangeBound } from '../../kv/mvcc/version-reader.ts';
 import { keyField } from '../audit/audit-log.ts';
 import type { Fields } from '../config/logger.ts';
+import { NAME_BYTES_MAX } from '../formats/caller-header.ts';
 import type { Accounts } from './accounts.ts';
-import { NAME_BYTES_MAX } from './caller-header.ts';
 import { ROOT } from './rights.ts';
 import { withPermissionsOf } from './role-record.ts';
 

@@ -9,19 +9,20 @@ import { type CommandTag, encodeCommand } from '../../kv/commands/command.ts';
 import type { KvMachine } from '../../kv/kv-machine.ts';
 import type { ServerConfig } from '../config/config.ts';
 import type { Fields } from '../config/logger.ts';
-import type { MemberHost } from '../member/host.ts';
-import type { AccountSettings, Accounts } from './accounts.ts';
 import {
   ANONYMOUS_CALLER,
   type CallerHeader,
   commandWithCaller,
   encodeCallerHeader,
   NAME_BYTES_MAX,
-} from './caller-header.ts';
+} from '../formats/caller-header.ts';
+import type { AccountSettings, Accounts } from './accounts.ts';
 import type { Gate } from './gate.ts';
+import type { PasswordHost } from './password-job.ts';
 import { authorize, namesKeys, type PermissionCheck, requires } from './permission-checks.ts';
 import type { Rights } from './rights.ts';
 import { SessionNames } from './session-names.ts';
+import type { TokenHost } from './tokens.ts';
 import { type TokenCluster, Tokens, type VerifiedToken } from './tokens.ts';
 
 const MEMBER_HEADER = encodeCallerHeader({ ...ANONYMOUS_CALLER, isMember: true });
@@ -47,7 +48,7 @@ interface Admission {
 }
 
 export interface CallersParts {
-  readonly host: MemberHost;
+  readonly host: PasswordHost & TokenHost;
   readonly config: ServerConfig;
   readonly kv: KvMachine;
   readonly gate: Gate;

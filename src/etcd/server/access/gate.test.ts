@@ -11,14 +11,14 @@ import { EMPTY } from '../../kv/bytes.ts';
 import { CommandTag } from '../../kv/commands/command-tag.ts';
 import { KvMachine } from '../../kv/kv-machine.ts';
 import { leaseKey } from '../../kv/mvcc/record.ts';
-import { fromJson } from '../gateway/from-json.ts';
-import { ACCOUNT_CHANGES } from './account-changes.ts';
 import {
   ANONYMOUS_CALLER,
   type CallerHeader,
   commandWithCaller,
   encodeCallerHeader,
-} from './caller-header.ts';
+} from '../formats/caller-header.ts';
+import { fromJson } from '../gateway/from-json.ts';
+import { ACCOUNT_CHANGES } from './account-changes.ts';
 import { Gate } from './gate.ts';
 import { rightsFrom } from './rights.ts';
 

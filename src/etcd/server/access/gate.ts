@@ -10,17 +10,17 @@ import type { CommandGate, KvMachine } from '../../kv/kv-machine.ts';
 import type { Store } from '../../kv/mvcc/store.ts';
 import type { AuditLog } from '../audit/audit-log.ts';
 import { hexId } from '../config/identity.ts';
-import { CHECK_TAG } from '../corruption/store-check.ts';
-import { ACCOUNT_CHANGES } from './account-changes.ts';
-import { Accounts } from './accounts.ts';
-import { ALARM_TAG, AlarmTable, alarmName } from './alarm-table.ts';
 import {
   ANONYMOUS_CALLER,
   CALLER_HEADER_TAG,
   type CallerHeader,
   callerHeaderLength,
   decodeCallerHeader,
-} from './caller-header.ts';
+} from '../formats/caller-header.ts';
+import { CHECK_TAG } from '../formats/check-tag.ts';
+import { ACCOUNT_CHANGES } from './account-changes.ts';
+import { Accounts } from './accounts.ts';
+import { ALARM_TAG, AlarmTable, alarmName } from './alarm-table.ts';
 import {
   authorize,
   type PermissionCheck,

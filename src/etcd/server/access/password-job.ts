@@ -1,5 +1,7 @@
 // The interfaces between passwords.ts, its hasher and the worker thread.
 
+import type { Host } from '../../../core/base/host.ts';
+
 /** bcrypt ignores the rest of a longer password. */
 export const PASSWORD_BYTES_MAX = 72;
 
@@ -8,6 +10,10 @@ export type PasswordJob = { readonly password: string } & (
   | { readonly cost: number }
   | { readonly hash: string }
 );
+
+export interface PasswordHost extends Host {
+  passwordHasher(): PasswordHasher;
+}
 
 /** Computes bcrypt hashes. Calls must not overlap. */
 export interface PasswordHasher {

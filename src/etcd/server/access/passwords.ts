@@ -6,8 +6,7 @@ import { textOf } from '../../../core/base/bytes.ts';
 import { createHmac } from '../../../core/base/hashes.ts';
 import { utf8Of } from '../../../core/base/utf8.ts';
 import { EtcdError, etcdErrors, kontikiErrors } from '../../api/errors.ts';
-import type { MemberHost } from '../member/host.ts';
-import { PASSWORD_BYTES_MAX, type PasswordHasher } from './password-job.ts';
+import { PASSWORD_BYTES_MAX, type PasswordHasher, type PasswordHost } from './password-job.ts';
 
 const WAITING_MAX = 1024;
 const HASH = /^\$2[aby]\$(0[4-9]|[12]\d|3[01])\$[./A-Za-z0-9]{53}$/;
@@ -30,7 +29,7 @@ export class Passwords {
   #waiting = 0;
   #isClosed = false;
 
-  constructor(host: MemberHost, cost: number) {
+  constructor(host: PasswordHost, cost: number) {
     this.#key = host.randomBytes(KEY_BYTES);
     this.#hasher = host.passwordHasher();
     this.#cost = cost;

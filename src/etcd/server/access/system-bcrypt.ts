@@ -2,7 +2,7 @@
 
 import { once } from 'node:events';
 import type { Worker } from 'node:worker_threads';
-import { startWorker } from '../start-worker.ts';
+import { startWorker } from '../system/start-worker.ts';
 import type { PasswordHasher, PasswordJob } from './password-job.ts';
 
 /** The thread takes 10 MB, so it ends when it has had no job for this long. */

@@ -1,12 +1,23 @@
 // Issues and checks tokens. Both kinds are signed, so authentication writes nothing to the log and any member can
 // verify a token. A simple token is signed with the cluster's secret, and each use extends its life on that member.
 
+import type { Host } from '../../../core/base/host.ts';
 import type { MembershipVersion } from '../../../core/members/address-book.ts';
 import { type ErrorStatus, etcdErrors } from '../../api/errors.ts';
 import type { TokenConfig } from '../config/config.ts';
-import type { MemberHost } from '../member/host.ts';
 import type { Accounts } from './accounts.ts';
-import { epochOf, jwtOf, readJwt, readSimpleToken, simpleToken } from './token-formats.ts';
+import {
+  epochOf,
+  type JwtCodec,
+  jwtOf,
+  readJwt,
+  readSimpleToken,
+  simpleToken,
+} from './token-formats.ts';
+
+export interface TokenHost extends Host {
+  readonly jwt: JwtCodec;
+}
 
 /** The size of the cache of verified tokens. An evicted token is verified again on its next use. */
 const CACHED_TOKENS_MAX = 50_000;
@@ -33,7 +44,7 @@ export interface TokenCluster {
 }
 
 export class Tokens {
-  readonly #host: MemberHost;
+  readonly #host: TokenHost;
   readonly #membership: TokenCluster;
   readonly #config: TokenConfig;
   readonly #accounts: Accounts;
@@ -44,7 +55,7 @@ export class Tokens {
   /** Verifications in progress. Thousands of calls may arrive with the same new token. */
   readonly #checking = new Map<string, Promise<void>>();
 
-  constructor(host: MemberHost, config: TokenConfig, accounts: Accounts, membership: TokenCluster) {
+  constructor(host: TokenHost, config: TokenConfig, accounts: Accounts, membership: TokenCluster) {
     this.#host = host;
     this.#membership = membership;
     this.#config = config;

@@ -3,7 +3,7 @@
 import type { Advice } from '../../../core/base/advice/advice.ts';
 import { SERVER_ADVICE } from '../../../shared/health/catalogue.ts';
 import { NOSPACE } from '../member/alarms.ts';
-import type { Served } from '../running-server.ts';
+import type { Served } from '../runtime/running-server.ts';
 
 export function memberAdvice({ member, monitor }: Served): Advice[] {
   const { membership, storeCheck, alarms, id, kv } = member;

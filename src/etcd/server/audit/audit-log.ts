@@ -3,15 +3,15 @@
 
 import { base64Of } from '../../../core/base/base64.ts';
 import { textOf } from '../../../core/base/bytes.ts';
+import type { Host } from '../../../core/base/host.ts';
 import { utf8Of } from '../../../core/base/utf8.ts';
 import { EventType } from '../../api/common.ts';
 import { compareBytes } from '../../kv/bytes.ts';
 import { CommandTag } from '../../kv/commands/command-tag.ts';
 import type { Change } from '../../kv/mvcc/changes.ts';
-import { ANONYMOUS_CALLER, type CallerHeader } from '../access/caller-header.ts';
 import { type AuditConfig, ConfigError } from '../config/config.ts';
 import type { Fields, Logger } from '../config/logger.ts';
-import type { MemberHost } from '../member/host.ts';
+import { ANONYMOUS_CALLER, type CallerHeader } from '../formats/caller-header.ts';
 import { AuditQueue, type LineSink } from './audit-queue.ts';
 
 const CAUSES: Readonly<Record<number, string>> = {
@@ -26,8 +26,12 @@ export interface AuditSink extends LineSink {
   open(): Promise<string[]>;
 }
 
+export interface AuditHost extends Host {
+  auditSink(config: AuditConfig): AuditSink;
+}
+
 export async function openAuditLog(
-  host: MemberHost,
+  host: AuditHost,
   config: AuditConfig | null,
   logger: Logger,
 ): Promise<AuditLog | null> {

@@ -14,10 +14,10 @@ import { openDatabase } from '../../kv/lmdb/open.ts';
 import { REVISION_MAX } from '../../kv/mvcc/record.ts';
 import { clusterName, innerId } from '../config/identity.ts';
 import type { Logger } from '../config/logger.ts';
-import type { ServerHost } from '../host.ts';
-import { importingDir, RESTORED_AT } from '../startup/data-dir.ts';
+import { importingDir, RESTORED_AT } from '../files/data-dir.ts';
 import { backupFileName, isBackup, parseBackupName } from './backup-dir.ts';
 import { SnapshotError } from './bolt-format.ts';
+import type { DataHost } from './host.ts';
 import { importSnapshot } from './restore.ts';
 import type { LineageResult } from './scheduled/verify.ts';
 import { type Pause, type SnapshotFile, withSnapshot } from './snapshot-file.ts';
@@ -39,7 +39,7 @@ export interface LocationParts {
 /** The directory looks like that of another program, such as a backup script. An I/O error is no such sign. */
 class ForeignDirError extends Error {}
 
-export function backupDirLocation(host: ServerHost, parts: LocationParts): BackupLocation {
+export function backupDirLocation(host: DataHost, parts: LocationParts): BackupLocation {
   let hasWarned = false;
   const ignoreIfOptional = (error: unknown): [] => {
     if (!parts.isDirOptional || !(error instanceof ForeignDirError)) throw error;
@@ -83,7 +83,7 @@ export function restoredRevision(inBackup: number, wall: number): number {
 }
 
 async function* imageOf(
-  host: ServerHost,
+  host: DataHost,
   { backupDir, dataDir, logger }: LocationParts,
   { id, checksum, book }: OpenBackupRequest,
   pause: Pause,
@@ -114,7 +114,7 @@ async function* imageOf(
 
 /** A file that is named for cluster 0 is the operator's choice, so its lineage does not count. */
 export function storedBackups(
-  host: ServerHost,
+  host: DataHost,
   dir: string,
   signal: AbortSignal,
   chosen?: string,
@@ -140,7 +140,7 @@ export function storedBackups(
 }
 
 /** Empty only if the directory exists and holds nothing that looks like a backup. */
-async function backupsIn(host: ServerHost, dir: string): Promise<string[]> {
+async function backupsIn(host: DataHost, dir: string): Promise<string[]> {
   const files = await readBackupDirectory(host, dir).catch((cause: Error) => {
     const isForeign = hasCode(cause.cause, 'ENOENT', 'EACCES', 'EPERM', 'ENOTDIR');
     throw new (isForeign ? ForeignDirError : Error)(`--backup-dir: ${cause.message}`, { cause });
@@ -156,7 +156,7 @@ async function backupsIn(host: ServerHost, dir: string): Promise<string[]> {
 }
 
 function withBackup<T>(
-  host: ServerHost,
+  host: DataHost,
   path: string,
   use: (file: SnapshotFile) => Promise<T>,
 ): Promise<T> {
@@ -170,7 +170,7 @@ function withBackup<T>(
   });
 }
 
-function pauseFor(host: ServerHost, logger: Logger, signal: AbortSignal): Pause {
+function pauseFor(host: DataHost, logger: Logger, signal: AbortSignal): Pause {
   let loggedAt = host.clock.now();
   return async step => {
     await new Promise<void>(resolve => host.clock.endOfTurn(resolve));

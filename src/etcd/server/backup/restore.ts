@@ -18,10 +18,10 @@ import { REVISION_MAX } from '../../kv/mvcc/record.ts';
 import { StoreImport } from '../../kv/mvcc/store-import.ts';
 import { ConfigError, type InitialCluster, peerAddress } from '../config/config.ts';
 import { tokenId } from '../config/identity.ts';
-import type { ServerHost } from '../host.ts';
-import { memberDir, RESTORED_AT, restoringDir, unfinishedRestore } from '../startup/data-dir.ts';
-import { makeDirectory, renameDurably } from '../startup/durable-files.ts';
-import { claimLog, placeLog, walDirOf } from '../startup/wal-dir.ts';
+import { memberDir, RESTORED_AT, restoringDir, unfinishedRestore } from '../files/data-dir.ts';
+import { makeDirectory, renameDurably } from '../files/durable-files.ts';
+import { claimLog, placeLog, walDirOf } from '../files/wal-dir.ts';
+import type { DataHost } from './host.ts';
 import type { Pause, SnapshotFile, SnapshotSummary } from './snapshot-file.ts';
 
 const SWEEP_RECORDS = 64;
@@ -52,7 +52,7 @@ interface RestoreJob extends ImportJob {
 
 /** Resolves to the summary with the revisions of the new cluster. */
 export async function restoreSnapshot(
-  host: ServerHost,
+  host: DataHost,
   file: SnapshotFile,
   settings: RestoreSettings,
   pause: Pause,
@@ -90,7 +90,7 @@ export async function restoreSnapshot(
   return summary;
 }
 
-function checkUnused(host: ServerHost, dataDir: string): void {
+function checkUnused(host: DataHost, dataDir: string): void {
   const unfinished = unfinishedRestore(host, dataDir);
   if (unfinished !== null) throw unfinished;
   if (!host.files.existsSync(memberDir(dataDir))) return;
@@ -108,7 +108,7 @@ function restoredSummary(found: SnapshotSummary, settings: RestoreSettings): Sna
 }
 
 async function writeMember(
-  host: ServerHost,
+  host: DataHost,
   directory: string,
   restoration: RestoreJob,
 ): Promise<void> {
@@ -138,7 +138,7 @@ async function writeMember(
 
 /** Members agree on the identity of the cluster only if they restore the same content with the same settings. */
 function bootstrapState(
-  host: ServerHost,
+  host: DataHost,
   { summary, cluster, predecessors, dropPermissions }: RestoreJob,
 ): {
   book: Uint8Array;

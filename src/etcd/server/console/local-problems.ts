@@ -11,8 +11,8 @@ import {
 import { AlarmType } from '../../api/maintenance.ts';
 import { alarmName } from '../access/alarm-table.ts';
 import type { ServerConfig } from '../config/config.ts';
+import { LEADER_LACKS_STATE } from '../member/leader-lacks-state.ts';
 import type { Member } from '../member/member.ts';
-import { LEADER_LACKS_STATE } from '../startup/publisher.ts';
 
 const QUOTA_WARNING_SHARE = 0.85;
 const CERTIFICATE_CHECK_MS = 60_000;

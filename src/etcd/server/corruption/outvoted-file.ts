@@ -6,7 +6,7 @@ import { messageOf } from '../../../core/base/errors.ts';
 import type { Host } from '../../../core/base/host.ts';
 import { join } from '../../../core/base/path.ts';
 import type { Logger } from '../config/logger.ts';
-import { writeDurably } from '../startup/durable-files.ts';
+import { writeDurably } from '../files/durable-files.ts';
 
 const VERSION = 1;
 

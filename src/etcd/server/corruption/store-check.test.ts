@@ -6,9 +6,10 @@ import { MemoryBackend } from '../../kv/backend/memory.ts';
 import { CommandTag } from '../../kv/commands/command-tag.ts';
 import { KvMachine } from '../../kv/kv-machine.ts';
 import { ACCOUNT_CHANGES } from '../access/account-changes.ts';
+import { CHECK_TAG } from '../formats/check-tag.ts';
 import { ServerMachine } from '../member/machine.ts';
 import type { Outvoted } from './outvoted-file.ts';
-import { CHECK_TAG, StoreCheck } from './store-check.ts';
+import { StoreCheck } from './store-check.ts';
 
 /** The key k, and a value of one letter. */
 const put = (value: string) => Uint8Array.of(CommandTag.PUT, 10, 1, 107, 18, 1, ...bytes(value));

@@ -15,6 +15,7 @@ import { CommandTag } from '../../kv/commands/command-tag.ts';
 import { runSlice } from '../../kv/job.ts';
 import type { KvMachine } from '../../kv/kv-machine.ts';
 import { HashJob } from '../../kv/mvcc/hash.ts';
+import { CHECK_TAG } from '../formats/check-tag.ts';
 import { Quarantine, type QuarantineParts } from './quarantine.ts';
 import { StateHash } from './state-hash.ts';
 import {
@@ -24,8 +25,6 @@ import {
   type VerdictParts,
 } from './store-verdicts.ts';
 
-/** First byte of the commands below, which change nothing in the store; JSON follows. */
-export const CHECK_TAG = 0x8f;
 const SLICE_MS = 1;
 /** The pause between hashing slices. All members hash at the same time, which affects client latency. */
 const PAUSE_MS = 10;

@@ -8,7 +8,7 @@ import { toBytes } from '../../api/proto-writer.ts';
 import { CommandTag } from '../../kv/commands/command.ts';
 import { isRefusal } from '../../kv/mvcc/store.ts';
 import type { Retention } from '../config/config.ts';
-import { memberDir } from '../startup/data-dir.ts';
+import { memberDir } from '../files/data-dir.ts';
 import {
   type CompactionHistory,
   type RevisionSample,

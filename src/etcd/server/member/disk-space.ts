@@ -6,7 +6,7 @@ import { every, type Timer } from '../../../core/base/clock.ts';
 import { messageOf } from '../../../core/base/errors.ts';
 import type { Volume } from '../../../core/base/files.ts';
 import type { Host } from '../../../core/base/host.ts';
-import { memberDir } from '../startup/data-dir.ts';
+import { memberDir } from '../files/data-dir.ts';
 import {
   createReserve,
   hasReserve,

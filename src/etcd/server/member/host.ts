@@ -1,11 +1,9 @@
 // The parts of the machine that a running member and its services use.
 
-import type { Host } from '../../../core/base/host.ts';
 import type { ProcessStatus } from '../../../core/base/member-status.ts';
-import type { PasswordHasher } from '../access/password-job.ts';
-import type { JwtCodec } from '../access/token-formats.ts';
-import type { AuditSink } from '../audit/audit-log.ts';
-import type { AuditConfig } from '../config/config.ts';
+import type { PasswordHost } from '../access/password-job.ts';
+import type { TokenHost } from '../access/tokens.ts';
+import type { AuditHost } from '../audit/audit-log.ts';
 import type { MemoryBudget } from '../config/memory-budget.ts';
 import type { SchedulerClock } from '../scheduling/request-scheduler.ts';
 
@@ -17,7 +15,7 @@ interface ProcessUsage {
   readonly descriptorsMax: number;
 }
 
-export interface MemberHost extends Host {
+export interface MemberHost extends PasswordHost, TokenHost, AuditHost {
   readonly budget: MemoryBudget;
   /** The limit of the JavaScript heap. */
   readonly heapBytes: number;
@@ -25,9 +23,6 @@ export interface MemberHost extends Host {
   readonly oldSpaceBytes: number;
   /** The clock for time-sliced work. Unlike virtual time, it must advance within a turn. */
   readonly workClock: SchedulerClock;
-  readonly jwt: JwtCodec;
-  passwordHasher(): PasswordHasher;
-  auditSink(config: AuditConfig): AuditSink;
   processFacts(): Pick<ProcessStatus, 'uptimeMs' | 'memoryBytes' | 'memoryLimitBytes'>;
   processUsage(): ProcessUsage;
   /** In milliseconds since 1970. Null if the file can't be read as a certificate. */

@@ -18,7 +18,7 @@ import {
   decodeBackupRecord,
   encodeBackupRecord,
   NO_BACKUP,
-} from '../backup/scheduled/record.ts';
+} from '../formats/backup-record.ts';
 
 import {
   decodeMember,

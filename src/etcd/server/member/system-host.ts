@@ -8,7 +8,7 @@ import { BcryptThread } from '../access/system-bcrypt.ts';
 import { systemJwt } from '../access/system-jwt.ts';
 import { AuditFile } from '../audit/system-audit-file.ts';
 import { memoryBudget, oldSpaceBytes } from '../config/memory-budget.ts';
-import { descriptorsMax, openDescriptors } from '../descriptors.ts';
+import { descriptorsMax, openDescriptors } from '../system/descriptors.ts';
 import type { MemberHost } from './host.ts';
 
 const heapBytes = getHeapStatistics().heap_size_limit;

@@ -21,11 +21,11 @@ import {
 import type { UnaryCall } from '../../grpc/calls.ts';
 import type { HashResult } from '../../kv/mvcc/hash.ts';
 import { alarmName } from '../access/alarm-table.ts';
+import { openPeersWarnings } from '../config/open-peers.ts';
 import { API_VERSION, STORAGE_VERSION } from '../config/version.ts';
+import { LEADER_LACKS_STATE } from '../member/leader-lacks-state.ts';
 import type { Member } from '../member/member.ts';
 import { encodeNothing, failWith, refuse } from '../member/replies.ts';
-import { openPeersWarnings } from '../startup/open-peers.ts';
-import { LEADER_LACKS_STATE } from '../startup/publisher.ts';
 import { answerInSteps } from './answer-steps.ts';
 import { readLinearizable } from './linearizable-reads.ts';
 import { upgradeNotices } from './upgrade-service.ts';

@@ -8,7 +8,7 @@ import {
   peerAddress,
   type ServerConfig,
 } from '../config/config.ts';
-import { openPeersWarnings } from './open-peers.ts';
+import { openPeersWarnings } from '../config/open-peers.ts';
 
 /** Throws a ConfigError. Unlike other members with data, this one depends on its --initial-cluster at every start. */
 export function checkAutoMembers(config: ServerConfig): void {

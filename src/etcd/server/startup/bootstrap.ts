@@ -13,7 +13,7 @@ import {
   type ServerConfig,
 } from '../config/config.ts';
 import { hexId } from '../config/identity.ts';
-import type { ServerHost } from '../host.ts';
+import type { ServerHost } from './host.ts';
 
 /** The time to keep asking. The queried member may not have applied the addition yet, or may still be starting. */
 const JOIN_TIMEOUT_MS = 10_000;

@@ -1,26 +1,16 @@
 // Publishes this member's name and URLs through the log after startup. The member is not ready until that is applied.
 // While there is no leader, logs what the member is waiting for.
 
-import { type Explanation, explain } from '../../../core/base/advice/advice.ts';
 import type { Clock, Timer } from '../../../core/base/clock.ts';
 import type { KontikiError } from '../../../core/base/errors.ts';
 import { supports } from '../../../core/members/features.ts';
+import { LEADER_LACKS_STATE } from '../member/leader-lacks-state.ts';
 import type { Member } from '../member/member.ts';
 import { COMMANDS_VERSION, encodeMemberCommand, type MemberInfo } from '../member/members.ts';
 
 const CHECK_MS = 20;
 const WAITING_LOG_MS = 5000;
 const FIRST_CAMPAIGN_SPREAD_MS = 150;
-
-/** Such a leader hands over to any voter that has the state, so it stays the leader only if there is none. */
-export const LEADER_LACKS_STATE: Explanation = explain(
-  'the leader has lost its state, and no running voter can send it',
-  [
-    { action: 'startMemberWithState' },
-    { when: 'noStateLeft', action: 'rebuildFromLogs' },
-    { when: 'nothingLeft', action: 'restoreBackup' },
-  ],
-);
 
 export class Publisher {
   readonly done: Promise<void>;

@@ -18,8 +18,8 @@ import {
 } from '../config/config.ts';
 import { clusterName, innerId } from '../config/identity.ts';
 import type { Logger } from '../config/logger.ts';
-import type { ServerHost } from '../host.ts';
-import { hasMemberFiles } from './data-dir.ts';
+import { hasMemberFiles } from '../files/data-dir.ts';
+import type { ServerHost } from './host.ts';
 import { adviceOnLoss, describeLoss } from './loss-report.ts';
 import { type NamedLoss, openRecovery, type Recovery, type RecoverySettings } from './recover.ts';
 

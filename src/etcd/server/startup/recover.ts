@@ -28,15 +28,15 @@ import { storedBackups } from '../backup/location.ts';
 import { ConfigError } from '../config/config.ts';
 import { clusterName, hexId } from '../config/identity.ts';
 import { outvotedFile } from '../corruption/outvoted-file.ts';
-import type { ServerHost } from '../host.ts';
-import { hasMemberFiles, memberDir } from './data-dir.ts';
+import { hasMemberFiles, memberDir } from '../files/data-dir.ts';
+import { claimLog } from '../files/wal-dir.ts';
+import type { ServerHost } from './host.ts';
 import {
   bookInSnapshot,
   type ExaminedDatabase,
   examineDatabase,
   salvageDatabase,
 } from './salvage-database.ts';
-import { claimLog } from './wal-dir.ts';
 
 export interface NamedLoss extends MemberLoss {
   /** The revision at which a majority outvoted this member's store. */

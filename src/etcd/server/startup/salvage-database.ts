@@ -23,9 +23,9 @@ import type { DatabaseHost } from '../../kv/lmdb/host.ts';
 import { openDatabase } from '../../kv/lmdb/open.ts';
 import { readImage } from '../../kv/mvcc/snapshot-stream.ts';
 import { restoredRevision } from '../backup/location.ts';
+import { renameDurably } from '../files/durable-files.ts';
 import { ServerMachine } from '../member/machine.ts';
 import { decodeMember, MEMBER_PREFIX } from '../member/members.ts';
-import { renameDurably } from './durable-files.ts';
 import { verifyTable } from './open-kv.ts';
 
 /** The replay waits for the disk if this much is unflushed, and checks that after each step. */

@@ -17,16 +17,16 @@ import {
 } from '../config/config.ts';
 import type { Logger } from '../config/logger.ts';
 import { wordsFor } from '../config/wording.ts';
-import type { ServerHost } from '../host.ts';
+import { hasMember, memberDir } from '../files/data-dir.ts';
+import { copiedLog, placeLog, useCopiedLog, walDirOf } from '../files/wal-dir.ts';
 import { declaredAddresses } from './auto-members.ts';
 import { findIdentity } from './bootstrap.ts';
-import { hasMember, memberDir } from './data-dir.ts';
+import type { ServerHost } from './host.ts';
 import { NO_KNOWN_PEERS } from './known-peers.ts';
 import { logLimits } from './log-limits.ts';
 import { type OpenMember, openMember, ownAddress } from './open-member.ts';
 import { inspectForRecovery } from './recover-at-start.ts';
 import { databaseHistory } from './salvage-database.ts';
-import { copiedLog, placeLog, useCopiedLog, walDirOf } from './wal-dir.ts';
 
 export interface OpenOptions {
   /** Ends the wait for a cluster to join, for a repair, or for being added again. */

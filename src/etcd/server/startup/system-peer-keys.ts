@@ -15,7 +15,7 @@ import {
 import { selfSigned } from '../../../core/tls/self-signed.ts';
 import type { TlsLimits } from '../../../core/tls/settings.ts';
 import { ConfigError } from '../config/config.ts';
-import { writeDurably } from './durable-files.ts';
+import { writeDurably } from '../files/durable-files.ts';
 import type { KnownPeers } from './known-peers.ts';
 
 /** Members check only a certificate's hash, so its expiry does not matter. */

@@ -3,8 +3,8 @@
 import { tcpLinks, tcpTransport } from '../../../core/replica/system-transport.ts';
 import { peerAddress, type ServerConfig } from '../config/config.ts';
 import type { Logger } from '../config/logger.ts';
-import type { PeerCredentials, PeerHost } from '../host.ts';
-import { memberDir } from './data-dir.ts';
+import { memberDir } from '../files/data-dir.ts';
+import type { PeerCredentials, PeerHost } from './host.ts';
 import { PeerKeys, queryOnlyLinks } from './system-peer-keys.ts';
 
 export const systemPeers: PeerHost = {

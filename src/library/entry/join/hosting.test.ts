@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { STATE_LOST } from '../../instances/texts.ts';
+import { STATE_LOST } from '../../instances/host/texts.ts';
 import { checkJoinOptions, type Variables } from './options.ts';
 import { planJoin } from './plan.ts';
 

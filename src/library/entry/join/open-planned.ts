@@ -4,7 +4,7 @@ import { resolve } from 'node:path';
 import { type Logger, logTo } from '../../../core/base/log.ts';
 import { memoryTransport, tcpTransport } from '../../../core/replica/system-transport.ts';
 import { MemoryNetwork } from '../../../core/transport/memory.ts';
-import { optionsWithStore } from '../../instances/with-store.ts';
+import { optionsWithStore } from '../../instances/base/with-store.ts';
 import { describeMachine } from '../../node/interfaces/description.ts';
 import type { AnyStateMachine } from '../../node/interfaces/state-machine.ts';
 import type { KontikiNode } from '../../node/runtime/node.ts';

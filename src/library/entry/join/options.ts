@@ -3,7 +3,7 @@
 import { checkNames, invalid, wrongValue } from '../../../core/base/check-options.ts';
 import type { Logger } from '../../../core/base/log.ts';
 import type { MemberTls } from '../../../core/replica/peer-options.ts';
-import type { InstanceOptions, InstanceSource } from '../../instances/options.ts';
+import type { InstanceOptions, InstanceSource } from '../../instances/base/options.ts';
 import { isDurable } from '../../node/interfaces/durable-state-machine.ts';
 import type { NoMachine } from '../../node/interfaces/no-machine.ts';
 import type { AnyStateMachine } from '../../node/interfaces/state-machine.ts';

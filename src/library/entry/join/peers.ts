@@ -11,8 +11,8 @@ import {
   isLoopback,
   parseAddress,
 } from '../../../core/transport/address.ts';
-import type { InstanceSource } from '../../instances/options.ts';
-import { LOCAL_SOURCES, localInstances } from '../../instances/system-local-instances.ts';
+import type { InstanceSource } from '../../instances/base/options.ts';
+import { LOCAL_SOURCES, localInstances } from '../../instances/open/system-local-instances.ts';
 
 export interface Peers {
   readonly instances: InstanceSource | readonly string[];

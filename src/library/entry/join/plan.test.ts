@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { localInstances } from '../../instances/system-local-instances.ts';
+import { localInstances } from '../../instances/open/system-local-instances.ts';
 import type { Variables } from './options.ts';
 import { planJoin } from './plan.ts';
 

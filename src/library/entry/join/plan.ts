@@ -3,7 +3,7 @@
 import { invalid } from '../../../core/base/check-options.ts';
 import { KontikiError } from '../../../core/base/errors.ts';
 import { hostOf, isLoopback } from '../../../core/transport/address.ts';
-import { hostedPlatform } from '../../instances/system-instance-checks.ts';
+import { hostedPlatform } from '../../instances/open/system-instance-checks.ts';
 import { TRANSACTION_ENGINE } from '../../node/interfaces/transaction-engine.ts';
 import { identityOf } from '../../stores/store-identity.ts';
 import {

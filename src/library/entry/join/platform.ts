@@ -6,7 +6,7 @@ import { hostname, tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { invalid } from '../../../core/base/check-options.ts';
 import { messageOf } from '../../../core/base/errors.ts';
-import { hasContainerFile } from '../../instances/system-instance-checks.ts';
+import { hasContainerFile } from '../../instances/open/system-instance-checks.ts';
 import type { Platform } from './plan.ts';
 
 export function systemPlatform(): Platform {

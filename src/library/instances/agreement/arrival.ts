@@ -3,7 +3,7 @@
 
 import { assert } from '../../../core/raft/assert.ts';
 import type { LogIndex } from '../../../core/raft/types.ts';
-import type { Incarnation } from '../incarnation.ts';
+import type { Incarnation } from '../replica/incarnation.ts';
 import type { AgreementHost } from './host.ts';
 import { hasRounds } from './host.ts';
 import type { StateRecord } from './state-record.ts';

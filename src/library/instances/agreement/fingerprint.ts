@@ -3,7 +3,7 @@
 
 import { NO_SLICE } from '../../node/interfaces/state-scanner.ts';
 import { hashOfData } from '../../node/machine/object-scanner.ts';
-import type { KeptState } from '../kept-state.ts';
+import type { KeptState } from '../state/kept-state.ts';
 
 /** Sums over the commands that a state has applied since a round last found it equal to the kept state. */
 export interface Tally {

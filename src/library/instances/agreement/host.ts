@@ -3,22 +3,28 @@
 import type { Clock } from '../../../core/base/clock.ts';
 import type { KontikiError } from '../../../core/base/errors.ts';
 import { supports } from '../../../core/members/features.ts';
-import type { NodeId } from '../../../core/raft/types.ts';
+import type { LogIndex, NodeId } from '../../../core/raft/types.ts';
 import type { InstanceSettings } from '../core/io.ts';
-import type { Incarnation } from '../incarnation.ts';
-import type { KeptState } from '../kept-state.ts';
-import type { StoreHost } from '../store-host.ts';
+import type { Incarnation } from '../replica/incarnation.ts';
+import type { StandbyServer } from '../standby/server.ts';
+import type { Standby } from '../standby/standby.ts';
+import type { Checkpoints } from '../state/checkpoints.ts';
+import type { KeptState } from '../state/kept-state.ts';
 import type { AgreementCommand } from './table.ts';
+
+interface AgreementStore {
+  readonly checkpoints: Checkpoints;
+  readonly standby: Standby | null;
+  readonly standbyServer: StandbyServer | null;
+  replayUpTo(last: LogIndex): Promise<void>;
+}
 
 export interface AgreementHost {
   readonly clock: Clock;
   readonly settings: Pick<InstanceSettings, 'id' | 'since'>;
   readonly compareMs: number;
   readonly machine: KeptState;
-  readonly store: Pick<
-    StoreHost,
-    'checkpoints' | 'standby' | 'standbyServer' | 'replayUpTo'
-  > | null;
+  readonly store: AgreementStore | null;
   incarnation(): Incarnation;
   /** Whether the replica runs, as opposed to being replaced or having ended. */
   isRunning(): boolean;

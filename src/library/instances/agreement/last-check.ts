@@ -5,7 +5,7 @@
 import { assert } from '../../../core/raft/assert.ts';
 import type { LogIndex, NodeId } from '../../../core/raft/types.ts';
 import { NO_NODE } from '../../../core/raft/types.ts';
-import type { CapturedState } from '../checkpoints.ts';
+import type { CapturedState } from '../state/checkpoints.ts';
 import type { Fingerprint } from './fingerprint.ts';
 import { differenceOf } from './fingerprint.ts';
 import type { AgreementHost, SendCommand } from './host.ts';

@@ -3,7 +3,7 @@
 
 import type { LogIndex, NodeId } from '../../../core/raft/types.ts';
 import { NO_NODE } from '../../../core/raft/types.ts';
-import type { AsideOutcome } from '../checkpoints.ts';
+import type { AsideOutcome } from '../state/checkpoints.ts';
 import type { AgreementHost, SendCommand } from './host.ts';
 import type { StateRecord } from './state-record.ts';
 import { hasLoss } from './table.ts';

@@ -9,7 +9,7 @@ import type { LogIndex } from '../../../core/raft/types.ts';
 import { tookEffect } from '../../node/formats/reply.ts';
 import { mix } from '../../node/interfaces/state-scanner.ts';
 import type { AgreementRecord } from '../../node/tables/node-tables.ts';
-import type { KeptState } from '../kept-state.ts';
+import type { KeptState } from '../state/kept-state.ts';
 import type { Decision } from './decision.ts';
 import { differenceFrom } from './decision.ts';
 import type { Fingerprint, Tally } from './fingerprint.ts';

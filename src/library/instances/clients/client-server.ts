@@ -3,11 +3,11 @@
 
 import type { NodeId } from '../../../core/raft/types.ts';
 import type { ProposalSink } from '../../../core/replica/driver/driver-types.ts';
+import type { LeaseGate } from '../calls/lease-gate.ts';
+import { type Caller, perform } from '../calls/requests.ts';
 import type { GuestServer } from '../guests/guest-server.ts';
 import type { Call, LockTerms } from '../guests/messages.ts';
-import { type Caller, perform } from '../guests/requests.ts';
-import type { KeptState } from '../kept-state.ts';
-import type { LeaseGate } from '../lease/gate.ts';
+import type { KeptState } from '../state/kept-state.ts';
 import { MapReader } from './map-reader.ts';
 import { mapTooLargeError } from './texts.ts';
 

@@ -17,8 +17,8 @@ import type {
 import { PeerStatuses } from '../../../core/replica/status/peer-statuses.ts';
 import { statelessError } from '../../node/calls/stateless-error.ts';
 import { processStatusOf } from '../../node/observed/process-status.ts';
-import { callerOf } from '../guests/requests.ts';
-import { membershipFacade } from '../membership-facade.ts';
+import { callerOf } from '../calls/requests.ts';
+import { membershipFacade } from '../peers/membership-facade.ts';
 import { type ClientParts, Connection } from './connection.ts';
 
 const THROUGH_STORE = "this client's calls go through the checkpoint store";

@@ -4,7 +4,7 @@ import type { Clock } from '../../../core/base/clock.ts';
 import { supports } from '../../../core/members/features.ts';
 import type { Answer, GuardedTransport } from '../../../core/transport/transport.ts';
 import { type InstanceStatus, parseStatus } from '../core/status.ts';
-import type { Discovery } from '../discovery.ts';
+import type { Discovery } from '../peers/discovery.ts';
 import { instanceProblem } from './texts.ts';
 
 interface SearchParts {

@@ -5,8 +5,8 @@ import type { Clock } from '../../../core/base/clock.ts';
 import { KontikiError } from '../../../core/base/errors.ts';
 import type { LockDelay } from '../../../core/base/lock-delay.ts';
 import { NO_DATA } from '../../../core/raft/types.ts';
+import type { PendingCall } from '../calls/requests.ts';
 import type { Applied } from '../guests/messages.ts';
-import type { PendingCall } from '../guests/requests.ts';
 import { lockWaitError } from '../lease/texts.ts';
 
 interface PermitParts {

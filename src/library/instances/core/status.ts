@@ -74,9 +74,6 @@ export function formatsReadBy({ reads = FORMATS_INSTANCES_MIN }: InstanceStatus)
   return reads;
 }
 
-/** The limit for a store's error text, which is sent in every handshake. */
-export const PROBLEM_LENGTH_MAX = 500;
-
 export const NO_COPY: StateCopy = { index: 0, token: 0 };
 
 export function promisedVoterSet({

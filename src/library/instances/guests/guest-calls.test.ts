@@ -2,8 +2,8 @@ import { expect, test, vi } from 'vitest';
 import { VirtualClock } from '../../../../test/support/virtual-clock.ts';
 import { NO_NODE } from '../../../core/raft/types.ts';
 import { IGNORING_SINK } from '../../../core/replica/driver/driver-types.ts';
+import { callerOf } from '../calls/requests.ts';
 import { GuestCalls } from './guest-calls.ts';
-import { callerOf } from './requests.ts';
 
 test('calls wait in order while a new replica would refuse them as overloaded', async () => {
   const clock = new VirtualClock();

@@ -11,10 +11,10 @@ import { supports } from '../../../core/members/features.ts';
 import { type LogIndex, NO_NODE, type NodeId } from '../../../core/raft/types.ts';
 import type { Driver } from '../../../core/replica/driver/driver.ts';
 import { refusalError } from '../../../core/replica/driver/errors.ts';
-import { type ErrorFor, type Pending, PendingCalls } from '../pending-calls.ts';
+import { type ErrorFor, type Pending, PendingCalls } from '../calls/pending-calls.ts';
+import { type Caller, callerOf, type PendingCall, perform } from '../calls/requests.ts';
 import type { Guest } from './guest.ts';
 import { type Answer, type Applied, GUEST_MESSAGE_BYTES_MAX, type GuestLinks } from './messages.ts';
-import { type Caller, callerOf, type PendingCall, perform } from './requests.ts';
 
 export interface CallsParts {
   readonly clock: Clock;

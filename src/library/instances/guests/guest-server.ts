@@ -9,7 +9,9 @@ import type { Driver } from '../../../core/replica/driver/driver.ts';
 import type { ProposalSink } from '../../../core/replica/driver/driver-types.ts';
 import { isCombined } from '../../../shared/coordination/schedules/combined-commands.ts';
 import type { GuestCommand } from '../../node/tables/node-tables.ts';
-import type { KeptState } from '../kept-state.ts';
+import type { Caller } from '../calls/requests.ts';
+import { perform } from '../calls/requests.ts';
+import type { KeptState } from '../state/kept-state.ts';
 import {
   type Applied,
   type Call,
@@ -18,8 +20,6 @@ import {
   type GuestLinks,
   type LeaderUpdate,
 } from './messages.ts';
-import type { Caller } from './requests.ts';
-import { perform } from './requests.ts';
 
 export interface GuestServerParts {
   readonly clock: Clock;

@@ -8,10 +8,10 @@ import type { ForwardProposals, Message } from '../../../core/raft/messages.ts';
 import { type LogIndex, NO_DATA, type NodeId, type Term } from '../../../core/raft/types.ts';
 import { isStatusMessage } from '../../../core/replica/status/status-message.ts';
 import type { GuestCommand } from '../../node/tables/node-tables.ts';
+import type { Request } from '../calls/requests.ts';
 import type { LeaseMessage } from '../lease/io.ts';
 import { decodeBinary, encodeBinary } from './binary-messages.ts';
 import { isValidGuestMessage } from './message-shape.ts';
-import type { Request } from './requests.ts';
 
 /** Half of a link's send queue. A guest that needs a larger message fetches the state instead. */
 export const GUEST_MESSAGE_BYTES_MAX = 32 * 1024 * 1024;

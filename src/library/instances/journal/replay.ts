@@ -3,7 +3,7 @@
 import type { Entry } from '../../../core/raft/types.ts';
 import { type RebuildParts, replayEntries } from '../../../core/replica/driver/apply/rebuild.ts';
 import { LIMITS, type ReplyCodec } from '../../../core/replica/driver/driver-types.ts';
-import type { KeptState } from '../kept-state.ts';
+import type { KeptState } from '../state/kept-state.ts';
 import type { DecodedRecord, StoredOutcomes } from './record.ts';
 
 export interface ReplayHost extends Pick<RebuildParts, 'clock' | 'isStopped' | 'applied'> {

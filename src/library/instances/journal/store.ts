@@ -2,7 +2,7 @@
 
 import type { Clock } from '../../../core/base/clock.ts';
 import type { CheckpointStore, JournalRecord } from '../../stores/checkpoint-options.ts';
-import { StoreCalls } from '../store-calls.ts';
+import { StoreCalls } from '../base/store-calls.ts';
 import { type DecodedRecord, decodeRecord, EMPTY_HEAD, encodeRecord } from './record.ts';
 import { JOURNAL_WITHDRAWN } from './texts.ts';
 

@@ -3,8 +3,7 @@
 import type { Clock } from '../../../core/base/clock.ts';
 import { messageOf } from '../../../core/base/errors.ts';
 import type { CheckpointStore } from '../../stores/checkpoint-options.ts';
-import { PROBLEM_LENGTH_MAX } from '../core/status.ts';
-import { StoreCalls } from '../store-calls.ts';
+import { PROBLEM_LENGTH_MAX, StoreCalls } from '../base/store-calls.ts';
 import type { LeaseEffect, LeaseInput } from './io.ts';
 import { decodeLease, encodeLease, type LeaseRecord } from './record.ts';
 

@@ -8,8 +8,8 @@ import type { ProposalSink } from '../../../core/replica/driver/driver-types.ts'
 import { WIRE_VERSION } from '../../../core/wire/message.ts';
 import { internalCommandOf } from '../../node/formats/envelope.ts';
 import { wasNotPerformed } from '../../stores/not-performed.ts';
-import { type Caller, callerOf, type PendingCall } from '../guests/requests.ts';
-import { type Pending, PendingCalls } from '../pending-calls.ts';
+import { type Pending, PendingCalls } from '../calls/pending-calls.ts';
+import { type Caller, callerOf, type PendingCall } from '../calls/requests.ts';
 import { type Mailboxes, Poller, takeBatch } from './mailboxes.ts';
 import { type AnswersHeader, answersMailbox, CALLS_MAILBOX, type Message } from './messages.ts';
 

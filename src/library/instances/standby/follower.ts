@@ -13,14 +13,14 @@ import type { RecordHeader } from '../journal/record.ts';
 import { entriesOf, outcomesOf, replay } from '../journal/replay.ts';
 import { continuationOf } from '../journal/rules.ts';
 import type { JournalStore } from '../journal/store.ts';
-import type { KeptState } from '../kept-state.ts';
 import {
   loadState,
   nameSuspects,
   type ReadCheckpoint,
   restoreState,
   type StoredState,
-} from '../stored-state.ts';
+} from '../journal/stored-state.ts';
+import type { KeptState } from '../state/kept-state.ts';
 import { Poller } from './mailboxes.ts';
 
 export interface FollowerHost {

@@ -2,7 +2,7 @@
 
 import type { Clock, Timer } from '../../../core/base/clock.ts';
 import type { CheckpointStore } from '../../stores/checkpoint-options.ts';
-import { StoreCalls } from '../store-calls.ts';
+import { StoreCalls } from '../base/store-calls.ts';
 import {
   type AnswersHeader,
   type CallsHeader,

@@ -4,7 +4,7 @@
 import type { ErrorCode, Outcome } from '../../../core/base/errors.ts';
 import type { LogIndex, NodeId, Term } from '../../../core/raft/types.ts';
 import { ByteReader, ByteWriter } from '../../../core/wire/bytes.ts';
-import type { Request } from '../guests/requests.ts';
+import type { Request } from '../calls/requests.ts';
 
 /** Whichever instance leads takes these, so a call outlasts a takeover. */
 export const CALLS_MAILBOX = 'calls';

@@ -5,7 +5,7 @@ import { KontikiError, messageOf } from '../../../core/base/errors.ts';
 import { type LogIndex, NO_DATA, type NodeId } from '../../../core/raft/types.ts';
 import type { ProposalSink } from '../../../core/replica/driver/driver-types.ts';
 import { contentOf, isVersionedCommand, type UserCommand } from '../../node/formats/envelope.ts';
-import { type Caller, perform } from '../guests/requests.ts';
+import { type Caller, perform } from '../calls/requests.ts';
 import { HeardReleases } from './heard-releases.ts';
 import { type Mailboxes, Poller, takeBatch } from './mailboxes.ts';
 import {

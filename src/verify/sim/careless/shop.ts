@@ -1,9 +1,9 @@
 // The releases of a careless service on instances: an objectMachine() that stores an amount for each order.
 
 import { jsonCodec } from '../../../core/base/json-codec.ts';
-import { streamOf } from '../../../library/instances/checkpoint-format.ts';
 import { decodeJournal } from '../../../library/instances/journal/record.ts';
 import { entriesOf } from '../../../library/instances/journal/replay.ts';
+import { streamOf } from '../../../library/instances/state/checkpoint-format.ts';
 import { BackupReader } from '../../../library/node/backups/format.ts';
 import { readImage, takeNames } from '../../../library/node/formats/machine-image.ts';
 import type { AnyStateMachine } from '../../../library/node/interfaces/state-machine.ts';

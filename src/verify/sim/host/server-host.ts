@@ -5,13 +5,14 @@ import type { Host, WallClock } from '../../../core/base/host.ts';
 import { directoryStorage } from '../../../core/replica/directory-storage.ts';
 import type { TransportKind } from '../../../core/replica/kinds.ts';
 import type { MemberProof } from '../../../core/replica/peer-options.ts';
+import type { BackupHost } from '../../../etcd/server/backup/host.ts';
 import {
   type LineageResult,
   readLineage,
   verifyFile,
 } from '../../../etcd/server/backup/scheduled/verify.ts';
 import { peerAddress } from '../../../etcd/server/config/config.ts';
-import type { BackupHost, PeerHost, ServerHost } from '../../../etcd/server/host.ts';
+import type { PeerHost, ServerHost } from '../../../etcd/server/startup/host.ts';
 import type { Prng } from '../time/prng.ts';
 import type { Process } from '../time/process.ts';
 import { SimClock } from '../time/sim-clock.ts';

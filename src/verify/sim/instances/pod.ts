@@ -6,8 +6,8 @@ import type { Logger } from '../../../core/base/log.ts';
 import { majority } from '../../../core/raft/quorum.ts';
 import type { TransportRequest } from '../../../core/replica/kinds.ts';
 import type { Answer, GuardedTransport } from '../../../core/transport/transport.ts';
-import { openInstance } from '../../../library/instances/open-instance.ts';
-import type { InstanceOptions } from '../../../library/instances/options.ts';
+import type { InstanceOptions } from '../../../library/instances/base/options.ts';
+import { openInstance } from '../../../library/instances/open/open-instance.ts';
 import type {
   AnyStateMachine,
   ApplyContext,

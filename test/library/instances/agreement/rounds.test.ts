@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
-import type { CallRoute } from '../../../../src/library/instances/agreement/call-router.ts';
 import {
   differenceOf,
   type Fingerprint,
 } from '../../../../src/library/instances/agreement/fingerprint.ts';
 import { keepState } from '../../../../src/library/instances/agreement/repair.ts';
 import { hasLoss } from '../../../../src/library/instances/agreement/table.ts';
+import type { CallRoute } from '../../../../src/library/instances/replica/call-router.ts';
 import { compared, Member, type Other, REFUSAL, RESULT, WINNERS } from './member.ts';
 
 describe('a member', () => {

@@ -3,7 +3,7 @@ import { IGNORING_SINK } from '../../../../src/core/replica/driver/driver-types.
 import {
   type CallRoute,
   CallRouter,
-} from '../../../../src/library/instances/agreement/call-router.ts';
+} from '../../../../src/library/instances/replica/call-router.ts';
 import { internalCommandData } from '../../../../src/library/node/formats/envelope.ts';
 import { VirtualClock } from '../../../../src/verify/testing/virtual-clock.ts';
 

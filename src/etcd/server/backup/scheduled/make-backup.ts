@@ -10,7 +10,7 @@ import type { BackupTimes } from '../../../../core/replica/backup-policy.ts';
 import { prepareDirectory, saveBackup } from '../../../../core/replica/backup-store.ts';
 import type { BackupConfig } from '../../config/config.ts';
 import { hexId } from '../../config/identity.ts';
-import type { ServerHost } from '../../host.ts';
+import type { LastBackup } from '../../formats/backup-record.ts';
 import type { Member } from '../../member/member.ts';
 import {
   type BackupFile,
@@ -20,14 +20,14 @@ import {
   listBackups,
   parseBackupName,
 } from '../backup-dir.ts';
+import type { DataHost } from '../host.ts';
 import { writeSnapshot } from '../write-snapshot.ts';
-import type { LastBackup } from './record.ts';
 import type { Task } from './task.ts';
 
 const PART = /^\.(.+)\.[0-9a-f]{8}\.part$/;
 
 export interface BackupJob {
-  readonly host: ServerHost;
+  readonly host: DataHost;
   readonly member: Member;
   readonly config: BackupConfig;
   readonly times: BackupTimes;

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { systemCalendar } from '../../../../shared/coordination/system-calendar.ts';
+import { type BackupRecord, NO_BACKUP } from '../../formats/backup-record.ts';
 import { BackupPolicy, CLAIM_EXPIRY_MS, type Role } from './policy.ts';
-import { type BackupRecord, NO_BACKUP } from './record.ts';
 import { backupTimes } from './times.ts';
 
 const HOUR = 3_600_000;

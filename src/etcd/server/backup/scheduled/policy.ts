@@ -5,7 +5,7 @@ import {
   isBackupDue,
   retryDelayMs,
 } from '../../../../core/replica/backup-policy.ts';
-import type { BackupRecord } from './record.ts';
+import type { BackupRecord } from '../../formats/backup-record.ts';
 
 /** A claim that has not been renewed for this long belongs to a dead member. */
 export const CLAIM_EXPIRY_MS = 15_000;

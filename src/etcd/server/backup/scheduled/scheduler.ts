@@ -8,13 +8,13 @@ import { messageOf } from '../../../../core/base/errors.ts';
 import type { WallClock } from '../../../../core/base/host.ts';
 import { isBackupDue } from '../../../../core/replica/backup-policy.ts';
 import type { BackupConfig } from '../../config/config.ts';
-import type { ServerHost } from '../../host.ts';
+import { type BackupRecord, encodeBackupRecord } from '../../formats/backup-record.ts';
 import type { Member } from '../../member/member.ts';
 import { MEMBER_TAG } from '../../member/members.ts';
 import { MetricsText } from '../../metrics/text.ts';
+import type { DataHost } from '../host.ts';
 import { type BackupJob, makeBackup } from './make-backup.ts';
 import { BackupPolicy, CLAIM_EXPIRY_MS, type Clocks, type Role } from './policy.ts';
-import { type BackupRecord, encodeBackupRecord } from './record.ts';
 import { backupTimes } from './times.ts';
 
 const POLL_MS = 200;
@@ -41,13 +41,13 @@ export class BackupScheduler {
   #lastFailure: { readonly text: string; readonly after: number | undefined } | null = null;
 
   /** Returns null if this member makes no backups. */
-  static start(host: ServerHost, member: Member): BackupScheduler | null {
+  static start(host: DataHost, member: Member): BackupScheduler | null {
     const { backup } = member.config;
     if (backup === null || backup.schedule.kind === 'off' || member.config.rehearsal) return null;
     return new BackupScheduler(host, member, backup);
   }
 
-  private constructor(host: ServerHost, member: Member, config: BackupConfig) {
+  private constructor(host: DataHost, member: Member, config: BackupConfig) {
     this.#member = member;
     this.#clock = host.background;
     this.#startedAt = this.#clock.wall();

@@ -3,7 +3,7 @@
 
 import { once } from 'node:events';
 import { onAbort } from '../../../../core/base/abort.ts';
-import { startWorker } from '../../start-worker.ts';
+import { startWorker } from '../../system/start-worker.ts';
 import type { Task } from './task.ts';
 import type { LineageResult } from './verify.ts';
 

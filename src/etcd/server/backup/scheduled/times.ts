@@ -2,7 +2,7 @@
 
 import type { BackupTimes } from '../../../../core/replica/backup-policy.ts';
 import type { BackupSchedule } from '../../config/config.ts';
-import type { BackupHost } from '../../host.ts';
+import type { BackupHost } from '../host.ts';
 
 /**
  * Intervals count from 1970, so they do not drift, and all members compute the same times. Throws for an invalid cron

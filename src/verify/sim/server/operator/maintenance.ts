@@ -3,7 +3,7 @@
 import { KontikiError } from '../../../../core/base/errors.ts';
 import type { LineageChoices } from '../../../../core/members/lineage.ts';
 import { ConfigError } from '../../../../etcd/server/config/config.ts';
-import type { ServerHost } from '../../../../etcd/server/host.ts';
+import type { ServerHost } from '../../../../etcd/server/startup/host.ts';
 import type { Deployment } from '../platform/deployment.ts';
 import type { Pod } from '../platform/pod.ts';
 import { DATA_MOUNT } from '../platform/values.ts';

@@ -2,7 +2,7 @@
 // servers and ends its faults, or concern mistakes that no fault makes.
 
 import { join } from '../../../../core/base/path.ts';
-import { memberDir } from '../../../../etcd/server/startup/data-dir.ts';
+import { memberDir } from '../../../../etcd/server/files/data-dir.ts';
 import type { Pod } from '../platform/pod.ts';
 import {
   addMember,

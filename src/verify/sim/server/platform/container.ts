@@ -5,13 +5,13 @@ import { KontikiError } from '../../../../core/base/errors.ts';
 import type { Phase } from '../../../../etcd/server/advice/failure-advice.ts';
 import { ConfigError, type ServerConfig } from '../../../../etcd/server/config/config.ts';
 import type { Logger } from '../../../../etcd/server/config/logger.ts';
-import type { ServerHost } from '../../../../etcd/server/host.ts';
 import {
   type ClientPorts,
   type Served,
   startServer,
-} from '../../../../etcd/server/running-server.ts';
-import { serveUntilEnd } from '../../../../etcd/server/serve-loop.ts';
+} from '../../../../etcd/server/runtime/running-server.ts';
+import { serveUntilEnd } from '../../../../etcd/server/runtime/serve-loop.ts';
+import type { ServerHost } from '../../../../etcd/server/startup/host.ts';
 import type { Endpoint } from '../../host/calls/connection.ts';
 import { SimFiles } from '../../host/files/files.ts';
 import { SimVolume } from '../../host/files/volume.ts';

@@ -13,8 +13,8 @@ import {
   type CallerHeader,
   callerHeaderLength,
   decodeCallerHeader,
-} from '../../../../../etcd/server/access/caller-header.ts';
-import { CHECK_TAG } from '../../../../../etcd/server/corruption/store-check.ts';
+} from '../../../../../etcd/server/formats/caller-header.ts';
+import { CHECK_TAG } from '../../../../../etcd/server/formats/check-tag.ts';
 import type { Member } from '../../../../../etcd/server/member/member.ts';
 import type { RevisionEvents } from '../../../../check/kv-history.ts';
 import type { Judge } from '../../../oracles/judge.ts';

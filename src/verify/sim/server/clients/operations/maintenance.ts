@@ -16,7 +16,7 @@ import { SESSION_METADATA } from '../../../../../etcd/api/store.ts';
 import { type Call, calls } from '../../../../../etcd/client/rpc/calls.ts';
 import { BackendError } from '../../../../../etcd/kv/backend/backend.ts';
 import { compareBytes, EMPTY } from '../../../../../etcd/kv/bytes.ts';
-import { metricsText } from '../../../../../etcd/server/metrics/metrics.ts';
+import { metricsText } from '../../../../../etcd/server/http/metrics.ts';
 import type { AskOptions, Caller } from '../caller.ts';
 import { defineCall } from '../client.ts';
 import { ANY_USER, ROOT_ONLY } from '../model/permissions.ts';

@@ -1,0 +1,195 @@
+// Connects an instance to the journal in its store: a writer for each replica, and the leader's service for standbys.
+
+import { type Clock, pause } from '../../../core/base/clock.ts';
+import type { LocalProblem } from '../../../core/base/member-status.ts';
+import { supports } from '../../../core/members/features.ts';
+import { type LogIndex, NO_NODE } from '../../../core/raft/types.ts';
+import { localProblem } from '../../../shared/health/problems.ts';
+import type { Facts } from '../core/io.ts';
+import type { JournalStore } from '../journal/store.ts';
+import { aheadText, blockedText, JOURNAL_UNAVAILABLE } from '../journal/texts.ts';
+import { JournalWriter } from '../journal/writer.ts';
+import type { LeaseHost } from '../lease/host.ts';
+import type { Incarnation } from '../replica/incarnation.ts';
+import type { Checkpoints, JournalSize } from '../state/checkpoints.ts';
+import type { KeptState } from '../state/kept-state.ts';
+
+export interface JournalHostParts {
+  readonly clock: Clock;
+  readonly leaseMs: number;
+  readonly machine: KeptState;
+  readonly store: JournalStore;
+  readonly checkpoints: Checkpoints;
+  readonly lease: LeaseHost;
+  incarnation(): Incarnation;
+  tickWithin(ms: number): void;
+  storeLostData(): void;
+  alarm(text: string): void;
+}
+
+const CHECKPOINT_RETRY_MS = 1000;
+/** As a fraction of `leaseMs`. */
+const CHECKPOINT_CHECK = 0.25;
+const ALARM_EVERY_MS = 60_000;
+
+export class JournalHost {
+  readonly #parts: JournalHostParts;
+  #current: { readonly incarnation: Incarnation; readonly writer: JournalWriter } | null = null;
+  #wasLeader = false;
+  /** Since when this leader fails to reach a store that another voter reaches. */
+  #cutOffAt: number | null = null;
+  #nextCheckAt = 0;
+  #alarmedAt = Number.NEGATIVE_INFINITY;
+
+  constructor(parts: JournalHostParts) {
+    this.#parts = parts;
+  }
+
+  get fact(): Facts['journal'] {
+    if (!this.#isUsedBy(this.#parts.incarnation())) return undefined;
+    const writer = this.#writer;
+    if (writer?.isAheadOfStore) return 'ahead';
+    return writer?.isCurrent ? 'current' : 'unknown';
+  }
+
+  /** Null unless the journal has all writes. */
+  get size(): JournalSize | null {
+    const writer = this.#wasLeader ? this.#writer : null;
+    return writer === null || writer.isAheadOfStore ? null : writer;
+  }
+
+  /** The index up to which a standby must apply the journal to have the present state. */
+  get neededIndex(): LogIndex {
+    const { index } = this.#parts.machine.applied;
+    return this.#writer?.isCurrent ? Math.min(index, this.#writer.stored) : index;
+  }
+
+  /** Why writes wait on the leader; null if they do not. */
+  get obstacle(): string | null {
+    return this.#writer?.isBlocked ? blockedText(this.#writer.problem) : null;
+  }
+
+  get problems(): LocalProblem[] {
+    if (!this.#parts.store.isAvailable) return localProblem('JOURNAL_FAILING', JOURNAL_UNAVAILABLE);
+    const writer = this.#wasLeader ? this.#writer : null;
+    if (writer?.isAheadOfStore) return localProblem('JOURNAL_FAILING', aheadText(writer.problem));
+    return localProblem('JOURNAL_FAILING', this.obstacle, 'impaired');
+  }
+
+  commitLimit(incarnation: Incarnation, quorumIndex: LogIndex): LogIndex {
+    if (!this.#isUsedBy(incarnation)) return quorumIndex;
+    if (this.#current?.incarnation !== incarnation) {
+      this.stop();
+      this.#current = { incarnation, writer: this.#createWriter(incarnation) };
+    }
+    return this.#current.writer.commitLimit(quorumIndex);
+  }
+
+  tick(): void {
+    const { clock, incarnation, lease, store, alarm } = this.#parts;
+    const { driver } = incarnation().replica;
+    const isLeader = leads(incarnation());
+    if (!isLeader) this.#writer?.stepDown();
+    // Until another leader works under a fresh lease, this instance remembers whether it is ahead of the store.
+    if (!isLeader && driver.leader !== NO_NODE && lease.view.standing === 'fresh') this.stop();
+    this.#wasLeader = isLeader;
+    // A follower must know of the journal before it leads, when the store may be failing.
+    if (!store.isAvailable || this.#isUsedBy(incarnation())) void store.probe();
+    if (!isLeader || !store.isAvailable) return;
+    // After an upgrade, the first record must not wait for the first write.
+    if (this.#writer === null) this.commitLimit(incarnation(), driver.appliedIndex);
+    this.#writer?.tick();
+    void this.#checkCheckpoint();
+    this.#handOverIfCutOff();
+    const [problem] = this.problems;
+    if (problem === undefined || clock.now() - this.#alarmedAt < ALARM_EVERY_MS) return;
+    this.#alarmedAt = clock.now();
+    alarm(problem.detail);
+  }
+
+  checkpointBegins(index: LogIndex): () => void {
+    return this.#writer?.checkpointBegins(index) ?? (() => {});
+  }
+
+  forgetStore(): void {
+    this.#writer?.forgetStore();
+  }
+
+  /** Called when the replica stops. */
+  stop(): void {
+    this.#current?.writer.stop();
+    this.#current = null;
+  }
+
+  get #writer(): JournalWriter | null {
+    const isCurrent =
+      this.#parts.store.isAvailable && this.#current?.incarnation === this.#parts.incarnation();
+    return isCurrent ? this.#current!.writer : null;
+  }
+
+  #isUsedBy({ firstIndex, formats }: Incarnation): boolean {
+    return this.#parts.store.isAvailable && firstIndex !== 0 && supports(formats, 'storeJournal');
+  }
+
+  /** J3. The journal is useless without the checkpoint that it continues, and no append would notice its loss. */
+  async #checkCheckpoint(): Promise<void> {
+    const { clock, leaseMs, store, storeLostData } = this.#parts;
+    const writer = this.#writer;
+    if (!writer?.isCurrent || clock.now() < this.#nextCheckAt) return;
+    this.#nextCheckAt = Number.POSITIVE_INFINITY;
+    const isMissing = await store.lacksCheckpoint();
+    this.#nextCheckAt = clock.now() + CHECKPOINT_CHECK * leaseMs;
+    if (isMissing && writer === this.#writer && this.#wasLeader) storeLostData();
+  }
+
+  /** A fresh lease then shows that another voter reaches the store. */
+  #handOverIfCutOff(): void {
+    const { clock, leaseMs, lease, incarnation } = this.#parts;
+    const { storeProblem, standing } = lease.view;
+    const isCutOff = this.#writer?.isAheadOfStore && storeProblem !== null && standing === 'fresh';
+    this.#cutOffAt = isCutOff ? (this.#cutOffAt ?? clock.now()) : null;
+    if (this.#cutOffAt === null || clock.now() - this.#cutOffAt < leaseMs / 2) return;
+    const { driver } = incarnation().replica;
+    const { linked = [] } = incarnation().leaseFacts;
+    this.#cutOffAt = null;
+    if (linked.length > 1)
+      driver.transferLeadership(linked[(linked.indexOf(driver.id) + 1) % linked.length]!, {
+        ready() {},
+        failed() {},
+      });
+  }
+
+  #createWriter(incarnation: Incarnation): JournalWriter {
+    const { clock, store, lease, checkpoints, tickWithin } = this.#parts;
+    const { driver } = incarnation.replica;
+    const saveAgain = async (): Promise<void> => {
+      checkpoints.forgetSaved();
+      if (checkpoints.problem !== null) await pause(clock, CHECKPOINT_RETRY_MS);
+      tickWithin(0);
+      await checkpoints.nextSave();
+    };
+    return new JournalWriter({
+      ...this.#parts,
+      cluster: incarnation.cluster,
+      storesOutcomes: () => supports(incarnation.formats, 'journalOutcomes'),
+      entryAt: index => driver.entryAt(index),
+      isLeader: () => store.isAvailable && leads(incarnation),
+      hasOtherVoters: () => !incarnation.isOnlyVoter && driver.isLeader,
+      limitRose: () => incarnation.commitGate!.limitRose(),
+      renewedAt: () => lease.view.renewedAt,
+      isLeaseFresh: () => lease.view.standing === 'fresh',
+      isLeaseFailing: () => lease.view.storeProblem !== null,
+      leaseAnsweredAt: () => lease.view.answeredAt,
+      async saveCheckpoint() {
+        // A save in progress usually serves the writer, as at a takeover. Otherwise the writer calls again.
+        await (checkpoints.runningSave() ?? saveAgain());
+        if (checkpoints.problem !== null) throw new Error(checkpoints.problem);
+      },
+    });
+  }
+}
+
+/** Unlike `isLeader`, this stays true during a pause, as it does for the Raft core. */
+function leads({ replica: { driver } }: Incarnation): boolean {
+  return driver.leader === driver.id;
+}

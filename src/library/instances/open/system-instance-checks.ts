@@ -1,0 +1,88 @@
+// Checks at the start of an instance for set-ups that would lose state or run jobs twice without any error.
+
+import { existsSync } from 'node:fs';
+import { invalid } from '../../../core/base/check-options.ts';
+import { systemClock } from '../../../core/base/system-clock.ts';
+import { TimeLimit } from '../../node/backups/time-limit.ts';
+import type { AnyStateMachine } from '../../node/interfaces/state-machine.ts';
+import type { CheckpointStore } from '../../stores/checkpoint-options.ts';
+import { probeHardLinks } from '../../stores/system-backup-directory.ts';
+import { NoHardLinksError } from '../../stores/system-hard-links.ts';
+import type { InstanceOptions } from '../base/options.ts';
+import { LOCAL_SOURCES } from './system-local-instances.ts';
+
+const PROBE_MS_MAX = 5000;
+/** Hosted platforms, by a variable that each sets. */
+const PLATFORMS = {
+  DYNO: 'Heroku',
+  K_SERVICE: 'Cloud Run or Knative',
+  GAE_INSTANCE: 'App Engine',
+  ECS_CONTAINER_METADATA_URI_V4: 'Amazon ECS',
+  AWS_LAMBDA_FUNCTION_NAME: 'AWS Lambda',
+  CONTAINER_APP_NAME: 'Azure Container Apps',
+  WEBSITE_INSTANCE_ID: 'Azure App Service',
+  FLY_MACHINE_ID: 'Fly.io',
+  RENDER_INSTANCE_ID: 'Render',
+  RAILWAY_REPLICA_ID: 'Railway',
+  CF_INSTANCE_GUID: 'Cloud Foundry',
+  NOMAD_ALLOC_ID: 'Nomad',
+  KUBERNETES_SERVICE_HOST: 'Kubernetes',
+};
+
+/** Throws INVALID_OPTION for a store that can never work. One that is down or hangs does not prevent the start. */
+export async function checkStoreCanWork(
+  store: CheckpointStore,
+  signal: AbortSignal = new AbortController().signal,
+): Promise<void> {
+  const limit = new TimeLimit(systemClock, PROBE_MS_MAX, signal);
+  try {
+    await limit.race(probeHardLinks(store));
+  } catch (error) {
+    if (error instanceof NoHardLinksError) throw invalid(`checkpoint.store: ${error.message}.`);
+  } finally {
+    limit.end();
+  }
+}
+
+/** Names the greatest risk of running without a lease, which removes all of them. Null if there is none. */
+export function setUpWarning(
+  {
+    instances,
+    checkpoint,
+    anyReplicaCount,
+  }: Pick<InstanceOptions<AnyStateMachine>, 'instances' | 'checkpoint' | 'anyReplicaCount'>,
+  env: NodeJS.ProcessEnv = process.env,
+  isContainer: () => boolean = hasContainerFile,
+): string | null {
+  if (checkpoint?.store.saveLease !== undefined) return null;
+  const place = LOCAL_SOURCES.has(instances) ? deployedPlace(env, isContainer) : null;
+  if (place !== null)
+    return `localInstances() finds only the processes of one machine or container, and this process runs ${place}. With several replicas, also during a release, each runs every job and grants every lock. Use dnsInstances(), or a shared checkpoint store with a lease: docs/guide/stores.md`;
+  if (anyReplicaCount === true)
+    return 'anyReplicaCount without a lease takes a refused connection for a crash. A firewall or service mesh that refuses connections then causes a split brain: jobs run twice, and a lock has two holders. Use a checkpoint store with a lease: docs/guide/stores.md';
+  if (checkpoint === undefined) return null;
+  return 'checkpoint.store has no loadLease() and saveLease(). An instance that does not see the others can then start a second cluster and take over the checkpoint, which loses writes. Add both methods: docs/guide/stores.md';
+}
+
+/** Development and CI often run in containers or on Kubernetes too, and are no reason to warn. */
+function deployedPlace(env: NodeJS.ProcessEnv, isContainer: () => boolean): string | null {
+  const { NODE_ENV = '', CI } = env;
+  const isProduction = NODE_ENV === 'production';
+  if (!isProduction && (CI || ['test', 'development'].includes(NODE_ENV))) return null;
+  const platform = hostedPlatform(env);
+  if (platform !== null) return `on ${platform}`;
+  return isProduction && isContainer() ? 'in a container' : null;
+}
+
+export function hostedPlatform(env: Readonly<Record<string, string | undefined>>): string | null {
+  return Object.entries(PLATFORMS).find(([variable]) => env[variable])?.[1] ?? null;
+}
+
+export function hasContainerFile(): boolean {
+  try {
+    return ['/.dockerenv', '/run/.containerenv'].some(existsSync);
+  } catch {
+    // The runtime's permission model forbids the check.
+    return false;
+  }
+}

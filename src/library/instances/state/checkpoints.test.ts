@@ -1,0 +1,38 @@
+import { expect, test } from 'vitest';
+import { VirtualClock } from '../../../../test/support/virtual-clock.ts';
+import { pause } from '../../../core/base/clock.ts';
+import { noMachine } from '../../node/interfaces/no-machine.ts';
+import { TypedMachine } from '../../node/machine/typed-machine.ts';
+import type { CheckpointStore } from '../../stores/checkpoint-options.ts';
+import { Checkpoints } from './checkpoints.ts';
+
+const LOAD_MS = 500;
+
+test('a wait for the running save ends with it, also if it began while a conflict was being examined', async () => {
+  const clock = new VirtualClock();
+  const machine = new TypedMachine(noMachine());
+  machine.commit({ index: 1, term: 1 }, new Map());
+  let isLoading = false;
+  const store: CheckpointStore = {
+    save: async () => false,
+    async load() {
+      isLoading = true;
+      await pause(clock, LOAD_MS);
+      return null;
+    },
+  };
+  const host = {
+    ...{ clock, machine, service: 's', log() {}, alarm() {}, raiseTokens() {} },
+    cluster: () => ({ cluster: 1, formats: 7 }),
+    holdsLease: () => true,
+    isStored: () => true,
+    saving: () => () => {},
+  };
+  const checkpoints = new Checkpoints(host, { store });
+  checkpoints.tick('leader', false, null);
+  await clock.until(() => isLoading);
+  let hasEnded = false;
+  void checkpoints.runningSave()!.then(() => (hasEnded = true));
+  await clock.advance(LOAD_MS + 1);
+  expect([checkpoints.runningSave(), hasEnded]).toEqual([null, true]);
+});

@@ -220,6 +220,13 @@ module.exports = {
       },
     },
     {
+      name: 'testing-bundles-no-server',
+      comment: "kontiki/testing is part of the library's CommonJS bundle",
+      severity: 'error',
+      from: { path: '^src/verify/testing/index\\.ts$' },
+      to: { path: '^src/etcd/server/', reachable: true },
+    },
+    {
       name: 'nobody-imports-the-playground',
       severity: 'error',
       from: { pathNot: '^(ui|lab)/' },

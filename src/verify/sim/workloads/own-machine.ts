@@ -25,8 +25,8 @@ import type { HistoryRecorder } from '../../check/history.ts';
 import { HistoryRecorder as Recorder } from '../../check/history.ts';
 import { STEPS_MAX_DEFAULT } from '../../check/linearizability/wgl.ts';
 import type { Model } from '../../check/models.ts';
+import { simulateLibrary } from '../library-run.ts';
 import type { Judge } from '../oracles/judge.ts';
-import { simulateWorkload } from '../run.ts';
 import { hashBytes, type Prng } from '../time/prng.ts';
 import type { Process } from '../time/process.ts';
 import type { SimResult, SimulateOptions } from '../types.ts';
@@ -60,7 +60,7 @@ export function simulateMachine<M extends AnyStateMachine>(
   own: OwnMachine<M>,
   options: SimulateOptions,
 ): Promise<SimResult> {
-  return simulateWorkload({ ...options, stack: 'own' }, workloadOf(own));
+  return simulateLibrary({ ...options, stack: 'own' }, workloadOf(own));
 }
 
 /** For sweep() and shrink(). */

@@ -49,7 +49,7 @@ export const CLIENT_ROLE_MUTANTS: readonly DirectedMutant[] = [
   bug(
     'client-runs-jobs',
     "a script takes the service's runs",
-    [`${DIR}/open-client`, 'runJobs: false', 'runJobs: true'],
+    ['library/instances/open/open-client', 'runJobs: false', 'runJobs: true'],
     SEEDS,
   ),
   bug(

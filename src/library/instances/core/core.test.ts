@@ -241,7 +241,8 @@ test.each([
   ['of 0.7', 8, ({ card }: Actor) => ({ card: { ...card, reads: 8 } })],
   ['of 0.8', 9, ({ card }: Actor) => ({ card: { ...card, reads: 9 } })],
   ['of 0.9', 10, ({ card }: Actor) => ({ card: { ...card, reads: 10 } })],
-  ['that holds the upgrade', 10, asHolding],
+  ['of 0.10', 11, ({ card }: Actor) => ({ card: { ...card, reads: 11 } })],
+  ['that holds the upgrade', 11, asHolding],
 ])('one instance %s makes a bootstrap use format %d', (_, formats, as) => {
   const [a, b, c] = actors('abc');
   for (let i = 0; i < 5; i++) for (const one of [a, b, c]) one.hears(a, b, as(c));

@@ -197,6 +197,7 @@ const FAULTS: Record<string, (run: Run, cluster: BackedUpCluster) => Promise<unk
     await closeTogether(await run.overlap());
     // On a slow machine the old nodes have contested the new ones, until they stopped.
     await until('no alarm is left', () => run.cluster.alarm === '', 90_000);
+    expect(run.cluster.log.join()).not.toContain('lacks the writes');
     await FAULTS['move']!(run, run.cluster);
   },
   async overlapWithWrite(run) {

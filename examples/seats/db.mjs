@@ -14,7 +14,13 @@ const store = BACKUP_BUCKET ? await bucketStore() : BACKUP_DIR && backupDirector
 const backups = store ? { store, continuous: true, cron: '0 3 * * *', keep: 8 } : undefined;
 const machine = sqliteDatabase();
 
-export const node = await joinCluster({ name: 'seats', machine, dataDir: DATA_DIR, backups });
+export const node = await joinCluster({
+  name: 'seats',
+  machine,
+  dataDir: DATA_DIR,
+  thread: true,
+  backups,
+});
 export const db = drizzle({ client: libsqlClient(node) });
 
 /** Waits for the cluster. One process migrates, and the others then find nothing to do. */

@@ -61,7 +61,9 @@ describe.runIf(hasSqlite())('replicateSqliteFile()', { timeout: 120_000 }, () =>
     const application = new Application(packages, KNEX_BLOG);
     const variables = { PAUSE: 'true' };
     const members = await application.members();
-    const replicas = await Promise.all(members.map(one => application.start(one, variables)));
+    const replicas = await Promise.all(
+      members.map((one, i) => application.start({ ...one, thread: i > 0 }, variables)),
+    );
     const migrator = await until(
       'a replica migrates',
       () => replicas.find(({ output }) => output.includes('migrates')) ?? null,

@@ -1,10 +1,11 @@
 // The database's share of a web request, on three replicas behind a load balancer: replicated SQLite beside PostgreSQL
 // with two standbys and quorum commit, and optionally beside another build. The machine's speed drifts, so a round keeps
-// all systems running, and they take short turns. `--thread` adds nodes with that option, and `--apart` makes each round
+// all systems running, and they take short turns. The nodes have `thread: true`, as in the guides.
+// `--without-thread` adds nodes without it, and `--apart` makes each round
 // trip take 2 ms. `--match` chooses loads by a regular expression for their titles.
 //
 //   npm run bench -- web [--rounds 3] [--seconds 12] [--rate 40] [--warm-up 6] [--only idle,busy,rates] [--match TITLE]
-//                        [--thread] [--apart] [--peer OTHER/dist/node/index.js]
+//                        [--without-thread] [--apart] [--peer OTHER/dist/node/index.js]
 
 import { parseArgs } from 'node:util';
 import { seededRandom } from '../src/verify/testing/virtual-clock.ts';
@@ -42,7 +43,6 @@ const RATES: Record<string, readonly [request: string, callers: readonly number[
   'transactions with an `await` of 2 ms, 64 callers': ['waitingTransaction', [22, 21, 21]],
   'point reads, 64 callers on three replicas': ['read', [22, 21, 21]],
 };
-const SHARES = { median: 0.5, '95th percentile': 0.95 };
 const TURN_SECONDS = 2;
 const WARM_UP_RATE = 100;
 
@@ -77,7 +77,7 @@ const { values } = parseArgs({
     only: { type: 'string', default: 'idle,busy,rates' },
     'warm-up': { type: 'string', default: '6' },
     match: { type: 'string', default: '' },
-    thread: { type: 'boolean' },
+    'without-thread': { type: 'boolean' },
     apart: { type: 'boolean' },
     peer: { type: 'string' },
   },
@@ -98,11 +98,14 @@ const rates = Object.entries(RATES).filter(
 );
 const starts = new Map<string, Start>([
   ['PostgreSQL', postgres],
-  ['this build', kontiki({ library: THIS_BUILD })],
+  ['this build', kontiki({ library: THIS_BUILD, thread: true })],
 ]);
 if (values.peer !== undefined)
-  starts.set('other build', kontiki({ library: otherBuild(values.peer, ['left out']) }));
-if (values.thread) starts.set('`thread`', kontiki({ library: THIS_BUILD, thread: true }));
+  starts.set(
+    'other build',
+    kontiki({ library: otherBuild(values.peer, ['left out']), thread: true }),
+  );
+if (values['without-thread']) starts.set('no thread', kontiki({ library: THIS_BUILD }));
 console.log(`${requirePostgres()}, ${requirePackage('pg')}, ${requirePackage('drizzle-orm')}`);
 console.log(describeMachine());
 const random = seededRandom(1);
@@ -113,7 +116,7 @@ while (results.length < rounds) {
 }
 printTable('this build', 'PostgreSQL');
 printTable('this build', 'other build');
-for (const peer of ['PostgreSQL', 'this build', 'other build']) printTable('`thread`', peer);
+for (const peer of ['PostgreSQL', 'this build']) printTable('no thread', peer);
 
 function printTable(ours: string, peer: string): void {
   if (!starts.has(ours) || !starts.has(peer)) return;
@@ -214,17 +217,21 @@ function orderOf<T>(sides: readonly T[], turn: number): T[] {
   return turn % 2 === 0 ? rotated : rotated.toReversed();
 }
 
+/** There is no median, because on a busy replica it jumps by a whole rendering from one round to the next. */
 function figuresOf(title: string, { served, cpuSeconds }: Side): Figures {
-  const requests = served.flatMap(times => Object.values(times).flat()).length;
+  const timesOf = (kind: string): number[] => served.flatMap(own => own[kind]!);
+  const kinds = Object.keys(served[0]!);
+  const all = kinds.flatMap(timesOf);
+  const common = { isLessBetter: true, cpuUs: (1e6 * cpuSeconds) / all.length };
   const figures: Figures = {};
-  for (const kind of Object.keys(served[0]!)) {
-    const times = served.flatMap(own => own[kind]!).sort((a, b) => a - b);
-    for (const [name, share] of Object.entries(SHARES))
-      figures[`${kind}, ${title}: ${name}, ms`] = {
-        value: times[Math.floor(share * times.length)] ?? Number.NaN,
-        isLessBetter: true,
-        cpuUs: (1e6 * cpuSeconds) / requests,
-      };
+  for (const [kind, times] of [
+    ['all requests', all],
+    ...kinds.map(one => [one, timesOf(one)] as const),
+  ] as const) {
+    const mean = times.reduce((sum, ms) => sum + ms, 0) / times.length;
+    const slow = times.toSorted((a, b) => a - b)[Math.floor(0.95 * times.length)] ?? Number.NaN;
+    figures[`${kind}, ${title}: mean, ms`] = { ...common, value: mean };
+    figures[`${kind}, ${title}: 95th percentile, ms`] = { ...common, value: slow };
   }
   return figures;
 }

@@ -1,6 +1,8 @@
 // Paired rounds of Kontiki and a peer, as a table.
 
+import { appendFileSync } from 'node:fs';
 import { cpus, loadavg } from 'node:os';
+import { basename } from 'node:path';
 
 export interface Figure {
   readonly value: number;
@@ -45,6 +47,7 @@ export function describeMachine(): string {
 }
 
 export function tableOf(peer: string, rounds: readonly Pair[]): string {
+  keepRounds(peer, rounds);
   const head = `| | Kontiki | ${peer} | ratio | range | ratio of processor time | |`;
   const lines = rowsOf(rounds).map(
     ([title, pairs]) => `| ${title} | ${cellsOf(pairs).join(' | ')} |`,
@@ -68,6 +71,19 @@ export function positive(flag: string, text: string): number {
   if (Number(text) > 0) return Number(text);
   console.error(`--${flag} is a number above 0, not ${JSON.stringify(text)}.`);
   process.exit(64);
+}
+
+/** Appends each row's values of all rounds to the file in `KONTIKI_BENCH_ROUNDS`, as lines of JSON. */
+function keepRounds(peer: string, rounds: readonly Pair[]): void {
+  const file = process.env['KONTIKI_BENCH_ROUNDS'];
+  if (!file) return;
+  const command = [basename(process.argv[1]!, '.ts'), ...process.argv.slice(2)].join(' ');
+  const lines = rowsOf(rounds).map(([row, pairs]) => {
+    const valuesOf = (side: 0 | 1) => pairs.map(pair => Number(pair[side].value.toPrecision(4)));
+    return JSON.stringify({ row, peer, ours: valuesOf(0), theirs: valuesOf(1) });
+  });
+  const head = JSON.stringify({ command, machine: describeMachine() });
+  appendFileSync(file, `${[head, ...lines].join('\n')}\n`);
 }
 
 function cellsOf(pairs: readonly Pair<Figure>[]): string[] {

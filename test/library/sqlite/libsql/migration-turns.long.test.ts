@@ -137,6 +137,12 @@ describe.runIf(HAS_SQLITE)('withMigrationLock()', () => {
     ).rejects.toMatchObject({ code: 'LOCK_HELD', message: expect.stringContaining('node 1') });
   });
 
+  test('without a name records nothing, so that a restart adds no write to the backups', async () => {
+    const { nodeOf, run } = await open();
+    const stored = () => nodeOf(1).map('kontiki/migrations').entries();
+    expect(await run(withMigrationLock(nodeOf(1), stored))).toEqual([]);
+  });
+
   test('is refused within a transaction, whose write lock the holder may need', async () => {
     const { nodeOf, run } = await open();
     const within = database(nodeOf(1)).transaction(() => withMigrationLock(nodeOf(1), () => {}));

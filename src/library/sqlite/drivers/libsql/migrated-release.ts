@@ -37,6 +37,11 @@ export class MigratedRelease {
     return stored !== undefined && 'migrating' in stored;
   }
 
+  /** For a migration that stops writers from its beginning. Without a name, it writes only if it has a record to replace. */
+  async beginLocked(): Promise<void> {
+    if (this.#release !== undefined || (await this.#call(map => map.get(KEY)))) await this.begin();
+  }
+
   /** Call this with the write lock, before the migration's first commit. */
   async begin(): Promise<void> {
     const node = nodeOf(this.#source);

@@ -84,7 +84,10 @@ export async function migrate<T>(
     await hold.begin(waitMs);
     if (isStart && release === undefined)
       hold.followsInterruption = await migrated.wasInterrupted();
-    else if (!(await migrated.isCurrent())) await hold.stopWriters().then(() => migrated.begin());
+    else if (!(await migrated.isCurrent())) {
+      await hold.stopWriters();
+      await migrated.beginLocked();
+    }
     result = await callWith(new Migrator(source, hold), client, callback);
     // After the loss of the lock, the callback may have swallowed the failures of its statements.
     if (hold.keptLock?.isOpen) await migrated.finish();

@@ -86,6 +86,11 @@ export class ReplicatedFile {
   }
 
   /** For a caller that the start has admitted. */
+  get node(): SqliteNode {
+    return this.#node!;
+  }
+
+  /** For a caller that the start has admitted. */
   get driver(): Sqlite3Driver {
     this.#driver ??= sqlite3Driver(this.#node!, { extendHold: true });
     return this.#driver;

@@ -343,6 +343,11 @@ export function formatsIn(data: Uint8Array): number {
   return parse(data)?.formats ?? 0;
 }
 
+/** Whether the cluster of an encoded address book has got its data from a backup or a recovery. */
+export function hasPredecessors(data: Uint8Array): boolean {
+  return parse(data)?.predecessors !== undefined;
+}
+
 /** Null for data that is no address book. */
 function parse(data: Uint8Array): StoredBook | null {
   try {

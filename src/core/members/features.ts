@@ -89,6 +89,8 @@ const FIRST_FORMAT = {
   orderlyStops: 11,
   /** SQLite: the steps of a transaction that switch PRAGMA legacy_alter_table. */
   legacyAlterTable: 12,
+  /** SQLite: a new database stores the format in which it began, and an unedited application then binds numbers as on a file. */
+  driverNumbers: 12,
 } as const;
 
 export type Feature = keyof typeof FIRST_FORMAT;

@@ -70,7 +70,12 @@ import {
 } from '../../../src/library/node/tables/comparison-table.ts';
 import { KeyTable } from '../../../src/library/node/tables/key-table.ts';
 import { encodeStateVersion } from '../../../src/library/node/tables/state-version.ts';
-import type { TransactionCommand } from '../../../src/library/node/tables/transaction-table.ts';
+import {
+  encodeFirstFormat,
+  type TransactionCommand,
+} from '../../../src/library/node/tables/transaction-table.ts';
+import { LEGACY_OFF, LEGACY_ON } from '../../../src/library/sqlite/machine/drafts.ts';
+import { pack } from '../../../src/library/sqlite/machine/recording.ts';
 import { LockTable } from '../../../src/shared/coordination/locks/lock-table.ts';
 import { MapTable } from '../../../src/shared/coordination/maps/map-table.ts';
 import type { CombinedCommand } from '../../../src/shared/coordination/schedules/combined-commands.ts';
@@ -602,6 +607,12 @@ const SAMPLES: Record<string, readonly (string | Uint8Array)[]> = {
     internalCommandData({ kind: 'types', order: { do: 'announce', node: 1, types: [] } }),
   ],
   'journal results': await journalResults(),
+  'first format': [encodeFirstFormat(12)],
+  legacy_alter_table: [
+    jsonCodec.encode(
+      pack([{ time: 1, format: 9, steps: [LEGACY_ON, LEGACY_OFF].map(({ sql }) => [sql, [], 0]) }]),
+    ),
+  ],
 };
 
 async function journalResults(): Promise<Uint8Array[]> {

@@ -48,13 +48,19 @@ export class DatabaseFile {
     });
   }
 
+  /** As isNamedBy(), for a name that may never be opened. */
+  is(name: unknown): boolean {
+    const path = pathOf(name);
+    return path !== null && realPathOf(path) === realPathOf(this.path);
+  }
+
   /** @param name A path, a `file:` URI, or whatever else a driver was given. */
   isNamedBy(name: unknown): boolean {
     const path = pathOf(name);
     if (path === null) return false;
     let isSame = this.#known.get(path);
     if (isSame !== undefined) return isSame;
-    isSame = realPathOf(path) === realPathOf(this.path);
+    isSame = this.is(name);
     this.#known.set(path, isSame);
     if (!isSame) this.#onOther(path);
     return isSame;

@@ -3,24 +3,30 @@
 
 import { invalid } from '../../../core/base/check-options.ts';
 import { type Container, checkedContainer } from '../../sqlite/drivers/sqlite3/knex.ts';
+import { betterSqlite3 } from '../../sqlite/drivers/sqlite3/real-drivers.ts';
+import { rowsOf } from '../../sqlite/drivers/sqlite3/values.ts';
+import { exact } from '../../sqlite/engine/query.ts';
 import { pragmaOf } from '../../sqlite/sql/control-statements.ts';
 import { kindOf } from '../../sqlite/sql/statements.ts';
-import { keywordsIn } from '../../sqlite/sql/tokens.ts';
 import { tuningOf } from '../../sqlite/sql/tuning.ts';
-import { type Callback, FileConnection } from './file-connection.ts';
+import { FileConnection } from './file-connection.ts';
 import type { ReplicatedFile } from './replicated-file.ts';
 
 interface KnexQuery {
   readonly sql: string;
   readonly bindings?: readonly unknown[];
+  readonly options?: unknown;
 }
 
 interface KnexClient {
   /** Undefined until the first connection, if the configuration has a function. */
   readonly connectionSettings?: {
     readonly filename?: string;
-    readonly options?: { readonly readonly?: boolean; readonly safeIntegers?: boolean };
+    readonly options?: { readonly readonly?: boolean };
   };
+  readonly driver: { readonly SqliteError: Parameters<typeof betterSqlite3>[0] };
+  /** Called by the constructor. */
+  initializeDriver(): void;
   acquireConnection(): Promise<unknown>;
   acquireRawConnection(): Promise<unknown>;
   destroyRawConnection(connection: unknown): Promise<unknown>;
@@ -28,6 +34,8 @@ interface KnexClient {
   transaction(container: Container, ...rest: unknown[]): unknown;
   _query(connection: unknown, query: KnexQuery): Promise<unknown>;
   _formatBindings(bindings: KnexQuery['bindings']): unknown[];
+  /** Missing in the releases of Knex that ignore the option `safeIntegers`. */
+  _optSafeIntegers?(options: unknown): boolean | undefined;
 }
 
 interface Dialect {
@@ -36,9 +44,20 @@ interface Dialect {
 
 export function adaptSqlite3Dialect(replicated: ReplicatedFile, dialect: Dialect): Dialect {
   const { prototype } = dialect;
-  const { acquireConnection, destroyRawConnection, destroy, transaction } = prototype;
+  const { initializeDriver, acquireConnection, destroyRawConnection, destroy, transaction } =
+    methodsOf(dialect, [
+      'initializeDriver',
+      'acquireConnection',
+      'destroyRawConnection',
+      'destroy',
+      'transaction',
+    ]);
   const isOurs = (client: KnexClient): boolean =>
     replicated.file.isNamedBy(client.connectionSettings?.filename);
+  prototype.initializeDriver = function () {
+    initializeDriver.call(this);
+    if (replicated.file.is(this.connectionSettings?.filename)) replicated.expectUse();
+  };
   // The wait for the start comes before the pool, whose time limit it would exceed.
   prototype.acquireConnection = async function () {
     if (isOurs(this)) await new Promise<void>(resume => replicated.start.whenAdmitted(resume));
@@ -62,22 +81,40 @@ export function adaptSqlite3Dialect(replicated: ReplicatedFile, dialect: Dialect
 
 export function adaptBetterSqlite3Dialect(replicated: ReplicatedFile, dialect: Dialect): Dialect {
   const { prototype } = dialect;
-  const { acquireRawConnection, _query } = prototype;
+  const { acquireRawConnection, _query } = methodsOf(dialect, [
+    'acquireRawConnection',
+    '_query',
+    '_formatBindings',
+  ]);
   prototype.acquireRawConnection = async function () {
     const { filename, options = {} } = this.connectionSettings ?? {};
     if (!replicated.file.isNamedBy(filename)) return acquireRawConnection.call(this);
-    if (options.safeIntegers === true)
-      throw invalid(
-        'the replicated database has no safeIntegers. Without it, an integer beyond 2^53 is a BigInt.',
-      );
-    const settings = { isReadOnly: options.readonly === true, hasKeysOn: true };
-    return new BetterConnection(new FileConnection(replicated, filename!, settings));
+    const mode = {
+      driver: betterSqlite3(this.driver.SqliteError),
+      isReadOnly: Boolean(options.readonly),
+    };
+    return new BetterConnection(new FileConnection(replicated, filename!, mode));
   };
   prototype._query = function (connection, query) {
     if (!(connection instanceof BetterConnection)) return _query.call(this, connection, query);
-    return connection.query(query, this._formatBindings(query.bindings));
+    const hasBigInts =
+      this._optSafeIntegers?.(query.options) ??
+      this._optSafeIntegers?.(this.connectionSettings?.options);
+    return connection.query(query, this._formatBindings(query.bindings), hasBigInts === true);
   };
   return dialect;
+}
+
+/** A dialect that has renamed a method would skip its replacement, and could so write to the file. */
+function methodsOf<Name extends keyof KnexClient>(
+  dialect: Dialect,
+  names: readonly Name[],
+): Pick<KnexClient, Name> {
+  const missing = names.find(name => typeof dialect?.prototype?.[name] !== 'function');
+  if (missing === undefined) return dialect.prototype;
+  throw invalid(
+    `replicateSqliteFile() can't use this release of Knex, because its dialect for SQLite has no ${missing}(). Install a tested one (docs/reference/app-drivers.md).`,
+  );
 }
 
 /** The connection that Knex and the hooks of its pool get in place of a `Database` of `better-sqlite3`. */
@@ -90,16 +127,21 @@ class BetterConnection {
   }
 
   /** Resolves to the query with the results that the dialect would have added. */
-  query(query: KnexQuery, values: readonly unknown[]): Promise<KnexQuery> {
-    return new Promise((resolve, reject) => {
-      const callback: Callback = function (error, rows) {
-        if (error !== null) return reject(withExtendedCode(error));
-        const { lastID, changes } = this as { lastID: unknown; changes: unknown };
-        const hasRows = (rows as unknown[]).length > 0 || returnsRows(query.sql);
-        const response = hasRows ? rows : { changes, lastInsertRowid: lastID };
-        resolve(Object.assign(query, { response, context: { lastID, changes } }));
-      };
-      this.#connection.all(query.sql, values, callback);
+  async query(
+    query: KnexQuery,
+    values: readonly unknown[],
+    hasBigInts: boolean,
+  ): Promise<KnexQuery> {
+    if (!query.sql) throw new Error('The query is empty');
+    const answer = await this.#connection.answer(query.sql, [values]);
+    const integerOf = hasBigInts ? <T>(value: T) => value : exact;
+    if (answer.columns.length > 0)
+      return Object.assign(query, { response: rowsOf(answer, integerOf) });
+    const { changes, rowId = 0n } = answer;
+    const lastID = integerOf(rowId);
+    return Object.assign(query, {
+      response: { changes, lastInsertRowid: lastID },
+      context: { lastID, changes },
     });
   }
 
@@ -123,14 +165,4 @@ function refuse(method: string): never {
   throw invalid(
     `${method}() of better-sqlite3 is synchronous, and the calls of a replicated database wait for other nodes. Send the statement through Knex.`,
   );
-}
-
-function returnsRows(sql: string): boolean {
-  return kindOf(sql) === 'read' || /\bRETURNING\b/i.test(keywordsIn(sql));
-}
-
-/** Applications compare the code with names such as SQLITE_CONSTRAINT_UNIQUE. */
-function withExtendedCode(error: Error & { readonly extendedCode?: string }): Error {
-  const { extendedCode } = error;
-  return extendedCode === undefined ? error : Object.assign(error, { code: extendedCode });
 }

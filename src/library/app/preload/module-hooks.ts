@@ -70,10 +70,22 @@ export function replaceDrivers(replicated: ReplicatedFile): void {
       return index < 0 ? loaded : { ...loaded, source: wrapped(index, loaded, url) };
     },
   });
-  const builtin = process.getBuiltinModule('node:sqlite') as { DatabaseSync: object };
-  builtin.DatabaseSync = refusingFile(replicated, 'node:sqlite', builtin.DatabaseSync);
-  syncBuiltinESMExports();
+  guardBuiltin(replicated);
   guardAddons(replicated);
+}
+
+/** Guards every constructor, because Node has renamed one before. Two names of one class keep sharing their value. */
+function guardBuiltin(replicated: ReplicatedFile): void {
+  const builtin = process.getBuiltinModule('node:sqlite') as Record<string, unknown>;
+  const guards = new Map<object, object>();
+  for (const name of Object.getOwnPropertyNames(builtin)) {
+    const Class = /^[A-Z]/.test(name) ? builtin[name] : null;
+    if (typeof Class !== 'function') continue;
+    const value = guards.get(Class) ?? refusingFile(replicated, 'node:sqlite', Class);
+    guards.set(Class, value);
+    Object.defineProperty(builtin, name, { value, writable: true });
+  }
+  syncBuiltinESMExports();
 }
 
 /** A fork, an alias or a bundled copy of a driver has another path than those above, but still loads its native part. */

@@ -1,18 +1,14 @@
 // The module `sqlite3` of an unedited application. Only another file than the replicated one loads the real driver.
 
 import { resolve } from 'node:path';
-import util from 'node:util';
-import { invalid } from '../../../core/base/check-options.ts';
-import { type Callback, FileConnection } from './file-connection.ts';
+import { typeormCheck } from '../../sqlite/drivers/sqlite3/old-typeorm.ts';
+import { SQLITE3 } from '../../sqlite/drivers/sqlite3/real-drivers.ts';
+import type { Callback } from '../../sqlite/drivers/sqlite3/statement.ts';
+import { FileConnection } from './file-connection.ts';
 import type { ReplicatedFile } from './replicated-file.ts';
 
 interface RealModule {
   readonly Database: new (...values: unknown[]) => object;
-}
-
-/** The part of `node:util` that Node 20 lacks. */
-interface WithCallSites {
-  getCallSites(frames: number): readonly { scriptName: string }[];
 }
 
 const FLAGS = {
@@ -30,18 +26,20 @@ const EXPORTED = /^[A-Z]/;
 export function sqlite3Module(replicated: ReplicatedFile, load: () => RealModule): object {
   let loaded: RealModule | undefined;
   const real = (): RealModule => (loaded ??= load());
+  /** All users of the module share it, so a later verbose() must not end the check of an earlier one. */
+  const checks = new Set<() => void>();
 
   function Database(filename: string, ...rest: unknown[]): object {
     if (!replicated.file.isNamedBy(filename)) return new (real().Database)(filename, ...rest);
-    refuseTypeorm();
+    for (const check of checks) check();
     const [mode] = rest;
     const isReadOnly = typeof mode === 'number' && (mode & FLAGS.OPEN_READWRITE) === 0;
-    const connection = new FileConnection(replicated, filename, { isReadOnly, hasKeysOn: false });
-    queueMicrotask(() => {
-      callbackIn(rest)?.call(connection, null);
-      connection.emit('open');
-    });
-    return connection;
+    return new FileConnection(
+      replicated,
+      filename,
+      { driver: SQLITE3, isReadOnly },
+      callbackIn(rest),
+    );
   }
   Database.prototype = FileConnection.prototype;
   Object.defineProperty(Database, Symbol.hasInstance, {
@@ -61,7 +59,10 @@ export function sqlite3Module(replicated: ReplicatedFile, load: () => RealModule
     ...FLAGS,
     Database,
     cached: { Database: cachedDatabase, objects },
-    verbose: (): object => module,
+    verbose(): object {
+      checks.add(typeormCheck());
+      return module;
+    },
   };
   const module: object = new Proxy(own, {
     get: (target, name) =>
@@ -74,15 +75,4 @@ export function sqlite3Module(replicated: ReplicatedFile, load: () => RealModule
 
 function callbackIn(values: readonly unknown[]): Callback | undefined {
   return values.find(one => typeof one === 'function') as Callback | undefined;
-}
-
-/** TypeORM makes the same calls as any other user of `sqlite3`, so only the stack shows it. */
-function refuseTypeorm(): void {
-  const isTypeorm = (util as unknown as WithCallSites)
-    .getCallSites(8)
-    .some(({ scriptName }) => /[\\/]typeorm[\\/].*SqliteDriver/.test(scriptName));
-  if (!isTypeorm) return;
-  throw invalid(
-    "TypeORM 0.3 can't use the replicated file, because all its requests share one connection, and a rollback could undo another request's writes. Use typeormDataSource() (docs/guide/orms.md).",
-  );
 }

@@ -3,7 +3,9 @@
 
 import { KontikiError, messageOf } from '../../../core/base/errors.ts';
 import { jsonCodec } from '../../../core/base/json-codec.ts';
+import { hasPredecessors } from '../../../core/members/address-book.ts';
 import type { LogIndex } from '../../../core/raft/types.ts';
+import { CONFIG_DATA } from '../../../core/replica/driver/apply/apply-batch.ts';
 import type { UserCommand } from '../formats/envelope.ts';
 import { coordinationReply, refusalReply } from '../formats/reply.ts';
 import { isLocalFailure } from '../interfaces/local-failure.ts';
@@ -13,7 +15,10 @@ import type { SchemaNames } from './schema-table.ts';
 import type { TableSettings } from './table-settings.ts';
 import { FREE_LOCK, type LockCommand, mayCommit, stepLock, type WriteLock } from './write-lock.ts';
 
-/** The names in the bookkeeping. The first is empty, and marks the kind of state. Only that one is restored from a backup. */
+/**
+ * The names in the bookkeeping. The first marks the kind of state, and only that one is restored from a backup. It has the
+ * cluster format in which the database began, or is empty if that was before 12.
+ */
 export const HAS_TRANSACTIONS = 'transactions';
 export const WRITE_LOCK = 'write-lock';
 
@@ -49,6 +54,17 @@ export class TransactionTable {
 
   get #isInUse(): boolean {
     return this.#names.get(HAS_TRANSACTIONS) !== undefined;
+  }
+
+  /** The cluster format of the database's first command, past or future, counted from its import if any. 0 if it is below 12. */
+  get firstFormat(): number {
+    const stored = this.#names.get(HAS_TRANSACTIONS);
+    if (stored?.length) return stored[0]!;
+    if (this.lock.version > 0 || !this.#tables.supports('driverNumbers')) return 0;
+    // Before its first command, a cluster has the empty mark from an import, or from the backup of an older database.
+    const isOlder =
+      stored !== undefined && hasPredecessors(this.#tables.names.encoded.get(CONFIG_DATA)!);
+    return isOlder ? 0 : this.#tables.format;
   }
 
   /** Called after the bookkeeping was replaced. */
@@ -100,11 +116,16 @@ export class TransactionTable {
   }
 
   #store(lock: WriteLock): void {
-    if (!this.#isInUse) this.#names.set(HAS_TRANSACTIONS, new Uint8Array(0));
+    if (this.lock.version === 0)
+      this.#names.set(HAS_TRANSACTIONS, encodeFirstFormat(this.firstFormat));
     this.#names.set(WRITE_LOCK, jsonCodec.encode(lock));
     this.lock = lock;
     this.onChanged();
   }
+}
+
+export function encodeFirstFormat(format: number): Uint8Array {
+  return format === 0 ? new Uint8Array(0) : Uint8Array.of(format);
 }
 
 export function otherFormError(hasTransactions: boolean): KontikiError {

@@ -40,8 +40,9 @@ import type { DraftMode, DraftState } from './write-connection.ts';
 /** The statements and parameters that one transaction writes with, as JSON. */
 const TRANSACTION_BYTES_MAX = 8 * 1024 * 1024;
 const STEP_BYTES = 24;
-const LEGACY_ON = queryOf('PRAGMA legacy_alter_table = ON', [], 'none');
-const LEGACY_OFF = queryOf('PRAGMA legacy_alter_table = OFF', [], 'none');
+/** A stored format. */
+export const LEGACY_ON: Query = queryOf('PRAGMA legacy_alter_table = ON', [], 'none');
+export const LEGACY_OFF: Query = queryOf('PRAGMA legacy_alter_table = OFF', [], 'none');
 const NO_VACUUM =
   "a replicated database can't use VACUUM. New rows reuse free pages, and exportDatabase() writes a compact file (docs/guide/sqlite-data.md).";
 

@@ -6,8 +6,8 @@ import { outlineOf, Scanner, tokensOf, trimStart, verbOf } from './tokens.ts';
 
 /**
  * `change` has a count of changed rows, and `write` is any other statement that may write. `boundary` begins or ends a
- * transaction. `ignored` is PRAGMA optimize, whose choice of tables would depend on the past of a connection.
- * `legacyOn` and `legacyOff` set PRAGMA legacy_alter_table.
+ * transaction. `ignored` is PRAGMA optimize, whose choice of tables would depend on the past of a connection,
+ * and a new encoding, which SQLite ignores once a database exists. `legacyOn` and `legacyOff` set PRAGMA legacy_alter_table.
  */
 export type StatementKind =
   | 'read'
@@ -92,6 +92,7 @@ function kindOfPragma(sql: string): StatementKind {
   // A draft runs a read on the connection that writes, so any other spelling of this PRAGMA must not count as one.
   if (name === undefined) return /user_version/i.test(sql) ? 'write' : 'read';
   if (value === null) return 'read';
+  if (name === 'encoding') return 'ignored';
   const isOn = /^(on|yes|true|[1-9]\d*)$/i.test(value);
   if (name === 'defer_foreign_keys') return isOn ? 'deferKeys' : 'endDeferral';
   if (name === 'foreign_keys') return isOn ? 'keysOn' : 'keysOff';

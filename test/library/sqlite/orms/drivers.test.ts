@@ -8,6 +8,7 @@ import {
   knexClient,
   migratePrisma,
   prismaAdapter,
+  type Sqlite3Driver,
   sqlite3Driver,
   sqliteDatabase,
 } from '../../../../src/library/sqlite/index.ts';
@@ -219,10 +220,14 @@ describe.runIf(HAS_SQLITE)('for Prisma', () => {
 });
 
 test.skipIf(!HAS_SQLITE)(
-  'sqlite3Driver() refuses to be opened as TypeORM 0.3 does it',
+  'sqlite3Driver() refuses to be opened as a bundled TypeORM 0.3 does it',
   async () => {
     const { cluster } = await memoryCluster(1);
-    const { Database } = sqlite3Driver(cluster).verbose();
-    expect(() => new Database('any')).toThrow('typeormDataSource()');
+    const loadDependencies = () => sqlite3Driver(cluster).verbose();
+    const createDatabaseConnection = ({ Database }: Sqlite3Driver) => new Database('any');
+    expect(() => createDatabaseConnection(loadDependencies())).toThrow('typeormDataSource()');
+    // An application may have a function with one of these names.
+    createDatabaseConnection(sqlite3Driver(cluster).verbose()).close();
+    new (loadDependencies().Database)('any').close();
   },
 );

@@ -26,7 +26,7 @@ export function queryFor(statement: BatchStatement, given?: Arguments): Query {
   return queryOf(sql, parametersFor(sql, [], named), 'arrays');
 }
 
-function sqlValueOf(value: unknown): SqlValue {
+export function sqlValueOf(value: unknown): SqlValue {
   if (value === null || typeof value === 'string' || ArrayBuffer.isView(value))
     return value as SqlValue;
   if (typeof value === 'boolean') return BigInt(value);

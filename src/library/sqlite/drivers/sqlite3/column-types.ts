@@ -31,18 +31,22 @@ export function asOneGroup(calls: () => unknown): void {
   }
 }
 
-/** Returns the call, or one that fails if its group has not got the column types that it has asked for. */
-export function needingColumnTypes<T>(sql: string, call: () => Promise<T>): () => Promise<T> {
+type Runner = <T>(call: () => Promise<T>) => Promise<T>;
+
+const directly: Runner = call => call();
+
+/** Returns a function that makes the statement's call, or fails if its group has not got the column types that it has asked for. */
+export function needingColumnTypes(sql: string): Runner {
   const group = current.getStore();
-  if (!group?.isRunning) return call;
+  if (!group?.isRunning) return directly;
   const { failures } = group;
   const pragma = typeof sql === 'string' ? pragmaOf(sql) : null;
   if (pragma?.name !== 'table_info') {
     const [cause] = failures.values();
-    return failures.size === 0 ? call : () => Promise.reject(missingTypesError(cause));
+    return failures.size === 0 ? directly : () => Promise.reject(missingTypesError(cause));
   }
   failures.delete(pragma.value);
-  return () =>
+  return call =>
     call().catch(error => {
       failures.set(pragma.value, error);
       throw error;

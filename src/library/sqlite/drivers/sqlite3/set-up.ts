@@ -9,38 +9,54 @@ const MAY_SET_KEY = /\bPRAGMA\b.{0,20}\bkey\b/is;
 const warned = new WeakSet<object>();
 
 export class SetUp {
-  readonly #client: Client;
+  /** The connection's own setting of foreign keys at its first query. */
+  hasKeysOff: boolean;
+  readonly #takesKeysOff: boolean;
   #hasQueried = false;
+  #hasKey = false;
 
-  constructor(client: Client) {
-    this.#client = client;
+  /** @param hasKeysOff Null if keys begin on, and an OFF is an ordinary statement, which a migrator's other connections share. */
+  constructor(hasKeysOff: boolean | null) {
+    this.hasKeysOff = hasKeysOff ?? false;
+    this.#takesKeysOff = hasKeysOff !== null;
   }
 
-  /** Returns the text without the statements that must not run. Call it in the order of the calls, not of their runs. */
-  filter(sql: string): string {
+  /**
+   * Returns the text without the statements that must not run. Returns null for a call of the set-up that needs no node,
+   * because a pool limits its time. Call it in the order of the calls, not of their runs.
+   */
+  filter(sql: string, returnsRows: boolean): string | null {
     if (typeof sql !== 'string' || (this.#hasQueried && !MAY_SET_KEY.test(sql))) return sql;
     const statements = statementsOf(sql);
     const kept = statements.filter(statement => this.#runs(statement));
+    const hasRows = returnsRows && kept.some(one => tuningOf(one)?.kind === 'read');
+    if (!this.#hasQueried && !hasRows && !this.#hasKey) return null;
     return kept.length === statements.length ? sql : kept.join('\n');
+  }
+
+  warnOfKey(client: Client): void {
+    if (!this.#hasKey) return;
+    this.#hasKey = false;
+    if (warned.has(client.source ?? client)) return;
+    warned.add(client.source ?? client);
+    client.warn(
+      'the password or PRAGMA key of sqlite3Driver() is ignored, and the database is not encrypted. Leave it out, and encrypt the disk if you need that. This is logged once.',
+    );
   }
 
   #runs(sql: string): boolean {
     if (pragmaOf(sql)?.name === 'key') {
-      this.#warnOfKey();
+      this.#hasKey = true;
       return false;
     }
-    // A connection begins with foreign keys on. Within withMigrationLock(), this would turn them on for the migrator too.
-    if (kindOf(sql) === 'keysOn') return this.#hasQueried;
-    this.#hasQueried ||= tuningOf(sql) === null && kindOf(sql) !== 'ignored';
+    if (this.#hasQueried) return true;
+    const kind = kindOf(sql);
+    // Within withMigrationLock(), the statement itself would switch the keys for the migrator too.
+    if (kind === 'keysOn' || (kind === 'keysOff' && this.#takesKeysOff)) {
+      this.hasKeysOff = kind === 'keysOff';
+      return false;
+    }
+    this.#hasQueried = tuningOf(sql) === null && kind !== 'ignored';
     return true;
-  }
-
-  #warnOfKey(): void {
-    const client = this.#client;
-    if (warned.has(client)) return;
-    warned.add(client);
-    client.warn(
-      'the password or PRAGMA key of sqlite3Driver() is ignored, and the database is not encrypted. Leave it out, and encrypt the disk if you need that. This is logged once.',
-    );
   }
 }

@@ -1,11 +1,13 @@
 // The connections of a DataSource of TypeORM. Each query runner has its own, so each call without a runner has a new one.
 
 import { invalid } from '../../../../core/base/check-options.ts';
+import { exact } from '../../engine/query.ts';
 import { excerptOf } from '../../sql/excerpt.ts';
 import { kindOf } from '../../sql/statements.ts';
 import { type Client, TransactionClient } from '../client.ts';
 import { Sqlite3Connection } from './connection.ts';
 import { readsCounters, setsState } from './connection-state.ts';
+import { bindWholeAsInteger, rowsOf, withErrno } from './values.ts';
 
 export interface QueryRunner {
   connect(): Promise<unknown>;
@@ -46,8 +48,11 @@ export class Connections {
     const prepareAsync = async (sql: string) => ({
       async executeAsync(parameters?: unknown) {
         if (!session.isInTransaction) followKeys(kindOf(sql));
-        const { rows, changes, lastID } = await connection.query(sql, [parameters]);
-        return { changes, lastInsertRowId: lastID, getAllAsync: async () => rows };
+        const answer = await connection
+          .answer(sql, [parameters], bindWholeAsInteger)
+          .catch(error => Promise.reject(withErrno(error)));
+        const { changes, rowId = 0n } = answer;
+        return { changes, lastInsertRowId: exact(rowId), getAllAsync: async () => rowsOf(answer) };
       },
       async finalizeAsync() {},
     });

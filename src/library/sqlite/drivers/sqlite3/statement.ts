@@ -1,7 +1,10 @@
 // A `Statement` of `sqlite3`. It keeps its text and values, and sends both with each call.
 
 import { EventEmitter } from 'node:events';
-import type { Callback, FileConnection } from './file-connection.ts';
+
+export type Callback = (this: unknown, error: Error | null, result?: unknown) => void;
+
+type Connection = Record<'run' | 'all', (sql: string, ...rest: unknown[]) => unknown>;
 
 interface Outcome {
   readonly error: Error | null;
@@ -10,15 +13,15 @@ interface Outcome {
   readonly changes: unknown;
 }
 
-export class FileStatement extends EventEmitter {
+export class Statement extends EventEmitter {
   readonly sql: string;
-  readonly #connection: FileConnection;
+  readonly #connection: Connection;
   #values: unknown[] = [];
   #last: Promise<unknown> = Promise.resolve();
   /** The rows of get(), which returns the next one each time that it is called without values. */
   #cursor: Promise<Outcome> | null = null;
 
-  constructor(connection: FileConnection, sql: string, rest: unknown[]) {
+  constructor(connection: Connection, sql: string, rest: unknown[]) {
     super();
     this.sql = sql;
     this.#connection = connection;
@@ -35,7 +38,7 @@ export class FileStatement extends EventEmitter {
     return this;
   }
 
-  finalize(callback?: Callback): FileConnection {
+  finalize(callback?: Callback): object {
     this.reset(callback);
     return this.#connection;
   }

@@ -1,0 +1,62 @@
+// The parameters, rows and errors of the package `sqlite3`.
+
+import type { Row, SqlValue } from '../../database.ts';
+import { exact, type Query, queryOf } from '../../engine/query.ts';
+import { sqlValueOf } from '../session/arguments.ts';
+import { LibsqlError } from '../session/errors.ts';
+import type { Answer } from '../session/session.ts';
+import { parametersFor } from '../session/sql-text.ts';
+
+/** Converts a parameter. SQLite gets a BigInt as an integer, and a number as a float. */
+export type Binder = (value: unknown) => SqlValue;
+
+/** The highest parameter number of SQLite. */
+const POSITION_MAX = 32_766;
+
+/** The rule of sqlite3Driver() and of TypeORM. As a float, 7 would be stored in a TEXT column as '7.0'. */
+export function bindWholeAsInteger(value: unknown = null): SqlValue {
+  return Number.isSafeInteger(value) ? BigInt(value as number) : sqlValueOf(value);
+}
+
+/** @param parameters The values themselves, or one array or object of them. An object's keys are names, or positions from 1. */
+export function queryWith(sql: string, parameters: readonly unknown[], bind: Binder): Query {
+  if (typeof sql !== 'string') throw new TypeError('SQL must be a string.');
+  const [first = []] = parameters;
+  const named = new Map<string, SqlValue>();
+  let values: readonly unknown[] =
+    parameters.length <= 1 && Array.isArray(first) ? first : parameters;
+  if (Object.prototype.toString.call(first) === '[object Object]') {
+    const byPosition: unknown[] = [];
+    for (const [key, value] of Object.entries(first!)) {
+      if (/^[1-9]\d*$/.test(key) && Number(key) <= POSITION_MAX && !isName(key, sql))
+        byPosition[Number(key) - 1] = value;
+      else named.set(key, bind(value));
+    }
+    values = byPosition;
+  }
+  const bound = Array.from(values, value => bind(value));
+  return queryOf(sql, parametersFor(sql, bound, named), 'arrays');
+}
+
+/** A name may be given without its prefix, as 1 for $1. */
+function isName(digits: string, sql: string): boolean {
+  return new RegExp(`[?:@$]${digits}\\b`).test(sql);
+}
+
+/** @param integerOf By default, an integer is a number, or a BigInt beyond 2^53. */
+export function rowsOf(
+  { columns, rows }: Answer,
+  integerOf: (value: SqlValue) => SqlValue = exact,
+): Row[] {
+  const cellOf = (value: SqlValue) =>
+    ArrayBuffer.isView(value) ? Buffer.from(value) : integerOf(value);
+  return rows.map(cells =>
+    Object.fromEntries(columns.map(({ name }, at) => [name, cellOf(cells[at]!)])),
+  );
+}
+
+export function withErrno(error: unknown): unknown {
+  return error instanceof LibsqlError && error.rawCode
+    ? Object.assign(error, { errno: error.rawCode & 0xff })
+    : error;
+}

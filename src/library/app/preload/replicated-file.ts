@@ -5,7 +5,6 @@ import { type Log, logTo } from '../../../core/base/log.ts';
 import { DRAIN_MS } from '../../entry/join/hosting.ts';
 import { join } from '../../entry/join/join-cluster.ts';
 import type { AnyJoinOptions } from '../../entry/join/options.ts';
-import { type Sqlite3Driver, sqlite3Driver } from '../../sqlite/drivers/sqlite3/driver.ts';
 import { type ServeSettings, Service, type SqliteNode } from '../serve/service.ts';
 import { DatabaseFile } from './database-file.ts';
 import { Start } from './start.ts';
@@ -36,7 +35,6 @@ export class ReplicatedFile {
   readonly #service: Service;
   #joining: Promise<SqliteNode> | null = null;
   #node: SqliteNode | null = null;
-  #driver: Sqlite3Driver | null = null;
   #start: Start | null = null;
   #connections = 0;
   #hasOtherFile = false;
@@ -90,12 +88,6 @@ export class ReplicatedFile {
     return this.#node!;
   }
 
-  /** For a caller that the start has admitted. */
-  get driver(): Sqlite3Driver {
-    this.#driver ??= sqlite3Driver(this.#node!, { extendHold: true });
-    return this.#driver;
-  }
-
   /** The application has made a pool for the file, which may connect only in its first request. */
   expectUse(): void {
     this.#expectsUse = true;
@@ -132,7 +124,7 @@ export class ReplicatedFile {
     this.#mayBeScript = false;
     this.#log('info', 'the node closes, because the application has closed its database.');
     const start = this.#start;
-    this.#joining = this.#node = this.#driver = this.#start = null;
+    this.#joining = this.#node = this.#start = null;
     this.#service.detach();
     const closed = node.close().catch(() => {});
     start?.abandon();

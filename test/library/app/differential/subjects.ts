@@ -1,0 +1,126 @@
+// The drivers of the differential test.
+
+import * as connect from './runner.ts';
+import {
+  BIGINTS,
+  type Generator,
+  knexCall,
+  ODD_VALUES,
+  SCALARS,
+  sequelizeCall,
+  sqlite3Call,
+  storing,
+} from './steps.ts';
+
+export type Driver =
+  | 'sqlite3'
+  | 'better-sqlite3'
+  | 'sqlite3Driver()'
+  | 'libsqlClient()'
+  | 'prismaAdapter()';
+/** The functions that the runner has. `values` has only sql(). */
+export type Api = 'callbacks' | 'sequelize' | 'knex' | 'values';
+
+export interface Subject {
+  readonly title: string;
+  /** Its name in the manual's table. */
+  readonly driver: Driver;
+  readonly api: Api;
+  readonly connect: string;
+  readonly isPreloaded?: true;
+  readonly hasOldKnex?: boolean;
+  /** Calls that every run makes first. */
+  readonly steps: readonly string[];
+  readonly generator?: Generator;
+}
+
+const VALUES = [...SCALARS, ...ODD_VALUES];
+const KEYS = "sql('PRAGMA foreign_keys')";
+const PRISMA_VALUES = [
+  ...["'int', 7", "'int', '7'", "'int', 2 ** 31", "'bigint', '4503599627370497'", "'bigint', 7"],
+  ...["'float', 7", "'float', 1.5", "'decimal', '19.99'", "'boolean', true", "'boolean', false"],
+  ...[
+    "'string', '7'",
+    "'string', null",
+    "'json', '{}'",
+    "'bytes', 'AP8='",
+    "'bytes', Uint8Array.of(1)",
+  ],
+  ...["'datetime', '2020-01-02T03:04:05.006Z'", "'datetime', new Date(5)", "'unknown', 7"],
+].map(pair => `[${pair}]`);
+
+const KNEX_STEPS = [
+  "db.schema.createTable('tags', table => (table.increments(), table.string('a').unique(), table.integer('b')))",
+  "db('tags').insert({ a: 4711, b: 1999 })",
+  "db.schema.alterTable('tags', table => (table.dropColumn('b'), table.string('a').notNullable().alter()))",
+  "db('tags').columnInfo()",
+  "db.raw('')",
+  "sql('PRAGMA encoding = \"UTF-16\"').then(() => sql('PRAGMA encoding'))",
+  "db('tags').where({ a: 4711 })",
+  "open({ safeIntegers: true })('tags').insert({ a: 1 })",
+  "open({ safeIntegers: true })('tags').select('id').options({ safeIntegers: false })",
+];
+
+const knex = (driver: 'sqlite3' | 'better-sqlite3', major: number): Subject => {
+  const values = driver === 'sqlite3' ? VALUES : [...VALUES, ...BIGINTS];
+  const steps = driver === 'sqlite3' ? [] : [storing('2n ** 64n'), 'sql(\'SELECT "word"\')'];
+  return {
+    title: `${driver} through Knex ${major}`,
+    driver,
+    api: 'knex',
+    connect: connect.knexWith(driver),
+    isPreloaded: true,
+    hasOldKnex: major === 2,
+    steps: [KEYS, ...values.map(storing), ...steps, ...KNEX_STEPS],
+    generator: { own: knexCall, values },
+  };
+};
+
+export const SUBJECTS: readonly Subject[] = [
+  {
+    title: 'sqlite3',
+    driver: 'sqlite3',
+    api: 'callbacks',
+    connect: connect.SQLITE3,
+    isPreloaded: true,
+    steps: [
+      KEYS,
+      ...[...VALUES, 'undefined', '[1]'].map(storing),
+      "call(new sqlite3.Database('app.db', sqlite3.OPEN_READONLY), 'run', 'DELETE FROM cells')",
+      "(async one => (await call(one, 'close'), call(one, 'exec', 'SELECT 1')))(new sqlite3.Database('app.db'))",
+      'get(\'SELECT "word" AS a\')',
+    ],
+    generator: { own: sqlite3Call, values: VALUES },
+  },
+  {
+    title: 'sqlite3 through Sequelize',
+    driver: 'sqlite3',
+    api: 'sequelize',
+    connect: connect.SEQUELIZE,
+    isPreloaded: true,
+    steps: [KEYS, ...VALUES.map(storing)],
+    generator: { own: sequelizeCall, values: SCALARS },
+  },
+  ...[2, 3].flatMap(major => [knex('sqlite3', major), knex('better-sqlite3', major)]),
+  {
+    title: 'sqlite3 for the values of sqlite3Driver()',
+    driver: 'sqlite3Driver()',
+    api: 'values',
+    connect: connect.SQLITE3_DRIVER,
+    steps: [...VALUES, 'undefined'].map(storing),
+  },
+  {
+    title: '@libsql/client for the values of libsqlClient()',
+    driver: 'libsqlClient()',
+    api: 'values',
+    connect: connect.LIBSQL_CLIENT,
+    steps: [...VALUES, ...BIGINTS, '2n ** 64n', 'undefined', 'new ArrayBuffer(1)'].map(storing),
+  },
+  {
+    title: "Prisma's adapter for the values of prismaAdapter()",
+    driver: 'prismaAdapter()',
+    api: 'values',
+    connect: connect.PRISMA_ADAPTER,
+    steps: PRISMA_VALUES.map(storing),
+  },
+];

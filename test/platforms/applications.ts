@@ -1,5 +1,5 @@
-// Strapi, Directus and Payload on three nodes, by the manual. Arguments choose parts:
-//   npx tsx test/platforms/applications.ts strapi directus payload list
+// Strapi, Directus, Ghost, NocoDB and Payload on three nodes, by the manual. Arguments choose parts:
+//   npx tsx test/platforms/applications.ts strapi directus ghost nocodb payload list
 // It installs them from the registry, and runs them in a network namespace with only loopback, which needs root.
 // KONTIKI_APPLICATIONS names a folder that keeps the installations for the next run. After a failure the logs stay.
 
@@ -8,7 +8,9 @@ import { dirname, join, resolve } from 'node:path';
 import { removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
 import { DIRECTUS } from './applications/directus.ts';
 import { surviveFaults } from './applications/faults.ts';
+import { GHOST } from './applications/ghost.ts';
 import { compareLists } from './applications/list.ts';
+import { NOCODB } from './applications/nocodb.ts';
 import { PAYLOAD } from './applications/payload.ts';
 import { install, type Product } from './applications/product.ts';
 import { STRAPI } from './applications/strapi.ts';
@@ -18,6 +20,8 @@ type Part = readonly [Product, (product: Product, folder: string) => Promise<unk
 const PARTS: Record<string, Part> = {
   strapi: [STRAPI, surviveFaults],
   directus: [DIRECTUS, surviveFaults],
+  ghost: [GHOST, surviveFaults],
+  nocodb: [NOCODB, surviveFaults],
   payload: [PAYLOAD, surviveFaults],
   list: [STRAPI, compareLists],
 };

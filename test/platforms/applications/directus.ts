@@ -3,6 +3,7 @@
 import { call, commandOfRow, filesOf, PRELOAD_PAGE, type Product, writeFiles } from './product.ts';
 
 const TOKEN = 'only-for-this-trial';
+const ADMIN = { authorization: `Bearer ${TOKEN}` };
 
 export const DIRECTUS: Product = {
   name: 'directus',
@@ -47,13 +48,13 @@ export const DIRECTUS: Product = {
       { field: 'id', type: 'integer', schema: id },
       { field: 'title', type: 'string', schema: {} },
     ];
-    await call(`${urls[0]}/collections`, { collection: 'articles', schema: {}, fields }, TOKEN);
-    for (const url of urls) await call(`${url}/utils/cache/clear?system`, {}, TOKEN);
+    await call(`${urls[0]}/collections`, { collection: 'articles', schema: {}, fields }, ADMIN);
+    for (const url of urls) await call(`${url}/utils/cache/clear?system`, {}, ADMIN);
   },
-  add: (url, title) => call(`${url}/items/articles`, { title }, TOKEN),
+  add: (url, title) => call(`${url}/items/articles`, { title }, ADMIN),
   async titles(url, page) {
     const path = `/items/articles?sort=id&limit=100&page=${page}`;
-    const { data } = await call<{ data: { title: string }[] }>(url + path, undefined, TOKEN);
+    const { data } = await call<{ data: { title: string }[] }>(url + path, undefined, ADMIN);
     return data.map(({ title }) => title);
   },
 };

@@ -1,7 +1,7 @@
 // Three replicas start at once and get traffic. Their leader is killed and returns, and then all restart in turn.
 
 import assert from 'node:assert/strict';
-import { existsSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { pause, until } from '../../support/process-wait.ts';
 import { leaderOf, type Server, startThree, WAIT_MS } from './processes.ts';
@@ -15,7 +15,10 @@ const NOISE_MS = 500;
 export async function surviveFaults(product: Product, folder: string): Promise<object> {
   createProject(product, folder);
   const servers = await startThree(product, folder);
-  await product.prepare?.(servers.map(({ url }) => url));
+  await product.prepare?.(
+    servers.map(({ url }) => url),
+    folder,
+  );
   const traffic = new Traffic(product, servers);
   await traffic.progress();
 
@@ -31,11 +34,12 @@ export async function surviveFaults(product: Product, folder: string): Promise<o
   for (const server of servers) {
     const restart = async (): Promise<void> => {
       await server.stop('SIGTERM');
-      assert.doesNotMatch(server.log, /exits before its node has closed/);
+      if (!product.leavesDatabaseOpen)
+        assert.doesNotMatch(server.log, /exits before its node has closed/);
       await server.start();
     };
     restartsMs.push(await traffic.longestPause(restart));
-    assert.doesNotMatch(server.log, /starts under the migration lock/);
+    assert.doesNotMatch(server.log, /other writes wait for the end of this start/);
   }
   await traffic.stop();
 
@@ -45,11 +49,13 @@ export async function surviveFaults(product: Product, folder: string): Promise<o
     assert.deepEqual(lost, [], `the acknowledged writes that ${url} lacks`);
     assert.equal(new Set(stored).size, stored.length, 'no write is stored twice');
   }
-  assert(!existsSync(join(folder, 'data.db')), "the application's file is not created");
+  // NocoDB creates an empty one itself.
+  const file = statSync(join(folder, 'data.db'), { throwIfNoEntry: false });
+  assert(!file?.size, "the application's file is not written");
   const figures = { writes: traffic.acknowledged.length, failedAtCrash, crashMs, restartsMs };
   const failedAtRestarts = traffic.failures;
   assert(
-    Math.max(...restartsMs) <= crashMs + NOISE_MS,
+    product.leavesDatabaseOpen || Math.max(...restartsMs) <= crashMs + NOISE_MS,
     `a restart pauses writes for longer than a crash: ${JSON.stringify(figures)}`,
   );
   return { ...figures, failedAtRestarts };

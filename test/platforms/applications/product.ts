@@ -7,19 +7,24 @@ import { root } from '../../../scripts/lib.mjs';
 import { samplesOf, textOf } from '../../compat/docs/pages.ts';
 
 export const PRELOAD_PAGE = 'docs/guide/existing-app.md';
+const DRIVERS_PAGE = 'docs/reference/app-drivers.md';
 
 export interface Product {
   readonly name: string;
+  /** A package that is the project itself. The fields of `manifest` replace its own. */
+  readonly unpacks?: string;
   readonly manifest: object;
   /** Files by their path in the installation, which replace what can't be installed or would call the internet. */
   readonly stubs?: Record<string, string>;
   readonly variables: Record<string, string>;
+  /** It exits at SIGTERM without closing its database, which the cluster sees as a crash. */
+  readonly leavesDatabaseOpen?: true;
   /** Writes the project. */
   create(project: string): void;
   /** The line of the manual that starts node 1. */
   command(): string;
   /** Runs once the three nodes are ready. */
-  prepare?(urls: readonly string[]): Promise<void>;
+  prepare?(urls: readonly string[], folder: string): Promise<void>;
   add(url: string, title: string): Promise<unknown>;
   /** The titles of one page of 100, from 1 on. */
   titles(url: string, page: number): Promise<string[]>;
@@ -43,17 +48,19 @@ export function filesOf(page: string): Record<string, string> {
 
 export function commandOfRow(title: string): string {
   return new RegExp(`^\\| ${title} \\|.*\`(sh start\\.sh 1 .*)\` \\|$`, 'm').exec(
-    textOf(PRELOAD_PAGE),
+    textOf(PRELOAD_PAGE) + textOf(DRIVERS_PAGE),
   )![1]!;
 }
 
 /** No install script runs, because they download from other hosts than the registry. */
-export function install({ manifest, stubs = {} }: Product, folder: string): void {
-  const text = JSON.stringify({ version: '1.0.0', private: true, ...manifest });
+export function install({ unpacks, manifest, stubs = {} }: Product, folder: string): void {
+  const text = JSON.stringify({ version: '1.0.0', private: true, unpacks, ...manifest });
   const marker = join(folder, 'installed.json');
   if (!existsSync(marker) || readFileSync(marker, 'utf8') !== text) {
-    writeFiles(folder, { 'package.json': text, ...stubs });
+    const own = unpacks && JSON.stringify({ ...unpack(unpacks, folder), ...manifest });
+    writeFiles(folder, { 'package.json': own ?? text, ...stubs });
     const flags = ['--ignore-scripts', '--no-audit', '--no-fund', '--loglevel=error'];
+    if (unpacks) flags.push('--legacy-peer-deps');
     execFileSync('npm', ['install', '--prefer-offline', ...flags], {
       cwd: folder,
       stdio: 'inherit',
@@ -67,6 +74,19 @@ export function install({ manifest, stubs = {} }: Product, folder: string): void
     cpSync(join(root, part), join(kontiki, part), { recursive: true, dereference: true });
 }
 
+/** Returns the package's manifest. */
+function unpack(name: string, folder: string): object {
+  mkdirSync(folder, { recursive: true });
+  const options = { cwd: folder, encoding: 'utf8' } as const;
+  const archive = execFileSync(
+    'npm',
+    ['pack', '--prefer-offline', '--silent', name],
+    options,
+  ).trim();
+  execFileSync('tar', ['-xzf', archive, '--strip-components=1'], options);
+  return JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
+}
+
 /** Removes the data of an earlier run, and writes the project beside its packages. */
 export function createProject(product: Product, folder: string): void {
   for (const name of ['nodes', 'backups', 'logs', 'data.db', 'migrations'])
@@ -75,12 +95,9 @@ export function createProject(product: Product, folder: string): void {
 }
 
 /** Rejects unless the status is one of success. */
-export async function call<T>(url: string, body?: unknown, token?: string): Promise<T> {
+export async function call<T>(url: string, body?: unknown, headers: object = {}): Promise<T> {
   const response = await fetch(url, {
-    headers: {
-      'content-type': 'application/json',
-      ...(token && { authorization: `Bearer ${token}` }),
-    },
+    headers: { 'content-type': 'application/json', ...headers },
     ...(body !== undefined && { method: 'POST', body: JSON.stringify(body) }),
     signal: AbortSignal.timeout(60_000),
   });

@@ -6,6 +6,7 @@ import { DEFAULTS, type RaftConfig } from '../../src/core/raft/config.ts';
 import type { Configuration, NodeId } from '../../src/core/raft/types.ts';
 import { Driver } from '../../src/core/replica/driver/driver.ts';
 import type {
+  DriverEvents,
   DriverLimits,
   ProposalSink,
   ReadSink,
@@ -32,6 +33,13 @@ export interface ClusterOptions {
   readonly trailing?: number;
   readonly raft?: Partial<RaftConfig>;
   readonly limits?: Partial<DriverLimits>;
+  readonly clock?: VirtualClock;
+  /** Delivers a message. Default: at the end of the turn. */
+  readonly schedule?: (run: () => void) => void;
+  /** Replaces parts of a node at each of its starts. */
+  readonly parts?: (
+    disks: Pick<Member, 'id' | 'disk' | 'journalDisk'>,
+  ) => Pick<Member, 'store' | 'machine'> & { readonly events: DriverEvents };
 }
 
 const TICK_MS = 10;
@@ -81,7 +89,7 @@ export class ReadOutcome implements ReadSink {
 }
 
 export class DriverCluster {
-  readonly clock = new VirtualClock();
+  readonly clock: VirtualClock;
   readonly network: MemoryNetwork;
   readonly members: Member[] = [];
   readonly #options: ClusterOptions;
@@ -91,7 +99,9 @@ export class DriverCluster {
   private constructor(size: number, options: ClusterOptions) {
     this.#options = options;
     this.#random = seededRandom(options.seed ?? 1);
-    this.network = new MemoryNetwork({ schedule: run => this.clock.endOfTurn(run) });
+    this.clock = options.clock ?? new VirtualClock();
+    const { schedule = run => this.clock.endOfTurn(run) } = options;
+    this.network = new MemoryNetwork({ schedule });
     const voters = Array.from({ length: size }, (_, i) => i + 1);
     this.#config = { voters, outgoing: [], learners: [], learnersNext: [] };
   }
@@ -163,8 +173,11 @@ export class DriverCluster {
     const { durable = false, trailing = 0, raft, limits } = this.#options;
     const disk = before?.disk ?? new FakeDisk();
     const journalDisk = before?.journalDisk ?? (durable ? new JournalDisk() : null);
-    const store = new FakeStore(id, disk, trailing);
-    const machine = new JournalMachine(journalDisk);
+    const { store, machine, events } = this.#options.parts?.({ id, disk, journalDisk }) ?? {
+      store: new FakeStore(id, disk, trailing),
+      machine: new JournalMachine(journalDisk),
+      events: {},
+    };
     const transport = this.network.transport({ clusterId: 1, nodeId: id });
     this.transports.set(id, transport);
     const others = this.#config.voters.filter(other => other !== id);
@@ -179,6 +192,7 @@ export class DriverCluster {
       store,
       transport,
       machine,
+      events,
       initialConfig: this.#config,
       replies: jsonCodec as ReplyCodec,
       ...(limits === undefined ? {} : { limits }),

@@ -33,6 +33,8 @@ export class JournalMachine implements Machine {
   closed = false;
   /** Runs before each command; may throw. */
   onApply: (command: string) => void = () => {};
+  /** Delays flush(), which then covers only the entries before its call. */
+  wait: (() => Promise<void>) | null = null;
   readonly #disk: JournalDisk | null;
   #names = new Map<string, Uint8Array>();
 
@@ -69,8 +71,10 @@ export class JournalMachine implements Machine {
 
   async flush(): Promise<LogId> {
     if (this.#disk === null) return ORIGIN;
-    this.#disk.state = this.#state();
-    return this.applied;
+    const state = this.#state();
+    if (this.wait !== null) await this.wait();
+    if (state.applied.index >= this.durable.index) this.#disk.state = state;
+    return this.durable;
   }
 
   *bookkeeping(prefix: string): Iterable<[string, Uint8Array]> {

@@ -2,6 +2,7 @@
 
 import { causesOf, type ErrorCode, KontikiError, messageOf } from '../../base/errors.ts';
 import { hasCode } from '../../base/files.ts';
+import { AssertionError } from '../../raft/assert.ts';
 import type { RefusalReason } from '../../raft/messages.ts';
 import { RemovedError } from '../../storage/data-loss-marker.ts';
 import { StorageError } from '../../storage/log-store.ts';
@@ -87,9 +88,10 @@ const STORAGE_CODES: Record<StorageError['code'], ErrorCode> = {
   IO: 'STORAGE_FAILED',
 };
 
-/** Wraps an error from storage in a KontikiError, with the original as its cause. */
+/** Wraps an error from storage in a KontikiError, with the original as its cause. A failed assertion is no fault of the disk. */
 export function storageError(error: unknown): KontikiError {
   if (error instanceof KontikiError) return error;
+  if (error instanceof AssertionError) return internalError(error);
   const code = error instanceof StorageError ? STORAGE_CODES[error.code] : machineDiskCode(error);
   return new KontikiError(code, 'unknown', messageOf(error), { cause: error });
 }

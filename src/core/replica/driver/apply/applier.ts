@@ -420,6 +420,10 @@ export class Applier {
       this.#probe = null;
     }
     this.#commit({ term, index }, slice, results);
+    assert(
+      this.#machine.applied.index === index,
+      'a commit moves the state to the end of its batch',
+    );
     assert(this.#machine.durable.index <= index, 'only applied entries are flushed');
     this.#recordConfigsAndMarks(entries);
     if (commands.length > 0) this.#events.applied?.(commands, results);
@@ -479,7 +483,8 @@ export class Applier {
       if (typeof verdict === 'string') {
         this.#tracker.rejected(entry.index, entry.term, sessionError(entry, verdict));
       } else {
-        const reply = this.#replies!.decode(verdict.reply!);
+        assert(verdict.reply !== null, 'a repeated command has the reply of the first');
+        const reply = this.#replies!.decode(verdict.reply);
         this.#tracker.applied(entry.index, entry.term, reply);
       }
     }

@@ -9,6 +9,7 @@
 import { KontikiError } from '../../../base/errors.ts';
 import { newerFormat } from '../../../base/newer-data.ts';
 import { Slab } from '../../../base/slab.ts';
+import { assert } from '../../../raft/assert.ts';
 import { type Entry, type LogIndex, NO_DATA, type SessionId } from '../../../raft/types.ts';
 import { ByteReader, ByteWriter, WireError } from '../../../wire/bytes.ts';
 import type { Machine } from '../machine.ts';
@@ -126,6 +127,7 @@ export class SessionTable {
   }
 
   #use(session: Session, index: LogIndex): void {
+    assert(session.lastUse <= index, 'a session is used in the order of the log');
     session.lastUse = index;
     if (session === this.#lastUsed) return;
     this.#lastUsed = session;

@@ -9,6 +9,7 @@
 import type { Clock } from '../../../base/clock.ts';
 import { KontikiError } from '../../../base/errors.ts';
 import { Pace } from '../../../base/pace.ts';
+import { assert } from '../../../raft/assert.ts';
 import type { Input } from '../../../raft/io.ts';
 import { isSameMark } from '../../../raft/marks.ts';
 import { membersOf } from '../../../raft/quorum.ts';
@@ -243,6 +244,11 @@ export class SnapshotMaker {
   /** Compacts the log up to `meta`, whose state must be durable. */
   async #compact(meta: SnapshotMeta): Promise<void> {
     if (this.#stopped || meta.last.index <= this.#lastIndex) return;
+    const inFile = this.#store.newestSnapshot?.last.index ?? 0;
+    assert(
+      meta.last.index <= Math.max(this.#machine.durable.index, inFile),
+      'the log is compacted only up to a state that is flushed, or in a file',
+    );
     this.#lastIndex = meta.last.index;
     this.#isWanted = false;
     this.#applier.forgetBefore(meta.last.index);

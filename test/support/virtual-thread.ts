@@ -9,8 +9,15 @@ import type {
   NodeCalls,
   ReplicaCalls,
   ReplicaThread,
+  SyncQueries,
 } from '../../src/library/node/thread/calls.ts';
 import { openWithThread } from '../../src/library/node/thread/open-with-thread.ts';
+import {
+  type Answer,
+  answerTo,
+  type Question,
+  querySender,
+} from '../../src/library/node/thread/queries.ts';
 import { ReplicaOpener } from '../../src/library/node/thread/replica-opener.ts';
 import { RpcChannel } from '../../src/library/node/thread/rpc.ts';
 import { SharedStatus } from '../../src/library/node/thread/shared-status.ts';
@@ -21,6 +28,7 @@ export interface ThreadControls {
   readonly clock?: Clock;
   toWorker?(deliver: () => void): void;
   toService?(deliver: () => void): void;
+  /** While this is false, queries time out. Their answers arrive late, before that of the next query. */
   answersQueries?(): boolean;
   publishesStatus?(): boolean;
 }
@@ -65,14 +73,32 @@ export function openInVirtualThread<M extends AnyStateMachine>(
       rpc: service,
       status,
       failed: new Promise(() => {}),
-      querySync(name, ...args) {
-        if (hasEnded || answersQueries?.() === false) return undefined;
-        const query = opener.server?.queries[name] as ((...args: unknown[]) => never) | undefined;
-        return structuredClone(query?.(...args));
-      },
+      querySync: virtualQueries(
+        () => opener.server?.queries,
+        () => !hasEnded && answersQueries?.() !== false,
+      ),
       async end() {
         hasEnded = true;
       },
     };
   });
+}
+
+/** The worker answers one question in each wait of the service. A wait takes no time on the node's clock. */
+function virtualQueries(
+  queries: () => SyncQueries | undefined,
+  isAnswering: () => boolean,
+): ReplicaThread['querySync'] {
+  const questions: Question[] = [];
+  const answers: Answer[] = [];
+  let waitedMs = 0;
+  const awaitAnswer = (_before: number, timeoutMs: number) => {
+    if (questions.length === 0 || !isAnswering()) waitedMs += timeoutMs;
+    else answers.push(structuredClone(answerTo(questions.shift()!, queries())));
+  };
+  return querySender(
+    { answers: 0, awaitAnswer },
+    { now: () => waitedMs },
+    { post: question => void questions.push(question), receive: () => answers.shift() },
+  );
 }

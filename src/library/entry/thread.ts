@@ -6,7 +6,8 @@ import { systemClock } from '../../core/base/system-clock.ts';
 import { fileStorage } from '../../core/replica/system-storage.ts';
 import { tcpTransport } from '../../core/replica/system-transport.ts';
 import { systemSurroundings } from '../node/open/system-surroundings.ts';
-import type { NodeCalls, SyncQueries } from '../node/thread/calls.ts';
+import type { NodeCalls } from '../node/thread/calls.ts';
+import { answerTo, type Question } from '../node/thread/queries.ts';
 import { ReplicaOpener } from '../node/thread/replica-opener.ts';
 import { RpcChannel } from '../node/thread/rpc.ts';
 import { SharedStatus } from '../node/thread/shared-status.ts';
@@ -40,8 +41,7 @@ function addressOf(id: number): string | undefined {
 }
 
 port.on('message', messages => rpc.receive(messages));
-queries.on('message', ([number, name, args]: [number, keyof SyncQueries, never[]]) => {
-  const call = opener.server?.queries[name] as ((...args: never[]) => unknown) | undefined;
-  queries.postMessage([number, call?.(...args)]);
+queries.on('message', (question: Question) => {
+  queries.postMessage(answerTo(question, opener.server?.queries));
   status.answered();
 });

@@ -19,6 +19,7 @@ import { checkOpenOptions, type OpenOptions, type Surroundings } from '../open/o
 import type { KontikiNode } from '../runtime/node.ts';
 import type { ReplicaCalls, ReplicaThread } from './calls.ts';
 import { openWithThread } from './open-with-thread.ts';
+import { querySender } from './queries.ts';
 import { threadError } from './replica-proxy.ts';
 import { RpcChannel } from './rpc.ts';
 import { SharedStatus } from './shared-status.ts';
@@ -26,8 +27,6 @@ import { sharedClocks, type ThreadData, type ThreadOptions } from './system-thre
 
 /** The timeout for the worker's first message, which it sends as soon as it is loaded. Generous for busy machines. */
 const FIRST_MESSAGE_MS = 30_000;
-/** The timeout of a synchronous query. The worker answers between two turns of its event loop. */
-const ANSWER_MS = 500;
 const OUTSIDE_MODEL =
   "the node's thread runs outside Node's permission model, which would disable its fsync. It runs none of the service's code.";
 
@@ -63,9 +62,9 @@ class ReplicaWorker implements ReplicaThread {
   readonly status = new SharedStatus(sharedClocks);
   readonly rpc: RpcChannel<ReplicaCalls>;
   readonly failed: Promise<KontikiError>;
+  readonly querySync: ReplicaThread['querySync'];
   readonly #worker: Worker;
   readonly #queries = new MessageChannel();
-  #lastCallId = 0;
 
   constructor(file: URL, options: ThreadOptions) {
     const { port1, port2 } = this.#queries;
@@ -78,6 +77,10 @@ class ReplicaWorker implements ReplicaThread {
     });
     // The port is read only after a question, and must not keep the process alive.
     port1.unref();
+    this.querySync = querySender(this.status, systemClock, {
+      post: question => port1.postMessage(question),
+      receive: () => receiveMessageOnPort(port1)?.message,
+    });
     this.rpc = new RpcChannel(
       messages => this.#worker.postMessage(messages),
       systemClock.endOfTurn,
@@ -91,25 +94,6 @@ class ReplicaWorker implements ReplicaThread {
       this.#worker.on('exit', code => failed(threadError(`it exited with code ${code}`)));
     });
   }
-
-  querySync: ReplicaThread['querySync'] = (name, ...args) => {
-    const { port1 } = this.#queries;
-    const number = ++this.#lastCallId;
-    const until = systemClock.now() + ANSWER_MS;
-    port1.postMessage([number, name, args]);
-    for (let leftMs = ANSWER_MS; leftMs > 0; leftMs = until - systemClock.now()) {
-      const { answers } = this.status;
-      const next = receiveMessageOnPort(port1);
-      if (next === undefined) {
-        this.status.awaitAnswer(answers, leftMs);
-        continue;
-      }
-      // The port may still hold answers to earlier queries that timed out.
-      const [answered, answer] = next.message as [number, never];
-      if (answered === number) return answer;
-    }
-    return undefined;
-  };
 
   async end(): Promise<void> {
     this.#queries.port1.close();

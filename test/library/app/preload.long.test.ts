@@ -178,6 +178,19 @@ describe.runIf(hasSqlite())('replicateSqliteFile()', { timeout: 120_000 }, () =>
     expect(replica.log).not.toContain(LOCKS);
   });
 
+  test('a server that has served from the database keeps serving when its first timer begins a start', async () => {
+    const replica = await (
+      await new Application(packages, LISTENS_FIRST).start({ holdMs: 600_000 }, { TIMER: 'true' })
+    ).ready();
+    const select = async () =>
+      (await replica.fetch('/', { method: 'POST', body: 'SELECT 1 AS n' })).json();
+    await select();
+    replica.type('\n');
+    await replica.says('has cleaned up');
+    expect([await select(), (await replica.fetch('/ready')).status]).toEqual([[{ n: 1 }], 200]);
+    expect(replica.log).not.toContain(RELEASED);
+  });
+
   test('a server joins when it listens, and is ready beside another file if it has a pool for this one', async () => {
     const application = new Application(packages, LAZY_POOL);
     const replica = await application.start();

@@ -77,6 +77,7 @@ export const LISTENS_FIRST = `
   });
   await once(server.listen(process.env.PORT, '127.0.0.1'), 'listening');
   console.log('listens');
+  if (process.env.TIMER) await input().then(() => all('SELECT 2')).then(() => console.log('has cleaned up'));
   if (process.env.MIGRATES) {
     await all('CREATE TABLE posts (title TEXT)');
     await all('BEGIN');

@@ -48,7 +48,10 @@ export class Start {
   #inCallback: InContext = call => call();
   #hold: MigrationHold | null = null;
   #hasSaidStop = false;
-  /** True once only a loop of writes has been left of the start, which may last for minutes. */
+  /**
+   * Requests go on while the start stops no writer. That is so if one has used the database before the start began, as with a
+   * server's first timer, and once only a loop of writes is left of the start.
+   */
   #servesMeanwhile = false;
   #endCallback = (): void => {};
   /** Resolves when the locks are released, or the start has failed. */
@@ -72,8 +75,11 @@ export class Start {
   get obstacle(): string | null {
     if (this.#node === null) return 'the application waits for its database.';
     if (this.#phase === 'unlocked' || this.#phase === 'ended') return null;
-    if (this.#phase === 'waiting') return 'the application waits for the migration lock.';
-    return this.#servesMeanwhile && !this.#stopsWriters ? null : 'the application is starting.';
+    const isWaiting = this.#phase === 'waiting';
+    // The first start of a new release stops writers at once, so the open requests must end before.
+    const mayStop = this.#stopsWriters || (isWaiting && this.#host.release !== undefined);
+    if (this.#servesMeanwhile && !mayStop) return null;
+    return `the application ${isWaiting ? 'waits for the migration lock' : 'is starting'}.`;
   }
 
   listening(): void {
@@ -122,7 +128,9 @@ export class Start {
     if (response === undefined) return this.#phase === 'running' || this.#phase === 'ending';
     if (this.#admitted.has(response)) return true;
     if (this.obstacle !== null) return false;
-    if (this.#phase === 'unlocked' && !response.writableEnded && !response.destroyed) {
+    if (this.#phase !== 'unlocked') return true;
+    this.#servesMeanwhile = true;
+    if (!response.writableEnded && !response.destroyed) {
       this.#admitted.add(response);
       response.once('close', () => this.#admitted.delete(response));
     }
@@ -248,9 +256,13 @@ export class Start {
     });
     if (this.#phase !== 'running') return;
     const waiting = this.#stopsWriters ? 'all other writes' : 'the starts of other replicas';
+    const { onlyLoops, pauseMs } = this.activity;
+    const end = onlyLoops
+      ? 'which repeats a write more than twice a second, and ends after ten times holdMs. If that is a timer and no migration, await the first statements before listen(), or lower holdMs.'
+      : `which ends when the application begins to listen, or has been idle for ${pauseMs} ms. Lower holdMs for a worker.`;
     log(
-      this.#stopsWriters ? 'warn' : 'info',
-      `${waiting} wait for this start, which ends when the application begins to listen, or has been idle for ${this.activity.pauseMs} ms. Lower holdMs for a worker.`,
+      this.#stopsWriters || onlyLoops ? 'warn' : 'info',
+      `${waiting} wait for this start, ${end}`,
     );
     void this.#hold!.prolong();
   }

@@ -9,6 +9,7 @@ import { wrongValue } from '../../core/base/check-options.ts';
 import type { AnyStateMachine } from '../node/interfaces/state-machine.ts';
 import type { Readiness } from '../node/open/system-readiness.ts';
 import type { KontikiNode } from '../node/runtime/node.ts';
+import { closingStreams } from './close-server.ts';
 import { type ProbeRoutes, probePathsOf } from './probes.ts';
 import { openServiceNode, type ServiceNode, type ServiceOptions } from './service-node.ts';
 import { versionWarning } from './tested-versions.ts';
@@ -49,7 +50,8 @@ async function register(
   if (typeof prefix !== 'string') throw wrongValue('prefix', prefix, 'a path');
   // Without a `logger` option Fastify's logger has no level and discards everything, including the node's errors.
   const logger = app.log.level === undefined ? undefined : app.log;
-  const service = await openServiceNode(options, logger, () => app.close());
+  const close = closingStreams(app.server, () => app.close());
+  const service = await openServiceNode(options, logger, close);
   const warning = versionWarning('Fastify', app.version);
   if (warning !== null) service.warn(warning);
   try {

@@ -11,8 +11,8 @@ import type {
 import { Server } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { setTimeout as pause } from 'node:timers/promises';
+import { OpenResponses, POLL_MS, QUIET_MS } from '../../frameworks/open-responses.ts';
 import { findServers } from './find-servers.ts';
-import { OpenResponses } from './open-responses.ts';
 
 /** A ServerResponse, a stream of HTTP/2, or an upgraded socket. */
 export type WebResponse = EventEmitter & {
@@ -35,10 +35,6 @@ export interface ServerObserver {
   /** For a WebSocket or a tunnel. */
   upgrade(socket: WebResponse, handle: () => void): void;
 }
-
-/** Closing an idle connection could cross a new request, so a shutdown waits until none has been open for this long. */
-const QUIET_MS = 1000;
-const POLL_MS = 10;
 
 export class WebServers {
   readonly #observer: ServerObserver;

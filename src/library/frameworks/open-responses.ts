@@ -13,6 +13,9 @@ interface Exchange {
   readonly response: ServerResponse | ServerHttp2Stream | null;
 }
 
+/** Closing an idle connection could cross a new request, so a shutdown waits until none has been open for this long. */
+export const QUIET_MS = 1000;
+export const POLL_MS = 10;
 const EVENT_STREAM = /^(content-type: *)?text\/event-stream/im;
 
 export class OpenResponses {

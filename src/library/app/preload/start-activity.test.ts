@@ -23,6 +23,7 @@ test('a start that has awaited its statements ends a second after listen(), what
   for (let now = 0; now < 1000; now += 100) {
     expect(reasonAt(now)).toBe(null);
     run(`INSERT INTO t${now} VALUES (1)`, 1);
+    expect(activity.wroteAfterListen).toBe(now > 500);
   }
   expect(reasonAt(1000)).toBe('listens');
 });

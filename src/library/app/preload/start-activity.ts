@@ -28,6 +28,7 @@ export class StartActivity {
   #beganAt = 0;
   #workedAt = 0;
   #newStatementAt = 0;
+  #changedAt = 0;
   /** Null unless the application has begun to listen without awaiting its statements. */
   #quietMs: number | null = null;
   /** Null unless it has begun to listen after them, and has not changed the schema since. */
@@ -79,6 +80,7 @@ export class StartActivity {
       this.#running.delete(statement);
       this.#undecided?.delete(statement);
       if (!connection.isInTransaction) this.#undecided?.delete(connection);
+      if (changes > 0) this.#changedAt = this.#now();
       if (isNew) this.#newStatementAt = this.#now();
       // A worker that polls repeats statements without an effect. The timers of a server repeat writes too.
       if (isNew || (changes > 0 && (isLoop || !this.#isServer))) this.#workedAt = this.#now();
@@ -93,6 +95,13 @@ export class StartActivity {
   /** Whether only a server's loop of writes keeps the start from ending. It may migrate rows, or never end. */
   get onlyLoops(): boolean {
     return this.#isServer && this.#workedAt - this.#newStatementAt >= this.pauseMs;
+  }
+
+  /** Whether rows were still being changed at the end of the time after listen(). That may be a migration. */
+  get wroteAfterListen(): boolean {
+    return (
+      this.#listenedAt !== null && this.#changedAt > this.#listenedAt + AFTER_LISTEN_MS - LOOP_MS
+    );
   }
 
   /** Null while the start goes on. */

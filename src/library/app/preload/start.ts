@@ -202,6 +202,11 @@ export class Start {
         'info',
         `the start has ended, because the application has been idle for ${this.activity.pauseMs} ms (holdMs). The node keeps this process running until SIGTERM, or until the application closes its database.`,
       );
+    if (reason === 'listens' && this.activity.wroteAfterListen)
+      log(
+        'warn',
+        'the start has ended a second after listen(), although the application still changes rows. If that is a migration, another replica may now run it too, so migrate before listen(). Ordinary writes need no change.',
+      );
     if (reason === 'limit')
       log(
         'warn',
@@ -258,7 +263,7 @@ export class Start {
     const waiting = this.#stopsWriters ? 'all other writes' : 'the starts of other replicas';
     const { onlyLoops, pauseMs } = this.activity;
     const end = onlyLoops
-      ? 'which repeats a write more than twice a second, and ends after ten times holdMs. If that is a timer and no migration, await the first statements before listen(), or lower holdMs.'
+      ? 'which keeps repeating a write, and ends after ten times holdMs. If that is a timer and no migration, await the first statements before listen(), or lower holdMs.'
       : `which ends when the application begins to listen, or has been idle for ${pauseMs} ms. Lower holdMs for a worker.`;
     log(
       this.#stopsWriters || onlyLoops ? 'warn' : 'info',

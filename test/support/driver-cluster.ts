@@ -16,7 +16,8 @@ import { MemoryNetwork, memoryAddress } from '../../src/core/transport/memory.ts
 import { jsonCodec } from '../../src/library/node/interfaces/state-machine.ts';
 import { FakeDisk, FakeStore } from './fake-store.ts';
 import { JournalDisk, JournalMachine } from './journal-machine.ts';
-import { seededRandom, VirtualClock } from './virtual-clock.ts';
+import { stormClock } from './storm-seeds.ts';
+import { seededRandom, type VirtualClock } from './virtual-clock.ts';
 
 export interface Member {
   readonly id: NodeId;
@@ -99,7 +100,7 @@ export class DriverCluster {
   private constructor(size: number, options: ClusterOptions) {
     this.#options = options;
     this.#random = seededRandom(options.seed ?? 1);
-    this.clock = options.clock ?? new VirtualClock();
+    this.clock = options.clock ?? stormClock();
     const { schedule = run => this.clock.endOfTurn(run) } = options;
     this.network = new MemoryNetwork({ schedule });
     const voters = Array.from({ length: size }, (_, i) => i + 1);

@@ -1,6 +1,7 @@
 import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { IS_PROOF } from '../../../test/support/proof.ts';
 import { jsonCodec } from './json-codec.ts';
 
 const textOf = (value: unknown) => new TextDecoder().decode(jsonCodec.encode(value));
@@ -46,7 +47,7 @@ describe('the JSON codec', () => {
         expect(copy).toStrictEqual(value);
         expect(textOf(copy)).toBe(textOf(value));
       }),
-      { numRuns: 2000 },
+      { numRuns: IS_PROOF ? 2000 : 300 },
     );
   });
 

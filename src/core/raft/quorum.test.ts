@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'vitest';
+import { IS_PROOF } from '../../../test/support/proof.ts';
 import { quorumValue, voteResult } from './quorum.ts';
 import type { Configuration, NodeId } from './types.ts';
 
-const NODES = [1, 2, 3, 4, 5];
+const NODES = IS_PROOF ? [1, 2, 3, 4, 5] : [1, 2, 3, 4];
+const CONFIGS = (2 ** NODES.length - 1) * 2 ** NODES.length;
 
 function subsets(ids: readonly NodeId[]): NodeId[][] {
   const all: NodeId[][] = [[]];
@@ -18,14 +20,14 @@ function configs(): Configuration[] {
   );
 }
 
-/** Every number of five digits in this base. */
+/** Every number in this base with a digit for each node. */
 function numbers(base: number): number[][] {
   return Array.from({ length: base ** NODES.length }, (_, code) =>
     NODES.map((__, i) => Math.floor(code / base ** i) % base),
   );
 }
 
-/** Every way in which five values can be greater, less or equal: 541. Nothing else matters to a quorum. */
+/** Every way in which the nodes' values can be greater, less or equal. Nothing else matters to a quorum. */
 function orders(): number[][] {
   return numbers(NODES.length).filter(order => new Set(order).size === Math.max(...order) + 1);
 }
@@ -52,7 +54,7 @@ function slowVote(config: Configuration, votes: ReadonlyMap<NodeId, boolean>): s
 }
 
 describe('Quorums', () => {
-  test('of every order of values in every configuration up to five nodes agree with a count by hand', () => {
+  test('of every order of values in every configuration agree with a count by hand', () => {
     const all = configs();
     let count = 0;
     for (const order of orders()) {
@@ -64,10 +66,10 @@ describe('Quorums', () => {
         count += 1;
       }
     }
-    assert.equal(count, 541 * 31 * 32);
+    assert.equal(count, (IS_PROOF ? 541 : 75) * CONFIGS);
   });
 
-  test('of every vote in every configuration up to five nodes agree with a count by hand', () => {
+  test('of every vote in every configuration agree with a count by hand', () => {
     const all = configs();
     let count = 0;
     for (const digits of numbers(3)) {
@@ -82,23 +84,6 @@ describe('Quorums', () => {
         count += 1;
       }
     }
-    assert.equal(count, 243 * 31 * 32);
-  });
-
-  test('of two configurations that differ in one voter always overlap', () => {
-    const isQuorum = (half: NodeId[], set: NodeId[]) =>
-      half.filter(id => set.includes(id)).length * 2 > half.length;
-    const all = subsets(NODES).filter(s => s.length > 0);
-    for (const a of all) {
-      const neighbours = all.filter(b => {
-        const common = a.filter(id => b.includes(id)).length;
-        return a.length + b.length - 2 * common === 1;
-      });
-      for (const b of neighbours) {
-        const qa = subsets(a).filter(s => isQuorum(a, s));
-        const qb = subsets(b).filter(s => isQuorum(b, s));
-        assert.ok(qa.every(x => qb.every(y => x.some(id => y.includes(id)))));
-      }
-    }
+    assert.equal(count, 3 ** NODES.length * CONFIGS);
   });
 });

@@ -21,6 +21,7 @@ import {
   seededRandom,
   snapshotAt,
 } from '../../../test/core/conformance/storage-fixtures.ts';
+import { sampledInCi, seedRange } from '../../../test/support/proof.ts';
 import { seedsIn } from '../../../test/support/storm-seeds.ts';
 import { crc32c } from '../wire/crc32c.ts';
 import { StorageError } from './log-store.ts';
@@ -126,11 +127,15 @@ async function crashAtEachMoment(
 }
 
 describe('recovery has all that was acknowledged, after a crash at any operation', () => {
-  test.each(LOSSES)('of the fixed script, if %s', async (_, lossOf) => {
-    expect(await crashAtEachMoment(FIXED_SCRIPT, lossOf)).toBeGreaterThan(50);
-  });
+  // The script with seed 3 has the last kind of loss.
+  test.each(sampledInCi(LOSSES, (_, i) => i === 0 || i === 2))(
+    'of the fixed script, if %s',
+    async (_, lossOf) => {
+      expect(await crashAtEachMoment(FIXED_SCRIPT, lossOf)).toBeGreaterThan(50);
+    },
+  );
 
-  test.each(seedsIn(process.env['KONTIKI_SEED'] ?? '1-4'))(
+  test.each(seedsIn(seedRange({ ci: '3', proof: '1-4' })))(
     'of the script with seed %i',
     async seed => {
       const [, lossOf] = LOSSES[seed % LOSSES.length]!;
@@ -140,7 +145,7 @@ describe('recovery has all that was acknowledged, after a crash at any operation
 });
 
 // Without a crash at each operation, many more scripts fit into the same time.
-test.each(seedsIn(process.env['KONTIKI_SEED'] ?? '1-100'))(
+test.each(seedsIn(seedRange({ ci: '1-10', proof: '1-100' })))(
   'the script with seed %i leaves a log that opens whole',
   async seed => {
     const moment = {

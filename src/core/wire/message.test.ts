@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { arbitraryMessage, BY_KIND } from '../../../test/core/conformance/arbitrary-messages.ts';
+import { IS_PROOF } from '../../../test/support/proof.ts';
 import type { Message } from '../raft/messages.ts';
 import type { Entry } from '../raft/types.ts';
 import { ByteReader, ByteWriter, WireError } from './bytes.ts';
@@ -130,9 +131,11 @@ test('random and mutated bytes give messages or a WireError, nothing else', () =
       }
       decode(body);
     }),
-    { numRuns: 3000 },
+    { numRuns: IS_PROOF ? 3000 : 500 },
   );
-  fc.assert(fc.property(fc.uint8Array({ maxLength: 200 }), decode), { numRuns: 2000 });
+  fc.assert(fc.property(fc.uint8Array({ maxLength: 200 }), decode), {
+    numRuns: IS_PROOF ? 2000 : 300,
+  });
 });
 
 test.each([

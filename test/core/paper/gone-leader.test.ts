@@ -3,6 +3,8 @@
 import { expect, test } from 'vitest';
 import { Prng } from '../../../src/verify/sim/time/prng.ts';
 import { type ClusterOptions, CoreCluster } from '../../support/core-cluster.ts';
+import { seedRange } from '../../support/proof.ts';
+import { seedsIn } from '../../support/storm-seeds.ts';
 
 const GONE = { kind: 'gone', peer: 1 } as const;
 
@@ -19,7 +21,7 @@ function ledByOne(size: number, options: ClusterOptions = {}) {
 test.each([3, 4, 5, 7])(
   '%i nodes elect in one term and without a tick, in any order and with any logs',
   size => {
-    for (let seed = 0; seed < 60; seed++) {
+    for (const seed of seedsIn(seedRange({ ci: '0-11', proof: '0-59' }))) {
       const random = new Prng(seed);
       const { c, followers, successors } = ledByOne(size);
       for (const command of ['a', 'b']) {

@@ -6,6 +6,8 @@ import { type KontikiLab, kontikiLab } from '../../../lab/kontiki/kontiki.ts';
 import type { KontikiServer } from '../../../lab/kontiki/server.ts';
 import type { ConfigChange } from '../../../src/core/raft/types.ts';
 import { CoreCluster, entry, voters } from '../../support/core-cluster.ts';
+import { seedRange } from '../../support/proof.ts';
+import { seedsIn } from '../../support/storm-seeds.ts';
 
 const plain = { preVote: false, checkQuorum: false };
 
@@ -96,7 +98,7 @@ describe('Membership', () => {
   });
 
   test('member change during partition and kill', async () => {
-    for (let seed = 1; seed <= 5; seed++) {
+    for (const seed of seedsIn(seedRange({ ci: '1-2', proof: '1-5' }))) {
       const lab = await kontikiLab({ servers: 3, seed, noop: true, patience: 2 }).open();
       await lab.agree(3);
       const old = await lab.leader();

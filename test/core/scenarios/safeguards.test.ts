@@ -3,10 +3,11 @@
 import { describe, expect, test } from 'vitest';
 import { MemoryBackups } from '../../support/memory-backups.ts';
 import { NodeCluster } from '../../support/node-cluster.ts';
+import { stormClock } from '../../support/storm-seeds.ts';
 
 describe('with one of three nodes dead', () => {
   async function degraded() {
-    const cluster = new NodeCluster();
+    const cluster = new NodeCluster({ clock: stormClock() });
     await cluster.found(1, 2, 3);
     const leader = await cluster.leader();
     await cluster.run(leader.propose(1));
@@ -57,7 +58,7 @@ test.each([
   [{}, false],
   [{ runJobs: true }, true],
 ])('a rehearsal with the options %j runs jobs: %s', async (options, runs) => {
-  const cluster = new NodeCluster();
+  const cluster = new NodeCluster({ clock: stormClock() });
   const backups = { store: new MemoryBackups(), rehearsal: true };
   const node = await cluster.start(1, { options: { backups, ...options } });
   let hasRun = false;

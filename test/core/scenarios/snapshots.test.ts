@@ -3,6 +3,8 @@
 import { describe, expect, test } from 'vitest';
 import { type KontikiLab, kontikiLab } from '../../../lab/kontiki/kontiki.ts';
 import type { KontikiSettings } from '../../../lab/kontiki/server.ts';
+import { IS_PROOF, seedRange } from '../../support/proof.ts';
+import { seedsIn } from '../../support/storm-seeds.ts';
 
 const LOSSES = ['lost', 'torn', 'kept'] as const;
 
@@ -18,8 +20,8 @@ async function withLaggard(options: Partial<KontikiSettings> = {}): Promise<Kont
 
 describe('Snapshots', () => {
   test('crash during install each step', async () => {
-    // A run with one operation more each time, until the victim gets through alive.
-    for (let operation = 1, died = true; died; operation++) {
+    // A run with more operations each time, until the victim gets through alive.
+    for (let operation = 1, died = true; died; operation += IS_PROOF ? 1 : 2) {
       expect(operation, 'an installation ends').toBeLessThan(200);
       const lab = await withLaggard();
       const server = lab.server(2);
@@ -42,7 +44,7 @@ describe('Snapshots', () => {
   });
 
   test('snapshot while leader changes', async () => {
-    for (let seed = 1; seed <= 10; seed++) {
+    for (const seed of seedsIn(seedRange({ ci: '1-3', proof: '1-10' }))) {
       const lab = await withLaggard({ seed, limits: { snapshotChunkBytes: 16 } });
       const leader = await lab.leader();
       lab.reconnect(2);

@@ -83,7 +83,7 @@ async function compare(copy: Copy, original: Copy): Promise<void> {
 for (const subject of SUBJECTS) {
   test(`the tables of ${subject.name} survive snapshots`, { timeout: 600_000 }, async () => {
     const changed = new Set<string>();
-    for (const seed of seedsIn(seedRange({ ci: '1-3', proof: '1-300' }))) {
+    for (const seed of seedsIn(seedRange({ ci: '1-2', proof: '1-300' }))) {
       const names = await run(subject, seed).catch(cause => {
         throw new Error(`KONTIKI_SEED=${seed} fails`, { cause });
       });

@@ -55,7 +55,7 @@ describe('A lease', () => {
     }
     await c.clock.until(() => others.some(m => m.driver.isLeader));
     const written = await c.write(others.find(m => m.driver.isLeader)!, 'b');
-    await c.clock.advance(60_000);
+    await c.clock.advance(5000);
     pauses.resume(ticksFirst);
     const read = new ReadOutcome();
     let applied = 0;

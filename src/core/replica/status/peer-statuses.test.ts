@@ -1,11 +1,12 @@
 import { readFileSync } from 'node:fs';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { NodeCluster } from '../../../../test/support/node-cluster.ts';
+import { stormClock } from '../../../../test/support/storm-seeds.ts';
 import { decodeStatusMessage, encodeStatusMessage } from './status-message.ts';
 
 let cluster: NodeCluster;
 beforeEach(async () => {
-  cluster = new NodeCluster();
+  cluster = new NodeCluster({ clock: stormClock() });
   await cluster.found(1, 2, 3);
   await cluster.clock.advance(500);
 });

@@ -7,6 +7,7 @@ import {
   seededRandom,
   snapshotAt,
 } from '../../../../test/core/conformance/storage-fixtures.ts';
+import { IS_PROOF } from '../../../../test/support/proof.ts';
 import type { SnapshotWriter } from '../log-store.ts';
 import { MemoryDisk } from '../memory/disk.ts';
 import { type FileLogStore, openLogStore } from '../open.ts';
@@ -14,7 +15,7 @@ import { type FileLogStore, openLogStore } from '../open.ts';
 const OLD = snapshotAt(5, 2);
 const NEW = snapshotAt(9, 2);
 const CONTENT = Uint8Array.of(1, 2, 3);
-const RUNS = 200;
+const RUNS = IS_PROOF ? 200 : 50;
 
 function open(seed: number): Promise<FileLogStore> {
   const random = seededRandom(seed);

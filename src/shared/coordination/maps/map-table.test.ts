@@ -41,8 +41,11 @@ test('maps are the same after a snapshot, and listeners know that all may have c
 
 test('an image in lines and one in one piece are read by both readers, whatever the texts hold', async () => {
   const odd = ['', ']', ',', '\n', '{"$map":[', '"],["', '\ud800', '\ufeff', 'x'.repeat(70_000)];
-  const entries = () => new Map(odd.flatMap(a => odd.map(b => [a + b, b] as const)));
-  const maps = new Map(odd.slice(0, -1).map(name => [name, entries()]));
+  const entries = (texts: string[]) =>
+    new Map(texts.flatMap(a => texts.map(b => [a + b, b] as const)));
+  const maps = new Map(
+    odd.slice(0, -1).map((name, i) => [name, entries(i === 0 ? odd : odd.slice(0, -1))]),
+  );
   const image = await encodeLines(linesOf(maps), pace);
   expect(await decodeMaps(image, pace)).toEqual(maps);
   expect(jsonCodec.decode(image)).toEqual(maps);

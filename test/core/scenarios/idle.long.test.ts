@@ -4,13 +4,15 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { isStatusMessage } from '../../../src/core/replica/status/status-message.ts';
 import { MemoryTransport } from '../../../src/core/transport/memory-transport.ts';
 import { NodeCluster } from '../../support/node-cluster.ts';
+import { sampledInCi } from '../../support/proof.ts';
+import { stormClock } from '../../support/storm-seeds.ts';
 
 const IDS = [1, 2, 3];
 const TIMING = { heartbeatMs: 100, electionMs: 1000 };
 let cluster: NodeCluster;
 
 beforeEach(async () => {
-  cluster = new NodeCluster();
+  cluster = new NodeCluster({ clock: stormClock() });
   for (const id of IDS) await cluster.start(id, { with: IDS, options: TIMING });
   const leader = await cluster.leader();
   await cluster.run(leader.schedules.upsert('later', { handler: 'job', at: new Date(2e12) }));
@@ -47,7 +49,7 @@ test('the periodic statuses travel with heartbeats and their answers', async () 
   expect(batches.filter(all => all.every(isStatusMessage))).toEqual([]);
 });
 
-test.each([0, 30, 60, 90])(
+test.each(sampledInCi([0, 30, 60, 90], ms => ms === 0 || ms === 90))(
   'a follower campaigns one to two election timeouts after the last message, which came %i ms into its sleep',
   async sleptMs => {
     const { clock, network } = cluster;

@@ -2,20 +2,16 @@
 
 import { describe, expect, test } from 'vitest';
 import { encode, Outcome, ReadOutcome } from '../../../../test/support/driver-cluster.ts';
-import { FakeDisk, FakeStore } from '../../../../test/support/fake-store.ts';
-import { FakeTransport } from '../../../../test/support/fake-transport.ts';
+import type { FakeTransport } from '../../../../test/support/fake-transport.ts';
 import { JournalMachine } from '../../../../test/support/journal-machine.ts';
 import { command, message, noop, ScriptedCore } from '../../../../test/support/scripted-core.ts';
-import { VirtualClock } from '../../../../test/support/virtual-clock.ts';
+import { scriptedDriver, TICK_MS } from '../../../../test/support/scripted-driver.ts';
 import { DEFAULTS } from '../../raft/config.ts';
 import type { Receipt } from '../../raft/io.ts';
 import type { Entry, LogId } from '../../raft/types.ts';
 import { StorageError } from '../../storage/log-store.ts';
-import { Driver } from './driver.ts';
 import type { DriverLimits } from './driver-types.ts';
 import type { AwaitedResults } from './machine.ts';
-
-const TICK_MS = 10;
 
 /** Takes a number of turns for each batch with a command of this name. */
 class SlowMachine extends JournalMachine {
@@ -54,26 +50,8 @@ class SlowMachine extends JournalMachine {
   }
 }
 
-async function setup(limits: Partial<DriverLimits> = {}, machine = new JournalMachine()) {
-  const clock = new VirtualClock();
-  const core = new ScriptedCore();
-  const store = new FakeStore(1, new FakeDisk());
-  const transport = new FakeTransport();
-  const driver = new Driver({
-    raft: { ...DEFAULTS, id: 1, random: () => 0, electionTicks: 20 },
-    tickMs: TICK_MS,
-    clock,
-    store,
-    transport,
-    machine,
-    initialConfig: { voters: [1, 2, 3], outgoing: [], learners: [], learnersNext: [] },
-    limits,
-    createCore: () => core,
-  });
-  await driver.start();
-  await clock.settle();
-  return { clock, core, store, transport, machine, driver };
-}
+const setup = (limits: Partial<DriverLimits> = {}, machine = new JournalMachine()) =>
+  scriptedDriver({ limits, machine });
 
 const rounds = (transport: FakeTransport) =>
   transport.sent.map(m => (m.kind === 'append' ? m.round : -1));

@@ -1,4 +1,4 @@
-// A start from files of which one is damaged. The log has entries up to 20.
+// A start from a log, a state and snapshot files, of which one may be damaged. The log has entries up to 20.
 
 import assert from 'node:assert/strict';
 import { beforeEach, describe, test } from 'vitest';
@@ -11,11 +11,12 @@ import {
   snapshotAt,
 } from '../../../../test/core/conformance/storage-fixtures.ts';
 import { VirtualClock } from '../../../../test/support/virtual-clock.ts';
+import { KontikiError } from '../../base/errors.ts';
 import type { LogId, SnapshotMeta } from '../../raft/types.ts';
 import { MemoryDisk } from '../../storage/memory/disk.ts';
 import { type FileLogStore, openLogStore } from '../../storage/open.ts';
 import type { Machine } from './machine.ts';
-import { recover } from './recovery.ts';
+import { hasOtherVoters, recover } from './recovery.ts';
 
 const DAMAGED_AT = 600_000;
 
@@ -43,12 +44,16 @@ function damage(index: number): void {
 }
 
 /** Where the machine stands after a start at `applied`. */
-async function start(applied: LogId): Promise<number> {
+async function start(
+  applied: LogId,
+  beforeRestore = (_isOptional: boolean) => {},
+): Promise<number> {
   await store.close();
   store = await openLogStore({ disk, identity: IDENTITY });
   const machine = {
     applied,
-    async restore(last: LogId, content: AsyncIterable<Uint8Array>) {
+    async restore(last: LogId, content: AsyncIterable<Uint8Array>, isOptional: boolean) {
+      beforeRestore(isOptional);
       for await (const _ of content);
       this.applied = last;
     },
@@ -93,4 +98,59 @@ describe('a node whose newest snapshot file is damaged', () => {
     assert.match(notes.join(), /state up to index 15 is lost/);
     assert.equal(store.newestSnapshot?.last.index, 15);
   });
+});
+
+describe('a start from intact files', () => {
+  const at = (index: number, term = 1) => ({ term, index });
+
+  test.each([
+    // The state's index, that of the newest file, and the state's after the start.
+    [0, 20, 20],
+    [10, 15, 10],
+    [20, 15, 20],
+  ])(
+    'with a state at %i and a file at %i begins at %i, and keeps the file',
+    async (applied, file, expected) => {
+      await writeFile(snapshotAt(file, 1));
+      assert.equal(await start(at(applied)), expected);
+      assert.deepEqual([notes, store.newestSnapshot?.last.index], [[], file]);
+    },
+  );
+
+  test('uses no file of another term, and warns of one beyond the log', async () => {
+    await writeFile(snapshotAt(15, 2));
+    assert.deepEqual([await start(at(0)), notes], [0, []]);
+    await writeFile(snapshotAt(21, 1));
+    assert.equal(await start(at(0)), 0);
+    assert.match(notes.join(), /reaches index 21 and is not used, because the log ends at 20/);
+  });
+
+  test('refuses a state beyond the log, or of another term', async () => {
+    await assert.rejects(start(at(21)), { code: 'STORAGE_LOST' });
+    await assert.rejects(start(at(20, 2)), { code: 'STORAGE_MISMATCH' });
+  });
+
+  test('lets the machine decline only a file that the log can replace', async () => {
+    const decline = (code: 'VERSION_AHEAD' | 'MACHINE_FAILED') => (isOptional: boolean) => {
+      throw new KontikiError(code, 'unknown', `optional: ${isOptional}`);
+    };
+    await writeFile(snapshotAt(15, 1));
+    await assert.rejects(start(at(0), decline('MACHINE_FAILED')), /optional: true/);
+    assert.equal(await start(at(0), decline('VERSION_AHEAD')), 0);
+    assert.match(notes.join(), /is of a newer version/);
+    await writeFile(snapshotAt(15, 1));
+    await store.compact(snapshotAt(15, 1));
+    await assert.rejects(start(at(0), decline('VERSION_AHEAD')), /optional: false/);
+  });
+});
+
+test('only the sole voter of the newest configuration has no peer to send it a state', () => {
+  const among = (voters: number[]) => {
+    const [entry] = entries(1, 1, 1);
+    return hasOtherVoters(2, {
+      ...FIRST_STATE,
+      entries: [{ ...entry!, config: { ...CONFIG, voters } }],
+    });
+  };
+  assert.deepEqual([[2], [1], [2, 3], []].map(among), [false, true, true, true]);
 });

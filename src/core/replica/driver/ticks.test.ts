@@ -151,7 +151,8 @@ test('a node sleeps only while no call waits, and a call first steps the ticks o
   driver.read(new ReadOutcome());
   expect([await ticksAfter(0), await ticksAfter(10)]).toEqual([5, 6]);
   await say({ reads: [{ read: 1, index: 0 }] });
-  expect(await ticksAfter(50)).toBe(6);
+  // The sleep begins at the next tick.
+  expect(await ticksAfter(50)).toBe(7);
   driver.propose(encode('a'), new Outcome());
   expect([await ticksAfter(0), await ticksAfter(10)]).toEqual([11, 12]);
 });

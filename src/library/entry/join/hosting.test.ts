@@ -106,12 +106,12 @@ test('no advice that a node of joinCluster() can give names an option that it re
   const named = new RegExp(`(?<![.\\w])(${rejected.join('|')})\\b|\`(${quoted.join('|')})\\\\?\``);
   const files = [
     ...[
-      'texts',
+      'host/texts',
       'lease/texts',
       'clients/texts',
       'clients/cluster-search',
-      'system-instances',
-      'system-own-address',
+      'open/system-instances',
+      'open/system-own-address',
     ].map(name => `library/instances/${name}`),
     'shared/health/catalogue',
   ];

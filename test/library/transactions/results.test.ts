@@ -3,7 +3,12 @@ import { pause } from '../../../src/core/base/clock.ts';
 import { RequestScope } from '../../../src/library/node/runtime/request-scope.ts';
 import { LoneWriter, outcomeOf } from './lone-writer.ts';
 
-const ownerOf = (group: Set<() => void>) => ({ group, writes: () => 0, timeoutMs: () => Infinity });
+const ownerOf = (group: Set<() => void>) => ({
+  group,
+  barriers: new Set<Promise<unknown>>(),
+  writes: () => 0,
+  timeoutMs: () => Infinity,
+});
 
 /** A node whose barrier takes a millisecond. */
 function reading() {

@@ -33,6 +33,7 @@ export class RequestScope<M extends AnyStateMachine> {
   readonly #admission: Admission;
   readonly #owner: ReadOwner = {
     group: new Set(),
+    barriers: new Set(),
     writes: () => this.#writes,
     timeoutMs: () => this.#admission.timeoutMs,
   };
@@ -57,9 +58,10 @@ export class RequestScope<M extends AnyStateMachine> {
 
   async read<T>(query: (machine: M) => T, reader: Reader<M> = this.node): Promise<T> {
     const { results } = this.#writer;
-    const { writes, timeoutMs } = this.#owner;
+    const { barriers, writes, timeoutMs } = this.#owner;
     this.#admit();
-    if (!this.#isValid) return this.#follow(results.read(reader, query, { writes, timeoutMs }));
+    if (!this.#isValid)
+      return this.#follow(results.read(reader, query, { barriers, writes, timeoutMs }));
     // A queue or a loader makes the reads of newer requests in this scope.
     if (this.#followsResult && results.coversAllRequests) return this.node.localRead(query);
     return this.#follow(results.read(reader, query, this.#owner));
@@ -71,7 +73,10 @@ export class RequestScope<M extends AnyStateMachine> {
     this.#admit();
     this.#admission.timeoutMs = Infinity;
     this.#writes += 1;
-    return this.#follow(results.write(run));
+    // The write could otherwise be applied before the barrier of an earlier read has passed.
+    const { barriers } = this.#owner;
+    const inOrder = barriers.size === 0 ? run : () => Promise.all(barriers).then(run);
+    return this.#follow(results.write(inOrder));
   }
 
   #admit(): void {

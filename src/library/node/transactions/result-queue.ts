@@ -40,6 +40,8 @@ export interface ReadOwner {
   readonly group?: QueryGroup;
   /** The number of writes that the request has called. */
   writes(): number;
+  /** The barriers of the request that have not passed. Each settles after its query, if a write follows that. */
+  readonly barriers: Set<Promise<unknown>>;
   /** The longest wait in the queue after which the read still gets its result. The value may rise while the read waits. */
   timeoutMs(): number;
 }
@@ -179,7 +181,14 @@ export class ResultQueue {
         group?.add(runLocally);
         this.#add(deliver, runLocally);
       };
-      reader.read(passed).catch(error => this.#add(() => reject(error)));
+      const barrier: Promise<unknown> = reader.read(passed).then(
+        () => owner?.barriers.delete(barrier),
+        error => {
+          owner?.barriers.delete(barrier);
+          this.#add(() => reject(error));
+        },
+      );
+      owner?.barriers.add(barrier);
     });
   }
 

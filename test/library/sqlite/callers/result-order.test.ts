@@ -1,6 +1,7 @@
 // The order in which callers get their results, also while pages block the event loop. In virtual time.
 
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
+import { pause } from '../../../../src/core/base/clock.ts';
 import { ResultQueue } from '../../../../src/library/node/transactions/result-queue.ts';
 import { writerOf } from '../../../../src/library/node/transactions/writer.ts';
 import { database, libsqlClient, withRequest } from '../../../../src/library/sqlite/index.ts';
@@ -88,6 +89,16 @@ describe.skipIf(!hasSqlite())('results', () => {
       expect((await run(withRequest(node, request))).slice(0, 2)).toEqual([[], []]);
     },
   );
+
+  test('a write of a request waits for an earlier read whose barrier is slow', async () => {
+    const { clock, node, db, run } = await serving();
+    const read = node.read.bind(node);
+    vi.spyOn(node, 'read').mockImplementationOnce(query =>
+      pause(clock, 50).then(() => read(query)),
+    );
+    const request = () => Promise.all([db.values(SELECT), db.run(INSERT)]);
+    expect((await run(withRequest(node, request)))[0]).toEqual([]);
+  });
 
   test('results of parallel reads in a scope have no write between them', async () => {
     const { run, node, db, burst } = await serving();

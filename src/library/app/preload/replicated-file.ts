@@ -40,7 +40,8 @@ export class ReplicatedFile {
   #hasOtherFile = false;
   #expectsUse = false;
   #isStopping = false;
-  #isListening = false;
+  /** Null until the application begins to listen. */
+  #listenedAt: number | null = null;
   #isWatching = false;
   /** The reason for which the last readiness probe has failed, or null. */
   #unready: string | null = null;
@@ -60,7 +61,7 @@ export class ReplicatedFile {
     });
     this.#service = new Service(settings.serve, {
       listening: () => {
-        this.#isListening = true;
+        this.#listenedAt ??= performance.now();
         this.#start?.listening();
         this.#joinIfServer();
       },
@@ -77,7 +78,7 @@ export class ReplicatedFile {
       holdMs,
       log: this.#log,
       node: this.#joined(),
-      isListening: () => this.#isListening,
+      listenedMs: () => (this.#listenedAt === null ? null : performance.now() - this.#listenedAt),
       fail: this.#fail,
     });
     return this.#start;
@@ -133,7 +134,7 @@ export class ReplicatedFile {
   }
 
   get #isUsed(): boolean {
-    return this.#connections > 0 || this.#isListening || this.#isStopping;
+    return this.#connections > 0 || this.#listenedAt !== null || this.#isStopping;
   }
 
   /** If the application has only opened another file, the option `file` may be wrong, and no cluster must start for it. */
@@ -143,7 +144,7 @@ export class ReplicatedFile {
 
   /** A server may connect only in its first request, but the cluster needs its vote before. */
   #joinIfServer(): void {
-    if (this.#isListening && this.#mayJoin && !this.#isStopping) void this.#joined();
+    if (this.#listenedAt !== null && this.#mayJoin && !this.#isStopping) void this.#joined();
   }
 
   #isReady(): boolean {

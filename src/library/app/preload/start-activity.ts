@@ -8,7 +8,7 @@ const AFTER_LISTEN_MS = 1000;
 const HOLDS_MAX = 10;
 const TEXTS_MAX = 10_000;
 /** A server that has listened before may never do so again, and so only gets this part of `holdMs` for a pause. */
-const LISTENED_SHARE = 0.1;
+export const LISTENED_SHARE = 0.1;
 /** A server's write that is repeated within this time is taken for a migration of rows, and a rarer one for a timer's. */
 const LOOP_MS = 500;
 /** Sequelize writes values such as the time into the text. */

@@ -14,7 +14,7 @@ import { migratorOf } from '../../sqlite/drivers/migrator.ts';
 import { migrateWhenFree } from '../migrate-when-free.ts';
 import { currentResponse, type SqliteNode } from '../serve/service.ts';
 import type { WebResponse } from '../serve/web-servers.ts';
-import { StartActivity } from './start-activity.ts';
+import { LISTENED_SHARE, StartActivity } from './start-activity.ts';
 
 const TICK_MS = 50;
 /** The interval of the log lines about a long start, and of the calls that begin the lock's `holdMs` again. */
@@ -27,7 +27,8 @@ export interface StartHost {
   readonly holdMs: number;
   readonly log: Log;
   readonly node: Promise<SqliteNode>;
-  isListening(): boolean;
+  /** Null if the application has not begun to listen. */
+  listenedMs(): number | null;
   /** Ends the process. */
   fail(text: string): void;
 }
@@ -49,8 +50,8 @@ export class Start {
   #hold: MigrationHold | null = null;
   #hasSaidStop = false;
   /**
-   * Requests go on while the start stops no writer. That is so if one has used the database before the start began, as with a
-   * server's first timer, and once only a loop of writes is left of the start.
+   * Requests go on while the start stops no writer. That is so once only a loop of writes is left of the start, and if the
+   * server was in service before, as at its first timer: a request has used the database, or it has listened for long.
    */
   #servesMeanwhile = false;
   #endCallback = (): void => {};
@@ -108,6 +109,8 @@ export class Start {
     if (this.#phase === 'ended') return resume();
     const response = currentResponse();
     if (response === undefined && this.#phase === 'unlocked') {
+      const { listenedMs, holdMs } = this.#host;
+      this.#servesMeanwhile ||= (listenedMs() ?? 0) >= LISTENED_SHARE * holdMs;
       this.#phase = 'waiting';
       this.#called = this.#runCallback().catch(error => this.#failed(error));
     }
@@ -176,7 +179,7 @@ export class Start {
     this.#phase = 'running';
     this.#inCallback = AsyncLocalStorage.snapshot();
     if (this.#stopsWriters) this.#sayStop(`the release ${this.#host.release} has not migrated yet`);
-    this.activity.begin(this.#host.isListening());
+    this.activity.begin(this.#host.listenedMs() !== null);
     await new Promise<void>(resolve => {
       this.#endCallback = resolve;
       this.#resumeWaiters();
@@ -193,11 +196,11 @@ export class Start {
     const reason = this.activity.reasonToEnd();
     if (reason === null) return this.#serveIfLooping();
     if (this.#phase === 'unlocked') return this.#end();
-    const { log, fail, isListening } = this.#host;
+    const { log, fail, listenedMs } = this.#host;
     // The migration must not be recorded as finished.
     if (reason !== 'listens' && process.exitCode)
       return fail(`the application has set the exit code ${process.exitCode} during its start.`);
-    if (reason === 'idle' && !isListening())
+    if (reason === 'idle' && listenedMs() === null)
       log(
         'info',
         `the start has ended, because the application has been idle for ${this.activity.pauseMs} ms (holdMs). The node keeps this process running until SIGTERM, or until the application closes its database.`,

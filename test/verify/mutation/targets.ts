@@ -42,6 +42,22 @@ export const TARGETS: Readonly<Record<string, Target>> = {
       },
     },
   },
+  driver: {
+    sampleSize: 1000,
+    shareMin: 0.75,
+    passesMs: [30, 300, 3000],
+    parts: {
+      driver: {
+        sources: [/^src\/core\/replica\/driver\//],
+        tests: [
+          /^src\/core\/replica\/driver\//,
+          /^test\/core\/driver\//,
+          /^test\/core\/scenarios\/[^.]+\.test/,
+          /^test\/library\/thread\/scenarios\./,
+        ],
+      },
+    },
+  },
   library: {
     sampleSize: 300,
     shareMin: 0.9,

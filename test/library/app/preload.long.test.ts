@@ -31,6 +31,7 @@ import {
   REOPENING_WORKER,
   SECURE_SERVER,
   SEQUELIZE,
+  SERIALIZED,
 } from './programs.ts';
 
 const PACKAGES = [
@@ -342,6 +343,11 @@ describe.runIf(hasSqlite())('replicateSqliteFile()', { timeout: 120_000 }, () =>
       foreign_keys: 0,
       readOnly: 'SQLITE_READONLY',
     });
+  });
+
+  test('later calls wait for those of serialize(), as on a file', async () => {
+    const program = await new Application(packages, SERIALIZED).start();
+    expect(await program.ended()).toBe('20 25\n');
   });
 
   test('Sequelize runs unedited', async () => {

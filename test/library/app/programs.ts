@@ -142,6 +142,24 @@ export const CALLBACKS = `
     });
   });`;
 
+/** It reads after other work, without waiting for the callbacks of serialize(). */
+export const SERIALIZED = `
+  import { setImmediate } from 'node:timers/promises';
+  import sqlite3 from 'sqlite3';
+  const db = new sqlite3.Database('app.db');
+  const count = () => new Promise(done => db.get('SELECT count(*) AS n FROM t', (error, row) => done(error?.message ?? row.n)));
+  await count();
+  db.serialize(() => {
+    db.run('CREATE TABLE t (n)');
+    for (let n = 0; n < 20; n++) db.run('INSERT INTO t VALUES (?)', n);
+  });
+  await setImmediate();
+  const first = await count();
+  db.serialize();
+  for (let n = 0; n < 5; n++) await setImmediate(db.run('INSERT INTO t VALUES (?)', n));
+  console.log(first, await count());
+  process.exit();`;
+
 export const SEQUELIZE = `
   import { DataTypes, Sequelize } from 'sequelize';
   const db = new Sequelize({ dialect: 'sqlite', storage: 'app.db', logging: false });

@@ -39,7 +39,7 @@ export class FileConnection extends Database {
     });
   }
 
-  protected override async closed(wasOpen: boolean): Promise<void> {
+  protected override async afterClose(wasOpen: boolean): Promise<void> {
     if (wasOpen) this.#replicated.closed();
     if (!this.isPooled) await this.#replicated.closeIfUnused();
   }

@@ -50,6 +50,35 @@ describe.runIf(HAS_SQLITE)('sqlite3Driver()', () => {
     ]);
   });
 
+  test('sqlite3Driver() binds the values of the time of the call', async () => {
+    const { cluster, call } = await open();
+    const [row, data] = [{ $id: 0 }, Buffer.of(0)];
+    const calls = [7, 8, 9].map(id => {
+      row.$id = data[0] = id;
+      return call(
+        'run',
+        'INSERT INTO users (id, data) VALUES ($id, $data)',
+        Object.assign(row, { $data: data }),
+      );
+    });
+    await cluster.run(Promise.all(calls));
+    const stored = 'SELECT group_concat(id || hex(data)) AS rows FROM users WHERE id > 6';
+    expect(await cluster.run(call('get', stored))).toEqual({ rows: '707,808,909' });
+  });
+
+  test('sqlite3Driver() ignores a callback that is undefined after an array', async () => {
+    const { cluster, call } = await open();
+    expect(await cluster.run(call('get', 'SELECT ? AS n', [1], undefined))).toEqual({ n: 1 });
+  });
+
+  test('sqlite3Driver() closes after the calls that earlier callbacks make', async () => {
+    const { cluster, db, count } = await open();
+    const before = await count();
+    db.run('BEGIN', () => db.run(ADD, () => db.run('COMMIT')));
+    await cluster.run(new Promise(closed => db.close(closed)));
+    expect(await count()).toBe(before + 1);
+  });
+
   test('sqlite3Driver() takes a string in double quotes only in a read, and only if it is unambiguous', async () => {
     const { cluster, call } = await open();
     const get = (sql: string) => cluster.run(call('get', sql));

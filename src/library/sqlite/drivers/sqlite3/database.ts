@@ -1,6 +1,7 @@
 // A `Database` of the package `sqlite3`, for sqlite3Driver() and for an unedited application.
 
 import { EventEmitter } from 'node:events';
+import { types } from 'node:util';
 import { invalid } from '../../../../core/base/check-options.ts';
 import { KontikiError, messageOf } from '../../../../core/base/errors.ts';
 import type { Row } from '../../database.ts';
@@ -19,7 +20,7 @@ import { withQuotedStrings } from './quoted-strings.ts';
 import type { RealDriver } from './real-drivers.ts';
 import { SetUp } from './set-up.ts';
 import { type Callback, Statement } from './statement.ts';
-import { type Binder, bindWholeAsInteger, rowsOf, withErrno } from './values.ts';
+import { type Binder, bindWholeAsInteger, copyOf, rowsOf, withErrno } from './values.ts';
 
 /** The settings of a connection that stands in for one to a file. */
 export interface FileMode {
@@ -55,6 +56,10 @@ export abstract class Database extends EventEmitter {
    */
   readonly #previous = new Map<object | undefined, Promise<void>>();
 
+  #isSerializing = false;
+  /** The last call of serialize() on a file, for which all later calls wait. Null once it has ended. */
+  #serialized: Promise<void> | null = null;
+
   /** It opens at once, because pools limit that time. */
   constructor(filename: string, file: FileMode | null, onOpen?: Callback) {
     super();
@@ -71,7 +76,7 @@ export abstract class Database extends EventEmitter {
   protected abstract admit(sql: string, send: Send): Promise<Answer>;
 
   /** Called before the callback of close(). */
-  protected async closed(_wasOpen: boolean): Promise<void> {}
+  protected async afterClose(_wasOpen: boolean): Promise<void> {}
 
   /** Also true while a BEGIN waits. */
   get isInTransaction(): boolean {
@@ -117,23 +122,24 @@ export abstract class Database extends EventEmitter {
   }
 
   close(callback?: Callback): this {
-    const wasOpen = this.open;
-    this.open = false;
-    void this.#close(wasOpen).then(() => {
+    void this.#close().then(() => {
       callback?.call(this, null);
       this.emit('close');
     });
     return this;
   }
 
+  /** Sequelize passes an async function for each query. Its requests share one connection, and must run side by side. */
   serialize(calls?: () => void): this {
-    asOneGroup(() => calls?.call(this));
-    return this;
+    const isAsync = calls !== undefined && types.isAsyncFunction(calls);
+    return this.#inMode(
+      this.#file !== null && !isAsync,
+      calls && (() => asOneGroup(() => calls.call(this))),
+    );
   }
 
   parallelize(calls?: () => void): this {
-    calls?.call(this);
-    return this;
+    return this.#inMode(false, calls?.bind(this));
   }
 
   configure(): this {
@@ -148,16 +154,32 @@ export abstract class Database extends EventEmitter {
     throw invalid('the replicated database has no backup(). Use the option `backups`.');
   }
 
-  async #close(wasOpen: boolean): Promise<void> {
-    await Promise.all(this.#running);
+  /** Without `calls`, the mode stays. */
+  #inMode(isSerializing: boolean, calls: (() => void) | undefined): this {
+    const before = this.#isSerializing;
+    this.#isSerializing = isSerializing;
+    try {
+      calls?.();
+    } finally {
+      if (calls) this.#isSerializing = before;
+    }
+    return this;
+  }
+
+  /** The callbacks of the running calls may still make further calls. */
+  async #close(): Promise<void> {
+    while (this.#running.size > 0) await Promise.all(this.#running);
+    const wasOpen = this.open;
+    this.open = false;
     await this.#connection?.session.close().catch(ignore);
-    await this.closed(wasOpen);
+    await this.afterClose(wasOpen);
   }
 
   #query(sql: string, rest: unknown[], pick: ((rows: Row[]) => unknown) | null): this {
     const callback = typeof rest.at(-1) === 'function' ? (rest.pop() as Callback) : undefined;
+    const parameters = rest.map(copyOf);
     this.#call(sql, pick !== null, (connection, text, bind) =>
-      withQuotedStrings(text, one => connection.answer(one, rest, bind)),
+      withQuotedStrings(text, one => connection.answer(one, parameters, bind)),
     ).then(
       answer => {
         const { changes, rowId = 0n } = answer;
@@ -175,9 +197,12 @@ export abstract class Database extends EventEmitter {
     const kept = this.#setUp.filter(sql, returnsRows);
     if (kept === null) return Promise.resolve(NO_ANSWER);
     const checked = needingColumnTypes(sql);
+    const isSerialized = this.#isSerializing;
     const send: Send = (client, bind = bindWholeAsInteger) => {
       const connection = this.#connect(client);
-      return this.#inOrder(sql, () => checked(() => call(connection, kept, bind))).catch(error => {
+      return this.#inOrder(sql, isSerialized, () =>
+        checked(() => call(connection, kept, bind)),
+      ).catch(error => {
         logFailedCommit(client, sql, error);
         throw this.#errorOf(error);
       });
@@ -211,11 +236,13 @@ export abstract class Database extends EventEmitter {
     return this.#connection;
   }
 
-  #inOrder<T>(sql: string, call: () => Promise<T>): Promise<T> {
+  #inOrder<T>(sql: string, isSerialized: boolean, call: () => Promise<T>): Promise<T> {
     if (this.#previous.size === 0) queueMicrotask(() => this.#previous.clear());
     const request = currentRequest();
     const previous = this.#previous.get(request);
-    const result = previous?.then(call) ?? call();
+    const serialized = this.#serialized;
+    const inTurn = serialized === null ? call : () => serialized.then(call);
+    const result = previous?.then(inTurn) ?? inTurn();
     const turn = result.then(ignore, error => {
       const hasNotBegun = error instanceof KontikiError && !this.isInTransaction;
       // Only a failed BEGIN, which `previous` passes on, fails the later statements. Any other failure concerns only its own
@@ -231,6 +258,12 @@ export abstract class Database extends EventEmitter {
     });
     turn.catch(ignore);
     this.#previous.set(request, turn);
+    if (isSerialized) {
+      const ended: Promise<void> = turn.catch(ignore).then(() => {
+        if (this.#serialized === ended) this.#serialized = null;
+      });
+      this.#serialized = ended;
+    }
     return result;
   }
 

@@ -1,6 +1,7 @@
 // A `Statement` of `sqlite3`. It keeps its text and values, and sends both with each call.
 
 import { EventEmitter } from 'node:events';
+import { copyOf } from './values.ts';
 
 export type Callback = (this: unknown, error: Error | null, result?: unknown) => void;
 
@@ -74,7 +75,7 @@ export class Statement extends EventEmitter {
     const callbacks = rest.filter(one => typeof one === 'function') as Callback[];
     const values = rest.filter(one => typeof one !== 'function');
     if (values.length > 0) {
-      this.#values = values;
+      this.#values = values.map(copyOf);
       this.#cursor = null;
     }
     return callbacks;

@@ -18,13 +18,12 @@ export function bindWholeAsInteger(value: unknown = null): SqlValue {
   return Number.isSafeInteger(value) ? BigInt(value as number) : sqlValueOf(value);
 }
 
-/** @param parameters The values themselves, or one array or object of them. An object's keys are names, or positions from 1. */
+/** @param parameters The values themselves, or first an array or object of them. An object's keys are names, or positions from 1. */
 export function queryWith(sql: string, parameters: readonly unknown[], bind: Binder): Query {
   if (typeof sql !== 'string') throw new TypeError('SQL must be a string.');
-  const [first = []] = parameters;
+  const first = parameters.length <= 1 && parameters[0] === undefined ? [] : parameters[0];
   const named = new Map<string, SqlValue>();
-  let values: readonly unknown[] =
-    parameters.length <= 1 && Array.isArray(first) ? first : parameters;
+  let values: readonly unknown[] = Array.isArray(first) ? first : parameters;
   if (Object.prototype.toString.call(first) === '[object Object]') {
     const byPosition: unknown[] = [];
     for (const [key, value] of Object.entries(first!)) {
@@ -36,6 +35,21 @@ export function queryWith(sql: string, parameters: readonly unknown[], bind: Bin
   }
   const bound = Array.from(values, value => bind(value));
   return queryOf(sql, parametersFor(sql, bound, named), 'arrays');
+}
+
+/** A call runs later, and `sqlite3` lets its caller reuse the array or object of parameters, and a Buffer or Date in it. */
+export function copyOf(parameters: unknown): unknown {
+  if (Array.isArray(parameters)) return parameters.map(copyOfValue);
+  if (Object.prototype.toString.call(parameters) !== '[object Object]')
+    return copyOfValue(parameters);
+  return Object.fromEntries(
+    Object.entries(parameters!).map(([key, value]) => [key, copyOfValue(value)]),
+  );
+}
+
+function copyOfValue(value: unknown): unknown {
+  if (value instanceof Uint8Array) return Buffer.from(value);
+  return value instanceof Date ? new Date(value) : value;
 }
 
 /** A name may be given without its prefix, as 1 for $1. */

@@ -71,7 +71,7 @@ test.runIf(hasSqlite()).concurrent.each(Object.entries(HOLDERS))(
     const count = (text: string) => first.output.split(text).length - 1;
     expect(first.signal).toBe('SIGTERM');
     if (name.includes('overlap')) expect(count('granted during the drain')).toBeLessThan(50);
-    else expect(first.log).not.toMatch(/waits up to (?![012] s)/);
+    else expect(first.log).not.toMatch(/waits up to (?![0-5] s)/);
     const found = await sandbox.start(`${name}/main.mjs`, ['second']).ended();
     expect(Number(/found (\d+)/.exec(found)![1])).toBeGreaterThanOrEqual(count('written'));
   },

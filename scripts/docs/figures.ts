@@ -7,44 +7,33 @@ const PAGES = ['docs/reference/performance.md', 'README.md', 'README.zh-CN.md'];
 
 /** For a row of the source, the labels of its copies, in the order of PAGES. */
 const COPIES: Readonly<Record<string, readonly string[]>> = {
-  'page, in a scope': [
-    'a page of ten queries in `withRequest()`',
-    'a page of ten queries',
-    '十次查询的页面',
+  'all requests, in a scope': ['all requests, idle', 'all requests, idle', '全部请求，副本空闲'],
+  'all requests, in a scope, busy': [
+    'all requests, replicas 40 %',
+    'all requests, replicas 40 %',
+    '全部请求，副本繁忙 40 %',
   ],
-  'page, without a scope': ['that page without it'],
-  'page, in a scope, busy': [
-    'that page with it, on busy replicas',
-    'that page on busy replicas, in',
-    '繁忙副本上的页面，使用',
+  'all requests, in a scope, 60 % busy': [
+    'all requests, replicas 60 %',
+    'all requests, replicas 60 %',
+    '全部请求，副本繁忙 60 %',
   ],
-  'page, without a scope, busy': [
-    'that page on busy replicas, without',
-    'that page on busy replicas, without',
-    '繁忙副本上的页面，不使用',
-  ],
+  'page, in a scope': ['a page of ten queries', 'a page of ten queries', '十次查询的页面'],
   'insert, in a scope': ['one insert', 'one insert', '单条插入'],
-  'insert, in a scope, busy': [
-    'that insert on busy replicas',
-    'that insert on busy replicas',
-    '繁忙副本上的单条插入',
-  ],
   'transaction, in a scope': ['a transaction of four statements'],
-  'page, in a scope, 60 % busy': [
-    'on replicas that are 60 % busy: the page',
-    'on replicas that are 60 % busy: the page',
-    '副本繁忙 60 % 时的页面',
+  'page, in a scope, 60 % busy': ['60 % busy: the page'],
+  'insert, in a scope, 60 % busy': ['60 % busy: one insert'],
+  'transaction, in a scope, 60 % busy': ['60 % busy: a transaction'],
+  'all requests, without a scope, busy': [
+    'without `withRequest()`',
+    'without `withRequest()`',
+    '不使用 `withRequest()`',
   ],
-  'insert, in a scope, 60 % busy': [
-    'on replicas that are 60 % busy: one insert',
-    'on replicas that are 60 % busy: the insert',
-    '副本繁忙 60 % 时的单条插入',
-  ],
-  'with `thread`: page, in a scope, 60 % busy': ['with `thread` at 60 %: the page'],
-  'with `thread`: insert, in a scope, 60 % busy': [
-    'with `thread` at 60 %: one insert',
-    'the same insert with',
-    '同一插入',
+  'without `thread`: all requests, in a scope': ['without `thread`: all requests, idle'],
+  'without `thread`: all requests, in a scope, 60 % busy': [
+    'without `thread`: all requests, 60 %',
+    'without `thread`',
+    '不使用 `thread`',
   ],
   '2 ms apart: page, in a scope': ['nodes 2 ms apart: the page'],
   '2 ms apart: insert, in a scope': ['nodes 2 ms apart: one insert'],
@@ -72,6 +61,7 @@ const COPIES: Readonly<Record<string, readonly string[]>> = {
     'the same without disks',
     '同上，不带磁盘',
   ],
+  '`joined`: lock and release, ms': ['the time of one lock through'],
   '64 callers: jobs a second': ['jobs stored a second with PostgreSQL, 64'],
   '1 caller: jobs a second': ['jobs stored a second with PostgreSQL, 1 '],
   '1,000 due together, first time: median lateness, ms': ['median delay of 1,000 jobs'],

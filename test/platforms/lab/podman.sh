@@ -7,7 +7,9 @@ mount -t tmpfs none /run
 mount -t tmpfs none /dev/shm
 mount -t sysfs none /sys
 mount -t cgroup2 none /sys/fs/cgroup
-echo 'nameserver 127.0.0.1' >/run/resolv.conf && mount --bind /run/resolv.conf /etc/resolv.conf
+# podman replaces a loopback name server by public ones, so this is another address of the lab's own namespace.
+ip addr add 10.77.0.1/32 dev lo
+echo 'nameserver 10.77.0.1' >/run/resolv.conf && mount --bind /run/resolv.conf /etc/resolv.conf
 cat >containers.conf <<END
 [containers]
 cgroups = "disabled"

@@ -2,6 +2,7 @@
 
 import { resolve } from 'node:path';
 import { type Logger, logTo } from '../../../core/base/log.ts';
+import { systemClock } from '../../../core/base/system-clock.ts';
 import { memoryTransport, tcpTransport } from '../../../core/replica/system-transport.ts';
 import { MemoryNetwork } from '../../../core/transport/memory.ts';
 import { optionsWithStore } from '../../instances/base/with-store.ts';
@@ -16,6 +17,7 @@ import { nodeOptionsOf } from './options.ts';
 import { directoryPeers, type Peers } from './peers.ts';
 import { diskMembersOf, type Plan } from './plan.ts';
 import { peerDirectory, projectRoot } from './platform.ts';
+import { warnOfPodOrder } from './pod-order.ts';
 import { type OpenedStore, openStore } from './store.ts';
 
 /**
@@ -29,16 +31,18 @@ export async function openPlanned(
   signal: AbortSignal,
 ): Promise<KontikiNode<AnyStateMachine>> {
   const { options } = plan;
-  for (const text of plan.warnings ?? []) logTo(logger)('warn', text);
+  const warn = (text: string): void => logTo(logger)('warn', text);
+  for (const text of plan.warnings ?? []) warn(text);
   if (options.dataDir === undefined) return openInstance(plan, logger, announce);
   const members = diskMembersOf(plan);
   // First, because the start can wait for the cluster.
   announce(diskSummaryOf(plan, members));
   const warning = members && buildOutputWarning(resolve(options.dataDir));
-  if (warning) logTo(logger)('warn', warning);
+  if (warning) warn(warning);
   const node = await (members === null
     ? openIsolatedOnDisk(options, logger, signal)
     : openOnDisk(options, members, logger, signal, plan.recoverFrom));
+  if (members?.declared) void warnOfPodOrder(node, process.env, systemClock, warn);
   allowReloads(node, logger);
   return node;
 }

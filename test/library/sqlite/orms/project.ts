@@ -1,8 +1,8 @@
 // A project that is pasted together from a section of the guide to ORMs.
 
 import { fork } from 'node:child_process';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { Worker } from '../../../../bench/peers/worker.ts';
 import { textOf } from '../../../compat/docs/pages.ts';
@@ -39,6 +39,23 @@ export class Project {
 
   edit(name: string, from: string | RegExp, to: string): void {
     this.write(name, readFileSync(join(this.folder, name), 'utf8').replace(from, to));
+  }
+
+  /** A copy of the code without its newest migration. */
+  previousRelease(orm: string): Project {
+    const older = new Project(this.#packages, orm, `${orm}-previous`);
+    const filter = (path: string) => !basename(path).startsWith('data-');
+    cpSync(this.folder, older.folder, { recursive: true, filter });
+    if (orm === 'Drizzle') {
+      const name = 'drizzle/meta/_journal.json';
+      const journal = JSON.parse(readFileSync(join(older.folder, name), 'utf8'));
+      older.write(name, JSON.stringify({ ...journal, entries: journal.entries.slice(0, -1) }));
+    } else {
+      const folder = join(older.folder, orm === 'Prisma' ? 'prisma/migrations' : 'migrations');
+      const numbered = readdirSync(folder).filter(name => /^\d/.test(name));
+      rmSync(join(folder, numbered.sort().at(-1)!), { recursive: true });
+    }
+    return older;
   }
 
   /** Runs the guide's command that contains these words. */

@@ -56,7 +56,7 @@ describe.runIf(HAS_SQLITE)('the guide to ORMs', { timeout: 300_000 }, () => {
   afterAll(() => removeDirectory(folder), WAIT_MS);
 
   test.each(ORMS)(
-    '$name migrates and serves on three replicas, and survives its leader',
+    '$name migrates and serves on three replicas, and survives its leader and a rollback',
     async orm => {
       const project = new Project(folder, orm.name);
       await orm.prepare(project);
@@ -97,6 +97,16 @@ describe.runIf(HAS_SQLITE)('the guide to ORMs', { timeout: 300_000 }, () => {
         expect.arrayContaining(seen.flatMap(({ acknowledged }) => acknowledged)),
       );
       expect(titles.join()).not.toContain('undone');
+
+      const at = replicas.indexOf(leader);
+      const rolledBack = project.previousRelease(orm.name).start('calls.js', {
+        KONTIKI_PEERS: peers.join(),
+        KONTIKI_ADDRESS: peers[at],
+        DATA_DIR: `${project.folder}/data-${at}`,
+      });
+      expect(await rolledBack.call('column', TITLES)).toEqual(titles);
+      await rolledBack.stop('SIGKILL');
+
       await last.call('deleteUsers');
       expect(await last.call('column', TITLES)).toEqual([]);
       expect(await last.call('runMain')).toEqual(['Hello']);

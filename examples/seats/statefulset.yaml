@@ -1,4 +1,4 @@
-# Build the image with the Dockerfile. docs/operate/library-running.md has the steps.
+# Build the image with the Dockerfile. docs/operate/deploy-with-disks.md has the steps.
 apiVersion: v1
 kind: Service
 metadata:

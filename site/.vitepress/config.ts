@@ -31,7 +31,7 @@ const CHINESE = {
         items: [
           page('多副本 SQLite（英文）', '/guide/sqlite'),
           page('服务中的任务与锁', '/zh/guide/join'),
-          page('自定义状态机', '/zh/guide/start'),
+          page('自定义状态机', '/zh/guide/own-state-machine'),
           page('服务器', '/zh/operate/server'),
           page('学习 Raft', '/zh/guide/learn'),
           page('实验：测试你自己的 Raft', '/zh/guide/lab'),
@@ -86,7 +86,7 @@ export default defineConfig({
     nav: [
       page('SQLite', '/guide/sqlite'),
       page('Jobs', '/guide/join'),
-      page('State machine', '/guide/start'),
+      page('State machine', '/guide/own-state-machine'),
       page('Server', '/operate/server'),
       page('Reference', '/reference/join-cluster'),
       page('Internals', '/architecture'),

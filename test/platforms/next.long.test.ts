@@ -17,7 +17,7 @@ import { Script } from './frameworks/application.ts';
 const NEXT = ['next@16.5.3', 'react@19', 'react-dom@19'];
 
 const guide = (name: string): string =>
-  samplesOf('docs/guide/deployment.md', 'js').find(({ text }) => text.startsWith(`// ${name}`))!
+  samplesOf('docs/guide/frameworks.md', 'js').find(({ text }) => text.startsWith(`// ${name}`))!
     .text;
 
 const FILES = {

@@ -135,9 +135,9 @@ test(
 );
 
 test(
-  'docs/operate/running.md: a member comes and goes, and the history is compacted',
+  'docs/operate/run-and-resize.md: a member comes and goes, and the history is compacted',
   async () => {
-    const [add, serveNew, ...lines] = commandsOf('docs/operate/running.md');
+    const [add, serveNew, ...lines] = commandsOf('docs/operate/run-and-resize.md');
     await start(add!).ended();
     await serve(serveNew!);
     for (const line of lines) await start(line).ended();
@@ -180,7 +180,7 @@ test(
 test(
   "docs/operate/recovery.md: a disk and a machine are replaced, and one member's data goes on alone",
   async () => {
-    const [add, serveNew] = commandsOf('docs/operate/running.md');
+    const [add, serveNew] = commandsOf('docs/operate/run-and-resize.md');
     const [status, remove, defrag, ask, accept] = commandsOf('docs/operate/recovery.md');
     await loseDisk('b');
     await serve(asMember(SERVE, 1));

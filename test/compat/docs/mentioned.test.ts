@@ -39,7 +39,7 @@ test('each command, flag and call in the pages for operators is used by a test',
   const tests = [...filesIn('test'), ...filesIn('src').filter(file => file.endsWith('.test.ts'))];
   const sources = tests.map(file => readFileSync(file, 'utf8').replace(COMMENT, '')).join('\n');
   const pages = [
-    ...['running', 'recovery', 'security', 'upgrade', 'troubleshooting', 'health'].map(
+    ...['run-and-resize', 'recovery', 'security', 'upgrade', 'troubleshooting', 'health'].map(
       name => `operate/${name}`,
     ),
     ...['membership', 'recovery', 'tls', 'messages', 'server'].map(name => `reference/${name}`),

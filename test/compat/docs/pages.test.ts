@@ -40,7 +40,9 @@ const CONTENTS = textOf('docs/contents.md');
 
 test('the contents list each English page once', () => {
   // Released versions name these paths, so each of them points to its page.
-  const pointers = ['docs/divergence.md', 'docs/etcd.md', 'docs/upgrade.md'];
+  const pointers = ['divergence', 'etcd', 'upgrade', 'operate/library-running'].map(
+    name => `docs/${name}.md`,
+  );
   const listed = [...linksOf(CONTENTS), ...pointers, 'docs/index.md', 'docs/contents.md'];
   const english = PAGES.filter(page => page.startsWith('docs/') && originalOf(page) === page);
   expect(listed.sort()).toEqual([...english, 'ARCHITECTURE.md'].sort());
@@ -54,14 +56,13 @@ test('among the paths, only the upgrade guide names older releases', () => {
 });
 
 test('the addresses that messages name are there', () => {
-  const ofReleases = [
-    'guide/checkpoints',
-    'guide/join',
-    'guide/stores',
-    'operate/divergence',
-    'operate/upgrade',
-    'operate/library-running',
-  ];
+  const ofReleases = Object.entries({
+    '.': 'divergence etcd upgrade',
+    guide: 'checkpoints failures instances join locks orms schedules sqlite sqlite-data stores',
+    operate:
+      'backup compose-and-systemd divergence health kubernetes library-backup library-running permissions recovery security startup troubleshooting upgrade',
+    reference: 'backups etcd guarantees join-cluster metrics tls',
+  }).flatMap(([folder, names]) => names.split(' ').map(name => `${folder}/${name}`));
   const sources = readdirSync('src', { recursive: true, encoding: 'utf8' }).filter(file =>
     file.endsWith('.ts'),
   );
@@ -94,7 +95,7 @@ test('the cron job of the README is the one that test/library/instances/examples
 });
 
 test('the files on the page of frameworks are those that test/platforms/frameworks runs', () => {
-  const blocks = samplesOf('docs/guide/deployment.md', 'js', 'ts');
+  const blocks = samplesOf('docs/guide/frameworks.md', 'js', 'ts');
   const files = blocks.flatMap(({ text }) => [...text.matchAll(/^\/\/ (\S+)\n(.*)/gs)]);
   expect(files).not.toEqual([]);
   for (const [, name, text] of files) {

@@ -54,7 +54,7 @@ test('the programs compile with the tsconfig.json of the manual', () => {
 
 test('each program of three processes is one that another test starts', () => {
   // test/platforms/package/package.long.test.ts and test/library/instances/examples.long.test.ts
-  const pages = ['README.md', 'docs/guide/join.md', 'docs/guide/start.md'];
+  const pages = ['README.md', 'docs/guide/join.md', 'docs/guide/own-state-machine.md'];
   expect(services.map(({ page }) => page)).toEqual(pages);
 });
 

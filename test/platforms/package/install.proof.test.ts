@@ -37,7 +37,7 @@ function start(cwd: string, id: string) {
 
 async function runsTheFirstProgram(project: string): Promise<void> {
   const [, text] = /```js\n(.*?)```/s.exec(
-    readFileSync(join(root, 'docs/guide/start.md'), 'utf8'),
+    readFileSync(join(root, 'docs/guide/own-state-machine.md'), 'utf8'),
   )!;
   const ports = await freePorts(3);
   const program = text!.replace(/:700(\d)/g, (_, id) => `:${ports[id - 1]}`);

@@ -163,7 +163,7 @@ test('of three processes one works at a time, and another when it is killed', as
 });
 
 test('what one process of the first steps sets, another one reads', async () => {
-  const { text } = programOf('docs/guide/start.md');
+  const { text } = programOf('docs/guide/own-state-machine.md');
   const file = program(await withFreePorts(text), 'first/node.mjs');
   const [writer, reader] = ['1', '2', '3'].map(id => start(file, id));
   await heard(writer!, 'ready');

@@ -11,7 +11,7 @@ import { Bookings } from './bookings.ts';
 import { startBucket } from './bucket.ts';
 
 const PODS = ['seats-0', 'seats-1', 'seats-2'];
-const MANUAL = ['library-running', 'library-backup', 'recovery']
+const MANUAL = ['deploy-with-disks', 'library-backup', 'recovery']
   .map(name => readFileSync(join(root, `docs/operate/${name}.md`), 'utf8'))
   .join();
 

@@ -24,7 +24,7 @@ export interface DiskMembers {
 
 export const SCRIPT_ADVICE =
   'A script must not start a node: it reaches the SQLite database of a running service through libsqlHandler(), with @libsql/client or kontiki sql --write (docs/guide/sqlite.md).';
-export const DISK_GUIDE = 'See docs/operate/library-running.md';
+export const DISK_GUIDE = 'See docs/operate/deploy-with-disks.md';
 
 /** The id of a member, or the `clusterId` of a service. */
 export function idOfName(name: string): number {

@@ -3,120 +3,107 @@
 import { readFileSync } from 'node:fs';
 
 const SOURCE = 'bench/README.md';
-const PAGES = ['docs/reference/performance.md', 'README.md', 'README.zh-CN.md'];
 
-/** For a row of the source, the labels of its copies, in the order of PAGES. */
-const COPIES: Readonly<Record<string, readonly string[]>> = {
-  'all requests, in a scope': ['all requests, idle', 'all requests, idle', '全部请求，副本空闲'],
-  'all requests, in a scope, busy': [
-    'all requests, replicas 40 %',
-    'all requests, replicas 40 %',
-    '全部请求，副本繁忙 40 %',
-  ],
-  'all requests, in a scope, 60 % busy': [
-    'all requests, replicas 60 %',
-    'all requests, replicas 60 %',
-    '全部请求，副本繁忙 60 %',
-  ],
-  'page, in a scope': ['a page of ten queries', 'a page of ten queries', '十次查询的页面'],
-  'insert, in a scope': ['one insert', 'one insert', '单条插入'],
-  'transaction, in a scope': ['a transaction of four statements'],
-  'page, in a scope, 60 % busy': ['60 % busy: the page'],
-  'insert, in a scope, 60 % busy': ['60 % busy: one insert'],
-  'transaction, in a scope, 60 % busy': ['60 % busy: a transaction'],
-  'all requests, without a scope, busy': [
-    'without `withRequest()`',
-    'without `withRequest()`',
-    '不使用 `withRequest()`',
-  ],
-  'without `thread`: all requests, in a scope': ['without `thread`: all requests, idle'],
-  'without `thread`: all requests, in a scope, 60 % busy': [
-    'without `thread`: all requests, 60 %',
-    'without `thread`',
-    '不使用 `thread`',
-  ],
-  '2 ms apart: page, in a scope': ['nodes 2 ms apart: the page'],
-  '2 ms apart: insert, in a scope': ['nodes 2 ms apart: one insert'],
-  '2 ms apart: transaction, in a scope': ['nodes 2 ms apart: a transaction'],
-  'transactions, 64 callers on three replicas': ['transactions that only run SQL'],
-  'transactions with an `await` of 2 ms, 64 callers': ['transactions that also `await`'],
-  'point reads, 64 callers on three replicas': ['reads of one row'],
-  'puts a second, 64 clients': [
-    'puts a second, 64 clients',
-    'server puts, 64 clients',
-    '服务器写入，64 个客户端',
-  ],
-  'puts a second, 1 client': ['puts a second, 1 client'],
-  'gets a second, 256 clients': ['gets a second, 256 clients'],
-  'resident memory of the leader after that, MB': ['memory of the leader'],
-  'objects a second, 64 in flight': ['commands a second, 64', 'commands, 64', '命令，64'],
-  'objects a second, 1 in flight': ['commands a second, 1 ', 'commands, 1 ', '命令，1 '],
-  '64 callers': ['SQLite transfers a second, 64'],
-  'nine reads to one write, 64 callers': ['nine linearizable reads to one transfer'],
-  '1 caller': ['SQLite transfers a second, 1 '],
-  'leader: locks a second, 256 names': ['locks a second, 256', 'locks, 256', '加锁，256'],
-  'leader: lock and release, median ms': ['one lock and release'],
-  '`joined`: locks a second': [
-    'locks a second through',
-    'the same without disks',
-    '同上，不带磁盘',
-  ],
-  '`joined`: lock and release, ms': ['the time of one lock through'],
-  '64 callers: jobs a second': ['jobs stored a second with PostgreSQL, 64'],
-  '1 caller: jobs a second': ['jobs stored a second with PostgreSQL, 1 '],
-  '1,000 due together, first time: median lateness, ms': ['median delay of 1,000 jobs'],
-  'through `joinCluster()` with PostgreSQL: first time, median, ms': ['the same through'],
+/** For each page, the labels of its rows, and of the rows of the source that they copy. */
+const COPIES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  'README.md': {
+    'a page of ten queries through Drizzle': 'page, Drizzle in a scope',
+    'one insert': 'insert, in a scope',
+    'one insert, replicas 40 % busy': 'insert, in a scope, busy',
+    'puts a second, 1,000 clients': 'puts a second, 1,000 clients',
+    "pause after the leader's process crashes": 'SIGKILL of the leader to the next write, ms',
+  },
+  'README.zh-CN.md': {
+    '十次查询的页面，使用 Drizzle': 'page, Drizzle in a scope',
+    单条插入: 'insert, in a scope',
+    '单条插入，副本繁忙 40 %': 'insert, in a scope, busy',
+    '每秒写入次数，1,000 个客户端': 'puts a second, 1,000 clients',
+    领导者进程崩溃后的停顿: 'SIGKILL of the leader to the next write, ms',
+  },
+  'docs/reference/performance.md': {
+    'all requests': 'all requests, in a scope, busy',
+    'a page of ten queries': 'page, in a scope, busy',
+    'one insert': 'insert, in a scope, busy',
+    'a transaction of four statements': 'transaction, in a scope, busy',
+    "Drizzle's transactions a second, on three nodes": 'transactions, 64 callers on three nodes',
+    '[named commands](../guide/sqlite-commands.md) a second, at the leader': '64 callers',
+    'operations a second in a workload like that of Kubernetes':
+      'Kubernetes mix, operations a second',
+    'puts a second, 1,000 clients': 'puts a second, 1,000 clients',
+    'puts a second, 1 client': 'puts a second, 1 client',
+    'time from killing the leader to the next put': 'SIGKILL of the leader to the next write, ms',
+    'commands a second, from 1,024 sessions': '1,024 sessions with 1 in flight each',
+    'locks a second through `joinCluster()` with PostgreSQL': '`joined`: locks a second',
+    'locks a second on nodes with disks': 'leader: locks a second, 256 names',
+    'median delay of 1,000 jobs that are due together':
+      '1,000 due together, first time: median lateness, ms',
+    'the same in processes that have run 5,000 jobs':
+      'the same after 5,000 jobs: median lateness, ms',
+    'jobs stored a second with PostgreSQL, 64 callers': '64 callers: jobs a second',
+    "a web request's transaction on idle replicas": 'transaction, in a scope',
+    "a web request's insert without `thread`, 60 % busy":
+      'without `thread`: insert, in a scope, 60 % busy',
+    "a web request's insert with nodes 2 ms apart, without `thread`, 60 % busy":
+      '2 ms apart: insert, in a scope, 60 % busy',
+    'transactions a second that `await` something for 2 ms':
+      'transactions with an `await` of 2 ms, 64 callers',
+    "Drizzle's transactions a second, 1 caller on each node": 'transactions, 1 caller on each node',
+    'a named command of 1 caller, 99th percentile': 'with 1 caller',
+    "puts a second of 1 client, in a server's first five seconds":
+      'puts a second, 1 client, first five seconds',
+    "memory of the server's leader": 'resident memory of the leader after that, MB',
+    'commands a second of a state machine, 1 in flight': 'strings a second, 1 in flight',
+    'one lock and its release, through `joinCluster()`': '`joined`: lock and release, ms',
+    'median delay of 1,000 jobs, through `joinCluster()`':
+      'through `joinCluster()` with PostgreSQL: first time, median, ms',
+    'processor time of an idle service with jobs, as a share of a core': 'at rest, % of a core',
+    'jobs stored a second with PostgreSQL, 1 caller': '1 caller: jobs a second',
+    "SQLite: the leader's process crashes": 'SQLite: the leader crashes',
+    'SQLite: the leader freezes in a transaction': 'the leader freezes in a transaction',
+    "the server: the leader's process crashes": "server: from the leader's crash to the next put",
+    "etcd 3.4: the leader's process crashes":
+      "etcd 3.4.23: from the leader's crash to the next put",
+    'transactions that only run SQL': 'transactions, 64 callers on three replicas',
+    'reads of one row': 'point reads, 64 callers on three replicas',
+    'idle replicas': 'all requests, in a scope',
+    'idle replicas, without `thread`': 'without `thread`: all requests, in a scope',
+    '40 % busy, without `withRequest()`': 'all requests, without a scope, busy',
+    '60 % busy': 'all requests, in a scope, 60 % busy',
+    '60 % busy, without `thread`': 'without `thread`: all requests, in a scope, 60 % busy',
+  },
 };
 
-interface Figure {
-  readonly labels: readonly string[];
-  readonly value: string;
-  /** Absent if no other system was measured. */
-  readonly ratio?: string;
-}
+/** A number, a range or "median / worst" at the start of a cell. A unit may follow. */
+const FIGURE = /^\d[\d.,]*(?: (?:to|\/) \d[\d.,]*)?/;
 
 /** The whole text of each page, by its file. */
 export function pagesWithFigures(): [file: string, text: string][] {
   const source = readFileSync(SOURCE, 'utf8');
-  const copies = Object.entries(COPIES).map(([name, labels]): Figure => {
-    const [, value, , ratio] = rowOf(source, `${name} |`, SOURCE).split(' | ');
-    return { labels, value: value!, ratio: ratio! };
-  });
-  const figures = [...copies, ...failoverFigures(source)];
-  return PAGES.map((file, i) => {
+  return Object.entries(COPIES).map(([file, copies]) => {
     let text = readFileSync(file, 'utf8');
-    for (const { labels, value, ratio } of figures) {
-      if (labels[i] === undefined) continue;
-      const row = rowOf(text, labels[i], file);
-      const cells = row.split(' | ');
-      cells[1] = cells[1]!.replace(/^\S+/, value);
-      if (ratio !== undefined) cells[2] = ratio;
-      text = text.replace(row, cells.join(' | '));
+    for (const [label, original] of Object.entries(copies)) {
+      const row = rowOf(text, label, file);
+      text = text.replace(row, withFigures(row, rowOf(source, original, SOURCE)));
     }
     return [file, text];
   });
 }
 
-/** That table has a row for each system, which begins with "median / worst" on three nodes. */
-function failoverFigures(source: string): Figure[] {
-  const median = (start: string) => rowOf(source, start, SOURCE).split(/ [|/] /)[1]!;
-  const toNumber = (text: string) => Number(text.replaceAll(',', ''));
-  const server = median("server: from the leader's crash");
-  return [
-    {
-      labels: ['the longest call', 'SQLite, the longest call', 'SQLite，最慢'],
-      value: median('SQLite: the leader crashes'),
-    },
-    {
-      labels: ['from killing the leader', 'server, until the next put', '服务器，到下一次'],
-      value: server,
-      ratio: (toNumber(server) / toNumber(median('etcd 3.'))).toFixed(2),
-    },
-  ];
+/** A copy has its figures in the same columns as the original, and may leave out the last ones. */
+function withFigures(copy: string, original: string): string {
+  const originals = original.split(' | ');
+  const cells = copy.split(' | ').map((cell, column) => {
+    if (!FIGURE.test(cell)) return cell;
+    const figure = FIGURE.exec(originals[column] ?? '');
+    if (figure === null) throw new Error(`column ${column + 1} has no figure in: ${original}`);
+    return cell.replace(FIGURE, figure[0]);
+  });
+  return cells.join(' | ');
 }
 
-function rowOf(text: string, start: string, file: string): string {
-  const rows = text.split('\n').filter(line => line.startsWith(`| ${start}`));
-  if (rows.length !== 1) throw new Error(`${rows.length} rows of ${file} begin with "${start}"`);
+function rowOf(text: string, label: string, file: string): string {
+  const rows = text.split('\n').filter(line => line.startsWith(`| ${label} |`));
+  if (rows.length !== 1)
+    throw new Error(`${rows.length} rows of ${file} have the label "${label}"`);
   return rows[0]!;
 }

@@ -38,14 +38,15 @@ const linksOf = (text: string) =>
   [...text.matchAll(/\]\((.+)\)/g)].map(([, link]) => join('docs', link!));
 const CONTENTS = textOf('docs/contents.md');
 
-test('the contents list each English page once', () => {
+test('the contents list each English page', () => {
   // Released versions name these paths, so each of them points to its page.
   const pointers = ['divergence', 'etcd', 'upgrade', 'operate/library-running'].map(
     name => `docs/${name}.md`,
   );
   const listed = [...linksOf(CONTENTS), ...pointers, 'docs/index.md', 'docs/contents.md'];
   const english = PAGES.filter(page => page.startsWith('docs/') && originalOf(page) === page);
-  expect(listed.sort()).toEqual([...english, 'ARCHITECTURE.md'].sort());
+  // Two paths may share a page.
+  expect([...new Set(listed)].sort()).toEqual([...english, 'ARCHITECTURE.md'].sort());
 });
 
 test('among the paths, only the upgrade guide names older releases', () => {

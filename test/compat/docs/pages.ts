@@ -18,6 +18,7 @@ export const WITH_OWN_TESTS = [
   'reference/backups',
   'guide/client',
   'guide/frameworks',
+  'guide/prepare-project',
   'guide/orms',
   'guide/web-app',
   'guide/existing-app',
@@ -78,8 +79,21 @@ export function commandsIn(samples: readonly Sample[]): string[] {
   return lines.map(line => line.replace(/ +# .*/, ''));
 }
 
-/** The commands of a row in the table of docs/guide/install.md. */
+/** The blocks of a page whose first line names their file. */
+export function filesOf(page: string): Record<string, string> {
+  const named = samplesOf(page, 'js', 'sh').flatMap(({ text }) => {
+    const name = /^(?:\/\/|#) (\S+)\n/.exec(text)?.[1];
+    return name === undefined ? [] : [[name, text] as const];
+  });
+  return Object.fromEntries(named);
+}
+
+/** The files that the guides to SQLite share: backups.mjs and start.sh. */
+export const sharedFiles = () => filesOf('docs/guide/prepare-project.md');
+
+/** The commands of docs/guide/install.md: its block for a tarball, or a row of its table. */
 export function installCommands(source: string): string[] {
+  if (source === 'a tarball') return commandsIn(samplesOf('docs/guide/install.md', 'sh'));
   const rows = textOf('docs/guide/install.md').split('\n');
   const cell = rows.find(row => row.startsWith(`| ${source} |`))!.split('|')[2]!;
   return [...cell.matchAll(/`(.+?)`/g)].map(([, command]) => command!);

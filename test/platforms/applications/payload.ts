@@ -59,7 +59,7 @@ export const PAYLOAD: Product = {
     for (const line of commandsIn(samplesOf(PAGE, 'sh').slice(0, 1)))
       execSync(line, { cwd: project, env, stdio: 'inherit', timeout: 900_000 });
   },
-  command: () => 'sh start.sh 1',
+  command: () => commandsIn(samplesOf(PAGE, 'sh')).find(line => line.startsWith('sh start.sh'))!,
   add: (url, title) => call(`${url}/api/articles`, { title }),
   async titles(url, page) {
     const path = `/api/articles?sort=id&limit=100&page=${page}`;

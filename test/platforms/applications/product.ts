@@ -4,10 +4,12 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { root } from '../../../scripts/lib.mjs';
-import { samplesOf, textOf } from '../../compat/docs/pages.ts';
+import { filesOf as namedBlocksOf, sharedFiles, textOf } from '../../compat/docs/pages.ts';
 
 export const PRELOAD_PAGE = 'docs/guide/existing-app.md';
 const DRIVERS_PAGE = 'docs/reference/app-drivers.md';
+/** The package that the manual adds to each project. */
+const ADDED = '@aws-sdk/client-s3';
 
 export interface Product {
   readonly name: string;
@@ -37,14 +39,8 @@ export function writeFiles(folder: string, files: Record<string, string>): void 
   }
 }
 
-/** The blocks of a page whose first line names their file. */
-export function filesOf(page: string): Record<string, string> {
-  const named = samplesOf(page, 'js', 'sh').flatMap(({ text }) => {
-    const name = /^(?:\/\/|#) (\S+)\n/.exec(text)?.[1];
-    return name === undefined ? [] : [[name, text] as const];
-  });
-  return Object.fromEntries(named);
-}
+/** The named blocks of a page, and the files that all guides to SQLite share. */
+export const filesOf = (page: string) => ({ ...sharedFiles(), ...namedBlocksOf(page) });
 
 export function commandOfRow(title: string): string {
   return new RegExp(`^\\| ${title} \\|.*\`(sh start\\.sh 1 .*)\` \\|$`, 'm').exec(
@@ -54,14 +50,14 @@ export function commandOfRow(title: string): string {
 
 /** No install script runs, because they download from other hosts than the registry. */
 export function install({ unpacks, manifest, stubs = {} }: Product, folder: string): void {
-  const text = JSON.stringify({ version: '1.0.0', private: true, unpacks, ...manifest });
+  const text = JSON.stringify({ version: '1.0.0', private: true, unpacks, ADDED, ...manifest });
   const marker = join(folder, 'installed.json');
   if (!existsSync(marker) || readFileSync(marker, 'utf8') !== text) {
     const own = unpacks && JSON.stringify({ ...unpack(unpacks, folder), ...manifest });
     writeFiles(folder, { 'package.json': own ?? text, ...stubs });
     const flags = ['--ignore-scripts', '--no-audit', '--no-fund', '--loglevel=error'];
     if (unpacks) flags.push('--legacy-peer-deps');
-    execFileSync('npm', ['install', '--prefer-offline', ...flags], {
+    execFileSync('npm', ['install', '--prefer-offline', ...flags, ADDED], {
       cwd: folder,
       stdio: 'inherit',
     });

@@ -15,7 +15,8 @@ export async function installIn(folder: string, packages: readonly string[]): Pr
   await run('npm', ['install', '--prefix', folder, ...flags, ...packages]);
   for (const part of ['dist', 'package.json'])
     cpSync(part, join(folder, 'node_modules/kontiki', part), { recursive: true });
-  symlinkSync(resolve('node_modules/croner'), join(folder, 'node_modules/croner'));
+  for (const name of ['node_modules/croner', 'node_modules/@aws-sdk'])
+    symlinkSync(resolve(name), join(folder, name));
 }
 
 /** Runs a command of the packages in `folder`. Prisma sends no telemetry, and does not download its schema engine. */

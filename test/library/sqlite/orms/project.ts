@@ -5,7 +5,7 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } f
 import { basename, dirname, join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { Worker } from '../../../../bench/peers/worker.ts';
-import { textOf } from '../../../compat/docs/pages.ts';
+import { sharedFiles, textOf } from '../../../compat/docs/pages.ts';
 import { endWithThisProcess } from '../../../support/process-children.ts';
 import { runTool } from './packages.ts';
 
@@ -18,6 +18,7 @@ export class Project {
     this.#packages = packages;
     this.folder = join(packages, folderName);
     this.write('package.json', '{ "type": "module" }');
+    for (const [name, text] of Object.entries(sharedFiles())) this.write(name, text);
     this.addSection('Start the node');
     this.addSection(title);
   }

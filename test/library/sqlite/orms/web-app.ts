@@ -7,7 +7,7 @@ import { connect } from 'node:net';
 import { dirname, resolve } from 'node:path';
 import { text as textOf } from 'node:stream/consumers';
 import { expect, onTestFinished } from 'vitest';
-import { commandsIn, samplesOf } from '../../../compat/docs/pages.ts';
+import { commandsIn, samplesOf, sharedFiles } from '../../../compat/docs/pages.ts';
 import { RunningProgram } from '../../../compat/programs/sandbox.ts';
 import { endWithThisProcess } from '../../../support/process-children.ts';
 import { freePorts } from '../../../support/process-ports.ts';
@@ -29,7 +29,8 @@ export async function followWebGuide(project: Project, orm: string): Promise<voi
   const files = samplesOf(PAGE, 'js');
   for (const { text } of [files[WEB_ORMS.indexOf(orm)]!, ...files.slice(WEB_ORMS.length)])
     project.write(/^\/\/ (\S+)/.exec(text)![1]!, withPorts(text));
-  const [install, script, ...steps] = samplesOf(PAGE, 'sh');
+  const script = sharedFiles()['start.sh']!;
+  const [install, ...steps] = samplesOf(PAGE, 'sh');
   expect(install!.text).toBe('npm install express @libsql/client\n');
 
   let exported = '';
@@ -42,6 +43,9 @@ export async function followWebGuide(project: Project, orm: string): Promise<voi
     onTestFinished(() => program.kill());
     return program;
   };
+  /** The script's ports have the node's number in them, so the number is filled in before they are replaced. */
+  const startNode = (n: string, command: string) =>
+    start(`set -- ${n} ${command}\n${script.replaceAll('$1', n)}`);
   /** On a busy machine, a node may still be catching up, or the backup may lag. */
   const repeat = (line: string) =>
     until(
@@ -60,9 +64,9 @@ export async function followWebGuide(project: Project, orm: string): Promise<voi
   const lists: string[] = [];
   let before = '';
   for (const line of commandsIn(steps)) {
-    const n = /^sh start\.sh (\d)$/.exec(line)?.[1];
+    const [, n, command] = /^sh start\.sh (\d) (.+)/.exec(line) ?? [];
     if (n !== undefined) {
-      nodes.set(n, start(script!.text.replaceAll('$1', n)));
+      nodes.set(n, startNode(n, command!));
       continue;
     }
     await Promise.all([...nodes.values()].map(node => node.says('serves port')));
@@ -84,9 +88,7 @@ export async function followWebGuide(project: Project, orm: string): Promise<voi
   project.write('server.js', server.replace('app.listen(PORT, HOST)', 'withSockets($&)') + SOCKETS);
   await nodes.get('1')!.kill('SIGTERM');
   for (const signal of ['SIGTERM', 'SIGINT'] as const) {
-    const node = start(
-      script!.text.replaceAll('$1', '1').replace('exec node', '$& -r ./tracing.cjs'),
-    );
+    const node = startNode('1', 'node -r ./tracing.cjs server.js');
     await node.says('serves port');
     await stopWithTraffic(node, Number(withPorts('8001')), signal);
   }

@@ -1,5 +1,6 @@
 // The rows of the limits table whose values are private constants of a module. `{NAME}` in a row stands for the
-// constant as a count, `{NAME bytes}` as a size; both are read from the source, so the table can't fall behind.
+// constant as a count, `{NAME bytes}` as a size, and `{NAME seconds}` as a time. All are read from the source,
+// so the table can't fall behind.
 
 import { readFileSync } from 'node:fs';
 
@@ -7,9 +8,21 @@ import { readFileSync } from 'node:fs';
 type Row = readonly [file: string, what: string, limit: string, beyond: string];
 
 const INVALID = '`INVALID_OPTION`';
+const ROLLED_BACK = '`TIMEOUT`; it is rolled back';
 const NO_START = 'the server does not start';
 const TOO_MANY = '"too many requests"';
 const USAGE = 'a usage error';
+
+// biome-ignore format: one row a line
+const SQLITE: readonly Row[] = [
+  ['library/node/transactions/request', 'SQLite: the time of a transaction', '{HOLD_MS seconds}, or its [`holdMs`](sqlite-database.md#options-of-a-transaction) of up to {HOLD_MS_MAX seconds}', ROLLED_BACK],
+  ['library/node/transactions/request', 'SQLite: the time of a transaction with [`extendHold`](libsql.md#transactions-and-the-write-lock), as in an unedited application', '{LONG_HOLD_MS seconds}, with at most {HOLD_MS seconds} between two statements', ROLLED_BACK],
+  ['library/node/transactions/request', 'SQLite: the time of a migration', '{LONG_HOLD_MS seconds}, or the `holdMs` of [its lock](libsql.md#the-migration-lock)', ROLLED_BACK],
+  ['library/sqlite/machine/drafts', "SQLite: a transaction's statements that write, with their parameters, as JSON", '{TRANSACTION_BYTES_MAX bytes}. A BLOB counts a third more than its size. The number of changed rows has no limit', '`TOO_LARGE`; it is rolled back'],
+  ['library/node/transactions/request', 'SQLite: the result of a transaction with an idempotency key', '{RESULT_BYTES_MAX bytes}', '`INVALID_RESULT`; it is rolled back'],
+  ['library/node/transactions/transaction-queue', 'SQLite: transactions that wait in one node', '{WAITING_MAX}', '`OVERLOADED`'],
+  ['library/node/transactions/result-queue', 'SQLite: results that wait for their callers in one node', '{WAITING_MAX}', '`OVERLOADED`'],
+];
 
 // biome-ignore format: one row a line
 const LIBRARY: readonly Row[] = [
@@ -65,6 +78,7 @@ const SERVER_AND_TOOLS: readonly Row[] = [
   ['verify/check/readers/edn', 'checkers: nesting of EDN', '{DEPTH_MAX} levels', 'an `EdnError`'],
 ];
 
+export const sqliteLimits = () => SQLITE.map(cellsOf);
 export const libraryLimits = () => LIBRARY.map(cellsOf);
 export const serverAndToolLimits = () => SERVER_AND_TOOLS.map(cellsOf);
 
@@ -76,9 +90,13 @@ export function count(value: number): string {
   return value.toLocaleString('en-US');
 }
 
+const UNITS = { count, bytes, seconds: (ms: number) => `${count(ms / 1000)} seconds` };
+
 function cellsOf([file, what, limit, beyond]: Row): string[] {
-  const filled = limit.replace(/\{(\w+)( bytes)?\}/g, (_, name: string, isSize?: string) =>
-    (isSize ? bytes : count)(constantIn(`src/${file}.ts`, name)),
+  const filled = limit.replace(
+    /\{(\w+)(?: (bytes|seconds))?\}/g,
+    (_, name: string, unit: keyof typeof UNITS = 'count') =>
+      UNITS[unit](constantIn(`src/${file}.ts`, name)),
   );
   return [what, filled, beyond];
 }

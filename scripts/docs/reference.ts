@@ -9,7 +9,7 @@ import { ANSWER_BYTES_MAX } from '../../src/etcd/kv/mvcc/response-budget.ts';
 import { CONFIG_DEFAULTS as SERVER } from '../../src/etcd/server/config/config.ts';
 import { alternativesOf, membersOf, type Row } from './comments.ts';
 import { pagesWithFigures } from './figures.ts';
-import { bytes, count, libraryLimits, serverAndToolLimits } from './fixed-limits.ts';
+import { bytes, count, libraryLimits, serverAndToolLimits, sqliteLimits } from './fixed-limits.ts';
 import { problemRows } from './problem-rows.ts';
 
 const MARKER =
@@ -95,6 +95,7 @@ function optionsIn(source: string): Row[] {
 function limits(): string[][] {
   const evicted = 'the least recently used one is forgotten';
   return [
+    ...sqliteLimits(),
     ['a command', bytes(DEFAULTS.entryBytesMax), '`TOO_LARGE`'],
     ['proposals, or reads, that wait in one node', count(LIMITS.pendingMax), '`OVERLOADED`'],
     [

@@ -38,7 +38,7 @@ function binderOf(node: SqliteNode, driver: RealDriver): Binder {
   if (node.inspector.databaseBeganWith('driverNumbers')) return driver.bind;
   if (!explained.has(node))
     node.inspector.warn(
-      `this database began in the format of release 0.10 or earlier, so whole numbers are still bound as integers. On a file, ${driver.wholeNumbers}. To switch, export the database, correct such columns, and import it into a new cluster (docs/reference/app-drivers.md).`,
+      `this database began in the format of release 0.10 or earlier, so whole numbers are still bound as integers. On a file, ${driver.wholeNumbers}. To switch, export the database, correct such columns, and import it into a new cluster (docs/reference/older-releases.md#numbers-in-a-database-of-010).`,
     );
   explained.add(node);
   return value => (Number.isSafeInteger(value) ? BigInt(value as number) : driver.bind(value));

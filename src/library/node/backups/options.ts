@@ -57,7 +57,10 @@ export interface BackupSettings {
   readonly cron?: string;
   /** The time zone of `cron`. Default `UTC`. */
   readonly timeZone?: string;
-  /** The number of timed backups to keep. In a directory or bucket, other backups expire after as many periods. Default 7. */
+  /**
+   * The number of timed backups to keep. In a directory or bucket, other backups expire by age: with a daily backup and a
+   * `keep` of 14, after 14 days. Default 7.
+   */
   readonly keep?: number;
   /**
    * Also stores each write within seconds, so that a restore loses nearly nothing and can go to any time. Needs

@@ -1,10 +1,10 @@
-// Follows docs/operate/library-backup.md with the built package, one real process and a real MinIO.
+// Follows docs/operate/library-backup.md and the guides' backups.mjs with the built package, one real process and a real MinIO.
 
 import { spawn } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { commandsIn, samplesOf } from '../../../compat/docs/pages.ts';
+import { commandsIn, filesOf, samplesOf, sharedFiles } from '../../../compat/docs/pages.ts';
 import { RunningProgram, Sandbox } from '../../../compat/programs/sandbox.ts';
 import { startMinio } from '../../../support/minio.ts';
 import { endWithThisProcess } from '../../../support/process-children.ts';
@@ -35,6 +35,16 @@ const serverFor = (bucket: string) => `
   const book = id => db.run('INSERT INTO seats (id, at) VALUES (?, ?)', id, Date.now());
   for await (const line of createInterface(process.stdin)) console.log(JSON.stringify(await eval(line) ?? null));`;
 
+function variablesOf({ config }: Awaited<ReturnType<typeof startMinio>>) {
+  return {
+    AWS_ENDPOINT_URL: config.endpoint,
+    AWS_REGION: config.region,
+    AWS_ACCESS_KEY_ID: config.credentials.accessKeyId,
+    AWS_SECRET_ACCESS_KEY: config.credentials.secretAccessKey,
+    AWS_EC2_METADATA_DISABLED: 'true',
+  };
+}
+
 async function ask(server: RunningProgram, code: string): Promise<unknown> {
   server.output = '';
   server.type(`${code}\n`);
@@ -50,17 +60,12 @@ test.skipIf(!hasSqlite() || !hasProgram('minio'))(
     await using sandbox = new Sandbox();
     const bucket = await minio.newBucket();
     sandbox.write('server.mjs', serverFor(bucket));
-    const { endpoint, region, credentials } = minio.config;
     const [port] = await freePorts(1);
     const env = {
       KONTIKI_ADMIN_PORT: String(port),
       PATH: process.env['PATH'],
       HOME: sandbox.folder,
-      AWS_ENDPOINT_URL: endpoint,
-      AWS_REGION: region,
-      AWS_ACCESS_KEY_ID: credentials.accessKeyId,
-      AWS_SECRET_ACCESS_KEY: credentials.secretAccessKey,
-      AWS_EC2_METADATA_DISABLED: 'true',
+      ...variablesOf(minio),
     };
     /** Fills in only the place of the program, the bucket, the port and the target. */
     const start = (line = 'node server.mjs', target = '') => {
@@ -136,4 +141,43 @@ test.skipIf(!hasSqlite() || !hasProgram('minio'))(
     await server.kill();
   },
   240_000,
+);
+
+test.skipIf(!hasSqlite() || !hasProgram('minio'))(
+  "the guide's cluster.js imports a file, and restores it from the bucket of its environment",
+  async () => {
+    await using minio = await startMinio();
+    await using sandbox = new Sandbox();
+    const bucket = await minio.newBucket();
+    sandbox.write('backups.mjs', sharedFiles()['backups.mjs']!);
+    sandbox.write('cluster.js', filesOf('docs/guide/orms.md')['cluster.js']!);
+    sandbox.write(
+      'old.sql',
+      "BEGIN; CREATE TABLE seats (id); INSERT INTO seats VALUES ('7A'); COMMIT;",
+    );
+    sandbox.write(
+      'main.js',
+      `import { database } from 'kontiki/sqlite';
+      import { backupsOf } from './backups.mjs';
+      import { node } from './cluster.js';
+      await node.ready;
+      console.log((await database(node).get('SELECT id FROM seats')).id);
+      await backupsOf('blog').store.save(await node.backup());
+      await node.close();`,
+    );
+    const run = (variables: object, ...args: string[]) => {
+      const location = { BACKUP_BUCKET: bucket, BACKUP_DIR: 'missing', ...variablesOf(minio) };
+      const env = { KONTIKI_ONE_MACHINE: 'true', ...location, ...variables };
+      const child = spawn(process.execPath, args, { cwd: sandbox.folder, env });
+      endWithThisProcess(child);
+      const program = new RunningProgram(child);
+      onTestFinished(() => program.kill());
+      return program.ended();
+    };
+    expect(await run({ DATA_DIR: 'first', IMPORT_FROM: 'old.sql' }, 'main.js')).toBe('7A\n');
+    expect(await run({ DATA_DIR: 'second', IMPORT_FROM: '' }, 'main.js')).toBe('7A\n');
+    const list = [resolve('dist/cli/main.js'), 'backup', 'list', `s3://${bucket}/blog`];
+    expect(await run({}, ...list)).toContain('ok,chosen');
+  },
+  120_000,
 );

@@ -25,6 +25,7 @@ import {
   KNEX_BLOG,
   LAZY_POOL,
   LISTENS_FIRST,
+  MIGRATES_ROWS,
   MIGRATION_SCRIPT,
   OPENS_FILES,
   POLLING_WORKER,
@@ -235,6 +236,21 @@ describe.runIf(hasSqlite())('replicateSqliteFile()', { timeout: 120_000 }, () =>
     replica.type('\n');
     await replica.ready();
     expect(replica.log.split(LOCKS)).toHaveLength(2);
+  });
+
+  test('a long migration of rows in the callback of listen() runs once, and its server serves meanwhile', async () => {
+    const application = new Application(packages, MIGRATES_ROWS);
+    const members = await application.members();
+    const replicas = await Promise.all(members.map(member => application.start(member)));
+    const migrating = () => replicas.filter(({ output }) => output.includes('migrates'));
+    const first = await until('a replica migrates', () => migrating()[0] ?? null, WAIT_MS);
+    await first.ready();
+    await sleep(1500);
+    expect(first.log).toContain(LOCKS);
+    expect(first.log).not.toContain(RELEASED);
+    expect(await first.json('/', 'POST')).toBe('written');
+    for (const replica of replicas) if (replica !== first) await replica.says('has nothing to do');
+    expect(migrating()).toEqual([first]);
   });
 
   test.each([

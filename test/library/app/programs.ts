@@ -110,6 +110,20 @@ export const BUSY_SERVER = `
     await db.transaction(async () => (console.log('migrates'), await input()));
   });`;
 
+/** Its migration of rows looks for its record first. It goes on until a request has written to `stop`. */
+export const MIGRATES_ROWS = `
+  import { createServer } from 'node:http';
+  import knex from 'knex';
+  const db = knex({ client: 'sqlite3', connection: { filename: 'app.db' }, useNullAsDefault: true });
+  for (const table of ['prices', 'stop', 'migrated']) await db.raw('CREATE TABLE IF NOT EXISTS ?? (n)', table);
+  const stop = (_, response) => db('stop').insert({ n: 1 }).then(() => response.end('"written"'));
+  createServer(stop).listen(process.env.PORT, '127.0.0.1', async () => {
+    if (await db('migrated').first()) return console.log('has nothing to do');
+    console.log('migrates');
+    while (!(await db('stop').first())) await db('prices').insert({ n: 7 });
+    await db('migrated').insert({ n: 1 });
+  });`;
+
 export const POLLING_WORKER = `
   import sqlite3 from 'sqlite3';
   const db = new sqlite3.Database('app.db');

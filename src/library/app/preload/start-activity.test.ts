@@ -4,18 +4,19 @@ import { StartActivity } from './start-activity.ts';
 const HOLD_MS = 5000;
 
 function begun() {
-  const time = { now: 0 };
-  const activity = new StartActivity(HOLD_MS, () => time.now);
+  const time = { now: 0, computed: 0 };
+  const idleMs = () => time.now - time.computed;
+  const activity = new StartActivity(HOLD_MS, () => time.now, idleMs);
   const connection = { isInTransaction: false };
   const reasonAt = (now: number) => {
     time.now = now;
     return activity.reasonToEnd();
   };
   const run = (sql: string, changes = 0) => activity.sent(connection, sql)(changes);
-  return { activity, connection, reasonAt, run };
+  return { activity, connection, time, reasonAt, run };
 }
 
-test('a start that has awaited its statements ends a second after listen(), whatever it writes', () => {
+test('a start that has awaited its statements ends a second after listen(), despite the writes of a timer', () => {
   const { activity, reasonAt, run } = begun();
   run('CREATE TABLE a (n)');
   activity.schemaChanged();
@@ -41,17 +42,46 @@ test('a schema change that begins in that second lets the start end as after an 
   expect(reasonAt(3500)).toBe('idle');
 });
 
-test('transactions that begin after that second do not prolong the start, even without a gap', () => {
-  const { activity, connection, reasonAt, run } = begun();
+test('transactions that follow each other without a pause keep only the turn after that second', () => {
+  const { activity, connection, reasonAt } = begun();
   activity.listening(true);
   const send = (sql: string) => {
+    const ended = activity.sent(connection, sql);
     connection.isInTransaction = sql === 'BEGIN';
-    run(sql);
+    ended(0);
   };
   send('BEGIN');
   expect(reasonAt(1000)).toBe(null);
   for (const sql of ['COMMIT', 'BEGIN']) send(sql);
-  expect(reasonAt(1001)).toBe('listens');
+  expect(activity.isPastListen).toBe(true);
+  expect(reasonAt(2000)).toBe(null);
+  send('COMMIT');
+  expect(reasonAt(2019)).toBe(null);
+  expect(reasonAt(2020)).toBe('listens');
+});
+
+test('the time that a migration computes between its statements is no pause', () => {
+  const { activity, time, reasonAt, run } = begun();
+  activity.listening(true);
+  for (let now = 0; now < 10 * HOLD_MS; now += 300) {
+    time.computed = now;
+    expect(reasonAt(now)).toBe(null);
+    run(`UPDATE users SET hash = 'a' WHERE id = ${now}`, 1);
+  }
+  time.computed = 10 * HOLD_MS;
+  expect(reasonAt(10 * HOLD_MS)).toBe('limit');
+});
+
+test('a pause counts even if the start is asked only during statements', () => {
+  const { activity, connection, time, reasonAt } = begun();
+  activity.listening(true);
+  time.now = 950;
+  const ended = activity.sent(connection, 'INSERT INTO visits VALUES (1)');
+  expect(reasonAt(1000)).toBe(null);
+  ended(1);
+  time.now = 1050;
+  activity.sent(connection, 'INSERT INTO visits VALUES (1)');
+  expect(reasonAt(1050)).toBe('listens');
 });
 
 test('a migration that was not awaited keeps the lock across its pauses', () => {

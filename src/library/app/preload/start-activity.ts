@@ -4,6 +4,8 @@
 const UNAWAITED_MS = 1000;
 /** An application that has awaited its statements may still migrate in the callback of listen(), within this time. */
 const AFTER_LISTEN_MS = 1000;
+/** After that time, the start ends when the event loop has been idle for this long between two statements. */
+const PAUSE_MS = 20;
 /** A worker that writes all the time would never be idle, and no other replica could start. */
 const HOLDS_MAX = 10;
 const TEXTS_MAX = 10_000;
@@ -21,6 +23,7 @@ export interface StartConnection {
 export class StartActivity {
   readonly #holdMs: number;
   readonly #now: () => number;
+  readonly #idleMs: () => number;
   /** The time at which each statement was last sent. */
   readonly #texts = new Map<string, number>();
   readonly #connections = new Set<StartConnection>();
@@ -29,6 +32,10 @@ export class StartActivity {
   #workedAt = 0;
   #newStatementAt = 0;
   #changedAt = 0;
+  /** The value of `#idleMs()` at the end of the last statement. */
+  #idleMsBefore = 0;
+  /** Whether the statements have paused since the end of AFTER_LISTEN_MS. */
+  #hasPaused = false;
   /** Null unless the application has begun to listen without awaiting its statements. */
   #quietMs: number | null = null;
   /** Null unless it has begun to listen after them, and has not changed the schema since. */
@@ -37,9 +44,15 @@ export class StartActivity {
   #undecided: Set<object> | null = null;
   #hasListenedBefore = false;
 
-  constructor(holdMs: number, now: () => number = () => performance.now()) {
+  /** @param idleMs The event loop's idle time, which does not grow while the process computes or waits for a core. */
+  constructor(
+    holdMs: number,
+    now: () => number = () => performance.now(),
+    idleMs: () => number = () => performance.nodeTiming.idleTime,
+  ) {
     this.#holdMs = holdMs;
     this.#now = now;
+    this.#idleMs = idleMs;
   }
 
   /**
@@ -55,19 +68,20 @@ export class StartActivity {
   /** @param isAdmitted The application's statements have been able to run. */
   listening(isAdmitted: boolean): void {
     if (this.#quietMs !== null || this.#listenedAt !== null) return;
-    const hasAwaited = isAdmitted && this.#running.size === 0 && this.#inTransaction.length === 0;
-    if (hasAwaited) this.#listenedAt = this.#now();
+    if (isAdmitted && !this.#isBusy) this.#listenedAt = this.#now();
     else this.#quietMs = Math.min(UNAWAITED_MS, this.#holdMs);
   }
 
   schemaChanged(): void {
     if (this.#listenedAt === null) return;
     this.#listenedAt = this.#undecided = null;
+    this.#hasPaused = false;
     this.#hasListenedBefore = true;
   }
 
   /** Returns the function to call when the statement has ended, with the number of rows that it has changed. */
   sent(connection: StartConnection, sql: string): (changes: number) => void {
+    this.#notePause();
     const text = sql.replace(LITERALS, '?');
     const lastAt = this.#texts.get(text);
     const isNew = lastAt === undefined;
@@ -78,6 +92,7 @@ export class StartActivity {
     this.#running.add(statement);
     return changes => {
       this.#running.delete(statement);
+      this.#idleMsBefore = this.#idleMs();
       this.#undecided?.delete(statement);
       if (!connection.isInTransaction) this.#undecided?.delete(connection);
       if (changes > 0) this.#changedAt = this.#now();
@@ -97,6 +112,11 @@ export class StartActivity {
     return this.#isServer && this.#workedAt - this.#newStatementAt >= this.pauseMs;
   }
 
+  /** Whether the time after listen() has passed without a schema change, so that only a migration of rows can be left. */
+  get isPastListen(): boolean {
+    return this.#undecided?.size === 0;
+  }
+
   /** Whether rows were still being changed at the end of the time after listen(). That may be a migration. */
   get wroteAfterListen(): boolean {
     return (
@@ -110,12 +130,21 @@ export class StartActivity {
     if (this.#listenedAt !== null) {
       if (now - this.#listenedAt < AFTER_LISTEN_MS) return null;
       this.#undecided ??= new Set([...this.#running, ...this.#inTransaction]);
-      if (this.#undecided.size === 0) return 'listens';
+      this.#notePause();
+      if (this.isPastListen && this.#hasPaused) return 'listens';
     }
     if (now - this.#beganAt >= HOLDS_MAX * this.#holdMs) return 'limit';
-    const isBusy = this.#running.size > 0 || this.#inTransaction.length > 0;
-    if (isBusy || now - this.#workedAt < this.pauseMs) return null;
+    if (this.#isBusy || now - this.#workedAt < this.pauseMs) return null;
     return this.#quietMs === null ? 'idle' : 'listens';
+  }
+
+  #notePause(): void {
+    if (this.#listenedAt === null || this.#now() - this.#listenedAt < AFTER_LISTEN_MS) return;
+    this.#hasPaused ||= !this.#isBusy && this.#idleMs() - this.#idleMsBefore >= PAUSE_MS;
+  }
+
+  get #isBusy(): boolean {
+    return this.#running.size > 0 || this.#inTransaction.length > 0;
   }
 
   get #isServer(): boolean {

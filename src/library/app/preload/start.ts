@@ -49,9 +49,11 @@ export class Start {
   #inCallback: InContext = call => call();
   #hold: MigrationHold | null = null;
   #hasSaidStop = false;
+  #hasResumedWriters = false;
   /**
-   * Requests go on while the start stops no writer. That is so once only a loop of writes is left of the start, and if the
-   * server was in service before, as at its first timer: a request has used the database, or it has listened for long.
+   * Requests go on while the start stops no writer. That is so once only a loop of writes is left of the start, or the
+   * second after listen() has passed. It is also so if the server was in service before, as at its first timer: a request
+   * has used the database, or it has listened for long.
    */
   #servesMeanwhile = false;
   #endCallback = (): void => {};
@@ -194,7 +196,7 @@ export class Start {
   #endIfDue(): void {
     if (this.#node === null || (this.#phase !== 'unlocked' && this.#phase !== 'running')) return;
     const reason = this.activity.reasonToEnd();
-    if (reason === null) return this.#serveIfLooping();
+    if (reason === null) return this.#serveIfOnlyRowsChange();
     if (this.#phase === 'unlocked') return this.#end();
     const { log, fail, listenedMs } = this.#host;
     // The migration must not be recorded as finished.
@@ -208,7 +210,7 @@ export class Start {
     if (reason === 'listens' && this.activity.wroteAfterListen)
       log(
         'warn',
-        'the start has ended a second after listen(), although the application still changes rows. If that is a migration, another replica may now run it too, so migrate before listen(). Ordinary writes need no change.',
+        'the start has ended at a pause in the writes after listen(). If a migration goes on after this pause, another replica may now run it too, so migrate before listen(). Ordinary writes need no change.',
       );
     if (reason === 'limit')
       log(
@@ -219,8 +221,18 @@ export class Start {
     this.#endCallback();
   }
 
-  #serveIfLooping(): void {
-    if (this.#servesMeanwhile || this.#phase !== 'running' || !this.activity.onlyLoops) return;
+  /** The start keeps its turn, so a loop that is no migration delays only the starts of other replicas. */
+  #serveIfOnlyRowsChange(): void {
+    if (this.#phase !== 'running') return;
+    const { activity } = this;
+    if (activity.isPastListen && !this.#hasResumedWriters) {
+      this.#hasResumedWriters = true;
+      this.#hold!.resumeWriters(() => activity.isPastListen).then(
+        () => this.#resumeWaiters(),
+        error => this.#failed(error),
+      );
+    }
+    if (this.#servesMeanwhile || !(activity.onlyLoops || activity.isPastListen)) return;
     this.#servesMeanwhile = true;
     this.#resumeWaiters();
   }
@@ -264,14 +276,19 @@ export class Start {
     });
     if (this.#phase !== 'running') return;
     const waiting = this.#stopsWriters ? 'all other writes' : 'the starts of other replicas';
-    const { onlyLoops, pauseMs } = this.activity;
-    const end = onlyLoops
-      ? 'which keeps repeating a write, and ends after ten times holdMs. If that is a timer and no migration, await the first statements before listen(), or lower holdMs.'
-      : `which ends when the application begins to listen, or has been idle for ${pauseMs} ms. Lower holdMs for a worker.`;
+    const { onlyLoops, isPastListen } = this.activity;
     log(
-      this.#stopsWriters || onlyLoops ? 'warn' : 'info',
-      `${waiting} wait for this start, ${end}`,
+      this.#stopsWriters || onlyLoops || isPastListen ? 'warn' : 'info',
+      `${waiting} wait for this start, ${describeEnd(this.activity)}`,
     );
     void this.#hold!.prolong();
   }
+}
+
+function describeEnd({ isPastListen, onlyLoops, pauseMs }: StartActivity): string {
+  if (isPastListen)
+    return 'whose statements have not paused since listen(). It ends at their first pause, or after ten times holdMs. If that work is no migration, begin it two seconds after listen().';
+  if (onlyLoops)
+    return 'which keeps repeating a write, and ends after ten times holdMs. If that is a timer and no migration, await the first statements before listen(), or lower holdMs.';
+  return `which ends when the application begins to listen, or has been idle for ${pauseMs} ms. Lower holdMs for a worker.`;
 }

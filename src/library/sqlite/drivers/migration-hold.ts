@@ -21,6 +21,8 @@ export interface HoldHost {
   readonly holdMs: number;
   /** The first commit that changes the schema waits for this, unless writers have stopped already. */
   beforeSchemaChange(): Promise<void>;
+  /** Records the end of the work for which writers have stopped. Never rejects. */
+  finish(): Promise<void>;
 }
 
 /** The write lock, within one transaction of the writer. */
@@ -69,6 +71,20 @@ export class MigrationHold {
 
   async stopWriters(): Promise<void> {
     await this.#inOrder(async () => this.#keep(await this.#acquire({ holdMs: this.#host.holdMs })));
+  }
+
+  /**
+   * Releases a kept write lock, and keeps the turn. The next schema change stops writers again.
+   *
+   * @param isDue Is asked after the earlier transactions, because one of them may change the schema.
+   */
+  resumeWriters(isDue: () => boolean): Promise<void> {
+    return this.#inOrder(async () => {
+      if (!this.#kept?.scope.isOpen || !isDue()) return;
+      await this.#host.finish();
+      await this.#kept.release();
+      this.#kept = null;
+    });
   }
 
   /** Runs one transaction at a time. */

@@ -77,8 +77,9 @@ export async function migrate<T>(
   const turn = await writer.migrationTurns.take(holdMs, isPatient ? Infinity : waitMs);
   const migrated = new MigratedRelease(source, release);
   const beforeSchemaChange = (): Promise<void> => migrated.begin();
+  const finish = (): Promise<void> => migrated.finish();
   const { clock } = node.inspector;
-  const hold = new MigrationHold({ writer, clock, turn, holdMs, beforeSchemaChange });
+  const hold = new MigrationHold({ writer, clock, turn, holdMs, beforeSchemaChange, finish });
   let result: T;
   try {
     await hold.begin(waitMs);
@@ -90,7 +91,7 @@ export async function migrate<T>(
     }
     result = await callWith(new Migrator(source, hold), client, callback);
     // After the loss of the lock, the callback may have swallowed the failures of its statements.
-    if (hold.keptLock?.isOpen) await migrated.finish();
+    if (hold.keptLock?.isOpen) await finish();
   } catch (error) {
     await hold.end().catch(() => {});
     throw error;

@@ -9,7 +9,7 @@ import { op, prefixRange } from '../../../src/etcd/client/operations.ts';
 import { Prng } from '../../../src/verify/sim/time/prng.ts';
 import { until } from '../../support/process-wait.ts';
 import { ProcessCluster } from '../../support/processes.ts';
-import { IS_PROOF, sampledInCi, seedRange } from '../../support/proof.ts';
+import { onQuietMachine, sampledInCi, seedRange } from '../../support/proof.ts';
 import { seedsIn } from '../../support/storm-seeds.ts';
 
 const HEAP_MB = 128;
@@ -133,15 +133,18 @@ function seeded(title: string, run: (random: Prng, client: EtcdClient) => Promis
 seeded('a transaction at one limit gets its answer or a refusal', async (random, client) => {
   for (const [name, ops, outcome] of partsOf(random)) {
     const isApplied = outcome === ANSWERED || outcome === APPLIED_TOO_LARGE;
-    const possible = isApplied && !IS_PROOF ? either(outcome, LATE) : outcome;
-    expect(await writeWith(client, ops), name).toMatch(possible);
+    const found = await writeWith(client, ops);
+    expect(found, name).toMatch(isApplied ? either(outcome, LATE) : outcome);
+    onQuietMachine(() => expect(found, name).toMatch(outcome));
     await expectAllServe();
   }
 });
 
 seeded('concurrent transactions at several limits stop no member', async (random, client) => {
   const parts = partsOf(random);
-  const possible = either(...parts.map(([, , outcome]) => outcome), /duplicate key/, LATE);
+  // Two parts can put the same key, and their values together can pass gRPC's limit.
+  const ofTwo = /duplicate key|larger than max/;
+  const possible = either(...parts.map(([, , outcome]) => outcome), ofTwo, LATE);
   const combined = () => times(2, () => random.pick(parts)[1].slice(0, LIST_OPS / 2 - 1)).flat();
   for (const outcome of await Promise.all(times(4, () => writeWith(client, combined())))) {
     expect(outcome).toMatch(possible);

@@ -9,7 +9,7 @@ COPY app.mjs db.mjs schema.mjs server.mjs ./
 # A new Docker volume gets the owner of its directory.
 RUN mkdir /data /backups && chown 1000:1000 /data /backups
 USER 1000:1000
-ENV NODE_ENV=production HOST=0.0.0.0 DATA_DIR=/data/seats
+ENV NODE_ENV=production
 # The operator's commands: kontiki status --url http://127.0.0.1:3001
 ENV PATH=/app/node_modules/.bin:$PATH
 EXPOSE 3000 7000

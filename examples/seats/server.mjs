@@ -1,5 +1,5 @@
 // One process of a booking service on replicated SQLite. Needs Node 24.16 or newer.
-// start-three.mjs, compose.yaml and statefulset.yaml each run three. ../README.md has the steps.
+// start-three.mjs runs three, and so does the Helm chart with values.yaml. ../README.md has the steps.
 
 import { createServer } from 'node:http';
 import { serveRequests } from 'kontiki/app';

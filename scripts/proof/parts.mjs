@@ -180,7 +180,8 @@ export function proofParts(isNight) {
     },
     platforms: {
       deployment: step(120, platform('deployment')),
-      seats: step(45, platform('seats')),
+      'app-chart': step(45, platform('with-disks', 'unedited')),
+      seats: step(45, platform('with-disks', 'seats', 'compose')),
       chart: step(120, platform('server', 'kubernetes', 'kubernetes-dns-cache')),
       compose: step(30, platform('server', 'compose')),
       systemd: step(60, platform('systemd')),

@@ -24,6 +24,7 @@ export const WITH_OWN_TESTS = [
   'guide/existing-app',
   'guide/payload',
   'operate/deploy-with-disks',
+  'reference/helm-app',
   'guide/stores',
   'operate/divergence',
   'reference/etcd',

@@ -47,6 +47,7 @@ test('the chart has the current alert rules (cp docs/alerts.yml deploy/helm/kont
 test.each<readonly [string, RegExp]>([
   ['packages/client/package.json', /"version": "(.*)"/g],
   ['deploy/helm/kontiki/Chart.yaml', /^(?:version|appVersion): (.*)/gm],
+  ['deploy/helm/kontiki-app/Chart.yaml', /^version: (.*)/gm],
   ...[
     'deploy/Dockerfile',
     'deploy/compose/compose.yaml',

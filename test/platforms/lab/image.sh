@@ -30,10 +30,11 @@ if [ ! -d debian/usr/local/lib/npm ] || ! b inspect --type image node:24-slim >/
 fi
 
 mkdir -p npm
-printf 'offline=true\nregistry=%s\n' "$(npm config get registry)" >npmrc
-if grep -q '^RUN npm install' "$dockerfile" && ! cmp -s "$context/package-lock.json" npm/filled-from.json; then
+printf 'offline=true\nignore-scripts=true\nregistry=%s\n' "$(npm config get registry)" >npmrc
+if grep -q '^RUN npm \(install\|ci\)' "$dockerfile" && ! cmp -s "$context/package-lock.json" npm/filled-from.json; then
   rm -rf fill && mkdir fill
   cp "$context/package.json" "$context/package-lock.json" fill
+  find "$context" -maxdepth 1 -name '*.tgz' -exec cp {} fill \;
   npm install --prefix fill --cache "$PWD/npm" --prefer-offline --ignore-scripts --no-save --no-audit --no-fund
   mv fill/package-lock.json npm/filled-from.json
   rm -r fill

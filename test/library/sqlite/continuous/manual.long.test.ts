@@ -15,7 +15,7 @@ import { hasProgram, hasSqlite } from '../../../support/requirements.ts';
 
 const PAGE = 'docs/operate/library-backup.md';
 const [, turnOn] = samplesOf(PAGE, 'js').map(({ text }) => text);
-// test/platforms/seats/kubernetes.ts runs the others.
+// test/platforms/with-disks/seats.ts runs the others.
 const commands = commandsIn(samplesOf(PAGE, 'sh')).filter(line => !line.startsWith('kubectl '));
 
 /** Has the settings of the page, and evaluates each line of its input. */

@@ -1,4 +1,4 @@
-// The calls to the Kubernetes API that the hooks need, within the pod's namespace.
+// The calls to the Kubernetes API that the hooks need, within the pod's namespace. Both charts have this file.
 
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -6,9 +6,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 const ACCOUNT = '/var/run/secrets/kubernetes.io/serviceaccount';
 const ATTEMPTS = 10;
 const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port } = process.env;
-const origin = `https://${host.includes(':') ? `[${host}]` : host}:${port}`;
+export const origin = `https://${host.includes(':') ? `[${host}]` : host}:${port}`;
 const namespace = readFileSync(`${ACCOUNT}/namespace`, 'utf8');
 
+/** The token is read for each call, because Kubernetes replaces it. */
+export const authorization = () => `Bearer ${readFileSync(`${ACCOUNT}/token`, 'utf8')}`;
 export const pod = name => `/api/v1/namespaces/${namespace}/pods/${name}`;
 export const configMaps = `/api/v1/namespaces/${namespace}/configmaps`;
 export const configMap = name => `${configMaps}/${name}`;
@@ -23,7 +25,7 @@ export async function call(method, path, object) {
   for (let attempt = 1; ; attempt++) {
     try {
       const headers = {
-        authorization: `Bearer ${readFileSync(`${ACCOUNT}/token`, 'utf8')}`,
+        authorization: authorization(),
         'content-type': method === 'PATCH' ? 'application/merge-patch+json' : 'application/json',
       };
       const signal = AbortSignal.timeout(10_000);
@@ -44,7 +46,7 @@ export async function call(method, path, object) {
   }
 }
 
-/** Polls the object until it meets the condition. The Job's deadline limits the wait. */
+/** Polls the object until it meets the condition. Only the end of the Job limits the wait. */
 export async function waitFor(path, condition) {
   for (;;) {
     const object = await call('GET', path);

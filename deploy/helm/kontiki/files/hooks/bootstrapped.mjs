@@ -1,5 +1,5 @@
 // Creates the ConfigMap that makes the members refuse an empty cluster, once one of them has been ready. It belongs to
-// no revision and has no labels, so neither Helm nor Argo CD resets or deletes it.
+// no revision and has no labels, so neither Helm nor Argo CD resets or deletes it. Both charts have this file.
 
 import { call, configMap, configMaps, statefulSet, waitFor } from './api.mjs';
 

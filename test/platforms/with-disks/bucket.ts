@@ -8,8 +8,8 @@ import type { Lab } from '../lab/lab.ts';
 
 const ADDRESS = '10.77.0.1:9000';
 
-/** Also writes the file bucket.env of the manual. */
-export function startBucket(lab: Lab) {
+/** Also writes the file bucket.env of the manual into the project. */
+export function startBucket(lab: Lab, project: string) {
   const { credentials, variables } = minioAccess();
   const linesOf = (values: object) => Object.entries(values).map(pair => pair.join('='));
   // MinIO has a folder for each bucket and object.
@@ -27,13 +27,12 @@ export function startBucket(lab: Lab) {
   ]);
   endWithThisProcess(minio);
   const access = linesOf({
-    BACKUP_BUCKET: 'backups',
     AWS_ENDPOINT_URL: `http://${ADDRESS}`,
     AWS_REGION: 'us-east-1',
     AWS_ACCESS_KEY_ID: credentials.accessKeyId,
     AWS_SECRET_ACCESS_KEY: credentials.secretAccessKey,
   });
-  writeFileSync(join(lab.directory, 'bucket.env'), access.join('\n'));
+  writeFileSync(join(project, 'bucket.env'), access.join('\n'));
   return {
     backups: () =>
       readdirSync(join(data, 'backups/seats'))

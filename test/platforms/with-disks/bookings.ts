@@ -1,4 +1,4 @@
-// Steady writes to the seats example in a lab, and the check that none that was acknowledged is lost.
+// Steady writes to an application in a lab that books seats, and the check that none that was acknowledged is lost.
 
 import assert from 'node:assert/strict';
 import type { ChildProcess } from 'node:child_process';

@@ -1,0 +1,43 @@
+// Applications with disks on the real platforms, by the commands of the manual. Arguments choose parts:
+//   npx tsx test/platforms/with-disks.ts unedited seats compose
+// Needs root, minio, sqlite3 and the programs that lab/lab.ts names. After a failure the logs stay.
+
+import { join } from 'node:path';
+import { removeDirectory, temporaryDirectory } from '../support/process-ports.ts';
+import { step } from './deployment/steps.ts';
+import { Lab } from './lab/lab.ts';
+import { liveOnCompose } from './with-disks/compose.ts';
+import { buildSeats, buildShop } from './with-disks/projects.ts';
+import { liveAsSeats } from './with-disks/seats.ts';
+import { liveUnedited } from './with-disks/unedited.ts';
+
+const kubernetes = (directory: string, images: string) =>
+  Lab.kubernetes(directory, { images, nodes: 3, dnsCacheSeconds: 0 });
+
+const PARTS = {
+  unedited: { build: buildShop, start: kubernetes, live: liveUnedited },
+  seats: { build: buildSeats, start: kubernetes, live: liveAsSeats },
+  compose: { build: buildShop, start: Lab.compose, live: liveOnCompose },
+};
+
+const chosen = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(PARTS);
+if (!chosen.every(name => Object.hasOwn(PARTS, name)))
+  throw new Error(`the parts are ${Object.keys(PARTS).join(', ')}`);
+
+for (const name of chosen) {
+  const { build, start, live } = PARTS[name as keyof typeof PARTS];
+  const folder = temporaryDirectory();
+  const project = join(folder, 'project');
+  const images = join(folder, 'images');
+  try {
+    await step(`the images of ${name} in ${folder}`, () => build(project, images));
+    {
+      await using lab = await step('the lab', () => start(join(folder, 'lab'), images));
+      console.log(name, await live(lab, project));
+    }
+    removeDirectory(folder);
+  } catch (error) {
+    console.error(`${name} FAILED; the logs are in ${folder}`, error);
+    process.exitCode = 1;
+  }
+}

@@ -1,0 +1,26 @@
+// Runs the manual's commands in a project's folder, within a lab.
+
+import assert from 'node:assert/strict';
+import { samplesOf } from '../../compat/docs/pages.ts';
+import type { Lab } from '../lab/lab.ts';
+
+const BLOCKS = [
+  'operate/deploy-with-disks',
+  'operate/library-backup',
+  'operate/recovery',
+  'reference/helm-app',
+].flatMap(page => samplesOf(`docs/${page}.md`, 'sh').map(({ text }) => text));
+
+/** Runs the one block that contains `part`, after the replacements. */
+export type Manual = (part: string, replacements?: Record<string, string>) => Promise<string>;
+
+export function manualIn(lab: Lab, project: string, always: Record<string, string> = {}): Manual {
+  return (part, replacements = {}) => {
+    const found = [...new Set(BLOCKS.filter(text => text.includes(part)))];
+    assert.equal(found.length, 1, `one block of the manual has: ${part}`);
+    let script = found[0]!;
+    for (const [from, to] of Object.entries({ ...replacements, ...always }))
+      script = script.replaceAll(from, () => to);
+    return lab.run(['env', '-C', project, 'bash', '-ec', script]);
+  };
+}

@@ -1,0 +1,75 @@
+// The two applications, each with the images of its releases. Both book seats.
+
+import { execFileSync } from 'node:child_process';
+import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { root } from '../../../scripts/lib.mjs';
+import { samplesOf, sharedFiles } from '../../compat/docs/pages.ts';
+import { replaced } from '../deployment/example.ts';
+import { buildImage } from '../lab/lab.ts';
+
+export const OLD_SEATS = 1000;
+
+/** It knows nothing of Kontiki. */
+const SERVER = `
+  import express from 'express';
+  import knex from 'knex';
+
+  const db = knex({ client: 'better-sqlite3', connection: { filename: 'data.db' }, useNullAsDefault: true });
+  await db.migrate.latest();
+  if (process.argv[2] === 'seed') {
+    await db.batchInsert('seats', Array.from({ length: ${OLD_SEATS} }, (_, i) => ({ id: 'old' + i, owner: 'Bo' })), 100);
+    process.exit();
+  }
+  const app = express().use(express.text());
+  app.get('/seats', async (_, response) => response.json(await db('seats')));
+  app.put('/seats/:id', async ({ params: { id }, body }, response) =>
+    response.json(await db('seats').insert({ id, owner: body }).onConflict().ignore()));
+  app.listen(process.env.PORT);`;
+
+const migration = (up: string) => `export const up = db => ${up}; export const down = () => {};`;
+const CREATE = "db.schema.createTable('seats', t => (t.text('id').primary(), t.text('owner')))";
+/** Knex rebuilds the table for the second change. */
+const ALTER = `db.schema.alterTable('seats', t => (t.integer('price'), t.text('owner').notNullable().alter()))`;
+
+/** An unedited Express and Knex application with a database. shop:2 has a migration, and shop:3 crashes once it has joined. */
+export function buildShop(project: string, images: string): void {
+  const write = (name: string, text: string) => writeFileSync(join(project, name), text);
+  mkdirSync(join(project, 'migrations'), { recursive: true });
+  write('package.json', '{ "type": "module" }');
+  write('server.js', SERVER);
+  write('migrations/1.js', migration(CREATE));
+  install(project, 'express@5', 'knex@3.3', 'better-sqlite3@13', '@aws-sdk/client-s3');
+  execFileSync(process.execPath, ['server.js', 'seed'], { cwd: project });
+
+  write('backups.mjs', sharedFiles()['backups.mjs']!);
+  const blocks = [
+    ...samplesOf('docs/guide/existing-app.md', 'js', 'dockerfile'),
+    ...samplesOf('docs/operate/deploy-with-disks.md', 'gitignore', 'yaml'),
+  ];
+  for (const { text } of blocks) write(/^\S+ (\S+)/.exec(text)![1]!, text);
+  buildImage(project, 'shop:1', images);
+  write('migrations/2.js', migration(ALTER));
+  buildImage(project, 'shop:2', images);
+  write('server.js', replaced(SERVER, 'app.listen(', 'app.lissen('));
+  buildImage(project, 'shop:3', images);
+}
+
+/** The example. seats:2 has a migration. */
+export function buildSeats(project: string, images: string): void {
+  cpSync(join(root, 'examples', 'seats'), project, { recursive: true });
+  install(project, 'express', 'drizzle-orm', '@libsql/client', '@aws-sdk/client-s3', 'drizzle-kit');
+  buildImage(project, 'seats:1', images);
+  const file = join(project, 'schema.mjs');
+  writeFileSync(file, replaced(readFileSync(file, 'utf8'), 'owner:', 'price: integer(), owner:'));
+  const generate = ['drizzle-kit', 'generate', '--dialect', 'sqlite', '--schema', 'schema.mjs'];
+  execFileSync('npx', generate, { cwd: project });
+  buildImage(project, 'seats:2', images);
+}
+
+function install(project: string, ...packages: string[]): void {
+  const npm = (...args: string[]) =>
+    execFileSync('npm', [...args, '--silent', '--ignore-scripts'], { cwd: project }).toString();
+  const tarball = npm('pack', root).trim().split('\n').at(-1);
+  npm('install', '--prefix', '.', '--no-audit', ...packages, `./${tarball}`);
+}

@@ -1,8 +1,11 @@
 import { X509Certificate } from 'node:crypto';
+import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { connect, createServer } from 'node:tls';
+import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { selfSigned, selfSignedFiles } from './self-signed.ts';
 
 let dir: string;
@@ -20,6 +23,20 @@ test('a certificate names its hosts, is valid as long as was asked, and signs it
   expect(cert.verify(cert.publicKey)).toBe(true);
   const years = new Date(cert.validTo).getFullYear() - new Date(cert.validFrom).getFullYear();
   expect(years).toBeGreaterThanOrEqual(29); // across 2050, where dates are written in another way
+});
+
+test("a client that trusts several members' certificates reaches each member", async () => {
+  const members = [1, 2, 3].map(() => selfSigned(['127.0.0.1'], 1));
+  const ca = members.map(({ cert }) => cert).join('');
+  for (const member of members) {
+    const server = createServer(member, socket => socket.on('error', () => {}).end());
+    onTestFinished(() => void server.close());
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    const client = connect({ host: '127.0.0.1', port: (server.address() as AddressInfo).port, ca });
+    await once(client, 'secureConnect');
+    expect(client.authorized).toBe(true);
+    client.destroy();
+  }
 });
 
 test('a pair of files is kept while it is good, and else made anew', () => {

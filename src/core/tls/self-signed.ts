@@ -45,10 +45,9 @@ export function selfSigned(hosts: readonly string[], years: number): { cert: str
   const publicKey = createPublicKey(privateKey).export({ type: 'spki', format: 'der' });
   const from = Date.now() - CLOCK_SKEW_MS;
   const validity = [time(new Date(from)), time(new Date(from + years * YEAR_MS))];
-  const name = der(
-    Tag.sequence,
-    der(Tag.set, der(Tag.sequence, oid('2.5.4.10'), der(Tag.utf8, Buffer.from('kontiki')))),
-  );
+  // Of several trusted certificates with one name, OpenSSL tries only the first. So each gets an organizational unit of its own.
+  const unit = randomBytes(8).toString('hex');
+  const name = der(Tag.sequence, attribute('2.5.4.10', 'kontiki'), attribute('2.5.4.11', unit));
   const algorithm = der(Tag.sequence, oid('1.2.840.10045.4.3.2')); // ECDSA with SHA-256
   const content = der(
     Tag.sequence,
@@ -65,6 +64,10 @@ export function selfSigned(hosts: readonly string[], years: number): { cert: str
   const whole = der(Tag.sequence, content, algorithm, der(Tag.bits, Buffer.from([0]), signature));
   const key = privateKey.export({ type: 'pkcs8', format: 'pem' }) as string;
   return { cert: new X509Certificate(whole).toString(), key };
+}
+
+function attribute(id: string, text: string): Buffer {
+  return der(Tag.set, der(Tag.sequence, oid(id), der(Tag.utf8, Buffer.from(text))));
 }
 
 function extension(id: string, ...content: readonly Uint8Array[]): Buffer {

@@ -23,8 +23,8 @@ const PHRASES = {
     `stop all members of both, and use ${recovery} on the old member with the newest data`,
   recoverFromLogs: ({ recovery }) =>
     `stop them, and use ${recovery} on each to see what its log can rebuild`,
-  shareBackups: ({ backups }) =>
-    `set ${backups} on all of them, to a shared location or to copies with the same newest backup`,
+  shareBackups: words =>
+    `set ${words.backups} on all of them, to a shared location or to copies with the same newest backup. If one of them has ${words.restoreFrom('NAME')}, give that to all`,
   chooseBackup: words => `start all members with ${words.restoreFrom('NAME')}`,
   restoreOtherHistory: words =>
     `to keep another history, stop all members, move their data directories away, and start them with ${words.restoreFrom('HISTORY@LAST_INDEX')}`,

@@ -62,7 +62,8 @@ export class MaintenanceService {
       downgradeInfo: { enabled: false, targetVersion: '' },
       notices: [
         ...openPeersWarnings(config),
-        ...upgradeNotices(membership.upgrade),
+        // A member without a leader may not have learnt the cluster's formats yet.
+        ...(raft.leader === 0 ? [] : upgradeNotices(membership.upgrade)),
         ...membership.declaredNotices,
       ],
       problems: this.#problems(),

@@ -2,7 +2,7 @@
 
 import { beforeEach, expect, test, vi } from 'vitest';
 // @ts-expect-error The script has no types.
-import { resize } from '../../../deploy/helm/kontiki-app/files/resize.mjs';
+import { resize, stopIfDown } from '../../../deploy/helm/kontiki-app/files/resize.mjs';
 
 const namesOf = (count: number) => Array.from({ length: count }, (_, i) => `shop-${i}`);
 
@@ -53,9 +53,10 @@ class Cluster {
   };
 
   /** One surplus pod ends during each pause of the hook. */
+  pause = async () => void (this.pods.length > this.#replicas && this.pods.pop());
+
   resize(declared: number, wanted: number): Promise<void> {
-    const pause = async () => void (this.pods.length > this.#replicas && this.pods.pop());
-    return resize('shop', { declared, running: this.#replicas, wanted }, this, pause);
+    return resize('shop', { declared, running: this.#replicas, wanted }, this, this.pause);
   }
 }
 
@@ -113,6 +114,16 @@ test('a removal is retried, and the pods start again if it keeps failing', async
   cluster.failures = 3;
   await cluster.resize(5, 3);
   expect(cluster.members).toEqual(namesOf(3));
+});
+
+test('all pods end before a new template only if none is ready', async () => {
+  const cluster = new Cluster(3);
+  cluster.unready = ['shop-0', 'shop-2'];
+  await stopIfDown('shop', { running: 3 }, cluster, cluster.pause);
+  expect(cluster.calls).toEqual([]);
+  cluster.unready = namesOf(3);
+  await stopIfDown('shop', { running: 3 }, cluster, cluster.pause);
+  expect(cluster.pods).toEqual([]);
 });
 
 test.each([

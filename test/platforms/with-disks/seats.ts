@@ -21,8 +21,9 @@ export async function liveAsSeats(lab: Lab, project: string) {
     assert.match(await seats.refusal({ import: true }), /would import nothing/);
   });
   const { bookings } = seats;
-  await seats.changeUnnoticed('three pods, with a migration', 3, async () => {
-    await seats.upgrade({ import: false, replicas: 3, image: 'seats:2' });
+  await seats.changeUnnoticed('three pods, and a release with a migration', 3, async () => {
+    await seats.upgrade({ import: false, replicas: 3 });
+    await seats.upgrade({ image: 'seats:2' });
     assert.ok('price' in (await bookings.rows())[0]!);
   });
   await step('a restore of the last backup but one', async () => {

@@ -12,6 +12,11 @@ import { Release } from './release.ts';
 
 /** The leader stores the writes every three seconds. The rest allows for the upload on a busy machine. */
 const BACKUP_LAG_MS = 8000;
+const CRASHES = [
+  'node',
+  '-e',
+  "import('./server.js').then(() => { const app = {}; app.lissen(); })",
+];
 const WITHOUT_WAIT = { 'kubectl rollout': '# kubectl rollout' };
 
 export async function liveUnedited(lab: Lab, project: string) {
@@ -25,12 +30,15 @@ export async function liveUnedited(lab: Lab, project: string) {
       return log.includes('app.lissen is not a function');
     });
 
-  await step('an install with an import', async () => {
+  await step('an install with an import, and the correction of its bucket', async () => {
     await manual('--from-env-file=bucket.env');
     await manual('VACUUM INTO');
-    await manual('--set import=true');
+    await manual('--set import=true', { '=true': '=true,backup.bucket=misspelt' });
     await manual('kubectl cp import.db');
+    assert.match(await shop.refusal({}), /still waits for its import/);
+    await manual('--set import=true');
     await shop.serve();
+    assert.match(await manual('grep import.db'), /\b1,?0\d\d rows/);
     await manual('rm /data/import.db');
     assert.match(await manual('kontiki sql '), /knex_migrations/);
   });
@@ -43,7 +51,9 @@ export async function liveUnedited(lab: Lab, project: string) {
     await shop.upgrade({ image: 'shop:3' }, WITHOUT_WAIT);
     await hasCrashed('shop-2');
     await bookings.check();
-    await manual('helm rollback shop');
+    assert.match(await shop.refusal({ replicas: 5 }), /wait for that rollout/);
+    await manual('helm rollback shop', { REVISION: '3' });
+    assert.match(await shop.refusal({ replicas: 5 }), /an image that runs already/);
   });
   await shop.changeUnnoticed('a deleted pod', 3, () => shop.kubectl('delete', 'pod', 'shop-0'));
   await shop.changeUnnoticed('a deleted volume', 3, () => manual('pvc data-shop-1 --wait'));
@@ -53,15 +63,11 @@ export async function liveUnedited(lab: Lab, project: string) {
     await shop.upgrade({ replicas: 3 });
     await manual('pvc data-shop-3 data-shop-4');
   });
-  await shop.changeUnnoticed(
-    'five pods of a release that crashes, and the rollback',
-    3,
-    async () => {
-      await shop.upgrade({ image: 'shop:3', replicas: 5 }, WITHOUT_WAIT);
-      await hasCrashed('shop-4');
-      await manual('helm rollback shop');
-    },
-  );
+  await shop.changeUnnoticed('five pods that crash, and the rollback', 3, async () => {
+    await shop.upgrade({ command: CRASHES, replicas: 5 }, WITHOUT_WAIT);
+    await hasCrashed('shop-4');
+    await manual('helm rollback shop', { REVISION: '' });
+  });
   await step('a restore after the loss of all volumes', async () => {
     const stored = bookings.acknowledged.length;
     await pause(BACKUP_LAG_MS);

@@ -4,10 +4,10 @@
 import { randomBytes } from 'node:crypto';
 import { call, fail, pod, secrets, statefulSet } from './api.mjs';
 import { callConsole } from './console.mjs';
-import { resize } from './resize.mjs';
+import { resize, stopIfDown } from './resize.mjs';
 
 const MANAGER = 'kontiki-prepare';
-const { name, replicas, secret } = JSON.parse(process.argv[2]);
+const { name, replicas, template, secret } = JSON.parse(process.argv[2]);
 
 // The Secret belongs to no revision and has no labels, so it outlives `helm uninstall`, as the volumes do.
 if (secret !== undefined) {
@@ -30,6 +30,8 @@ if (live !== null) {
   await releaseFields(live);
   const sizes = { declared, running: live.spec.replicas, wanted: replicas };
   await resize(name, sizes, cluster).catch(error => fail(error.message));
+  if (template !== live.metadata.annotations?.['kontiki/template'] && replicas >= declared)
+    await stopIfDown(name, sizes, cluster);
 }
 process.exit(0);
 

@@ -1,4 +1,4 @@
-// The steps before a change of `replicas`. A member that is removed while it runs fails its requests. So a shrink first ends
+// The steps before Helm changes the StatefulSet. A member that is removed while it runs fails its requests. So a shrink first ends
 // the surplus pods as a deploy does, and removes their members afterwards. Helm then rolls out the shorter list.
 
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -13,19 +13,18 @@ const REMOVAL_ATTEMPTS = 20;
  * @param cluster The calls to Kubernetes and to the first pod's console.
  */
 export async function resize(name, { declared, running, wanted }, cluster, pause = sleep) {
-  const podsOf = count => Array.from({ length: count }, (_, i) => `${name}-${i}`);
-  const keep = count => cluster.console('scale-down', { keep: podsOf(count).join() });
+  const keep = count => cluster.console('scale-down', { keep: podsOf(name, count).join() });
   // Members that an abandoned shrink has removed stay out until the command names them.
   const admit = count => keep(count).catch(error => console.log(`Ignored: ${error.message}`));
   if (wanted >= declared) return wanted === declared && running === declared ? null : admit(wanted);
 
-  const kept = podsOf(wanted);
+  const kept = podsOf(name, wanted);
   await checkShrink(kept, declared, cluster);
   try {
     console.log(`Ending the pods beyond ${kept.at(-1)}.`);
     // A rollout that waits for a surplus pod would otherwise go on, and restart a kept one.
     await cluster.scale(wanted, declared);
-    for (const surplus of podsOf(Math.max(declared, running)).slice(wanted)) {
+    for (const surplus of podsOf(name, Math.max(declared, running)).slice(wanted)) {
       for (let polls = 0; (await cluster.pod(surplus)) !== null; polls++) {
         if (polls === POLLS_MAX) throw new Error(`${surplus} has not ended.`);
         await pause(POLL_MS);
@@ -42,12 +41,25 @@ export async function resize(name, { declared, running, wanted }, cluster, pause
   }
 }
 
+/**
+ * A rollout replaces the next pod only when the last one is ready, which needs the others. So if no pod is ready, a
+ * corrected template would never reach them. This ends them all, and Helm starts them again.
+ */
+export async function stopIfDown(name, { running }, cluster, pause = sleep) {
+  const readPods = () => Promise.all(podsOf(name, running).map(cluster.pod));
+  if ((await readPods()).some(isReady)) return;
+  console.log('No pod is ready, so all of them restart at once.');
+  await cluster.scale(0, 0);
+  for (let polls = 0; polls < POLLS_MAX && (await readPods()).some(isStaying); polls++)
+    await pause(POLL_MS);
+}
+
 async function checkShrink(kept, declared, cluster) {
   const refuse = why => new Error(`The shrink is refused, and nothing was changed: ${why}`);
   for (const name of kept) {
     if (!isReady(await cluster.pod(name)))
       throw refuse(
-        `${name} is not ready. Repair it first, or deploy a release that starts with replicas=${declared}. Then shrink.`,
+        `${name} is not ready. Keep replicas=${declared} for now, and upgrade to an image and values that work. Shrink when the pods are ready.`,
       );
   }
   const { members } = await cluster.console('cluster').catch(error => {
@@ -66,8 +78,16 @@ async function checkShrink(kept, declared, cluster) {
   );
 }
 
+function podsOf(name, count) {
+  return Array.from({ length: count }, (_, i) => `${name}-${i}`);
+}
+
+function isStaying(pod) {
+  return pod !== null && pod.metadata.deletionTimestamp === undefined;
+}
+
 function isReady(pod) {
-  if (pod === null || pod.metadata.deletionTimestamp !== undefined) return false;
+  if (!isStaying(pod)) return false;
   return pod.status.conditions?.some(one => one.type === 'Ready' && one.status === 'True');
 }
 

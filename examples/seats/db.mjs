@@ -7,7 +7,7 @@ import { backupDirectory, joinCluster } from 'kontiki';
 import { runMigrations } from 'kontiki/app';
 import { database, libsqlClient, sqliteDatabase } from 'kontiki/sqlite';
 
-const { DATA_DIR = 'data', BACKUP_BUCKET, BACKUP_DIR } = process.env;
+const { DATA_DIR = 'data', BACKUP_BUCKET, BACKUP_PREFIX, BACKUP_DIR } = process.env;
 
 const store = BACKUP_BUCKET ? await bucketStore() : BACKUP_DIR && backupDirectory(BACKUP_DIR);
 // Every write is stored within seconds, and a full backup once a day. A restore can go back a week.
@@ -40,5 +40,5 @@ async function bucketStore() {
   const { S3Client } = await import('@aws-sdk/client-s3');
   const { backupBucket } = await import('kontiki/s3');
   const client = new S3Client({ forcePathStyle: Boolean(process.env.AWS_ENDPOINT_URL) });
-  return backupBucket({ client, bucket: BACKUP_BUCKET, prefix: 'seats' });
+  return backupBucket({ client, bucket: BACKUP_BUCKET, prefix: BACKUP_PREFIX || 'seats' });
 }

@@ -62,6 +62,7 @@ describe.runIf(hasProgram('helm'))('the chart for applications', () => {
       KONTIKI_REFUSE_EMPTY_CLUSTER: { configMapKeyRef: { name: marker, optional: true } },
       DATA_DIR: '/data/node',
       BACKUP_BUCKET: 'backups',
+      BACKUP_PREFIX: 'live/shop',
       PORT: '3000',
     });
     expect(variablesOf()).not.toHaveProperty('IMPORT_FROM');
@@ -75,7 +76,13 @@ describe.runIf(hasProgram('helm'))('the chart for applications', () => {
     for (const guide of ['orms', 'existing-app']) {
       const pages = [guide, 'prepare-project'].map(name => `docs/guide/${name}.md`);
       const code = pages.flatMap(page => samplesOf(page, 'js')).map(({ text }) => text);
-      for (const name of ['DATA_DIR', 'IMPORT_FROM', 'BACKUP_BUCKET', 'BACKUP_DIR'])
+      for (const name of [
+        'DATA_DIR',
+        'IMPORT_FROM',
+        'BACKUP_BUCKET',
+        'BACKUP_PREFIX',
+        'BACKUP_DIR',
+      ])
         expect(code.join()).toContain(name);
     }
   });

@@ -35,7 +35,7 @@ export function startBucket(lab: Lab, project: string) {
   writeFileSync(join(project, 'bucket.env'), access.join('\n'));
   return {
     backups: () =>
-      readdirSync(join(data, 'backups/seats'))
+      readdirSync(join(data, 'backups/default/seats'))
         .filter(name => /^\d/.test(name))
         .sort(),
     [Symbol.dispose]: () => void minio.kill('SIGKILL'),

@@ -59,7 +59,12 @@ export async function liveUnedited(lab: Lab, project: string) {
   await shop.changeUnnoticed('a deleted volume', 3, () => manual('pvc data-shop-1 --wait'));
   await shop.changeUnnoticed('five pods', 5, () => shop.upgrade({ image: 'shop:2', replicas: 5 }));
   await shop.changeUnnoticed('three pods', 3, async () => {
-    assert.match(await shop.refusal({ replicas: 2 }), /2 of 5 members are no majority/);
+    const persistence = { size: '6Gi' };
+    assert.match(await shop.refusal({ replicas: 3, persistence }), /persistence must stay/);
+    assert.match(
+      await shop.refusal({ replicas: 2, persistence: {} }),
+      /2 of 5 members are no majority/,
+    );
     await shop.upgrade({ replicas: 3 });
     await manual('pvc data-shop-3 data-shop-4');
   });

@@ -8,6 +8,8 @@ import { resize, stopIfDown } from './resize.mjs';
 
 const MANAGER = 'kontiki-prepare';
 const { name, replicas, template, secret } = JSON.parse(process.argv[2]);
+const AFTER_ROLLBACK =
+  'If Helm now says that another operation is in progress, first run `helm rollback` with the revision that is running.';
 
 // The Secret belongs to no revision and has no labels, so it outlives `helm uninstall`, as the volumes do.
 if (secret !== undefined) {
@@ -29,7 +31,7 @@ if (live !== null) {
   };
   await releaseFields(live);
   const sizes = { declared, running: live.spec.replicas, wanted: replicas };
-  await resize(name, sizes, cluster).catch(error => fail(error.message));
+  await resize(name, sizes, cluster).catch(error => fail(`${error.message}\n${AFTER_ROLLBACK}`));
   if (template !== live.metadata.annotations?.['kontiki/template'] && replicas >= declared)
     await stopIfDown(name, sizes, cluster);
 }

@@ -7,7 +7,7 @@ import { type ConsoleConnection, codeOf, reasonOf } from './connection.ts';
 
 const TIMEOUT_MS = 600_000;
 const CHECK_HANDLER =
-  '--write needs the address of a libsqlHandler() in --url, and its token in KONTIKI_SQL_TOKEN (docs/guide/sqlite.md)';
+  "--write needs a node's admin port or a libsqlHandler() in --url, and its token in KONTIKI_SQL_TOKEN (docs/guide/web-app.md)";
 const CHECK_ROWS = 'the statement may have taken effect: read the rows before you repeat it';
 
 interface Failure {

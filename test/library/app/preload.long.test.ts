@@ -246,7 +246,7 @@ describe.runIf(hasSqlite())('replicateSqliteFile()', { timeout: 120_000 }, () =>
     const first = await until('a replica migrates', () => migrating()[0] ?? null, WAIT_MS);
     await first.ready();
     await sleep(1500);
-    expect(first.log).toContain(LOCKS);
+    expect(first.log).toMatch(new RegExp(`${LOCKS}.*other writes go on`, 's'));
     expect(first.log).not.toContain(RELEASED);
     expect(await first.json('/', 'POST')).toBe('written');
     for (const replica of replicas) if (replica !== first) await replica.says('has nothing to do');

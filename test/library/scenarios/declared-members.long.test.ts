@@ -208,7 +208,7 @@ test.each(['leader', 'follower'])(
     const others = 'abc'.replace(kept, '');
     const scaleDown = (...keep: string[]) =>
       service.run(service.at(kept).inspector.scaleDown(keep));
-    await expect(scaleDown(kept, 'x')).rejects.toThrow('has no member x');
+    await expect(scaleDown(kept, 'x')).rejects.toThrow('has no member x. Its members are ');
     await expect(scaleDown(others[0]!)).rejects.toThrow('Use the console of a kept member');
     expect((await scaleDown(kept)).sort()).toEqual([...others]);
     expect(await scaleDown(kept)).toEqual([]);

@@ -227,13 +227,19 @@ export class Start {
     const { activity } = this;
     if (activity.isPastListen && !this.#hasResumedWriters) {
       this.#hasResumedWriters = true;
-      this.#hold!.resumeWriters(() => activity.isPastListen).then(
-        () => this.#resumeWaiters(),
-        error => this.#failed(error),
-      );
+      this.#resumeWriters().catch(error => this.#failed(error));
     }
     if (this.#servesMeanwhile || !(activity.onlyLoops || activity.isPastListen)) return;
     this.#servesMeanwhile = true;
+    this.#resumeWaiters();
+  }
+
+  async #resumeWriters(): Promise<void> {
+    await this.#hold!.resumeWriters(() => this.activity.isPastListen);
+    if (this.#hasSaidStop && !this.#stopsWriters && this.#phase === 'running') {
+      this.#hasSaidStop = false;
+      this.#host.log('info', 'other writes go on, because a second has passed since listen().');
+    }
     this.#resumeWaiters();
   }
 
@@ -279,16 +285,18 @@ export class Start {
     const { onlyLoops, isPastListen } = this.activity;
     log(
       this.#stopsWriters || onlyLoops || isPastListen ? 'warn' : 'info',
-      `${waiting} wait for this start, ${describeEnd(this.activity)}`,
+      `${waiting} wait for this start, ${describeEnd(this.activity, this.#host.listenedMs() !== null)}`,
     );
     void this.#hold!.prolong();
   }
 }
 
-function describeEnd({ isPastListen, onlyLoops, pauseMs }: StartActivity): string {
+function describeEnd(activity: StartActivity, isListening: boolean): string {
+  const { isPastListen, onlyLoops, pauseMs } = activity;
   if (isPastListen)
     return 'whose statements have not paused since listen(). It ends at their first pause, or after ten times holdMs. If that work is no migration, begin it two seconds after listen().';
   if (onlyLoops)
     return 'which keeps repeating a write, and ends after ten times holdMs. If that is a timer and no migration, await the first statements before listen(), or lower holdMs.';
+  if (isListening) return `which ends when the application has been idle for ${pauseMs} ms.`;
   return `which ends when the application begins to listen, or has been idle for ${pauseMs} ms. Lower holdMs for a worker.`;
 }

@@ -17,10 +17,13 @@ export async function scaleDown(replica: NodeReplica, keep: readonly string[]): 
   const own = declared.nameOf(replica.driver.id);
   const removed: string[] = [];
   for (let isDeclared = false; ; isDeclared = true) {
-    const step = nextStep(plannedMembers(replica, declared), keep);
+    const planned = plannedMembers(replica, declared);
+    const step = nextStep(planned, keep);
     const done = removed.length === 0 ? 'Nothing was changed.' : `Removed: ${removed.join(', ')}.`;
     if (step.kind === 'unknownNames')
-      throw invalid(`the cluster has no member ${step.names.join(', ')}. ${done}`);
+      throw invalid(
+        `the cluster has no member ${step.names.join(', ')}. Its members are ${planned.map(({ name }) => name).join(', ')}. ${done}`,
+      );
     if (step.kind === 'noQuorum') {
       const why =
         step.voters === 0 ? 'none of them votes' : `no answer from ${step.down.join(', ')}`;

@@ -20,8 +20,13 @@ test('drop() frees large entries before the rest of their block', async () => {
   // A WeakRef keeps its target until the end of the turn.
   await setImmediate();
   setFlagsFromString('--expose-gc');
-  runInNewContext('gc')();
+  const gc = runInNewContext('gc');
+  const living = () => {
+    gc();
+    return entries.flatMap(entry => entry.deref()?.index ?? []);
+  };
 
-  expect(entries.flatMap(entry => entry.deref()?.index ?? [])).toEqual([63, 64]);
+  // While V8 optimizes a function in the background, it can keep a dropped block alive.
+  await expect.poll(living, { timeout: 4000 }).toEqual([63, 64]);
   expect([packed.length, packed.at(0)?.index, packed.lengthAt(1)]).toEqual([2, 63, 64 * 1024]);
 });

@@ -48,6 +48,12 @@ test.each([
   expect(w.rows).toEqual([]);
 });
 
+test('holdMs takes precedence over extendHold', async () => {
+  const w = new LoneWriter();
+  const result = w.add('a', 6000, { holdMs: 10_000, extendHold: true });
+  expect([await w.done(result), w.rows]).toEqual(['', ['a']]);
+});
+
 /** Node 2 renews its hold for this long, and then commits. */
 async function renewElsewhere(w: LoneWriter, holdMs: number, forMs: number): Promise<void> {
   for (let ms = 0; ms < forMs; ms += 500) {

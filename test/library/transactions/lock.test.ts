@@ -171,6 +171,16 @@ describe('a writer', () => {
     expect(await w.msOf(call)).toBe(2);
   });
 
+  test('a writer whose first read has failed asks again at its next tick', async () => {
+    const w = new LoneWriter();
+    w.cluster.readError = failure('NO_LEADER');
+    void w.add('a');
+    await w.clock.advance(49);
+    w.cluster.readError = null;
+    await w.clock.advance(1);
+    expect(w.sent).toEqual(['acquire']);
+  });
+
   test('an error that is not transient fails the waiting transactions as not applied', async () => {
     const w = new LoneWriter();
     w.cluster.isSupported = false;

@@ -115,6 +115,17 @@ describe('results', () => {
     },
   );
 
+  test('a write is refused once the oldest result has waited for longer than its timeout', async () => {
+    const { w, results } = reading();
+    void results.pause();
+    void results.write(async () => {});
+    await w.clock.turn();
+    w.clock.skip(100);
+    expect(() => results.checkDelay(100)).not.toThrow();
+    w.clock.skip(1);
+    expect(() => results.checkDelay(100)).toThrow("more than the request's 100 ms");
+  });
+
   test('results are computed before the database closes', async () => {
     const { w, read } = reading();
     void read().then(() => {

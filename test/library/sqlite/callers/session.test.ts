@@ -2,8 +2,8 @@
 
 import { describe, expect, test } from 'vitest';
 import { pause } from '../../../../src/core/base/clock.ts';
-import { inOwnTask } from '../../../../src/library/node/transactions/tasks.ts';
-import { Callers } from '../../../../src/library/sqlite/drivers/session/callers.ts';
+import { currentTask, inOwnTask } from '../../../../src/library/node/transactions/tasks.ts';
+import { type Access, Callers } from '../../../../src/library/sqlite/drivers/session/callers.ts';
 import {
   Session,
   type SessionOptions,
@@ -277,6 +277,27 @@ describe('a session', () => {
     expect(client.calls.map(sql => sql.split(' ')[1]).join()).toBe('true,false,true,false,true');
   });
 
+  test('a session reports foreign keys as off if its client has turned them off', async () => {
+    const { client, play } = sessionWith();
+    Object.assign(client, { hasKeysOff: true });
+    await play('on, PRAGMA foreign_keys');
+    expect(client.calls).toEqual(['SELECT false AS foreign_keys']);
+  });
+
+  test.each([
+    [11, 'ok ERROR ok', false],
+    [12, 'ok ok ok', true],
+  ])(
+    'a session turns legacy_alter_table on only from cluster format 12: %d',
+    async (clusterFormat, codes, isOn) => {
+      const { client, play } = sessionWith();
+      Object.assign(client.source, { clusterFormat });
+      const pragma = 'PRAGMA legacy_alter_table';
+      expect(await play(`${pragma} = OFF, ${pragma} = ON, ${pragma}`)).toBe(codes);
+      expect(client.calls).toEqual([`SELECT ${isOn} AS legacy_alter_table`]);
+    },
+  );
+
   test.each([
     ['COMMIT', 'ok'],
     ['lock lost', 'ok'],
@@ -407,7 +428,30 @@ describe('two callers of one connection', () => {
   );
 });
 
+test('the result of an independent call stays in the task in which the node has delivered it', async () => {
+  const client = new RecordingClient();
+  const callers = new Callers(new Session(client as never), client.clock, () => {});
+  const call = () => new Promise(resolve => inOwnTask(client.clock, resolve));
+  const task = await callers.run(callers.current, 'read', call);
+  expect(currentTask()).toBe(task);
+});
+
 describe('the callers that wait for a connection', () => {
+  test('a caller that has read beside the reservation of another still waits with its write', async () => {
+    const client = new RecordingClient();
+    const callers = new Callers(new Session(client as never), client.clock, () => {});
+    const run = (access: Access) =>
+      callers.run(callers.current, access, async () => client.calls.push(access));
+    inOwnTask(client.clock, () =>
+      callers.run(callers.current, 'reserve', () => pause(client.clock, 10)),
+    );
+    inOwnTask(client.clock, () => run('beside').then(() => run('write')));
+    await client.clock.advance(9);
+    expect(client.calls).toEqual(['beside']);
+    await client.clock.advance(1);
+    expect(client.calls).toEqual(['beside', 'write']);
+  });
+
   test('the callers that wait for a connection may be 10,000, each with any number of calls', async () => {
     const client = new RecordingClient();
     const callers = new Callers(new Session(client as never), client.clock, () => {});

@@ -1,0 +1,133 @@
+// The migrators of node 1 in virtual time. The table of locks applies each command at once, and the test plays node 2.
+
+import { expect, test } from 'vitest';
+import { MigrationTurns } from '../../../src/library/node/transactions/migration-turns.ts';
+import { type LockCommand, LockTable } from '../../../src/shared/coordination/locks/lock-table.ts';
+import { VirtualClock } from '../../../src/verify/testing/virtual-clock.ts';
+import { failure, outcomeOf } from './lone-writer.ts';
+
+const OTHER = { name: 'locks/migration', id: '2/other', ttlMs: 7000 };
+
+function setUp() {
+  const clock = new (class extends VirtualClock {
+    override readonly quietTurns = 1;
+    startedTimers = 0;
+
+    override after(delayMs: number, fire: () => void) {
+      this.startedTimers += 1;
+      return super.after(delayMs, fire);
+    }
+  })();
+  const table = new LockTable();
+  /** The commands of this node with their times, such as `claim 0`. */
+  const sent: string[] = [];
+  const warnings: string[] = [];
+  /** The next linearizable reads fail with these. */
+  const readErrors: Error[] = [];
+  let index = 0;
+  const apply = (command: LockCommand) => {
+    table.apply({ index: ++index, term: 1 }, command);
+    turns.applied();
+  };
+  const turns = new MigrationTurns({
+    id: 1,
+    clock,
+    random: () => 0.5,
+    catchUp: async () => readErrors.length > 0 && Promise.reject(readErrors.shift()),
+    lockTable: () => table,
+    async proposeLock(command) {
+      sent.push(`${command.do} ${clock.now()}`);
+      apply(command);
+    },
+    hasRemoved: () => false,
+    nameOf: node => `app-${node}`,
+    warn: text => void warnings.push(text),
+  });
+  return {
+    clock,
+    turns,
+    sent,
+    warnings,
+    readErrors,
+    take: () => turns.take(5000, 60_000),
+    other: (verb: 'claim' | 'release') => apply({ do: verb, ...OTHER }),
+    holder: () => table.holder(OTHER.name)?.id[0],
+  };
+}
+
+test('a migrator gets its turn only after the earlier one has ended', async () => {
+  const { clock, take, other } = setUp();
+  other('claim');
+  let hasTurn = false;
+  void take().then(() => (hasTurn = true));
+  await clock.advance(200);
+  expect(hasTurn).toBe(false);
+  other('release');
+  await clock.advance(50);
+  expect(hasTurn).toBe(true);
+});
+
+test('a migrator renews its turn each second, and loses it with release()', async () => {
+  const { clock, sent, take, holder } = setUp();
+  const turn = await take();
+  await clock.advance(2000);
+  await turn.release();
+  await turn.release();
+  expect(sent).toEqual(['claim 0', 'renew 1000', 'renew 2000', 'release 2000']);
+  expect(holder()).toBeUndefined();
+  await expect(turn.confirm()).rejects.toMatchObject({ code: 'LOCK_LOST' });
+});
+
+test.each([
+  [true, true, '2'],
+  [true, false, '1'],
+  [false, true, '1'],
+])(
+  'a migrator gives up its turn only if it is idle (%s) and another waits (%s)',
+  async (isIdle, isAwaited, node) => {
+    const { clock, take, other, holder } = setUp();
+    (await take()).yieldWhen(() => isIdle);
+    if (isAwaited) other('claim');
+    await clock.advance(100);
+    expect(holder()).toBe(node);
+  },
+);
+
+test('verify() repeats its read after a transient error, and fails with any other', async () => {
+  const { clock, readErrors, take } = setUp();
+  const turn = await take();
+  readErrors.push(failure('NO_LEADER'), failure('STOPPED'));
+  const outcome = outcomeOf(turn.verify());
+  await clock.advance(100);
+  expect(await outcome).toBe('STOPPED not-applied');
+});
+
+test('close() leaves the queue, and fails the migrator that waits', async () => {
+  const { clock, turns, take, other, holder } = setUp();
+  other('claim');
+  let outcome: unknown;
+  void outcomeOf(take()).then(result => (outcome = result));
+  await clock.advance(50);
+  await turns.close();
+  other('release');
+  await clock.advance(50);
+  expect([outcome, holder()]).toEqual(['STOPPED not-applied', undefined]);
+});
+
+test('a wait for the turn is reported after five seconds, and logged every ten', async () => {
+  const { clock, turns, warnings, take, other } = setUp();
+  other('claim');
+  void take();
+  await clock.advance(5000);
+  expect(turns.longWait).toBeNull();
+  await clock.advance(1);
+  expect(turns.longWait).toContain('until app-2 has ended');
+  await clock.advance(15_000);
+  expect(warnings).toEqual([turns.longWait, turns.longWait]);
+});
+
+test('applied entries start no timer while no node has or wants the turn', () => {
+  const { clock, turns } = setUp();
+  turns.applied();
+  expect(clock.startedTimers).toBe(0);
+});

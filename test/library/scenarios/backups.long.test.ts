@@ -235,7 +235,10 @@ describe('a restore at an empty start', () => {
     const store = new MemoryBackups();
     await cluster.up([1], { backups: { store } });
     await cluster.up([2, 3]);
-    await cluster.waitOf(1, /disagree on the backup.*this node has no backup.*same newest backup.*restoreFrom/);
+    await cluster.waitOf(
+      1,
+      /disagree on the backup.*this node has no backup.*same newest backup.*restoreFrom/,
+    );
     store.saved = [SAMPLE];
     expect(await cluster.values()).toEqual([42, 42, 42]);
   });

@@ -1,7 +1,6 @@
 // The hook of the chart for applications, against a model of the pods and the members.
 
 import { beforeEach, expect, test, vi } from 'vitest';
-// @ts-expect-error The script has no types.
 import { resize, stopIfDown } from '../../../deploy/helm/kontiki-app/files/resize.mjs';
 
 const namesOf = (count: number) => Array.from({ length: count }, (_, i) => `shop-${i}`);

@@ -1,11 +1,12 @@
 // The steps before Helm changes the StatefulSet. A member that is removed while it runs fails its requests. So a shrink first ends
 // the surplus pods as a deploy does, and removes their members afterwards. Helm then rolls out the shorter list.
 
-import { setTimeout as sleep } from 'node:timers/promises';
+import { setTimeout } from 'node:timers/promises';
 
 const POLL_MS = 250;
 const POLLS_MAX = 2400;
 const REMOVAL_ATTEMPTS = 20;
+const sleep = ms => setTimeout(ms);
 
 /**
  * @param sizes `declared` is the length of the StatefulSet's list of peers, and `running` its number of pods. They differ

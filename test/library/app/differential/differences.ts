@@ -64,6 +64,14 @@ export const DIFFERENCES: readonly Difference[] = [
     `${sql('INSERT INTO users (id) VALUES (801)', 'INSERT INTO users (id, cents) VALUES (802, 1), (803, 13)')}.catch(() => ${sql('SELECT last_insert_rowid() AS id')})`,
     'id: 801',
   ]),
+  ofSql('The last row id, after an insert that names the id 0', [
+    sql(
+      'INSERT INTO users (id) VALUES (811)',
+      'REPLACE INTO users (id) VALUES (0)',
+      'SELECT last_insert_rowid() AS id',
+    ),
+    'id: 811',
+  ]),
   ofSql('A `COMMIT` that fails for a deferred foreign key', [
     `${sql('BEGIN', 'PRAGMA defer_foreign_keys = ON', 'INSERT INTO posts (author) VALUES (999)', 'COMMIT')}.catch(() => ${sql('SELECT count(*) AS n FROM posts WHERE author = 999')}).finally(() => ${sql('ROLLBACK')})`,
     'n: 0',

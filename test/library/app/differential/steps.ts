@@ -115,7 +115,7 @@ export function sqlite3Call(r: Prng, value: () => string): string {
   const inTransaction = () => `await ${raw(statement(r, value))}.catch(error => error)`;
   return r.pick([
     `run(${text(write.replace(/ RETURNING.*/, ''))}, [${values.join(', ')}])`,
-    `run(${text(write.replace(/ RETURNING.*/, ''))}, [${values.slice(1).join(', ')}])`,
+    `run(${text(write.replace(/ RETURNING.*/, ''))}, [${values.slice(0, -1).join(', ')}])`,
     `${r.pick(['get', 'all', 'each'])}(${text(read)}, [${arguments_.join(', ')}])`,
     `get('SELECT ? AS a, ? AS b', 1, ${value()})`,
     `get('SELECT ? AS a', [1, ${value()}])`,

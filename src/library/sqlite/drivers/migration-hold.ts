@@ -19,7 +19,7 @@ export interface HoldHost {
   readonly clock: Clock;
   readonly turn: MigrationTurn;
   readonly holdMs: number;
-  /** The first commit that changes the schema waits for this, unless writers have stopped already. */
+  /** Each commit that changes the schema waits for this. */
   beforeSchemaChange(): Promise<void>;
   /** Records the end of the work for which writers have stopped. Never rejects. */
   finish(): Promise<void>;
@@ -136,10 +136,8 @@ export class MigrationHold {
     const { turn, beforeSchemaChange } = this.#host;
     const effect = await held.scope.use(draft => draft.schemaEffect());
     const isChange = effect === 'changed' || (effect === 'same' && this.followsInterruption);
-    if (this.#kept === null) {
-      await turn.confirm();
-      if (isChange) await beforeSchemaChange();
-    }
+    if (this.#kept === null) await turn.confirm();
+    if (isChange) await beforeSchemaChange();
     await held.scope.commit();
     if (!isChange) return;
     if (this.#kept === null) this.#keep(held);

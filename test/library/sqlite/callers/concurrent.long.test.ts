@@ -17,7 +17,8 @@ import { Shop } from './shop.ts';
 
 const MESSAGE_MS = [0.1, 0.1, 0.1, 0.5, 1, 8];
 const SEEDS = seedsIn(seedRange({ ci: '3-4', proof: '1-12' }));
-const MIGRATOR_SEEDS = seedsIn(seedRange({ ci: '3-4', proof: '1-40' }));
+/** In seed 32, a start follows an interrupted rebuild of a migrator without a name. */
+const MIGRATOR_SEEDS = seedsIn(seedRange({ ci: '31-32', proof: '1-40' }));
 const LEDGER_SEEDS = seedsIn(seedRange({ ci: '1-2', proof: '1-40' }));
 
 describe.runIf(HAS_SQLITE)('concurrent requests get their own data', { timeout: 120_000 }, () => {

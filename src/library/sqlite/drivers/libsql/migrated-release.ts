@@ -37,13 +37,14 @@ export class MigratedRelease {
     return stored !== undefined && 'migrating' in stored;
   }
 
-  /** For a migration that stops writers from its beginning. Without a name, it writes only if it has a record to replace. */
+  /** For a migration that stops writers from its beginning. Without a name or a record to replace, the first schema change calls begin(). */
   async beginLocked(): Promise<void> {
     if (this.#release !== undefined || (await this.#call(map => map.get(KEY)))) await this.begin();
   }
 
-  /** Call this with the write lock, before the migration's first commit. */
+  /** Call this with the write lock, before the migration's first commit. Further calls do nothing until finish(). */
   async begin(): Promise<void> {
+    if (this.#token !== undefined) return;
     const node = nodeOf(this.#source);
     const token = { migrating: `${node.id} ${node.inspector.clock.now()}` };
     await this.#call(map => map.set(KEY, token));
@@ -55,10 +56,12 @@ export class MigratedRelease {
    * if a later migration has begun. After a failure the next start stops writers, so that is no error.
    */
   async finish(): Promise<void> {
-    if (this.#token === undefined) return;
+    const token = this.#token;
+    if (token === undefined) return;
+    this.#token = undefined;
     const release = this.#release;
     const stored = release === undefined ? undefined : { release };
-    await this.#call(map => map.compareAndSet(KEY, this.#token, stored)).catch(error =>
+    await this.#call(map => map.compareAndSet(KEY, token, stored)).catch(error =>
       warnOn(
         this.#source,
         `the migration has finished, but that was not recorded, so the next start may stop other writers: ${error.message}`,

@@ -96,7 +96,7 @@ const ROWS: [string, StartFacts, string?][] = [
   ['taken its id', empty([], { problems: new Map([[2, { problem: 7 }]]) }), 'noAnswer'],
   ['no backup', empty([EMPTY])],
   [
-    '--refuse-empty',
+    'one has [the guard]',
     empty([EMPTY], { settings: { ...settings, refusesEmpty: true } }),
     'emptyRefused',
   ],
@@ -110,9 +110,9 @@ const ROWS: [string, StartFacts, string?][] = [
   ['the same backup', empty([AGREES], { lookup: FOUND })],
   ['unreadable', empty([EMPTY], { lookup: UNREADABLE }), 'backupUnreadable'],
   ['different backups', empty([EMPTY], { lookup: FOUND }), 'backupsDiffer'],
-  ['foreign', empty([EMPTY], { lookup: UNDECIDED }), 'backupUndecided'],
-  ['undeclared voter', empty([AGREES, WITH_DATA], { lookup: GROWN }), 'dataGone'],
-  ['silent', empty([AGREES], { lookup: GROWN }), 'votersSilent'],
+  ['another cluster', empty([EMPTY], { lookup: UNDECIDED }), 'backupUndecided'],
+  ['not declared and has data', empty([AGREES, WITH_DATA], { lookup: GROWN }), 'dataGone'],
+  ['do not answer', empty([AGREES], { lookup: GROWN }), 'votersSilent'],
 ];
 
 test('each row of the table in the manual is what the decision does', () => {

@@ -681,4 +681,9 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     seed: 139,
     plan: NAMED_PLANS['resize']!('core'),
   },
+  {
+    why: 'a stale list that could not be told from a scale-down counted as removing a declared member',
+    seed: 799087615,
+    plan: { servers: true, crashHints: true },
+  },
 ];

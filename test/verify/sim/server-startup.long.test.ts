@@ -1,4 +1,4 @@
-// Combinations of faults that random seeds draw too seldom. Each is the scenario of a planted bug in test/verify/mutants.
+// Combinations of faults that random seeds draw too seldom. Most are the scenario of a planted bug in test/verify/mutants.
 
 import { expect, test } from 'vitest';
 import { textOf } from '../../../src/core/base/bytes.ts';
@@ -96,6 +96,29 @@ test('one member with a stale list does not have a member removed that is down',
     stale.kill();
     await pass(40_000);
     expect(votersAt(main.leader!)).toBe(5);
+  }));
+
+test('members that a stale list has removed, as in a scale-down from 5 to 3, return and have all writes', () =>
+  serverScenario({ nodes: 5, backup: null }, async ({ main, until, healthy }) => {
+    const stale = main.slots[2]!;
+    const down = main.slots.slice(3, 5);
+    await put(stale, 'before', 'the removal');
+    stale.overrides = { initialCluster: stale.config.initialCluster.split(',').slice(0, 3).join() };
+    stale.kill();
+    await until(() => stale.isReady);
+    for (const pod of down) {
+      pod.holds = 1;
+      pod.kill();
+    }
+    await until(() => main.leader && votersAt(main.leader) === 3);
+    await put(main.leader!, 'after', 'the removal');
+    for (const pod of down) pod.holds = 0;
+    stale.overrides = {};
+    stale.kill();
+    await until(() => main.leader && votersAt(main.leader) === 5);
+    await healthy();
+    for (const pod of main.pods)
+      for (const key of ['before', 'after']) expect(await valueAt(pod, key)).toBe('the removal');
   }));
 
 test('the loss report of an old volume names a newer backup', () =>

@@ -83,6 +83,10 @@ export const ROLLOUT_FAULTS: Faults = {
     if (size >= listed.length || listed.length < 3 || strike.episode.hasWrongFlags) return;
     strike.record(`${pod.name} lists ${size} of ${listed.length} members`);
     strike.membership.allowStrayList();
+    // If another fault stops all pods that it leaves out, the list can't be told from a scale-down (docs/adr/0033).
+    const isBareMajority = size > 2 && size === majority(listed.length);
+    if (isBareMajority && strike.episode.drawn.some(name => name !== 'staleList'))
+      strike.membership.allowRemovalFrom(size);
     await withFlags(strike, pod, { initialCluster: listed.slice(0, size).join() });
   },
 };

@@ -14,7 +14,7 @@ export class MembershipOracle {
   /** `kontiki member scale-down` has run in this episode. */
   isScalingDown = false;
   readonly #judge: Judge;
-  /** The pods below this ordinal are in every list of this episode. */
+  /** The pods below this ordinal are in every list of this episode that may remove members. */
   #staying = 0;
   /** The number of times that each other pod may be added or removed in this episode. */
   #changesMax = 0;
@@ -45,8 +45,13 @@ export class MembershipOracle {
 
   /** A list of this size is rolled out, which adds or removes each of the other pods once. */
   allowSize(replicas: number): void {
-    this.#staying = Math.min(this.#staying, replicas);
+    this.allowRemovalFrom(replicas);
     this.#changesMax += 1;
+  }
+
+  /** The pods from this ordinal on are missing from a list that may remove them. */
+  allowRemovalFrom(ordinal: number): void {
+    this.#staying = Math.min(this.#staying, ordinal);
   }
 
   /** One pod starts with another list. That can't be told from a scale-up, so a pod may be added and removed again. */

@@ -31,6 +31,9 @@ for (const [job, stops] of Object.entries(STOPS)) {
   const options = { cron: '*/10 * * * * *', missed: 'run-all', drainMs: 20_000 };
   node.schedule(job, options, async ({ due, signal }) => {
     const from = Date.now();
+    signal.addEventListener('abort', () =>
+      record({ text: `the run ${job}@${due.getTime()} was aborted: ${signal.reason}` }),
+    );
     for (let unit = 0; unit < units && !stops(signal); unit++) {
       await pause(Math.max(0, from + ((unit + 1) * 8000) / units - Date.now()));
       record({ job, due: due.getTime(), unit });

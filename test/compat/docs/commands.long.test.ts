@@ -84,14 +84,7 @@ async function loseDisk(name: string): Promise<void> {
 
 /** Repeats a command that fails for a moment, as during an election. */
 async function succeeds(line: string): Promise<void> {
-  await until(`${line} succeeds`, () =>
-    start(line)
-      .ended()
-      .then(
-        () => true,
-        () => false,
-      ),
-  );
+  await until(`${line} succeeds`, () => start(line).ended());
 }
 
 async function watch(line: string): Promise<void> {

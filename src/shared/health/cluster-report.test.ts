@@ -191,6 +191,21 @@ describe('the cluster report', () => {
     expect(joiningFor(60_000).titles).toEqual(['NOT_JOINED (d)']);
   });
 
+  test('a member that waits for its vote degrades a cluster of two voters, and no other', () => {
+    const reportWith = (voters: KnownMember[], learner: KnownMember) =>
+      reportOf([status(1), status(2), status(3)], [...voters, learner]);
+    const coming = (id: number) => ({ ...member(id, false), isComing: true });
+    const two = THREE.slice(0, 2);
+    expect(reportWith(two, coming(3))).toMatchObject({
+      health: 'degraded',
+      titles: ['MEMBER_LAGGING (c)'],
+    });
+    expect(reportWith(two, member(3, false)).health).toBe('healthy');
+    expect(reportWith([member(1)], coming(2)).health).toBe('healthy');
+    const leader = status(1, { links: [link(2), link(3), link(4)] });
+    expect(reportOf([leader, status(4)], [...THREE, coming(4)]).health).toBe('healthy');
+  });
+
   test('statuses from before the cluster formed do not cost a leader its quorum', () => {
     const waiting = { leader: 0, term: 0, problems: [{ name: 'NOT_JOINED', detail: '' }] };
     const peers = [status(2, waiting, 5000), status(3, waiting, 5000)];

@@ -27,6 +27,8 @@ export interface KnownMember {
   readonly address: string;
   readonly votes: boolean;
   readonly isGuest: boolean;
+  /** A member with a disk that is being added or replaced. */
+  readonly isComing?: boolean;
 }
 
 /** The local member's knowledge of its cluster. */
@@ -69,7 +71,9 @@ export function clusterReport(facts: ClusterFacts, history: History): ClusterRep
   const leader = members.find(({ id, isReachable }) => id === local.leader && isReachable);
   const up = votersUp(voters, leader !== undefined);
   const found = [
-    ...members.flatMap(member => memberProblems(context, member, statuses[0]!)),
+    ...members.flatMap(member =>
+      withMissingVote(context, member, voters, memberProblems(context, member, statuses[0]!)),
+    ),
     ...members.flatMap(member => linkProblems(context, member, members, reach)),
     ...versionProblems(context, members),
     ...clockProblems(context, members),
@@ -198,6 +202,25 @@ function memberProblems(
   if ((lag ?? 0) < LAGGING_ENTRIES) return own;
   const detail = `It has not applied ${lag} committed entries.`;
   return [...own, makeProblem(context, 'MEMBER_LAGGING', { subject, detail })];
+}
+
+/**
+ * While one member of three is replaced, the other two are the only voters, and neither may fail. An operator waits for
+ * "healthy" before stopping the next member, so a coming member has no time of grace then.
+ */
+function withMissingVote(
+  context: ProblemContext,
+  { name: subject, votes, isComing }: Assessed,
+  voters: readonly Assessed[],
+  problems: Problem[],
+): Problem[] {
+  const isMissed = voters.length === 2 && isComing === true && !votes;
+  if (!isMissed || problems.some(({ impact }) => impact !== 'none')) return problems;
+  const detail = 'It does not vote yet, so neither of the two voters may stop.';
+  return [
+    ...problems.filter(({ name }) => name !== 'MEMBER_LAGGING'),
+    makeProblem(context, 'MEMBER_LAGGING', { subject, detail, impact: 'degraded' }),
+  ];
 }
 
 function linkProblems(

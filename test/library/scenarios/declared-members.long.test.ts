@@ -232,6 +232,23 @@ async function scaleDown(service: Service, kept: string, others: string): Promis
   }
 }
 
+test('no member of three says "healthy" until the one that has lost its volume votes again', async () => {
+  const service = await started('abc');
+  await service.loseVolume('b');
+  await service.clock.until(() => service.at('a').health().verdict !== 'healthy');
+  await service.up('b', 'abc');
+  const early = new Set<string>();
+  await service.clock.until(() => {
+    for (const name of 'abc')
+      if (service.at(name).health().verdict === 'healthy' && service.voters(name) !== 'abc')
+        early.add(name);
+    return service.at('b').health().isReady;
+  }, 60_000);
+  expect([...early]).toEqual([]);
+  await service.clock.until(() => service.at('a').health().verdict === 'healthy', 20_000);
+  await service.close();
+});
+
 test('a removed node that restarts before the rollout stays out', async () => {
   const service = await started('abc');
   await scaleDown(service, 'a', 'bc');

@@ -17,3 +17,22 @@ test('a backup that failed while the clock was ahead is no problem once none is 
     await pass(5000);
     expect(problems()).toBe('');
   }));
+
+test('no member of three says "healthy" until the one that has lost its volume votes again', () =>
+  serverScenario({ backup: null }, async ({ main, until, pass }) => {
+    const pod = main.pods[1]!;
+    pod.kill();
+    pod.volume = pod.emptyVolume();
+    const early = new Set<number>();
+    for (let ms = 0; ms < 10_000; ms += 20) {
+      await pass(20);
+      for (const [node, { health }] of verdictsOf(main)) {
+        const { member } = main.pods.find(one => one.node === node)!;
+        const { voters } = member!.membership.newestVersion().config;
+        if (health === 'healthy' && voters.length === 2) early.add(node);
+      }
+    }
+    expect([...early]).toEqual([]);
+    expect(pod.isReady).toBe(true);
+    await until(() => keptProblems(verdictsOf(main)).length === 0);
+  }));

@@ -108,12 +108,13 @@ export class NodeMonitor {
     const { instances, members, declared } = this.#parts.replica.membership;
     return (
       instances ??
-      members.list().map(({ id, address, votes }) => ({
+      members.list().map(({ id, address, votes, isComing }) => ({
         id,
         name: declared?.nameOf(id) ?? `node ${id}`,
         address,
         votes,
         isGuest: false,
+        isComing,
       }))
     );
   }

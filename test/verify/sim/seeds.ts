@@ -686,4 +686,8 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     seed: 799087615,
     plan: { servers: true, crashHints: true },
   },
+  {
+    why: "the operator's request reached a node that had stopped as it resumed from a pause",
+    seed: 799093544,
+  },
 ];

@@ -122,7 +122,7 @@ export class Replicas implements OperatorAccess {
   }
 
   transferLeadership({ driver }: Member, to: NodeId, sink: ReadSink): void {
-    driver!.transferLeadership(to, sink);
+    driver?.transferLeadership(to, sink);
   }
 }
 

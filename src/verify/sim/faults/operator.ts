@@ -38,12 +38,12 @@ export interface OperatorParts {
   readonly hands: OperatorAccess;
 }
 
-/** Performs the operator's actions directly on a node's driver. */
+/** Performs the operator's actions directly on a node's driver. A node that was paused may stop before it takes them. */
 export const DRIVER_ACCESS: OperatorAccess = {
   changeMembership: ({ driver }, changes, sink) => {
-    driver!.changeMembership(changes, NO_DATA, -1, sink);
+    driver?.changeMembership(changes, NO_DATA, -1, sink);
   },
-  transferLeadership: ({ driver }, to, sink) => driver!.transferLeadership(to, sink),
+  transferLeadership: ({ driver }, to, sink) => driver?.transferLeadership(to, sink),
 };
 
 export class Operator implements ProposalSink, ReadSink {

@@ -131,7 +131,7 @@ export interface NodeMembership {
 /** @internal */
 export type DeclaredMembership = Pick<
   Membership,
-  'peers' | 'nameOf' | 'rolloutWait' | 'lastingMismatch' | 'keep'
+  'peers' | 'nameOf' | 'rolloutWait' | 'lastingMismatch' | 'staysLearner' | 'keep'
 >;
 
 export interface GuestAccess {

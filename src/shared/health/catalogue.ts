@@ -191,7 +191,8 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
   },
   MEMBER_LAGGING: {
     severity: 'warning',
-    meaning: 'The member is far behind the leader, so its reads are slow or stale.',
+    meaning:
+      'The member is far behind the leader, so its reads are slow or stale, or it is joining and does not vote yet.',
     advice:
       'A member that has just started catches up by itself. Otherwise check its disk, CPU and network.',
     command: plain('kontiki status'),

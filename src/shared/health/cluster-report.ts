@@ -27,7 +27,7 @@ export interface KnownMember {
   readonly address: string;
   readonly votes: boolean;
   readonly isGuest: boolean;
-  /** A member with a disk that is being added or replaced. */
+  /** A member with a disk that is being added or replaced, and votes once it has caught up. */
   readonly isComing?: boolean;
 }
 
@@ -206,7 +206,7 @@ function memberProblems(
 
 /**
  * While one member of three is replaced, the other two are the only voters, and neither may fail. An operator waits for
- * "healthy" before stopping the next member, so a coming member has no time of grace then.
+ * "healthy" before stopping the next member, so JOIN_MS does not apply then.
  */
 function withMissingVote(
   context: ProblemContext,

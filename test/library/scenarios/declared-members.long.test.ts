@@ -269,6 +269,7 @@ describe.each(['kept', 'empty'])('retired machines whose disks are %s', disks =>
   test.each([
     ['a', 'bc', 'c'],
     ['a', 'bc', 'bc'],
+    ['ab', 'c', 'c'],
     ['abc', 'd', 'd'],
   ])('get no vote (%s stay, %s are retired, %s boot)', async (kept, others, booting) => {
     const service = await started(kept + others);

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { keptProblems } from '../../../src/verify/sim/oracles/verdict.ts';
 import { verdictsOf } from '../../../src/verify/sim/server/oracles/health.ts';
+import { runScaleDownHook } from '../../../src/verify/sim/server/platform/scale-down-hook.ts';
 import { BACKUPS, serverScenario } from './server-scenario.ts';
 
 const HOURLY = { ...BACKUPS, schedule: { kind: 'interval', ms: 3_600_000 } } as const;
@@ -35,4 +36,18 @@ test('no member of three says "healthy" until the one that has lost its volume v
     expect([...early]).toEqual([]);
     expect(pod.isReady).toBe(true);
     await until(() => keptProblems(verdictsOf(main)).length === 0);
+  }));
+
+test('a retired member that stays a learner does not degrade a cluster of two', () =>
+  serverScenario({ backup: null }, async ({ main, healthy, until, pass }) => {
+    await runScaleDownHook(main, 2);
+    main.resize(2);
+    await healthy();
+    main.partition = 2;
+    main.resize(3);
+    await until(() => main.slots[2]!.member?.membership.awaitsDeclaration);
+    await pass(20_000);
+    expect(main.slots[2]!.member!.membership.awaitsDeclaration).toBe(true);
+    const healths = [...verdictsOf(main).values()].map(({ health }) => health);
+    expect(healths).toEqual(['healthy', 'healthy', 'healthy']);
   }));

@@ -196,6 +196,11 @@ export class Membership {
     return mismatch === null ? null : mismatchText(mismatch, words.nameOf);
   }
 
+  /** Whether that member is a retired node, which gets no vote until the list in force has its address. */
+  staysLearner(id: NodeId): boolean {
+    return awaitsDeclaration(this.#host.core.book.newest, id);
+  }
+
   /** The members in this node's settings. */
   get peers(): readonly PeerAddress[] {
     return this.#parts.peers;

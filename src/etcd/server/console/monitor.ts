@@ -73,7 +73,7 @@ function knownMembers({ membership, members: table, driver, id: self }: Member):
   return [...addresses]
     .map(([id, address]) => {
       const votes = members.size === 0 ? table.isInitial(id) : config.voters.includes(id);
-      const isComing = wishes.get(id)?.votes === true;
+      const isComing = wishes.get(id)?.votes === true && !membership.staysLearner(id);
       return { id, name: table.nameOf(id), address, votes, isGuest: false, isComing };
     })
     .sort((a, b) => compareNames(a.name, b.name));

@@ -114,7 +114,7 @@ export class NodeMonitor {
         address,
         votes,
         isGuest: false,
-        isComing,
+        isComing: isComing && declared?.staysLearner(id) !== true,
       }))
     );
   }

@@ -165,4 +165,5 @@ export interface SyncQueries {
   committedFrom(index: LogIndex): readonly Entry[];
   rolloutWait(): string | null;
   lastingMismatch(): string | null;
+  staysLearner(id: NodeId): boolean;
 }

@@ -60,6 +60,7 @@ export function declaredProxy(
     get lastingMismatch() {
       return thread.querySync('lastingMismatch') ?? null;
     },
+    staysLearner: id => thread.querySync('staysLearner', id) ?? false,
     keep: (...args) => thread.rpc.call('keep', ...args),
   };
 }

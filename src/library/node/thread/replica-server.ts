@@ -114,6 +114,7 @@ export class ReplicaServer extends SnapshotStreams implements LifecycleCalls {
       committedFrom: index => this.#committedFrom(index),
       rolloutWait: () => membership.rolloutWait,
       lastingMismatch: () => membership.lastingMismatch,
+      staysLearner: id => membership.staysLearner(id),
     };
   }
 

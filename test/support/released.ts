@@ -5,6 +5,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { build } from 'esbuild';
+import { WIRE_VERSION } from '../../src/core/wire/message.ts';
 import { requirement } from './requirements.ts';
 
 const root = join(import.meta.dirname, '../..');
@@ -22,10 +23,16 @@ export const RELEASED = [
   '30784ae',
   'f36a7b3',
   '346d8cb',
+  '81c0256',
 ] as const;
 export type Released = (typeof RELEASED)[number];
 /** CI runs the programs and rollbacks of this release, and the proof those of all. */
 export const LAST_RELEASE: Released = RELEASED.at(-1)!;
+
+/** If the last release has today's cluster format, only a release with the previous format has an upgrade to finish. */
+export function isRolledBackInCi(commit: Released, format: number): boolean {
+  return commit === LAST_RELEASE || format === WIRE_VERSION - 1;
+}
 
 /** False in a copy of the project without its history. */
 export function hasHistory(): boolean {

@@ -55,6 +55,7 @@ describe.skipIf(!hasHistory())('the lock of a data directory', () => {
     ['today', '30784ae'],
     ['today', 'f36a7b3'],
     ['today', '346d8cb'],
+    ['today', '81c0256'],
     ['today', 'today without LMDB'],
     ['today without LMDB', '18599c6'],
     ['today without LMDB', 'today without flock'],

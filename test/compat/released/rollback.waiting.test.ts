@@ -10,7 +10,7 @@ import * as present from '../../../src/library/entry/index.ts';
 import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { pause, until } from '../../support/process-wait.ts';
 import { sampledInCi } from '../../support/proof.ts';
-import { buildReleased, LAST_RELEASE, type Released } from '../../support/released.ts';
+import { buildReleased, isRolledBackInCi, type Released } from '../../support/released.ts';
 
 type Release = typeof present;
 type Node = present.KontikiNode<Counter>;
@@ -70,7 +70,7 @@ class Service {
     await this.#deploy(present, all.slice(0, 2), { finishUpgrade: false });
     await this.#deploy(release, all.slice(0, 2));
     await this.#deploy(present, all, { finishUpgrade: false });
-    await pause(WOULD_FINISH_MS);
+    if (format < WIRE_VERSION) await pause(WOULD_FINISH_MS);
     expect(formats()).toEqual([format]);
     await this.#deploy(release, all);
     await this.#deploy(present, all.slice(0, -1));
@@ -116,9 +116,10 @@ const FORMATS = [
   ['30784ae', 9],
   ['f36a7b3', 10],
   ['346d8cb', 11],
+  ['81c0256', 12],
 ] as const;
 
-describe.each(sampledInCi(FORMATS, ([commit]) => commit === LAST_RELEASE))(
+describe.each(sampledInCi(FORMATS, ([commit, format]) => isRolledBackInCi(commit, format)))(
   'from %s',
   { timeout: 600_000 },
   async (commit, format) => {
@@ -127,6 +128,7 @@ describe.each(sampledInCi(FORMATS, ([commit]) => commit === LAST_RELEASE))(
     test('nodes with fixed ids keep their state', async () => {
       await using service = await Service.of(3, await nodeStarter(), release);
       await service.updateRollBackAndFinish(release, format);
+      if (format === WIRE_VERSION) return;
       await service.nodes[0]!.close();
       await expect(service.start(release, 0, {})).rejects.toMatchObject({
         code: 'STORAGE_VERSION',

@@ -10,7 +10,7 @@ import { removeDirectory } from '../../support/process-ports.ts';
 import { until } from '../../support/process-wait.ts';
 import type { ProcessCluster } from '../../support/processes.ts';
 import { sampledInCi } from '../../support/proof.ts';
-import { hasHistory, LAST_RELEASE } from '../../support/released.ts';
+import { hasHistory, isRolledBackInCi } from '../../support/released.ts';
 import { change, MEMBERS, underLoad } from './under-load.ts';
 
 async function finish(client: EtcdClient) {
@@ -91,8 +91,9 @@ test.skipIf(!hasHistory()).each(
       ['30784ae', 9],
       ['f36a7b3', 10],
       ['346d8cb', 11],
+      ['81c0256', 12],
     ] as const,
-    ([commit]) => commit === LAST_RELEASE,
+    ([commit, format]) => isRolledBackInCi(commit, format),
   ),
 )(
   'members of %s are updated and rolled back, until the upgrade is finished',
@@ -103,6 +104,7 @@ test.skipIf(!hasHistory()).each(
       for (const member of MEMBERS) await change(now, before, member);
       for (const member of MEMBERS) await change(before, now, member);
       await finish(client);
+      if (formats === WIRE_VERSION) return;
       const identity = `${now.member(0).dataDir}/member/identity`;
       await until('it is marked', () =>
         readFileSync(identity, 'utf8').includes(`format ${WIRE_VERSION}\n`),

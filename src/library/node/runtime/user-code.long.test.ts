@@ -349,10 +349,11 @@ describe('replicas that drift apart', () => {
     const network = new MemoryNetwork({ schedule: setImmediate });
     const peers = { 1: 'one', 2: 'two', 3: 'three' };
     const timing = { heartbeatMs: 30, electionMs: 150, compareMs: 20 };
+    const compaction = { snapshotCount: 50, trailingEntries: 10 };
     const storages = [memoryStorage(), memoryStorage(), memoryStorage()];
     const start = (machine: First, i: number) => {
       const where = { peers, storage: storages[i]!, transport: memoryTransport(network) };
-      return createNode({ id: i + 1, machine, ...where, ...timing });
+      return createNode({ id: i + 1, machine, ...where, ...timing, ...compaction });
     };
     const nodes = await Promise.all([new Second(), new First(), new First()].map(start));
     let error: unknown = null;
@@ -361,7 +362,11 @@ describe('replicas that drift apart', () => {
     });
     const session = nodes[1]!.session();
     await session.propose({ op: 'add', amount: 5 });
-    while (error === null) await session.propose({ op: 'double', amount: 0 });
+    await session.propose({ op: 'double', amount: 0 });
+    // The node stops some seconds after it has been outvoted. A busy cluster has compacted the command's entry by then.
+    await expect.poll(() => nodes[0]!.health().isReady, { timeout: 30_000 }).toBe(false);
+    for (let n = 0; n < 100; n++) await session.propose({ op: 'add', amount: 0 });
+    await expect.poll(() => error, { timeout: 30_000 }).not.toBeNull();
     expect(error).toMatchObject({
       code: 'NON_DETERMINISTIC_APPLY',
       message: expect.stringContaining('{"op":"double","amount":0}'),

@@ -70,6 +70,8 @@ export class FaultHandler {
     isSaved: boolean;
     failure?: { text: string; at: number };
   } | null = null;
+  /** Made at the first poll of a suspension, because it quotes a command that the log may soon compact. */
+  #outvoted: { readonly index: LogIndex; readonly error: KontikiError } | null = null;
   #fetchingSince: number | null = null;
   #nextCopyAt = 0;
 
@@ -161,6 +163,9 @@ export class FaultHandler {
       control.restrict(UNRESTRICTED);
       return this.#reset();
     }
+    const index = this.#suspendedAt;
+    if (index !== undefined && index !== this.#outvoted?.index)
+      this.#outvoted = { index, error: this.#parts.outvotedError(index) };
     if (own === undefined) return;
     const facts = this.#facts(fault, others);
     const standing = standingOf(facts);
@@ -240,9 +245,9 @@ export class FaultHandler {
   /** Null while an outvoted state is being set aside: the leader's snapshot may replace it at the next start. */
   #stopError(): KontikiError | null {
     if (this.#stall !== null) return this.#stall.error;
-    const error = this.#parts.outvotedError(this.#suspendedAt!);
+    const { index, error } = this.#outvoted!;
     if (!this.#hasStarted) return new KontikiError('STORAGE_LOST', 'not-applied', error.text);
-    return this.#isSetAside(this.#suspendedAt!) ? error : null;
+    return this.#isSetAside(index) ? error : null;
   }
 
   /** A repair deletes nothing, so it waits until the local state is set aside. */

@@ -30,7 +30,7 @@ import { beginFrame, endFrame } from './frame.ts';
  *   sender serves lease reads.
  */
 export const WIRE_VERSION = 12;
-/** The newest format version of the previous release, 0.10. */
+/** The format version before WIRE_VERSION, which is the newest that 0.10 reads. */
 export const FORMATS_PREVIOUS = 11;
 /** The format version of 0.3, the first release with instances. */
 export const FORMATS_INSTANCES_MIN = 4;

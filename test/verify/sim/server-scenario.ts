@@ -24,14 +24,14 @@ const CHART: Partial<ServerConfig> = {
   ...{ backup: BACKUPS, memberProof: { secret: 'a secret', scope: 'prod' } },
 };
 
-function setUp(nodes: number, config: Partial<ServerConfig>) {
-  const plan = drawPlan({ seed: 1, plan: { servers: true, classes: [], nodes, tickMs: 200 } });
+function setUp(nodes: number, seed: number, config: Partial<ServerConfig>) {
+  const plan = drawPlan({ seed, plan: { servers: true, classes: [], nodes, tickMs: 200 } });
   const world = new World();
   const control = Object.assign(new Process(world, 0, 0), { requests: 1 });
   const lines: string[] = [];
   const context = {
-    ...{ seed: 1, plan, world, control, judge: new Judge(world) },
-    network: new PeerNetwork(world, new Prng(1), plan),
+    ...{ seed, plan, world, control, judge: new Judge(world) },
+    network: new PeerNetwork(world, new Prng(seed), plan),
     log: (source: string, text: string) => void lines.push(`${world.nowMs} ${source}: ${text}`),
   };
   const platform = new Platform(context);
@@ -52,10 +52,10 @@ function setUp(nodes: number, config: Partial<ServerConfig>) {
 
 /** `play` begins with a healthy cluster. */
 export async function serverScenario(
-  { nodes = 3, ...config }: Partial<ServerConfig> & { nodes?: number },
+  { nodes = 3, seed = 1, ...config }: Partial<ServerConfig> & { nodes?: number; seed?: number },
   play: (scene: ReturnType<typeof setUp>) => Promise<void>,
 ): Promise<void> {
-  const scene = setUp(nodes, config);
+  const scene = setUp(nodes, seed, config);
   const { world, judge, control } = scene.context;
   let isDone = false;
   control.stir();

@@ -32,6 +32,15 @@ async function valueAt(pod: Pod, key: string): Promise<string | null> {
   return kv === undefined ? null : textOf(kv.value);
 }
 
+// In seeds 7, 13 and 14, a member's own first campaign fell due after another election had begun, and deposed its winner.
+test.each(Array.from({ length: 16 }, (_, i) => i + 1))(
+  'the first election of a new cluster is its only one: seed %d',
+  seed =>
+    serverScenario({ seed }, async ({ main }) => {
+      expect(main.pods.map(({ member }) => member!.driver.term)).toEqual([2, 2, 2]);
+    }),
+);
+
 test('--recover-from does not act again on an old copy of the volume', () =>
   serverScenario({}, async ({ main, until, healthy, pass }) => {
     const pod = main.slots[0]!;

@@ -304,6 +304,11 @@ export class Driver {
     this.#running?.step({ kind: 'campaign' });
   }
 
+  /** @internal As campaign(), unless an election has begun since this node's start. */
+  campaignAtStart(): void {
+    this.#running?.campaignAtStart();
+  }
+
   /** Gives back the disk space of the entries that a durable machine no longer needs. Never rejects. */
   async releaseLog(): Promise<void> {
     await this.#running?.releaseLog();

@@ -20,6 +20,7 @@ import type {
   PersistentState,
   Proposal,
   SnapshotMeta,
+  Term,
 } from '../../raft/types.ts';
 import type { Presence, TransportEvents } from '../../transport/transport.ts';
 import { Applier } from './apply/applier.ts';
@@ -94,6 +95,8 @@ export class Loop implements TransportEvents {
   readonly #termJumps: TermJumpFilter;
   readonly #diverged: DivergedPeers;
   #hasJoined = false;
+  /** At least 1, the term of a new cluster's first entry. */
+  readonly #startTerm: Term;
 
   /** @param fail must end the node, and with it this loop, before it returns. */
   constructor(options: LoopOptions, state: PersistentState, fail: (error: KontikiError) => void) {
@@ -107,6 +110,7 @@ export class Loop implements TransportEvents {
     const config = { ...raft, tickMs, commitLimit: commitGate?.commitLimit };
     const core = createCore(config, state, this.#appliedIndex);
     this.core = core;
+    this.#startTerm = Math.max(1, core.currentTerm);
     // The leader asks for the limit after any input.
     if (commitGate)
       commitGate.limitRose = () => this.step({ kind: 'tellCommit', index: core.untoldCommit });
@@ -202,6 +206,14 @@ export class Loop implements TransportEvents {
     this.#ticks.wake();
     this.core.step({ kind: 'eligible', isEligible: true });
     this.#campaignIfAlone();
+  }
+
+  /**
+   * A new term shows that an election has begun. Its voters hear no leader yet, so they would grant a pre-vote for the next
+   * term. That term would depose the winner, and have no leader for an election timeout.
+   */
+  campaignAtStart(): void {
+    if (this.core.currentTerm <= this.#startTerm) this.step({ kind: 'campaign' });
   }
 
   /** A sole voter need not wait for an election timeout. */

@@ -164,7 +164,7 @@ export class CoreHost implements Doorkeeper {
       case 'becomeEligible':
         return driver.becomeEligible();
       case 'campaign':
-        return driver.campaign();
+        return driver.campaignAtStart();
       case 'abstain':
         driver.abstains = effect.abstains;
         return;

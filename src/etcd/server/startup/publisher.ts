@@ -64,7 +64,7 @@ export class Publisher {
     this.#campaignAt ??= this.#clock.now() + this.#member.host.random() * FIRST_CAMPAIGN_SPREAD_MS;
     if (this.#campaigned || this.#clock.now() < this.#campaignAt) return;
     this.#campaigned = true;
-    this.#member.driver.campaign();
+    this.#member.driver.campaignAtStart();
   }
 
   #again(): void {

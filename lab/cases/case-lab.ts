@@ -6,6 +6,7 @@ import { Cluster } from '../cluster/cluster.ts';
 import { serverName } from '../cluster/failure.ts';
 import type { Caller } from '../student/calls.ts';
 import { SILENCE_MS } from '../student/election-timer.ts';
+import { HEARTBEAT_GAP_MS } from '../student/heartbeats.ts';
 import type { Incarnation } from '../student/incarnation.ts';
 import { REACTION_MS } from '../student/monitor.ts';
 import type { StudentServer } from '../student/server.ts';
@@ -19,8 +20,6 @@ import { entriesOf, type Log } from './logs.ts';
 export const TESTED = 1;
 /** The limit for work that a server may leave to a timer, such as applying or sending the next entries. */
 const WORK_MS = 2000;
-/** The shortest election timeout that the lab permits. */
-export const HEARTBEAT_GAP_MS = 250;
 const REPAIR_EXCHANGES = 3;
 
 export interface SmallCase {

@@ -3,8 +3,9 @@
 
 import type { RaftPart } from '../cluster/server.ts';
 import { EQUAL_TIMEOUTS_MAX, SILENCE_MS } from '../student/election-timer.ts';
+import { HEARTBEAT_GAP_MS } from '../student/heartbeats.ts';
 import type { Request } from '../student/step.ts';
-import { type CaseLab, HEARTBEAT_GAP_MS, type SmallCase } from './case-lab.ts';
+import type { CaseLab, SmallCase } from './case-lab.ts';
 import { voteRequest } from './logs.ts';
 import { requestsFor } from './requests.ts';
 import { enter, ROLES, type SmallState, sizeOf } from './states.ts';

@@ -76,7 +76,10 @@ export class AppliedLog {
     const state = own === 0 ? EMPTY : this.#entries.get(own);
     const fits = this.#allowsGaps ? own <= index : own === index;
     if (state === undefined || !fits || data !== encode(state)) {
-      this.#report({ kind: 'snapshotWrong', server, details: { index } });
+      const right = index === 0 ? EMPTY : this.#entries.get(index);
+      const expected = right === undefined ? '?' : described(encode(right));
+      const details = { index, value: described(data), expected };
+      this.#report({ kind: 'snapshotWrong', server, details });
     } else if (index < last) {
       this.#report({ kind: 'oldSnapshotInstalled', server, details: { index, last } });
     }
@@ -90,6 +93,11 @@ export class AppliedLog {
 
 function encode({ index, digest }: State): string {
   return `${index}:${digest}`.padEnd(SNAPSHOT_LENGTH, '.');
+}
+
+/** Has the length too, because data that was cut off begins like the right data. */
+function described(data: string): string {
+  return `${JSON.stringify(shortened(data.replace(/\.{4,}/, '…')))} (length ${data.length})`;
 }
 
 export function shortened(command: string): string {

@@ -63,6 +63,8 @@ export const RULE_OF = {
   // Persistence and snapshots.
   voteNotSaved: 'persistence',
   logNotSaved: 'persistence',
+  savedInSteps: 'atomicSave',
+  savedWithoutEntry: 'atomicSave',
   notRestored: 'persistence',
   oldSnapshotInstalled: 'snapshots',
   oldTermSnapshot: 'IS1',

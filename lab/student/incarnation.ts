@@ -11,10 +11,20 @@ import { type Callee, call } from './calls.ts';
 import * as electionRules from './election-rules.ts';
 import { ElectionTimer } from './election-timer.ts';
 import { virtualGlobals } from './globals.ts';
+import { Heartbeats } from './heartbeats.ts';
 import { Monitor, REACTION_MS } from './monitor.ts';
 import { checkRequests } from './request-rules.ts';
+import { checkOutputs, checkSaves, type Output } from './save-rules.ts';
 import type { SavedState } from './saved-state.ts';
-import { BadValue, checkShape, copyState, entryAt, INDEX, type State } from './state.ts';
+import {
+  BadValue,
+  checkShape,
+  copyState,
+  type Durable,
+  entryAt,
+  INDEX,
+  type State,
+} from './state.ts';
 import {
   type Effects,
   type Exchange,
@@ -36,6 +46,9 @@ interface Event extends Effects {
   readonly activity: Activity;
   /** Set while the reply to a request is outstanding. */
   unanswered: Method | null;
+  readonly savedBefore: Durable;
+  readonly saves: Durable[];
+  readonly outputs: Output[];
 }
 
 export class Incarnation implements Callee {
@@ -52,6 +65,7 @@ export class Incarnation implements Callee {
   readonly #peers: readonly number[];
   readonly #clockSpeed: number;
   readonly #electionTimer: ElectionTimer;
+  readonly #heartbeats: Heartbeats;
   readonly #timers = new Set<object>();
   #raft!: Raft;
   #event: Event | null = null;
@@ -70,6 +84,7 @@ export class Incarnation implements Callee {
     const speed = id === 0 ? firstClockSpeed : 1;
     this.#clockSpeed = onlyClockOf === id ? speed : 0;
     this.#electionTimer = new ElectionTimer(this.#clockMs);
+    this.#heartbeats = new Heartbeats(this.#peers);
     // An event of its own, so that all servers exist before the first one runs.
     world.after(0, 'timer', this.#process, () => {
       this.#run({ kind: 'constructor' }, () => this.#construct());
@@ -115,6 +130,7 @@ export class Incarnation implements Callee {
           const args = JSON.parse(content);
           const copy = JSON.parse(json);
           event.handled = { method, peer, args, reply: copy } as Exchange;
+          event.outputs.push({ reply: event.handled, saved: this.#saved.durable });
           event.unanswered = null;
           respond(json);
         });
@@ -150,7 +166,7 @@ export class Incarnation implements Callee {
   }
 
   #run(activity: Activity, code: (event: Event) => void): void {
-    const event = (this.#event ??= newEvent(activity));
+    const event = (this.#event ??= newEvent(activity, this.#saved.durable));
     this.#process.stir();
     this.#student.begin(this, this.#id, activity);
     this.#guard(() => code(event));
@@ -185,7 +201,9 @@ export class Incarnation implements Callee {
       peers: [...this.#peers],
       call: (peer, method, args) => this.#call(peer, method, args) as Promise<null>,
       save: state => {
-        if (!this.#process.isDead) this.#saved.save(state);
+        if (this.#process.isDead) return;
+        this.#saved.save(state);
+        this.#event?.saves.push(this.#saved.durable);
       },
       load: () => this.#saved.load(),
       apply: message => this.#apply(message),
@@ -217,6 +235,7 @@ export class Incarnation implements Callee {
     return new Promise(resolve => {
       if (process.isDead) return;
       this.#event?.sent.push(request);
+      this.#event?.outputs.push({ request, saved: this.#saved.durable });
       const caller = {
         id: this.#id,
         isAlive: () => !process.isDead,
@@ -244,7 +263,9 @@ export class Incarnation implements Callee {
     else if (kind === 'snapshot') checkShape('apply()', message, { data: 'string' });
     else throw new BadValue('apply().kind', kind, "'command' | 'snapshot'");
     // The service gets it after the step was checked, so that the cause is reported and not its effect.
-    this.#event?.applied.push({ ...message });
+    const applied = { ...message };
+    this.#event?.applied.push(applied);
+    this.#event?.outputs.push({ applied, saved: this.#saved.durable });
   }
 
   #check(event: Event): void {
@@ -265,7 +286,9 @@ export class Incarnation implements Callee {
     const atStart = this.state === null ? this.#saved.checkStart(after) : null;
     this.state = after;
     this.#student.end(this.#id, step);
-    this.#report(atStart ?? this.#brokenRule(step));
+    const silence = this.#heartbeats.record(step, this.#clockMs);
+    if (silence !== null) this.#student.noteSilence(this.#id, silence);
+    this.#report(atStart ?? this.#brokenRule(step) ?? this.#brokenSaveRule(step, event));
     for (const message of event.applied) this.#deliver(message, step);
     const expectation = this.#monitor.expectation(step);
     if (expectation === null) return;
@@ -275,7 +298,7 @@ export class Incarnation implements Callee {
   }
 
   #brokenRule(step: Step): Verdict {
-    const { checksReplication, checksPersistence } = this.#student;
+    const { checksReplication } = this.#student;
     return (
       electionRules.checkTerms(step) ??
       electionRules.checkRole(step, this.#id) ??
@@ -290,8 +313,16 @@ export class Incarnation implements Callee {
       rules.checkUnchanged(step) ??
       (checksReplication ? rules.checkLeaderIndexes(step, this.#peers) : null) ??
       checkRequests(step, this.#id) ??
-      this.#electionTimer.check(step, this.#clockMs, this.pendingTimers) ??
-      (checksPersistence ? rules.checkSaved(step, this.#saved.durable) : null)
+      this.#electionTimer.check(step, this.#clockMs, this.pendingTimers)
+    );
+  }
+
+  #brokenSaveRule(step: Step, { savedBefore, saves, outputs }: Event): Verdict {
+    if (!this.#student.checksPersistence) return null;
+    return (
+      rules.checkSaved(step, this.#saved.durable) ??
+      checkOutputs(step, outputs, this.#id) ??
+      checkSaves(step, savedBefore, saves, this.#id)
     );
   }
 
@@ -321,9 +352,12 @@ export class Incarnation implements Callee {
   }
 }
 
-function newEvent(activity: Activity): Event {
+function newEvent(activity: Activity, savedBefore: Durable): Event {
   return {
     activity,
+    savedBefore,
+    saves: [],
+    outputs: [],
     unanswered: null,
     handled: null,
     answered: null,

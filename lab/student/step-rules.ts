@@ -107,7 +107,10 @@ function firstConflict(state: Durable, { prevLogIndex, entries }: AppendEntriesA
 }
 
 /** Returns the first index at which the log lacks an entry of the request. Compacted entries do not count. */
-function firstMissing(state: Durable, { prevLogIndex, entries }: AppendEntriesArgs): number | null {
+export function firstMissing(
+  state: Durable,
+  { prevLogIndex, entries }: AppendEntriesArgs,
+): number | null {
   const at = entries.findIndex((entry, i) => {
     const index = prevLogIndex + 1 + i;
     return index > state.lastIncludedIndex && !isSameEntry(entry, entryAt(state, index));

@@ -2,10 +2,11 @@
 
 import { World } from '../../src/verify/sim/time/world.ts';
 import { Votes } from '../../ui/engine/figure-2.ts';
-import { type Activity, type Failure, RULE_OF } from '../cluster/failure.ts';
+import { type Activity, type Failure, RULE_OF, serverName } from '../cluster/failure.ts';
 import type { Implementation, RaftPart, Surroundings } from '../cluster/server.ts';
 import type { InputError } from '../command/input-error.ts';
 import type { Caller } from './calls.ts';
+import type { Silence } from './heartbeats.ts';
 import type { Incarnation } from './incarnation.ts';
 import type { Elections } from './monitor.ts';
 import { StudentServer } from './server.ts';
@@ -57,6 +58,8 @@ export class Student implements Implementation<StudentServer> {
   readonly #spent = { messageStorm: newWindow(0), timerStorm: newWindow(0) };
   #current: Incarnation | null = null;
   #refusal: InputError | null = null;
+  /** The longest time for which a leader has not called a peer. The peer's election has usually deposed it since. */
+  #silence: (Silence & { readonly server: number }) | null = null;
 
   constructor(module: StudentModule, servers: number, part: RaftPart, listener: Listener) {
     this.module = module;
@@ -76,9 +79,20 @@ export class Student implements Implementation<StudentServer> {
   }
 
   explain(failure: Failure): Failure {
+    if (failure.kind === 'needlessElection') return this.#silentLeader() ?? failure;
     if (RULE_OF[failure.kind] !== 'progress') return failure;
     const causes = this.#servers.map(({ incarnation }) => incarnation?.diagnose() ?? null);
-    return causes.find(cause => cause !== null) ?? failure;
+    return causes.find(cause => cause !== null) ?? this.#silentLeader() ?? failure;
+  }
+
+  noteSilence(server: number, silence: Silence): void {
+    if (silence.ms > (this.#silence?.ms ?? 0)) this.#silence = { ...silence, server };
+  }
+
+  #silentLeader(): Failure | null {
+    if (this.#silence === null) return null;
+    const { server, peer, ms } = this.#silence;
+    return { kind: 'noHeartbeat', details: { peer: serverName(peer), ms }, server };
   }
 
   incarnationOf(id: number): Incarnation | null {

@@ -99,6 +99,10 @@ export const EN: Words = {
     voteNotSaved:
       '{server} sent a message or committed an entry while its {field} was {value}, but the saved value is {saved}.',
     logNotSaved: '{server} sent a message or committed an entry before it had saved its {field}.',
+    savedInSteps:
+      '{server} saved a state whose {field} does not fit its other fields. A crash before the next save would restore that state.',
+    savedWithoutEntry:
+      '{server} saved a state that has entry {index} neither at its place in the log nor in the snapshot. A crash before the next save would lose it.',
     notRestored: '{server} restarted, and did not restore its {field} from host.load().',
     oldSnapshotInstalled:
       '{server} installed a snapshot up to index {index}, but had already reached index {last}. Ignore a snapshot that is not newer than commitIndex.',
@@ -111,7 +115,7 @@ export const EN: Words = {
     rejectedBeforeSnapshot:
       '{server} rejected AppendEntries with prevLogIndex {prevLogIndex}, which its snapshot up to index {index} covers.',
     snapshotWrong:
-      "{server} applied a snapshot for index {index} whose data is not the service's state at that index.",
+      "{server} applied a snapshot for index {index} with the data {value}, but the service's state at that index is {expected}.",
     snapshotNotApplied:
       '{server} applied index {index} without first passing the snapshot before it to host.apply().',
     compactionChangedLog:
@@ -173,6 +177,8 @@ export const EN: Words = {
       "The lab's own requirement, optional in the paper: after a rejection, skip all conflicting entries of a term at once.",
     persistence:
       'Figure 2, State: the persistent state is saved before a message is sent, and restored at a restart.',
+    atomicSave:
+      'Figure 2, State: a server must be able to restart from each state that it saves. Save fields that change together in one call.',
     snapshots:
       '§7, Figure 13: a snapshot replaces the log up to its index, and never takes the service back.',
     compaction:

@@ -88,6 +88,10 @@ export const ZH: Words = {
       '{server} 在索引 {index} 应用了 {command}，而 {other} 在此应用的是 {expected}。',
     voteNotSaved: '{server} 发送消息或提交条目时 {field} 是 {value}，但已保存的值是 {saved}。',
     logNotSaved: '{server} 还没有保存 {field} 就发送了消息或提交了条目。',
+    savedInSteps:
+      '{server} 保存的状态中，{field} 与其他字段不一致。如果在下一次保存前崩溃，就会恢复出这个状态。',
+    savedWithoutEntry:
+      '{server} 保存的状态中，条目 {index} 既不在日志的相应位置，也不在快照中。如果在下一次保存前崩溃，它就会丢失。',
     notRestored: '{server} 重启后没有从 host.load() 恢复 {field}。',
     oldSnapshotInstalled:
       '{server} 已到达索引 {last}，却安装了只到索引 {index} 的快照。不比 commitIndex 新的快照应当忽略。',
@@ -97,7 +101,8 @@ export const ZH: Words = {
       '{server} 的日志含有快照的最后一个条目（索引 {index}），它却删除了其后的条目 {lost}。',
     rejectedBeforeSnapshot:
       '{server} 拒绝了 prevLogIndex 为 {prevLogIndex} 的 AppendEntries，而它到索引 {index} 的快照已涵盖该位置。',
-    snapshotWrong: '{server} 应用了索引 {index} 的快照，但其数据不是服务在该索引处的状态。',
+    snapshotWrong:
+      '{server} 应用了索引 {index} 的快照，其数据是 {value}，但服务在该索引处的状态是 {expected}。',
     snapshotNotApplied: '{server} 没有先把此前的快照交给 host.apply()，就应用了索引 {index}。',
     compactionChangedLog:
       '{server} 保存到索引 {index} 的快照之后，lastIncludedTerm 或日志条目不正确。条目 i 必须是 log[i - lastIncludedIndex - 1]。',
@@ -146,6 +151,8 @@ export const ZH: Words = {
     nextIndex: '图 2，状态：当选后，nextIndex 是领导者的最后索引加 1。',
     backup: '实验自己的要求（论文中是可选的）：被拒绝后，一次跳过同一任期的所有冲突条目。',
     persistence: '图 2，状态：持久状态要在发送消息前保存，并在重启时恢复。',
+    atomicSave:
+      '图 2，状态：服务器必须能从它保存的每个状态重启。一起变化的字段要在一次调用中保存。',
     snapshots: '§7，图 13：快照取代到其索引为止的日志，且不能让服务回退。',
     compaction: '实验自己的要求：保存每个更新的快照，并丢弃它涵盖的条目。',
     skip: '实验自己的要求：快照涵盖的条目视为一致。',

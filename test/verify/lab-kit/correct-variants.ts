@@ -55,6 +55,38 @@ export const ADDED_FIELDS: readonly Edit[] = [
   ['+ 1, reply.conflictIndex);', '+ 1, reply.conflictIndex.at);'],
 ];
 
+/** Unusual orders of saving, sending and applying that are safe at any crash. */
+export const SAVING_STYLES: Readonly<Record<string, readonly Edit[]>> = {
+  'a save after each single change, and a follower that applies before it saves': [
+    [
+      "[this.role, this.currentTerm, this.votedFor] = ['follower', term, null];",
+      "this.role = 'follower'; this.currentTerm = term; this.#save(); this.votedFor = null;",
+    ],
+    [
+      "[this.role, this.currentTerm, this.votedFor] = ['candidate', term, me];",
+      "this.role = 'candidate'; this.votedFor = me; this.#save(); this.currentTerm = term;",
+    ],
+    ['this.log.push(entry);', 'this.#save(); this.log.push(entry);'],
+    ['if (entries.length > 0) this.#save();', ''],
+    ['Math.min(leaderCommit, index));', 'Math.min(leaderCommit, index)); this.#save();'],
+  ],
+  'an outbox that saves once before it sends, and one queue for commands and snapshots': [
+    [
+      'this.host = host;',
+      `let unsaved = null;
+       const flush = () => { if (unsaved !== null) host.save(unsaved); unsaved = null; };
+       const queue = [];
+       setInterval(() => { for (const message of queue.splice(0)) host.apply(message); }, 20);
+       this.host = {
+         ...host,
+         save: state => { unsaved = state; queueMicrotask(flush); },
+         call: async (...args) => { await null; flush(); return host.call(...args); },
+         apply: message => queue.push(message),
+       };`,
+    ],
+  ],
+};
+
 export const CORRECT_VARIANTS: Readonly<Record<string, readonly Edit[]>> = {
   'short timeouts': [
     ['HEARTBEAT_MS = 100', 'HEARTBEAT_MS = 50'],

@@ -26,7 +26,12 @@ export function editedFixture(edits: readonly Edit[]): string {
   return source;
 }
 
-function bug(name: string, kind: FailureKind, scenario: string, ...edits: Edit[]): StudentBug {
+export function bug(
+  name: string,
+  kind: FailureKind,
+  scenario: string,
+  ...edits: Edit[]
+): StudentBug {
   return { name, kind, scenario, edits };
 }
 

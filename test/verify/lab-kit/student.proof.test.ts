@@ -1,5 +1,10 @@
 import { expect, test, vi } from 'vitest';
-import { ALL_DESIGNS, COMMON_DESIGNS, CORRECT_VARIANTS } from './correct-variants.ts';
+import {
+  ALL_DESIGNS,
+  COMMON_DESIGNS,
+  CORRECT_VARIANTS,
+  SAVING_STYLES,
+} from './correct-variants.ts';
 import { CLASSIC_BUGS } from './student-bugs.ts';
 import { firstFailure } from './students.ts';
 
@@ -14,7 +19,7 @@ test.each(CLASSIC_BUGS)(
   },
 );
 
-test.each(Object.entries({ ...CORRECT_VARIANTS, ...COMMON_DESIGNS }))(
+test.each(Object.entries({ ...CORRECT_VARIANTS, ...COMMON_DESIGNS, ...SAVING_STYLES }))(
   'the default run passes with %s',
   async (_, edits) => {
     expect(await firstFailure(edits, 1)).toBeNull();

@@ -105,6 +105,15 @@ export type BrokenGroup = keyof typeof BROKEN_RULES;
 type RulesOf<G> = G extends BrokenGroup ? keyof (typeof BROKEN_RULES)[G] : never;
 export type BrokenRule = RulesOf<BrokenGroup>;
 
+/** The five properties of Figure 3, each with a rule whose first harmful run breaks it. */
+export const BREAKS_PROPERTY = [
+  { property: 'Election Safety', section: '§5.2', rule: 'vote-twice' },
+  { property: 'Leader Append-Only', section: '§5.3', rule: 'old-term-append' },
+  { property: 'Log Matching', section: '§5.3', rule: 'no-consistency-check' },
+  { property: 'Leader Completeness', section: '§5.4', rule: 'vote-any-log' },
+  { property: 'State Machine Safety', section: '§5.4.3', rule: 'commit-leader-index' },
+] as const;
+
 /** Where to look for the harm that a core without this rule does. */
 export function hintOf(broken: string): Hint {
   const hints: Readonly<Record<string, Hint>> = Object.assign({}, ...Object.values(BROKEN_RULES));

@@ -4,18 +4,21 @@ import { defineConfig, type Plugin } from 'vite';
 import { MUTANTS } from '../test/verify/mutants/mutants.ts';
 import { plant } from '../test/verify/mutants/plant.ts';
 import { BROKEN_RULES, type BrokenCores, type Piece } from './broken.ts';
+import { RULES_PAGE, rulesPage } from './rules-page.ts';
 
 const root = import.meta.dirname;
 const outDir = resolve(root, '../dist/ui');
 
 const CORE = resolve(root, '../src/core/raft/raft.ts');
+const RULES = resolve(root, '../docs/internals/figure-2.md');
 
-/** What few visitors need, beside the page: the cores with a rule taken out, and the simulator. */
+/** What few visitors need, beside the page: the cores with a rule taken out, the simulator and the rules. */
 function partsOnDemand(): Plugin {
   return {
     name: 'parts-on-demand',
     apply: 'build',
     async closeBundle() {
+      writeFileSync(resolve(outDir, RULES_PAGE), rulesPage(readFileSync(RULES, 'utf8')));
       writeFileSync(resolve(outDir, 'broken-cores.json'), JSON.stringify(await brokenCores()));
       writeFileSync(
         resolve(outDir, 'simulator.js'),

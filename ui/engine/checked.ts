@@ -48,6 +48,8 @@ const SETTINGS: Readonly<Record<keyof Settings, Check>> = {
   leaseReads: isFlag,
   timers: isFlag,
   delayMs: isDelay,
+  lossPercent: within(0, 100),
+  electionMs: within(60, 10_000),
   diskMs: isDelay,
   logs: listOf(SERVERS_MAX, listOf(CELLS_MAX, isCell)),
   names: listOf(SERVERS_MAX, isText),

@@ -44,10 +44,12 @@ export class Cluster implements Surroundings {
     this.#run = run;
     this.core = core;
     this.settings = run.settings;
-    const { seed, delayMs } = run.settings;
+    const { seed, delayMs, lossPercent } = run.settings;
+    const loss = Prng.stream(seed, 'loss');
     this.#network = new Network({
       chance: Prng.stream(seed, 'network'),
       delayMs,
+      loses: () => loss.below(100) < lossPercent,
       now: () => this.#now,
       at: (time, act) => this.#queue.push(time, 'deliver', null, act),
       deliver: travelling => this.#deliver(travelling),

@@ -23,6 +23,8 @@ export interface Travelling {
 export interface NetworkParts {
   readonly chance: Prng;
   readonly delayMs: number;
+  /** Decides whether the next message is lost by chance. */
+  loses(): boolean;
   now(): number;
   at(time: number, run: () => void): Travelling['event'];
   /** False when nobody takes it. */
@@ -113,7 +115,7 @@ export class Network {
   #launch(message: Message, arrivesAt: number, again: Flight | null = null): void {
     const id = again?.id ?? ++this.#id;
     const sentAt = again?.sentAt ?? this.#parts.now();
-    const lost = this.#isCut(message);
+    const lost = this.#isCut(message) || (again === null && this.#parts.loses());
     const flight = again ? { ...again, arrivesAt } : flightOf(id, message, sentAt, arrivesAt, lost);
     // What the cut swallows is seen to start, and gets half the way.
     const end = lost ? (sentAt + arrivesAt) / 2 : arrivesAt;

@@ -16,6 +16,10 @@ export interface Settings {
   readonly timers: boolean;
   /** Messages take this long, and up to half as much again. */
   readonly delayMs: number;
+  /** The share of messages that the network loses at random. */
+  readonly lossPercent: number;
+  /** The shortest election timeout. The longest is almost twice as long. */
+  readonly electionMs: number;
   readonly diskMs: number;
   /** What the logs hold at the beginning, server by server: cells of term and command, `3 x=1`. */
   readonly logs: readonly (readonly string[])[];
@@ -37,6 +41,8 @@ export const USUAL: Settings = {
   leaseReads: false,
   timers: true,
   delayMs: 12,
+  lossPercent: 0,
+  electionMs: 150,
   diskMs: 2,
   logs: [],
   names: [],

@@ -21,8 +21,6 @@ import type { Settings } from './run.ts';
 export type CoreClass = typeof Raft;
 
 export const TICK_MS = 10;
-/** 150 to 290 ms, as in the paper. */
-const ELECTION_TICKS = 15;
 const HEARTBEAT_TICKS = 5;
 /** No timer of this length ever runs out. */
 const NEVER_TICKS = 1_000_000_000;
@@ -85,7 +83,7 @@ export class Server {
     this.halt = null;
     this.#writes = 0;
     const { settings, core: Core } = this.#around;
-    const { preVote, checkQuorum, noop, leaseReads, timers } = settings;
+    const { preVote, checkQuorum, noop, leaseReads, timers, electionMs } = settings;
     const config = {
       ...DEFAULTS,
       id: this.id,
@@ -94,7 +92,7 @@ export class Server {
       noop,
       leaseReads,
       tickMs: TICK_MS,
-      electionTicks: timers ? ELECTION_TICKS : NEVER_TICKS,
+      electionTicks: timers ? Math.round(electionMs / TICK_MS) : NEVER_TICKS,
       heartbeatTicks: HEARTBEAT_TICKS,
       trailingEntries: 0,
       random: this.#around.random(this.id, this.starts),

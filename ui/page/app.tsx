@@ -7,10 +7,13 @@ import { LineReading } from './line-reading.tsx';
 import { Logs } from './logs.tsx';
 import { Menu } from './menu.tsx';
 import { choose } from './moves.ts';
+import { Properties } from './properties.tsx';
 import { Ring } from './ring.tsx';
 import { share } from './show.ts';
 import {
   closeMenu,
+  isArticle,
+  isLabRun,
   isMenuOpen,
   isUnread,
   language,
@@ -28,7 +31,7 @@ import { WhatIf } from './what-if.tsx';
 
 export function App() {
   const { ui } = words.value;
-  const isText = lesson.value === 'fidelity';
+  const isText = isArticle(lesson.value);
   return (
     <>
       <Header />
@@ -42,6 +45,8 @@ export function App() {
         )}
         {shown.value === null ? (
           <p class="loading">{ui.loading}</p>
+        ) : lesson.value === 'figure-3' ? (
+          <Properties />
         ) : isText ? (
           <Fidelity />
         ) : (
@@ -93,7 +98,7 @@ function Page() {
         </p>
       </div>
       {!isUnread.value && <Stage />}
-      {lesson.value === 'own' && <LineReading />}
+      {lesson.value === 'own' && !isLabRun.value && <LineReading />}
     </div>
   );
 }

@@ -3,7 +3,7 @@ import type { Size } from '../engine/frame.ts';
 import { clock } from './journey.ts';
 import { hashText } from './link.ts';
 import { back, forward, go, play } from './moves.ts';
-import { next } from './opening.ts';
+import { next, visit } from './opening.ts';
 import { followingLesson, hasGaps, isAsked, isPlaying, shown, size, words } from './store.ts';
 
 function mainWord(): 'skip' | 'next' | 'nextLesson' {
@@ -12,7 +12,7 @@ function mainWord(): 'skip' | 'next' | 'nextLesson' {
 }
 
 export function Controls() {
-  const { ui, sizes, said, properties } = words.value;
+  const { ui, sizes, said } = words.value;
   const { frame, length, stops, ended, broken } = shown.value!;
   const isOver = ended && frame.n === length;
   const main = useComputed(() => words.value.ui[mainWord()]);
@@ -66,7 +66,11 @@ export function Controls() {
         <span title={hashText(frame.hash)}>{said.step(frame.n, Math.round(frame.at))}</span>
         {isOver && <span class="ended">{ui.ended}</span>}
         {broken === null ? (
-          !hasGaps.value && <span title={Object.keys(properties).join(', ')}>✓ {ui.sound}</span>
+          !hasGaps.value && (
+            <button type="button" class="holds" onClick={() => visit('figure-3')}>
+              ✓ {ui.sound}
+            </button>
+          )
         ) : (
           <button type="button" class="harm" onClick={() => go(broken)}>
             ✗ {ui.harm} {broken}

@@ -25,13 +25,12 @@ export function Finding() {
   const { servers, steps, broken, cause, readTo } = told.finding;
   return (
     <div class={broken !== null ? 'broken' : hasGaps.value ? 'unsure' : 'sound'} role="status">
-      {said.logRead(servers, steps)}
-      {gap}
+      {!told.isLabRun && said.logRead(servers, steps) + gap.value}
       {readTo !== null && said.logCut(readTo) + gap.value}
       {broken === null && (hasGaps.value ? ui.notBroken : ui.soundLog)}
       {broken !== null && (
         <button type="button" onClick={() => go(broken.step)}>
-          {ui.brokenLog} {broken.line}: {remark(broken.text)}
+          {told.isLabRun ? ui.labFailed : `${ui.brokenLog} ${broken.line}:`} {remark(broken.text)}
         </button>
       )}
       {cause !== null && <Cause cause={cause} didHarm={broken !== null} />}

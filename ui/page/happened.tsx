@@ -5,6 +5,7 @@ import type { Citation } from '../../src/core/raft/trace.ts';
 import { type BrokenRule, DISOBEYED } from '../broken.ts';
 import { concedes } from '../engine/departures.ts';
 import type { Step } from '../engine/frame.ts';
+import { linkTo } from '../rules-page.ts';
 import { Facts } from './facts.tsx';
 import { clock } from './journey.ts';
 import { go } from './moves.ts';
@@ -58,7 +59,11 @@ function Cited({ rule, note }: Citation) {
   const source = rule.startsWith('§') ? `${ui.thesis} ${rule}` : figure;
   return (
     <li class={isDisobeyed ? 'disobeyed' : ''}>
-      <small>{isDisobeyed ? ui.disobeyed : source}</small>
+      <small>
+        <a href={linkTo(rule)} target="_blank" rel="noopener">
+          {isDisobeyed ? ui.disobeyed : source}
+        </a>
+      </small>
       <Text>{isDisobeyed ? broken[bug] : rules[rule]}</Text>{' '}
       {note !== '' && <q>{remark(note, nameOf)}</q>}
     </li>
@@ -75,11 +80,7 @@ function Conceded({ note }: Citation) {
   );
 }
 
-/** How the core begins what it finds wrong with itself. */
-const ASSERTED = /^raft: .*does not: /;
-
 function Newest({ step }: { step: Step }) {
-  const { remark, properties, ui } = words.value;
   const { cause } = step;
   const facts =
     cause.kind === 'message' ? cause.flight.facts.filter(([, value]) => value !== '') : [];
@@ -98,21 +99,6 @@ function Newest({ step }: { step: Step }) {
           return <Rule key={`${i}/${citation.rule}`} {...citation} />;
         })}
       </ul>
-      {step.failure !== null && (
-        <p class="broken">
-          <strong>{ui.mistaken}</strong>
-          {gap}
-          <q lang="en">{step.failure.replace(ASSERTED, '')}</q>
-        </p>
-      )}
-      {step.broken.map(({ property, message }) => (
-        <p class="broken" key={message}>
-          <strong>
-            {ui.broken}: {property}.
-          </strong>{' '}
-          {properties[property]} <q>{remark(message)}</q>
-        </p>
-      ))}
     </>
   );
 }

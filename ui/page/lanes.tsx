@@ -3,18 +3,38 @@
 import { computed } from '@preact/signals';
 import type { Flight, Frame, Spell, Step } from '../engine/frame.ts';
 import { go } from './moves.ts';
-import { isNarrow, nameOf, shown, words } from './store.ts';
+import { isLabRun, isNarrow, nameOf, shown, words } from './store.ts';
 
 const LEFT = 44;
 const LANE = 26;
 const TOP = 14;
+
+const USUAL_SPAN_MS = 150;
+const SPANS_MS = [6, 15, 30, 60, USUAL_SPAN_MS, 300, 600, 1500, 3000, 6000];
+/** The shown time is at least this many times as long as a message takes. */
+const FLIGHTS_SHOWN = 6;
+
+/** Fits the network's delay. In the lab that ranges from 0.5 ms to seconds, so the newest message decides. */
+const spanMs = computed(() => {
+  const { frame, run } = shown.value!;
+  const newest = isLabRun.value ? frame.trails.at(-1) : undefined;
+  const needed =
+    newest === undefined
+      ? Math.max(USUAL_SPAN_MS, FLIGHTS_SHOWN * run.settings.delayMs)
+      : Math.max(
+          FLIGHTS_SHOWN * (newest.arrivesAt - newest.sentAt),
+          2 * (frame.at - newest.sentAt),
+        );
+  return SPANS_MS.find(ms => ms >= needed) ?? SPANS_MS.at(-1)!;
+});
 
 /**
  * `now`: where now is; to the right of it is what is still under way. On a narrow page less time is
  * shown, not smaller letters.
  */
 const view = computed(() => {
-  return isNarrow.value ? { width: 420, now: 360, ms: 75 } : { width: 900, now: 800, ms: 150 };
+  const ms = spanMs.value;
+  return isNarrow.value ? { width: 420, now: 360, ms: ms / 2 } : { width: 900, now: 800, ms };
 });
 
 export function Lanes() {
@@ -49,8 +69,8 @@ export function Lanes() {
         <text class="scale" x={now} y={height - 2}>
           {Math.round(frame.at)} ms
         </text>
-        <text class="scale" x={xOf(frame.at - 50, frame.at)} y={height - 2}>
-          −50
+        <text class="scale" x={xOf(frame.at - spanMs.value / 3, frame.at)} y={height - 2}>
+          −{spanMs.value / 3}
         </text>
       </svg>
     </section>

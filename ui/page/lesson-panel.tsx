@@ -16,10 +16,14 @@ import {
 } from './store.ts';
 import { Text } from './text.tsx';
 import { Tool } from './tools.tsx';
+import { Verdict } from './verdict.tsx';
 
 export function LessonPanel() {
   const { said } = words.value;
   const { title, goal } = lessonWords.value;
+  // On a phone, the opening text stands above the picture, and the later ones below it.
+  const isOpening = scene.value === 0 && !isOffScript.value;
+  const say = <Text>{isOffScript.value ? ownRun() : sceneWords.value.say}</Text>;
   return (
     <article class="lesson">
       <h1 tabIndex={-1}>{title}</h1>
@@ -27,10 +31,10 @@ export function LessonPanel() {
         <Text>{said.goal(goal)}</Text>
       </p>
       <Stops />
+      {isOpening && <p class="say">{say}</p>}
       <div class="told">
-        <p class="say" aria-live="polite">
-          <Text>{isOffScript.value ? ownRun() : sceneWords.value.say}</Text>
-        </p>
+        <div aria-live="polite">{!isOpening && <p class="say">{say}</p>}</div>
+        <Verdict />
         {!isOffScript.value && <Ask />}
         <WayOn />
       </div>

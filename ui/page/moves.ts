@@ -7,6 +7,7 @@ import { cutShort, isStill, travel } from './journey.ts';
 import { show } from './show.ts';
 import { bringIntoSight } from './sight.ts';
 import {
+  isArticle,
   isAsked,
   isBusy,
   isPlaying,
@@ -31,7 +32,7 @@ let wanted: (() => Promise<void>) | null = null;
  * go on when it is released.
  */
 async function move(wish: () => Promise<void>): Promise<void> {
-  if (isBusy.value || isUnread.value || lesson.value === 'fidelity') return;
+  if (isBusy.value || isUnread.value || isArticle(lesson.value)) return;
   if (moving !== null) {
     wanted = wish;
     return cutShort('halt');

@@ -1,7 +1,7 @@
 // Opens another run: a lesson, a broken rule, a log, a seed, or what a link names.
 
 import type { SimulateOptions } from '../../src/verify/sim/types.ts';
-import { LAB_RECORDING } from '../engine/lab-lines.ts';
+import { isLabLine, LAB_RECORDING } from '../engine/lab-lines.ts';
 import { checkedCorrections } from '../engine/lines/corrections.ts';
 import type { Shown } from '../engine/player.ts';
 import type { Settings } from '../engine/run.ts';
@@ -18,10 +18,10 @@ import {
   chosenServer,
   followingLesson,
   gap,
+  isArticle,
   isAsked,
   isBusy,
   isMenuOpen,
-  isNarrow,
   type News,
   news,
   notice,
@@ -40,8 +40,7 @@ export async function open(id: string, settings?: Partial<Settings>): Promise<vo
   news.value = null;
   if (id === 'own') return readLog({ text: ownLog.value.text || SAMPLE_LOG });
   // A text: whatever was open stays open behind it.
-  if (id === 'fidelity')
-    return show(shown.value ?? ask('open', { lesson: 'election', step: 0 }), id);
+  if (isArticle(id)) return show(shown.value ?? ask('open', { lesson: 'election', step: 0 }), id);
   await show(ask('open', { lesson: id, step: 0, settings }), id);
 }
 
@@ -68,15 +67,21 @@ async function showLate(told: News, wish: Promise<Shown>, id: string): Promise<v
 }
 
 /** Takes a rule out of the core and shows what comes of it. */
-export async function breakRule(rule: string): Promise<void> {
+export async function breakRule(rule: string, searchMs = SEARCH_MS): Promise<void> {
   leave();
-  const wish = ask('breakRule', rule, SEARCH_MS).then(({ shown: value, found }) => {
+  const wish = ask('breakRule', rule, searchMs).then(({ shown: value, found }) => {
     news.value = { kind: 'rule', rule, found };
     return value;
   });
   await showLate({ kind: 'waiting', rule }, wish, 'break');
-  // The picture stands below a long list there.
-  if (isNarrow.value) bringIntoSight('.happened', 'center');
+  // The chosen rule may be far down the list.
+  bringIntoSight('.told', 'end');
+}
+
+/** Shows the first run that does harm without the rule. A longer search could end at another property. */
+export async function showBreach(rule: string): Promise<void> {
+  await visit('break');
+  await breakRule(rule, 0);
 }
 
 export async function dropLog(file: File): Promise<void> {
@@ -95,7 +100,7 @@ export async function readLog(
   const log = file ?? text;
   const wish = ask('readLog', log, pattern || corrections, step).then(
     ({ shown: value, finding }) => {
-      news.value = { kind: 'log', finding };
+      news.value = { kind: 'log', finding, isLabRun: isLabLine(text) };
       return value;
     },
   );
@@ -159,7 +164,7 @@ function follow(link: Link): Promise<void> {
     ownLog.value = { text, file: null, pattern: String(pattern), corrections };
     return link.left === undefined ? readLog({}, at) : findLog(link.left, at);
   }
-  if (id === 'fidelity') return open(id);
+  if (isArticle(id)) return open(id);
   return show(ask('open', { lesson: id, step, settings, acts }), id);
 }
 

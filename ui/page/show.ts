@@ -8,7 +8,7 @@ import { type Own, writeLink } from './link.ts';
 import { remember } from './memory.ts';
 import { canTravel, logForLink } from './own-log.ts';
 import { publicLink } from './public-link.ts';
-import { chosenMessage, lesson, notice, problem, seed, shown, words } from './store.ts';
+import { chosenMessage, isArticle, lesson, notice, problem, seed, shown, words } from './store.ts';
 
 export async function show(wish: Shown | Promise<Shown>, id = lesson.value): Promise<void> {
   notice.value = '';
@@ -62,7 +62,7 @@ function writeAddress(): void {
 function ownPart({ isOwn, isRecording, run: { settings, acts } }: Shown): Own | null {
   if (lesson.value === 'sim' && seed.value !== null) return { seed: seed.value };
   if (lesson.value === 'own') return logForLink();
-  if (isRecording || lesson.value === 'fidelity') return null;
+  if (isRecording || isArticle(lesson.value)) return null;
   const changed = changedSettings(lesson.value, settings);
   if (Object.keys(changed).length > 0) return { settings: changed, acts };
   return isOwn ? { acts } : null;

@@ -21,7 +21,7 @@ export type News =
   | { readonly kind: 'reading' }
   | { readonly kind: 'waiting'; readonly rule: string }
   | { readonly kind: 'rule'; readonly rule: string; readonly found: Found | null }
-  | { readonly kind: 'log'; readonly finding: LogFinding }
+  | { readonly kind: 'log'; readonly finding: LogFinding; readonly isLabRun: boolean }
   | { readonly kind: 'seed'; readonly seed: number; readonly verdict: Verdict };
 
 export const words = signal<Words>(EN);
@@ -52,8 +52,20 @@ narrow.onchange = () => {
   isNarrow.value = narrow.matches;
 };
 
+/** Whether the page with this id is a text without a run. */
+export function isArticle(id: string): boolean {
+  return id === 'fidelity' || id === 'figure-3';
+}
+
+/** The shown log is a recording of `npm run lab -- --open`. */
+export const isLabRun = computed(
+  () => lesson.value === 'own' && news.value?.kind === 'log' && news.value.isLabRun,
+);
+
 export const lessonWords = computed<LessonWords>(() => {
-  return words.value.lessons[lesson.value] ?? words.value.lessons['sandbox']!;
+  return (
+    words.value.lessons[isLabRun.value ? 'lab' : lesson.value] ?? words.value.lessons['sandbox']!
+  );
 });
 
 /** The last stop that was passed. */

@@ -2,12 +2,11 @@
 // seed of the simulator.
 
 import { BROKEN_RULES, type BrokenGroup, type BrokenRule } from '../broken.ts';
-import { SERVERS_MAX } from '../engine/checked.ts';
-import type { Settings } from '../engine/run.ts';
 import { Finding } from './finding.tsx';
-import { breakRule, dropLog, open, readLog } from './opening.ts';
+import { breakRule, dropLog, readLog } from './opening.ts';
 import { ownLog } from './own-log.ts';
-import { lesson, news, shown, words } from './store.ts';
+import { SandboxSettings } from './sandbox.tsx';
+import { isLabRun, lesson, news, shown, words } from './store.ts';
 import { Text } from './text.tsx';
 
 export function Tool() {
@@ -19,47 +18,10 @@ export function Tool() {
     case 'sim':
       return <Seed />;
     case 'sandbox':
-      return <Founding />;
+      return <SandboxSettings />;
     default:
       return null;
   }
-}
-
-/** What the cluster of the sandbox is made of; a change begins a new one. */
-function Founding() {
-  const { ui } = words.value;
-  const { servers, preVote, checkQuorum } = shown.value!.run.settings;
-  const found = (change: Partial<Settings>) => {
-    void open('sandbox', { servers, preVote, checkQuorum, ...change });
-  };
-  return (
-    <fieldset class="tool founding">
-      <legend>{ui.founding}</legend>
-      <label>
-        {ui.serverCount}{' '}
-        <select
-          value={servers}
-          onChange={event => found({ servers: Number(event.currentTarget.value) })}
-        >
-          {Array.from({ length: SERVERS_MAX }, (_, i) => (
-            <option key={String(i)}>{i + 1}</option>
-          ))}
-        </select>
-      </label>
-      <label>
-        <input type="checkbox" checked={preVote} onChange={() => found({ preVote: !preVote })} />{' '}
-        {ui.preVote}
-      </label>
-      <label>
-        <input
-          type="checkbox"
-          checked={checkQuorum}
-          onChange={() => found({ checkQuorum: !checkQuorum })}
-        />{' '}
-        {ui.checkQuorum}
-      </label>
-    </fieldset>
-  );
 }
 
 function Rules() {
@@ -123,10 +85,6 @@ function RuleGroup({ group, rules, chosen, isFirst }: GroupParts) {
 
 function OwnLog() {
   const { ui } = words.value;
-  const { text, file, pattern } = ownLog.value;
-  const change = (to: Partial<typeof ownLog.value>) => {
-    ownLog.value = { ...ownLog.value, ...to };
-  };
   return (
     <form
       class="tool"
@@ -145,6 +103,19 @@ function OwnLog() {
           }}
         />
       </label>
+      {!isLabRun.value && <LogField />}
+    </form>
+  );
+}
+
+function LogField() {
+  const { ui } = words.value;
+  const { text, file, pattern } = ownLog.value;
+  const change = (to: Partial<typeof ownLog.value>) => {
+    ownLog.value = { ...ownLog.value, ...to };
+  };
+  return (
+    <>
       <textarea
         rows={9}
         aria-label={ui.logFile}
@@ -167,7 +138,7 @@ function OwnLog() {
         />
         <p class="help">{ui.patternHelp}</p>
       </details>
-    </form>
+    </>
   );
 }
 

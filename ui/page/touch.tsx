@@ -4,7 +4,7 @@ import type { Frame } from '../engine/frame.ts';
 import type { Act } from '../engine/run.ts';
 import type { UiWord } from '../words/types.ts';
 import { act } from './moves.ts';
-import { chosenServer, isTouched, lesson, nameOf, shown, words } from './store.ts';
+import { chosenServer, isArticle, isTouched, lesson, nameOf, shown, words } from './store.ts';
 
 lesson.subscribe(() => {
   isTouched.value = false;
@@ -26,7 +26,7 @@ export function cutOff({ servers, cuts }: Frame, at: number): Act {
 function touches(): Touch[] {
   const at = chosenServer.value;
   const server = shown.value?.frame.servers[at - 1];
-  if (server === undefined || shown.value!.isRecording || lesson.value === 'fidelity') return [];
+  if (server === undefined || shown.value!.isRecording || isArticle(lesson.value)) return [];
   const { frame } = shown.value!;
   const isApart = frame.servers.every(({ id }) => id === at || frame.cuts.includes(`${at}>${id}`));
   const link: Touch = isApart

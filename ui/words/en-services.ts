@@ -265,6 +265,24 @@ export const EN_SERVICES: Readonly<Record<string, LessonWords>> = {
       },
     ],
   },
+  lab: {
+    title: 'Your run in the lab',
+    goal: 'what the servers did in the scenario that you ran',
+    scenes: [
+      {
+        say: 'This is the run of your `npm run lab` command. If it failed, it opens at the failure: go back to see what led there.',
+      },
+    ],
+  },
+  'figure-3': {
+    title: 'Figure 3: the five properties',
+    goal: 'what Raft guarantees, and how each guarantee can be broken',
+    scenes: [
+      {
+        say: 'Raft keeps these properties at all times, and the playground checks them after every step. Each link opens a run of "Break a rule" that violates one.',
+      },
+    ],
+  },
   sim: {
     title: 'A run of the simulator',
     goal: 'what the nodes did when `kontiki sim` found something',

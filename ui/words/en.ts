@@ -40,7 +40,7 @@ export const EN: Words = {
     ['Disks', ['restart', 'lost-disk', 'loss-found', 'snapshot']],
     ['Clients', ['repeat', 'stale-read']],
     ['Members', ['joint', 'returns', 'pre-vote']],
-    ['On your own', ['sandbox', 'break', 'own', 'fidelity']],
+    ['On your own', ['sandbox', 'figure-3', 'break', 'own', 'fidelity']],
   ],
   roles: {
     follower: 'follower',
@@ -95,7 +95,8 @@ export const EN: Words = {
   properties: {
     'Election Safety': 'At most one leader can be elected in a term.',
     'Leader Append-Only': 'A leader never overwrites or deletes entries of its log.',
-    'Log Matching': 'Logs that share an entry are equal up to it.',
+    'Log Matching':
+      'If two logs have an entry with the same index and term, they are equal up to that entry.',
     'Leader Completeness': 'What is committed is in the logs of all later leaders.',
     'State Machine Safety': 'No two servers apply different commands at the same index.',
     'Linearizable Reads': 'Whoever reads sees all that was answered before.',
@@ -180,6 +181,13 @@ export const EN: Words = {
     reading: 'Reading …',
     founding: 'A new cluster',
     serverCount: 'Servers',
+    messageDelay: 'Message delay (ms)',
+    messageLoss: 'Lost messages (%)',
+    electionTimeout: 'Shortest election timeout (ms)',
+    timingHelp:
+      'A round trip must be much shorter than the election timeout (§5.6). With a delay of 200 ms, votes come too late and nobody leads. A timeout of 1000 ms repairs that.',
+    breakIt: 'Break it:',
+    labFailed: 'The lab failed this run:',
     preVote: 'Pre-vote: ask before raising the term',
     checkQuorum: 'A leader that no majority answers steps down',
     answerFirst: 'Choose an answer first, or press again to go on without.',
@@ -264,7 +272,8 @@ export const EN: Words = {
     lacking: (line, server) =>
       `Line ${line}: this log lacks entries that ${server} had committed, and was left out. If no snapshot has taken them, ${server} has lost them.`,
     logCut: line => `The log is long: only lines up to ${line} were read.`,
-    found: (step, runs) => `Harm is done at step ${step}, the clearest case in ${runs} runs.`,
+    found: (step, runs) =>
+      `Harm is done at step ${step}, the clearest case in ${count(runs, 'run')}.`,
     logRead: (servers, steps) =>
       `${count(servers, 'server')}, ${count(steps, 'line')} with something to show.`,
     goal: text => `You will see ${text}.`,

@@ -234,6 +234,24 @@ export const ZH_SERVICES: Readonly<Record<string, LessonWords>> = {
       },
     ],
   },
+  lab: {
+    title: '你在实验中的运行',
+    goal: '各服务器在你运行的场景中做了什么',
+    scenes: [
+      {
+        say: '这是你的 `npm run lab` 命令的运行记录。如果运行失败，页面会停在失败处：后退即可查看起因。',
+      },
+    ],
+  },
+  'figure-3': {
+    title: '图 3：五条性质',
+    goal: 'Raft 保证什么，以及每项保证如何被破坏',
+    scenes: [
+      {
+        say: 'Raft 始终保持这些性质，演练场在每一步之后都会检查它们。每个链接会打开“破坏一条规则”中违反该性质的一次运行。',
+      },
+    ],
+  },
   sim: {
     title: '模拟器的一次运行',
     goal: '`kontiki sim` 发现问题时各节点做了什么',

@@ -36,7 +36,7 @@ export const ZH: Words = {
     ['磁盘', ['restart', 'lost-disk', 'loss-found', 'snapshot']],
     ['客户端', ['repeat', 'stale-read']],
     ['成员', ['joint', 'returns', 'pre-vote']],
-    ['自己动手', ['sandbox', 'break', 'own', 'fidelity']],
+    ['自己动手', ['sandbox', 'figure-3', 'break', 'own', 'fidelity']],
   ],
   roles: {
     follower: '跟随者',
@@ -90,7 +90,7 @@ export const ZH: Words = {
   properties: {
     'Election Safety': '一个任期最多选出一个领导者。',
     'Leader Append-Only': '领导者从不覆盖或删除自己日志中的条目。',
-    'Log Matching': '有共同条目的两份日志，到该条目为止完全一致。',
+    'Log Matching': '两份日志如果有索引和任期都相同的条目，那么到该条目为止完全一致。',
     'Leader Completeness': '已提交的条目存在于以后所有领导者的日志中。',
     'State Machine Safety': '没有两台服务器会在同一索引应用不同的命令。',
     'Linearizable Reads': '读取能看到此前已经答复的一切。',
@@ -173,6 +173,13 @@ export const ZH: Words = {
     reading: '正在读取……',
     founding: '新建集群',
     serverCount: '服务器数量',
+    messageDelay: '消息延迟（毫秒）',
+    messageLoss: '消息丢失率（%）',
+    electionTimeout: '最短选举超时（毫秒）',
+    timingHelp:
+      '消息往返时间必须远小于选举超时（§5.6）。延迟为 200 毫秒时，选票来得太晚，没有服务器能当选。把超时改为 1000 毫秒即可恢复。',
+    breakIt: '破坏它：',
+    labFailed: '这次运行未通过实验：',
     preVote: '预投票：提高任期之前先询问',
     checkQuorum: '得不到多数服务器答复的领导者主动下台',
     answerFirst: '请先选择答案，或再按一次直接继续。',

@@ -5,8 +5,9 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterAll, expect, test } from 'vitest';
-import { BROKEN_RULES, hintOf } from '../../../ui/broken.ts';
+import { BREAKS_PROPERTY, BROKEN_RULES, hintOf } from '../../../ui/broken.ts';
 import { hunt } from '../../../ui/engine/hunt.ts';
+import { Player } from '../../../ui/engine/player.ts';
 import type { TimedAct } from '../../../ui/engine/run.ts';
 import type { CoreClass } from '../../../ui/engine/server.ts';
 import { knownRun } from '../../../ui/engine/studio.ts';
@@ -35,6 +36,18 @@ test.each(rules)('%s: harm is found where the production core does none', async 
   const found = hunt(rule, core, isOver, { ...hintOf(rule), ...knownRun(rule) });
   expect(found?.step).toBeGreaterThan(0);
 });
+
+test.each(BREAKS_PROPERTY)(
+  'the first harm of $rule is to $property',
+  async ({ rule, property }) => {
+    const core = await coreWithout(rule);
+    const { run, step } = hunt(rule, core, hasFound => hasFound, {
+      ...hintOf(rule),
+      ...knownRun(rule),
+    })!;
+    expect(new Player(run, core).go(step).steps.at(-1)!.broken).toMatchObject([{ property }]);
+  },
+);
 
 test('a run is shown without what changes nothing in it', async () => {
   const core = await coreWithout('learners-counted');

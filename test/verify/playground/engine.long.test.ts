@@ -6,7 +6,7 @@ import { concedes } from '../../../ui/engine/departures.ts';
 import type { Frame } from '../../../ui/engine/frame.ts';
 import { prepare } from '../../../ui/engine/lesson.ts';
 import { Player } from '../../../ui/engine/player.ts';
-import { USUAL } from '../../../ui/engine/run.ts';
+import { type Settings, USUAL } from '../../../ui/engine/run.ts';
 import { LESSONS } from '../../../ui/lessons/index.ts';
 import { publicLink } from '../../../ui/page/public-link.ts';
 import { EN } from '../../../ui/words/en.ts';
@@ -38,6 +38,35 @@ function picture({ servers, requests }: Frame): string {
   });
   return [...rows, ...requests.map(({ text, state }) => `${text} ${state}`)].join(' · ');
 }
+
+describe("the sandbox's timing (§5.6)", () => {
+  const sandbox = { ...USUAL, ...LESSONS.find(({ id }) => id === 'sandbox')!.settings };
+
+  /** Counts the elections that are won in ten seconds, and the last term. */
+  function elections(change: Partial<Settings>): { won: number; term: number } {
+    const open = new Player({ settings: { ...sandbox, ...change }, acts: [] }, Raft);
+    const [won, terms] = [new Set<number>(), [0]];
+    for (let n = 1; open.go(n).frame.at < 10_000; n++) {
+      const { now } = open.shown.steps.at(-1)!;
+      if (now?.role === 'leader') won.add(now.term);
+      terms.push(now?.term ?? 0);
+    }
+    expect(open.shown.broken).toBeNull();
+    return { won: won.size, term: Math.max(...terms) };
+  }
+
+  test('nobody is elected with a delay of 200 ms, until the timeout is 1000 ms', () => {
+    expect(elections({}).won).toBe(1);
+    const slow = elections({ delayMs: 200 });
+    expect(slow.won).toBe(0);
+    expect(slow.term).toBeGreaterThan(10);
+    expect(elections({ delayMs: 200, electionMs: 1000 }).won).toBe(1);
+  });
+
+  test('lost messages end leaderships', () => {
+    expect(elections({ lossPercent: 60 }).won).toBeGreaterThan(1);
+  });
+});
 
 describe('lessons', () => {
   const lostData = ['lost-disk'];
@@ -109,7 +138,7 @@ describe('lessons', () => {
       }
     }
     const listed = (words as Words).groups.flatMap(([, ids]) => ids);
-    const pages = ['own', 'fidelity'];
+    const pages = ['own', 'figure-3', 'fidelity'];
     expect([...listed].sort()).toEqual([...LESSONS.map(({ id }) => id), ...pages].sort());
   });
 

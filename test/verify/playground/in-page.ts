@@ -73,6 +73,47 @@ export function walkThrough(lessons: number): string {
   })()`;
 }
 
+/** Runs in the page, after the scrolling that is due: the selectors of elements outside the window or under the controls. */
+export function notVisible(selectors: readonly string[]): string {
+  return `(async () => {
+    await new Promise(resolve => setTimeout(resolve));
+    const controls = document.querySelector('.controls');
+    const isHidden = element => {
+      const isAbove = controls !== null && !controls.contains(element);
+      const floor = isAbove ? controls.getBoundingClientRect().top : innerHeight;
+      const { top, bottom, left, right, height } = element.getBoundingClientRect();
+      return height === 0 || top < -1 || bottom > floor + 1 || left < 0 || right > innerWidth;
+    };
+    return ${JSON.stringify(selectors)}.filter(name => [...document.querySelectorAll(name)].some(isHidden));
+  })()`;
+}
+
+/** Runs in the page: a reader who presses Next this many times, answers each question, and never scrolls. */
+export function readLesson(scenes: number): string {
+  return `(async () => {
+    const all = name => [...document.querySelectorAll(name)];
+    const turn = () => new Promise(resolve => setTimeout(resolve));
+    const main = document.querySelector('.walk .main');
+    const stop = () => all('.stops button').findIndex(one => one.hasAttribute('aria-current'));
+    let now = performance.now();
+    window.requestAnimationFrame = draw => scheduler.postTask(() => draw(now += 1000));
+    const seen = { stops: [], hidden: [], verdicts: [] };
+    while (seen.stops.length < ${scenes}) {
+      all('.ask .answers button')[0]?.click();
+      await turn();
+      const before = stop();
+      main.click();
+      while (stop() === before || main.textContent.includes('Skip')) await turn();
+      await turn();
+      const hidden = await ${notVisible(['.say', '.verdict .broken', '.holds', '.harm'])};
+      seen.stops.push(stop());
+      seen.hidden.push(...hidden.map(name => name + ' at stop ' + stop()));
+      seen.verdicts.push(...all('.verdict .broken').map(one => one.textContent));
+    }
+    return seen;
+  })()`;
+}
+
 /** Before the page runs: keeps hold of the worker that it makes. */
 export const KEEP_WORKER = `(() => {
   const Original = Worker;

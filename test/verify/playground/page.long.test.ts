@@ -302,9 +302,9 @@ describe.skipIf(path === null)('the playground in a browser', { timeout: PATIENC
   test('a rule is taken out, and the run in which that does harm is shown', async () => {
     await visit('#lesson=break', async page => {
       await page.getByRole('button', { name: 'Half of the servers count as a majority.' }).click();
-      await page.waitForSelector('.happened .broken');
+      await page.waitForSelector('.verdict .broken');
       expect(await text(page, '.why')).toMatch(
-        /^Harm is done at step \d+, the clearest case in \d+ runs\.$/,
+        /^Harm is done at step \d+, the clearest case in \d+ runs?\.$/,
       );
       await reach(page, '&run=');
       await page.reload();
@@ -335,7 +335,7 @@ describe.skipIf(path === null)('the playground in a browser', { timeout: PATIENC
       const file = { name: 'lab.log', mimeType: 'text/plain', buffer: Buffer.from(log) };
       await page.setInputFiles('.tool input[type=file]', file);
       await page.getByText('Broken in line 3').waitFor();
-      expect(await text(page, '.happened .broken')).toContain('Election Safety');
+      expect(await text(page, '.verdict .broken')).toContain('Election Safety');
       // Short enough to go along with a link, so that a reload shows it as well.
       await reach(page, 'run=');
       await page.reload();

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { TRACE_VERSION } from '../../src/core/raft/index.ts';
+import { NAMED_PLANS } from '../../src/verify/sim/index.ts';
 import { sampledInCi } from '../support/proof.ts';
 import { Program, runHere, runProgram, succeeds } from './program.ts';
 
@@ -101,6 +102,13 @@ test.each<[string, string[], string]>([
   expect(code).toBe(64);
 });
 
+test('the help fits 100 columns, and names each plan', async () => {
+  const { stdout } = await runHere(['sim', '--help']);
+  expect(stdout.split('\n').filter(line => line.length > 100)).toEqual([]);
+  const plans = /Plans: ([^.]*)/.exec(stdout)![1]!.split(/,\s/);
+  expect(plans.sort()).toEqual([...Object.keys(NAMED_PLANS), 'all'].sort());
+});
+
 test('workers share the seeds and report what each seed broke', async () => {
   const { code, stdout } = await runProgram(
     ['sim', '--seeds', '11-14', '--plan', SLOW, '--workers', '2'],
@@ -108,6 +116,7 @@ test('workers share the seeds and report what each seed broke', async () => {
   );
   expect(stdout).toMatch(/\nseeds run {11}4, 0 of them twice/);
   expect(stdout).toMatch(/\nfailures {12}4\n/);
+  expect(stdout).toMatch(/\n {2}A-46 +[\d,]+ {2}a healed quorum elects a leader in bounded time\n/);
   for (const seed of [11, 12, 13, 14]) {
     expect(stdout).toContain(`seed ${seed}: VIOLATION\n  A-46`);
     expect(stdout).toContain(`✗ seed ${seed}: A-46: `);

@@ -1,9 +1,11 @@
 // Formats the summary of a sweep.
 
+import { PROPERTIES } from './oracles/properties.ts';
 import type { SweepSummary } from './sweep.ts';
 
 const LABEL = 20;
 const LINE = 100;
+const COUNT = 13;
 
 /** `cpuMinutes` as the caller measured it. */
 export function summaryText(summary: SweepSummary, cpuMinutes: number): string {
@@ -20,11 +22,25 @@ export function summaryText(summary: SweepSummary, cpuMinutes: number): string {
     ['operations', `${count(operations)}, ${count(acknowledged)} acknowledged`],
     ['elections', count(elections)],
     ['faults', count(faults), summary.faults],
-    ['invariants checked', `${count(checks)} times`, summary.checks],
+    ['invariants checked', [`${count(checks)} times`, ...checkLines(summary.checks)].join('\n')],
     ['seen', '', summary.marks],
     ['failures', count(summary.failures.length)],
   ];
   return rows.map(([name, text, counts]) => row(name, text, counts ?? {})).join('\n');
+}
+
+/** One row for each invariant: its id, the number of its checks, and what it says. */
+function checkLines(checks: Readonly<Record<string, number>>): string[] {
+  const sentences: Readonly<Record<string, string>> = PROPERTIES;
+  const indent = LABEL + COUNT + 2;
+  const pieces = new RegExp(`\\S.{0,${LINE - indent - 1}}(?= |$)`, 'g');
+  return Object.keys(checks)
+    .sort()
+    .map(id => {
+      const sentence = (sentences[id]?.match(pieces) ?? []).join(`\n${' '.repeat(indent)}`);
+      const times = count(checks[id]!).padStart(COUNT);
+      return `${`  ${id}`.padEnd(LABEL)}${times}  ${sentence}`.trimEnd();
+    });
 }
 
 function row(name: string, text: string, counts: Readonly<Record<string, number>>): string {

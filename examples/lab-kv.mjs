@@ -2,7 +2,11 @@
 // delivers each committed one. Clock, network and disks are in memory, so every run prints the same.
 //   node examples/lab-kv.mjs
 
-import { DEFAULTS, NO_NODE, ORIGIN, Raft } from 'kontiki/raft';
+const { DEFAULTS, NO_NODE, ORIGIN, Raft } = await import('kontiki/raft').catch(error => {
+  if (error.code !== 'ERR_MODULE_NOT_FOUND') throw error;
+  console.error('Kontiki is not built. Run `npm run build` in the clone, and try again.');
+  process.exit(1);
+});
 
 const voters = [1, 2, 3];
 const network = [];

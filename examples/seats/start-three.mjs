@@ -6,7 +6,12 @@ import { once } from 'node:events';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { sqliteDatabase } from 'kontiki/sqlite';
+
+const { sqliteDatabase } = await import('kontiki/sqlite').catch(error => {
+  if (error.code !== 'ERR_MODULE_NOT_FOUND') throw error;
+  console.error('Kontiki is not built. Run `npm run build` in the clone, and try again.');
+  process.exit(1);
+});
 
 const MEMBERS = [
   { PORT: 8001, ADMIN_PORT: 3001, KONTIKI_ADDRESS: '127.0.0.1:7001', DATA_DIR: 'seats-data/1' },

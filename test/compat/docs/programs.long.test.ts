@@ -1,9 +1,10 @@
 // Each program of the manual runs with the built package, as it is printed there.
 
 import { spawnSync } from 'node:child_process';
-import { resolve } from 'node:path';
+import { cpSync } from 'node:fs';
+import { join, resolve } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { freePorts } from '../../support/process-ports.ts';
+import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
 import { sampledInCi } from '../../support/proof.ts';
 import { LAST_RELEASE } from '../../support/released.ts';
 import { programsOf, Sandbox } from '../programs/sandbox.ts';
@@ -42,6 +43,20 @@ test('the service on Start() and ApplyMsg prints what the learning page says', a
   const output = await sandbox.start(resolve('examples/lab-kv.mjs')).ended();
   expect(output).toBe(samplesOf('docs/guide/learn.md', 'text').at(-1)!.text);
 });
+
+test.each(['examples/lab-kv.mjs', 'examples/seats/start-three.mjs'])(
+  '%s says how to build a clone that is not built',
+  example => {
+    const clone = temporaryDirectory();
+    try {
+      for (const file of ['package.json', example]) cpSync(file, join(clone, file));
+      const { status, stderr } = spawnSync(process.execPath, [example], { cwd: clone });
+      expect([status, String(stderr)]).toEqual([1, expect.stringContaining('Run `npm run build`')]);
+    } finally {
+      removeDirectory(clone);
+    }
+  },
+);
 
 test('the programs compile with the tsconfig.json of the manual', () => {
   const config = JSON.parse(samplesOf('docs/guide/install.md', 'json')[0]!.text);

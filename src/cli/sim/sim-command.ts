@@ -42,7 +42,7 @@ export const simCommand = buildCommand<SimFlags, [], CliContext>({
       stack: option(
         buildChoiceParser(STACKS),
         STACKS.join('|'),
-        'The system under test, see above [core]',
+        `The system under test [${STACKS.join('|')}, default = core]`,
       ),
       plan: option(parsePlan, 'JSON', "Settings instead of the seed's own, or a plan's name"),
       faults: option(parseNumbers, 'N,N', 'With --seed: only these of its faults, or none'),

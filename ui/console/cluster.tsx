@@ -40,6 +40,7 @@ export function ClusterPage({
           )}
         </section>
       )}
+      <Application report={report} />
       <section aria-labelledby="members">
         <h2 id="members">{w.members}</h2>
         <div class="members card">
@@ -58,6 +59,36 @@ export function ClusterPage({
         <Charts samples={report.samples} now={report.now} />
       </div>
     </>
+  );
+}
+
+function Application({ report }: { report: ClusterReport }): JSX.Element | null {
+  const w = words.value;
+  if (report.application === undefined) return null;
+  const { active, release, lastFailure: last } = report.application;
+  const failure = last && (
+    <>
+      {w.application.failure(
+        w.ago(roughDuration(Math.max(0, report.now - last.at))),
+        visible(last.node),
+        visible(last.release),
+      )}
+      <p class="soft small">{visible(last.reason)}</p>
+    </>
+  );
+  const node =
+    active === null ? <span class="bad strong">{w.application.none}</span> : visible(active);
+  return (
+    <section aria-labelledby="application">
+      <h2 id="application">{w.application.title}</h2>
+      <div class="card">
+        <Table
+          label={w.application.title}
+          columns={[w.application.active, w.application.release, w.application.lastFailure]}
+          rows={[['application', node, release ? visible(release) : null, failure]]}
+        />
+      </div>
+    </section>
   );
 }
 

@@ -74,10 +74,19 @@ function stateOf({ isReachable }: MemberRow): string {
   return isReachable ? 'ok' : 'no answer';
 }
 
-function plainStatus({ canLose, term, members, problems }: Report, health: ClusterHealth): string {
+function applicationFields({ application }: Report): string[] {
+  if (application === undefined) return [];
+  const { active, release, lastFailure: last } = application;
+  const failure =
+    last === null ? [] : [`failed-on=${last.node}`, `exit-code=${last.exitCode ?? '-'}`];
+  return [`active=${active ?? '-'}`, `release=${release || '-'}`, ...failure];
+}
+
+function plainStatus(report: Report, health: ClusterHealth): string {
+  const { canLose, term, members, problems } = report;
   const names = [...new Set(problems.map(({ name }) => `problem=${name}`))];
   const lines = [
-    [health, `can-lose=${canLose}`, `term=${term}`, ...names],
+    [health, `can-lose=${canLose}`, `term=${term}`, ...applicationFields(report), ...names],
     ...members.map(member => [member.name, member.role, member.address || '-', stateOf(member)]),
   ];
   return lines.map(cells => `${cells.map(printable).join('\t')}\n`).join('');
@@ -90,7 +99,22 @@ function formatStatus(report: Report, health: ClusterHealth, style: Style): stri
   const summary = `${healthLabel(health, style)}  ${printable(sentence)}     ${where}`;
   const titles = ['MEMBER', 'ROLE', 'STATE', 'LAG', 'UP', 'MEMORY', 'DISK', 'VERSION', 'ADDRESS'];
   const table = formatTable(titles, members.map(cellsOf));
-  return `${summary}\n\n${table}${formatStatements(report)}${formatProblems(problems, style)}`;
+  return `${summary}\n${formatApplication(report)}\n${table}${formatStatements(report)}${formatProblems(problems, style)}`;
+}
+
+function formatApplication({ application, now }: Report): string {
+  if (application === undefined) return '';
+  const { active, release, lastFailure: last } = application;
+  const releaseOf = (name: string | null) => (name ? `, release ${name}` : '');
+  const lines = [
+    `Application: ${active === null ? 'serves on no node' : `active on ${active}`}${releaseOf(release)}`,
+    ...(last === null
+      ? []
+      : [
+          `Last failure: ${formatAge(Math.max(0, now - last.at))} ago on ${last.node}${releaseOf(last.release)}: ${last.reason}`,
+        ]),
+  ];
+  return lines.map(line => `${printable(line)}\n`).join('');
 }
 
 function formatStatements({ statements = [] }: Report): string {

@@ -507,6 +507,32 @@ export const CATALOGUE: Readonly<Record<ProblemName, Entry>> = {
     advice:
       'Send ROLLBACK on that client, or restart its process. In the program, use transaction() in place of BEGIN.',
   },
+  APPLICATION_DOWN: {
+    only: 'library',
+    severity: 'critical',
+    impact: 'impaired',
+    meaning: 'The application of `kontiki run` serves on no node, so its requests wait.',
+    advice:
+      "That is normal during a start or a failover. Otherwise the command shows the last failed start, and that node's log has the application's output.",
+    command: plain('kontiki status'),
+  },
+  RELEASE_FAILED: {
+    only: 'library',
+    severity: 'warning',
+    impact: 'degraded',
+    meaning: "The node's new release of the application has failed, so the node is not ready.",
+    advice:
+      'Deploy a corrected release or the previous one, or restart the node to try again. The command shows why it has failed.',
+    command: plain('kontiki status'),
+  },
+  FILE_SET_ASIDE: {
+    only: 'library',
+    severity: 'warning',
+    meaning:
+      "The node has found a database at the path of --file that is not the cluster's, and has moved it.",
+    advice:
+      'If that file has the data that you want, load it with `kontiki replace`. Then delete it, or move it elsewhere.',
+  },
   SIZE_MISMATCH: {
     severity: 'warning',
     meaning:

@@ -10,7 +10,7 @@ import {
 import { costlyStatements } from './costly-statements.ts';
 import { makeProblem, type ProblemContext, reportedProblem } from './problems.ts';
 import { linkTo, Reachability } from './reachability.ts';
-import type { ClusterReport, MemberRow, Problem, Sample } from './report.ts';
+import type { ApplicationStatus, ClusterReport, MemberRow, Problem, Sample } from './report.ts';
 import { quorumOf, standbyVerdict, verdictOf } from './verdict.ts';
 
 /** Not counting one change for each member that has started in the window, as in a rolling restart. */
@@ -40,6 +40,7 @@ export interface ClusterFacts {
   readonly statuses: readonly ReceivedStatus[];
   /** Problems that are in no status, such as those of jobs. */
   readonly problems: readonly Problem[];
+  readonly application?: ApplicationStatus | undefined;
   formatId(id: number): string;
 }
 
@@ -63,7 +64,7 @@ interface Assessed extends KnownMember {
 }
 
 export function clusterReport(facts: ClusterFacts, history: History): ClusterReport {
-  const { context, statuses, formatId } = facts;
+  const { context, statuses, application, formatId } = facts;
   const local = statuses[0]!.status;
   const reach = new Reachability(statuses);
   const members = withSelf(facts).map(member => assess(member, facts, reach, history));
@@ -79,6 +80,7 @@ export function clusterReport(facts: ClusterFacts, history: History): ClusterRep
     ...clockProblems(context, members),
     ...flappingProblems(context, members, history),
     ...facts.problems,
+    ...applicationProblems(context, application),
   ];
   const self = members.find(({ id }) => id === local.id)!;
   const outage = outageOf(context, { self, leader, members, voters, up }, found);
@@ -101,9 +103,15 @@ export function clusterReport(facts: ClusterFacts, history: History): ClusterRep
     members: members.map(member => rowOf(member, leader, members, formatId)),
     lastBackupAt: backups.length === 0 ? null : Math.max(...backups),
     ...(statements.length > 0 && { statements }),
+    ...(application && { application }),
     samples: history.samples,
     now: history.now,
   };
+}
+
+function applicationProblems(context: ProblemContext, status?: ApplicationStatus): Problem[] {
+  if (status === undefined || status.waitsFor === null) return [];
+  return [makeProblem(context, 'APPLICATION_DOWN', { detail: status.waitsFor })];
 }
 
 function withSelf({ members, statuses }: ClusterFacts): readonly KnownMember[] {

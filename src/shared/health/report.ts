@@ -51,6 +51,9 @@ export type ProblemName =
   | 'MIGRATION_PENDING'
   | 'WRITE_LOCK_HELD'
   | 'ROLLBACK_MISSING'
+  | 'APPLICATION_DOWN'
+  | 'RELEASE_FAILED'
+  | 'FILE_SET_ASIDE'
   | 'SIZE_MISMATCH'
   | 'JOB_FAILING'
   | 'JOB_HUNG'
@@ -109,9 +112,32 @@ export interface ClusterReport extends Verdict {
   readonly lastBackupAt: number | null;
   /** The most costly SQL statements of the members that are reached. Missing if there are none. */
   readonly statements?: readonly StatementCost[];
+  /** Only under `kontiki run`. */
+  readonly application?: ApplicationStatus;
   /** The last ten minutes, oldest first. */
   readonly samples: readonly Sample[];
   readonly now: number;
+}
+
+export interface ApplicationStatus {
+  /** The name of the node on which the application serves; null while it does not. */
+  readonly active: string | null;
+  /** The `--release` that serves or has served last. Empty without that flag, and null if none has served. */
+  readonly release: string | null;
+  /** The reason why it does not serve, in English; null while it does. */
+  readonly waitsFor: string | null;
+  readonly lastFailure: FailedStart | null;
+}
+
+/** A start that has failed, or a run that has ended by itself. `kontiki run` stores it as JSON. */
+export interface FailedStart {
+  readonly node: string;
+  readonly release: string;
+  /** Null if the command has not exited with a code. */
+  readonly exitCode: number | null;
+  readonly reason: string;
+  /** In milliseconds since 1970. */
+  readonly at: number;
 }
 
 export interface MemberRow {

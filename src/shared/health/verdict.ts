@@ -28,6 +28,7 @@ const SENTENCES: Partial<Record<ProblemName, string>> = {
   DISK_STALLED: 'Writes wait: too many disks do not respond.',
   WRITES_STALLED: 'Writes wait: the leader completes none.',
   JOURNAL_FAILING: 'Writes wait: the journal in the checkpoint store takes none.',
+  APPLICATION_DOWN: 'Requests wait: the application serves on no node.',
   LEASE_EXPIRED: 'Writes wait: the lease in the checkpoint store has expired.',
 };
 

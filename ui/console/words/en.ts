@@ -72,6 +72,15 @@ export const en = {
   memory: 'Memory',
   ofLimit: (limit: string) => `of ${limit}`,
   notDrawn: (n: number) => `and ${plural(n, 'more member')} without a vote`,
+  application: {
+    title: 'Application',
+    active: 'Active node',
+    none: 'none',
+    release: 'Release',
+    lastFailure: 'Last failure',
+    failure: (ago: string, node: string, release: string) =>
+      `${ago} on ${node}${release && `, release ${release}`}`,
+  },
   statements: {
     run: 'Statements that took the most time',
     hold: 'Longest holders of the write lock, by first statement',

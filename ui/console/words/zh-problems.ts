@@ -143,6 +143,18 @@ const PROBLEMS: Record<ProblemName, Entry> = {
     '一个 libsqlClient() 拒绝所有写入，因为它用 BEGIN 开始的事务已失败，且之后没有 ROLLBACK。读取不受影响。',
     '请在该客户端上发送 ROLLBACK，或重启其进程。在程序中请用 transaction() 代替 BEGIN。',
   ],
+  APPLICATION_DOWN: [
+    'kontiki run 的应用没有在任何节点上提供服务，请求正在等待。',
+    '启动或故障切换期间这是正常现象。否则请用下面的命令查看最近一次失败的启动，应用的输出在该节点的日志中。',
+  ],
+  RELEASE_FAILED: [
+    '该节点上应用的新发布版本运行失败，因此节点未就绪。',
+    '请部署修正后的版本或上一个版本，或重启该节点以重试。下面的命令会显示失败原因。',
+  ],
+  FILE_SET_ASIDE: [
+    '该节点在 --file 的路径上发现了不属于本集群的数据库，并已将其移走。',
+    '如果该文件中是你需要的数据，请用 kontiki replace 载入它。之后请删除该文件，或把它移到别处。',
+  ],
   SIZE_MISMATCH: [
     '集群的成员与声明的成员不一致。',
     '请启动缺少的成员，或修正声明的列表。在 Kubernetes 上请用 helm upgrade 而不是 kubectl scale 调整规模。',

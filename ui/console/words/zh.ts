@@ -96,6 +96,14 @@ export const zh: Words = {
   memory: '内存',
   ofLimit: limit => `上限 ${limit}`,
   notDrawn: n => `另有 ${n} 个不参与投票的成员`,
+  application: {
+    title: '应用',
+    active: '活动节点',
+    none: '无',
+    release: '发布版本',
+    lastFailure: '最近一次失败',
+    failure: (ago, node, release) => `${ago}，节点 ${node}${release && `，发布版本 ${release}`}`,
+  },
   statements: {
     run: '总耗时最多的语句',
     hold: '持有写锁最久的事务（按首条语句）',

@@ -15,6 +15,7 @@ import type { JobProblem } from '../../../shared/coordination/schedules/job-prob
 import type { ClusterFacts, KnownMember } from '../../../shared/health/cluster-report.ts';
 import { ClusterMonitor, type Counters, SAMPLE_MS } from '../../../shared/health/monitor.ts';
 import { makeProblem } from '../../../shared/health/problems.ts';
+import type { ApplicationStatus } from '../../../shared/health/report.ts';
 import { groupedProblems } from './job-groups.ts';
 import type { Meter } from './meter.ts';
 
@@ -27,6 +28,8 @@ export interface MonitorParts {
   readonly meter: Meter;
   jobProblems(): readonly JobProblem[];
   serviceStatus(): ServiceStatus;
+  /** Undefined unless the node belongs to `kontiki run`. */
+  application(): ApplicationStatus | undefined;
 }
 
 /** The monitor checks at each sample, so a longer gap is a pause of the process. */
@@ -83,6 +86,7 @@ export class NodeMonitor {
       // Asking a silent thread for the members would block this one.
       ...withDistinctNames(isSilent ? [] : this.#members(), statuses),
       problems: [...mismatch, ...groupedProblems(this.#jobProblems(status))],
+      application: this.#parts.application(),
       formatId: String,
     };
   }

@@ -81,6 +81,7 @@ const MODULES = {
   sqlite: ['base', 'raft', 'members', 'node', 'storage'],
   frameworks: ['base', 'node', 'entry', 'coordination', 'console', 'health', 'sqlite'],
   app: ['base', 'node', 'entry', 'sqlite', 'frameworks'],
+  run: [...BELOW_NODE, 'console', 'node', 'entry', 'sqlite', 'frameworks', 'app'],
   testing: ['base', 'raft', 'replica', 'node', 'stores', 'sim'],
   cli: [
     'base',
@@ -102,6 +103,7 @@ const MODULES = {
     'stores',
     'entry',
     'sqlite',
+    'run',
     'sim',
     'check',
     'tls',
@@ -157,6 +159,15 @@ const SERVER_LAYERS = [
 
 const DRIVER_LAYERS = [[LOOSE], ['session'], ['libsql', 'sqlite3'], ['prisma']];
 
+const RUN_LAYERS = [
+  ['decisions'],
+  ['state'],
+  ['launcher'],
+  ['machine', 'proxy'],
+  ['admin'],
+  [LOOSE],
+];
+
 /** The tests of `node` and `stores` use the whole library, and `testCluster()`. */
 const ABOVE_NODE = '^src/library/(node|stores)/.*\\.test\\.ts$';
 
@@ -208,6 +219,7 @@ module.exports = {
     ),
     ...layered('library/node', NODE_LAYERS),
     ...layered('library/instances', INSTANCE_LAYERS),
+    ...layered('library/run', RUN_LAYERS),
     ...layered('etcd/server', SERVER_LAYERS),
     ...layered('library/sqlite/drivers', DRIVER_LAYERS),
     {

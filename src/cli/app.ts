@@ -28,6 +28,7 @@ import { lockCommand } from './locks/lock.ts';
 import { alarmRoutes } from './maintenance/alarm.ts';
 import { compactCommand } from './maintenance/compact.ts';
 import { defragCommand } from './maintenance/defrag.ts';
+import { replaceCommand, runCommand } from './run/run-command.ts';
 import type { RecoverFlags } from './serve/recover.ts';
 import { simCommand } from './sim/sim-command.ts';
 import { snapshotRoutes } from './snapshot/snapshot-commands.ts';
@@ -169,6 +170,7 @@ const root = buildRouteMap({
   routes: {
     demo: demoCommand,
     serve: serveCommand,
+    run: runCommand,
     put: putCommand,
     get: getCommand,
     append: appendCommand,
@@ -195,6 +197,7 @@ const root = buildRouteMap({
     recover: recoverCommand,
     repair: repairCommand,
     sql: sqlCommand,
+    replace: replaceCommand,
     sim: simCommand,
     playground: playgroundCommand,
   },

@@ -39,7 +39,7 @@ export function withStore(
   });
 }
 
-async function openStore(location: string, env: Environment): Promise<OpenStore> {
+export async function openStore(location: string, env: Environment): Promise<OpenStore> {
   if (!location.includes('://')) return { store: backupDirectory(location) };
   const [, bucket, prefix] = /^s3:\/\/([\w.-]+)(\/.*)?$/.exec(location) ?? [];
   // The value is not shown, because a URL may have credentials.

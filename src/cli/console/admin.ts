@@ -113,7 +113,7 @@ export function runAdminCommand<Name extends keyof AdminCalls>(
   });
 }
 
-function printDone(connection: ConsoleConnection, json: object, text: string): void {
+export function printDone(connection: ConsoleConnection, json: object, text: string): void {
   if (connection.format === 'json') connection.printJson(json);
   else if (connection.format === 'plain') connection.print('OK\n');
   else connection.print(`${connection.style.green('OK')}  ${printable(text)}\n`);

@@ -82,6 +82,13 @@ export const adminFlags = {
   timeout: { ...consoleFlags.timeout, brief: 'Give up after this time [10m]' },
 } as const;
 
+/** For the commands that change a database. */
+export function withSqlToken<Flags extends UrlFlags>(context: CliContext, flags: Flags): Flags {
+  const token = context.process.env['KONTIKI_SQL_TOKEN'];
+  const header = [...(token ? [`Authorization: Bearer ${token}`] : []), ...(flags.header ?? [])];
+  return { ...flags, header };
+}
+
 const EXIT_CODES: Readonly<Partial<Record<ApiErrorCode, ExitCode>>> = {
   NOT_FOUND: ExitCode.NOT_FOUND,
   CONFLICT: ExitCode.CONFLICT,

@@ -10,7 +10,7 @@ import { reporting, usageError } from '../terminal/report.ts';
 import { clientAliases } from '../terminal/session.ts';
 import { formatTable, printable } from '../terminal/table.ts';
 import { runAdminCommand } from './admin.ts';
-import { adminFlags, ConsoleConnection, type ConsoleFlags } from './connection.ts';
+import { adminFlags, ConsoleConnection, type ConsoleFlags, withSqlToken } from './connection.ts';
 import { writeSql } from './sql-write.ts';
 
 type SqlFlags = ConsoleFlags & { readonly write: boolean };
@@ -28,9 +28,7 @@ function sql(this: CliContext, flags: SqlFlags, statement: string): Promise<void
     );
   if (!flags.write) return runAdminCommand(this, flags, 'sql', { sql: statement }, printRows);
   return reporting(this, async () => {
-    const token = this.process.env['KONTIKI_SQL_TOKEN'];
-    const header = [...(token ? [`Authorization: Bearer ${token}`] : []), ...(flags.header ?? [])];
-    const connection = new ConsoleConnection(this, { ...flags, header }, ExitCode.UNAVAILABLE);
+    const connection = new ConsoleConnection(this, withSqlToken(this, flags), ExitCode.UNAVAILABLE);
     const answer = await writeSql(connection, statement);
     if (answer.columns.length > 0 || connection.format === 'json') printRows(connection, answer);
     else connection.print(`Rows changed: ${answer.changes}\n`);

@@ -34,6 +34,12 @@ export function parseCount(text: string): number {
   return value;
 }
 
+export function parsePort(text: string): number {
+  const port = /^\d+$/.test(text) ? Number(text) : 0;
+  if (port < 1 || port > 65_535) throw new Error('a port is a number from 1 to 65535');
+  return port;
+}
+
 /** Ids of leases and members are written in hexadecimal. */
 export function parseId(text: string): bigint {
   if (!/^(0x)?[0-9a-f]{1,16}$/i.test(text)) {

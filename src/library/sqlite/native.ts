@@ -44,7 +44,10 @@ export interface NativeDatabase {
 interface NativeModule {
   readonly DatabaseSync: {
     readonly prototype: Partial<NativeDatabase>;
-    new (path: string | URL, options?: { readOnly?: boolean; timeout?: number }): NativeDatabase;
+    new (
+      path: string | URL,
+      options?: { readOnly?: boolean; timeout?: number; defensive?: boolean },
+    ): NativeDatabase;
   };
   readonly constants: Readonly<Record<string, number>>;
   backup(

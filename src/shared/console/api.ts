@@ -63,6 +63,8 @@ export interface AdminCalls {
   repair: { args: { keep: string }; answer: MemberName };
   /** One statement that only reads, on a SQLite state machine. */
   sql: { args: { sql: string }; answer: SqlRows };
+  /** Only under `kontiki run`, and only with its token. `file` is a path on the node, and so is `previous`. */
+  replace: { args: { file: string }; answer: { previous: string | null } };
 }
 
 /** An integer beyond 2^53 is given in decimal, and a BLOB in hexadecimal. */

@@ -105,6 +105,7 @@ export const ADMIN_PARAMETERS: ParameterTable<AdminCalls> = {
   backup: {},
   repair: { keep: TEXT },
   sql: { sql: text(SQL_LENGTH_MAX) },
+  replace: { file: TEXT },
 };
 
 /** Ignores unknown arguments, which a newer page or command line may send. */

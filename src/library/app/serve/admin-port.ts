@@ -1,7 +1,7 @@
 // The port on loopback through which the operator's commands and scripts reach a node.
 
 import { once } from 'node:events';
-import { createServer } from 'node:http';
+import { createServer, type RequestListener } from 'node:http';
 import { invalid } from '../../../core/base/check-options.ts';
 import { messageOf } from '../../../core/base/errors.ts';
 import { createConsole, type HttpRequest } from '../../frameworks/console.ts';
@@ -20,18 +20,30 @@ export async function openAdminPort(
   port: number,
   token: string | undefined,
 ): Promise<void> {
-  // A web page can reach loopback through a DNS name of its own, which then stands in this header.
-  const authorize = ({ headers }: HttpRequest): boolean => headers['host'] === `${HOST}:${port}`;
+  const authorize = (request: HttpRequest): boolean => isAdminHost(request, port);
   const admin = createConsole(node, { authorize, admin: true });
   const sql = token !== undefined && hasDatabase(node) ? libsqlHandler(node, { token }) : null;
-  const server = createServer((request, response) => {
+  await serveOnAdminPort(node, port, (request, response) => {
     if (sql !== null && LIBSQL_PATH.test(request.url!)) sql(request, response);
     else void admin(request, response);
   });
+}
+
+/** A web page can reach loopback through a DNS name of its own, which then stands in this header. */
+export function isAdminHost({ headers }: HttpRequest, port: number): boolean {
+  return headers['host'] === `${HOST}:${port}`;
+}
+
+export async function serveOnAdminPort(
+  node: Pick<KontikiNode, 'closed'>,
+  port: number,
+  listener: RequestListener,
+): Promise<void> {
+  const server = createServer(listener);
   ignoreServer(server);
   await once(server.listen(port, HOST), 'listening').catch(error => {
     throw invalid(
-      `the admin port can't be opened: ${messageOf(error)}. Give each process of this machine its own adminPort.`,
+      `the admin port can't be opened: ${messageOf(error)}. Give each process of this machine its own adminPort (KONTIKI_ADMIN_PORT).`,
     );
   });
   const close = (): void => server.close().closeAllConnections();

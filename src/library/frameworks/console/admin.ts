@@ -51,8 +51,8 @@ export function adminCalls(node: Node): AdminSource {
  * A warning is shown by every logger, and without one too.
  * @param logsReason False if the error may quote what the command leaves out.
  */
-async function logged<Answer>(
-  { inspector }: Node,
+export async function logged<Answer>(
+  { inspector }: Pick<Node, 'inspector'>,
   command: string,
   run: () => Promise<Answer>,
   logsReason = true,

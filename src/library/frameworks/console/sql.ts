@@ -12,17 +12,23 @@ import type { SqlNode } from '../../sqlite/drivers/sql-client.ts';
 import { queryOf } from '../../sqlite/engine/query.ts';
 import { kindOf, statementsOf } from '../../sqlite/sql/statements.ts';
 
-const ROWS_MAX = 1000;
-const ANSWER_CHARS_MAX = 4 * 1024 * 1024;
+export const ROWS_MAX = 1000;
+export const ANSWER_CHARS_MAX = 4 * 1024 * 1024;
 const LOGGED_CHARS_MAX = 500;
 
-export async function readSql(node: KontikiNode<AnyStateMachine>, text: string): Promise<SqlRows> {
+/** Throws unless the text is one statement that only reads. */
+export function readingStatement(text: string): string {
   const [statement, ...others] = statementsOf(text);
   if (statement === undefined || others.length > 0 || kindOf(statement) !== 'read')
     throw new ApiError(
       'BAD_REQUEST',
       'Give one statement that only reads, such as a SELECT. To change rows, use kontiki sql --write.',
     );
+  return statement;
+}
+
+export async function readSql(node: KontikiNode<AnyStateMachine>, text: string): Promise<SqlRows> {
+  const statement = readingStatement(text);
   // The budget keeps large rows out of the service. No value has a shorter JSON text than the budget counts for it.
   const budget = { bytes: ANSWER_CHARS_MAX, cellBytes: 1, cutsOff: true };
   // An object would put the columns whose names are numbers first.
@@ -32,6 +38,10 @@ export async function readSql(node: KontikiNode<AnyStateMachine>, text: string):
       throw error instanceof KontikiError ? error : new ApiError('BAD_REQUEST', messageOf(error));
     });
   const [columns, ...found] = result.rows as [string[], ...SqlValue[][]];
+  return sqlRowsOf(columns, found, budget.bytes < 0);
+}
+
+export function sqlRowsOf(columns: string[], found: SqlValue[][], isCutOff: boolean): SqlRows {
   const rows: SqlCell[][] = [];
   let chars = 0;
   for (const row of found.slice(0, ROWS_MAX)) {
@@ -40,7 +50,7 @@ export async function readSql(node: KontikiNode<AnyStateMachine>, text: string):
     if (chars > ANSWER_CHARS_MAX) break;
     rows.push(cells);
   }
-  return { columns, rows, isCutOff: budget.bytes < 0 || rows.length < found.length };
+  return { columns, rows, isCutOff: isCutOff || rows.length < found.length };
 }
 
 /** Keeps a whole table from being loaded into the service. The line breaks end a trailing comment. */

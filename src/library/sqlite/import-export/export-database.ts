@@ -15,14 +15,24 @@ import { Background } from '../storage/background.ts';
 import { syncDirectory, writeSynced } from '../storage/file-storage.ts';
 import { WITHOUT_RECORDS } from '../storage/storage.ts';
 import { type BackupPoint, imageAt } from './backup-point.ts';
+import {
+  checkedPointer,
+  chunksOf,
+  POINTER_TABLE,
+  type Pointer,
+  READ_POINTER,
+  readChunk,
+} from './page-tables.ts';
 import { pathOf } from './path-of.ts';
 
 const FULL_TEXT_TABLES = `SELECT json_group_array(name) AS names FROM sqlite_schema
   WHERE type = 'table' AND rootpage = 0 AND sql LIKE '%USING%fts%'`;
+const HAS_PAGES = `SELECT 1 FROM sqlite_schema WHERE name = '${POINTER_TABLE}'`;
 
 /**
  * Writes the tables of a sqliteDatabase() or sqliteMachine() to a new file that any SQLite opens. It has no jobs, maps,
- * idempotency keys or fencing tokens, and so does not replace a backup.
+ * idempotency keys or fencing tokens, and so does not replace a backup. For a backup of `kontiki run`, it writes the
+ * application's own file.
  *
  * @param backup What node.backup() resolves to, or the path or bytes of a stored backup, or a point of a
  * continuous backup as `{ store, at }`.
@@ -47,13 +57,26 @@ export async function exportDatabase(
     const image = isPoint(backup) ? imageAt(backup, `${partial}-replay`) : imageIn(backup);
     await writeSynced(partial, databaseIn(image));
     await background.run(partial, WITHOUT_RECORDS);
-    await writeCompact(background, partial, compact);
+    if (await background.run(partial, [[HAS_PAGES]])) await writeSynced(compact, fileIn(partial));
+    else await writeCompact(background, partial, compact);
     checkIsNew();
     await rename(compact, target);
     syncDirectory(dirname(target));
   } finally {
     await background.close();
     for (const path of [partial, compact]) await rm(path, { force: true });
+  }
+}
+
+/** Yields the application's file as of its last whole batch. */
+async function* fileIn(path: string): AsyncGenerator<Uint8Array, void> {
+  const db = new (sqlite().DatabaseSync)(path, { readOnly: true });
+  try {
+    const pointer = checkedPointer(db.prepare(READ_POINTER).get() as unknown as Pointer);
+    if (pointer.batch === 0) throw invalid('the application had no database at that point yet.');
+    yield* chunksOf(pointer, first => readChunk(db, pointer, first));
+  } finally {
+    db.close();
   }
 }
 

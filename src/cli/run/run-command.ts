@@ -1,0 +1,99 @@
+// `kontiki run` and `kontiki replace`: the flags.
+
+import { resolve } from 'node:path';
+import { buildCommand } from '@stricli/core';
+import { printDone, runAdminCommand } from '../console/admin.ts';
+import { adminFlags, type ConsoleFlags, withSqlToken } from '../console/connection.ts';
+import type { CliContext } from '../terminal/context.ts';
+import { argument, option } from '../terminal/flags.ts';
+import { clientAliases } from '../terminal/session.ts';
+import { parseDuration, parsePort } from '../terminal/values.ts';
+import type { RunFlags } from './run.ts';
+
+function nonEmpty(text: string): string {
+  if (text.trim() === '') throw new Error('it is empty');
+  return text;
+}
+
+function duration(fallback: string, brief: string) {
+  const parse = (text: string) => parseDuration(text);
+  return { kind: 'parsed', parse, default: fallback, placeholder: fallback, brief } as const;
+}
+
+export const runCommand = buildCommand<RunFlags, string[], CliContext>({
+  loader: async () => (await import('./run.ts')).run,
+  parameters: {
+    flags: {
+      file: {
+        kind: 'parsed',
+        parse: nonEmpty,
+        placeholder: 'PATH',
+        brief: 'The SQLite file that the application opens',
+      },
+      ready: {
+        kind: 'parsed',
+        parse: nonEmpty,
+        placeholder: '/PATH',
+        brief: 'A path or public URL that answers 2xx once the application has migrated',
+      },
+      port: option(parsePort, 'PORT', 'The port for clients [PORT, or 3000]'),
+      appPort: option(parsePort, 'PORT', "The application's port, if it ignores the variable PORT"),
+      dataDir: option(nonEmpty, 'DIR', "The node's data [KONTIKI_DATA_DIR, or FILE.kontiki/node]"),
+      release: option(String, 'NAME', 'Changes with each deploy [KONTIKI_RELEASE]'),
+      backup: option(nonEmpty, 'LOCATION', 'A directory, or s3://BUCKET/PREFIX [KONTIKI_BACKUP]'),
+      startTimeout: duration('10m', 'A start that is not ready by then has failed'),
+      stopTimeout: duration(
+        '9s',
+        'A third each for the requests, the application and its last writes',
+      ),
+    },
+    positional: {
+      kind: 'array',
+      parameter: {
+        parse: String,
+        brief: "After --, the application's command",
+        placeholder: 'command',
+      },
+      minimum: 1,
+    },
+  },
+  docs: {
+    brief: 'Run an unedited SQLite application so that it survives the loss of its machine',
+    fullDescription: [
+      'kontiki run --file data.db --ready /health -- npm start',
+      '',
+      'Runs the command on one node of a cluster, replicates its file, and forwards HTTP requests to it. An answer',
+      'leaves only when a majority has the writes before it. The command gets the variables PORT and HOST.',
+      'Without KONTIKI_PEERS and KONTIKI_SECRET, the cluster has this one node. See docs/guide/existing-app.md.',
+    ].join('\n'),
+  },
+});
+
+function replace(this: CliContext, flags: ConsoleFlags, file: string): Promise<void> {
+  const args = { file: resolve(file) };
+  return runAdminCommand(this, withSqlToken(this, flags), 'replace', args, (connection, answer) => {
+    const kept = answer.previous === null ? '' : `; the previous one is in ${answer.previous}`;
+    printDone(
+      connection,
+      { schema: 'kontiki.replace/1', ...answer },
+      `replaced the database${kept}`,
+    );
+  });
+}
+
+export const replaceCommand = buildCommand<ConsoleFlags, [string], CliContext>({
+  func: replace,
+  parameters: {
+    positional: {
+      kind: 'tuple',
+      parameters: [argument(nonEmpty, 'FILE', 'A SQLite file on the machine of the node')],
+    },
+    flags: adminFlags,
+    aliases: clientAliases,
+  },
+  docs: {
+    brief: 'Replace the database of an application under kontiki run',
+    fullDescription:
+      'Stops the application, saves a backup, commits the file as one batch, and starts the application on the node\nthat --url names. Needs the KONTIKI_SQL_TOKEN of that node.',
+  },
+});

@@ -1,0 +1,125 @@
+// `kontiki run`: takes its settings from flags and variables, and ends on a signal.
+
+import { constants } from 'node:os';
+import { KontikiError, messageOf } from '../../core/base/errors.ts';
+import type { Logger } from '../../core/base/log.ts';
+import { plainValue } from '../../core/base/variables.ts';
+import type { RunOptions } from '../../library/run/run.ts';
+import { runApplication } from '../../library/run/run.ts';
+import { UnusableState } from '../../library/run/state/run-state.ts';
+import { openStore } from '../backup/open-store.ts';
+import type { CliContext, Environment } from '../terminal/context.ts';
+import { ExitCode } from '../terminal/exit-codes.ts';
+import { CliError, reporting, usageError } from '../terminal/report.ts';
+import { printable } from '../terminal/table.ts';
+import { parsePort } from '../terminal/values.ts';
+
+export interface RunFlags {
+  readonly file: string;
+  readonly ready: string;
+  readonly port?: number;
+  readonly appPort?: number;
+  readonly dataDir?: string;
+  readonly release?: string;
+  readonly backup?: string;
+  readonly startTimeout: number;
+  readonly stopTimeout: number;
+}
+
+const PORT = 3000;
+const NAME = 'app';
+const TOKEN_CHARS_MIN = 16;
+/** With these, any time of the last week can be restored. */
+const BACKUPS = { continuous: true, cron: '0 3 * * *', keep: 8 };
+const TLS_VARIABLES = [
+  'KONTIKI_PEER_CERT_FILE',
+  'KONTIKI_PEER_KEY_FILE',
+  'KONTIKI_PEER_TRUSTED_CA_FILE',
+] as const;
+const SIGNALS = ['SIGTERM', 'SIGINT', 'SIGHUP'] as const;
+/** npm passes a Ctrl-C on to a process that the terminal has signalled too. */
+const DUPLICATE_MS = 1000;
+
+export function run(this: CliContext, flags: RunFlags, ...command: string[]): Promise<void> {
+  const { env, stderr } = this.process;
+  const print = (text: string): void => void stderr.write(`kontiki: ${text}\n`);
+  const logger: Logger = { info: print, warn: print, error: print };
+  return reporting(this, async () => {
+    const settings = settingsOf(flags, env);
+    const location = flags.backup ?? variable(env, 'KONTIKI_BACKUP');
+    const opened = location === undefined ? undefined : await openStore(location, env);
+    const backups = opened && { ...BACKUPS, store: opened.store };
+    try {
+      await runApplication({ ...settings, command, backups, logger, signal: stopSignal() });
+      return ExitCode.OK;
+    } catch (error) {
+      if (!(error instanceof KontikiError || error instanceof UnusableState)) throw error;
+      const isUsage = error instanceof KontikiError && error.code === 'INVALID_OPTION';
+      const headline = printable(error instanceof KontikiError ? error.text : messageOf(error));
+      throw new CliError({
+        headline,
+        details: [],
+        exitCode: isUsage ? ExitCode.USAGE : ExitCode.FAILED,
+      });
+    } finally {
+      opened?.close?.();
+    }
+  });
+}
+
+function settingsOf(
+  flags: RunFlags,
+  env: Environment,
+): Omit<RunOptions, 'command' | 'backups' | 'logger' | 'signal'> {
+  const sqlToken = variable(env, 'KONTIKI_SQL_TOKEN');
+  if (sqlToken !== undefined && sqlToken.length < TOKEN_CHARS_MIN)
+    throw usageError(`KONTIKI_SQL_TOKEN must have at least ${TOKEN_CHARS_MIN} characters.`, [
+      'openssl rand -hex 32     makes one',
+    ]);
+  return {
+    ...{ file: flags.file, ready: flags.ready, appPort: flags.appPort, sqlToken },
+    ...{ startMs: flags.startTimeout, stopMs: flags.stopTimeout },
+    name: variable(env, 'KONTIKI_NAME') ?? NAME,
+    dataDir: flags.dataDir ?? variable(env, 'KONTIKI_DATA_DIR'),
+    release: flags.release ?? variable(env, 'KONTIKI_RELEASE') ?? '',
+    host: variable(env, 'HOST'),
+    port: flags.port ?? portIn(env, 'PORT') ?? PORT,
+    adminPort: portIn(env, 'KONTIKI_ADMIN_PORT'),
+    tls: tlsOf(env),
+  };
+}
+
+function tlsOf(env: Environment): RunOptions['tls'] {
+  const [certFile, keyFile, caFile] = TLS_VARIABLES.map(name => variable(env, name));
+  if (certFile && keyFile && caFile) return { certFile, keyFile, caFile };
+  if (certFile ?? keyFile ?? caFile)
+    throw usageError(`Set all of ${TLS_VARIABLES.join(', ')}, or none.`);
+  return undefined;
+}
+
+function portIn(env: Environment, name: string): number | undefined {
+  const text = variable(env, name);
+  try {
+    return text === undefined ? undefined : parsePort(text);
+  } catch (error) {
+    throw usageError(`${name} is not valid: ${messageOf(error)}.`);
+  }
+}
+
+function variable(env: Environment, name: string): string | undefined {
+  return plainValue(env[name] ?? '') || undefined;
+}
+
+/** A later Ctrl-C exits at once. */
+function stopSignal(): AbortSignal {
+  const stop = new AbortController();
+  let firstAt: number | undefined;
+  for (const signal of SIGNALS)
+    process.on(signal, () => {
+      firstAt ??= performance.now();
+      if (signal === 'SIGINT' && performance.now() - firstAt > DUPLICATE_MS)
+        process.exit(128 + constants.signals[signal]);
+      stop.abort();
+    });
+  return stop.signal;
+}

@@ -1,0 +1,123 @@
+// The launcher's port on loopback: the console, the operator's commands and the metrics.
+
+import { createHash, timingSafeEqual } from 'node:crypto';
+import type { IncomingMessage } from 'node:http';
+import { messageOf } from '../../../core/base/errors.ts';
+import { createConsoleHandler } from '../../../shared/console/handler.ts';
+import { ApiError, type ConsoleSource } from '../../../shared/console/source.ts';
+import { isAdminHost, serveOnAdminPort } from '../../app/serve/admin-port.ts';
+import { logged } from '../../frameworks/console/admin.ts';
+import { requestOf, send } from '../../frameworks/console/http.ts';
+import { NodeSource } from '../../frameworks/console/node-source.ts';
+import { readingStatement, withoutStrings } from '../../frameworks/console/sql.ts';
+import type { AnyStateMachine } from '../../node/interfaces/state-machine.ts';
+import type { KontikiNode } from '../../node/runtime/node.ts';
+import { OPEN_METRICS_TYPE, openMetrics } from '../../node/runtime/open-metrics.ts';
+import { MayHaveCommitted } from '../launcher/file-keeper.ts';
+import type { Launcher } from '../launcher/launcher.ts';
+import { checkSource, type LocalFile, targetOf } from '../machine/database-file.ts';
+import type { RunNode } from '../state/run-state.ts';
+import { runOnFile } from './file-sql.ts';
+import { serveWrite, WRITE_PATH } from './sql-write.ts';
+
+export interface AdminParts {
+  readonly node: RunNode;
+  readonly launcher: Launcher;
+  readonly file: LocalFile;
+}
+
+export interface AdminSettings {
+  readonly adminPort: number | undefined;
+  /** Without it, no command changes the database. */
+  readonly sqlToken: string | undefined;
+  readonly backups: object | undefined;
+}
+
+type AdminCalls = Awaited<ReturnType<NonNullable<ConsoleSource['admin']>>>;
+
+export async function openAdmin(parts: AdminParts, settings: AdminSettings): Promise<void> {
+  const { adminPort: port } = settings;
+  if (port === undefined) return;
+  const node = parts.node as unknown as KontikiNode<AnyStateMachine>;
+  const source = new NodeSource(node);
+  const onError = (error: unknown) =>
+    node.inspector.logError(`the console could not answer a request: ${messageOf(error)}`);
+  const handle = createConsoleHandler({ onError });
+  const sourceFor = (request: IncomingMessage): ConsoleSource => {
+    if (!isAdminHost(request, port))
+      throw new ApiError('FORBIDDEN', `Use the address 127.0.0.1:${port}.`);
+    const own = fileCalls(parts, settings, () => checkToken(request, settings.sqlToken));
+    return { ...source.calls(false), admin: async () => ({ ...source.admin, ...own }) };
+  };
+  await serveOnAdminPort(node, port, (request, response) => {
+    if (request.url === '/metrics' && isAdminHost(request, port))
+      response.writeHead(200, { 'Content-Type': OPEN_METRICS_TYPE }).end(openMetrics(node));
+    else if (request.url === WRITE_PATH)
+      serveWrite(parts, request, response, () => checkToken(request, settings.sqlToken)).catch(
+        onError,
+      );
+    else
+      handle(requestOf(request, () => sourceFor(request)))
+        .then(answer => send(response, answer))
+        .catch(onError);
+  });
+}
+
+function fileCalls(parts: AdminParts, settings: AdminSettings, authorize: () => void): AdminCalls {
+  const { node, launcher, file } = parts;
+  return {
+    async sql({ sql }) {
+      const read = () => runOnFile(launcher, file.path, readingStatement(sql), 'read');
+      const command = `sql ${JSON.stringify(withoutStrings(sql))}`;
+      const { changes: _, ...rows } = await logged(node, command, read, false);
+      return rows;
+    },
+    replace: ({ file: source }) => {
+      authorize();
+      return logged(node, `replace ${JSON.stringify(source)}`, () =>
+        replace(parts, settings, source),
+      );
+    },
+  };
+}
+
+async function replace(
+  { node, launcher, file }: AdminParts,
+  { backups }: AdminSettings,
+  given: string,
+): Promise<{ previous: string | null }> {
+  let source: string;
+  try {
+    source = targetOf(given);
+    // Rule 7 forbids even a look at the application's own file.
+    if (file.isAt(source)) throw new Error(`${given} is the application's own file`);
+    if (checkSource(source) === 0) throw new Error(`${given} is empty`);
+  } catch (error) {
+    throw new ApiError('BAD_REQUEST', `Nothing has changed: ${messageOf(error)}.`);
+  }
+  const backUp = async (): Promise<void> => {
+    if (backups !== undefined) await node.inspector.saveBackup(new AbortController().signal);
+  };
+  return launcher.replace(source, backUp).then(
+    previous => ({ previous }),
+    error => {
+      const isUnknown = error instanceof MayHaveCommitted;
+      throw isUnknown
+        ? new ApiError(
+            'OUTCOME_UNKNOWN',
+            `The database may have been replaced: ${messageOf(error)}.`,
+          )
+        : new ApiError('CONFLICT', `The database was not replaced: ${messageOf(error)}.`);
+    },
+  );
+}
+
+function checkToken({ headers }: IncomingMessage, token: string | undefined): void {
+  const hashOf = (text: string) => createHash('sha256').update(text).digest();
+  const given = /^Bearer (.+)$/i.exec(headers.authorization ?? '')?.[1] ?? '';
+  if (token !== undefined && timingSafeEqual(hashOf(given), hashOf(token))) return;
+  throw new ApiError(
+    'BAD_REQUEST',
+    'A change of the database needs the same KONTIKI_SQL_TOKEN for the node and for this command.',
+  );
+}

@@ -1,0 +1,77 @@
+import { expect, test } from 'vitest';
+import { type FileAction, type Found, fileAction } from './found-file.ts';
+
+const NOW = { cluster: 7, batch: 5 };
+const NEW = { cluster: 7, batch: 0 };
+const all: Found[] = (['none', 'empty', 'own', 'foreign'] as const).flatMap(kind =>
+  [0, 6, 7].flatMap(cluster =>
+    [null, { cluster, batch: 4 }, { cluster, batch: 5 }].map(leftAt => ({ kind, cluster, leftAt })),
+  ),
+);
+
+test("rule 15: only this cluster's own copy is ever deleted, and no file with data is covered", () => {
+  for (const found of all)
+    for (const position of [NOW, NEW])
+      for (const isAlone of [true, false]) {
+        const action = fileAction({ found, position, isAlone });
+        if (action === 'keepLast')
+          expect([found.kind, found.cluster === 6]).toEqual(['own', false]);
+        if (action === 'block') expect(['none', 'empty']).toContain(found.kind);
+      }
+});
+
+test.each<[string, Found, typeof NOW, boolean, FileAction]>([
+  [
+    "the user's file in a new cluster",
+    { kind: 'foreign', cluster: 0, leftAt: null },
+    NEW,
+    false,
+    'offer',
+  ],
+  [
+    'the file of a first start that has crashed',
+    { kind: 'own', cluster: 7, leftAt: null },
+    NEW,
+    true,
+    'keepLast',
+  ],
+  ['a copy of an earlier cluster', { kind: 'own', cluster: 6, leftAt: null }, NEW, true, 'report'],
+  [
+    'the complete file of an earlier cluster of one',
+    { kind: 'own', cluster: 6, leftAt: { cluster: 6, batch: 5 } },
+    NEW,
+    true,
+    'offer',
+  ],
+  [
+    'a copy from before a restore',
+    { kind: 'own', cluster: 6, leftAt: null },
+    NOW,
+    true,
+    'setAside',
+  ],
+  [
+    'a left file that has changed',
+    { kind: 'foreign', cluster: 7, leftAt: NOW },
+    NOW,
+    true,
+    'adopt',
+  ],
+  [
+    'such a file once the cluster has grown',
+    { kind: 'foreign', cluster: 7, leftAt: NOW },
+    NOW,
+    false,
+    'setAside',
+  ],
+  [
+    'such a file once the cluster has moved on',
+    { kind: 'foreign', cluster: 7, leftAt: { cluster: 7, batch: 4 } },
+    NOW,
+    true,
+    'setAside',
+  ],
+  ['a left file that was emptied', { kind: 'empty', cluster: 7, leftAt: NOW }, NOW, true, 'block'],
+])('rules 14 to 16: %s', (_, found, position, isAlone, action) => {
+  expect(fileAction({ found, position, isAlone })).toBe(action);
+});

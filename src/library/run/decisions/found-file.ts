@@ -1,0 +1,47 @@
+// Decides what happens to the file that a launcher finds at its path while it runs no application (rules 14 to 17).
+
+/** The place in the cluster's history to which a file belongs. */
+export interface Position {
+  readonly cluster: number;
+  readonly batch: number;
+}
+
+export interface Found {
+  /**
+   * `own`: the launcher has written the file or let the application create it, and nothing has changed it since that
+   * epoch. `foreign`: any other file. `empty` has no bytes.
+   */
+  readonly kind: 'none' | 'empty' | 'own' | 'foreign';
+  /** The last cluster that has had data or a running application while this path belonged to it, or 0. */
+  readonly cluster: number;
+  /** Set if a cluster of one has left the file at an orderly stop. */
+  readonly leftAt: Position | null;
+}
+
+export interface FileFacts {
+  readonly found: Found;
+  /** The batch is 0 while the cluster has no data. */
+  readonly position: Position;
+  readonly isAlone: boolean;
+}
+
+/**
+ * `offer` and `adopt` leave the file in place until this launcher wins the election and replicates it. `report` leaves it
+ * too, and makes the cluster wait. `keepLast` replaces the previous copy, and is the only action that deletes data.
+ */
+export type FileAction = 'block' | 'keepLast' | 'setAside' | 'offer' | 'adopt' | 'report';
+
+export function fileAction({ found, position, isAlone }: FileFacts): FileAction {
+  const { kind, cluster, leftAt } = found;
+  if (position.batch === 0) {
+    // The copies of an earlier cluster may lack acknowledged writes, and an empty database would hide the loss.
+    if (cluster !== 0 && cluster !== position.cluster && leftAt === null) return 'report';
+    if (kind === 'none') return 'block';
+    return kind === 'own' && leftAt === null ? 'keepLast' : 'offer';
+  }
+  if (kind === 'none' || kind === 'empty') return 'block';
+  // After a restore, a copy may have newer writes than the cluster.
+  if (kind === 'own') return cluster === position.cluster ? 'keepLast' : 'setAside';
+  const isCurrent = leftAt?.cluster === position.cluster && leftAt.batch === position.batch;
+  return isAlone && isCurrent ? 'adopt' : 'setAside';
+}

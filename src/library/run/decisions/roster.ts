@@ -1,0 +1,111 @@
+// The replicated record of the launchers and their releases, and its changes. It is stored as JSON, so the property names
+// are a format. The numbers of rules are those of docs/internals/run.md.
+
+import type { NodeId } from '../../../core/raft/types.ts';
+import type { FailedStart } from '../../../shared/health/report.ts';
+
+/** What a member of a cluster without data has at the path of the file. */
+export type Offer =
+  | { readonly kind: 'none' }
+  | { readonly kind: 'file'; readonly hash: string }
+  /** Its folder shows that it has belonged to a cluster with data. */
+  | { readonly kind: 'earlier' };
+
+export interface Launcher {
+  readonly release: string;
+  /** Its last release that has served on some node. Null if that is unknown. */
+  readonly proven: string | null;
+  /** Its release has failed since the launcher started. */
+  readonly hasFailed?: true;
+  /** An operator has given it a file that replaces the database. */
+  readonly replaces?: true;
+  readonly offer?: Offer | undefined;
+}
+
+export interface Serving {
+  readonly epoch: number;
+  readonly node: NodeId;
+  /** The address of its proxy. */
+  readonly host: string;
+  readonly port: number;
+  /** A random string, by which it recognizes the requests that other launchers forward. */
+  readonly key: string;
+}
+
+export interface Roster {
+  /** The release that has served last. */
+  readonly release: string | null;
+  /** It counts only while its epoch holds the election. */
+  readonly serving: Serving | null;
+  readonly failure: FailedStart | null;
+  /** The hash of the file with which the cluster began. */
+  readonly seed: string | null;
+  readonly launchers: Readonly<Record<NodeId, Launcher>>;
+}
+
+export type RosterChange = (roster: Roster) => Roster;
+
+export const EMPTY_ROSTER: Roster = {
+  release: null,
+  serving: null,
+  failure: null,
+  seed: null,
+  launchers: {},
+};
+
+/** A launcher has started. All offers end, because their launchers may have stopped, and the files changed since. */
+export function registered(id: NodeId, release: string, members: readonly NodeId[]): RosterChange {
+  return roster => {
+    const known = roster.launchers[id];
+    // A new member has no previous release. It may be behind a rollout, so it must not take over.
+    const isProven = roster.release === release || (known === undefined && roster.release !== null);
+    const others = members.flatMap(member => {
+      const other = roster.launchers[member];
+      return other === undefined ? [] : [[member, { ...other, offer: undefined }] as const];
+    });
+    const own: Launcher = { release, proven: isProven ? release : (known?.proven ?? null) };
+    return { ...roster, launchers: { ...Object.fromEntries(others), [id]: own } };
+  };
+}
+
+export function offered(id: NodeId, offer: Offer): RosterChange {
+  return withLauncher(id, own => ({ ...own, offer }));
+}
+
+export function replacing(id: NodeId, isWanted: boolean): RosterChange {
+  return withLauncher(id, ({ replaces: _, ...own }) =>
+    isWanted ? { ...own, replaces: true } : own,
+  );
+}
+
+export function seeded(hash: string): RosterChange {
+  return roster => ({ ...roster, seed: hash });
+}
+
+export function served(serving: Serving, release: string): RosterChange {
+  return roster => {
+    const launchers = Object.entries(roster.launchers).map(([id, launcher]) => {
+      const { hasFailed: _, ...rest } = launcher;
+      return [id, launcher.release === release ? { ...rest, proven: release } : launcher];
+    });
+    return { ...roster, serving, release, launchers: Object.fromEntries(launchers) };
+  };
+}
+
+export function stoppedServing(epoch: number): RosterChange {
+  return roster => (roster.serving?.epoch === epoch ? { ...roster, serving: null } : roster);
+}
+
+/** @param isOnTrial The release is new, and has not served for long. Its node is then no longer ready, which stops a rollout. */
+export function failed(id: NodeId, failure: FailedStart, isOnTrial: boolean): RosterChange {
+  const mark = withLauncher(id, own => ({ ...own, proven: null, hasFailed: true }));
+  return roster => ({ ...(isOnTrial ? mark(roster) : roster), failure });
+}
+
+function withLauncher(id: NodeId, change: (own: Launcher) => Launcher): RosterChange {
+  return roster => {
+    const own = roster.launchers[id];
+    if (own === undefined) return roster;
+    return { ...roster, launchers: { ...roster.launchers, [id]: change(own) } };
+  };
+}

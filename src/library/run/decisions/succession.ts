@@ -1,0 +1,83 @@
+// Decides who runs the application. The election's queue shows which launchers are alive and willing, and its first entry
+// wins. These rules concern availability and the choice of a release; the epoch's token alone protects the data.
+
+import type { NodeId } from '../../../core/raft/types.ts';
+import type { Roster } from './roster.ts';
+
+/** A launcher of another release leaves a vacant election to those of the last release for this long. */
+export const OTHER_RELEASE_MS = 500;
+/** An application that has served for this long counts as working. */
+export const STABLE_MS = 30_000;
+const RETRY_MS = { first: 1000, max: 30_000 };
+
+export interface SuccessionFacts {
+  readonly self: NodeId;
+  readonly roster: Roster;
+  readonly members: readonly NodeId[];
+  readonly hasData: boolean;
+  /** The holder of the election, and then its waiters. */
+  readonly queue: readonly NodeId[];
+  /** The time since another node has held the election, or this one has run an epoch. */
+  readonly vacantMs: number;
+}
+
+export type FirstData =
+  | { readonly kind: 'empty' }
+  | { readonly kind: 'file'; readonly hash: string; readonly holders: readonly NodeId[] }
+  | { readonly kind: 'unheard' | 'different' | 'earlier'; readonly nodes: readonly NodeId[] };
+
+/** Rule 14: decides what a cluster without data begins with, or whom it waits for. */
+export function firstData({ launchers }: Roster, members: readonly NodeId[]): FirstData {
+  const having = (kind?: string) => members.filter(id => launchers[id]?.offer?.kind === kind);
+  const unheard = having(undefined);
+  if (unheard.length > 0 || members.length === 0) return { kind: 'unheard', nodes: unheard };
+  const earlier = having('earlier');
+  if (earlier.length > 0) return { kind: 'earlier', nodes: earlier };
+  const holders = having('file');
+  const [hash, other] = new Set(holders.map(id => (launchers[id]!.offer as { hash: string }).hash));
+  if (other !== undefined) return { kind: 'different', nodes: holders };
+  return hash === undefined ? { kind: 'empty' } : { kind: 'file', hash, holders };
+}
+
+/** Rule 13: the release differs from both the serving one and the launcher's own previous one. */
+export function hasNewRelease({ release, launchers }: Roster, id: NodeId): boolean {
+  const own = launchers[id];
+  if (own === undefined || own.hasFailed || release === null) return false;
+  return own.release !== release && own.release !== own.proven;
+}
+
+/** Rule 13: a launcher is ready once its release has served on some node. */
+export function isProven({ launchers }: Roster, id: NodeId): boolean {
+  const own = launchers[id];
+  return own !== undefined && own.proven === own.release;
+}
+
+function takesOver(roster: Roster, id: NodeId): boolean {
+  return hasNewRelease(roster, id) || roster.launchers[id]?.replaces === true;
+}
+
+/** Whether this launcher should be in the election's queue. */
+export function campaigns(facts: SuccessionFacts): boolean {
+  const { self, roster, vacantMs } = facts;
+  if (!mayRun(facts)) return false;
+  const isPreferred = roster.release === null || roster.release === roster.launchers[self]!.release;
+  return isPreferred || takesOver(roster, self) || vacantMs >= OTHER_RELEASE_MS;
+}
+
+/** Whether the winner may start the application, or leave it running. */
+export function keepsElection(facts: SuccessionFacts): boolean {
+  const { self, roster, queue } = facts;
+  return takesOver(roster, self) || !queue.some(id => takesOver(roster, id));
+}
+
+export function mayRun({ self, roster, members, hasData }: SuccessionFacts): boolean {
+  if (roster.launchers[self] === undefined || !members.includes(self)) return false;
+  if (hasData) return true;
+  const first = firstData(roster, members);
+  return first.kind === 'empty' || (first.kind === 'file' && first.holders.includes(self));
+}
+
+/** The first failure has no delay, so that the only launcher of the last release is its own successor. */
+export function retryDelayMs(failures: number): number {
+  return failures < 2 ? 0 : Math.min(RETRY_MS.max, RETRY_MS.first * 2 ** (failures - 2));
+}

@@ -1,0 +1,255 @@
+// One run of the application on this node, from the claim of the file to the replication of its last pages.
+
+import { onAbort } from '../../../core/base/abort.ts';
+import { type Clock, every, pause, waitAtMost } from '../../../core/base/clock.ts';
+import { messageOf } from '../../../core/base/errors.ts';
+import type { Log } from '../../../core/base/log.ts';
+import type { Lock } from '../../../shared/coordination/locks/lock.ts';
+import { portOf } from '../../node/runtime/application-port.ts';
+import type { Pointer } from '../../sqlite/import-export/page-tables.ts';
+import { type Serving, served, stoppedServing } from '../decisions/roster.ts';
+import { Deposed, PageWriter } from '../state/page-writer.ts';
+import type { RunNode, RunState } from '../state/run-state.ts';
+import { Gate } from './gate.ts';
+import { OpenRequests } from './open-requests.ts';
+import type { LocalRoute } from './route.ts';
+import type { Application, Exit, Site, StoredFile } from './site.ts';
+
+export const ELECTION = 'application';
+
+export interface LauncherSettings {
+  readonly release: string;
+  /** The address at which the other launchers reach this one's proxy. */
+  readonly host: string;
+  readonly port: number;
+  readonly startMs: number;
+  /** Each of the three steps of a stop gets a third. */
+  readonly stopMs: number;
+  /** Returns a string that nobody can guess. */
+  newKey(): string;
+}
+
+export interface EpochParts {
+  readonly node: RunNode;
+  readonly state: RunState;
+  readonly site: Site;
+  readonly settings: LauncherSettings;
+  readonly clock: Clock;
+  readonly log: Log;
+  /** Replicates the user's file if there is one, and clears the path. */
+  prepare(writer: PageWriter): Promise<void>;
+  routeChanged(): void;
+}
+
+export interface Outcome {
+  /** Null if the epoch was stopped, or has lost the election. */
+  readonly failure: { readonly reason: string; readonly exitCode: number | null } | null;
+  /** Null if it has never served. */
+  readonly servedMs: number | null;
+  /** Whether the file has exactly the pages of the cluster. */
+  readonly isComplete: boolean;
+}
+
+const POLL_MS = 50;
+const PROGRESS_MS = 10_000;
+const PROBE_EVERY_MS = 2000;
+const UNREADY_MS_MAX = 30_000;
+/** After the switch to WAL, the application has this long to answer again. */
+const RECHECK_MS = 10_000;
+
+class Stopped extends Error {}
+
+export class Epoch {
+  /** Set while it takes requests. */
+  route: LocalRoute | null = null;
+  readonly #parts: EpochParts;
+  readonly #lock: Lock;
+  /** Closes the gate for good, and kills the application. */
+  readonly #ended = new AbortController();
+  /** Asks for an orderly end. */
+  readonly #stopping = new AbortController();
+  #application: Application | null = null;
+  #exit: Exit | null = null;
+  #servesSince: number | null = null;
+
+  constructor(parts: EpochParts, lock: Lock) {
+    this.#parts = parts;
+    this.#lock = lock;
+  }
+
+  /** A start ends at once, because it leaves no trace. */
+  stop(): void {
+    this.#stopping.abort();
+    if (this.#servesSince === null) this.#ended.abort(new Stopped());
+  }
+
+  /** Never rejects. */
+  async run(): Promise<Outcome> {
+    const { clock, log } = this.#parts;
+    const forget = onAbort(this.#lock.signal, () => this.#ended.abort(new Deposed()));
+    let isComplete = false;
+    try {
+      await this.#serve(await this.#start());
+      isComplete = true;
+    } catch (error) {
+      this.#ended.abort(error);
+    }
+    this.#ended.abort(new Stopped());
+    this.#setRoute(null);
+    const servedMs = this.#servesSince === null ? null : clock.now() - this.#servesSince;
+    const failure = this.#failure();
+    await this.#application?.close().catch(error => log('error', messageOf(error)));
+    forget();
+    return { failure, servedMs, isComplete };
+  }
+
+  #failure(): Outcome['failure'] {
+    const { reason } = this.#ended.signal;
+    const exit = this.#exit;
+    if (exit !== null) return { reason: `the application ${exit.text}`, exitCode: exit.code };
+    if (reason instanceof Deposed)
+      this.#parts.log('warn', 'this node has lost the election, and ends its application');
+    if (reason instanceof Deposed || reason instanceof Stopped) return null;
+    return { reason: messageOf(reason), exitCode: null };
+  }
+
+  async #start(): Promise<LocalRoute> {
+    const { node, state, site, settings, clock, log } = this.#parts;
+    const { signal } = this.#ended;
+    const [epoch, begunAt] = [this.#lock.token, clock.now()];
+    const writer = await PageWriter.claim(state, { cluster: node.cluster, epoch }, signal);
+    await this.#parts.prepare(writer);
+    const stored = storedFile(state, writer.pointer, signal);
+    await site.file.write(stored, node.cluster);
+    signal.throwIfAborted();
+    const application = await site.start();
+    this.#application = application;
+    void application.exited.then(exit => this.#exited(exit));
+    const limit = `the application was not ready within ${settings.startMs / 1000} s (--start-timeout)`;
+    await this.#untilReady(application, settings.startMs, limit);
+    const changes = await application.attach(stored, signal);
+    await this.#untilReady(
+      application,
+      RECHECK_MS,
+      'the application is no longer ready now that its file is in WAL mode and open in the launcher. It must not set another journal_mode, or lock the file exclusively',
+    );
+    const gate = new Gate({ changes, writer, confirm: () => this.#confirm(), ended: this.#ended });
+    const { host, port, release } = settings;
+    const serving: Serving = { epoch, node: node.id, host, port, key: settings.newKey() };
+    await gate.open(served(serving, release));
+    this.#servesSince = clock.now();
+    log('info', `the application serves on this node, after ${secondsSince(clock, begunAt)}`);
+    const address = { host: application.host, port: application.port };
+    return { ...serving, ...address, gate, requests: new OpenRequests() };
+  }
+
+  #exited(exit: Exit): void {
+    if (this.#stopping.signal.aborted || this.#ended.signal.aborted) return;
+    this.#exit = exit;
+    this.stop();
+  }
+
+  /** Rule 3. */
+  async #untilReady(application: Application, limitMs: number, limit: string): Promise<void> {
+    const { clock, log } = this.#parts;
+    const from = clock.now();
+    for (let logAt = from + PROGRESS_MS; ; await pause(clock, POLL_MS)) {
+      const problem = await this.#unlessEnded(application.probe());
+      if (problem === null) return;
+      if (clock.now() - from >= limitMs) throw new Error(`${limit}: ${problem}`);
+      if (clock.now() < logAt) continue;
+      logAt = clock.now() + PROGRESS_MS;
+      log('warn', `the application is not ready after ${secondsSince(clock, from)}: ${problem}`);
+    }
+  }
+
+  async #serve(route: LocalRoute): Promise<void> {
+    // Writes without a request, such as those of jobs, are replicated too.
+    const timer = every(this.#parts.clock, POLL_MS, () => route.gate.pass()?.catch(() => {}));
+    onAbort(this.#ended.signal, () => timer.cancel());
+    this.#setRoute(route);
+    this.#watch(this.#application!).catch(error => this.#ended.abort(error));
+    await this.#unlessEnded(new Promise<void>(stop => onAbort(this.#stopping.signal, stop)));
+    await this.#finish(route);
+  }
+
+  /** Rule 9: ends the epoch if the application hangs. */
+  async #watch(application: Application): Promise<void> {
+    const { clock } = this.#parts;
+    const runningMs = () => clock.now() - application.suspendedMs;
+    for (let readyAt = runningMs(); ; ) {
+      await pause(clock, PROBE_EVERY_MS);
+      if (this.route === null) return;
+      const problem = await application.probe();
+      if (problem === null) readyAt = runningMs();
+      else if (this.route !== null && runningMs() - readyAt >= UNREADY_MS_MAX)
+        throw new Error(
+          `the application has not been ready for ${UNREADY_MS_MAX / 1000} s: ${problem}`,
+        );
+    }
+  }
+
+  /** Rule 11. The gate stays open, so that the application can still answer while it shuts down. */
+  async #finish({ gate, requests, epoch }: LocalRoute): Promise<void> {
+    const { state, settings, clock, log } = this.#parts;
+    const stepMs = settings.stopMs / 3;
+    const within = (work: Promise<unknown>) => this.#unlessEnded(waitAtMost(clock, stepMs, work));
+    this.#setRoute(null);
+    state.change(stoppedServing(epoch), this.#ended.signal).catch(() => {});
+    await within(requests.finished());
+    requests.cut('endless');
+    await this.#unlessEnded(this.#application!.stop(stepMs));
+    await within(Promise.all([gate.pass(), requests.finished()]));
+    const rest = gate.pass();
+    if (rest === null) return;
+    rest.catch(() => {});
+    log(
+      'warn',
+      'the last writes of the application were not replicated in time. No client has seen them',
+    );
+    throw new Stopped();
+  }
+
+  /** The holder of the election changes before a later epoch can commit its token. */
+  async #confirm(): Promise<void> {
+    const { node, state } = this.#parts;
+    const holder = () => portOf(node).queue(ELECTION)[0]?.token;
+    for (;;) {
+      this.#ended.signal.throwIfAborted();
+      try {
+        if ((await node.read(holder)) === this.#lock.token) return;
+        throw new Deposed();
+      } catch (error) {
+        await state.beforeRetry(error);
+      }
+    }
+  }
+
+  #unlessEnded<T>(work: Promise<T>): Promise<T> {
+    const { signal } = this.#ended;
+    return new Promise((resolve, reject) => {
+      const forget = onAbort(signal, () => reject(signal.reason));
+      work.then(resolve, reject).finally(forget);
+    });
+  }
+
+  #setRoute(route: LocalRoute | null): void {
+    const before = this.route;
+    this.route = route;
+    if (route !== null) onAbort(this.#ended.signal, () => route.requests.cut('all'));
+    if (route !== before) this.#parts.routeChanged();
+  }
+}
+
+export function storedFile(state: RunState, pointer: Pointer, signal?: AbortSignal): StoredFile {
+  const { pageSize, pageCount } = pointer;
+  const chunk = (first: number): Uint8Array => {
+    signal?.throwIfAborted();
+    return state.chunk(pointer, first);
+  };
+  return { pageSize, pageCount, chunk };
+}
+
+function secondsSince(clock: Clock, from: number): string {
+  return `${((clock.now() - from) / 1000).toFixed(1)} s`;
+}

@@ -1,0 +1,148 @@
+// Carries out the decisions about the user's file: it clears the path, offers a file to a new cluster, and replicates a
+// file that the cluster takes.
+
+import { messageOf } from '../../../core/base/errors.ts';
+import type { Log } from '../../../core/base/log.ts';
+import { type FileAction, fileAction } from '../decisions/found-file.ts';
+import { type Offer, offered, replacing, seeded } from '../decisions/roster.ts';
+import { firstData } from '../decisions/succession.ts';
+import type { PageWriter } from '../state/page-writer.ts';
+import type { RunNode, RunState } from '../state/run-state.ts';
+import { storedFile } from './epoch.ts';
+import type { DatabaseFile } from './site.ts';
+
+interface KeeperParts {
+  readonly node: RunNode;
+  readonly state: RunState;
+  readonly file: DatabaseFile;
+  readonly log: Log;
+}
+
+/** An operator's request to replace the database. */
+export interface Replacement {
+  readonly source: string;
+  /** Runs when the application has stopped. The database is not replaced if it rejects. */
+  backUp(): Promise<void>;
+  /** @param kept The path of a file with the previous database, if there was one. */
+  resolve(kept: string | null): void;
+  reject(error: unknown): void;
+}
+
+/** The error of a replacement whose batch was proposed. */
+export class MayHaveCommitted extends Error {}
+
+export class FileKeeper {
+  replacement: Replacement | null = null;
+  readonly #parts: KeeperParts;
+
+  constructor(parts: KeeperParts) {
+    this.#parts = parts;
+  }
+
+  /** Call it regularly while no application runs on this node. */
+  async check(signal: AbortSignal): Promise<void> {
+    const { node, state, file } = this.#parts;
+    const action = await this.#clear();
+    if (state.pointer.batch > 0) return;
+    const offer: Offer =
+      action === 'offer'
+        ? { kind: 'file', hash: await file.hash() }
+        : { kind: action === 'report' ? 'earlier' : 'none' };
+    if (JSON.stringify(state.roster.launchers[node.id]?.offer) !== JSON.stringify(offer))
+      await state.change(offered(node.id, offer), signal);
+  }
+
+  /** The winner of the election calls it before it writes the file. */
+  async prepare(writer: PageWriter): Promise<void> {
+    const { node, state, file, log } = this.#parts;
+    const action = await this.#clear();
+    if (writer.pointer.batch === 0) {
+      // The offers may have changed since this node campaigned.
+      const members = node.members.list().map(({ id }) => id);
+      const first = firstData(state.roster, members);
+      const isOwn =
+        first.kind === 'file' && action === 'offer' && first.hash === (await file.hash());
+      if (!isOwn && !(first.kind === 'empty' && action === 'block'))
+        throw new Error("the members' files have changed during the start");
+      if (isOwn) {
+        log('info', `the cluster begins with ${file.path}`);
+        await writer.write(this.#read(file.path, writer), seeded(first.hash));
+        log('info', `the file is replicated, and the original is now ${file.move('original')}`);
+      }
+    } else if (action === 'adopt') {
+      const kept = await this.#replaceWith(file.path, writer);
+      file.move('last');
+      log(
+        'info',
+        `${file.path} has changed since the last stop, and is adopted. The previous database is in ${kept}`,
+      );
+    }
+    await this.#replace(writer);
+  }
+
+  /** Rule 16. @param isComplete The launcher's own file has exactly the pages of the cluster. */
+  async leave(isComplete: boolean): Promise<void> {
+    const { node, state, file, log } = this.#parts;
+    const { pointer } = state;
+    const position = { cluster: node.cluster, batch: pointer.batch };
+    if (node.members.list().length > 1 || pointer.batch === 0) {
+      await this.#clear();
+      return file.unblock();
+    }
+    if (!(isComplete && (await file.leave(position)))) {
+      if ((await this.#clear()) === 'adopt') return;
+      await file.write(storedFile(state, pointer), node.cluster);
+      await file.leave(position);
+    }
+    log('info', `${file.path} is a complete SQLite file again`);
+  }
+
+  /** Moves away a file that must not stay. Returns `block` if the path is now free. */
+  async #clear(): Promise<FileAction> {
+    const { node, state, file, log } = this.#parts;
+    const position = { cluster: node.cluster, batch: state.pointer.batch };
+    const isAlone = node.members.list().length === 1;
+    const action = fileAction({ found: file.find(), position, isAlone });
+    if (action === 'offer' || action === 'adopt' || action === 'report') return action;
+    if (action === 'keepLast') file.move('last');
+    else if (action === 'setAside' && (await file.hash()) === state.roster.seed)
+      file.move('original');
+    else if (action === 'setAside')
+      log(
+        'warn',
+        `${file.path} is not the cluster's database, so it was moved to ${file.move('found')}`,
+      );
+    file.block(position.batch === 0 ? 0 : position.cluster);
+    return 'block';
+  }
+
+  /** A failure leaves the database as it was, so the start goes on. */
+  async #replace(writer: PageWriter): Promise<void> {
+    const { replacement } = this;
+    if (replacement === null) return;
+    this.replacement = null;
+    try {
+      await replacement.backUp();
+      replacement.resolve(await this.#replaceWith(replacement.source, writer));
+      this.#parts.log('warn', `the database was replaced with ${replacement.source}`);
+    } catch (error) {
+      replacement.reject(writer.isInDoubt ? new MayHaveCommitted(messageOf(error)) : error);
+      this.#parts.log('error', `the replacement of the database has failed: ${messageOf(error)}`);
+      if (writer.isInDoubt) throw error;
+      await writer.discard();
+    }
+  }
+
+  async #replaceWith(source: string, writer: PageWriter): Promise<string | null> {
+    const { node, state, file } = this.#parts;
+    const stored = storedFile(state, writer.pointer);
+    const kept = stored.pageCount === 0 ? null : await file.keep(stored);
+    await writer.write(this.#read(source, writer), replacing(node.id, false));
+    return kept;
+  }
+
+  #read(source: string, writer: PageWriter): ReturnType<DatabaseFile['read']> {
+    const { state, file } = this.#parts;
+    return file.read(source, storedFile(state, writer.pointer));
+  }
+}

@@ -1,0 +1,49 @@
+// Describes the application for the verdict, `kontiki status` and the console.
+
+import type { LocalProblem } from '../../../core/base/member-status.ts';
+import type { NodeId } from '../../../core/raft/types.ts';
+import { localProblem } from '../../../shared/health/problems.ts';
+import type { ApplicationStatus } from '../../../shared/health/report.ts';
+import type { Launcher } from '../decisions/roster.ts';
+import { firstData, type SuccessionFacts } from '../decisions/succession.ts';
+import type { DatabaseFile } from './site.ts';
+
+type NameOf = (id: NodeId) => string;
+
+/** @param epoch The token of the election's holder. */
+export function statusOf(
+  facts: SuccessionFacts,
+  epoch: number,
+  nameOf: NameOf,
+  file: DatabaseFile,
+): ApplicationStatus {
+  const { serving, release, failure } = facts.roster;
+  const active = serving?.epoch === epoch ? nameOf(serving.node) : null;
+  const waitsFor = active === null ? waitOf(facts, nameOf, file) : null;
+  return { active, release, waitsFor, lastFailure: failure };
+}
+
+function waitOf(facts: SuccessionFacts, nameOf: NameOf, { path, folder }: DatabaseFile): string {
+  const { roster, members, hasData, queue } = facts;
+  if (members.length === 0) return 'This node has not joined its cluster yet.';
+  if (queue[0] !== undefined) return `It is starting or stopping on ${nameOf(queue[0])}.`;
+  const first = hasData ? null : firstData(roster, members);
+  if (first === null || !('nodes' in first)) return 'The nodes wait before their next attempt.';
+  const names = first.nodes.map(nameOf).join(', ');
+  if (first.kind === 'unheard')
+    return `A new cluster must hear from every member whether it has a file. Start ${names}, or read the log there.`;
+  if (first.kind === 'different')
+    return `The cluster is new, and ${names} have different files at ${path}. Move all but the right one away.`;
+  return `The cluster has no data, but the folder ${folder} of ${names} is from a cluster that had some. Give the nodes their data directories or their backups (--backup). To begin again, move that folder away on each of them, leave at most one file at ${path}, and restart them.`;
+}
+
+export function ownProblems(own: Launcher | undefined, file: DatabaseFile): LocalProblem[] {
+  const found = file.foundFiles();
+  return [
+    ...localProblem(
+      'RELEASE_FAILED',
+      own?.hasFailed && `Its release is ${JSON.stringify(own.release)}.`,
+    ),
+    ...localProblem('FILE_SET_ASIDE', found.length > 0 && `${found.join(', ')}.`),
+  ];
+}

@@ -1,0 +1,289 @@
+// One node of `kontiki run`. It registers its release, campaigns and yields as succession.ts decides, runs an epoch
+// whenever it wins, and tells its proxy where requests go.
+
+import { every, type Timer, waitAtMost, wallOf } from '../../../core/base/clock.ts';
+import { messageOf } from '../../../core/base/errors.ts';
+import type { LocalProblem } from '../../../core/base/member-status.ts';
+import type { Lock } from '../../../shared/coordination/locks/lock.ts';
+import type { ApplicationStatus } from '../../../shared/health/report.ts';
+import { type Candidate, portOf } from '../../node/runtime/application-port.ts';
+import { EMPTY_ROSTER, failed, type Roster, registered, replacing } from '../decisions/roster.ts';
+import {
+  campaigns,
+  hasNewRelease,
+  isProven,
+  keepsElection,
+  mayRun,
+  retryDelayMs,
+  STABLE_MS,
+  type SuccessionFacts,
+} from '../decisions/succession.ts';
+import { RunState, UnusableState } from '../state/run-state.ts';
+import { ElectionChores } from './election-chores.ts';
+import { ELECTION, Epoch, type EpochParts, type Outcome } from './epoch.ts';
+import { FileKeeper, type Replacement } from './file-keeper.ts';
+import { ownProblems, statusOf } from './launcher-status.ts';
+import type { Route, Router } from './route.ts';
+
+export type LauncherParts = Pick<EpochParts, 'node' | 'site' | 'settings'>;
+
+const TICK_MS = 50;
+const CHECK_FILE_MS = 1000;
+/** Longer than the election of a Raft leader, because a lost election restarts the application. */
+const TTL_MS = 5000;
+
+export class Launcher implements Router {
+  onTick: () => void = () => {};
+  /** Rejects if the launcher can't continue. */
+  readonly failed: Promise<never>;
+  readonly #parts: EpochParts;
+  readonly #keeper: FileKeeper;
+  readonly #chores: ElectionChores;
+  readonly #timer: Timer;
+  readonly #stopped = new AbortController();
+  #fail: (error: unknown) => void = () => {};
+  #isRegistered = false;
+  #roster: Roster = EMPTY_ROSTER;
+  #hasData = false;
+  #heldAt: number;
+  #checkFileAt = 0;
+  /** The calls of the keeper, which come one at a time. */
+  #fileWork: Promise<void> | null = null;
+  #fileProblem: string | null = null;
+  #campaign: { readonly withdraw: AbortController; readonly ended: Promise<void> } | null = null;
+  #epoch: Epoch | null = null;
+  #isComplete = false;
+  #isOnTrial = false;
+  #failures = 0;
+  #retryAt = 0;
+
+  constructor(given: LauncherParts) {
+    const { node, site } = given;
+    const { clock, log } = node.inspector;
+    const state = new RunState(node);
+    this.#keeper = new FileKeeper({ node, state, file: site.file, log });
+    this.#parts = {
+      ...{ ...given, state, clock, log },
+      prepare: async writer => {
+        await this.#fileWork;
+        await this.#keeper.prepare(writer);
+      },
+      routeChanged: () => this.onTick(),
+    };
+    this.#chores = new ElectionChores(node);
+    this.#heldAt = clock.now();
+    this.failed = new Promise((_, reject) => {
+      this.#fail = reject;
+    });
+    this.failed.catch(() => {});
+    this.#timer = every(clock, TICK_MS, () => this.#tick());
+    void this.#register();
+  }
+
+  get route(): Route | null {
+    if (this.#epoch !== null) return this.#epoch.route;
+    const { serving } = this.#roster;
+    return serving?.epoch === this.epoch && serving.node !== this.#parts.node.id ? serving : null;
+  }
+
+  get epoch(): number {
+    return this.#queue[0]?.token ?? 0;
+  }
+
+  /** It concerns only the node, so that a crashing application never costs the quorum. */
+  get isLive(): boolean {
+    return this.#parts.node.health().isLive;
+  }
+
+  get isReady(): boolean {
+    const { node } = this.#parts;
+    const isWilling = this.#isRegistered && !this.#stopped.signal.aborted;
+    return isWilling && isProven(this.#roster, node.id) && node.health().isReady;
+  }
+
+  get status(): ApplicationStatus {
+    const { node, site } = this.#parts;
+    return statusOf(this.#facts(), this.epoch, portOf(node).nameOf, site.file);
+  }
+
+  get problems(): LocalProblem[] {
+    const { node, site } = this.#parts;
+    return ownProblems(this.#roster.launchers[node.id], site.file);
+  }
+
+  /** Stops the application, and commits the file at `source` as one batch. Resolves to the path of the previous database. */
+  async replace(source: string, backUp: Replacement['backUp']): Promise<string | null> {
+    const { node, state } = this.#parts;
+    const keeper = this.#keeper;
+    const { signal } = this.#stopped;
+    if (keeper.replacement !== null) throw new Error('another replacement is waiting');
+    if (!this.#isRegistered || !mayRun(this.#facts()))
+      throw new Error('the cluster has not started yet. `kontiki status` says what it waits for');
+    const done = new Promise<string | null>((resolve, reject) => {
+      keeper.replacement = { source, backUp, resolve, reject };
+    });
+    this.#retryAt = 0;
+    const asked = state.change(replacing(node.id, true), signal).then(() => this.#epoch?.stop());
+    try {
+      return (await Promise.all([done, asked]))[0];
+    } finally {
+      keeper.replacement = null;
+      state.change(replacing(node.id, false), signal).catch(() => {});
+    }
+  }
+
+  /** Ends the application and leaves the election. Requests are routed until close(). */
+  async stop(): Promise<void> {
+    this.#stopped.abort(new Error('the launcher stops'));
+    this.#keeper.replacement?.reject(this.#stopped.signal.reason);
+    this.#withdraw();
+    const { clock, settings, log } = this.#parts;
+    // Without a quorum, the election can't be released.
+    await waitAtMost(clock, settings.stopMs, Promise.all([this.#campaign?.ended, this.#fileWork]));
+    if (!this.#isRegistered || this.#epoch !== null || this.#fileWork !== null) return;
+    await this.#keeper.leave(this.#isComplete).catch(error => log('error', messageOf(error)));
+  }
+
+  close(): void {
+    this.#stopped.abort();
+    this.#timer.cancel();
+  }
+
+  get #queue(): readonly Candidate[] {
+    return portOf(this.#parts.node).queue(ELECTION);
+  }
+
+  async #register(): Promise<void> {
+    const { node, state, settings } = this.#parts;
+    const { signal } = this.#stopped;
+    try {
+      await node.ready;
+      const members = () => node.members.list().map(({ id }) => id);
+      await state.open(roster => registered(node.id, settings.release, members())(roster), signal);
+      this.#isOnTrial = hasNewRelease(state.roster, node.id);
+      this.#chores.begin();
+      this.#isRegistered = true;
+      this.#tick();
+    } catch (error) {
+      if (signal.aborted || node.isClosing) return;
+      if (error instanceof UnusableState) this.#fail(error);
+      // A node that is out of service may be repaired.
+      else this.#parts.clock.after(CHECK_FILE_MS, () => void this.#register());
+    }
+  }
+
+  #tick(): void {
+    if (this.#isRegistered && this.#refresh()) {
+      this.#chores.run();
+      this.#checkFile();
+      this.#decide();
+    }
+    this.onTick();
+  }
+
+  /** Returns false while the node is out of service. */
+  #refresh(): boolean {
+    const { node, state, clock } = this.#parts;
+    const holder = this.#queue[0]?.node ?? node.id;
+    if (holder !== node.id || this.#epoch !== null) this.#heldAt = clock.now();
+    try {
+      this.#roster = state.roster;
+      this.#hasData ||= state.pointer.batch > 0;
+      return true;
+    } catch {
+      this.#withdraw();
+      return false;
+    }
+  }
+
+  #facts(): SuccessionFacts {
+    const { node, clock } = this.#parts;
+    return {
+      self: node.id,
+      roster: this.#roster,
+      members: this.#isRegistered ? node.members.list().map(({ id }) => id) : [],
+      hasData: this.#hasData,
+      queue: this.#queue.map(({ node }) => node),
+      vacantMs: clock.now() - this.#heldAt,
+    };
+  }
+
+  #checkFile(): void {
+    const { clock, log } = this.#parts;
+    const { signal } = this.#stopped;
+    const isBusy = this.#epoch !== null || this.#fileWork !== null || signal.aborted;
+    const isUnheard = !this.#hasData && !this.#roster.launchers[this.#parts.node.id]?.offer;
+    if (isBusy || (clock.now() < this.#checkFileAt && (!isUnheard || this.#fileProblem))) return;
+    this.#isComplete = false;
+    const checked = (problem: string | null): void => {
+      if (problem !== null && problem !== this.#fileProblem) log('error', problem);
+      this.#fileProblem = problem;
+      this.#fileWork = null;
+      this.#checkFileAt = clock.now() + CHECK_FILE_MS;
+    };
+    this.#fileWork = this.#keeper.check(signal).then(
+      () => checked(null),
+      error => checked(signal.aborted ? null : messageOf(error)),
+    );
+  }
+
+  #decide(): void {
+    const facts = this.#facts();
+    const isWilling = !this.#stopped.signal.aborted && this.#parts.clock.now() >= this.#retryAt;
+    if (this.#epoch !== null) {
+      if (!keepsElection(facts)) this.#epoch.stop();
+    } else if (!isWilling || !campaigns(facts)) this.#withdraw();
+    else if (this.#campaign === null) this.#beginCampaign();
+  }
+
+  #withdraw(): void {
+    if (this.#epoch !== null) this.#epoch.stop();
+    else this.#campaign?.withdraw.abort();
+  }
+
+  #beginCampaign(): void {
+    const withdraw = new AbortController();
+    // Otherwise elect() would campaign again by itself after a lost election.
+    const once = (lock: Lock) => this.#won(lock).finally(() => withdraw.abort());
+    const ended = this.#parts.node
+      .elect(ELECTION, once, { ttlMs: TTL_MS, signal: withdraw.signal })
+      .catch(() => {})
+      .then(() => {
+        this.#campaign = null;
+      });
+    this.#campaign = { withdraw, ended };
+  }
+
+  async #won(lock: Lock): Promise<void> {
+    if (!this.#refresh() || this.#stopped.signal.aborted) return;
+    const facts = this.#facts();
+    if (!campaigns(facts) || !keepsElection(facts)) return;
+    this.#epoch = new Epoch(this.#parts, lock);
+    const outcome = await this.#epoch.run();
+    this.#isComplete = outcome.isComplete;
+    await this.#record(outcome);
+    this.#epoch = null;
+    this.#checkFileAt = 0;
+  }
+
+  /** The election is still held, so that a failed release does not take over again. */
+  async #record({ failure, servedMs }: Outcome): Promise<void> {
+    const { node, state, settings, clock, log } = this.#parts;
+    if (servedMs !== null && servedMs >= STABLE_MS) {
+      this.#failures = 0;
+      this.#isOnTrial = false;
+    }
+    if (failure === null) return;
+    const delayMs = retryDelayMs(++this.#failures);
+    this.#retryAt = clock.now() + delayMs;
+    const what =
+      servedMs === null ? 'the start has failed, and has changed nothing' : 'the run has ended';
+    const next =
+      delayMs === 0 ? '' : `. This node waits ${delayMs / 1000} s before its next attempt`;
+    log('error', `${what}: ${failure.reason}${next}`);
+    const { release } = settings;
+    const start = { ...failure, node: node.name, release, at: Math.floor(wallOf(clock)) };
+    const change = state.change(failed(node.id, start, this.#isOnTrial), this.#stopped.signal);
+    await waitAtMost(clock, TTL_MS, change);
+  }
+}

@@ -1,0 +1,37 @@
+// The requests in progress, for which a stop waits.
+
+export interface OpenRequest {
+  /** True for an event stream or a WebSocket, which would never finish. */
+  readonly isEndless: boolean;
+  /** Ends it with an error. */
+  cut(): void;
+}
+
+export class OpenRequests<R extends OpenRequest = OpenRequest> {
+  readonly all = new Set<R>();
+  #onFinished: (() => void)[] = [];
+
+  delete(request: R): void {
+    this.all.delete(request);
+    this.changed();
+  }
+
+  /** Call it when a request has become endless. */
+  changed(): void {
+    if (this.#onFinished.length === 0) return;
+    for (const { isEndless } of this.all) if (!isEndless) return;
+    for (const resolve of this.#onFinished.splice(0)) resolve();
+  }
+
+  /** Resolves when only endless requests are left. */
+  finished(): Promise<void> {
+    return new Promise(resolve => {
+      this.#onFinished.push(resolve);
+      this.changed();
+    });
+  }
+
+  cut(which: 'all' | 'endless'): void {
+    for (const request of [...this.all]) if (which === 'all' || request.isEndless) request.cut();
+  }
+}

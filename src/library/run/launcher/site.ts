@@ -1,0 +1,75 @@
+// The launcher's access to its machine: the application's processes and its file. The folder `machine` implements these
+// interfaces, and the tests in virtual time have a model of them.
+
+import type { FileSize } from '../../sqlite/import-export/page-tables.ts';
+import type { Found, Position } from '../decisions/found-file.ts';
+import type { Batch } from '../state/page-writer.ts';
+
+/** The file as the cluster has it. */
+export interface StoredFile extends FileSize {
+  /** Returns one chunk, from the page `first` on. */
+  chunk(first: number): Uint8Array;
+}
+
+export interface Site {
+  readonly file: DatabaseFile;
+  /** Starts the command on the file that is at the path, or on none. */
+  start(): Promise<Application>;
+}
+
+/** Its calls come one at a time, and never while an application runs. */
+export interface DatabaseFile {
+  readonly path: string;
+  /** The folder with the launcher's records and the files that it has moved. */
+  readonly folder: string;
+  find(): Found;
+  /** Identifies the contents of the file that was found. */
+  hash(): Promise<string>;
+  /** The paths of the files that were set aside, and are still there. */
+  foundFiles(): string[];
+  /** Moves the file into the launcher's folder, and returns its new path. `last` replaces the previous copy. */
+  move(as: 'last' | 'original' | 'found'): string;
+  /** Rule 17: puts a folder at the path. `cluster` is 0 while the cluster has no data. */
+  block(cluster: number): void;
+  unblock(): void;
+  /** Returns the changes from `stored` to the file at `source`, which stays as it is. */
+  read(source: string, stored: StoredFile): Batch;
+  /** Writes a copy of `stored` into the launcher's folder, and returns its path. */
+  keep(stored: StoredFile): Promise<string>;
+  /** Makes the path the launcher's own, and writes `stored` there unless it is empty. */
+  write(stored: StoredFile, cluster: number): Promise<void>;
+  /** Rule 16: hands the launcher's own file over to the user. Returns false if it is not complete. */
+  leave(position: Position): Promise<boolean>;
+}
+
+export interface Exit {
+  /** Null if a signal has ended the command, or it could not start. */
+  readonly code: number | null;
+  /** Completes the sentence "the application ...". */
+  readonly text: string;
+}
+
+export interface Application {
+  /** The address at which it has answered. */
+  readonly host: string;
+  readonly port: number;
+  /** Resolves when the command's first process has ended. */
+  readonly exited: Promise<Exit>;
+  /** The total time for which the launcher has suspended it. */
+  readonly suspendedMs: number;
+  /** Resolves to null if the ready path answers 2xx, and otherwise to what is wrong and what may help. */
+  probe(): Promise<string | null>;
+  /** Rules 4 and 5: begins to follow the file. Rejects with the reason if that would not be safe. */
+  attach(stored: StoredFile, signal: AbortSignal): Promise<Changes>;
+  /** Rule 11: signals all its processes, and kills those that are left after `graceMs`. */
+  stop(graceMs: number): Promise<void>;
+  /** Kills it, and releases the file. */
+  close(): Promise<void>;
+}
+
+export interface Changes {
+  /** Whether the application has committed anything that is in no batch yet. Throws if the file can't be followed. */
+  readonly hasChanges: boolean;
+  /** Returns everything that was committed before the call. The first batch always has a part. */
+  take(): Batch;
+}

@@ -1,0 +1,175 @@
+// One start of the application's command, and the launcher's attachment to the file that it has opened.
+
+import * as fs from 'node:fs';
+import { setTimeout as pause } from 'node:timers/promises';
+import type { Log } from '../../../core/base/log.ts';
+import type { Application, Changes, Exit, StoredFile } from '../launcher/site.ts';
+import type { LocalFile } from './database-file.ts';
+import { headerAt, notSqliteError } from './file-pages.ts';
+import { databasesOf, type OtherState } from './other-state.ts';
+import { ProcessGroup } from './process-group.ts';
+import { listenersOf } from './process-list.ts';
+import { type Answer, ask, freePort, LOOPBACK, type ReadyRequest } from './ready-check.ts';
+import { limitWal } from './wal-limits.ts';
+import { isBusy, WalReader } from './wal-reader.ts';
+
+export interface CommandSettings {
+  readonly command: readonly string[];
+  readonly env: NodeJS.ProcessEnv;
+  readonly appPort: number | undefined;
+  readonly ready: ReadyRequest;
+}
+
+interface ApplicationParts extends CommandSettings {
+  readonly file: LocalFile;
+  readonly otherState: OtherState;
+  readonly log: Log;
+}
+
+const BUSY_RETRY_MS = 20;
+const BUSY_MS_MAX = 10_000;
+const HEARTBEAT_MS = 1000;
+/** The processes are inspected at most this often, because that reads many files. */
+const INSPECT_MS = 2000;
+const OTHER_STATE_MS = 30_000;
+
+export class LocalApplication implements Application {
+  host: string = LOOPBACK[0];
+  readonly port: number;
+  readonly exited: Promise<Exit>;
+  readonly #parts: ApplicationParts;
+  readonly #group: ProcessGroup;
+  readonly #timers: NodeJS.Timeout[];
+  #reader: WalReader | null = null;
+  #hasAnswered = false;
+  #otherPorts = { ports: [] as number[], at: performance.now() };
+
+  private constructor(parts: ApplicationParts, port: number) {
+    const { command, env, file, log } = parts;
+    this.#parts = parts;
+    this.port = port;
+    this.#group = new ProcessGroup(command, { ...env, PORT: String(port), HOST: LOOPBACK[0] });
+    this.exited = this.#group.exited;
+    this.#timers = [setInterval(() => file.stillOwns(), HEARTBEAT_MS)];
+    const { id } = this.#group;
+    if (id !== undefined)
+      log('info', `started the application as process ${id}, with PORT=${port}`);
+  }
+
+  static async start(parts: ApplicationParts): Promise<LocalApplication> {
+    return new LocalApplication(parts, await freePort(parts.appPort));
+  }
+
+  get suspendedMs(): number {
+    return this.#group.suspendedMs;
+  }
+
+  async probe(): Promise<string | null> {
+    for (const host of this.#hasAnswered ? [this.host] : LOOPBACK) {
+      const answer = await ask(host, this.port, this.#parts.ready);
+      if (answer === 'refused') continue;
+      [this.host, this.#hasAnswered] = [host, true];
+      return problemOf(answer, this.#parts.ready.path);
+    }
+    if (performance.now() - this.#otherPorts.at > INSPECT_MS) {
+      const ports = listenersOf(this.#group.processes).map(({ port }) => port);
+      this.#otherPorts = { ports: [...new Set(ports)], at: performance.now() };
+    }
+    const ports = this.#otherPorts.ports.filter(port => port !== this.port);
+    const seen = ports.length === 0 ? '' : `, but it listens on ${ports.join(' and ')}`;
+    return `nothing listens on port ${this.port} of loopback${seen}. If the application ignores the variable PORT, give its port as --app-port`;
+  }
+
+  async attach(stored: StoredFile, signal: AbortSignal): Promise<Changes> {
+    const { file, otherState, log } = this.#parts;
+    const wasOpened = this.#checkFile(stored);
+    const reader = await this.#openReader(stored, signal);
+    this.#reader = reader;
+    if (!wasOpened) throw this.#unusedError();
+    void limitWal(reader, this.#group);
+    const check = () => otherState.check(this.#group.processes);
+    this.#timers.push(setInterval(check, OTHER_STATE_MS));
+    check();
+    const isExposed = listenersOf(this.#group.processes).some(
+      ({ port, isLoopback }) => port === this.#parts.appPort && !isLoopback,
+    );
+    if (isExposed)
+      log(
+        'warn',
+        `other machines can reach the application directly, on port ${this.port}. Its answers there do not wait for the replication of ${file.path}, so send all clients to --port`,
+      );
+    return reader;
+  }
+
+  async stop(graceMs: number): Promise<void> {
+    if (await this.#group.stop(graceMs)) return;
+    this.#parts.log(
+      'warn',
+      `the application has not ended within ${Math.round(graceMs)} ms of SIGTERM, a third of --stop-timeout, and was killed`,
+    );
+  }
+
+  async close(): Promise<void> {
+    await this.#group.kill();
+    await this.#reader?.close();
+    for (const timer of this.#timers) clearInterval(timer);
+    this.#parts.file.stillOwns();
+  }
+
+  /** Rule 5: returns whether this start has opened the file. Throws if the launcher can't follow it. */
+  #checkFile(stored: StoredFile): boolean {
+    const { path } = this.#parts.file;
+    const sizeOf = (end: string) => fs.statSync(path + end, { throwIfNoEntry: false })?.size;
+    if (sizeOf('') === undefined || !fs.statSync(path).isFile()) throw this.#unusedError();
+    const header = sizeOf('') === 0 ? undefined : headerAt(path);
+    if (header === null) throw notSqliteError(path);
+    // With exclusive locking, SQLite keeps the index of the WAL in its own memory.
+    if (sizeOf('-wal') && !sizeOf('-shm')) throw lockedError(path);
+    if (stored.pageCount > 0 && header?.isWal === false)
+      this.#parts.log(
+        'warn',
+        `the application has taken ${path} out of WAL mode, and the launcher switches it back. A connection that sets another journal_mode from now on gets the error "database is locked", so set it to WAL`,
+      );
+    // The launcher has left an empty index. SQLite fills it when it opens the file, and deletes it when it closes.
+    return stored.pageCount === 0 || sizeOf('-shm') !== 0;
+  }
+
+  async #openReader(stored: StoredFile, signal: AbortSignal): Promise<WalReader> {
+    const { path, spillPath, writtenAtMs } = this.#parts.file;
+    for (const until = performance.now() + BUSY_MS_MAX; ; await pause(BUSY_RETRY_MS)) {
+      signal.throwIfAborted();
+      try {
+        return new WalReader({ path, spillPath, stored, writtenAtMs });
+      } catch (error) {
+        if (!isBusy(error)) throw error;
+        if (performance.now() > until) throw lockedError(path);
+      }
+    }
+  }
+
+  #unusedError(): Error {
+    const { path } = this.#parts.file;
+    const others = databasesOf(this.#group.processes, path);
+    const seen = others.length === 0 ? '' : ` It has ${others.join(' and ')} open.`;
+    return new Error(
+      `the application answers, but has not opened ${path} with SQLite, so its writes would not be replicated.${seen} Set --file to the database that it uses. If it connects at its first query, choose a path for --ready that reads the database`,
+    );
+  }
+}
+
+function lockedError(path: string): Error {
+  return new Error(
+    `the application keeps ${path} locked, so the launcher can't read it. It must not use PRAGMA locking_mode = EXCLUSIVE or a driver without SQLite's shared WAL index, or leave a transaction open`,
+  );
+}
+
+function problemOf(answer: Exclude<Answer, 'refused'>, path: string): string | null {
+  if (answer === 'silent') return `GET ${path} gets no answer`;
+  if (answer === 'broken') return `GET ${path} gets no answer in plain HTTP`;
+  if (answer >= 200 && answer < 300) return null;
+  const advice =
+    answer >= 500
+      ? ''
+      : '. --ready must be a path that answers 2xx without a login. If the application insists on its public host name or on HTTPS, give the whole public URL';
+  return `GET ${path} answers ${answer}${advice}`;
+}

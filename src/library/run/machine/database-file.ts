@@ -1,0 +1,288 @@
+// The application's file on this machine while no application runs: the launcher finds it, moves it, reads it into the
+// cluster, and writes it from the cluster's pages.
+
+import { createHash } from 'node:crypto';
+import * as fs from 'node:fs';
+import { copyFile, open, rm } from 'node:fs/promises';
+import { basename, dirname, join, resolve } from 'node:path';
+import { invalid } from '../../../core/base/check-options.ts';
+import { messageOf } from '../../../core/base/errors.ts';
+import { hasCode } from '../../../core/base/files.ts';
+import { chunksOf } from '../../sqlite/import-export/page-tables.ts';
+import { resultCodeOf } from '../../sqlite/native.ts';
+import { Background } from '../../sqlite/storage/background.ts';
+import { syncDirectory } from '../../sqlite/storage/file-storage.ts';
+import type { Found, Position } from '../decisions/found-file.ts';
+import type { DatabaseFile, StoredFile } from '../launcher/site.ts';
+import type { Part } from '../state/page-writer.ts';
+import { differingParts, headerAt, headerOf, notSqliteError } from './file-pages.ts';
+import { PathRecord } from './path-record.ts';
+import { userOf } from './process-list.ts';
+
+/** The files that hold a database's contents. */
+const DATA_ENDS = ['', '-wal', '-journal'];
+const ALL_ENDS = [...DATA_ENDS, '-shm'];
+/** The application may outlive the last heartbeat of a launcher that is killed by this much. */
+const OWN_SLACK_MS = 5000;
+/** Room for the WAL and the node's log. */
+const SPARE_BYTES = 64 * 1024 * 1024;
+const LINKS_MAX = 40;
+const SQLITE_CORRUPT = 11;
+/** Any write by the application changes this time. */
+const WRITTEN_AT = new Date('2001-01-01T00:00:00Z');
+
+export class LocalFile implements DatabaseFile {
+  readonly path: string;
+  readonly folder: string;
+  readonly spillPath: string;
+  /** The time of modification with which write() has left the file. */
+  writtenAtMs: number | null = null;
+  readonly #record: PathRecord;
+  #hashed = { stamp: '', hash: '' };
+
+  constructor(given: string) {
+    this.path = targetOf(resolve(given));
+    this.folder = `${this.path}.kontiki`;
+    this.spillPath = join(this.folder, 'unsent');
+    if (statOf(this.path)?.isDirectory() && !fs.existsSync(this.folder))
+      throw invalid(`${this.path} is a folder. --file must be the path of the SQLite file itself.`);
+    this.#record = new PathRecord(this.path, this.folder);
+    removeAll(this.#work);
+  }
+
+  find(): Found {
+    const { cluster, isOwn, left } = this.#record.recorded;
+    const found = (kind: Found['kind']): Found => ({ kind, cluster, leftAt: left ?? null });
+    const stats = DATA_ENDS.map(end => statOf(this.path + end));
+    const [main] = stats;
+    if (main?.isDirectory()) return found(fs.readdirSync(this.path).length ? 'foreign' : 'none');
+    if (stats.every(one => one === undefined)) return found('none');
+    const until = this.#record.modifiedMs + OWN_SLACK_MS;
+    const isUnchanged = stats.every(one => one === undefined || one.ctimeMs <= until);
+    if (isOwn ? isUnchanged : left?.stamp === stampOf(this.path)) return found('own');
+    return found(stats.every(one => !one?.size) ? 'empty' : 'foreign');
+  }
+
+  async hash(): Promise<string> {
+    const stamp = stampOf(this.path);
+    if (this.#hashed.stamp === stamp) return this.#hashed.hash;
+    const hash = createHash('sha256');
+    for (const end of DATA_ENDS.filter(one => statOf(this.path + one)?.isFile()))
+      for await (const piece of fs.createReadStream(this.path + end)) hash.update(piece);
+    this.#hashed = { stamp, hash: hash.digest('hex') };
+    return this.#hashed.hash;
+  }
+
+  foundFiles(): string[] {
+    const names = fs.existsSync(this.folder) ? fs.readdirSync(this.folder) : [];
+    return names.filter(name => /^found-.*\.db$/.test(name)).map(name => join(this.folder, name));
+  }
+
+  move(as: 'last' | 'original' | 'found'): string {
+    const time = new Date().toISOString().replace(/[-:]/g, '');
+    const suffix = { last: '', original: `-${this.#hashed.hash.slice(0, 12)}`, found: `-${time}` };
+    const target = join(this.folder, `${as}${suffix[as]}.db`);
+    // An older WAL must not be applied to the new file.
+    removeAll(target);
+    try {
+      for (const end of ALL_ENDS.filter(one => fs.existsSync(this.path + one)))
+        fs.renameSync(this.path + end, target + end);
+    } catch (error) {
+      if (!hasCode(error, 'EBUSY', 'EXDEV')) throw error;
+      throw new Error(
+        `${this.path} is mounted by itself, so it can't be replaced. Mount its folder`,
+      );
+    }
+    syncDirectory(this.folder);
+    this.#record.write({ cluster: this.#record.recorded.cluster });
+    return target;
+  }
+
+  block(cluster: number): void {
+    this.#record.write({ cluster });
+    if (statOf(this.path)?.isDirectory()) return;
+    this.#removeEmpty();
+    fs.mkdirSync(this.path);
+  }
+
+  unblock(): void {
+    if (statOf(this.path)?.isDirectory()) fs.rmdirSync(this.path);
+  }
+
+  async *read(source: string, stored: StoredFile): AsyncGenerator<Part, void> {
+    const copy = this.#work;
+    try {
+      await this.#copyWhole(source, copy);
+      const file = await open(copy, 'r');
+      try {
+        const { pageSize, pageCount } = headerOf(file.fd)!;
+        yield* differingParts(file.fd, pageSize, stored);
+        yield { pages: [], size: { pageSize, pageCount } };
+      } finally {
+        await file.close();
+      }
+    } finally {
+      removeAll(copy);
+    }
+  }
+
+  async keep(stored: StoredFile): Promise<string> {
+    const target = join(this.folder, 'replaced.db');
+    await this.#writeWork(stored, true);
+    removeAll(target);
+    fs.renameSync(this.#work, target);
+    syncDirectory(this.folder);
+    return target;
+  }
+
+  async write(stored: StoredFile, cluster: number): Promise<void> {
+    const isNew = stored.pageCount === 0;
+    if (!isNew) await this.#writeWork(stored, false);
+    this.unblock();
+    // A file that has appeared since the path was cleared is the user's.
+    this.#removeEmpty();
+    this.#record.write({ cluster, isOwn: true });
+    this.writtenAtMs = null;
+    if (isNew) return;
+    fs.utimesSync(this.#work, WRITTEN_AT, WRITTEN_AT);
+    fs.renameSync(this.#work, this.path);
+    fs.writeFileSync(`${this.path}-shm`, '');
+    this.writtenAtMs = fs.statSync(this.path).mtimeMs;
+  }
+
+  /** Call it regularly while an application may write the file. */
+  stillOwns(): void {
+    this.#record.touch();
+  }
+
+  async leave(position: Position): Promise<boolean> {
+    // SQLite has deleted the WAL, unless another process still has the file open.
+    if (this.find().kind !== 'own' || fs.existsSync(`${this.path}-wal`)) return false;
+    await rm(`${this.path}-shm`, { force: true });
+    const file = await open(this.path, 'r+');
+    try {
+      await file.utimes(new Date(), new Date());
+      await file.sync();
+    } finally {
+      await file.close();
+    }
+    syncDirectory(dirname(this.path));
+    const left = { ...position, stamp: stampOf(this.path) };
+    this.#record.write({ cluster: position.cluster, left });
+    return true;
+  }
+
+  /** Whether the path is another name of this file or of one of its side files. */
+  isAt(path: string): boolean {
+    const other = statOf(path);
+    const own = ALL_ENDS.map(end => statOf(this.path + end));
+    return own.some(one => one !== undefined && one.ino === other?.ino && one.dev === other.dev);
+  }
+
+  close(): void {
+    this.#record.close();
+  }
+
+  get #work(): string {
+    return join(this.folder, 'partial.db');
+  }
+
+  #removeEmpty(): void {
+    if (DATA_ENDS.some(end => statOf(this.path + end)?.size))
+      throw new Error(`something else has written ${this.path}`);
+    removeAll(this.path);
+  }
+
+  /** SQLite applies the WAL or the journal to the copy, so that the source stays as it is. */
+  async #copyWhole(source: string, copy: string): Promise<void> {
+    checkSource(source);
+    const ends = DATA_ENDS.filter(end => fs.existsSync(source + end));
+    this.#checkRoom(ends.reduce((sum, end) => sum + fs.statSync(source + end).size, 0));
+    const before = stampOf(source);
+    for (const end of ends) {
+      await copyFile(source + end, copy + end, fs.constants.COPYFILE_FICLONE);
+      fs.chmodSync(copy + end, 0o600);
+    }
+    if (stampOf(source) !== before) throw new Error(`a program writes to ${source}. Stop it first`);
+    const background = new Background();
+    try {
+      await background.run(copy, [['PRAGMA journal_mode = WAL']]);
+      // Other errors come from extensions and collations that only the application has.
+      const row = await background.run(copy, [['PRAGMA quick_check(1)']]).catch(error => {
+        if (resultCodeOf(error) === SQLITE_CORRUPT) throw error;
+      });
+      const [verdict = 'ok'] = Object.values(row ?? {});
+      if (String(verdict).startsWith('***')) throw new Error(String(verdict).replaceAll('\n', ' '));
+    } catch (error) {
+      throw new Error(`${source} is damaged or incomplete: ${messageOf(error)}`);
+    } finally {
+      await background.close();
+    }
+  }
+
+  async #writeWork(stored: StoredFile, isSynced: boolean): Promise<void> {
+    this.#checkRoom(stored.pageSize * stored.pageCount);
+    const file = await open(this.#work, 'w', 0o600);
+    try {
+      for (const chunk of chunksOf(stored, stored.chunk)) await file.writeFile(chunk);
+      if (isSynced) await file.sync();
+    } catch (error) {
+      removeAll(this.#work);
+      throw error;
+    } finally {
+      await file.close();
+    }
+  }
+
+  /** A full disk would stop the node too, and so cost its vote. */
+  #checkRoom(bytes: number): void {
+    const lacking = (): number => {
+      const { bavail, bsize, blocks } = fs.statfsSync(this.folder);
+      return blocks === 0 ? 0 : bytes + SPARE_BYTES - bavail * bsize;
+    };
+    if (lacking() > 0) removeAll(join(this.folder, 'last.db'));
+    if (lacking() <= 0) return;
+    throw new Error(
+      `the disk lacks ${Math.ceil(lacking() / 2 ** 20)} MiB for ${this.path}. Give each node room for four times the database`,
+    );
+  }
+}
+
+/** Returns the file's size, or throws if it can't be replicated. It is cheap, so a caller can ask before it stops the application. */
+export function checkSource(source: string): number {
+  const stat = statOf(source);
+  if (!stat?.isFile()) throw new Error(`${source} is not a file on this node`);
+  if (stat.size > 0 && headerAt(source) === null) throw notSqliteError(source);
+  const pid = userOf(fs.realpathSync(source));
+  if (pid !== undefined)
+    throw new Error(
+      `process ${pid} has ${source} open, and its later writes would be lost. Stop it first`,
+    );
+  return stat.size;
+}
+
+/** SQLite keeps its WAL beside the target of a link. That target need not exist yet. */
+export function targetOf(path: string): string {
+  let target = path;
+  for (let i = 0; i < LINKS_MAX; i++) {
+    if (!fs.lstatSync(target, { throwIfNoEntry: false })?.isSymbolicLink()) break;
+    target = resolve(fs.realpathSync(dirname(target)), fs.readlinkSync(target));
+  }
+  const folder = dirname(target);
+  const real = fs.existsSync(folder) ? fs.realpathSync(folder) : targetOf(folder);
+  return join(real, basename(target));
+}
+
+function statOf(path: string): fs.Stats | undefined {
+  return fs.statSync(path, { throwIfNoEntry: false });
+}
+
+/** Changes with any write to the database. */
+function stampOf(path: string): string {
+  const stats = DATA_ENDS.map(end => statOf(path + end));
+  return stats.map(one => (one?.size ? `${one.ino}/${one.size}/${one.ctimeMs}` : '')).join();
+}
+
+function removeAll(path: string): void {
+  for (const end of ALL_ENDS) fs.rmSync(path + end, { force: true });
+}

@@ -1,0 +1,88 @@
+// The folder beside the database, in which a launcher records whose the file at its path is. A lock in it keeps a second
+// launcher away. The record is a stored format.
+
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { invalid } from '../../../core/base/check-options.ts';
+import { messageOf } from '../../../core/base/errors.ts';
+import { type NativeDatabase, sqlite } from '../../sqlite/native.ts';
+import { syncDirectory } from '../../sqlite/storage/file-storage.ts';
+import type { Position } from '../decisions/found-file.ts';
+import { isBusy } from './wal-reader.ts';
+
+export interface Recorded {
+  /** As in Found. */
+  readonly cluster: number;
+  /** An epoch has had the path, until the record's time of modification. */
+  readonly isOwn?: true;
+  /** A cluster of one has left the file, which then had this stamp. */
+  readonly left?: Position & { readonly stamp: string };
+}
+
+const FORMAT = 1;
+/** A restart may come before the previous process has ended. */
+const LOCK_WAIT_MS = 2000;
+
+export class PathRecord {
+  readonly #folder: string;
+  readonly #path: string;
+  readonly #lock: NativeDatabase;
+  #recorded: Recorded;
+
+  /** Rule 15: throws if another node uses the path. */
+  constructor(file: string, folder: string) {
+    this.#folder = folder;
+    this.#path = join(folder, 'record.json');
+    try {
+      fs.mkdirSync(folder, { recursive: true, mode: 0o700 });
+      this.#lock = new (sqlite().DatabaseSync)(join(folder, 'lock'), { timeout: LOCK_WAIT_MS });
+      // The system releases SQLite's lock when the process dies.
+      this.#lock.exec('PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE');
+    } catch (error) {
+      throw invalid(
+        isBusy(error)
+          ? `another node uses ${file}. Give each node of a machine its own --file, and tell its application that path.`
+          : `the launcher can't use the folder ${folder} (${messageOf(error)}). Keep the database in a writable folder, such as a volume.`,
+      );
+    }
+    this.#recorded = this.#read();
+  }
+
+  get recorded(): Recorded {
+    return this.#recorded;
+  }
+
+  get modifiedMs(): number {
+    return fs.statSync(this.#path, { throwIfNoEntry: false })?.mtimeMs ?? 0;
+  }
+
+  write(recorded: Recorded): void {
+    if (JSON.stringify(recorded) === JSON.stringify(this.#recorded)) return void this.touch();
+    const text = JSON.stringify({ format: FORMAT, ...recorded });
+    fs.writeFileSync(`${this.#path}.new`, text, { flush: true });
+    fs.renameSync(`${this.#path}.new`, this.#path);
+    syncDirectory(this.#folder);
+    this.#recorded = recorded;
+  }
+
+  touch(): void {
+    try {
+      if (this.#recorded.isOwn) fs.utimesSync(this.#path, new Date(), new Date());
+    } catch {
+      // The file will then count as the user's, and be kept.
+    }
+  }
+
+  close(): void {
+    this.#lock.close();
+  }
+
+  /** Without a record that it can read, the launcher takes any file for the user's. */
+  #read(): Recorded {
+    try {
+      const { format, ...recorded } = JSON.parse(fs.readFileSync(this.#path, 'utf8'));
+      if (format === FORMAT) return recorded;
+    } catch {}
+    return { cluster: 0 };
+  }
+}

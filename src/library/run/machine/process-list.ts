@@ -1,0 +1,61 @@
+// What Linux shows about other processes. On other systems, and for the processes of other users, these lists are empty.
+
+import * as fs from 'node:fs';
+
+export const HAS_PROCESS_LIST = process.platform === 'linux' && fs.existsSync('/proc/self/stat');
+
+export interface Listener {
+  readonly port: number;
+  readonly isLoopback: boolean;
+}
+
+/** The running processes of a group. It leaves out zombies, which stay for good if this program is process 1. */
+export function processesOf(group: number): number[] {
+  return allProcesses().filter(pid => {
+    const stat = orElse('', () => fs.readFileSync(`/proc/${pid}/stat`, 'latin1'));
+    const [state, , groupId] = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+    return Number(groupId) === group && state !== 'Z';
+  });
+}
+
+/** Paths, and names such as `socket:[123]`. */
+export function openedBy(pids: readonly number[]): string[] {
+  const targets = pids.flatMap(pid =>
+    orElse([], () => fs.readdirSync(`/proc/${pid}/fd`)).map(descriptor =>
+      orElse('', () => fs.readlinkSync(`/proc/${pid}/fd/${descriptor}`)),
+    ),
+  );
+  return [...new Set(targets)];
+}
+
+/** Another process that has the file open. */
+export function userOf(path: string): number | undefined {
+  return allProcesses().find(pid => pid !== process.pid && openedBy([pid]).includes(path));
+}
+
+export function listenersOf(pids: readonly number[]): Listener[] {
+  const opened = openedBy(pids);
+  const lines = ['tcp', 'tcp6'].flatMap(name =>
+    orElse('', () => fs.readFileSync(`/proc/net/${name}`, 'latin1')).split('\n'),
+  );
+  return lines.flatMap(line => {
+    const [, address = '', , state, , , , , , inode] = line.trim().split(/\s+/);
+    if (state !== '0A' || !opened.includes(`socket:[${inode}]`)) return [];
+    const [host = '', port = ''] = address.split(':');
+    return { port: Number.parseInt(port, 16), isLoopback: /7F$|^0{24}01000000$/.test(host) };
+  });
+}
+
+function allProcesses(): number[] {
+  if (!HAS_PROCESS_LIST) return [];
+  return fs.readdirSync('/proc').map(Number).filter(Number.isInteger);
+}
+
+/** A process may end at any time. */
+function orElse<T>(fallback: T, read: () => T): T {
+  try {
+    return read();
+  } catch {
+    return fallback;
+  }
+}

@@ -1,0 +1,65 @@
+// Moves the launcher's read transaction, and bounds the WAL and the unsent pages (rules 6 and 8).
+
+import { setTimeout as pause } from 'node:timers/promises';
+import type { WalReader } from './wal-reader.ts';
+
+const MOVE_MS = 50;
+const MIB = 1024 * 1024;
+/** SQLite's own default. */
+const CHECKPOINT_BYTES = 4 * MIB;
+/** A writer without pauses always commits during a checkpoint, so beyond this size it is suspended for one. */
+const WAL_BYTES_MAX = 32 * MIB;
+const UNSENT_BYTES_MAX = 64 * MIB;
+/** A checkpoint helps only if the application is suspended between two transactions. */
+const SUSPENSIONS = 50;
+
+export interface Suspendable {
+  /** Stops all processes of the application while `work` runs. */
+  whileSuspended(work: () => Promise<void>): Promise<void>;
+}
+
+/** Runs until the reader fails or is closed, which its next batch reports. */
+export async function limitWal(reader: WalReader, application: Suspendable): Promise<void> {
+  let limit = WAL_BYTES_MAX;
+  let lastBytes = 0;
+  try {
+    for (;;) {
+      await pause(MOVE_MS);
+      await reader.move();
+      const bytes = reader.walBytes;
+      // A WAL that has not grown is kept by a long read of the application, or was checkpointed already.
+      if (bytes >= CHECKPOINT_BYTES && bytes !== lastBytes) await reader.checkpoint();
+      lastBytes = bytes;
+      if (bytes < WAL_BYTES_MAX) limit = WAL_BYTES_MAX;
+      if (reader.walBytes >= limit && !(await restartWal(reader, application)))
+        limit = reader.walBytes + WAL_BYTES_MAX / 2;
+      if (reader.unsentBytes > UNSENT_BYTES_MAX) await awaitReplication(reader, application);
+    }
+  } catch {
+    // The reader keeps the error.
+  }
+}
+
+/** Returns false if a transaction of the application has kept the WAL. */
+async function restartWal(reader: WalReader, application: Suspendable): Promise<boolean> {
+  for (let attempt = 0; attempt < SUSPENSIONS; attempt++) {
+    await application.whileSuspended(async () => {
+      await pause(1);
+      await reader.checkpoint();
+    });
+    await pause(1);
+    if (reader.walBytes < WAL_BYTES_MAX) return true;
+  }
+  return false;
+}
+
+/** The next batch takes all unsent pages, so the wait lasts at most until the present one is committed. */
+async function awaitReplication(reader: WalReader, application: Suspendable): Promise<void> {
+  if (!reader.isSending) return;
+  await application.whileSuspended(async () => {
+    while (reader.isSending && reader.unsentBytes > UNSENT_BYTES_MAX) {
+      await pause(MOVE_MS);
+      await reader.move();
+    }
+  });
+}

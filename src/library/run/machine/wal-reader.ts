@@ -1,0 +1,280 @@
+// Follows the commits of other processes to a SQLite file in WAL mode.
+//
+// Rule 6: one of two connections always has a read transaction. SQLite does not begin the WAL again while a reader uses it,
+// and does not checkpoint while a reader ignores it, so no frame is overwritten before it is read.
+// Rule 7: closing any descriptor of these files drops the locks of the whole process. Nothing else in it may open them.
+
+import * as fs from 'node:fs';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import type { FileSize } from '../../sqlite/import-export/page-tables.ts';
+import { type NativeDatabase, resultCodeOf, sqlite } from '../../sqlite/native.ts';
+import { Background } from '../../sqlite/storage/background.ts';
+import type { Changes, StoredFile } from '../launcher/site.ts';
+import type { Part } from '../state/page-writer.ts';
+import { differingParts, headerOf } from './file-pages.ts';
+import { UnsentPages } from './unsent-pages.ts';
+import { readPosition, type WalPosition } from './wal-index.ts';
+
+const ENDS = ['', '-wal', '-shm'];
+const HEADER_BYTES = { wal: 32, frame: 24 };
+/** The most that is read in one turn of the event loop. */
+const READ_BYTES = 1024 * 1024;
+/** A checkpoint of more than this runs in a thread. */
+const BLOCKING_BYTES_MAX = 16 * 1024 * 1024;
+/** BUSY and PROTOCOL. */
+const BUSY_CODES = [5, 15];
+
+export interface ReaderSettings {
+  readonly path: string;
+  readonly spillPath: string;
+  readonly stored: StoredFile;
+  /** The time of modification that the file had when it was written from `stored`. */
+  readonly writtenAtMs: number | null;
+}
+
+export function isBusy(error: unknown): boolean {
+  return BUSY_CODES.includes(resultCodeOf(error) ?? 0);
+}
+
+export class WalReader implements Changes {
+  /** True while a batch is being read and replicated. */
+  isSending = false;
+  readonly #settings: ReaderSettings;
+  readonly #connections: NativeDatabase[] = [];
+  readonly #descriptors: number[] = [];
+  readonly #inodes: string;
+  readonly #background = new Background();
+  #held: NativeDatabase;
+  #spare: NativeDatabase;
+  #salt: bigint;
+  #framesRead: number;
+  #size: FileSize;
+  #unsent: UnsentPages;
+  /** The WAL was wholly in the database when the present read transaction began, so that transaction ignores it. */
+  #ignoresWal = false;
+  #isFirst = true;
+  /** The index and the database as they were at one moment between checkpoints. */
+  #checkpointed: { readonly position: WalPosition; readonly modifiedMs: number } | null = null;
+  #failure: unknown = null;
+  /** Reads and moves come one at a time. Neither of these rejects. */
+  #lastRead: Promise<unknown> = Promise.resolve();
+  #lastCheckpoint: Promise<unknown> = Promise.resolve();
+
+  /** Switches the file to WAL. Throws SQLite's error if it is busy. */
+  constructor(settings: ReaderSettings) {
+    this.#settings = settings;
+    try {
+      this.#held = this.#connect();
+      this.#spare = this.#connect();
+      const { journal_mode: mode } = this.#spare.prepare('PRAGMA journal_mode = WAL').get()!;
+      if (mode !== 'wal') throw new Error(`${settings.path} can't use WAL on this file system`);
+      beginRead(this.#held);
+      for (const end of ENDS) this.#descriptors.push(fs.openSync(settings.path + end, 'r'));
+      this.#inodes = this.#descriptors.map(one => fs.fstatSync(one).ino).join();
+      // The frames that are in the database already may be overwritten at any time.
+      const { salt, frames, copied } = readPosition(this.#descriptors[2]!);
+      this.#salt = salt;
+      // A writer that begins the WAL again resets the frames first.
+      this.#framesRead = Math.min(copied, frames);
+      const pageCount = Number(this.#held.prepare('PRAGMA page_count').get()!['page_count']);
+      this.#size = { pageSize: headerOf(this.#descriptors[0]!)!.pageSize, pageCount };
+      this.#checkedPosition();
+    } catch (error) {
+      this.#closeFiles();
+      throw error;
+    }
+    this.#unsent = new UnsentPages(settings.spillPath);
+  }
+
+  get hasChanges(): boolean {
+    const { salt, frames } = this.#checkedPosition();
+    return frames > (salt === this.#salt ? this.#framesRead : 0) || !this.#unsent.isEmpty;
+  }
+
+  get unsentBytes(): number {
+    return this.#unsent.bytes;
+  }
+
+  /** The size of the WAL, or 0 if nothing here keeps the next writer from beginning it again. */
+  get walBytes(): number {
+    const { frames, copied, pageSize } = this.#checkedPosition();
+    return frames === copied && this.#ignoresWal ? 0 : frames * pageSize;
+  }
+
+  async *take(): AsyncGenerator<Part, void> {
+    let unsent: UnsentPages | null = null;
+    this.isSending = true;
+    try {
+      const isFirst = this.#isFirst;
+      this.#isFirst = false;
+      // A page that a checkpoint writes during this comparison is among the frames, which come after it.
+      if (isFirst) yield* this.#changedPages();
+      let size = this.#size;
+      unsent = await this.#inTurn(async () => {
+        await this.#readFrames();
+        const taken = this.#unsent;
+        this.#unsent = new UnsentPages(this.#settings.spillPath);
+        size = this.#size;
+        return taken;
+      });
+      if (isFirst || !unsent.isEmpty) yield* unsent.parts(size);
+    } finally {
+      unsent?.close();
+      this.isSending = false;
+    }
+  }
+
+  /** Replaces the read transaction by a newer one. The application's checkpoints wait for that. */
+  move(): Promise<void> {
+    return this.#inTurn(async () => {
+      const before = this.#checkedPosition();
+      if (!before.isSettled || !tryToBeginRead(this.#spare)) return this.#readFrames();
+      await this.#readFrames();
+      this.#held.exec('COMMIT');
+      [this.#held, this.#spare] = [this.#spare, this.#held];
+      const { salt, frames } = before;
+      this.#ignoresWal =
+        frames === before.copied && salt === this.#salt && frames === this.#framesRead;
+    });
+  }
+
+  /** Copies the WAL into the database. If no commit comes in between, the next writer begins the WAL again. */
+  async checkpoint(): Promise<void> {
+    await this.move();
+    const { frames, copied, pageSize } = this.#checkedPosition();
+    if ((frames - copied) * pageSize > BLOCKING_BYTES_MAX) {
+      const script = [['PRAGMA wal_checkpoint(PASSIVE)']] as const;
+      this.#lastCheckpoint = this.#background.run(this.#settings.path, script).catch(() => {});
+      await this.#lastCheckpoint;
+    }
+    await this.#inTurn(async () => {
+      if (!this.#checkedPosition().isSettled) return;
+      try {
+        this.#spare.exec('PRAGMA wal_checkpoint(PASSIVE)');
+      } catch (error) {
+        if (!isBusy(error)) throw error;
+      }
+    });
+    await this.move();
+  }
+
+  /** If no other process has the file open, SQLite moves the WAL into it and deletes the WAL. */
+  async close(): Promise<void> {
+    this.#failure ??= new Error('the file is closed');
+    await Promise.all([this.#lastRead, this.#lastCheckpoint]);
+    await this.#background.close();
+    this.#unsent.close();
+    this.#closeFiles();
+  }
+
+  #connect(): NativeDatabase {
+    const connection = new (sqlite().DatabaseSync)(this.#settings.path, { defensive: false });
+    this.#connections.push(connection);
+    // The schema may be one that only the application's SQLite can parse. The file is a copy, so it needs no sync.
+    connection.exec('PRAGMA writable_schema = ON; PRAGMA synchronous = OFF');
+    return connection;
+  }
+
+  #closeFiles(): void {
+    for (const connection of this.#connections.splice(0)) connection.close();
+    for (const descriptor of this.#descriptors.splice(0)) fs.closeSync(descriptor);
+  }
+
+  #changedPages(): AsyncIterable<Part> | Part[] {
+    const { stored, writtenAtMs } = this.#settings;
+    const main = this.#descriptors[0]!;
+    if (fs.fstatSync(main).mtimeMs === writtenAtMs) return [];
+    return differingParts(main, this.#size.pageSize, stored);
+  }
+
+  #inTurn<T>(work: () => Promise<T>): Promise<T> {
+    const result = this.#lastRead.then(work);
+    this.#lastRead = result.catch(error => (this.#failure ??= error));
+    return result;
+  }
+
+  /** Reads up to the last commit. */
+  async #readFrames(): Promise<void> {
+    const { salt, frames, pageSize, pageCount } = this.#checkedPosition();
+    if (salt !== this.#salt) [this.#salt, this.#framesRead] = [salt, 0];
+    const frameBytes = HEADER_BYTES.frame + pageSize;
+    while (this.#framesRead < frames) {
+      const count = Math.min(READ_BYTES / pageSize, frames - this.#framesRead);
+      const bytes = Buffer.allocUnsafe(count * frameBytes);
+      const offset = HEADER_BYTES.wal + this.#framesRead * frameBytes;
+      if (fs.readSync(this.#descriptors[1]!, bytes, 0, bytes.length, offset) < bytes.length)
+        throw new Error(`${this.#settings.path}-wal is shorter than its index says`);
+      for (let at = 0; at < bytes.length; at += frameBytes)
+        this.#unsent.add(
+          bytes.readUInt32BE(at),
+          bytes.subarray(at + HEADER_BYTES.frame, at + frameBytes),
+        );
+      this.#framesRead += count;
+      this.#size = { pageSize, pageCount };
+      if (this.#framesRead < frames) await nextTurn();
+      if (this.#failure !== null) throw this.#failure;
+    }
+  }
+
+  /** Rule 9: throws, now and from then on, if the WAL no longer has all changes of the file. */
+  #checkedPosition(): WalPosition {
+    if (this.#failure !== null) throw this.#failure;
+    try {
+      return this.#check();
+    } catch (error) {
+      this.#failure = error;
+      throw error;
+    }
+  }
+
+  #check(): WalPosition {
+    const { path } = this.#settings;
+    const index = this.#descriptors[2]!;
+    const stats = ENDS.map(end => fs.statSync(path + end, { throwIfNoEntry: false }));
+    if (stats.map(one => one?.ino).join() !== this.#inodes)
+      throw new Error(`${path} or its WAL was deleted or replaced. ${USE_REPLACE}`);
+    const position = readPosition(index);
+    if (position.salt === this.#salt && position.frames < this.#framesRead)
+      throw new Error(`the WAL of ${path} has gone back`);
+    // Only a checkpoint may write the database, and it changes the index before and after it does.
+    const known = this.#checkpointed;
+    if (known !== null && isSameCheckpoint(known.position, position)) {
+      if (stats[0]!.mtimeMs === known.modifiedMs) return position;
+      throw new Error(`${path} was overwritten without its WAL. ${USE_REPLACE}`);
+    }
+    const modifiedMs = fs.fstatSync(this.#descriptors[0]!).mtimeMs;
+    const isQuiet =
+      position.copied === position.attempted && isSameCheckpoint(position, readPosition(index));
+    this.#checkpointed = isQuiet ? { position, modifiedMs } : null;
+    return position;
+  }
+}
+
+const USE_REPLACE =
+  'The cluster keeps its own copy. To load another database, use `kontiki replace`. A driver that writes the whole file, such as sql.js, does not work';
+
+function isSameCheckpoint(one: WalPosition, other: WalPosition): boolean {
+  return (
+    one.salt === other.salt && one.copied === other.copied && one.attempted === other.attempted
+  );
+}
+
+function beginRead(connection: NativeDatabase): void {
+  connection.exec('BEGIN');
+  try {
+    connection.exec('PRAGMA schema_version');
+  } catch (error) {
+    if (connection.isTransaction) connection.exec('ROLLBACK');
+    throw error;
+  }
+}
+
+function tryToBeginRead(connection: NativeDatabase): boolean {
+  try {
+    beginRead(connection);
+    return true;
+  } catch (error) {
+    if (isBusy(error)) return false;
+    throw error;
+  }
+}

@@ -1,0 +1,153 @@
+// `kontiki run`: assembles a node, its launcher and its proxy, and stops them in order (docs/internals/run.md).
+
+import { randomBytes } from 'node:crypto';
+import { join, resolve } from 'node:path';
+import { onAbort } from '../../core/base/abort.ts';
+import { invalid } from '../../core/base/check-options.ts';
+import { messageOf } from '../../core/base/errors.ts';
+import { type Log, type Logger, logTo } from '../../core/base/log.ts';
+import type { MemberTls } from '../../core/replica/peer-options.ts';
+import { join as joinNode } from '../entry/join/join-cluster.ts';
+import type { AnyJoinOptions } from '../entry/join/options.ts';
+import { diskMembersOf, planJoin } from '../entry/join/plan.ts';
+import { systemPlatform } from '../entry/join/platform.ts';
+import type { BackupSettings } from '../node/backups/options.ts';
+import { portOf } from '../node/runtime/application-port.ts';
+import { sqliteDatabase } from '../sqlite/machine/sqlite-database.ts';
+import { sqlite } from '../sqlite/native.ts';
+import { openAdmin } from './admin/admin-port.ts';
+import { Launcher } from './launcher/launcher.ts';
+import { LocalApplication } from './machine/application.ts';
+import { LocalFile, targetOf } from './machine/database-file.ts';
+import { OtherState } from './machine/other-state.ts';
+import { ProxyServer } from './proxy/proxy.ts';
+import { childVariables, listeningOf, readyRequestOf } from './settings.ts';
+import type { RunNode } from './state/run-state.ts';
+
+export interface RunOptions {
+  readonly command: readonly string[];
+  readonly file: string;
+  readonly ready: string;
+  readonly name: string;
+  readonly dataDir: string | undefined;
+  readonly host: string | undefined;
+  readonly port: number;
+  readonly appPort: number | undefined;
+  readonly adminPort: number | undefined;
+  readonly sqlToken: string | undefined;
+  readonly release: string;
+  readonly startMs: number;
+  readonly stopMs: number;
+  readonly tls: MemberTls | undefined;
+  readonly backups: BackupSettings | undefined;
+  readonly logger: Logger;
+  /** Begins the orderly stop. */
+  readonly signal: AbortSignal;
+}
+
+/** The share of the stop's time after which requests are no longer awaited. The node's last backup gets the rest. */
+const REQUESTS_SHARE = 5 / 6;
+
+/** Resolves after an orderly stop. Rejects if the set-up is refused, or the node has failed. */
+export async function runApplication(options: RunOptions): Promise<void> {
+  checkSystem();
+  const log = logTo(options.logger);
+  const ready = readyRequestOf(options.ready);
+  const joinOptions = joinOptionsOf(options);
+  const platform = systemPlatform();
+  const members = diskMembersOf(planJoin(joinOptions, platform))!;
+  const { host, advertised } = listeningOf(options.host, members, platform.isContainer);
+  if (options.appPort === options.port)
+    throw invalid(
+      `--port and --app-port are both ${options.port}. Clients connect to --port, and the application listens on --app-port.`,
+    );
+
+  const file = new LocalFile(options.file);
+  const proxy = new ProxyServer();
+  try {
+    await proxy.listen(host, options.port).catch(error => {
+      throw invalid(
+        `--port can't be opened: ${messageOf(error)}. If the application still runs without the launcher, stop it first.`,
+      );
+    });
+    log(
+      'info',
+      `clients connect to port ${options.port} of ${host ?? 'any address'}; the database is ${file.path}`,
+    );
+    const node = await openNode(joinOptions, options.signal);
+    if (node === null) return;
+    const otherState = new OtherState(file.path, [file.folder, resolve(joinOptions.dataDir!)], log);
+    const env = childVariables(process.env);
+    const start = () => LocalApplication.start({ ...options, ready, env, file, otherState, log });
+    const newKey = () => randomBytes(16).toString('hex');
+    const settings = { ...options, host: advertised, newKey };
+    const launcher = new Launcher({ node, site: { file, start }, settings });
+    portOf(node).application = launcher;
+    proxy.routeBy(launcher);
+    await serve({ node, launcher, proxy, file, log }, options);
+  } finally {
+    await proxy.close(0);
+    file.close();
+  }
+}
+
+interface Running {
+  readonly node: RunNode;
+  readonly launcher: Launcher;
+  readonly proxy: ProxyServer;
+  readonly file: LocalFile;
+  readonly log: Log;
+}
+
+async function serve(running: Running, options: RunOptions): Promise<void> {
+  const { node, launcher, proxy, log } = running;
+  const { signal, stopMs } = options;
+  try {
+    await openAdmin(running, options);
+    const signalled = new Promise<void>(stop => onAbort(signal, stop));
+    await Promise.race([signalled, node.closed, launcher.failed]);
+    log('info', 'stopping');
+  } finally {
+    const until = performance.now() + REQUESTS_SHARE * stopMs;
+    proxy.beginStop();
+    await launcher.stop();
+    // The requests that it holds go to the successor, if there can be one.
+    const hasSuccessor = !node.isClosing && node.members.list().length > 1;
+    await proxy.close(hasSuccessor ? Math.max(0, until - performance.now()) : 0);
+    launcher.close();
+    await node.close();
+  }
+}
+
+function checkSystem(): void {
+  if (process.platform === 'win32')
+    throw invalid(
+      "kontiki run needs the process groups and file locks of Linux or macOS. On Windows, run it in WSL or in a container, with the database on Linux's own file system.",
+    );
+  try {
+    sqlite();
+  } catch {
+    throw invalid(
+      `kontiki run needs Node 24.16 or newer, but this is Node ${process.versions.node}. The application can keep its own Node: start the launcher with a newer one, and give the path of the older one in the command.`,
+    );
+  }
+}
+
+function joinOptionsOf(options: RunOptions): AnyJoinOptions {
+  const { name, tls, backups, logger } = options;
+  const dataDir = options.dataDir ?? join(`${targetOf(resolve(options.file))}.kontiki`, 'node');
+  const fixed = { isolated: false, handleSignals: false, machine: sqliteDatabase() };
+  return { ...fixed, name, dataDir, tls, logger, ...(backups && { backups }) } as AnyJoinOptions;
+}
+
+/** A node whose data is damaged waits for its cluster. Resolves to null if the signal ends that wait. */
+async function openNode(options: AnyJoinOptions, signal: AbortSignal): Promise<RunNode | null> {
+  const joined = await joinNode(options);
+  onAbort(signal, () => joined.stopWaiting?.());
+  try {
+    return (await joined.node) as unknown as RunNode;
+  } catch (error) {
+    if (signal.aborted) return null;
+    throw error;
+  }
+}

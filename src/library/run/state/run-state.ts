@@ -1,0 +1,130 @@
+// The launchers' replicated state in a sqliteDatabase(): local reads, and transactions that are retried until they commit.
+
+import { pause } from '../../../core/base/clock.ts';
+import { KontikiError, TRANSIENT_CODES } from '../../../core/base/errors.ts';
+import type { KontikiNode } from '../../node/runtime/node.ts';
+import { writerOf } from '../../node/transactions/writer.ts';
+import type { Row, SqlValue } from '../../sqlite/database.ts';
+import { queryOf } from '../../sqlite/engine/query.ts';
+import {
+  checkedPointer,
+  PAGE_TABLES,
+  POINTER_TABLE,
+  type Pointer,
+  READ_POINTER,
+  readChunk,
+} from '../../sqlite/import-export/page-tables.ts';
+import type { SqlDraft } from '../../sqlite/machine/drafts.ts';
+import type { SqliteDatabase } from '../../sqlite/machine/sqlite-database.ts';
+import { EMPTY_ROSTER, type Roster, type RosterChange } from '../decisions/roster.ts';
+
+export type RunNode = KontikiNode<SqliteDatabase>;
+
+export interface Statements {
+  /** Returns the number of changed rows. */
+  run(sql: string, ...values: SqlValue[]): number;
+  all<R = Row>(sql: string, ...values: SqlValue[]): R[];
+}
+
+/** An error that no retry ends, so the launcher must stop. */
+export class UnusableState extends Error {}
+
+const RETRY_MS = 20;
+const ROSTER_TABLE = 'CREATE TABLE kontiki_run_roster (json TEXT)';
+const READ_ROSTER = 'SELECT json FROM kontiki_run_roster';
+const TABLES = `SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT GLOB '_kontiki*'`;
+
+export class RunState {
+  readonly #node: RunNode;
+  #known = { json: '', roster: EMPTY_ROSTER };
+
+  constructor(node: RunNode) {
+    this.#node = node;
+  }
+
+  /** Like all local reads, it needs a completed open(), and throws while the node is out of service. */
+  get pointer(): Pointer {
+    return this.#node.localRead(({ db }) => db.prepare<Pointer>(READ_POINTER).get()!);
+  }
+
+  get roster(): Roster {
+    const { json } = this.#node.localRead(
+      ({ db }) => db.prepare<{ json: string }>(READ_ROSTER).get()!,
+    );
+    if (json !== this.#known.json) this.#known = { json, roster: JSON.parse(json) };
+    return this.#known.roster;
+  }
+
+  /** Returns a part of the file as of `pointer`. Throws if the file has changed since. */
+  chunk(pointer: Pointer, first: number): Uint8Array {
+    if (this.pointer.batch !== pointer.batch) throw new Error('another node has changed the file');
+    return this.#node.localRead(({ db }) => readChunk(db, pointer, first));
+  }
+
+  /** Creates the tables if the cluster is new, and changes the roster. */
+  async open(change: RosterChange, signal: AbortSignal): Promise<void> {
+    await this.transaction(sql => {
+      const tables = sql.all<{ name: string }>(TABLES).map(({ name }) => name);
+      if (tables.length === 0) {
+        for (const text of [...PAGE_TABLES, ROSTER_TABLE]) sql.run(text);
+        sql.run('INSERT INTO kontiki_run_roster VALUES (?)', JSON.stringify(EMPTY_ROSTER));
+      } else if (!tables.includes(POINTER_TABLE))
+        throw new UnusableState(
+          'the data directory or the backup belongs to a program that uses Kontiki as a library or a preload. Write its database to a file with `kontiki backup export`, put that file at the path of --file, and use a new data directory and backup location.',
+        );
+      try {
+        checkedPointer(sql.all<Pointer>(READ_POINTER)[0]!);
+      } catch (error) {
+        throw new UnusableState((error as Error).message);
+      }
+      changeRoster(sql, change);
+    }, signal);
+  }
+
+  change(change: RosterChange, signal: AbortSignal): Promise<void> {
+    return this.transaction(sql => changeRoster(sql, change), signal);
+  }
+
+  /** `statements` may commit more than once, because an attempt with an unknown outcome is repeated. */
+  async transaction<T>(statements: (sql: Statements) => T, signal: AbortSignal): Promise<T> {
+    const writer = writerOf<SqlDraft>(this.#node)!;
+    for (;;) {
+      signal.throwIfAborted();
+      try {
+        // Unlike transaction(), this needs no round trip for the write lock.
+        return await writer.runStatements(
+          scope => scope.use(draft => statements(statementsOn(draft))),
+          signal,
+        );
+      } catch (error) {
+        await this.beforeRetry(error);
+      }
+    }
+  }
+
+  /** Throws the error unless a later attempt can succeed. */
+  async beforeRetry(error: unknown): Promise<void> {
+    const isTransient =
+      error instanceof KontikiError &&
+      !this.#node.isClosing &&
+      (error.outcome === 'unknown' ||
+        TRANSIENT_CODES.has(error.code) ||
+        ['LOCK_LOST', 'LOCK_HELD', 'ABORTED'].includes(error.code));
+    if (!isTransient) throw error;
+    await pause(this.#node.inspector.clock, RETRY_MS);
+  }
+}
+
+export function changeRoster(sql: Statements, change: RosterChange): void {
+  const { json } = sql.all<{ json: string }>(READ_ROSTER)[0]!;
+  const changed = JSON.stringify(change(JSON.parse(json)));
+  if (changed !== json) sql.run('UPDATE kontiki_run_roster SET json = ?', changed);
+}
+
+function statementsOn(draft: SqlDraft): Statements {
+  return {
+    run: (sql, ...values) => draft.execute(queryOf(sql, values, 'none')).changes,
+    all: <R>(sql: string, ...values: SqlValue[]) =>
+      draft.execute(queryOf(sql, values, 'objects')).rows as R[],
+  };
+}

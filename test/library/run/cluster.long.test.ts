@@ -1,0 +1,198 @@
+// Three processes of `kontiki run`: deploys, the operator's commands, backups and restores.
+
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
+import { describe, expect, test } from 'vitest';
+import { sqlite } from '../../../src/library/sqlite/native.ts';
+import { hasSqlite } from '../../support/requirements.ts';
+import { kontiki, Launchers, type Member, type Start, until } from './launchers.ts';
+
+const release = (name: string, env: Start['env'] = {}): Start => ({
+  flags: ['--release', name],
+  env: { VERSION: name, ...env },
+});
+
+function withFile<T>(
+  path: string,
+  use: (db: InstanceType<ReturnType<typeof sqlite>['DatabaseSync']>) => T,
+): T {
+  const db = new (sqlite().DatabaseSync)(path);
+  try {
+    return use(db);
+  } finally {
+    db.close();
+  }
+}
+
+const makeFile = (path: string, counter: number) =>
+  withFile(path, db =>
+    db.exec(`PRAGMA page_size = 8192; CREATE TABLE counters (name TEXT PRIMARY KEY, value INTEGER);
+      INSERT INTO counters VALUES ('a', ${counter}); CREATE TABLE large AS SELECT randomblob(3000000)`),
+  );
+const counterIn = (path: string) =>
+  withFile(path, db =>
+    db
+      .prepare(
+        "SELECT value, integrity_check FROM counters, pragma_integrity_check WHERE name = 'a'",
+      )
+      .get(),
+  );
+
+describe.runIf(hasSqlite())('three launchers', { timeout: 180_000 }, () => {
+  test('a rolling deploy with a migration fails no request, and starts the application at most twice', async () => {
+    await using cluster = await Launchers.start(3, () => release('v1'));
+    const first = await cluster.active();
+    const inService = new Set(cluster.members);
+    const failures: unknown[] = [];
+    let [isDone, calls] = [false, 0];
+    const clients = Array.from({ length: 4 }, async (_, client) => {
+      while (!isDone) {
+        const member = [...inService][client % inService.size]!;
+        calls += 1;
+        await member.call('slow', '20').catch(error => failures.push(error));
+      }
+    });
+    const MIGRATION = 'CREATE TABLE IF NOT EXISTS added AS SELECT randomblob(3000000)';
+    for (const member of [first, ...cluster.others(first)]) {
+      // As a load balancer does. The requests that are held here still end first.
+      inService.delete(member);
+      await pause(300);
+      await member.stop();
+      await member.start(release('v2', { MIGRATION, BOOT_MS: '1000' })).ready();
+      inService.add(member);
+    }
+    isDone = true;
+    await Promise.all(clients);
+    expect([failures, await first.call('get', 'slow')]).toEqual([[], calls]);
+    expect(cluster.starts.slice(1).length).toBeLessThanOrEqual(2);
+    expect((await first.call('env')).VERSION).toBe('v2');
+  });
+
+  test("status, metrics and SQL name the application's node, and use its tables", async () => {
+    await using cluster = await Launchers.start(3, () => release('v1'));
+    await cluster.members[0]!.stop();
+    await cluster.members[0]!.start(release('v"2', { IS_BROKEN: '1' })).logs('exited with code 3');
+    const active = await cluster.active();
+    const standby = cluster.others(active).find(one => one !== cluster.members[0])!;
+    const failedOn = cluster.members[0]!.name;
+    await expect
+      .poll(async () => (await active.admin(['status', '-o', 'table'])).out)
+      .toMatch(
+        new RegExp(
+          `Application: active on ${active.name}, release v1\nLast failure: .* on ${failedOn}, release v"2: .* code 3\n.*RELEASE_FAILED`,
+          's',
+        ),
+      );
+    expect((await standby.admin(['status'])).out).toContain(
+      `active=${active.name}\trelease=v1\tfailed-on=${failedOn}\texit-code=3`,
+    );
+    const metrics = await (await fetch(`http://127.0.0.1:${standby.adminPort}/metrics`)).text();
+    expect(metrics).toContain(`active="${active.name}",release="v1"} 1`);
+    expect(metrics).toContain(`failed_on="${failedOn}",release="v\\"2",exit_code="3"}`);
+
+    // Rule 17.
+    expect(() => withFile(standby.file, db => db.exec('CREATE TABLE t (a)'))).toThrow(
+      'unable to open',
+    );
+    expect(await standby.admin(['sql', 'SELECT 1'])).toEqual({
+      code: 2,
+      out: expect.stringContaining(`on ${active.name}`),
+    });
+    const write = [
+      'sql',
+      '--write',
+      "INSERT INTO counters VALUES ('a', 9007199254740993) RETURNING *, x'00', 1.5, NULL",
+    ];
+    expect(await active.admin(write, { KONTIKI_SQL_TOKEN: 'another-token-of-a-user' })).toEqual({
+      code: 1,
+      out: expect.stringContaining('KONTIKI_SQL_TOKEN'),
+    });
+    expect(await active.admin(write)).toEqual({
+      code: 0,
+      out: "a\t9007199254740993\tx'00'\t1.5\tNULL\n",
+    });
+    expect((await active.admin(['sql', '--write', 'UPDATE counters SET value = 5'])).out).toBe(
+      'Rows changed: 1\n',
+    );
+    expect((await active.admin(['sql', 'SELECT * FROM kontiki_run_pages'])).out).toContain(
+      'no such table',
+    );
+    expect(
+      (await active.admin(['sql', 'WITH t AS (SELECT 1) DELETE FROM counters'])).code,
+    ).not.toBe(0);
+    expect((await active.admin(['sql', 'SELECT * FROM counters'])).out).toBe('a\t5\n');
+
+    cluster.isolate(active);
+    expect(
+      (await active.admin(['sql', '--write', 'UPDATE counters SET value = 6'])).code,
+    ).toBeOneOf([1, 6]);
+    cluster.isolate(null);
+    await cluster.active();
+    expect(await standby.call('get', 'a')).toBeOneOf([5, 6]);
+  });
+
+  test('a file is seeded, replaced and exported, and empty nodes restore the last write or a time', async () => {
+    await using cluster = await Launchers.create(3, ({ folder }) => ({
+      env: { KONTIKI_BACKUP: join(folder, '../backups') },
+    }));
+    const [backups, exported, other] = ['backups', 'exported.db', 'other.db'].map(name =>
+      join(cluster.folder, name),
+    ) as [string, string, string];
+    const [one, two, three] = cluster.members as [Member, Member, Member];
+    fs.mkdirSync(backups);
+    makeFile(three.file, 40);
+    await cluster.startAll();
+    expect(await one.call('add', 'a')).toBe(41);
+    await until(
+      async () => (await one.report())?.lastBackupAt,
+      () => cluster.logs,
+    );
+    await pause(1000);
+    const before = new Date().toISOString();
+    await pause(1000);
+
+    withFile(other, db =>
+      db.exec(
+        "CREATE TABLE counters (name TEXT PRIMARY KEY, value INTEGER); INSERT INTO counters VALUES ('a', 70)",
+      ),
+    );
+    const active = await cluster.active();
+    expect(await active.admin(['replace', active.file])).toMatchObject({
+      out: expect.stringContaining('own file'),
+    });
+    expect((await two.admin(['replace', other], { KONTIKI_SQL_TOKEN: '' })).out).toContain(
+      'KONTIKI_SQL_TOKEN',
+    );
+    const countBackups = () =>
+      fs.readdirSync(backups).filter(name => name.endsWith('.kbackup')).length;
+    const count = countBackups();
+    const { previous } = JSON.parse((await two.admin(['replace', other, '-o', 'json'])).out);
+    expect([counterIn(previous), countBackups()]).toEqual([
+      { value: 41, integrity_check: 'ok' },
+      count + 1,
+    ]);
+    expect(await one.call('add', 'a')).toBe(71);
+    await cluster.stopAll();
+
+    expect(await kontiki(['backup', 'export', backups, before, exported])).toMatchObject({
+      code: 0,
+    });
+    expect(counterIn(exported)).toEqual({ value: 41, integrity_check: 'ok' });
+    const { ranges } = JSON.parse((await kontiki(['backup', 'log', backups, '-o', 'json'])).out);
+
+    const restore = async (env: Record<string, string>) => {
+      for (const { folder } of cluster.members)
+        for (const name of fs.readdirSync(folder))
+          fs.rmSync(join(folder, name), { recursive: true });
+      // A backup comes before a file.
+      makeFile(one.file, 0);
+      await cluster.startAll({ env });
+      const value = await one.call('get', 'a');
+      await cluster.stopAll();
+      return value;
+    };
+    expect(await restore({})).toBe(71);
+    expect(await restore({ KONTIKI_RESTORE_FROM: `${ranges[0].cluster}@${before}` })).toBe(41);
+  });
+});

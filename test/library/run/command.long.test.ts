@@ -1,0 +1,298 @@
+// `kontiki run` as a cluster of one, with real processes and files: its start, its stop, its refusals and the user's file.
+
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import * as fs from 'node:fs';
+import { createServer } from 'node:net';
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { sqlite } from '../../../src/library/sqlite/native.ts';
+import { freePorts } from '../../support/process-ports.ts';
+import { hasSqlite } from '../../support/requirements.ts';
+import { APP, isAlive, kontiki, Launchers, type Member, type Start } from './launchers.ts';
+
+async function lone(start: Start = {}) {
+  const cluster = await Launchers.create(1, () => start);
+  return Object.assign(cluster, { member: cluster.members[0]! });
+}
+
+function query(path: string, sql: string): unknown {
+  const db = new (sqlite().DatabaseSync)(path);
+  try {
+    return Object.values(db.prepare(sql).get() ?? {})[0];
+  } finally {
+    db.close();
+  }
+}
+
+function makeFile(path: string, counter: number): void {
+  query(path, 'CREATE TABLE counters (name TEXT PRIMARY KEY, value INTEGER)');
+  query(path, `INSERT INTO counters VALUES ('a', ${counter})`);
+}
+
+const COUNTER = "SELECT value FROM counters WHERE name = 'a'";
+const keptBy = ({ file }: Member, prefix: string) =>
+  fs
+    .readdirSync(`${file}.kontiki`)
+    .flatMap(name =>
+      name.startsWith(prefix) && name.endsWith('.db') ? join(`${file}.kontiki`, name) : [],
+    );
+
+describe.runIf(hasSqlite()).concurrent('kontiki run', { timeout: 120_000 }, () => {
+  test('rules 2 and 4: the application makes its own file, on loopback and without the secret', async () => {
+    const env = {
+      KONTIKI_SECRET: 'the-secret-of-the-peers',
+      DATA_DIR: 'its own',
+      HOST: 'localhost',
+      SET_UP: 'PRAGMA page_size = 1024',
+    };
+    await using cluster = await lone({ env });
+    await cluster.startAll();
+    const { member } = cluster;
+    const seen = await member.call('env');
+    expect(seen).toMatchObject({ DATA_DIR: 'its own', HOST: '127.0.0.1' });
+    expect(Object.keys(seen).filter(name => name.startsWith('KONTIKI_'))).toEqual([]);
+    expect(await member.call('sql', 'SELECT * FROM pragma_page_size, pragma_journal_mode')).toEqual(
+      [{ page_size: 1024, journal_mode: 'wal' }],
+    );
+  });
+
+  test('rule 11: the death of the launcher kills the application, and loses no write', async () => {
+    await using cluster = await lone();
+    await cluster.startAll();
+    const { member } = cluster;
+    const pid = await member.call('pid');
+    await member.call('add', 'a');
+    await member.stop('SIGKILL');
+    expect(isAlive(pid)).toBe(false);
+    await cluster.startAll();
+    expect([await member.call('get', 'a'), keptBy(member, 'found')]).toEqual([1, []]);
+    expect(keptBy(member, 'last')).toHaveLength(1);
+  });
+
+  test('rules 11 and 16: a stop waits for requests and the whole group, and leaves a file that the user may change', async () => {
+    await using cluster = await lone({
+      env: { ON_TERM: 'write' },
+      flags: ['--stop-timeout', '90s'],
+    });
+    await cluster.startAll();
+    const { member } = cluster;
+    const slow = member.call('slow', '1500');
+    await member.call('add', 'a');
+    expect([await member.stop(), await slow]).toEqual([0, 1]);
+    expect(fs.readdirSync(member.folder).sort()).toEqual(['data.db', 'data.db.kontiki', 'node']);
+    expect(query(member.file, "SELECT value FROM counters WHERE name = 'stops'")).toBe(1);
+    query(member.file, 'PRAGMA journal_mode = DELETE');
+    query(member.file, "UPDATE counters SET value = 41 WHERE name = 'a'");
+    await cluster.startAll();
+    expect(await member.call('add', 'a')).toBe(42);
+    expect(query(keptBy(member, 'replaced')[0]!, COUNTER)).toBe(1);
+  });
+
+  test('rule 11: an application that ignores the signal is killed at its limit', async () => {
+    await using cluster = await lone({
+      env: { ON_TERM: 'ignore' },
+      flags: ['--stop-timeout', '3s'],
+    });
+    await cluster.startAll();
+    const pid = await cluster.member.call('pid');
+    expect([await cluster.member.stop(), isAlive(pid)]).toEqual([0, false]);
+    expect(cluster.member.log).toContain('was killed');
+  });
+
+  test('rules 4, 14 and 16: a file with a WAL is taken whole, and a failed start leaves it as it was', async () => {
+    await using cluster = await lone();
+    const { member } = cluster;
+    const program = `const db = new (require('node:sqlite').DatabaseSync)(process.argv[1]);
+      db.exec("PRAGMA journal_mode = WAL; CREATE TABLE counters (name TEXT PRIMARY KEY, value INTEGER); INSERT INTO counters VALUES ('a', 41)");
+      console.log('open'); setInterval(() => db, 1000)`;
+    const old = spawn(process.execPath, ['--no-warnings', '-e', program, member.file]);
+    try {
+      await once(old.stdout, 'data');
+      member.start({ env: { MIGRATION: 'DROP TABLE counters', IS_BROKEN: '1' } });
+      await member.logs(`process ${old.pid} has ${member.file} open`);
+    } finally {
+      old.kill('SIGKILL');
+    }
+    const wal = fs.readFileSync(`${member.file}-wal`);
+    await member.logs('has exited with code 3');
+    expect(await member.probe('live')).toBe(200);
+    await member.stop();
+    expect(fs.readFileSync(`${keptBy(member, 'original')[0]}-wal`).equals(wal)).toBe(true);
+    expect(query(member.file, COUNTER)).toBe(41);
+  });
+
+  test('rules 14 and 15: a copy of an earlier cluster makes it wait, and a file of the user is set aside', async () => {
+    await using cluster = await lone();
+    await cluster.startAll();
+    const { member } = cluster;
+    await member.call('add', 'a');
+    await member.stop('SIGKILL');
+    fs.renameSync(member.dataDir, `${member.dataDir}.away`);
+    member.start();
+    const waitsFor = async () => (await member.report())?.application?.waitsFor;
+    await expect.poll(waitsFor, { timeout: 60_000 }).toContain('is from a cluster that had some');
+    await member.stop();
+    fs.rmSync(member.dataDir, { recursive: true });
+    fs.renameSync(`${member.dataDir}.away`, member.dataDir);
+    // The launcher allows its application some seconds to die.
+    fs.utimesSync(`${member.file}.kontiki/record.json`, 1000, 1000);
+    query(member.file, "UPDATE counters SET value = 77 WHERE name = 'a'");
+    await cluster.startAll();
+    const [found] = keptBy(member, 'found');
+    expect([await member.call('get', 'a'), query(found!, COUNTER)]).toEqual([1, 77]);
+    expect((await member.report())!.problems).toContainEqual(
+      expect.objectContaining({ name: 'FILE_SET_ASIDE', detail: `${found}.` }),
+    );
+  });
+
+  test('rule 15: a second node refuses the same path, also through a link', async () => {
+    await using cluster = await lone();
+    await cluster.startAll();
+    await using other = await lone();
+    fs.symlinkSync(cluster.member.file, other.member.file);
+    expect(await other.member.start().exited).toBe(64);
+    expect(other.member.log).toContain(`another node uses ${cluster.member.file}`);
+  });
+
+  test('rule 9: the answer of an application that overwrites its file does not pass', async () => {
+    await using cluster = await lone();
+    await cluster.startAll();
+    const { member } = cluster;
+    await member.call('add', 'a');
+    const code = 'fs.writeFileSync(process.env.DB, Buffer.alloc(8192))';
+    await expect(member.call('eval', code)).rejects.toThrow('502');
+    await member.logs('was overwritten');
+    expect(await member.call('get', 'a')).toBe(1);
+  });
+
+  test('it warns once of other files, and of an application that leaves WAL mode', async () => {
+    await using cluster = await lone();
+    const { member } = cluster;
+    const other = join(cluster.folder, 'sessions.db');
+    makeFile(member.file, 1);
+    fs.mkdirSync(join(member.folder, 'uploads'));
+    const SET_UP = `PRAGMA journal_mode = DELETE; ATTACH '${other}' AS s; CREATE TABLE IF NOT EXISTS s.t (a)`;
+    await cluster.startAll({ env: { SET_UP } });
+    process.kill(await member.call('pid'), 'SIGKILL');
+    await member.logs(/serves on this node.*serves on this node/s);
+    expect(await member.call('add', 'a')).toBe(2);
+    expect(member.log).toContain('out of WAL mode');
+    expect(member.log.match(/.*not replicated.*/g)).toEqual([
+      expect.stringContaining(`the SQLite file ${other}`),
+      expect.stringContaining(`: ${member.folder}/uploads. If`),
+    ]);
+  });
+
+  const REFUSALS: Record<string, (member: Member, port: number) => [Start, string | RegExp]> = {
+    'rule 5: a wrong file': ({ folder, file }) => [
+      { file: join(folder, 'typo.db') },
+      `It has ${file} open. Set --file`,
+    ],
+    'rule 5: a wrong file that exists': ({ folder }) => {
+      makeFile(join(folder, 'old.db'), 1);
+      return [{ file: join(folder, 'old.db') }, /has not opened \S+old.db/];
+    },
+    'rule 3: a wrong ready path': () => [
+      { ready: '/nothing', flags: ['--start-timeout', '5s'] },
+      'GET /nothing answers 404. --ready must',
+    ],
+    'a wrong port': (_, port) => [
+      { env: { OWN_PORT: `${port}` }, flags: ['--start-timeout', '5s'] },
+      `it listens on ${port}. If the application ignores`,
+    ],
+    'a wrong command': () => [{ command: ['no-such-program'] }, 'there is no such program'],
+    'exclusive locking': () => [
+      { env: { SET_UP: 'PRAGMA locking_mode = EXCLUSIVE' } },
+      'locking_mode = EXCLUSIVE',
+    ],
+    'exclusive locking in WAL mode': () => [
+      { env: { SET_UP: 'PRAGMA locking_mode = EXCLUSIVE; PRAGMA journal_mode = WAL' } },
+      'locking_mode = EXCLUSIVE',
+    ],
+    'an encrypted file': ({ file }) => {
+      fs.writeFileSync(file, Buffer.alloc(4096, 0x9d));
+      return [{}, 'is encrypted, or is no SQLite database'];
+    },
+    'a file that is cut short': ({ file }) => {
+      makeFile(file, 1);
+      fs.truncateSync(file, 6000);
+      return [{}, 'is damaged or incomplete'];
+    },
+    'a journal mode for each connection': () => {
+      const program = `require('node:http').createServer((_, response) => {
+        const db = new (require('node:sqlite').DatabaseSync)(process.env.DB);
+        try { db.exec('PRAGMA journal_mode = DELETE; CREATE TABLE IF NOT EXISTS t (a)'); } catch { response.statusCode = 500; }
+        db.close(); response.end(); }).listen(process.env.PORT)`;
+      return [
+        { command: [process.execPath, '--no-warnings', '-e', program] },
+        'must not set another journal_mode',
+      ];
+    },
+  };
+
+  test.for(Object.keys(REFUSALS))('%s is refused, with the way out', async name => {
+    await using cluster = await lone();
+    const { member } = cluster;
+    const [start, text] = REFUSALS[name]!(member, (await freePorts(1))[0]!);
+    await member.start(start).logs(text);
+    expect([await member.probe('ready'), await member.probe('live')]).toEqual([503, 200]);
+    expect(member.log).not.toContain('serves on this node');
+  });
+
+  test('rule 2: the start waits until --app-port is free', async () => {
+    const [port] = await freePorts(1);
+    const earlier = createServer(socket => socket.destroy()).listen(port, '127.0.0.1');
+    await using cluster = await lone({
+      flags: ['--app-port', `${port}`],
+      env: { OWN_PORT: `${port}` },
+    });
+    await cluster.member
+      .start()
+      .logs(`another process listens on port ${port}`)
+      .finally(() => earlier.close());
+    expect(cluster.starts).toEqual([]);
+    expect(await cluster.member.call('add', 'a')).toBe(1);
+  });
+
+  test.for([
+    [{ env: { KONTIKI_ONE_MACHINE: undefined, NODE_ENV: 'production' } }, 'Set KONTIKI_PEERS'],
+    [{ ready: 'health' }, '--ready is'],
+    [{ file: '.' }, 'is a folder'],
+    [{ env: { KONTIKI_SQL_TOKEN: 'short' } }, 'at least 16'],
+    [{ env: { KONTIKI_PEER_CERT_FILE: 'a.pem' } }, 'Set all of'],
+  ] as const)('%j ends it at once', async ([start, text]) => {
+    await using cluster = await lone(start);
+    expect([await cluster.member.start().exited, cluster.member.log]).toEqual([
+      64,
+      expect.stringContaining(text),
+    ]);
+  });
+
+  test('Windows is refused', async () => {
+    const NODE_OPTIONS = `--import "data:text/javascript,Object.defineProperty(process,'platform',{value:'win32'})"`;
+    const { code, out } = await kontiki(
+      ['run', '--file', 'a.db', '--ready', '/', '--', 'node', APP],
+      { NODE_OPTIONS },
+    );
+    expect([code, out]).toEqual([64, expect.stringContaining('WSL')]);
+  });
+
+  test('a disk without room for the file is found before the start', async () => {
+    await using cluster = await lone();
+    makeFile(cluster.member.file, 1);
+    const preload = join(cluster.folder, 'full.cjs');
+    const statfs = '() => ({ bavail: 10, bsize: 4096, blocks: 1000 })';
+    fs.writeFileSync(
+      preload,
+      `require('node:fs').statfsSync = ${statfs}; require('node:module').syncBuiltinESMExports();`,
+    );
+    await cluster.member
+      .start({ env: { NODE_OPTIONS: `--require ${preload}` } })
+      .logs('the disk lacks 64 MiB');
+    expect([
+      cluster.starts,
+      execFileSync('head', ['-c', '6', cluster.member.file]).toString(),
+    ]).toEqual([[], 'SQLite']);
+  });
+});

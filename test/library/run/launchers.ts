@@ -1,0 +1,256 @@
+// Real processes of `kontiki run` on loopback, by default with app.mjs below a shell.
+
+import { type ChildProcess, execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, mkdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
+import type { ClusterReport } from '../../../src/shared/health/report.ts';
+import { freePorts, removeDirectory, temporaryDirectory } from '../../support/process-ports.ts';
+
+export const CLI = join(import.meta.dirname, '../../../dist/cli/main.js');
+export const APP = join(import.meta.dirname, 'app.mjs');
+export const TOKEN = 'a-token-for-the-tests';
+const WAIT_MS = 60_000;
+
+export interface Start {
+  readonly flags?: readonly string[];
+  readonly env?: Readonly<Record<string, string | undefined>>;
+  readonly command?: readonly string[];
+  readonly cwd?: string;
+  readonly file?: string;
+  readonly ready?: string;
+}
+
+export async function until<T>(
+  find: () => T | Promise<T>,
+  describe: () => string,
+  limitMs = WAIT_MS,
+): Promise<NonNullable<T>> {
+  for (const end = Date.now() + limitMs; Date.now() < end; await pause(25)) {
+    const found = await find();
+    if (found) return found;
+  }
+  throw new Error(`gave up waiting: ${describe()}`);
+}
+
+export class Member {
+  readonly name: string;
+  readonly folder: string;
+  readonly port: number;
+  readonly peerPort: number;
+  readonly adminPort: number;
+  readonly url: string;
+  /** The output of its present process. */
+  log = '';
+  process!: ChildProcess;
+  exited!: Promise<number | null>;
+  readonly #cluster: Launchers;
+
+  constructor(cluster: Launchers, n: number, [port, peerPort, adminPort]: readonly number[]) {
+    this.#cluster = cluster;
+    this.folder = join(cluster.folder, `${n}`);
+    this.port = port!;
+    this.peerPort = peerPort!;
+    this.adminPort = adminPort!;
+    this.name = cluster.size === 1 ? 'localhost' : `127.0.0.1:${peerPort}`;
+    this.url = `http://127.0.0.1:${port}`;
+    mkdirSync(this.folder);
+  }
+
+  get file(): string {
+    return join(this.folder, 'data.db');
+  }
+
+  get dataDir(): string {
+    return join(this.folder, 'node');
+  }
+
+  get isRunning(): boolean {
+    return this.process?.exitCode === null && this.process.signalCode === null;
+  }
+
+  /** The process group of its last application. */
+  get group(): number {
+    return Number([...this.log.matchAll(/started the application as process (\d+)/g)].at(-1)![1]);
+  }
+
+  start(given: Start = {}): this {
+    const { members, folder, defaults } = this.#cluster;
+    const start = { ...defaults(this), ...given };
+    const { flags = [], file = this.file, ready = '/health', cwd = this.folder } = start;
+    const { command = ['sh', '-c', `"${process.execPath}" --no-warnings "${APP}"; exit $?`] } =
+      start;
+    const peers = members.map(({ peerPort }) => `127.0.0.1:${peerPort}`).join();
+    const env = {
+      ...process.env,
+      ...{ DB: this.file, STARTS: join(folder, 'starts'), KONTIKI_ONE_MACHINE: 'true' },
+      ...{ KONTIKI_ADMIN_PORT: `${this.adminPort}`, KONTIKI_SQL_TOKEN: TOKEN, HOST: '127.0.0.1' },
+      ...(members.length > 1 && { KONTIKI_PEERS: peers, KONTIKI_ADDRESS: this.name }),
+      ...{ ...defaults(this).env, ...given.env },
+    };
+    const own = [
+      '--file',
+      file,
+      '--ready',
+      ready,
+      '--data-dir',
+      this.dataDir,
+      '--port',
+      `${this.port}`,
+    ];
+    const node = ['--import', join(import.meta.dirname, 'partition.mjs'), CLI];
+    const child = spawn(process.execPath, [...node, 'run', ...own, ...flags, '--', ...command], {
+      ...{ env, cwd },
+      stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
+    });
+    this.log = '';
+    for (const stream of [child.stdout!, child.stderr!])
+      stream.on('data', text => child === this.process && (this.log += text));
+    this.process = child;
+    this.exited = once(child, 'close').then(([code]) => code);
+    return this;
+  }
+
+  async stop(signal: NodeJS.Signals = 'SIGTERM'): Promise<number | null> {
+    if (this.isRunning) this.process.kill(signal);
+    return this.exited;
+  }
+
+  logs(pattern: RegExp | string): Promise<unknown> {
+    const has = () =>
+      typeof pattern === 'string' ? this.log.includes(pattern) : pattern.test(this.log);
+    return until(has, () => `${pattern} is not in\n${this.log}`);
+  }
+
+  /** Null if nothing listens. */
+  probe(name: 'ready' | 'live'): Promise<number | null> {
+    const options = { headers: { connection: 'close' }, signal: AbortSignal.timeout(5000) };
+    return fetch(`${this.url}/_kontiki/${name}`, options).then(
+      ({ status }) => status,
+      () => null,
+    );
+  }
+
+  async ready(): Promise<this> {
+    const isReady = async () => (await this.probe('ready')) === 200;
+    await until(isReady, () => `${this.name} is not ready\n${this.#cluster.logs}`);
+    return this;
+  }
+
+  report(): Promise<ClusterReport | null> {
+    const signal = AbortSignal.timeout(2000);
+    return fetch(`http://127.0.0.1:${this.adminPort}/_api/cluster`, { signal }).then(
+      answer => answer.json() as Promise<ClusterReport>,
+      () => null,
+    );
+  }
+
+  async call(route: string, given = '', limitMs = WAIT_MS) {
+    const signal = AbortSignal.timeout(limitMs);
+    const answer = await fetch(`${this.url}/${route}/${encodeURIComponent(given)}`, { signal });
+    const text = await answer.text();
+    if (!answer.ok)
+      throw Object.assign(new Error(`${answer.status} ${text}`), { status: answer.status });
+    return JSON.parse(text);
+  }
+
+  /** Runs a command of `kontiki` against its admin port. */
+  admin(args: readonly string[], env: Start['env'] = {}) {
+    return kontiki([...args, '--url', `http://127.0.0.1:${this.adminPort}`], env);
+  }
+}
+
+export function kontiki(args: readonly string[], more: Start['env'] = {}) {
+  const env = { ...process.env, KONTIKI_SQL_TOKEN: TOKEN, ...more };
+  return new Promise<{ code: number; out: string }>(resolve =>
+    execFile(process.execPath, [CLI, ...args], { env }, (error, stdout, stderr) =>
+      resolve({ code: Number(error?.code ?? 0), out: stdout + stderr }),
+    ),
+  );
+}
+
+export class Launchers {
+  readonly folder = temporaryDirectory();
+  readonly members: Member[] = [];
+  readonly size: number;
+  readonly defaults: (member: Member) => Start;
+
+  private constructor(size: number, defaults: Launchers['defaults']) {
+    this.size = size;
+    this.defaults = defaults;
+  }
+
+  /** Starts no process. */
+  static async create(size: number, defaults: Launchers['defaults'] = () => ({})) {
+    const cluster = new Launchers(size, defaults);
+    for (let n = 1; n <= size; n++)
+      cluster.members.push(new Member(cluster, n, await freePorts(3)));
+    return cluster;
+  }
+
+  static async start(size: number, defaults?: Launchers['defaults']): Promise<Launchers> {
+    const cluster = await Launchers.create(size, defaults);
+    await cluster.startAll().catch(async error => {
+      await cluster[Symbol.asyncDispose]();
+      throw error;
+    });
+    return cluster;
+  }
+
+  get logs(): string {
+    return this.members.map(({ name, log }) => `--- ${name}\n${log.slice(-6000)}`).join('\n');
+  }
+
+  /** The variable VERSION of each start of app.mjs so far. */
+  get starts(): string[] {
+    const path = join(this.folder, 'starts');
+    return existsSync(path) ? readFileSync(path, 'utf8').split('\n').slice(0, -1) : [];
+  }
+
+  async startAll(start?: Start): Promise<void> {
+    for (const member of this.members) member.start(start);
+    await this.active();
+    await Promise.all(this.members.map(member => member.ready()));
+  }
+
+  async stopAll(signal?: NodeJS.Signals): Promise<void> {
+    await Promise.all(this.members.map(member => member.stop(signal)));
+  }
+
+  /** Waits until one of the members says that it serves. */
+  active(among: readonly Member[] = this.members, limitMs?: number): Promise<Member> {
+    const find = async () => {
+      const reports = await Promise.all(among.map(one => (one.isRunning ? one.report() : null)));
+      return among.find(
+        ({ name }, i) => reports[i]?.leader && reports[i].application?.active === name,
+      );
+    };
+    return until(find, () => `no node serves\n${this.logs}`, limitMs);
+  }
+
+  others(member: Member): [Member, Member] {
+    return this.members.filter(other => other !== member) as [Member, Member];
+  }
+
+  /** Cuts the member off from its peers, or with null heals the network. Clients still reach all. */
+  isolate(member: Member | null): void {
+    const all = this.members.map(({ peerPort }) => peerPort);
+    for (const one of this.members.filter(({ isRunning }) => isRunning))
+      one.process.send(member === null ? [] : one === member ? all : [member.peerPort], () => {});
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.stopAll('SIGKILL');
+    removeDirectory(this.folder);
+  }
+}
+
+/** Zombies do not count. */
+export function isAlive(pid: number): boolean {
+  try {
+    return !/\) Z /.test(readFileSync(`/proc/${pid}/stat`, 'latin1'));
+  } catch {
+    return false;
+  }
+}

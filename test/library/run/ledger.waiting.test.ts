@@ -1,0 +1,159 @@
+// Clients add to counters and read them through all nodes of `kontiki run`, while real processes fail. Their histories must
+// be linearizable. CI has each fault once, and the proof several times and with a real full disk.
+
+import { execFileSync } from 'node:child_process';
+import { rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import type { Operation } from '../../../src/verify/check/history.ts';
+import {
+  type CounterInput,
+  type CounterOutput,
+  checkLinearizable,
+  counterModel,
+} from '../../../src/verify/check/index.ts';
+import { Dice } from '../../support/dice.ts';
+import { IS_PROOF } from '../../support/proof.ts';
+import { hasSqlite } from '../../support/requirements.ts';
+import { Launchers, type Member, type Start, until } from './launchers.ts';
+
+type Input = CounterInput & { readonly name: string };
+type Fault = (active: Member, cluster: Launchers) => Promise<unknown>;
+
+const NAMES = ['a', 'b', 'c', 'd'];
+const CALL_MS = 3000;
+const GOOD: Start = { flags: ['--release', 'good'] };
+
+const restart = async (member: Member, signal: NodeJS.Signals, start?: Start) => {
+  await member.stop(signal);
+  member.start(start);
+};
+
+const FAULTS: Record<string, Fault> = {
+  'a killed launcher': active => restart(active, 'SIGKILL'),
+  'a killed application': async active => process.kill(-active.group, 'SIGKILL'),
+  'a stopped launcher': active => restart(active, 'SIGTERM'),
+  async 'a frozen launcher'(active, cluster) {
+    active.process.kill('SIGSTOP');
+    await cluster.active(cluster.others(active)).finally(() => active.process.kill('SIGCONT'));
+  },
+  async 'a frozen application'(active, cluster) {
+    const { group } = active;
+    process.kill(-group, 'SIGSTOP');
+    const starts = cluster.starts.length;
+    if (IS_PROOF)
+      return until(
+        () => cluster.starts.length > starts,
+        () => cluster.logs,
+        90_000,
+      );
+    await pause(1000);
+    return process.kill(-group, 'SIGCONT');
+  },
+  async 'a partition'(active, cluster) {
+    cluster.isolate(active);
+    await cluster.active(cluster.others(active));
+    await pause(500);
+    cluster.isolate(null);
+  },
+  async 'the death of all'(_, cluster) {
+    await cluster.stopAll('SIGKILL');
+    for (const member of cluster.members) member.start();
+  },
+  async 'a release that drops a table and crashes'(active, cluster) {
+    const [standby] = cluster.others(active);
+    const env = { MIGRATION: 'DROP TABLE counters', IS_BROKEN: '1' };
+    await restart(standby, 'SIGTERM', { flags: ['--release', 'broken'], env });
+    await standby.logs('exited with code 3');
+    await cluster.active();
+    await restart(standby, 'SIGTERM');
+  },
+  async 'a full disk'(active, cluster) {
+    const filler = join(active.folder, 'filler');
+    // Mounting needs special rights, which the proof has. A limit on the size of files fails the same writes.
+    if (IS_PROOF) expect(() => writeFileSync(filler, Buffer.alloc(300e6))).toThrow('ENOSPC');
+    else execFileSync('prlimit', ['--pid', `${active.process.pid}`, '--fsize=1']);
+    // The node's log has room in reserve.
+    const grow = () =>
+      active.call('sql', 'INSERT INTO notes VALUES (randomblob(100000))', CALL_MS).catch(() => {});
+    for (let i = 0; i < 100 && active.isRunning; i++) await grow();
+    rmSync(filler, { force: true });
+    await restart(active, 'SIGKILL');
+    await cluster.active();
+  },
+};
+
+async function verdictAfter(faults: readonly string[], start: Start): Promise<string> {
+  await using cluster = await Launchers.create(3, () => start);
+  await using mounts = new AsyncDisposableStack();
+  for (const { folder } of IS_PROOF ? cluster.members : []) {
+    execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=250m', 'tmpfs', folder]);
+    mounts.defer(() => void execFileSync('umount', ['-l', folder]));
+  }
+  await cluster.startAll();
+  const dice = new Dice(1);
+  const history: Operation<Input, CounterOutput>[] = [];
+  let [isDone, calls, answered] = [false, 0, 0];
+  onTestFinished(() => void (isDone = true));
+  const call = async (member: Member, input: Input, limitMs = CALL_MS) => {
+    const [process, callTime] = [calls++, performance.now()];
+    const outcome = await member.call(input.kind, input.name, limitMs).then(
+      output => ({ outcome: 'ok', output }) as const,
+      // A 503 promises that the application has not seen the request.
+      error =>
+        ({
+          outcome:
+            error.status === 503 || error.cause?.code === 'ECONNREFUSED' ? 'failed' : 'unknown',
+        }) as const,
+    );
+    history.push({ process, callTime, returnTime: performance.now(), input, ...outcome });
+    if (outcome.outcome === 'ok') answered += 1;
+    return outcome.outcome;
+  };
+  const clients = Array.from({ length: 8 }, async () => {
+    while (!isDone) {
+      const name = dice.pick(NAMES);
+      const outcome = await call(
+        dice.pick(cluster.members),
+        dice.chance(0.5) ? { kind: 'add', by: 1, name } : { kind: 'get', name },
+      );
+      await pause(outcome === 'ok' ? 15 : 100);
+    }
+  });
+  for (const name of faults) {
+    const before = answered;
+    await until(
+      () => answered > before + 50,
+      () => `no progress before ${name}\n${cluster.logs}`,
+    );
+    await Promise.all(cluster.members.map(member => member.ready()));
+    await FAULTS[name]!(await cluster.active(), cluster);
+  }
+  isDone = true;
+  await Promise.all(clients);
+  await restart(await cluster.active(), 'SIGKILL');
+  const last = await cluster.active();
+  for (const name of NAMES) expect(await call(last, { kind: 'get', name }, 60_000)).toBe('ok');
+  expect(await last.call('sql', 'PRAGMA integrity_check')).toEqual([{ integrity_check: 'ok' }]);
+  return checkLinearizable<number, Input, CounterOutput>(history, {
+    ...counterModel(),
+    key: ({ name }) => name,
+  }).verdict;
+}
+
+describe.runIf(hasSqlite())(
+  'a ledger under kontiki run',
+  { timeout: IS_PROOF ? 1_800_000 : 300_000 },
+  () => {
+    test('is linearizable', async () => {
+      const faults = Array.from({ length: IS_PROOF ? 3 : 1 }, () => Object.keys(FAULTS)).flat();
+      expect(await verdictAfter(faults, GOOD)).toBe('legal');
+    });
+
+    test('is not without the gate', async () => {
+      const env = { NODE_OPTIONS: `--import ${join(import.meta.dirname, 'without-gate.mjs')}` };
+      expect(await verdictAfter(['a partition'], { ...GOOD, env })).toBe('illegal');
+    });
+  },
+);

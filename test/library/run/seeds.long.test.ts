@@ -1,0 +1,118 @@
+// Launchers under seeded faults in virtual time. Clients see one counter, the cluster only ever has a file that a ready
+// application has had, no file of the user is deleted, and the application serves again once the faults have ended.
+
+import { describe, expect, test, vi } from 'vitest';
+import { pause, waitAtMost } from '../../../src/core/base/clock.ts';
+import { Gate } from '../../../src/library/run/launcher/gate.ts';
+import { checkLinearizable, counterModel } from '../../../src/verify/check/index.ts';
+import { giveCrashHints } from '../../support/crash-hints.ts';
+import { seedRange } from '../../support/proof.ts';
+import { hasSqlite } from '../../support/requirements.ts';
+import type { Image } from './model-site.ts';
+import { type Machine, VirtualLaunchers } from './virtual-launchers.ts';
+
+const [FIRST, LAST = FIRST] = seedRange({ ci: '1-4', proof: '1-150' }).split('-').map(Number);
+const SEEDS = Array.from({ length: LAST! - FIRST! + 1 }, (_, i) => FIRST! + i);
+const FAULTS = 8;
+
+async function simulate(seed: number): Promise<string[]> {
+  await using world = new VirtualLaunchers(seed);
+  const { dice, clock, machines } = world;
+  const usersFiles: [Machine, Image][] = [];
+  const putFile = (machine: Machine, image: Image) =>
+    machine.disk.putUsersFile(image, world) && usersFiles.push([machine, image]);
+  for (const machine of dice.some(machines)) putFile(machine, [0, 7, 8, 9, 10, 11]);
+  await world.startAll();
+
+  let isDone = false;
+  /** The key of an epoch that gets no writes. One that can't be replicated would hold up its stale reads too. */
+  let onlyReadsAt: string | null = null;
+  const client = async () => {
+    while (!isDone) {
+      const entry = dice.pick(machines);
+      const kind =
+        onlyReadsAt !== null && onlyReadsAt === entry.process?.launcher.route?.key
+          ? 'get'
+          : dice.pick(['add', 'get']);
+      await waitAtMost(clock, 300, world.call(entry, kind));
+      await pause(clock, dice.between(1, 250));
+    }
+  };
+  const clients = Array.from({ length: 3 }, client);
+  const wait = (ms: number) => clock.advance(dice.between(0, ms));
+  const application = (machine: Machine) => machine.process!.site.application;
+  const faults: ((machine: Machine) => Promise<unknown> | unknown)[] = [
+    async machine => {
+      await world.kill(machine);
+      await wait(3000);
+      await world.start(machine);
+    },
+    async machine => {
+      await world.stop(machine);
+      if (world.starts.length > 0 && world.history.length > 0)
+        putFile(machine, [500_000, dice.between(1, 1e9)]);
+      await world.start(machine);
+    },
+    async () => {
+      for (const machine of machines) await world.kill(machine);
+      await world.startAll();
+    },
+    ...[true, false].map(isSilent => async (machine: Machine) => {
+      onlyReadsAt = (dice.chance(0.5) && machine.process!.launcher.route?.key) || null;
+      await clock.advance(100);
+      world.isolate(machine, isSilent);
+      await wait(10_000);
+      world.heal();
+      onlyReadsAt = null;
+    }),
+    machine => application(machine)?.crash(1),
+    machine => Object.assign(application(machine) ?? {}, { isOverwritten: true }),
+    machine => world.deploy(machine, dice.pick(['v1', 'v2', 'v3', 'broken'])),
+  ];
+  for (let i = 0; i < FAULTS; i++) {
+    await wait(2000);
+    await dice.pick(faults)((dice.chance(0.7) && world.active) || dice.pick(machines));
+  }
+
+  for (const machine of machines)
+    if (machine.release === 'broken') await world.deploy(machine, 'v4');
+  await world.until(() => machines.every(({ process }) => process!.launcher.isReady));
+  await world.serving();
+  await clock.advance(1000);
+  isDone = true;
+  await world.run(Promise.all(clients));
+  await world.kill(await world.serving());
+  const last = await world.serving();
+  expect(await world.run(world.call(last, 'get'))).toBeGreaterThan(0);
+  await clock.advance(500);
+
+  const { violations } = world;
+  const verdict = checkLinearizable(world.history, counterModel()).verdict;
+  if (verdict !== 'legal') violations.push(`the history is ${verdict}`);
+  if (world.rowsAt(last) !== world.storedAt(last).length) violations.push('rows are left over');
+  for (const [{ disk }, image] of usersFiles) {
+    const kept = [...disk.moved].filter(([name]) => name !== 'last').map(([, one]) => one);
+    if (!kept.includes(image)) violations.push(`a file of the user is lost: ${image}`);
+  }
+  return violations;
+}
+
+describe.runIf(hasSqlite())('kontiki run in virtual time', () => {
+  test.each(SEEDS)('seed %i', async seed => {
+    if (seed % 4 !== 0) giveCrashHints();
+    expect(await simulate(seed)).toEqual([]);
+  });
+
+  async function firstViolations(): Promise<string[]> {
+    giveCrashHints();
+    for (let seed = 1; ; seed++) {
+      const violations = await simulate(seed);
+      if (violations.length > 0 || seed === 6) return violations;
+    }
+  }
+
+  test('the seeds find a gate that does not wait for the confirmation', async () => {
+    vi.spyOn(Gate.prototype, 'arrive').mockReturnValue(-1);
+    expect(await firstViolations()).toEqual(['the history is illegal']);
+  });
+});

@@ -30,6 +30,20 @@ async function cli(args: string[], env: Record<string, string> = {}, input = '')
   return { code, stdout, stderr };
 }
 
+describe('an argument with U+FFFD', () => {
+  // Its parameter stops the statement before any connection.
+  const STATEMENT = "SELECT ?, 'Z\ufffdrich'";
+
+  test('passes with a warning, unless its bytes are known to be invalid', async () => {
+    const { stderr } = await cli(['sql', '--write', STATEMENT]);
+    expect(stderr).toMatch(/replacement character U\+FFFD.*The parameter \? has no value/s);
+  });
+
+  test('is no reason to warn in a command that stores nothing', async () => {
+    expect((await cli(['get', '\ufffd', '--help'])).stderr).toBe('');
+  });
+});
+
 describe('the program', () => {
   test('lists its commands', async () => {
     const { code, stdout } = await cli(['--help']);

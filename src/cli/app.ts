@@ -42,6 +42,7 @@ import { statusCommand } from './store/status.ts';
 import { txnCommand } from './store/txn.ts';
 import { upgradeCommand } from './store/upgrade.ts';
 import { watchCommand } from './store/watch.ts';
+import { checkArgumentBytes } from './terminal/argument-bytes.ts';
 import type { CliContext } from './terminal/context.ts';
 import { translateEtcdctlFlags, withoutPasswords } from './terminal/etcdctl-flags.ts';
 import { ExitCode } from './terminal/exit-codes.ts';
@@ -284,6 +285,7 @@ export async function runCli(rawArgs: readonly string[], context: CliContext): P
   const isServe = given[0] === 'serve';
   const { args, password } = translateEtcdctlFlags(isServe ? [] : given);
   const inputs = isServe ? ['serve', '--', ...given.slice(1)] : hoistGlobals(args);
+  if (!checkArgumentBytes(inputs, context.process.stderr)) return ExitCode.USAGE;
   const set = {
     ...(noColor && { NO_COLOR: '1' }),
     ...(password !== undefined && { KONTIKI_PASSWORD: password }),

@@ -1,6 +1,6 @@
 // For each row of the manual's table of differences: calls that show it, and a part of the replacement's outcome.
 
-import { storing } from './steps.ts';
+import { SECOND_FAILS, storing } from './steps.ts';
 import type { Api, Driver } from './subjects.ts';
 
 type Call = readonly [step: string, gives: string];
@@ -99,8 +99,17 @@ export const DIFFERENCES: readonly Difference[] = [
     'null',
   ]),
   ofSqlite3(
-    '`map()`, `interrupt()`, `backup()`, `loadExtension()`, and the events `trace`, `profile` and `change`',
-    ['[db.map, db.interrupt].map(one => typeof one)', "[ 'undefined', 'undefined' ]"],
+    '`each()`, and `get()` of a prepared statement',
+    [`eachCalls(${SECOND_FAILS})`, "[ 'end', null, 0 ]"],
+    [`call(db.prepare(${SECOND_FAILS}), 'get')`, 'malformed JSON'],
+  ),
+  ofSqlite3('A subclass of `Database`', [
+    "typeof new (class extends sqlite3.Database { own() {} })('app.db').own",
+    'undefined',
+  ]),
+  ofSqlite3(
+    '`map()`, `wait()`, `interrupt()`, `backup()`, `loadExtension()`, and the events `trace`, `profile` and `change`',
+    ['[db.map, db.wait, db.interrupt].filter(Boolean).length', '0'],
     ["call(db, 'loadExtension', './missing')", "can't load extensions"],
   ),
   {

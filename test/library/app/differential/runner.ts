@@ -54,6 +54,10 @@ const CALLBACKS = `
     const rows = [];
     db.each(...values, (error, row) => (error ? failed(error) : rows.push(row)), (_, count) => done({ rows, count }));
   });
+  const eachCalls = text => new Promise(done => {
+    const calls = [];
+    db.each(text, (...values) => calls.push(['row', ...values]), (...values) => done([...calls, ['end', ...values]]));
+  });
   const sql = (text, values = []) => all(text, values);`;
 
 export const SQLITE3 = `

@@ -126,6 +126,7 @@ export function sqlite3Call(r: Prng, value: () => string): string {
     `exec(${text(`UPDATE users SET cents = 5; ${r.pick([...FAILING, 'SELECT 1'])}; UPDATE posts SET score = 1`)})`,
     `(async () => [await exec('${r.pick(['BEGIN', 'BEGIN IMMEDIATE', 'SAVEPOINT a'])}'), ${inTransaction()}, await exec('SAVEPOINT b'), ${inTransaction()}, await exec('${r.pick(['ROLLBACK TO b', 'RELEASE b', 'BEGIN'])}').catch(error => error), await exec('${r.pick(['COMMIT', 'ROLLBACK'])}')])()`,
     "exec('COMMIT')",
+    `${r.pick(['run', 'get', 'eachCalls'])}(${text(r.pick(FAILING))})`,
   ]);
 }
 
@@ -172,6 +173,17 @@ export function sequelizeCall(r: Prng, value: () => string, options = ''): strin
   const end = r.pick(['return results', "throw Object.assign(new Error('undone'), { results })"]);
   return `db.transaction(async transaction => { const results = [${step()}, ${step()}]; ${end}; })`;
 }
+
+/** A query whose second row fails. */
+export const SECOND_FAILS = text("SELECT json(column1) AS a FROM (VALUES ('1'), ('{'))");
+
+/** Each failing statement through each method of `sqlite3`. */
+export const FAILING_CALLS: readonly string[] = [
+  ...SCHEMA.map(sql => raw([sql])),
+  ...FAILING.flatMap(sql =>
+    ['run', 'get', 'all', 'eachCalls'].map(call => `${call}(${text(sql)})`),
+  ),
+];
 
 /** Stores a value in a column of each affinity, and divides by it. */
 export const storing = (value: string): string => `store(${value})`;

@@ -326,6 +326,7 @@ export class Session {
       shape: query.shape,
       budget: query.budget,
       isDescription: query.isDescription,
+      isFirstOnly: query.isFirstOnly === true,
       isTyped: true,
       keys: isRead ? undefined : keys,
       hasLegacyAlter: this.hasLegacyAlter,

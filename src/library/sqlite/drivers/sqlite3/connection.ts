@@ -17,10 +17,15 @@ export class Sqlite3Connection extends SharedConnection {
     this.#client = client;
   }
 
-  async answer(sql: string, parameters: readonly unknown[], bind: Binder): Promise<Answer> {
+  async answer(
+    sql: string,
+    parameters: readonly unknown[],
+    bind: Binder,
+    isFirstOnly = false,
+  ): Promise<Answer> {
     const query = queryWith(sql, parameters, bind);
     return await (query.kind === 'read'
-      ? this.#read(query)
+      ? this.#read({ ...query, isFirstOnly })
       : this.write(query, this.#afterOwn(sql, [query.kind])));
   }
 

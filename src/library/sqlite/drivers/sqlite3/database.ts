@@ -88,7 +88,7 @@ export abstract class Database extends EventEmitter {
   }
 
   get(sql: string, ...rest: unknown[]): this {
-    return this.#query(sql, rest, rows => rows[0]);
+    return this.#query(sql, rest, rows => rows[0], true);
   }
 
   all(sql: string, ...rest: unknown[]): this {
@@ -175,11 +175,16 @@ export abstract class Database extends EventEmitter {
     await this.afterClose(wasOpen);
   }
 
-  #query(sql: string, rest: unknown[], pick: ((rows: Row[]) => unknown) | null): this {
+  #query(
+    sql: string,
+    rest: unknown[],
+    pick: ((rows: Row[]) => unknown) | null,
+    isFirstOnly = false,
+  ): this {
     const callback = typeof rest.at(-1) === 'function' ? (rest.pop() as Callback) : undefined;
     const parameters = rest.map(copyOf);
     this.#call(sql, pick !== null, (connection, text, bind) =>
-      withQuotedStrings(text, one => connection.answer(one, parameters, bind)),
+      withQuotedStrings(text, one => connection.answer(one, parameters, bind, isFirstOnly)),
     ).then(
       answer => {
         const { changes, rowId = 0n } = answer;

@@ -1,6 +1,7 @@
 // A `Statement` of `sqlite3`. It keeps its text and values, and sends both with each call.
 
 import { EventEmitter } from 'node:events';
+import { SQLITE_ERROR } from '../../native.ts';
 import { copyOf } from './values.ts';
 
 export type Callback = (this: unknown, error: Error | null, result?: unknown) => void;
@@ -63,11 +64,23 @@ export class Statement extends EventEmitter {
   each(...rest: unknown[]): this {
     const [onRow, onEnd] = this.#take(rest);
     return this.#answer(this.#send('all'), (error, result) => {
-      if (error !== null) return this.#fail(error, onRow ?? onEnd);
+      if (error !== null) return this.#failEach(error, onRow, onEnd);
       const rows = result as unknown[];
       for (const row of rows) onRow?.call(this, null, row);
       onEnd?.call(this, null, rows.length);
     });
+  }
+
+  /** In `sqlite3`, the last callback gets the error of invalid SQL. `onRow` gets any later error, and the call then completes. */
+  #failEach(error: Error, onRow: Callback | undefined, onEnd: Callback | undefined): void {
+    if (onEnd === undefined) return this.#fail(error, onRow);
+    const end = (isInvalid: boolean): void => {
+      if (isInvalid) return onEnd.call(this, error);
+      onRow!.call(this, error);
+      onEnd.call(this, null, 0);
+    };
+    if (Reflect.get(error, 'errno') !== SQLITE_ERROR) return end(false);
+    this.#connection.all(`EXPLAIN ${this.sql}`, (failure: unknown) => end(failure !== null));
   }
 
   /** Binds the values of a call if it has any, and returns its callbacks. */

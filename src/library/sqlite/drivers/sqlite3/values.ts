@@ -33,7 +33,9 @@ export function queryWith(sql: string, parameters: readonly unknown[], bind: Bin
     }
     values = byPosition;
   }
-  const bound = Array.from(values, value => bind(value));
+  // `sqlite3` skips an undefined value, so one that the statement has no place for is no error.
+  const count = values.findLastIndex(value => value !== undefined) + 1;
+  const bound = Array.from(values.slice(0, count), value => bind(value));
   return queryOf(sql, parametersFor(sql, bound, named), 'arrays');
 }
 

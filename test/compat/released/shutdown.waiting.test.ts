@@ -1,4 +1,4 @@
-// Programs of 0.9 and 0.10 at a deploy's SIGTERM. src/library/node/calls/lock-drain.long.test.ts bounds the times.
+// Programs of earlier releases at a deploy's SIGTERM. src/library/node/calls/lock-drain.long.test.ts bounds the times.
 
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -112,6 +112,93 @@ test.concurrent('a lock() that the drain refuses does not end the process before
   );
   const program = sandbox.start('refused.mjs');
   await program.says('held true');
+});
+
+test.concurrent.each(['listens', 'does not listen'])(
+  'a Fastify service that %s ends its elected work before its onClose hook awaits it',
+  async name => {
+    const [port] = await freePorts(1);
+    sandbox.write(
+      `${name}.mjs`,
+      `${IMPORTS}
+      import fastify from 'fastify';
+      import { fastifyKontiki } from 'kontiki/fastify';
+      const app = fastify();
+      await app.register(fastifyKontiki, { name: 'shop', isolated: true });
+      const node = app.kontiki;
+      let work;
+      let lead;
+      app.get('/', async () => {
+        process.kill(process.pid, 'SIGTERM');
+        await pause(500);
+        return { isAborted: lead.signal.aborted };
+      });
+      // Without the end of the elections, the hook ends only when the shutdown gives up on it, and drains the locks.
+      const { finishLockDrain } = node;
+      node.finishLockDrain = () => (console.log('locks drain'), finishLockDrain.call(node));
+      app.addHook('onClose', async () => {
+        await work;
+        await (await node.lock('flush')).release();
+        console.log('hook has ended');
+      });
+      await (${name === 'listens'} ? app.listen({ port: ${port}, host: '127.0.0.1' }) : app.ready());
+      node.elect('relay', given => {
+        console.log('leads');
+        return (work = once((lead = given).signal, 'abort'));
+      });`,
+    );
+    const program = sandbox.start(`${name}.mjs`);
+    await program.says('leads');
+    if (name === 'listens')
+      expect(await (await fetch(`http://127.0.0.1:${port}`)).json()).toEqual({ isAborted: false });
+    else void program.kill('SIGTERM');
+    await program.says('locks drain');
+    expect(program.output).toMatch(/^leads\nhook has ended\nlocks drain/);
+  },
+);
+
+test.concurrent('a short round of long-elected work gets its second lock', async () => {
+  sandbox.write(
+    'payments.mjs',
+    `${IMPORTS}
+    const node = await joinCluster({ name: 'payments', isolated: true });
+    await node.elect('payer', async ({ signal }) => {
+      await pause(21_000);
+      process.kill(process.pid, 'SIGTERM');
+      await once(signal, 'abort');
+      const lock = await node.lock('account');
+      console.log('booked');
+      await lock.release();
+    });`,
+  );
+  await sandbox.start('payments.mjs').says('booked');
+});
+
+test.runIf(hasSqlite()).concurrent.each([
+  ['no handler', ''],
+  ['a handler that exits', "process.on('SIGTERM', () => process.exit());"],
+])('a migration of a service with %s finishes', async (name, handler) => {
+  sandbox.write(
+    `${name}/main.mjs`,
+    `${IMPORTS}
+    import { runMigrations, serveRequests } from 'kontiki/app';
+    import { database, sqliteDatabase } from 'kontiki/sqlite';
+    const logger = { warn: text => process.emit('warned', console.error(text)) };
+    const node = await joinCluster({ name: 'blog', machine: sqliteDatabase(), oneMachine: true, dataDir: 'data', logger });
+    await serveRequests(node);
+    ${handler}
+    await runMigrations(node, async () => {
+      await database(node).exec('CREATE TABLE users_backup (email)');
+      process.kill(process.pid, 'SIGTERM');
+      await once(process, 'warned');
+      await pause(2500);
+      await database(node).exec('ALTER TABLE users_backup RENAME TO users');
+      console.log('has migrated');
+    });`,
+  );
+  const program = sandbox.start(`${name}/main.mjs`);
+  await program.says('has migrated');
+  expect(program.log).toContain('for the end of a migration');
 });
 
 test.concurrent("the signal handler of 0.10's guide for Express lets a request finish", async () => {

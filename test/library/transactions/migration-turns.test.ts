@@ -123,7 +123,8 @@ test('a wait for the turn is reported after five seconds, and logged every ten',
   await clock.advance(1);
   expect(turns.longWait).toContain('until app-2 has ended');
   await clock.advance(15_000);
-  expect(warnings).toEqual([turns.longWait, turns.longWait]);
+  const logged = `${turns.longWait} If that node is a worker with replicateSqliteFile(), lower its holdMs to shorten its start.`;
+  expect(warnings).toEqual([logged, logged]);
 });
 
 test('applied entries start no timer while no node has or wants the turn', () => {

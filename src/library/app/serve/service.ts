@@ -111,6 +111,8 @@ export class Service {
         // Jobs and requests finish side by side, so that both fit into the platform's grace period.
         void this.#node?.drainJobs();
         await this.#servers.close(requestsMs);
+        // The application's listener may close the migrator's pool, or exit.
+        await this.#node?.awaitMigration?.();
       };
       beforeSignal(finishRequests, () => this.#hooks?.stopping(joined.options.drainMs));
     }

@@ -44,6 +44,9 @@ export interface MigrationTurn {
   verify(): Promise<void>;
   /** Gives the turn up as soon as `isIdle` returns true while another migrator waits. */
   yieldWhen(isIdle: () => boolean): void;
+  /** Makes a shutdown wait for the release. Throws STOPPED if the node is closing, and does not wait for this turn already. */
+  protect(): void;
+  unprotect(): void;
   /** Never rejects. */
   release(): Promise<void>;
 }
@@ -53,6 +56,8 @@ interface Request {
   readonly ttlMs: number;
   readonly since: number;
   isHeld: boolean;
+  /** A shutdown waits for this request's migration. */
+  isProtected: boolean;
   isIdle: () => boolean;
   renewedAt: number;
   renewing: Promise<void> | null;
@@ -68,6 +73,7 @@ export class MigrationTurns {
   #absent: AbsentPeers = new Map();
   /** Null while no node has or wants the turn. */
   #ticker: Timer | null = null;
+  #refusesNew = false;
   #ended: KontikiError | null = null;
 
   constructor(host: TurnsHost) {
@@ -93,6 +99,7 @@ export class MigrationTurns {
       ttlMs: Math.ceil(holdMs) + TTL_MARGIN_MS,
       since: clock.now(),
       isHeld: false,
+      isProtected: false,
       isIdle: () => false,
       renewedAt: Number.NEGATIVE_INFINITY,
       renewing: null,
@@ -119,6 +126,11 @@ export class MigrationTurns {
       confirm: () => this.#renewIfDue(request).then(check),
       verify: () => this.#catchUp().then(check),
       yieldWhen: isIdle => void (request.isIdle = isIdle),
+      protect: () => {
+        if (this.#refusesNew && !request.isProtected) throw endedError(null, 'not-applied');
+        request.isProtected = true;
+      },
+      unprotect: () => void (request.isProtected = false),
     };
   }
 
@@ -129,6 +141,25 @@ export class MigrationTurns {
 
   presenceChanged(absent: AbsentPeers): void {
     this.#absent = absent;
+  }
+
+  /** For a node that closes. A migration that began now would be cut off. */
+  refuseNew(): void {
+    this.#refusesNew = true;
+  }
+
+  /** Resolves when no protected migration runs, or at the time `until`. Null if that is so already. */
+  awaitProtected(until: number): Promise<void> | null {
+    const { clock, warn } = this.#host;
+    const isAwaited = (): boolean =>
+      clock.now() < until && [...this.#requests.values()].some(one => one.isProtected);
+    if (!isAwaited()) return null;
+    const seconds = Math.ceil((until - clock.now()) / 1000);
+    warn(`the shutdown waits up to ${seconds} s (drainMs) for the end of a migration.`);
+    const wait = async (): Promise<void> => {
+      while (isAwaited()) await pause(clock, TICK_MS);
+    };
+    return wait();
   }
 
   /** Gives up this node's requests, so that no other node waits for their expiry. */
@@ -166,7 +197,11 @@ export class MigrationTurns {
       if (now - holder.since >= waitMs) throw this.#timeoutError(request, waitMs);
       if (now < remindAt) continue;
       remindAt = now + REMIND_MS;
-      warn(error?.text ?? this.#describeHolder() ?? 'a migrator waits for the cluster.');
+      const wait = this.#describeHolder();
+      const advised =
+        wait &&
+        `${wait} If that node is a worker with replicateSqliteFile(), lower its holdMs to shorten its start.`;
+      warn(error?.text ?? advised ?? 'a migrator waits for the cluster.');
     }
   }
 

@@ -64,9 +64,12 @@ export class MigrationHold {
     return this.#kept?.scope ?? null;
   }
 
-  /** Resolves when the last transaction of the previous migrator has committed, or can no longer commit. */
-  async begin(timeoutMs: number): Promise<void> {
-    await this.#inOrder(async () => (await this.#acquire({ timeoutMs })).release());
+  /** Calls `read` once the last transaction of the previous migrator has committed, or can no longer commit. */
+  async begin(timeoutMs: number, read: (lock: Scope) => Promise<void>): Promise<void> {
+    await this.#inOrder(async () => {
+      const held = await this.#acquire({ timeoutMs });
+      await read(held.scope).finally(held.release);
+    });
   }
 
   async stopWriters(): Promise<void> {

@@ -49,6 +49,11 @@ const NO_VACUUM =
 /** ANALYZE creates its tables of statistics when it first needs them, so they do not count. */
 const SCHEMA_TEXT = `SELECT (SELECT user_version FROM pragma_user_version) || ' ' || json_group_array(sql) AS text
   FROM (SELECT sql FROM sqlite_schema WHERE name NOT GLOB 'sqlite_stat*' ORDER BY type, name)`;
+/** Leaves out virtual tables, whose module may be missing. */
+const COLUMNS = `SELECT name, (SELECT json_group_array(name) FROM pragma_table_xinfo(one.name)) AS columns
+  FROM sqlite_schema AS one WHERE type = 'table' AND rootpage > 0 AND name NOT GLOB 'sqlite_*'`;
+
+export type ColumnsByTable = ReadonlyMap<string, readonly string[]>;
 
 interface SqlWrites extends Writes {
   readonly recording: Recording;
@@ -247,6 +252,12 @@ export class SqlDraft implements Draft {
   schemaEffect(): 'none' | 'same' | 'changed' {
     if (this.#schemaBefore === null || this.#failure !== null) return 'none';
     return this.#schemaText() === this.#schemaBefore ? 'same' : 'changed';
+  }
+
+  columnsByTable(): ColumnsByTable {
+    this.#build();
+    const rows = this.#database.writes.own(writer => writer.own(COLUMNS).all());
+    return new Map(rows.map(({ name, columns }) => [`${name}`, JSON.parse(`${columns}`)]));
   }
 
   /** Lets all further statements and the commit fail. */

@@ -96,9 +96,11 @@ export class Locks {
     checkLockName(name);
     checkLockTimes(ttlMs, waitMs);
     checkSignal(signal);
-    if (this.drain.holdsBackRequests && publicLock(name) !== null) await this.#holdBack(signal);
+    const { admission } = this.drain;
+    if (admission === 'heldBack' && publicLock(name) !== null) await this.#holdBack(signal);
     if (isAborted(signal)) throw aborted(signal);
     const request = this.#newRequest(name, ttlMs);
+    if (admission === 'late') this.drain.addLate(request.id);
     const askedAt = this.#parts.clock.now();
     const until = askedAt + waitMs;
     try {

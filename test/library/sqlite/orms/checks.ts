@@ -68,10 +68,13 @@ export const CHECKS: readonly Check[] = [
       import { DataTypes, Sequelize } from 'sequelize';
       import { runMigrations } from 'kontiki/app';
       assert.equal((await column('SELECT name FROM SequelizeMeta')).length, 5);
-      for (let start = 0; start < 2; start++) {
-        const own = new Sequelize('blog', 'user', 'secret', { ...db.options, dialectModule: sqlite3Driver(node) });
-        own.define('user', { email: DataTypes.TEXT }, { timestamps: false });
-        await runMigrations(node, () => own.sync({ alter: true }));
+      for (let start = 0; start < 3; start++) {
+        const sync = source => {
+          const own = new Sequelize('blog', 'user', 'secret', { ...db.options, dialectModule: sqlite3Driver(source) });
+          own.define('user', { email: DataTypes.TEXT }, { timestamps: false });
+          return own.sync({ alter: true });
+        };
+        await runMigrations(node, () => (start === 1 ? database(node).transaction(sync) : sync(node)));
       }
       assert.deepEqual(await column("SELECT type FROM pragma_table_info('users')"), ['INTEGER', 'TEXT']);
       assert.deepEqual(await column('SELECT title FROM posts'), ['a']);`,

@@ -14,6 +14,7 @@ import { clientOf, database, inCallbackError } from '../node-client.ts';
 import { nodeOf, type Scope, type SqlSource } from '../sql-client.ts';
 import { libsqlClient } from './client.ts';
 import { MigratedRelease } from './migrated-release.ts';
+import { RemovedColumns } from './removed-columns.ts';
 import type { LibsqlClient } from './types.ts';
 
 const RELEASE_LENGTH_MAX = 255;
@@ -76,23 +77,42 @@ export async function migrate<T>(
   const isPatient = isStart || release !== undefined;
   const turn = await writer.migrationTurns.take(holdMs, isPatient ? Infinity : waitMs);
   const migrated = new MigratedRelease(source, release);
-  const beforeSchemaChange = (): Promise<void> => migrated.begin();
-  const finish = (): Promise<void> => migrated.finish();
+  const removed = new RemovedColumns(source);
+  const beforeSchemaChange = async (): Promise<void> => {
+    turn.protect();
+    removed.beforeSchemaChange();
+    await migrated.begin();
+  };
+  const finish = async (): Promise<void> => {
+    await removed.warn(hold.keptLock);
+    await migrated.finish();
+    turn.unprotect();
+  };
   const { clock } = node.inspector;
-  const hold = new MigrationHold({ writer, clock, turn, holdMs, beforeSchemaChange, finish });
+  const hold: MigrationHold = new MigrationHold({
+    writer,
+    clock,
+    turn,
+    holdMs,
+    beforeSchemaChange,
+    finish,
+  });
   let result: T;
   try {
-    await hold.begin(waitMs);
+    await hold.begin(waitMs, lock => removed.begin(lock));
     if (isStart && release === undefined)
       hold.followsInterruption = await migrated.wasInterrupted();
     else if (!(await migrated.isCurrent())) {
       await hold.stopWriters();
       await migrated.beginLocked();
     }
+    // Most starts migrate nothing, and may last for minutes. So a shutdown waits for a start only after a schema change.
+    if (!isStart) turn.protect();
     result = await callWith(new Migrator(source, hold), client, callback);
     // After the loss of the lock, the callback may have swallowed the failures of its statements.
     if (hold.keptLock?.isOpen) await finish();
   } catch (error) {
+    await removed.warn(hold.keptLock);
     await hold.end().catch(() => {});
     throw error;
   }

@@ -100,7 +100,7 @@ export const DIFFERENCES: readonly Difference[] = [
   ]),
   ofSqlite3(
     '`each()`, and `get()` of a prepared statement',
-    [`eachCalls(${SECOND_FAILS})`, "[ 'end', null, 0 ]"],
+    [`eachCalls(${SECOND_FAILS})`, 'end: [ null, 0 ]'],
     [`call(db.prepare(${SECOND_FAILS}), 'get')`, 'malformed JSON'],
   ),
   ofSqlite3('A subclass of `Database`', [

@@ -54,10 +54,13 @@ const CALLBACKS = `
     const rows = [];
     db.each(...values, (error, row) => (error ? failed(error) : rows.push(row)), (_, count) => done({ rows, count }));
   });
-  const eachCalls = text => new Promise(done => {
-    const calls = [];
-    db.each(text, (...values) => calls.push(['row', ...values]), (...values) => done([...calls, ['end', ...values]]));
-  });
+  // sqlite3 may report a row's error after the end. exec() waits for that.
+  const eachCalls = async text => {
+    const rows = [];
+    const end = await new Promise(done => db.each(text, (...values) => rows.push(values), (...values) => done(values)));
+    await exec('SELECT 1');
+    return { rows, end };
+  };
   const sql = (text, values = []) => all(text, values);`;
 
 export const SQLITE3 = `

@@ -80,7 +80,10 @@ export class Statement extends EventEmitter {
       onEnd.call(this, null, 0);
     };
     if (Reflect.get(error, 'errno') !== SQLITE_ERROR) return end(false);
-    this.#connection.all(`EXPLAIN ${this.sql}`, (failure: unknown) => end(failure !== null));
+    // EXPLAIN only compiles the statement.
+    this.#connection.all(`EXPLAIN ${this.sql}`, (failure: Error | null) =>
+      end(failure?.message === error.message),
+    );
   }
 
   /** Binds the values of a call if it has any, and returns its callbacks. */

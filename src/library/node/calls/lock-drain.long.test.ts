@@ -142,11 +142,14 @@ test.each(seedsIn(seedRange({ ci: '1-15', proof: '1-300' })))(
     const outcomes: Record<string, unknown> = {};
     const begin = (kind: string, work: (name: string, ms: number) => Promise<unknown>): void => {
       // The last round begins after the jobs, and must fit into the drain too.
-      const ms = between(4 * SLACK_MS, DRAIN_MS - SLACK_MS - ROUND_MS);
+      const msMax = DRAIN_MS - SLACK_MS - ROUND_MS;
+      // A short migration would finish while the shutdown waits for other work.
+      const isMigration = kind === migrator;
+      const ms = between(isMigration ? DRAIN_MS / 2 : 4 * SLACK_MS, msMax);
       const name = `${kind} of ${ms} ms`;
       const record = (outcome: unknown) => (outcomes[name] = outcome);
       record('unfinished');
-      beforeSignal(between(3 * SLACK_MS, ms))
+      beforeSignal(between(3 * SLACK_MS, isMigration ? ROUND_MS : ms))
         .then(() => work(name, ms))
         .then(record, record);
     };

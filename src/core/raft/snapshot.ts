@@ -54,9 +54,10 @@ export function handleSnapshotReply(core: Core, progress: Progress, m: SnapshotR
   if (transfer === null || transfer.meta === null) return;
   if (transfer.meta.last.index !== m.lastIndex) return;
   if (m.next === INSTALLED) {
-    progress.maybeAdvance(m.lastIndex);
+    // A reply without a round may come from an earlier member with this id. The probe then finds out what this one has.
+    if (m.round >= progress.firstRound) progress.maybeAdvance(m.lastIndex);
     progress.lacksState = false;
-    progress.becomeProbe(progress.matchIndex + 1);
+    progress.becomeProbe(m.lastIndex + 1);
     return;
   }
   // Ignore a duplicate reply, which asks for the chunk that is already in flight. Each reply triggers one chunk, so

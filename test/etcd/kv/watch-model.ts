@@ -1,9 +1,10 @@
 // The hub against the simplest thing that could be right: a list of all changes, filtered.
 
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect } from 'vitest';
+import { MemoryBackend } from '../../../src/etcd/kv/backend/memory.ts';
+import { KvMachine } from '../../../src/etcd/kv/kv-machine.ts';
+import { WatchHub } from '../../../src/etcd/kv/watch/hub.ts';
+import type { Watcher, WatchOptions } from '../../../src/etcd/kv/watch/watcher.ts';
 import {
   apply,
   bytes,
@@ -15,13 +16,8 @@ import {
   txn,
   type Write,
   watch,
-} from '../../../../test/support/kv-commands.ts';
-import { MemoryBackend } from '../backend/memory.ts';
-import { KvMachine } from '../kv-machine.ts';
-import { LmdbBackend } from '../lmdb/backend.ts';
-import { systemDatabaseHost } from '../lmdb/system-host.ts';
-import { WatchHub } from './hub.ts';
-import type { Watcher, WatchOptions } from './watcher.ts';
+} from '../../support/kv-commands.ts';
+import { seededRandom } from '../../support/virtual-clock.ts';
 
 const KEYS = ['a', 'aa', 'ab', 'b', 'ba', 'c', 'c\xff', 'd'];
 
@@ -119,38 +115,15 @@ function drawWatch(random: () => number, revision: number) {
   };
 }
 
-/** Mulberry32. */
-function seeded(seed: number): () => number {
-  let state = seed;
-  return () => {
-    state = (state + 0x6d2b79f5) | 0;
-    let t = Math.imul(state ^ (state >>> 15), 1 | state);
-    t = (t + Math.imul(t ^ (t >>> 7), 61 | t)) ^ t;
-    return ((t ^ (t >>> 14)) >>> 0) / 2 ** 32;
-  };
-}
-
-/** Every tenth follower is on disk. */
-function openFollower(seed: number): { machine: KvMachine; close: () => Promise<void> } {
-  if (seed % 10 !== 0)
-    return { machine: new KvMachine(new MemoryBackend()), close: async () => {} };
-  const directory = mkdtempSync(join(tmpdir(), 'kontiki-watch-'));
-  const machine = new KvMachine(
-    new LmdbBackend(systemDatabaseHost, directory, { flushIntervalMs: 1 }),
-  );
-  const close = async () => {
-    await machine.close();
-    rmSync(directory, { recursive: true, force: true });
-  };
-  return { machine, close };
-}
-
-async function run(seed: number): Promise<{ live: number; ended: number; told: number }> {
-  const random = seeded(seed);
+/** The watchers are those of `follower`, which is empty. */
+export async function runWatches(
+  seed: number,
+  follower: KvMachine,
+): Promise<{ live: number; ended: number; told: number }> {
+  const random = seededRandom(seed);
   const below = (n: number) => Math.floor(random() * n);
   const list = new List();
   const leader = new KvMachine(new MemoryBackend());
-  const { machine: follower, close } = openFollower(seed);
   const queueEventsMax = [2, 8, 1000][seed % 3]!;
   const liveChangesMax = seed % 2 === 0 ? 3 : 1000;
   const deliveriesMax = [3, 20, 2000][Math.floor(seed / 3) % 3]!;
@@ -210,22 +183,7 @@ async function run(seed: number): Promise<{ live: number; ended: number; told: n
     if (state !== 'ended' && next <= hub.revision) expect(pair.reached).toBe(hub.revision);
   }
   expect(hub.revision).toBe(list.revision);
-  await close();
   const ended = pairs.filter(({ watcher }) => watcher.state === 'ended').length;
   const told = pairs.reduce((sum, pair) => sum + pair.told.length, 0);
   return { live: pairs.length - ended, ended, told };
 }
-
-test('watchers are told what a filtered list of all changes says, whatever happens to them', async () => {
-  const sums = { live: 0, ended: 0, told: 0 };
-  for (let seed = 1; seed <= 20; seed++) {
-    const { live, ended, told } = await run(seed);
-    sums.live += live;
-    sums.ended += ended;
-    sums.told += told;
-  }
-  // Enough of each, or it proves nothing.
-  expect(sums.live).toBeGreaterThan(60);
-  expect(sums.ended).toBeGreaterThan(60);
-  expect(sums.told).toBeGreaterThan(1200);
-});

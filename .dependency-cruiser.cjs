@@ -33,7 +33,7 @@ const MODULES = {
   wire: ['raft'],
   storage: ['base', 'raft', 'wire'],
   transport: ['raft', 'wire', 'tls'],
-  kv: ['base', 'api'],
+  kv: ['base', 'raft', 'api'],
   members: ['base', 'raft', 'wire'],
   coordination: ['base', 'raft'],
   health: ['base'],

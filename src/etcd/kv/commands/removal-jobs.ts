@@ -106,7 +106,7 @@ export class RevokeJob implements Job<RevisionResult> {
     const { keys, next } = this.#ahead ?? keysFrom(view, Table.ATTACHED, from, this.#to, budget);
     this.#ahead = null;
     this.#next = next;
-    for (const key of keys) this.#store.deleteKey(readLeaseKey(key).key);
+    for (const key of keys) this.#store.deleteKey(readLeaseKey(key).key, this.#lease);
   }
 }
 

@@ -4,6 +4,7 @@
 //
 // A key's index entry names its lease. The ATTACHED table maps a lease back to its keys.
 
+import { assert } from '../../../core/raft/assert.ts';
 import { type ErrorStatus, etcdErrors } from '../../api/errors.ts';
 import { type Backend, Table, type View } from '../backend/backend.ts';
 import { EMPTY, prefixEnd, RecordReader, RecordWriter } from '../bytes.ts';
@@ -84,7 +85,9 @@ export class LeaseTable {
 
   /** Removes a lease, which must exist and have no keys left. */
   remove(id: bigint): void {
-    this.#backend.remove(Table.EXPIRY, expiryKey(this.get(id)!.expiresAt, id));
+    const lease = this.get(id);
+    assert(lease !== undefined, 'a revoked lease exists');
+    this.#backend.remove(Table.EXPIRY, expiryKey(lease.expiresAt, id));
     this.#backend.remove(Table.LEASE, leaseKey(id));
   }
 

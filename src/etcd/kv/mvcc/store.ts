@@ -6,6 +6,7 @@
 // of many keys in commands/removal-jobs.ts; transactions are in commands/txn.ts, leases in lease-table.ts, the removal
 // of old versions in sweep.ts, hashing in hash.ts.
 
+import { assert } from '../../../core/raft/assert.ts';
 import { type ErrorStatus, etcdErrors } from '../../api/errors.ts';
 import type { CompactionRequest, PutRequest } from '../../api/kv.ts';
 import type { PutResult } from '../../api/results.ts';
@@ -133,12 +134,14 @@ export class Store extends StoreReads {
     return { revision: this.readRevision, encodedPrevKv: isKept ? previous : null };
   }
 
-  /** Deletes a key, which must be there. */
-  deleteKey(key: Uint8Array): void {
+  /** Deletes a key, which must be there. `ofLease` is the lease that is being revoked. */
+  deleteKey(key: Uint8Array, ofLease?: bigint): void {
     const { backend } = this;
     const entry = this.#entry;
     const main = this.#state.revision + 1;
-    this.#loadLive(key);
+    const isLive = this.#loadLive(key);
+    assert(isLive, 'a deleted key exists');
+    assert(ofLease === undefined || entry.lease === ofLease, 'a revoked key names its lease');
     const previousMain = entry.main;
     const previousSub = entry.sub;
     const oldLease = entry.lease;
@@ -190,6 +193,7 @@ export class Store extends StoreReads {
 
   /** Ends a batch of commands: writes the counters and tells the listener. */
   endBatch(): void {
+    assert(this.#changesMade === 0, 'a batch ends between commands');
     this.#batchChanges = 0;
     if (this.#stateChanged) {
       const isNew = this.backend.peek(Table.META, STATE_KEY) === undefined;
@@ -231,6 +235,7 @@ export class Store extends StoreReads {
     const previousSub = entry.sub;
     const oldLease = entry.lease;
     const newLease = lease ?? oldLease;
+    assert(previousMain <= main, 'the revisions of a key rise');
 
     advance(entry, main, this.#changesMade++);
     if (isNew) entry.createRevision = main;

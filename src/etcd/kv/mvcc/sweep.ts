@@ -5,6 +5,7 @@
 // is superseded. A tombstone below C is itself not needed. The tombstone of revision C stays until
 // the next compaction, because C can still be watched from; so the next sweep begins at C again.
 
+import { assert } from '../../../core/raft/assert.ts';
 import { readKey } from '../../api/stored-key-value.ts';
 import { Table } from '../backend/backend.ts';
 import { copyOf } from '../bytes.ts';
@@ -42,6 +43,7 @@ export function sweep(store: Store, budget: number): boolean {
     removeRecord(store, revision);
     if (removeDead(store, deletedKey, revision)) deadCount--;
   }
+  assert(deadCount >= 0, 'each swept tombstone was counted');
   const last = records.at(-1)?.revision ?? sweptTo;
   store.recordSweep({
     sweptTo: isLast ? { main: compactRevision, sub: 0 } : { main: last.main, sub: last.sub + 1 },

@@ -11,6 +11,7 @@
 // Watchers never block the store. A slow watcher catches up from the history, and delivery to very many watchers is
 // spread over several turns. The owner drives both by calling step().
 
+import { assert } from '../../../core/raft/assert.ts';
 import { compareBytes } from '../bytes.ts';
 import { type Job, type JobPosition, runSlice } from '../job.ts';
 import type { KvMachine } from '../kv-machine.ts';
@@ -242,6 +243,7 @@ export class WatchHub {
 
   #changed(changes: readonly Change[] | null): void {
     const before = this.#revision;
+    assert((changes?.[0]?.revision.main ?? Infinity) > before, 'the hub gets each revision once');
     this.#revision = changes?.at(-1)?.revision.main ?? this.#machine.store.revision;
     const waiting = this.#toLive.waiting + (changes?.length ?? 0);
     if (changes === null || waiting > this.#liveChangesMax) this.#skipAfter ??= before;
@@ -313,6 +315,7 @@ export class WatchHub {
 
   /** Marks a watcher whose queue can't take this revision. It later resumes from that revision. */
   #filled(watcher: Watcher, revision: number): void {
+    assert(revision >= watcher.options.startRevision, 'a watcher resumes within its range');
     watcher.state = 'full';
     watcher.next = revision;
     this.#behind.delete(watcher);

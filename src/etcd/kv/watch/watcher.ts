@@ -1,5 +1,6 @@
 // One watch: the changes it asks for, and those that wait until its consumer takes them.
 
+import { assert } from '../../../core/raft/assert.ts';
 import type { Change } from '../mvcc/changes.ts';
 import type { HeldShares, Share, TakenChanges, WatchedRevision } from './shared-events.ts';
 
@@ -53,6 +54,7 @@ export class Watcher {
   #bytes = 0;
   /** The number of queued revisions that giveBack() keeps. */
   #kept = 0;
+  #takenRevision = 0;
 
   constructor(parts: {
     readonly options: WatchOptions;
@@ -112,6 +114,8 @@ export class Watcher {
     if (queue.length === 0) return null;
     const shared = queue.length === 1 ? queue[0]!.taken : null;
     const taken = shared ?? this.#copyFirst(eventsMax, bytesMax);
+    assert(queue[0]!.revision > this.#takenRevision, "a watcher's revisions rise");
+    this.#takenRevision = taken.revision;
     for (let i = 0; i < taken.shares.length; i++) this.#all.release(queue.shift()!);
     this.#events -= taken.events.length;
     this.#bytes -= taken.bytes;

@@ -1,6 +1,7 @@
 // Filters each log command before the store applies it: checks permissions and alarms, and applies auth and alarm
 // commands. Permissions are checked again at apply time because the member that took the call may have been behind.
 
+import { assert } from '../../../core/raft/assert.ts';
 import type { ErrorStatus } from '../../api/errors.ts';
 import { AlarmAction } from '../../api/maintenance.ts';
 import { decodeAlarmRequest } from '../../api/maintenance-codec.ts';
@@ -131,6 +132,8 @@ export class Gate implements CommandGate {
     const refusal = apply(this.accounts, request);
     const { settings } = this.accounts;
     if (settings === before) return refusal;
+    assert(refusal === null, 'a refused command changes no account');
+    assert(settings.revision >= before.revision, 'the auth revision never falls');
     this.audit?.record(caller, {
       op,
       revision: this.#store.revision,

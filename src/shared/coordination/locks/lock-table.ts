@@ -6,6 +6,7 @@
 // time at the same index, and a leader change neither extends nor shortens a TTL.
 
 import { jsonCodec } from '../../../core/base/json-codec.ts';
+import { assert } from '../../../core/raft/assert.ts';
 import type { LogIndex, Term } from '../../../core/raft/types.ts';
 import { imageLines } from './lock-image.ts';
 
@@ -222,6 +223,8 @@ export class LockTable {
         : { id, token, ttlMs, endsAt: 0, host, since: this.#clock },
     );
     const queue = this.#queues.get(name);
+    assert(token > (queue?.at(-1)?.token ?? 0), "tokens rise within a lock's queue");
+    assert(!this.#byToken.has(token), 'a token names one request');
     if (queue === undefined) this.#queues.set(name, [request]);
     else queue.push(request);
     this.#byToken.set(token, request);

@@ -4,6 +4,7 @@
 // Workers send no heartbeats, so that an idle cluster writes nothing. While it matters whether they are alive, the
 // leader proposes roll calls (roll-calls.ts), and a worker that misses several is removed.
 
+import { assert } from '../../../core/raft/assert.ts';
 import type { NodeId } from '../../../core/raft/types.ts';
 import type { NewWorker, WorkerId } from './commands.ts';
 import type { Schedule } from './state.ts';
@@ -184,6 +185,7 @@ export class Workers {
 
   #count(node: NodeId, change: number): void {
     const load = this.#loadOf(node) + change;
+    assert(load >= 0, 'each assigned run was counted');
     if (load === 0) this.#loads.delete(node);
     else this.#loads.set(node, load);
   }

@@ -25,6 +25,8 @@ import { CommandTag, encodeCommand } from '../../../src/etcd/kv/commands/command
 import { checkTxn } from '../../../src/etcd/kv/commands/validate.ts';
 import { type Command, fromLatin1, type Model } from './store-model.ts';
 
+export const KEYS = ['a', 'a\0', 'ab', 'b', 'b\xff', 'c', 'ca', 'd', '\xff', '\xff\xff'];
+
 export function encoded(command: Command): Uint8Array {
   switch (command.tag) {
     case 'put':
@@ -196,9 +198,7 @@ export class Generator {
   }
 
   #key(): Uint8Array {
-    return fromLatin1(
-      this.pick(['a', 'a\0', 'ab', 'b', 'b\xff', 'c', 'ca', 'd', '\xff', '\xff\xff']),
-    );
+    return fromLatin1(this.pick(KEYS));
   }
 
   #keys(): { key: Uint8Array; rangeEnd: Uint8Array } {

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { removeDirectory, temporaryDirectory } from '../../../../test/support/process-ports.ts';
 import { systemMemberHost } from '../member/system-host.ts';
-import { readRootPassword } from './root-password.ts';
+import { checkRootPasswordFile, readRootPassword } from './root-password.ts';
 
 const directory = temporaryDirectory();
 afterAll(() => removeDirectory(directory));
@@ -41,4 +41,20 @@ test.each(['one\ntwo\n', 'a\x1bb'])('%j is the password, as for the chart of 0.4
 
 test('a generated password may begin with #', () => {
   expect(read('#x7!\n')).toBe('#x7!');
+});
+
+test.each([
+  ['x'.repeat(72), []],
+  ['', ['is empty']],
+  ['#one\n#two\n', ['only a comment']],
+  ['one\ntwo\n', ['has several lines']],
+])('a start with the content %j only warns: %j', (content, reasons) => {
+  writeFileSync(join(directory, 'password'), content);
+  const warnings: string[] = [];
+  const logger = { warn: (text: string) => void warnings.push(text) };
+  checkRootPasswordFile(systemMemberHost, join(directory, 'password'), logger);
+  expect(warnings).toEqual(reasons.map(reason => expect.stringContaining(reason)));
+  expect(() => checkRootPasswordFile(systemMemberHost, join(directory, 'other'), logger)).toThrow(
+    "can't be read (ENOENT)",
+  );
 });

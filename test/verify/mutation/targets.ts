@@ -84,4 +84,53 @@ export const TARGETS: Readonly<Record<string, Target>> = {
       },
     },
   },
+  kv: {
+    sampleSize: 150,
+    shareMin: 0.9,
+    passesMs: [30, 300, 3000],
+    parts: {
+      // Without LMDB, where a mutant could write outside of its buffers and files.
+      kv: {
+        sources: [/^src\/etcd\/kv\/(?!lmdb)/],
+        tests: [
+          /^src\/etcd\/kv\/(?!lmdb)/,
+          /^test\/etcd\/(kv\/|leases\.|slices\.|conformance\/backend\.)/,
+          /^test\/core\/tables\//,
+        ],
+      },
+    },
+  },
+  access: {
+    sampleSize: 150,
+    shareMin: 0.9,
+    passesMs: [30, 3000],
+    parts: {
+      // Without the worker thread, which does not load the mutated files.
+      access: {
+        sources: [/^src\/etcd\/server\/access\/(?!password-worker)/],
+        tests: [
+          /^src\/etcd\/server\/(access|audit)\//,
+          /^test\/etcd\/access\/[^.]+\.test/,
+          /^test\/core\/tables\//,
+        ],
+      },
+    },
+  },
+  coordination: {
+    sampleSize: 150,
+    shareMin: 0.9,
+    passesMs: [30, 300, 3000],
+    parts: {
+      coordination: {
+        sources: [/^src\/shared\/coordination\//],
+        tests: [
+          /^(src|test)\/shared\/coordination\//,
+          /^src\/library\/node\/calls\/(election|lock|schedule|shared-map|stored|job)/,
+          /^src\/library\/node\/observed\/jobs-and-locks\./,
+          /^test\/compat\/samples\/(coordination|json-shapes)\./,
+          /^test\/core\/tables\//,
+        ],
+      },
+    },
+  },
 };

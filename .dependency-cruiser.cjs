@@ -282,8 +282,8 @@ module.exports = {
     {
       name: 'takes-only-types-from-raft',
       severity: 'error',
-      from: { path: '^src/(etcd/server|shared/coordination)/', pathNot: '\\.test\\.ts$' },
-      to: { path: '^src/core/raft/', dependencyTypesNot: ['type-only'] },
+      from: { path: '^src/(etcd/(kv|server)|shared/coordination)/', pathNot: '\\.test\\.ts$' },
+      to: { path: '^src/core/raft/(?!assert)', dependencyTypesNot: ['type-only'] },
     },
     {
       name: 'no-orphans',

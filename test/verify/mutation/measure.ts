@@ -1,8 +1,8 @@
 // Mutates Kontiki's own code, and prints the mutants that no test fails (docs/internals/test-coverage.md). Needs Node 24.
 //
-//   node test/verify/mutation/measure.ts core|storage|driver|library [--sample 300] [--seed 1] [--resume] [--source TEXT] [TEST FILE ...]
+//   node test/verify/mutation/measure.ts TARGET [--sample 300] [--seed 1] [--resume] [--source TEXT] [TEST FILE ...]
 //
-// --resume keeps the results of the last run, and runs only changed test files. --source prints only mutants whose
+// targets.ts has the targets. --resume keeps the results of the last run, and runs only changed test files. --source prints only mutants whose
 // names contain the text. Exits with 1 below the target's share, or if a mutant that is listed as equivalent fails.
 
 import { spawn } from 'node:child_process';

@@ -108,6 +108,7 @@ export function chooseBackup(content: LocationContent, declared: DeclaredCluster
   const records = content.records.filter(
     one => isOwn(one, declared) && !ignoredClusters.includes(one.cluster),
   );
+  // B8: only an operator can choose between two sides that both have writes.
   if (
     hasOpenContest(
       records,
@@ -217,7 +218,7 @@ function toIgnore(backups: readonly StoredBackup[], ignored: readonly number[]):
 }
 
 /**
- * The operator's choice acts once, so that it can stay in a manifest. A test of that backup at other addresses does not
+ * B9: the operator's choice acts once, so that it can stay in a manifest. A test of that backup at other addresses does not
  * count for the original.
  */
 function hasActed(own: readonly WithLineage[], declared: DeclaredCluster): boolean {
@@ -297,7 +298,7 @@ function hasDeclaredName({ voters }: Lineage, { members }: DeclaredCluster): boo
   return voters.some(voter => members.some(({ name }) => name === voter.name));
 }
 
-/** The clusters of this lineage that have no successor. */
+/** B7: the clusters of this lineage that have no successor. */
 function lastClusters(own: readonly WithLineage[], declared: DeclaredCluster): WithLineage[] {
   const here = (one: WithLineage) => isHere(one, declared);
   const last = own.filter(
@@ -328,7 +329,7 @@ function withBackupWithoutLineage(
   return unknown.cluster === UNKNOWN_CLUSTER ? [unknown] : [...last, unknown];
 }
 
-/** Whether the cluster of `next` began after the backup `one` was made. */
+/** B6: whether the cluster of `next` began after the backup `one` was made. */
 function follows(next: StoredBackup, one: StoredBackup): boolean {
   return predecessorsOf(next).some(
     ({ cluster, newest = one.position }) => cluster === one.cluster && newest >= one.position,

@@ -47,7 +47,7 @@ export function lengthOfPeriods(keep: number, times: BackupTimes, now: number): 
   return Number.isSafeInteger(ms) ? ms : Number.MAX_SAFE_INTEGER;
 }
 
-/** Whether the cluster has another history that the operator has not decided against, or ignores its own. Nothing is removed meanwhile. */
+/** B11: nothing is removed while the cluster has another history that the operator has not decided against, or ignores its own. */
 export function hasOpenFork({ own, ignored, backups, records }: RetentionFacts): boolean {
   const isRival = (one: CatalogBackup) =>
     one.cluster === own.cluster && one.history !== own.history && !ignored.includes(historyOf(one));
@@ -91,7 +91,7 @@ function hasEnded(
   );
 }
 
-/** The newest `keep` backups never expire, however old they are. */
+/** B10: the newest `keep` backups never expire, however old they are. */
 export function expiredBackups(
   facts: RetentionFacts,
   replaced: readonly ReplacedCluster[],

@@ -110,7 +110,7 @@ export interface Path {
   readonly problem: string | null;
 }
 
-/** Follows a chain from a backup. Segments overlap when two nodes have stored the same entries. */
+/** B1: follows a chain from a backup, up to a gap or another history. Segments overlap when two nodes have stored the same entries. */
 export function pathFrom(start: LogPoint, stored: readonly Segment[]): Path {
   const sorted = stored
     .filter(({ last }) => last.index > start.index)
@@ -153,7 +153,7 @@ export interface LinkedBackup {
 }
 
 /**
- * The index up to which no backup needs the segments of a chain.
+ * B10: the index up to which no backup needs the segments of a chain.
  * @param newest The cluster's newest backup. A chain that began later may still wait for its first backup.
  */
 export function expiredUpTo(

@@ -25,7 +25,7 @@ export function backupsBefore(
   return backups.filter(one => isNamedBy(cluster, one) && one[by] <= value);
 }
 
-/** Throws INVALID_STATE with the candidates, if several histories have a backup from before the target. */
+/** B4: throws INVALID_STATE with the candidates, if several histories have a backup from before the target. */
 export function checkOneHistory(target: Target, before: readonly CatalogBackup[]): void {
   const oldest = newestOfEachHistory(before.toReversed()).reverse();
   if (oldest.length > 1) throw ambiguous(target, oldest, historyOf);

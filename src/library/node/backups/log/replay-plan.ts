@@ -107,7 +107,7 @@ export async function planReplay(target: Target, context: ReplayContext): Promis
   );
   if (!isFound) {
     if (path.problem !== null) throw await stop(`in ${backup.log!.chain}, ${path.problem}`);
-    // The log of an idle database ends early too. Only the next backup can show that transactions are missing.
+    // B3: the log of an idle database ends early too. Only the next backup can show that transactions are missing.
     const hasGap = next !== undefined && (next.log?.changed ?? next.position) > path.end.index;
     if (by === 'position' || hasGap || backup.log === undefined)
       throw await stop('the stored log ends before the target');
@@ -131,6 +131,7 @@ export async function planReplay(target: Target, context: ReplayContext): Promis
   };
 }
 
+/** B5: names the last point that can be restored. */
 export function stoppedError(
   why: string,
   { source, next }: Pick<ReplayPlan, 'source' | 'next'>,
@@ -205,7 +206,7 @@ function advanceToIndex(
 }
 
 /**
- * Stops before the first transaction with a later time, even if earlier times follow. An entry with a wrong date, or with
+ * B2: stops before the first transaction with a later time, even if earlier times follow. An entry with a wrong date, or with
  * none, is included only if the date of its upload or of a later transaction shows that it precedes the target.
  */
 function advanceToTime(

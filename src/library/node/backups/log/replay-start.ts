@@ -28,7 +28,7 @@ interface Source {
   readonly wall: number;
 }
 
-/** Undefined if no backup is known to precede the target. */
+/** B2: undefined if no backup is known to precede the target. */
 export async function replayStart(
   target: Target,
   backups: readonly CatalogBackup[],

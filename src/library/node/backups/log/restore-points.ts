@@ -19,7 +19,7 @@ export async function withRestorePoints(
     const { cluster, history, position, log, lineage } = backup;
     all.push(backup);
     if (log === undefined || !newest.includes(backup)) continue;
-    // Even after a missing segment. The restore then stops, and does not lose the later writes in silence.
+    // B6: even after a missing segment. The restore then stops, and does not lose the later writes in silence.
     const end = (await stored.list(log.chain, position + 1)).at(-1);
     if (end === undefined) continue;
     const { index } = end.last;

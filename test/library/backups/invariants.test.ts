@@ -147,14 +147,14 @@ describe('A target', () => {
         ...(await restores(scenario, 'time')),
       ]) {
         const history = histories[0]!;
-        const { time } = scenario.location.backups.find(
-          ({ cluster }) => cluster === history.cluster,
-        )!;
+        const first = scenario.location.backups.find(({ cluster }) => cluster === history.cluster)!;
         const isStored =
           target.by === 'time'
-            ? target.value >= time
+            ? target.value >= first.time
             : target.value <= Math.max(...history.stored.values());
-        if (!isStored) continue;
+        // A cluster that was lost between a backup and the next upload has left a gap before that backup.
+        const { end } = await scenario.location.log.pathAfter(first);
+        if (!isStored || end.index < Math.max(...history.stored.values())) continue;
         const writes =
           target.by === 'time'
             ? storedUpTo(history, target.value)

@@ -50,7 +50,7 @@ describe.each(Object.entries(KINDS))('The holder of a %s', (_, ask) => {
       };
       ask(holder, ttlMs, async ({ signal }) => {
         ask(successor, ttlMs, () => new Promise(() => (times.succeeded = clock.now())));
-        await new Promise<void>(resolve => signal.addEventListener('abort', resolve));
+        await new Promise<void>(resolve => signal.addEventListener('abort', () => resolve()));
         times.gaveUp = clock.now();
       });
       await clock.advance(12_000 + 3 * ttlMs);

@@ -23,7 +23,7 @@ const STEPS = ['take', 'finish', 'untake', 'claim', 'begin', 'end', 'unbegun', '
 type Work = (run: ScheduledRun) => unknown;
 const hang = () => new Promise(() => {});
 const untilAborted: Work = ({ signal }) =>
-  new Promise<void>(resolve => signal.addEventListener('abort', resolve));
+  new Promise<void>(resolve => signal.addEventListener('abort', () => resolve()));
 
 /** The leader has no functions. */
 function start(lacks: readonly Feature[] = [], options: Parameters<LogCluster['add']>[0] = {}) {

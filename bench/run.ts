@@ -3,7 +3,7 @@
 //
 //   npm run bench -- run [--rounds 5] [--seconds 2] [--large 20,2000]
 
-import { Agent, get } from 'node:http';
+import { Agent, request as httpRequest } from 'node:http';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { Launchers, until } from '../test/library/run/launchers.ts';
@@ -32,10 +32,13 @@ const agent = new Agent({ keepAlive: true });
 
 function request(port: number, path: string): Promise<void> {
   return new Promise((resolve, reject) => {
-    get({ host: '127.0.0.1', port, path, agent }, answer => {
+    const method = path === '/insert' ? 'POST' : 'GET';
+    httpRequest({ host: '127.0.0.1', port, method, path, agent }, answer => {
       if (answer.statusCode === 200) answer.resume().on('end', resolve);
       else reject(new Error(`${path} answers ${answer.statusCode}`));
-    }).on('error', reject);
+    })
+      .on('error', reject)
+      .end();
   });
 }
 

@@ -8,6 +8,7 @@ import type { RunOptions } from '../../library/run/run.ts';
 import { runApplication } from '../../library/run/run.ts';
 import { UnusableState } from '../../library/run/state/run-state.ts';
 import { openStore } from '../backup/open-store.ts';
+import { tuneCollector } from '../serve/gc-tuning.ts';
 import type { CliContext, Environment } from '../terminal/context.ts';
 import { ExitCode } from '../terminal/exit-codes.ts';
 import { CliError, reporting, usageError } from '../terminal/report.ts';
@@ -46,6 +47,7 @@ export function run(this: CliContext, flags: RunFlags, ...command: string[]): Pr
   const logger: Logger = { info: print, warn: print, error: print };
   return reporting(this, async () => {
     const settings = settingsOf(flags, env);
+    tuneCollector();
     const location = flags.backup ?? variable(env, 'KONTIKI_BACKUP');
     const opened = location === undefined ? undefined : await openStore(location, env);
     const backups = opened && { ...BACKUPS, store: opened.store };

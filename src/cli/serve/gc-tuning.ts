@@ -1,4 +1,4 @@
-// Tunes V8's garbage collector for the server. The library never does this, because the process belongs to the user.
+// Tunes V8's garbage collector for the server and for `kontiki run`. The library never does this, because the process belongs to the user.
 
 import { PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';

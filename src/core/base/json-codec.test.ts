@@ -51,6 +51,12 @@ describe('the JSON codec', () => {
     );
   });
 
+  test.each([127, 128, 20_000])('%i bytes have the same text with and without Buffer', length => {
+    const bytes = Uint8Array.from({ length: length + 5 }, (_, i) => 7 * i).subarray(5);
+    const base64 = btoa(String.fromCharCode(...bytes));
+    expect([textOf(bytes), copyOf(bytes)]).toStrictEqual([`{"$bytes":"${base64}"}`, bytes.slice()]);
+  });
+
   test('a Buffer comes back as one, without what else its memory holds', () => {
     const copy = copyOf({ name: Buffer.from('ann') }) as { name: Buffer };
     expect(copy.name.toString()).toBe('ann');

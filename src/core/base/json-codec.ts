@@ -15,6 +15,8 @@ const DEPTH_MAX = 500;
 export const STATE_DEPTH_MAX = 2 * DEPTH_MAX;
 /** A multiple of 3, so that the parts can be joined. */
 const BASE64_BYTES_AT_ONCE = 6144;
+/** From this size on, a Buffer converts bytes faster than a loop does. */
+const NATIVE_BYTES_MIN = 128;
 const NO_BYTES = new Uint8Array(0);
 
 type Fields = Record<string, unknown>;
@@ -371,6 +373,8 @@ function stepTo(parent: object, child: unknown): string {
 
 function toBase64(bytes: Uint8Array, walk: EncodeState): string {
   walk.count('{"$bytes":""'.length + (bytes.length * 4) / 3);
+  const buffer = bufferOver(bytes);
+  if (buffer !== null) return buffer.toString('base64');
   let text = '';
   for (let at = 0; at < bytes.length; at += BASE64_BYTES_AT_ONCE) {
     // Avoid the spread operator, which reads the bytes one by one through an iterator.
@@ -383,8 +387,24 @@ function toBase64(bytes: Uint8Array, walk: EncodeState): string {
 function fromBase64(base64: string): Uint8Array {
   const text = atob(base64);
   const bytes = new Uint8Array(text.length);
-  for (let i = 0; i < text.length; i++) bytes[i] = text.charCodeAt(i);
+  const buffer = bufferOver(bytes);
+  if (buffer !== null) buffer.write(text, 'latin1');
+  else for (let i = 0; i < text.length; i++) bytes[i] = text.charCodeAt(i);
   return bytes;
+}
+
+interface NodeBuffer {
+  toString(encoding: 'base64'): string;
+  write(text: string, encoding: 'latin1'): number;
+}
+
+/** Returns a Buffer with the same memory. Null for few bytes, and on a runtime without Buffer. */
+function bufferOver(bytes: Uint8Array): NodeBuffer | null {
+  const { Buffer } = globalThis as {
+    Buffer?: { from(memory: ArrayBufferLike, offset: number, length: number): NodeBuffer };
+  };
+  if (Buffer === undefined || bytes.length < NATIVE_BYTES_MIN) return null;
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
 /** Converts to a Buffer, or returns the bytes as they are on a runtime without Buffer, such as a browser. */

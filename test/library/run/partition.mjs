@@ -7,7 +7,8 @@ const held = [];
 const { _writeGeneric: write } = Socket.prototype;
 
 Socket.prototype._writeGeneric = function (...args) {
-  if (!ports.includes(this.remotePort) && !ports.includes(this.localPort)) write.apply(this, args);
+  if (!ports.some(port => port === this.remotePort || port === this.localPort))
+    write.apply(this, args);
   else held.push(() => this.destroyed || this._writeGeneric(...args));
 };
 

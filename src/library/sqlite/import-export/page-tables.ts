@@ -41,7 +41,7 @@ interface Queries {
 export const READ_POINTER = `SELECT * FROM ${POINTER_TABLE}`;
 const READ_PAGES = `SELECT number, bytes FROM kontiki_run_pages
   WHERE number BETWEEN ? AND ? AND +batch <= ? ORDER BY number, batch`;
-const CHUNK_BYTES = 1024 * 1024;
+const CHUNK_BYTES = 256 * 1024;
 
 /** Throws if a newer release has written the tables. */
 export function checkedPointer(pointer: Pointer): Pointer {

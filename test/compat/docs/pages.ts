@@ -22,6 +22,7 @@ export const WITH_OWN_TESTS = [
   'guide/orms',
   'guide/web-app',
   'guide/existing-app',
+  'reference/preload',
   'guide/payload',
   'operate/deploy-with-disks',
   'reference/helm-app',

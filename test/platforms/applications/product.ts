@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path';
 import { root } from '../../../scripts/lib.mjs';
 import { filesOf as namedBlocksOf, sharedFiles, textOf } from '../../compat/docs/pages.ts';
 
-export const PRELOAD_PAGE = 'docs/guide/existing-app.md';
+export const PRELOAD_PAGE = 'docs/reference/preload.md';
 const DRIVERS_PAGE = 'docs/reference/app-drivers.md';
 /** The package that the manual adds to each project. */
 const ADDED = '@aws-sdk/client-s3';

@@ -73,8 +73,8 @@ describe.runIf(hasProgram('helm'))('the chart for applications', () => {
     const names = Object.keys(variablesOf('import: true'));
     const reference = textOf('docs/reference/helm-app.md');
     expect(names.filter(name => !reference.includes(`\`${name}\``))).toEqual([]);
-    for (const guide of ['orms', 'existing-app']) {
-      const pages = [guide, 'prepare-project'].map(name => `docs/guide/${name}.md`);
+    for (const guide of ['guide/orms', 'reference/preload']) {
+      const pages = [guide, 'guide/prepare-project'].map(name => `docs/${name}.md`);
       const code = pages.flatMap(page => samplesOf(page, 'js')).map(({ text }) => text);
       for (const name of [
         'DATA_DIR',

@@ -44,7 +44,7 @@ export function buildShop(project: string, images: string): void {
 
   write('backups.mjs', sharedFiles()['backups.mjs']!);
   const blocks = [
-    ...samplesOf('docs/guide/existing-app.md', 'js', 'dockerfile'),
+    ...samplesOf('docs/reference/preload.md', 'js', 'dockerfile'),
     ...samplesOf('docs/operate/deploy-with-disks.md', 'gitignore', 'yaml'),
   ];
   for (const { text } of blocks) write(/^\S+ (\S+)/.exec(text)![1]!, text);

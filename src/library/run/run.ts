@@ -62,12 +62,12 @@ export async function runApplication(options: RunOptions): Promise<void> {
       `--port and --app-port are both ${options.port}. Clients connect to --port, and the application listens on --app-port.`,
     );
 
-  const file = new LocalFile(options.file);
+  const file = new LocalFile(options.file, log);
   const proxy = new ProxyServer();
   try {
     await proxy.listen(host, options.port).catch(error => {
       throw invalid(
-        `--port can't be opened: ${messageOf(error)}. If the application still runs without the launcher, stop it first.`,
+        `the launcher can't listen at --port and HOST: ${messageOf(error)}. If the application still runs without the launcher, stop it first.`,
       );
     });
     log(

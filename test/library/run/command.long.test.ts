@@ -269,13 +269,42 @@ describe.runIf(hasSqlite()).concurrent('kontiki run', { timeout: 120_000 }, () =
     ]);
   });
 
-  test('Windows is refused', async () => {
-    const NODE_OPTIONS = `--import "data:text/javascript,Object.defineProperty(process,'platform',{value:'win32'})"`;
+  test('a process outside the command that keeps the file open is named, and a left file is not taken from it', async () => {
+    await using cluster = await lone();
+    await cluster.startAll();
+    const { member } = cluster;
+    const open = () => {
+      const db = new (sqlite().DatabaseSync)(member.file);
+      db.exec('SELECT * FROM counters');
+      return { [Symbol.dispose]: () => db.close() };
+    };
+    {
+      using _ = open();
+      process.kill(await member.call('pid'), 'SIGKILL');
+      await member.logs(`process ${process.pid} still has the earlier`);
+    }
+    await member.call('add', 'a');
+    await member.stop();
+    {
+      using _ = open();
+      await member.start().logs(`process ${process.pid} has ${member.file} open`);
+    }
+    expect(await member.call('get', 'a')).toBe(1);
+  });
+
+  test.for([
+    ["Object.defineProperty(process,'platform',{value:'win32'})", 'WSL'],
+    [
+      "delete process.getBuiltinModule('node:sqlite').DatabaseSync.prototype.serialize",
+      'Node 24.16',
+    ],
+  ])('Windows and an older Node are refused: %s', async ([pretence, text]) => {
+    const NODE_OPTIONS = `--import "data:text/javascript,${pretence}"`;
     const { code, out } = await kontiki(
       ['run', '--file', 'a.db', '--ready', '/', '--', 'node', APP],
       { NODE_OPTIONS },
     );
-    expect([code, out]).toEqual([64, expect.stringContaining('WSL')]);
+    expect([code, out]).toEqual([64, expect.stringContaining(text!)]);
   });
 
   test('a disk without room for the file is found before the start', async () => {

@@ -382,6 +382,14 @@ describe.runIf(hasSqlite())('the proxy', () => {
     expect((await sent).status).toBe(502);
   });
 
+  test('forgets the pipelined requests of a client that leaves', async () => {
+    const { active, seen, local } = await setUp(() => {});
+    const client = raw(active.port, 'GET / HTTP/1.1\r\nHost: a\r\n\r\n'.repeat(3));
+    await expect.poll(() => seen.length).toBe(3);
+    client.socket.destroy();
+    await expect.poll(() => local.requests.all.size).toBe(0);
+  });
+
   test('survives requests and answers that are no HTTP', async () => {
     const { active, standby } = await setUp(({ socket }) =>
       socket.end('HTTP/1.1 099 Odd\r\nContent-Length: 0\r\n\r\n'),

@@ -205,7 +205,10 @@ describe.runIf(hasSqlite())('the succession', () => {
     await using world = await serving(1);
     await world.kill(world.machines[0]!);
     await world.startAll();
-    await world.until(() => world.starts.length === 2, 2500);
+    await world.until(() => {
+      expect(launcherOf(world.machines[0]!).status.active).toBeNull();
+      return world.starts.length === 2;
+    }, 2500);
   });
 
   test('an application that keeps crashing is retried with a growing delay, and costs no node', async () => {

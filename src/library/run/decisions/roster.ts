@@ -64,7 +64,8 @@ export function registered(id: NodeId, release: string, members: readonly NodeId
       return other === undefined ? [] : [[member, { ...other, offer: undefined }] as const];
     });
     const own: Launcher = { release, proven: isProven ? release : (known?.proven ?? null) };
-    return { ...roster, launchers: { ...Object.fromEntries(others), [id]: own } };
+    const serving = roster.serving?.node === id ? null : roster.serving;
+    return { ...roster, serving, launchers: { ...Object.fromEntries(others), [id]: own } };
   };
 }
 

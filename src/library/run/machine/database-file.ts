@@ -8,6 +8,7 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { invalid } from '../../../core/base/check-options.ts';
 import { messageOf } from '../../../core/base/errors.ts';
 import { hasCode } from '../../../core/base/files.ts';
+import type { Log } from '../../../core/base/log.ts';
 import { chunksOf } from '../../sqlite/import-export/page-tables.ts';
 import { resultCodeOf } from '../../sqlite/native.ts';
 import { Background } from '../../sqlite/storage/background.ts';
@@ -38,9 +39,11 @@ export class LocalFile implements DatabaseFile {
   /** The time of modification with which write() has left the file. */
   writtenAtMs: number | null = null;
   readonly #record: PathRecord;
+  readonly #log: Log;
   #hashed = { stamp: '', hash: '' };
 
-  constructor(given: string) {
+  constructor(given: string, log: Log) {
+    this.#log = log;
     this.path = targetOf(resolve(given));
     this.folder = `${this.path}.kontiki`;
     this.spillPath = join(this.folder, 'unsent');
@@ -59,7 +62,9 @@ export class LocalFile implements DatabaseFile {
     if (stats.every(one => one === undefined)) return found('none');
     const until = this.#record.modifiedMs + OWN_SLACK_MS;
     const isUnchanged = stats.every(one => one === undefined || one.ctimeMs <= until);
-    if (isOwn ? isUnchanged : left?.stamp === stampOf(this.path)) return found('own');
+    // A WAL beside a file that was left shows that a program has opened it.
+    const isAsLeft = left?.stamp === stampOf(this.path) && stats[1] === undefined;
+    if (isOwn ? isUnchanged : isAsLeft) return found('own');
     return found(stats.every(one => !one?.size) ? 'empty' : 'foreign');
   }
 
@@ -95,6 +100,8 @@ export class LocalFile implements DatabaseFile {
     }
     syncDirectory(this.folder);
     this.#record.write({ cluster: this.#record.recorded.cluster });
+    // The application's own processes have ended, so the others are those that an operator has started.
+    setImmediate(() => this.#warnOfUser(target));
     return target;
   }
 
@@ -185,6 +192,15 @@ export class LocalFile implements DatabaseFile {
 
   get #work(): string {
     return join(this.folder, 'partial.db');
+  }
+
+  #warnOfUser(moved: string): void {
+    const pid = userOf(moved);
+    if (pid === undefined) return;
+    this.#log(
+      'error',
+      `process ${pid} still has the earlier ${this.path} open, and what it writes from now on is lost. Stop it. A worker that keeps running belongs in the command of kontiki run`,
+    );
   }
 
   #removeEmpty(): void {

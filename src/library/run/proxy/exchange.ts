@@ -70,6 +70,11 @@ export class Exchange implements OpenRequest {
     return this.#upstream !== null && this.#upstream.socket?.connecting !== false;
   }
 
+  /** Node emits no event for a pipelined request whose connection closes before its turn. */
+  endIfAbandoned(): void {
+    if (this.#incoming.request.socket.destroyed) this.#closed();
+  }
+
   /** Whether it waits for its client, and not for the application. */
   get waitsForClient(): boolean {
     const { request, response } = this.#incoming;

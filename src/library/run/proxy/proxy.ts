@@ -146,6 +146,7 @@ export class ProxyServer {
   #tick(): void {
     const now = performance.now();
     const route = this.#router?.route ?? null;
+    for (const exchange of this.#open.all) exchange.endIfAbandoned();
     for (const exchange of [...this.#held]) {
       const isLate = now - exchange.arrivedAt >= this.#limits.ms;
       if (route === null && !isLate) continue;

@@ -257,7 +257,7 @@ test.each([
 test.each<[string, object]>([
   ['', {}],
   ['n'.repeat(513), {}],
-  [1 as never, {}],
+  [['a'] as never, {}],
   ['a', { ttlMs: 999 }],
   ['a', { waitMs: -1 }],
   ['a', { signal: 1 }],

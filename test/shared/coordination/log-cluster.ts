@@ -4,11 +4,12 @@
 import { KontikiError } from '../../../src/core/base/errors.ts';
 import type { Supports } from '../../../src/shared/coordination/features.ts';
 import type { CoordinationCommand, Propose } from '../../../src/shared/coordination/host.ts';
-import { LockTable } from '../../../src/shared/coordination/locks/lock-table.ts';
+import { LOCKS, LockTable } from '../../../src/shared/coordination/locks/lock-table.ts';
 import { Locks } from '../../../src/shared/coordination/locks/log-locks.ts';
 import { applyScheduleCommand } from '../../../src/shared/coordination/schedules/combined-commands.ts';
 import { Schedules } from '../../../src/shared/coordination/schedules/log-schedules.ts';
 import { ScheduleTable } from '../../../src/shared/coordination/schedules/schedule-table.ts';
+import { STORED_SCHEDULES } from '../../../src/shared/coordination/schedules/stored/image.ts';
 import { systemCalendar } from '../../../src/shared/coordination/system-calendar.ts';
 import { stormClock } from '../../support/storm-seeds.ts';
 import { seededRandom } from '../../support/virtual-clock.ts';
@@ -168,6 +169,21 @@ export class LogNode {
   setConnected(isConnected: boolean): void {
     this.sends = this.hears = isConnected;
     if (isConnected) this.applyUpTo(this.#cluster.entries.length);
+  }
+
+  /** Reconnects, and catches up without applying the entries in between. */
+  installSnapshot(): void {
+    const { locks, schedules } = this.#cluster.tables;
+    const bytesOf = (lines: Iterable<string>) => new TextEncoder().encode([...lines].join('\n'));
+    const names = new Map<string, Uint8Array>([
+      [STORED_SCHEDULES, bytesOf(schedules.stored.lines() ?? [])],
+    ]);
+    if (locks.image() !== null) names.set(LOCKS, bytesOf(locks.image()!));
+    schedules.save(names);
+    this.#applied = this.#cluster.entries.length;
+    this.setConnected(true);
+    this.tables.locks.load(names);
+    this.tables.schedules.load(names);
   }
 
   async close(): Promise<void> {

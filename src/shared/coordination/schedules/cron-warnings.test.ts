@@ -53,3 +53,18 @@ test.each<readonly [Partial<UpsertOptions>, string | null]>([
 ])('%j is accepted, with the warning %j', (time, warning) => {
   expect(upsert(time).warnings).toEqual(warning ? [expect.stringContaining(warning)] : []);
 });
+
+test.each([
+  [
+    'Etc/GMT+5',
+    'means UTC-5. The next due times of "0 9 * * *": 1970-01-01T14:00:00.000Z, 1970-01-02T14:00:00.000Z, 1970-01-03T14:00:00.000Z. ',
+  ],
+  ['Etc/GMT-5', 'means UTC+5.'],
+  ['Europe/Berlin', null],
+])('the zone %s is explained once if it is ambiguous', (timeZone, text) => {
+  const warnings: string[] = [];
+  const clock = { now: () => 0, wall: () => 0 };
+  const check = new CronWarnings({ ...ENVIRONMENT, clock, warn: line => warnings.push(line) });
+  for (const _ of [1, 2]) check.check({ cron: '0 9 * * *', timeZone });
+  expect(warnings).toEqual(text === null ? [] : [expect.stringContaining(text)]);
+});

@@ -9,6 +9,7 @@ import type {
   TxnRequest,
 } from '../../../src/etcd/api/kv.ts';
 import {
+  emptyPutRequest,
   emptyRangeRequest,
   encodeCompactionRequest,
   encodeDeleteRangeRequest,
@@ -79,6 +80,7 @@ export class Generator {
   command(): Command {
     const kind = this.below(100);
     if (kind < 4) return { tag: 'append', key: this.#key(), value: fromLatin1('+') };
+    if (kind < 10) return { tag: 'txn', request: this.#attachment() };
     if (kind < 45) return { tag: 'put', request: this.put() };
     if (kind < 60) return { tag: 'delete', request: this.delete() };
     if (kind < 92) return { tag: 'txn', request: this.disjointTxn() };
@@ -145,6 +147,18 @@ export class Generator {
 
   #list<T>(max: number, make: () => T): T[] {
     return Array.from({ length: this.below(max) }, make);
+  }
+
+  /** Gives a lease so many keys that its revocation takes several slices. */
+  #attachment(): TxnRequest {
+    const lease = BigInt(1 + this.below(3));
+    const success = KEYS.filter(() => this.chance(70)).map(
+      (key): RequestOp => ({
+        kind: 'put',
+        put: { ...emptyPutRequest(), key: fromLatin1(key), lease },
+      }),
+    );
+    return { compare: [], success, failure: [] };
   }
 
   /** Nested transactions side by side. They are small, because large ones would nearly always overlap. */

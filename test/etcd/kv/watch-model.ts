@@ -71,12 +71,10 @@ class Pair {
 
   take(hub: WatchHub, random: () => number): void {
     const eventsMax = 1 + Math.floor(random() * 6);
+    // A progress notification may be asked for at any time, also while events are queued.
+    this.reached = Math.max(this.reached, hub.progress([this.watcher]) ?? 0);
     const batch = hub.take(this.watcher, eventsMax, 1e6);
-    if (batch === null) {
-      const progress = hub.progress([this.watcher]);
-      if (progress !== null) this.reached = Math.max(this.reached, progress);
-      return;
-    }
+    if (batch === null) return;
     this.told.push(...show(batch));
     expect(batch.revision).toBeGreaterThan(this.reached);
     this.reached = batch.revision;

@@ -131,7 +131,7 @@ export interface NodeMembership {
 /** @internal */
 export type DeclaredMembership = Pick<
   Membership,
-  'peers' | 'nameOf' | 'rolloutWait' | 'lastingMismatch' | 'staysLearner' | 'keep'
+  'peers' | 'nameOf' | 'rolloutWait' | 'lastingMismatch' | 'staysLearner' | 'isRetired' | 'keep'
 >;
 
 export interface GuestAccess {

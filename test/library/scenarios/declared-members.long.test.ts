@@ -296,6 +296,22 @@ describe.each(['kept', 'empty'])('retired machines whose disks are %s', disks =>
     await service.close();
   });
 
+  test.each(['abc', 'abcde'])(
+    'vote before the only member restarts, if scale-down has named them (%s)',
+    async list => {
+      const service = await started('abc');
+      await retire(service, 'a', 'bc');
+      await service.run(service.at('a').inspector.scaleDown([...list]));
+      await service.up(list.slice(1), list);
+      await service.ready(list);
+      // A node is ready with its own promotion, before that is committed.
+      await service.clock.until(() => service.voters('a') === list, 1000);
+      await service.stop(idOfName('a'));
+      expect(await service.run(service.at('b').propose(1))).toBe(8);
+      await service.close();
+    },
+  );
+
   test('are ready before a member has their list, and vote after that: 1, 3, 1, 3', async () => {
     const service = await started('a');
     for (const before of ['abc', 'a']) {

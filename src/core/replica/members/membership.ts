@@ -5,7 +5,7 @@ import type { Wording } from '../../base/advice/wording.ts';
 import { type ErrorCode, KontikiError, stoppedError } from '../../base/errors.ts';
 import type { LocalProblem } from '../../base/member-status.ts';
 import { listsReplica, type MembershipVersion } from '../../members/address-book.ts';
-import { afterKeep, awaitsDeclaration } from '../../members/declarations.ts';
+import { afterKeep, awaitsDeclaration, isRetired } from '../../members/declarations.ts';
 import { supports } from '../../members/features.ts';
 import type { UpgradeState } from '../../members/formats.ts';
 import type { Lineage } from '../../members/lineage.ts';
@@ -199,6 +199,12 @@ export class Membership {
   /** Whether that member is a retired node, which gets no vote until the list in force has its address. */
   staysLearner(id: NodeId): boolean {
     return awaitsDeclaration(this.#host.core.book.newest, id);
+  }
+
+  /** Whether that address has left the list in force. */
+  isRetired(address: string): boolean {
+    const { declared } = this.committedVersion();
+    return declared !== undefined && isRetired(declared, address);
   }
 
   /** The members in this node's settings. */

@@ -57,6 +57,17 @@ function declare(
 ): Promise<void> {
   const known = [...membership.members.list(), ...declared.peers];
   const addresses = keep.map(name => known.find(({ id }) => declared.nameOf(id) === name)?.address);
-  const list = [...new Set(addresses.filter(address => address !== undefined))];
+  const withRetired = keep.map((name, i) => addresses[i] ?? retiredAddress(declared, name));
+  const list = [...new Set(withRetired.filter(address => address !== undefined))];
   return declared.keep(list, addresses.includes(undefined));
+}
+
+/**
+ * The address of a former member, which gets no vote until the list in force has it. The cluster keeps only its
+ * checksum, so this tries the peers' addresses with that name in place of theirs.
+ */
+function retiredAddress(declared: DeclaredMembership, name: string): string | undefined {
+  return declared.peers
+    .map(({ id, address }) => address.replace(declared.nameOf(id), () => name))
+    .find(address => declared.isRetired(address));
 }

@@ -166,4 +166,5 @@ export interface SyncQueries {
   rolloutWait(): string | null;
   lastingMismatch(): string | null;
   staysLearner(id: NodeId): boolean;
+  isRetired(address: string): boolean;
 }

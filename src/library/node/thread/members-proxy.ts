@@ -61,6 +61,7 @@ export function declaredProxy(
       return thread.querySync('lastingMismatch') ?? null;
     },
     staysLearner: id => thread.querySync('staysLearner', id) ?? false,
+    isRetired: address => thread.querySync('isRetired', address) ?? false,
     keep: (...args) => thread.rpc.call('keep', ...args),
   };
 }

@@ -115,6 +115,7 @@ export class ReplicaServer extends SnapshotStreams implements LifecycleCalls {
       rolloutWait: () => membership.rolloutWait,
       lastingMismatch: () => membership.lastingMismatch,
       staysLearner: id => membership.staysLearner(id),
+      isRetired: address => membership.isRetired(address),
     };
   }
 
